@@ -1,47 +1,108 @@
-// Replaces each compiled program by a bundle of its modules, which halves the time of a start and saves 20 MiB
-// for each process. Dependencies stay outside, so that npm can update them.
-import { readdirSync, readFileSync, rmSync } from 'node:fs';
-import { join, relative } from 'node:path';
+// Replaces each compiled program by a launcher and a bundle of its modules and dependencies (docs/adr/0012).
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, join, relative, resolve } from 'node:path';
 import { build } from 'esbuild';
 
-const target = 'dist/src/bin';
-const CHUNK_PREFIX = 'chunk-';
+const target = 'dist/src/bundles';
+const manifestOf = (folder) => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+const { bin, dependencies } = manifestOf('.');
+const common = { bundle: true, platform: 'node', target: 'node20.19', logLevel: 'warning' };
+
+function withModuleUrl(path, pathExpression) {
+  const url = `bundleRequire('node:url').pathToFileURL(${pathExpression}).href`;
+  return readFileSync(path, 'utf8').replaceAll('import.meta.url', url);
+}
 
 /** A module finds worker scripts and assets from its own compiled file, not from the bundle. */
 const keepModuleUrls = {
   name: 'keep-module-urls',
   setup: ({ onLoad }) =>
     onLoad({ filter: /\.ts$/ }, ({ path }) => {
-      const compiled = JSON.stringify(relative('src/bin', path).replace(/\.ts$/, '.js'));
-      const url = `new URL(${compiled}, import.meta.url).href`;
-      return {
-        contents: readFileSync(path, 'utf8').replaceAll('import.meta.url', url),
-        loader: 'ts',
-      };
+      const compiled = JSON.stringify(`/../${relative('src', path).replace(/\.ts$/, '.js')}`);
+      const contents = withModuleUrl(path, `__dirname + ${compiled}`).replace(/^#!.*/, '');
+      return { contents, loader: 'ts' };
     }),
 };
 
-const { bin } = JSON.parse(readFileSync('package.json', 'utf8'));
-const outputs = {};
-// One build for each program: a shared one would cut the broker into the chunks of the command line.
-for (const program of Object.values(bin)) {
-  const { metafile } = await build({
-    entryPoints: [relative('dist', program).replace(/\.js$/, '.ts')],
-    outdir: target,
-    chunkNames: `${CHUNK_PREFIX}[hash]`,
-    bundle: true,
-    splitting: true,
-    packages: 'external',
-    platform: 'node',
-    format: 'esm',
-    target: 'node20.19',
+/** The JavaScript of lmdb is bundled and loads the addon of the installed package, so their versions must match. */
+const installedLmdbAddon = {
+  name: 'installed-lmdb-addon',
+  setup: ({ onLoad }) => {
+    if (dependencies.lmdb !== manifestOf('node_modules/lmdb').version) {
+      throw new Error('package.json must name the exact version of lmdb that is installed');
+    }
+    onLoad({ filter: /node_modules\/lmdb\/[^/]+\.js$/ }, ({ path }) => ({
+      contents: withModuleUrl(path, 'bundleRequire.resolve("lmdb")'),
+    }));
+  },
+};
+
+/** @returns the paths of the bundled files */
+async function writeBundle(name) {
+  const { metafile, outputFiles } = await build({
+    ...common,
+    entryPoints: [`src/bin/${name}`.replace(/\.js$/, '.ts')],
+    format: 'cjs',
+    // Some modules declare a `require` of their own.
+    banner: { js: '(function(require,__dirname){"use strict";const bundleRequire=require;' },
+    footer: { js: '})' },
+    // grpc-js needs its loader only for the channelz and ORCA services, which no program offers.
+    external: ['@grpc/proto-loader'],
+    // Values in LMDB are plain bytes, so msgpackr can do without its own addon.
+    alias: { msgpackr: resolve('node_modules/msgpackr/index.js') },
+    supported: { 'dynamic-import': false },
+    // V8 keeps the source in memory. Names stay as they are, for stack traces and profiles.
+    minifyWhitespace: true,
+    lineLimit: 200,
+    legalComments: 'none',
     metafile: true,
-    plugins: [keepModuleUrls],
-    logLevel: 'warning',
+    write: false,
+    plugins: [keepModuleUrls, installedLmdbAddon],
   });
-  Object.assign(outputs, metafile.outputs);
+  writeFileSync(join(target, name), toAscii(outputFiles[0].text));
+  return Object.keys(metafile.inputs);
 }
-for (const name of readdirSync(target)) {
-  const path = join(target, name);
-  if (name.startsWith(CHUNK_PREFIX) && !(path in outputs)) rmSync(path);
+
+/** One wide character would double the size of the source in memory. esbuild leaves them in regular expressions. */
+function toAscii(text) {
+  const escaped = (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return text.replace(/[\u0080-\uffff]/g, escaped);
 }
+
+/** Uses `require`, because an `import` of a built-in module also loads all of its lazy parts. */
+function writeLauncher(program) {
+  const contents = `import { runBundle } from './code-cache.ts';
+    runBundle(require.resolve('../bundles/${basename(program)}'));`;
+  const head = [
+    '#!/usr/bin/env node',
+    "import { createRequire } from 'node:module';",
+    'const require = createRequire(import.meta.url);',
+  ];
+  return build({
+    ...common,
+    stdin: { contents, resolveDir: 'src/bin' },
+    external: ['../bundles/*'],
+    format: 'cjs',
+    banner: { js: head.join('\n') },
+    outfile: program,
+  });
+}
+
+function noticeOf(folder) {
+  const { name, version, license } = manifestOf(folder);
+  const texts = readdirSync(folder)
+    .filter((file) => /^(licen[cs]e|notice)/i.test(file))
+    .map((file) => readFileSync(join(folder, file), 'utf8').trim());
+  return [`==== ${name} ${version} (${license})`, ...texts].join('\n\n');
+}
+
+rmSync(target, { recursive: true, force: true });
+mkdirSync(target);
+const programs = Object.values(bin);
+const inputs = await Promise.all(programs.map((program) => writeBundle(basename(program))));
+await Promise.all(programs.map(writeLauncher));
+const packages = inputs
+  .flat()
+  .flatMap((path) => path.match(/.*node_modules\/(?:@[^/]+\/)?[^/]+/) ?? []);
+const notices = [...new Set(packages)].sort().map(noticeOf);
+writeFileSync(join(target, 'THIRD-PARTY-NOTICES.txt'), `${notices.join('\n\n')}\n`);

@@ -39,6 +39,7 @@ function makePackage() {
   run('tools/build-page.mjs');
   run('tools/bundle-programs.mjs');
   run('tools/copy-assets.mjs');
+  run('tools/warm-programs.mjs');
 }
 
 /** Of what others import; those of the rest stay out. */

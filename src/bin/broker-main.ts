@@ -3,16 +3,11 @@
  * the bottom up, stops it from the top down. Prints one JSON line on standard output when all
  * listeners are open; logs are JSON lines on standard error.
  */
-import { setFlagsFromString } from 'node:v8';
 import { BROKER_SETTINGS, brokerProblems } from '../config/broker-settings.ts';
 import { brokerOptionsOf } from './broker-options.ts';
 import { runBroker } from './broker-process.ts';
 import { exitWith } from './exit.ts';
 import { settledOrEnd } from './server-settings.ts';
-
-// The heap is small, and V8 counts the buffers of messages against it. With its own growth factor it then collects the
-// whole heap about once a second under load, which takes a tenth of the processor time.
-setFlagsFromString('--heap-growing-percent=200');
 
 const { values, notes } = settledOrEnd(BROKER_SETTINGS, (settled) =>
   brokerProblems(settled.values),

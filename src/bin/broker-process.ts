@@ -47,11 +47,13 @@ import {
   logSnapshotFileEvent,
 } from './broker-logging.ts';
 import { type AskedOptions, type BrokerOptions, delaysOf, retentionOf } from './broker-options.ts';
+import { saveCodeCache } from './code-cache.ts';
 import { diagnosticFiles } from './diagnostics.ts';
 import { type DiskCare, startDiskCare } from './disk-care.ts';
 import { requireNoDivergence } from './divergence-note.ts';
 import { endWith, exitOnUncaught, exitWith } from './exit.ts';
 import { settleFounding } from './founding.ts';
+import { tuneHeap } from './heap-tuning.ts';
 import { openHttpPort } from './http-port.ts';
 import { startIntegrity } from './integrity.ts';
 import { createLogger, type Logger } from './logger.ts';
@@ -126,6 +128,8 @@ export async function runBroker(asked: AskedOptions, notes: readonly string[] = 
   const listening = { grpc, raft, http, remoting: stack.remotingAddress };
   const ready = { event: 'ready', nodeId, pid: process.pid, ...listening, advertised, fsyncP99Ms };
   new LineOutput(STDOUT).write(`${JSON.stringify(ready)}\n`);
+  saveCodeCache();
+  tuneHeap();
   await checkAdvertised(options, log.identity.storeUuid, logger, starting.signal);
 }
 

@@ -38,6 +38,7 @@ import { tlsChannelCredentials } from '../io/node/tls-channel.ts';
 import { setNodeCredentials, setNodeSigner } from '../io/node-channel.ts';
 import { signedHeaders } from '../protocol/signature.ts';
 import type { KvStore } from '../store/derived/kv-store.ts';
+import { saveCodeCache } from './code-cache.ts';
 import { openDevClient } from './dev/dev-client.ts';
 import type { DevWorld } from './dev/run-dev.ts';
 import { terminalKeyboard } from './keyboard.ts';
@@ -264,6 +265,7 @@ async function main(): Promise<void> {
   process.exitCode = await runCli(process.argv.slice(2), environmentOf(first, second));
   // Output to a pipe is written asynchronously: wait for it, then end whatever still listens.
   await Promise.all([drained(process.stdout), drained(process.stderr)]);
+  saveCodeCache();
   process.exit();
 }
 

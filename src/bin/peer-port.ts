@@ -130,6 +130,7 @@ export async function listenForPeers(
       reject(new FatalError('addressInUse', sentence, { cause: error }));
     });
   });
+  transport.callPeers();
   return server;
 }
 

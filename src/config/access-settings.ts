@@ -1,6 +1,6 @@
 /** Settings of a broker about who may do what. */
 
-import { z } from 'zod';
+import * as z from 'zod';
 import { ipOf, isInAnyRange, isLoopback, parseAddressRange } from '../protocol/address-range.ts';
 import { ACCESS_MODES } from '../protocol/requests/access.ts';
 import { type Problem, problem } from './problem.ts';

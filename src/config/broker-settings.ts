@@ -1,5 +1,5 @@
 /** The settings of a broker: the one table from which flags, variables, help and the docs page come. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { GIB, KIB, MIB } from '../base/sizes.ts';
 import { parseHostAddress } from '../protocol/host-address.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../raft/entry.ts';

@@ -1,5 +1,5 @@
 /** Settings and schemas that both server processes have. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { parseHostAddress } from '../protocol/host-address.ts';
 import { type Problem, problem } from './problem.ts';
 import { flagOf, setting, type ValuesOf } from './setting.ts';

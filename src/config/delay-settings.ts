@@ -1,5 +1,5 @@
 /** The settings of a broker about messages for a given time. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { setting } from './setting.ts';
 
 /** DELAY_LIMITS of the broker. */

@@ -1,5 +1,5 @@
 /** Settings of a broker about clients of RocketMQ 4. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { listenAddress, peerAddress } from './common-settings.ts';
 import { setting } from './setting.ts';
 

@@ -1,5 +1,5 @@
 /** Settings of a broker about transactions. */
-import { z } from 'zod';
+import * as z from 'zod';
 import { setting } from './setting.ts';
 
 /** RocketMQ's transactionTimeOut, transactionCheckInterval and transactionCheckMax. */

@@ -36,6 +36,17 @@ function voteFrom(core: RaftCore, peer: NodeId, granted = true): readonly Effect
   return receive(core, peer, { kind: 'voteReply', term: core.status().term, granted });
 }
 
+test('once all are connected, exactly one voter of a new group skips its timeout, and none of an older one', () => {
+  const asking = (term: number) =>
+    [N1, N2, N3].filter((self) => {
+      const core = aCore({ config: { self }, term });
+      core.step({ kind: 'allConnected' });
+      return sent(core.step({ kind: 'tick' }), 'preVoteRequest').length > 0;
+    });
+  deepEqual(asking(0), [N3]);
+  deepEqual(asking(1), []);
+});
+
 test('a silent node asks for pre-votes and changes nothing durable', () => {
   const core = aCore({ log: [1, 2] });
   const effects = untilRole(core, 'preCandidate');

@@ -41,6 +41,15 @@ export function onLeaderUnreachable(state: CoreState): void {
   state.leaderHeardAtTicks = Number.NEGATIVE_INFINITY;
 }
 
+/**
+ * A new group has no leader to wait for. One voter times out at its next tick, so that votes do not split; the
+ * others keep their timeouts in case it fails.
+ */
+export function onAllConnected(state: CoreState): void {
+  const isLastByName = state.otherVoters.every((voter) => voter < state.self);
+  if (state.term === 0 && isLastByName) state.electionElapsedTicks = state.electionTimeoutTicks;
+}
+
 /** The leader hands over to us: it has stopped proposing and waits for our campaign. */
 export function onCampaignNow(state: CoreState): void {
   if (state.role.kind !== 'leader' && mayCampaign(state)) campaign(state, true);

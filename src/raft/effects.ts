@@ -33,6 +33,8 @@ export type Input =
    * waits in the sockets: the election timer starts again (H26).
    */
   | { readonly kind: 'resumed' }
+  /** Messages can now travel to and from every other member. A hint: a transport need not give it. */
+  | { readonly kind: 'allConnected' }
   /** Said at every change: the oldest unfinished write is older than `DISK_STALLED_MS` (H11). */
   | { readonly kind: 'diskHealth'; readonly isStalled: boolean }
   /** Wants an index: what is applied up to there includes everything acknowledged before (6.4). */

@@ -16,6 +16,7 @@ import { assert, unreachable } from '../base/assert.ts';
 import type { RandomSource } from '../base/prng.ts';
 import { advance, type LogIndex, type NodeId, type Term } from '../base/units.ts';
 import {
+  onAllConnected,
   onCampaignNow,
   onElectionTick,
   onHardStateDurable,
@@ -192,6 +193,9 @@ export class RaftCore {
         return;
       case 'resumed':
         state.electionElapsedTicks = 0;
+        return;
+      case 'allConnected':
+        onAllConnected(state);
         return;
       case 'diskHealth':
         this.#onDiskHealth(input.isStalled);

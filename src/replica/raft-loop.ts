@@ -126,6 +126,7 @@ export class RaftLoop {
   listen(): void {
     this.#options.replica.transport.start({
       onMessage: (from, message, received) => this.#onMessage(from, message, received),
+      onAllConnected: () => this.feed({ kind: 'allConnected' }),
       onUnreachable: (peer) => this.feed({ kind: 'peerUnreachable', peer }),
     });
   }

@@ -75,6 +75,7 @@ class Node {
         this.unreachableCount++;
       },
     });
+    transport.callPeers();
     return transport;
   }
 

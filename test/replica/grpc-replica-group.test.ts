@@ -111,6 +111,7 @@ class Broker {
       tickMs: TICK_MS,
       onEvent: ({ kind }) => this.events.push(kind),
     });
+    this.#transport.callPeers();
     return this.replica;
   }
 

@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url';
 import type { DevNode } from '../../cli/render/dev-banner.ts';
 import type { Clock } from '../../io/clock.ts';
 import { type Child, type ChildExit, logTail, startChild } from '../../io/node/child-processes.ts';
+import { WRITE_CACHE_VARIABLE } from '../code-cache.ts';
 import { brokerArgs, type DevPlan } from './plan.ts';
 
 const binFolder = fileURLToPath(new URL('..', import.meta.url));
@@ -126,7 +127,8 @@ export class LocalCluster {
   /** @returns the line in which it said that it is ready */
   async #start(name: string, script: string, args: readonly string[]): Promise<string> {
     const logPath = join(this.#options.logFolder, `${name}.log`);
-    const child = await startChild({ name, script: join(binFolder, script), args, logPath });
+    const plan = { name, script: join(binFolder, script), args, logPath };
+    const child = await startChild({ ...plan, variables: childVariables() });
     this.#children.set(name, child);
     if (this.#isStopping) child.kill('SIGTERM');
     const line = await child.readyLine;
@@ -159,6 +161,13 @@ export class LocalCluster {
   #pidOf(name: string): number {
     return this.#children.get(name)?.pid ?? 0;
   }
+}
+
+function childVariables(): NodeJS.ProcessEnv {
+  // Options may change V8's flags, which a cache is tied to, or preload an exporter that uses TLS.
+  if (process.env['NODE_OPTIONS']) return process.env;
+  // Node parses extra authorities at every start, and a local cluster verifies no certificate.
+  return { [WRITE_CACHE_VARIABLE]: '1', ...process.env, NODE_EXTRA_CA_CERTS: undefined };
 }
 
 function nameServerName(i: number): string {

@@ -1,6 +1,6 @@
 /** Reads a definitions file, YAML or JSON, and reports its problems together. */
 import { parseDocument } from 'yaml';
-import { z } from 'zod';
+import * as z from 'zod';
 import { parseDuration } from '../../base/quantities.ts';
 import { nearestWord } from '../../config/nearest.ts';
 import { ACTIONS, RESOURCE_KINDS } from '../../protocol/access.ts';

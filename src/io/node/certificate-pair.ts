@@ -106,7 +106,7 @@ function keyOf({ path }: PemFile, { label, text }: Block): KeyObject {
 /** OpenSSL refuses some pairs only when they are to be used, for example those with very short keys. */
 function requireUsable(pair: CertificatePair, { path }: PemFile): void {
   try {
-    createSecureContext(pair);
+    createSecureContext({ ...pair, ca: [] });
   } catch (error) {
     throw unusable(`The certificate in ${path} cannot be used`, error);
   }

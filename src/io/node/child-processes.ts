@@ -16,6 +16,8 @@ export interface ChildPlan {
   readonly script: string;
   readonly args: readonly string[];
   readonly logPath: string;
+  /** Default: the environment of this process. */
+  readonly variables?: NodeJS.ProcessEnv;
 }
 
 export type ChildExit =
@@ -42,6 +44,7 @@ export async function startChild(plan: ChildPlan): Promise<Child> {
   try {
     child = spawn(process.execPath, [plan.script, ...plan.args], {
       stdio: ['pipe', 'pipe', log],
+      env: plan.variables,
       // A group of its own: Ctrl-C in the terminal is for us, who then stop it in order.
       detached: true,
     });

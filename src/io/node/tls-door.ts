@@ -129,8 +129,8 @@ class TlsDoor implements OpenDoor {
   }
 
   #context({ cert, key } = this.#options.certificate.current) {
-    const ca = this.#options.clientAuthorities?.current;
-    return { cert, key, ...(ca !== undefined && { ca: [...ca] }) };
+    // Without a list, even an empty one, Node parses all public authorities, which takes 40 ms.
+    return { cert, key, ca: [...(this.#options.clientAuthorities?.current ?? [])] };
   }
 
   #identify(connection: TLSSocket): void {

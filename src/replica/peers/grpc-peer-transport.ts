@@ -37,6 +37,11 @@ export interface GrpcPeerTransportOptions extends LocalRosterOptions {
 }
 
 export interface GrpcPeerTransport extends PeerTransport {
+  /**
+   * Opens this node's streams. Call it after `start`, once the server listens: a peer calls back at once, and backs
+   * off for up to a second if it finds the port closed.
+   */
+  callPeers(): void;
   /** For `server.addService` of a server made with PEER_SERVER_OPTIONS. */
   peerService(): {
     readonly definition: PeerServiceDefinition;
@@ -67,7 +72,10 @@ class GrpcPeers implements GrpcPeerTransport {
       new GrpcPeerLink({
         ...{ roster, peer, address, clock, random, onEvent, onFatal },
         counts: this.#counts,
-        onWelcomed: () => this.#book.onWelcomed(peer),
+        onWelcomed: () => {
+          this.#book.onWelcomed(peer);
+          this.#onStreamOpen();
+        },
         onUnreachable: () => this.#receiver?.onUnreachable(peer),
       });
     this.#book = new PeerBook({ ...options, createLink, onFatal });
@@ -81,6 +89,9 @@ class GrpcPeers implements GrpcPeerTransport {
     assert(this.#receiver === null, 'a transport starts once');
     if (this.#closed) return;
     this.#receiver = receiver;
+  }
+
+  callPeers(): void {
     this.#book.start();
   }
 
@@ -177,6 +188,11 @@ class GrpcPeers implements GrpcPeerTransport {
     if (!this.#book.onAdmitted(peer, session)) return;
     this.#options.onEvent({ kind: 'peerUp', peer, direction: 'inbound' });
     this.#book.link(peer)?.hurry();
+    this.#onStreamOpen();
+  }
+
+  #onStreamOpen(): void {
+    if (this.#book.areAllConnected) this.#receiver?.onAllConnected?.();
   }
 
   #onInboundEnd(session: InboundSession, why: string): void {

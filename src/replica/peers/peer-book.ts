@@ -87,6 +87,13 @@ export class PeerBook<Link extends BookedLink> {
     };
   }
 
+  /** Whether streams to and from every other member are open. */
+  get areAllConnected(): boolean {
+    return this.roster.membership.members
+      .filter(({ nodeId }) => nodeId !== this.#options.log.identity.nodeId)
+      .every(({ nodeId }) => this.link(nodeId)?.connected === true && this.#admitted.has(nodeId));
+  }
+
   /** A link was welcomed. */
   onWelcomed(peer: NodeId): void {
     this.#dropEarlierStarts(peer);

@@ -39,6 +39,8 @@ export interface PeerReceiver {
   /** `entries` are verified: header CRC, payload CRC, contiguity and the chain between them. */
   onMessage(from: NodeId, message: Message, entries: readonly ReceivedEntry[]): void;
   onUnreachable(peer: NodeId): void;
+  /** Streams to and from every other member are open. */
+  onAllConnected?(): void;
 }
 
 export interface PeerLink {

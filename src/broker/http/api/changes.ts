@@ -2,7 +2,7 @@
  * What the page changes, through the services that the command line uses, and with the same plans: nothing is done
  * that was not shown before. What comes from the browser is checked here, field by field.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { NodeId, QueueOffset } from '../../../base/units.ts';
 import type { Changes } from '../../../page/api.ts';
 import { ALLOWANCES } from '../../../protocol/admin-plan.ts';

@@ -1,6 +1,6 @@
 /** Who is using the page: signing in and out, and what the visitor may do. */
 import type { IncomingMessage } from 'node:http';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Session } from '../../../page/api.ts';
 import { onCluster } from '../../../protocol/access.ts';
 import { parseToken } from '../../../protocol/access-token.ts';

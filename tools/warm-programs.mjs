@@ -1,0 +1,13 @@
+// Starts each program once, so that it writes its code cache for this version of Node (docs/adr/0012).
+import { execFileSync } from 'node:child_process';
+import { WRITE_CACHE_VARIABLE } from '../dist/src/bin/code-cache.js';
+import { startCluster } from '../dist/src/bin/testing.js';
+
+try {
+  const env = { [WRITE_CACHE_VARIABLE]: '1' };
+  execFileSync(process.execPath, ['dist/src/bin/mq-raft.js', '--help'], { env });
+  await (await startCluster()).stop();
+} catch (error) {
+  // A build sandbox may forbid listening on loopback.
+  console.warn(`No code cache was written, so programs will start more slowly: ${error.message}`);
+}
