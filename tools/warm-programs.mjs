@@ -3,10 +3,12 @@ import { execFileSync } from 'node:child_process';
 import { WRITE_CACHE_VARIABLE } from '../dist/src/bin/code-cache.js';
 import { startCluster } from '../dist/src/bin/testing.js';
 
+// The caches are for V8's default flags.
+delete process.env.NODE_OPTIONS;
 try {
   const env = { [WRITE_CACHE_VARIABLE]: '1' };
   execFileSync(process.execPath, ['dist/src/bin/mq-raft.js', '--help'], { env });
-  await (await startCluster()).stop();
+  await (await startCluster({ nodes: 3 })).stop();
 } catch (error) {
   // A build sandbox may forbid listening on loopback.
   console.warn(`No code cache was written, so programs will start more slowly: ${error.message}`);

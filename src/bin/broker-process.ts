@@ -47,7 +47,7 @@ import {
   logSnapshotFileEvent,
 } from './broker-logging.ts';
 import { type AskedOptions, type BrokerOptions, delaysOf, retentionOf } from './broker-options.ts';
-import { saveCodeCache } from './code-cache.ts';
+import { saveCodeCacheSoon } from './code-cache.ts';
 import { diagnosticFiles } from './diagnostics.ts';
 import { type DiskCare, startDiskCare } from './disk-care.ts';
 import { requireNoDivergence } from './divergence-note.ts';
@@ -65,6 +65,7 @@ import { tracedGateway } from './open-tracing.ts';
 import { listenForPeers, peerServices } from './peer-port.ts';
 import { openRemotingPort } from './remoting-port.ts';
 import { repairFirst } from './repair-stage.ts';
+import { releaseStartUpGarbage } from './start-up-garbage.ts';
 import { onStopSignal } from './stop-signals.ts';
 import { logSubscriptionEvent } from './subscription-logging.ts';
 import { takeLeave } from './take-leave.ts';
@@ -128,8 +129,10 @@ export async function runBroker(asked: AskedOptions, notes: readonly string[] = 
   const listening = { grpc, raft, http, remoting: stack.remotingAddress };
   const ready = { event: 'ready', nodeId, pid: process.pid, ...listening, advertised, fsyncP99Ms };
   new LineOutput(STDOUT).write(`${JSON.stringify(ready)}\n`);
-  saveCodeCache();
-  tuneHeap();
+  saveCodeCacheSoon(() => {
+    tuneHeap();
+    releaseStartUpGarbage();
+  });
   await checkAdvertised(options, log.identity.storeUuid, logger, starting.signal);
 }
 

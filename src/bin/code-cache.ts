@@ -14,6 +14,7 @@ export const WRITE_CACHE_VARIABLE = 'MQ_RAFT_WRITE_CODE_CACHE';
 /** An event of the process, because the launcher and the bundle each have a copy of this module. */
 const STARTED = Symbol.for('mq-raft.started');
 const CRC_SIZE_BYTES = 4;
+const WARM_UP_MS = 1_000;
 const events: NodeJS.EventEmitter = process;
 
 /** @param path an ASCII file holding one function expression, with `require` and `__dirname` as parameters */
@@ -32,6 +33,17 @@ export function runBundle(path: string): void {
 /** Caches the functions that have run so far. Call it before changing a V8 flag: a cache is tied to the flags. */
 export function saveCodeCache(): void {
   events.emit(STARTED);
+}
+
+/** For servers, so that the cache also covers their first connections and election. `onSaved` may change flags. */
+export function saveCodeCacheSoon(onSaved?: () => void): void {
+  process.once('exit', (code) => {
+    if (code === 0) saveCodeCache();
+  });
+  setTimeout(() => {
+    saveCodeCache();
+    onSaved?.();
+  }, WARM_UP_MS).unref();
 }
 
 /** V8 compares only the length of the source and would run damaged bytecode, so one CRC covers both. */

@@ -11,7 +11,7 @@ import { type NameServerEvent, startNameServer } from '../namesrv/namesrv-server
  * lines on standard error.
  */
 import { readClusterKeys } from './cluster-key.ts';
-import { saveCodeCache } from './code-cache.ts';
+import { saveCodeCacheSoon } from './code-cache.ts';
 import { exitOnUncaught, exitWith } from './exit.ts';
 import { createLogger, type Logger } from './logger.ts';
 import { openNodeTls, tlsOptionsOf } from './node-tls.ts';
@@ -98,7 +98,7 @@ async function main(): Promise<void> {
   });
   const ready = { event: 'ready', pid: process.pid, address: server.address };
   new LineOutput(STDOUT).write(`${JSON.stringify(ready)}\n`);
-  saveCodeCache();
+  saveCodeCacheSoon();
 }
 
 main().catch(exitWith);

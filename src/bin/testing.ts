@@ -55,7 +55,8 @@ export interface Cluster extends AsyncDisposable {
 const START_TRIES_MAX = 3;
 const READY_TIMEOUT_MS = 30_000;
 const READY_POLL_MS = 20;
-const SEGMENT_SIZE_BYTES = 16 * MIB;
+/** Just holds the largest log entry. Each node fills two segments with zeros as it starts. */
+const SEGMENT_SIZE_BYTES = 9 * MIB;
 const NODE_COUNTS: readonly number[] = [1, 3, 5];
 const clock = new NodeClock();
 

@@ -312,7 +312,9 @@ export class MessageShape {
     assert(isUnique, 'a field has a number of its own');
     for (const slot of slots) {
       for (const tag of slot.type.tags ?? [slot.tag]) {
-        while (this.#byTag.length < tag) this.#byTag.push(null);
+        const { length } = this.#byTag;
+        this.#byTag.length = Math.max(length, tag);
+        this.#byTag.fill(null, length);
         this.#byTag[tag] = slot;
       }
     }

@@ -14,7 +14,21 @@ import { descriptors } from './generated/descriptors.ts';
 protobuf.util.Long = null as unknown as typeof protobuf.util.Long;
 protobuf.configure();
 
-const root = protobuf.Root.fromJSON(descriptors as protobuf.INamespace).resolveAll();
+// Not Root.fromJSON: it resolves every type and generates its constructor, and a process uses few of them.
+const root = new protobuf.Root().addJSON((descriptors as protobuf.INamespace).nested ?? {});
+const resolvedTypes = new Set<protobuf.Type>();
+
+/** Resolves a type and those that it refers to. A nested type inherits features such as presence from its parent. */
+function resolved(type: protobuf.Type): protobuf.Type {
+  if (resolvedTypes.has(type)) return type;
+  resolvedTypes.add(type);
+  if (type.parent instanceof protobuf.Type) resolved(type.parent);
+  type.resolveAll();
+  for (const { resolvedType } of type.fieldsArray) {
+    if (resolvedType instanceof protobuf.Type) resolved(resolvedType);
+  }
+  return type;
+}
 
 export interface MessageCodec<T> {
   encode(message: T): Uint8Array;
@@ -29,12 +43,20 @@ export class CodecError extends Error {
 
 /** @param fullName e.g. `mqraft.Command` */
 export function messageCodec<T extends object>(fullName: string): MessageCodec<T> {
-  const type = root.lookupType(fullName);
+  const declared = root.lookupType(fullName);
+  let ready: protobuf.Type | null = null;
+  const type = (): protobuf.Type => {
+    ready ??= resolved(declared);
+    return ready;
+  };
   return {
-    encode: (message) => type.encode(message as protobuf.Message).finish(),
+    encode: (message) =>
+      type()
+        .encode(message as protobuf.Message)
+        .finish(),
     decode: (bytes) => {
       try {
-        return type.decode(bytes) as unknown as T;
+        return type().decode(bytes) as unknown as T;
       } catch (error) {
         // protobufjs throws Error and RangeError for malformed input, nothing else.
         if (!(error instanceof Error)) throw error;

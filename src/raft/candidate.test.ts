@@ -40,8 +40,7 @@ test('once all are connected, exactly one voter of a new group skips its timeout
   const asking = (term: number) =>
     [N1, N2, N3].filter((self) => {
       const core = aCore({ config: { self }, term });
-      core.step({ kind: 'allConnected' });
-      return sent(core.step({ kind: 'tick' }), 'preVoteRequest').length > 0;
+      return sent(core.step({ kind: 'allConnected' }), 'preVoteRequest').length > 0;
     });
   deepEqual(asking(0), [N3]);
   deepEqual(asking(1), []);

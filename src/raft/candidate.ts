@@ -42,12 +42,15 @@ export function onLeaderUnreachable(state: CoreState): void {
 }
 
 /**
- * A new group has no leader to wait for. One voter times out at its next tick, so that votes do not split; the
+ * A new group has no leader to wait for. One voter asks at once, so that votes do not split; the
  * others keep their timeouts in case it fails.
  */
 export function onAllConnected(state: CoreState): void {
   const isLastByName = state.otherVoters.every((voter) => voter < state.self);
-  if (state.term === 0 && isLastByName) state.electionElapsedTicks = state.electionTimeoutTicks;
+  if (state.term > 0 || !isLastByName || !mayCampaign(state)) return;
+  askForPreVotes(state);
+  // A peer that is still finishing its handshake drops its reply, so the next attempt follows soon.
+  state.electionTimeoutTicks = RECONNECT_TICKS;
 }
 
 /** The leader hands over to us: it has stopped proposing and waits for our campaign. */

@@ -12,6 +12,8 @@ import type { DiskRoom } from '../disk.ts';
 
 /** linux/magic.h. virtiofs has the type of FUSE, and an overlay the sizes of what lies below it. */
 const TYPES_WITH_TWO_SIZES = [0x65735546, 0x794c7630];
+/** ext2 to ext4, XFS, Btrfs and tmpfs: no need to start a process to ask. */
+const TYPES_WITH_ONE_SIZE = [0xef53, 0x58465342, 0x9123683e, 0x01021994];
 /** Where nobody tells the unit: rather too little room than too much. */
 const UNIT_SIZE_BYTES_MIN = 4 * KIB;
 const ASK_MS_MAX = 5_000;
@@ -62,6 +64,7 @@ export class RoomReader {
   }
 
   async #ask(directory: string, { type, bsize }: Sizes): Promise<number> {
+    if (TYPES_WITH_ONE_SIZE.includes(type)) return bsize;
     const careful = TYPES_WITH_TWO_SIZES.includes(type)
       ? Math.min(bsize, UNIT_SIZE_BYTES_MIN)
       : bsize;

@@ -10,7 +10,7 @@ const PROBE_NAME = 'probe.tmp';
 const BLOCK_SIZE_BYTES = 4 * KIB;
 /** Overwriting allocated blocks is what the log does: preallocated segments. */
 const BLOCK_COUNT = 16;
-const SAMPLE_COUNT_MAX = 200;
+const SAMPLE_COUNT_MAX = 100;
 /** A slow disk is known to be slow long before all samples are taken. */
 const DURATION_MS_MAX = 150;
 const QUANTILE = 0.99;
