@@ -3,7 +3,7 @@
  *
  * The cache file lies beside the bundle, so only those who can replace the program can replace its cache.
  */
-import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname } from 'node:path';
 import { Script } from 'node:vm';
@@ -21,7 +21,7 @@ const events: NodeJS.EventEmitter = process;
 export function runBundle(path: string): void {
   const cachePath = `${path}.${process.version}-${process.platform}-${process.arch}.cache`;
   const source = readFileSync(path);
-  const sourceCrc = crc32(source);
+  const sourceCrc = crc32(source, crc32(nodeBuild()));
   const cachedData = readCache(cachePath, sourceCrc);
   const script = new Script(source.toString('latin1'), { filename: path, cachedData });
   if (script.cachedDataRejected !== false && process.env[WRITE_CACHE_VARIABLE] === '1') {
@@ -44,6 +44,12 @@ export function saveCodeCacheSoon(onSaved?: () => void): void {
     saveCodeCache();
     onSaved?.();
   }, WARM_UP_MS).unref();
+}
+
+/** Bytecode refers to objects built into Node, which may differ between two builds of one version. */
+function nodeBuild(): string {
+  const sizeBytes = statSync(process.execPath, { throwIfNoEntry: false })?.size;
+  return JSON.stringify([process.versions, sizeBytes]);
 }
 
 /** V8 compares only the length of the source and would run damaged bytecode, so one CRC covers both. */

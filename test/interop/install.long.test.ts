@@ -13,6 +13,7 @@ const NODE_VERSIONS = ['20.19', '22', '24', '26'];
 const TIMEOUT_MS = 840_000;
 const PROGRAMS = ['mq-raft', 'broker', 'namesrv'].map((name) => `dist/src/bin/${name}.js`);
 const TYPES = ['library', 'testing'].map((name) => `dist/src/bin/${name}.d.ts`);
+const NOTICES = 'dist/src/bundles/THIRD-PARTY-NOTICES.txt';
 const TEST_PATTERN = /test(?!ing\.)|fixture|memory-(disk|cluster|gateway)/;
 
 async function outputOf(cwd: string, program: string, ...args: readonly string[]): Promise<string> {
@@ -37,7 +38,7 @@ async function pack(repository: string): Promise<string> {
     { readonly filename: string; readonly files: readonly { readonly path: string }[] },
   ];
   const paths = files.map(({ path }) => path);
-  for (const path of [...PROGRAMS, ...TYPES, 'LICENSE']) ok(paths.includes(path), path);
+  for (const path of [...PROGRAMS, ...TYPES, 'LICENSE', NOTICES]) ok(paths.includes(path), path);
   deepEqual(
     paths.filter((path) => path.startsWith('dist') && TEST_PATTERN.test(path)),
     [],
