@@ -1,12 +1,16 @@
 /**
- * `node dist/bench/access.js [--seconds 2]`: what signatures and TLS cost three brokers per 1 KiB message, and how a
- * client fares beside another one that keeps 1,000 sends with a wrong secret in flight. Both clients share this
- * process, so the brokers' CPU time is the more reliable figure.
+ * `node dist/bench/access.js [--seconds 2]`: what signatures and TLS cost three brokers per 1 KiB message.
+ *
+ * `node dist/bench/access.js --wrong remoting|grpc [--rounds 20]`: how a client fares beside another process that keeps
+ * 1,000 sends with a wrong secret in flight. Short rounds with and without it alternate, and the medians are printed.
  */
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { z } from 'zod';
 import { setNodeSigner } from '../src/io/node-channel.ts';
 import { clusterKeysOf, signedHeaders } from '../src/protocol/signature.ts';
 import { APP, atNewestLevel, CLUSTER_KEY, OPERATOR_HEADERS } from '../test/interop/access-scene.ts';
@@ -18,9 +22,21 @@ import { cpuSecondsOf } from './process-stats.ts';
 
 const TOPIC = 'bench';
 const IN_FLIGHT = { remoting: 256, grpc: 64 } as const;
-const WRONG_IN_FLIGHT = 1_000;
+const ROUND_SECONDS = 0.5;
+const WARM_UP_SECONDS = 4;
 
-const { values } = parseArgs({ options: { seconds: { type: 'string', default: '2' } } });
+type Figures = readonly number[];
+type Run = (seconds: number) => Promise<Figures>;
+
+const { values } = parseArgs({
+  options: {
+    seconds: { type: 'string', default: '2' },
+    wrong: { type: 'string' },
+    rounds: { type: 'string', default: '20' },
+  },
+});
+const PORTS = ['remoting', 'grpc'] as const;
+const wrongPort = z.enum(PORTS).optional().parse(values.wrong);
 const seconds = Number(values.seconds);
 const directory = mkdtempSync(join(tmpdir(), 'mq-raft-bench-'));
 const { ca, flags } = writeCertificates(directory);
@@ -31,9 +47,9 @@ const TLS = [...flags, '--tls-client-auth', 'nodes'];
 setNodeSigner(() => signedHeaders(clusterKeysOf(CLUSTER_KEY).operator, Date.now()));
 
 try {
-  printRow('', ['msg/s', 'p50 ms', 'p99 ms', 'brokers us', 'refused/s']);
-  for (const level of ['none', 'signatures', 'signatures + TLS'] as const)
-    await measureLevel(level);
+  printRow('', ['msg/s', 'p50 ms', 'p99 ms', 'brokers us', ...(wrongPort ? ['wrong/s'] : [])]);
+  const levels = ['none', 'signatures', 'signatures + TLS'] as const;
+  for (const level of wrongPort ? [levels[1]] : levels) await measureLevel(level);
   console.log(`load average ${loadavg()[0]?.toFixed(2)}`);
 } finally {
   rmSync(directory, { recursive: true });
@@ -56,23 +72,16 @@ async function measureLevel(level: 'none' | 'signatures' | 'signatures + TLS'): 
     ]);
     const leader = cluster.node(await cluster.leader());
     if (credentials !== null) await addUser(cluster);
-    for (const port of ['remoting', 'grpc'] as const) {
+    for (const port of wrongPort ? [wrongPort] : PORTS) {
       const options = { topic: TOPIC, tls, credentials };
       const good = openSender(port, leader[port], options);
       await waitFor('the first send', async () => (await good.send()) === null || null);
-      const run = () => measure(cluster, good, IN_FLIGHT[port]);
-      // Warm-up.
-      await run();
-      printRow(`${port}, ${level}`, await run());
-      if (level === 'signatures') {
-        const wrong = openSender(port, leader[port], {
-          ...options,
-          credentials: { ...APP, secret: 'wrong' },
-        });
-        // The first run absorbs the opening burst, which mostly occupies this process.
-        const [figures, refusedPerSecond] = await Promise.all([run().then(run), flood(wrong)]);
-        printRow('  beside wrong signatures', [...figures, refusedPerSecond.toFixed(0)]);
-        wrong.close();
+      const run: Run = (forSeconds) => measure(cluster, good, IN_FLIGHT[port], forSeconds);
+      if (wrongPort) await alternate(run, port, leader[port]);
+      else {
+        // Warm-up.
+        await run(seconds);
+        printRow(`${port}, ${level}`, await run(seconds));
       }
       good.close();
     }
@@ -102,7 +111,8 @@ async function measure(
   cluster: TestCluster,
   sender: Sender,
   inFlight: number,
-): Promise<readonly string[]> {
+  seconds: number,
+): Promise<Figures> {
   const cpuSeconds = () =>
     cluster.nodes.reduce((sum, { nodeId }) => sum + cpuSecondsOf(cluster.pidOf(nodeId)), 0);
   const before = cpuSeconds();
@@ -116,27 +126,48 @@ async function measure(
     },
   );
   const micros = ((cpuSeconds() - before) * 1e6) / count;
-  return [
-    load.messagesPerSecond.toFixed(0),
-    ...[load.p50Ms, load.p99Ms, micros].map((figure) => figure.toFixed(1)),
-  ];
+  return [load.messagesPerSecond, load.p50Ms, load.p99Ms, micros];
 }
 
-async function flood(sender: Sender): Promise<number> {
-  const startMs = performance.now();
-  let count = 0;
-  await runLoad(
-    { inFlight: WRONG_IN_FLIGHT, seconds, warmUpSeconds: seconds, messagesPerRequest: 1 },
-    async () => {
-      const refusal = await sender.send();
-      if (!refusal?.includes('with this secret'))
-        throw new Error(`Unexpected answer to a wrong signature: ${refusal}`);
-      count++;
-    },
+async function alternate(run: Run, port: string, address: string): Promise<void> {
+  const wrong = fork(new URL('./wrong-client.js', import.meta.url), [port, address, TOPIC]);
+  const setRunning = async (isRunning: boolean): Promise<number> => {
+    wrong.send(isRunning);
+    return Number((await once(wrong, 'message'))[0]);
+  };
+  const rounds = { alone: [] as Figures[], beside: [] as Figures[] };
+  try {
+    await setRunning(true);
+    await run(WARM_UP_SECONDS);
+    let sentCount = await setRunning(false);
+    for (let i = 0; i < 2 * Number(values.rounds); i++) {
+      // The order A B B A cancels a steady drift.
+      const isBeside = i % 4 === 1 || i % 4 === 2;
+      await setRunning(isBeside);
+      const [before, figures] = [sentCount, await run(ROUND_SECONDS)];
+      sentCount = await setRunning(false);
+      rounds[isBeside ? 'beside' : 'alone'].push([
+        ...figures,
+        (sentCount - before) / ROUND_SECONDS,
+      ]);
+    }
+  } finally {
+    wrong.kill();
+  }
+  printRow(`${port}, alone`, mediansOf(rounds.alone));
+  printRow('  beside wrong signatures', mediansOf(rounds.beside));
+}
+
+function mediansOf(rounds: readonly Figures[]): Figures {
+  return (rounds[0] ?? []).map((_, column) => {
+    const sorted = rounds.map((figures) => figures[column] ?? 0).sort((a, b) => a - b);
+    return ((sorted[(sorted.length - 1) >> 1] ?? 0) + (sorted[sorted.length >> 1] ?? 0)) / 2;
+  });
+}
+
+function printRow(name: string, cells: readonly (string | number)[]): void {
+  const texts = cells.map((cell, at) =>
+    typeof cell === 'string' ? cell : cell.toFixed(at === 0 ? 0 : 1),
   );
-  return (count * 1_000) / (performance.now() - startMs);
-}
-
-function printRow(name: string, cells: readonly string[]): void {
-  console.log(name.padEnd(28) + cells.map((cell) => cell.padStart(11)).join(''));
+  console.log(name.padEnd(28) + texts.map((cell) => cell.padStart(11)).join(''));
 }

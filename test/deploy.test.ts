@@ -43,6 +43,8 @@ function assertStarts(what: string, args: readonly string[], variables: Variable
   const start = settleServer(BROKER_SETTINGS, args, variables);
   ok(start.kind === 'settled', `${what}: ${JSON.stringify(start)}`);
   deepEqual(brokerProblems(start.values), [], what);
+  const { 'access-mode': mode, 'admin-from': adminFrom } = start.values;
+  ok(mode === 'local-admin' || adminFrom.length > 0, `${what} accepts remote administration`);
 }
 
 test('the brokers of the compose file have settings that they take', () => {

@@ -51,6 +51,7 @@ spec:
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: ScheduleAnyway
           labelSelector: { matchLabels: { app: mq-raft } }
+      volumes: [{ name: key, secret: { secretName: mq-raft-key } }]
       containers:
         - name: broker
           image: mq-raft
@@ -81,6 +82,10 @@ spec:
             - { name: MQ_RAFT_BROKER_ADVERTISE_REMOTING, value: "$(MQ_RAFT_BROKER_NODE_ID).mq-raft:10911" }
             - { name: MQ_RAFT_BROKER_ADVERTISE_RAFT, value: "$(MQ_RAFT_BROKER_NODE_ID).mq-raft:10912" }
             - { name: MQ_RAFT_BROKER_ADVERTISE_HTTP, value: "$(MQ_RAFT_BROKER_NODE_ID).mq-raft:9910" }
+            # Pod addresses change, so brokers and the command line in the pod identify themselves by the cluster key.
+            - { name: MQ_RAFT_BROKER_ACCESS_MODE, value: local-admin }
+            - { name: MQ_RAFT_BROKER_ACCESS_KEY_FILE, value: /etc/mq-raft/access.key }
+            - { name: MQ_RAFT_CREDENTIALS, value: /etc/mq-raft/access.key }
             # For the broker, and for the command line in the pod.
             - name: MQ_RAFT_BROKER_NAMESRV
               value: mq-raft-namesrv-0.mq-raft-namesrv:9876,mq-raft-namesrv-1.mq-raft-namesrv:9876
@@ -100,7 +105,7 @@ spec:
             preStop: { exec: { command: [sh, -c, 'mq-raft drain "$MQ_RAFT_BROKER_NODE_ID" --yes --wait 60s || true'] } }
             postStart: { exec: { command: [sh, -c, 'mq-raft undrain "$MQ_RAFT_BROKER_NODE_ID" --yes --wait 60s || true'] } }
           resources: { requests: { cpu: "1", memory: 1Gi } }
-          volumeMounts: [{ name: data, mountPath: /data }]
+          volumeMounts: [{ name: data, mountPath: /data }, { name: key, mountPath: /etc/mq-raft, readOnly: true }]
   volumeClaimTemplates:
     - metadata: { name: data }
       spec:

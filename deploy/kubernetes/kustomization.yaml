@@ -1,3 +1,4 @@
+# kubectl create secret generic mq-raft-key --from-literal=access.key="$(openssl rand -hex 32)"
 # kubectl apply -k deploy/kubernetes
 resources:
   - namesrv.yaml

@@ -20,10 +20,12 @@ spec:
     metadata: { labels: { app: mq-raft-namesrv } }
     spec:
       securityContext: { runAsNonRoot: true, runAsUser: 1000 }
+      volumes: [{ name: key, secret: { secretName: mq-raft-key } }]
       containers:
         - name: namesrv
           image: mq-raft
-          command: [mq-raft-namesrv, --listen, "0.0.0.0:9876"]
+          command: [mq-raft-namesrv, --listen, "0.0.0.0:9876", --access-key-file, /etc/mq-raft/access.key]
+          volumeMounts: [{ name: key, mountPath: /etc/mq-raft, readOnly: true }]
           ports: [{ name: namesrv, containerPort: 9876 }]
           readinessProbe: { tcpSocket: { port: namesrv } }
           resources: { requests: { cpu: 50m, memory: 128Mi } }

@@ -123,6 +123,7 @@ export async function runBroker(asked: AskedOptions, notes: readonly string[] = 
 
   stop = () => {
     starting.abort();
+    gate.pacer.close();
     return stack.stop().then(() => access.close());
   };
   const { nodeId, grpc, raft, http, advertised } = options;
@@ -157,7 +158,7 @@ interface ServingTools {
 async function startServing(
   options: BrokerOptions,
   replica: RunningReplica,
-  { transport, addresses, clock, logger, care, tls, access }: ServingTools,
+  { transport: peerLinks, addresses, clock, logger, care, tls, access }: ServingTools,
 ): Promise<Serving> {
   const doors = { clock, logger, door: tls.door, access };
   const guard = await care.watchRoom(options);
@@ -180,7 +181,7 @@ async function startServing(
   });
   const { consumers, counters, liteLosses, producers, quotas } = broker;
   const { gateway, ...ways } = await openGateway(options, {
-    ...{ replica, clock, broker, transport: forwards, ownAddresses: addresses },
+    ...{ replica, clock, broker, transport: forwards, ownAddresses: addresses, access, peerLinks },
   });
   // Peers may ask before clients can come.
   let departure = (): Departure => ({ state: 'serving', userCount: 0 });
@@ -190,7 +191,7 @@ async function startServing(
   });
   const services = peerServices(replica, integrity.verify, clock, logger);
   const peers = { admin, ...doors };
-  const raftServer = await listenForPeers(options.raft, transport, gateway, services, peers);
+  const raftServer = await listenForPeers(options.raft, peerLinks, gateway, services, peers);
   const named = { consumers, liteLosses, producers, ...messagingNames(options, addresses, logger) };
   const clients = { ...doors, gateway: await tracedGateway(gateway, clock, logger) };
   const messaging = await startMessagingEndpoint({ quotas, ...clients, ...named });

@@ -4,6 +4,7 @@ import { networkInterfaces } from 'node:os';
 import { FatalError } from '../base/errors.ts';
 import { type AccessEvent, AccessGate } from '../broker/access/access-gate.ts';
 import { type AccessMode, BrokerError } from '../broker/broker-api.ts';
+import { BROKERS } from '../config/access-settings.ts';
 import { isLocalAddress } from '../config/common-settings.ts';
 import type { Clock } from '../io/clock.ts';
 import { DiskError } from '../io/disk.ts';
@@ -65,6 +66,7 @@ export function openNodeAccess(
         clock,
         onEvent,
         adminFrom: options.access.adminFrom.flatMap((text) => parseAddressRange(text) ?? []),
+        isAdminFromBrokers: options.access.adminFrom.includes(BROKERS),
         ownAddresses: ownAddresses(logger),
         requiresNodeCertificate: options.tls.clientAuth === 'nodes',
         searchAudit: (query) => searchAuditTrail(disk, directory, query).catch(reportUnreadable),
@@ -103,17 +105,17 @@ function exitForAudit(error: unknown): never {
 
 type Port = 'grpc' | 'raft' | 'remoting' | 'http';
 
-/** What other machines can do without credentials; undefined if nothing. */
+/** What other machines can do without credentials, and the setting that stops it; undefined if nothing. */
 export function exposureOf(options: Pick<BrokerOptions, 'access' | Port>): string | undefined {
   const { access, grpc, raft, remoting, http } = options;
   const addresses = [grpc, raft, ...(remoting === null ? [] : [remoting.listen]), http];
   const open = addresses.filter((address) => !isLocalAddress(address));
   if (access.mode === 'enforce' || open.length === 0) return undefined;
-  const messaging = `messages are open to anyone who reaches ${open.join(', ')}`;
+  const messaging = `messages are open to anyone who reaches ${open.join(', ')} (close with access-mode: enforce)`;
   if (access.adminFrom.length > 0)
-    return `${messaging}, and administration to ${access.adminFrom.join(', ')}`;
-  const isAdminOpen = access.mode !== 'local-admin' && open.includes(raft);
-  return isAdminOpen ? `${messaging}, and so is administration at ${raft}` : messaging;
+    return `${messaging}; administration is limited to ${access.adminFrom.join(', ')}`;
+  if (access.mode === 'local-admin' || !open.includes(raft)) return messaging;
+  return `${messaging}; anyone who reaches ${raft} can also change members, topics, groups and offsets, and take backups (close with admin-from: ${BROKERS})`;
 }
 
 /** Every refusal and every change comes by here. */

@@ -60,6 +60,7 @@ export function startAdmin(
     ...{ replica, clock, diskRoom, facts, randomBytes, featureLevelMax },
     transport: createGrpcAdminTransport(),
     founders: members,
+    adminFrom: options.access.adminFrom,
     tasks: nodeTasks(replica, integrity),
     mixedSubscriptions: () => broker.mixedSubscriptions(),
   });

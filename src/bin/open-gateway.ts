@@ -1,5 +1,7 @@
 /** The gateway of a node among the other broker groups that its name servers know, and the way to all of them. */
 import type { NodeId } from '../base/units.ts';
+import type { AccessGate } from '../broker/access/access-gate.ts';
+import { BrokerMachines } from '../broker/access/broker-machines.ts';
 import { createGateway, type Gateway, type GatewayOptions } from '../broker/gateway.ts';
 import { OTHER_GROUPS } from '../broker/limits.ts';
 import { ClusterGateway } from '../broker/routing/cluster-gateway.ts';
@@ -9,6 +11,8 @@ import { createBrokerCallClient } from '../client/broker-call-client.ts';
 import { MqClient } from '../client/mq-client.ts';
 import { NameServerClient } from '../client/name-server-client.ts';
 import { NodeDirectory } from '../client/node-directory.ts';
+import { addressesOfHost } from '../io/node/reach-probe.ts';
+import type { GrpcPeerTransport } from '../replica/peers/grpc-peer-transport.ts';
 import type { Replica } from '../replica/replica.ts';
 import type { BrokerOptions } from './broker-options.ts';
 
@@ -19,9 +23,15 @@ export interface OpenGateway {
   readonly client: MqClient;
 }
 
+interface GatewayTools extends Omit<GatewayOptions, 'memberRaftAddress'> {
+  /** Is told which machines forward requests to this node. */
+  readonly access: AccessGate;
+  readonly peerLinks: Pick<GrpcPeerTransport, 'peerAddresses'>;
+}
+
 export async function openGateway(
   { nameServers }: Pick<BrokerOptions, 'nameServers'>,
-  options: Omit<GatewayOptions, 'memberRaftAddress'>,
+  { access, peerLinks, ...options }: GatewayTools,
 ): Promise<OpenGateway> {
   const { clock, replica } = options;
   const memberRaftAddress = (member: NodeId) => addressOf(replica, member);
@@ -35,6 +45,15 @@ export async function openGateway(
   const client = new MqClient({ directory, connect: createBrokerCallClient, clock, timeoutMs });
   const others = new OtherGroups({ clusterId, groupId, client, clock });
   await others.start();
+  access.recogniseBrokers(
+    new BrokerMachines({
+      connected: () => peerLinks.peerAddresses(),
+      members: () => replica.status().membership.membership.members.map((each) => each.raftAddress),
+      others: () => others.raftAddresses(),
+      resolve: addressesOfHost,
+      clock,
+    }),
+  );
   const gateway = new ClusterGateway({ own, groupId, others, clock });
   return { gateway, client, cluster: new WholeCluster({ gateway: own, groupId, others, clock }) };
 }

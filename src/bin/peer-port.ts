@@ -23,6 +23,7 @@ import {
   type StreamHandlers,
 } from '../io/framed/framed-door.ts';
 import { type ConnectionDoor, createGrpcServer } from '../io/grpc-server.ts';
+import { FIRST_LEVEL } from '../protocol/record-fields.ts';
 import { backupService } from '../replica/backup/backup-service.ts';
 import { FLOW_WINDOW_SIZE_BYTES } from '../replica/limits.ts';
 import {
@@ -81,10 +82,15 @@ export function forNodes(
 ): UntypedServiceImplementation {
   const guarded = Object.entries(implementation).map(([name, answer]) => {
     const path = definition[name]?.path ?? name;
-    const guard = (call: ServerDuplexStream<unknown, unknown>, ...rest: readonly unknown[]) => {
+    // A rejection is a bug and ends the process.
+    const guard = async (
+      call: ServerDuplexStream<unknown, unknown>,
+      ...rest: readonly unknown[]
+    ) => {
       try {
         const asker = askerOfCall(access, call);
-        if (isForOperators) access.requireBulkRead(asker, { kind: path });
+        if (isForOperators)
+          access.requireBulkRead(await access.onRaftPort(asker, FIRST_LEVEL), { kind: path });
         else access.requireNode(asker, { kind: path });
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error;
@@ -92,7 +98,7 @@ export function forNodes(
         call.emit('error', { code: status.PERMISSION_DENIED, details: error.message });
         return;
       }
-      Reflect.apply(answer, implementation, [call, ...rest]);
+      if (!call.cancelled) Reflect.apply(answer, implementation, [call, ...rest]);
     };
     return [name, guard];
   });

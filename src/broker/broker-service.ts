@@ -15,7 +15,7 @@ import type { InboundStream } from '../io/framed/framed-door.ts';
 import { decodeCallFrame, type NumberedBytes } from '../protocol/call-frames.ts';
 import { BROKER_CALLS } from '../protocol/requests/broker-requests.ts';
 import { CodecError } from '../protocol/schema.ts';
-import { type AccessGate, openGate } from './access/access-gate.ts';
+import { type AccessGate, isOperation, openGate } from './access/access-gate.ts';
 import { askerOfCall, judgedReply, type SignedCall } from './access/grpc-asker.ts';
 import type { BrokerCall, BrokerReply } from './broker-api.ts';
 import type { Gateway } from './gateway.ts';
@@ -64,14 +64,15 @@ function behind(
   call: SignedCall,
   gateway: Pick<Gateway, 'answer'>,
 ): Pick<Gateway, 'answer'> {
-  if (!gate.isOn) return gateway;
   const asker = askerOfCall(gate, call);
+  if (!gate.isOn && (asker.kind === 'node' || gate.isAdminNetwork(asker.from))) return gateway;
   return {
     answer: (asked, signal) => {
       const { request } = asked;
-      const needs = BROKER_CALLS.formOf(request).needsOf(request);
+      const form = BROKER_CALLS.formOf(request);
+      if (!gate.isOn && !isOperation(form.needsOf(request))) return gateway.answer(asked, signal);
       const act = () => gateway.answer({ ...asked, request: chargedTo(asker, request) }, signal);
-      return judgedReply(gate, asker, { needs, request }, act, ({ code }) => code);
+      return judgedReply(gate, asker, { form, request }, act, ({ code }) => code);
     },
   };
 }

@@ -6,6 +6,13 @@ import { ACCESS_MODES } from '../protocol/requests/access.ts';
 import { type Problem, problem } from './problem.ts';
 import { flagOf, setting, type ValuesOf } from './setting.ts';
 
+/** In `admin-from`: the machines of the cluster's brokers. */
+export const BROKERS = 'brokers';
+
+export function isAdminSource(text: string): boolean {
+  return text === BROKERS || parseAddressRange(text) !== null;
+}
+
 export const accessSettings = {
   'access-mode': setting({
     form: 'text',
@@ -33,15 +40,15 @@ export const accessSettings = {
       z
         .string()
         .refine(
-          (text) => parseAddressRange(text) !== null,
-          'must be an IP address or a network, such as 10.0.0.7 or 10.0.0.0/8',
+          isAdminSource,
+          'must be "brokers", an IP address or a network, such as 10.0.0.7 or 10.0.0.0/8',
         ),
     ),
     standard: [],
-    standardText: 'this machine; on the raft port, every machine',
+    standardText: 'this machine; for the requests of version 0.1.0 on the raft port, every machine',
     help: 'networks that may administer this node without credentials',
-    more: 'Applies to every port; loopback is always included. Without access-key-file, list all brokers of the cluster too. Ignored by access-mode enforce.',
-    example: '10.0.0.0/24,10.9.0.7',
+    more: 'Networks apply to every port, and this machine is always included. The word `brokers` admits the machines of all brokers of the cluster on the raft port. A list without that word also restricts replication, so it must cover all brokers unless access-key-file is set. Ignored by access-mode enforce.',
+    example: 'brokers,10.9.0.7',
   }),
 } as const;
 
@@ -60,6 +67,7 @@ export function accessProblems(values: AccessValues & Members): readonly Problem
 
 /** Without a cluster key, nodes know each other only by address: leaving one out would cut it off. */
 function adminFromProblems(values: AccessValues & Members): readonly Problem[] {
+  if (values['admin-from'].includes(BROKERS)) return [];
   const memberHosts = values.members.map(({ raftAddress }) => raftAddress.replace(/:\d+$/, ''));
   const networks = values['admin-from'].flatMap((text) => parseAddressRange(text) ?? []);
   if (networks.length === 0 || values['access-key-file'] !== null) return [];
@@ -68,5 +76,7 @@ function adminFromProblems(values: AccessValues & Members): readonly Problem[] {
   );
   if (excluded.length === 0) return [];
   const what = `it excludes the members at ${excluded.join(', ')}, which could not replicate`;
-  return [problem('admin-from', what, `add them, or give ${flagOf('access-key-file')}`)];
+  return [
+    problem('admin-from', what, `add them or "${BROKERS}", or give ${flagOf('access-key-file')}`),
+  ];
 }

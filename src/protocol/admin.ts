@@ -31,7 +31,7 @@ import {
   type ValueOf,
 } from './record-fields.ts';
 import { CallCodec, type CallOf, type ReplyOf } from './requests/call-codec.ts';
-import { leftMs, listOf, orNull, word } from './requests/call-fields.ts';
+import { leftMs, listOf, optional, orNull, word } from './requests/call-fields.ts';
 import {
   type AnswerOf,
   answer,
@@ -95,6 +95,8 @@ const ticket = {
   joinAddresses: field(5, listOf(text)),
   token: field(6, text),
   expiresAtMs: field(7, u64),
+  /** The leader's `admin-from` setting, which the new node should share. */
+  adminFrom: field(8, optional(text)),
 };
 
 export const CHANGE_STATES = ['done', 'alreadySo', 'pending'] as const;

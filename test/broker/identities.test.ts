@@ -128,7 +128,7 @@ for (const [accessMode, network, peer, isOnClientPort, isAllowed] of [
       accessMode,
       gate: { ownAddresses: ['10.0.0.9'], adminFrom: range === null ? [] : [range] },
     });
-    const asker = { ...access.askerOf(null, peer), isOnClientPort };
+    const asker = { ...access.askerOf(null, peer), ...(isOnClientPort && { isPortOpen: false }) };
     const administer = () => access.require(asker, [onTopic('t', 'delete')], REQUEST);
     if (isAllowed) administer();
     else throws(administer, { name: 'BrokerError' });

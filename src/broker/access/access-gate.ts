@@ -10,6 +10,7 @@ import type { CertificateIdentity } from '../../io/certificate-identity.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Need, Needs } from '../../protocol/access.ts';
 import { type AddressRange, isInAnyRange, isLoopback } from '../../protocol/address-range.ts';
+import { FIRST_LEVEL } from '../../protocol/record-fields.ts';
 import type { AuditQuery, AuditSearch } from '../../protocol/requests/audit.ts';
 import { BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
 import { KEY_USER } from '../../protocol/signature.ts';
@@ -27,6 +28,7 @@ import {
   NO_NODE_CERTIFICATE,
   type Proof,
 } from './authenticator.ts';
+import type { BrokerMachines } from './broker-machines.ts';
 import { judge } from './judge.ts';
 import { ACCESS_LIMITS as LIMITS } from './limits.ts';
 import { RefusalBook } from './refusal-book.ts';
@@ -61,6 +63,8 @@ export interface AccessGateOptions extends AuthenticatorOptions {
   readonly mode: AccessMode;
   /** Networks that may administer without credentials, unless the mode is `enforce`. */
   readonly adminFrom?: readonly AddressRange[];
+  /** `admin-from` includes `brokers`. */
+  readonly isAdminFromBrokers?: boolean;
   /** This machine's IP addresses. Local tools that follow routes connect from these, not from loopback. */
   readonly ownAddresses?: readonly string[];
   /** Omitted: the node keeps no audit trail. */
@@ -82,6 +86,7 @@ export class AccessGate {
   readonly #refusals: RefusalBook;
   /** A changed user is another object, and what was worked out about the old one goes with it. */
   readonly #verdicts = new WeakMap<User, Map<string, boolean>>();
+  #brokers: Pick<BrokerMachines, 'has'> | null = null;
 
   constructor(options: AccessGateOptions) {
     this.#options = options;
@@ -130,6 +135,27 @@ export class AccessGate {
     certificate: CertificateIdentity | null = null,
   ): Asker {
     return this.#authenticator.identify(proof, peer, certificate);
+  }
+
+  /** Called once the node knows its group and name servers, before the raft port opens. */
+  recogniseBrokers(brokers: Pick<BrokerMachines, 'has'>): void {
+    this.#brokers = brokers;
+  }
+
+  /**
+   * The caller as the raft port sees it (ADR-12). By default any machine may use the administration of the first release,
+   * and only the brokers' machines may use newer requests.
+   *
+   * @param level the feature level of the request
+   */
+  async onRaftPort(asker: Asker, level: number): Promise<Asker> {
+    if (asker.kind === 'node' || this.mode === 'enforce' || this.isAdminNetwork(asker.from))
+      return asker;
+    const { isAdminFromBrokers = false } = this.#options;
+    if (!isAdminFromBrokers && (this.#isRestricted || level === FIRST_LEVEL)) return asker;
+    // Sufficient credentials save the lookup.
+    if (this.#refusalOf(asker, 'operator') === null) return asker;
+    return { ...asker, isPortOpen: (await this.#brokers?.has(asker.from)) ?? false };
   }
 
   /** @throws BrokerError unauthenticated, forbidden */
@@ -230,10 +256,14 @@ export class AccessGate {
   }
 
   /** Whether the caller's address alone permits administration. */
-  #mayAdminister({ from, isOnClientPort = false }: Client): boolean {
-    // Version 0.1.0 accepts administration and unsigned peers on the raft port, so only a setting may close that port.
-    const isRaftPortOpen = this.mode !== 'local-admin' && this.#adminFrom.length === 0;
-    return (isRaftPortOpen && !isOnClientPort) || this.isAdminNetwork(from);
+  #mayAdminister({ from, isPortOpen = !this.#isRestricted }: Client): boolean {
+    return isPortOpen || this.isAdminNetwork(from);
+  }
+
+  get #isRestricted(): boolean {
+    // With `brokers`, the listed networks need not cover the members, so they cannot restrict replication.
+    const isListComplete = this.#adminFrom.length > 0 && this.#options.isAdminFromBrokers !== true;
+    return this.mode === 'local-admin' || isListComplete;
   }
 
   #refusalOf(asker: Client, needs: Needs): BrokerError | null {
@@ -282,8 +312,8 @@ function remoteAdministration(from: string, more: string): BrokerError {
   return new BrokerError('forbidden', sentence + more);
 }
 
-/** More than messages and offsets are changed by it, or it shows what only super users see. */
-function isOperation(needs: Needs): boolean {
+/** Administration: it changes more than messages and offsets, or shows what only super users see. */
+export function isOperation(needs: Needs): boolean {
   if (typeof needs === 'string') return needs === 'operator';
   return needs.some(({ anyOf }) => anyOf.some((action) => CHANGING.includes(action)));
 }
@@ -323,7 +353,7 @@ function sentenceOf({ user }: User, { resource, name, anyOf }: Need): string {
   return `User "${user}" may not ${anyOf.join(' or ')} on ${what}. Why: ${why}`;
 }
 
-/** Of a node without access control. */
+/** For a node without access control. */
 export function openGate(): AccessGate {
   const access = { user: () => null, users: () => [] };
   return new AccessGate({

@@ -10,8 +10,11 @@ import { openSecret } from './secret-seal.ts';
 interface Origin {
   /** IP address without a port. */
   readonly from: string;
-  /** The request came through a port where remote administration is closed by default. */
-  readonly isOnClientPort?: boolean;
+  /**
+   * Whether the port accepts this administration from beyond the admin networks. Omitted: it does, unless `local-admin` or
+   * a network is configured.
+   */
+  readonly isPortOpen?: boolean;
 }
 
 export interface UserAsker extends Origin {

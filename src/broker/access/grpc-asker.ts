@@ -2,12 +2,12 @@
 
 import type { Metadata } from '@grpc/grpc-js';
 import { identityInMetadata } from '../../io/certificate-identity.ts';
-import type { Needs } from '../../protocol/access.ts';
 import { tokenOfHeader } from '../../protocol/access-token.ts';
 import type { ReplyOf } from '../../protocol/requests/call-codec.ts';
+import type { RequestForm } from '../../protocol/requests/define-request.ts';
 import { AUTHORIZATION_HEADER, DATE_HEADER, signatureOfHeaders } from '../../protocol/signature.ts';
 import { BrokerError } from '../broker-api.ts';
-import type { AccessGate, Asker, Named } from './access-gate.ts';
+import { type AccessGate, type Asker, isOperation, type Named } from './access-gate.ts';
 import { outcomeOf } from './outcome.ts';
 
 export interface SignedCall {
@@ -27,12 +27,14 @@ export function askerOfCall(gate: AccessGate, call: SignedCall): Asker {
 export async function judgedReply<Answer extends Named, Code extends string>(
   gate: AccessGate,
   asker: Asker,
-  asked: { readonly needs: Needs; readonly request: Named },
+  { form, request }: { readonly form: RequestForm<Named, Named>; readonly request: Named },
   act: () => Promise<ReplyOf<Answer, Code>>,
   codeOf: (refusal: BrokerError) => Code,
 ): Promise<ReplyOf<Answer, Code>> {
+  const needs = form.needsOf(request);
+  const caller = isOperation(needs) ? await gate.onRaftPort(asker, form.levelOf(request)) : asker;
   try {
-    return await gate.judged(asker, asked.needs, asked.request, act, (reply) => {
+    return await gate.judged(caller, needs, request, act, (reply) => {
       if (reply.kind === 'answer') return outcomeOf(reply.response);
       return reply.kind === 'failure' ? reply.message : 'This node does not lead.';
     });

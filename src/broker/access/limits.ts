@@ -9,20 +9,37 @@ export const ACCESS_LIMITS = {
   secretLengthMin: 8,
   secretLengthMax: 256,
   userLengthMax: 64,
-  /** Remembered for each user: topics and groups that he uses. */
+  /** Remembered for each user: topics and groups in use. */
   verdictsPerUserMax: 1_000,
   /** Different ones that a node remembers, the last ones. */
   refusalsKeptMax: 1_000,
   /** The same refusal is in the log of the node again after this time. */
   refusalLogPeriodMs: 60_000,
-  /** In such a period: whoever guesses names does not fill the disk with them. */
+  /** Per period, so that guessing names cannot fill the disk. */
   refusalsLoggedMax: 100,
   /** Per field of an audit record: callers choose these texts, and must not fill the disk with them. */
   auditTextLengthMax: 2_000,
-  /** Failed authentications beyond this rate are answered late. */
+  /** Covers a typo, including the retries of a client. Further failures of the connection are queued. */
+  promptRefusalsPerConnection: 10,
+  /** Between two answers from that queue: 40 a second. */
+  refusalSpacingMs: 25,
+  /** The longest wait in that queue. */
+  refusalDelayMsMax: 30_000,
+  /** Longer than that wait, so that waiting does not reset a connection's count. */
+  failuresRememberedMs: 60_000,
+  failingConnectionsMax: 10_000,
+  /** First failures of connections beyond this rate are answered late too. */
   promptRefusalsPerSecond: 100,
   /** Up to a second is added; the sum stays below the 3 s after which clients give up. */
   refusalDelayMsMin: 500,
   /** Each holds its request in memory. Further ones are answered at once. */
-  delayedRefusalsMax: 10_000,
+  delayedRefusalsBytesMax: 64 * 2 ** 20,
+  /** Charged for the stream, promises and timer of each. */
+  delayedRefusalOverheadBytes: 4_096,
+  /** A removed broker's address is trusted for this long. */
+  brokerAddressAgeMsMax: 10_000,
+  /** Unknown callers cannot cause name-server and DNS lookups more often. */
+  brokerLookupPauseMs: 200,
+  /** After this, a request is judged by the addresses known so far. */
+  brokerLookupMsMax: 500,
 } as const;

@@ -46,6 +46,8 @@ export interface AdminOptions {
   readonly transport: AdminTransport;
   /** With whom the group was founded: told to those who join. */
   readonly founders: readonly { readonly nodeId: NodeId; readonly raftAddress: string }[];
+  /** The `admin-from` setting, passed on to new members. */
+  readonly adminFrom?: readonly string[];
   readonly facts: () => NodeFacts;
   readonly diskRoom: () => RoomReport | null;
   readonly tasks: NodeTasks;

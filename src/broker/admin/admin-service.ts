@@ -29,11 +29,11 @@ export function adminService(
         // What a caller can cause is a reply; a rejection is a bug, stays unhandled, and ends this program.
         const act = () => admin.answer(call.request, controller.signal);
         const { request } = call.request;
-        const needs = ADMIN_CALLS.formOf(request).needsOf(request);
+        const form = ADMIN_CALLS.formOf(request);
         void judgedReply(
           gate,
           askerOfCall(gate, call),
-          { needs, request },
+          { form, request },
           act,
           () => 'forbidden',
         ).then((reply) => callback(null, reply));

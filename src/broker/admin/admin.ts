@@ -81,7 +81,8 @@ class GroupAdmin implements Admin {
     const log = new AdminLog({ replica, proposer, time: new LeaderTime(clock), randomBytes });
     const meter = new CatchupMeter(clock);
     this.#work = new NodeWork({ replica, clock, transport, tasks });
-    const members = new MembershipRunner({ replica, situation, log, meter });
+    const { adminFrom = [] } = options;
+    const members = new MembershipRunner({ replica, situation, log, meter, adminFrom });
     this.#runner = new ChangeRunner({ replica, situation, log, members, work: this.#work });
     const desk = new JoinDesk({ replica, founders, situation, log });
     this.#questions = questionHandlers(options, { situation, meter, desk });

@@ -92,10 +92,10 @@ function callersCheck(healths: readonly NodeHealth[]): Check {
     subject: open[0]?.nodeId ?? null,
     observed:
       open.length === 0
-        ? 'strangers get nothing'
+        ? 'no port is open to other machines without credentials'
         : open.map(({ nodeId, exposure }) => `${nodeId}: ${exposure}`).join('; '),
-    limit: 'ports that other machines can reach ask who comes',
-    remedy: 'switch access control on, as docs/access.md says, or let a firewall guard the ports',
+    limit: 'ports that other machines can reach require credentials',
+    remedy: 'apply the named setting on every broker (docs/access.md), or use a firewall',
   });
 }
 

@@ -28,6 +28,7 @@ export interface MembershipRunnerOptions {
   readonly situation: Situation;
   readonly log: AdminLog;
   readonly meter: CatchupMeter;
+  readonly adminFrom: readonly string[];
 }
 
 /** A change that passed its checks, on its way. */
@@ -138,7 +139,9 @@ export class MembershipRunner {
     const { clusterId, groupId } = replica.status();
     const raftAddress = memberOf(view, nodeId)?.raftAddress ?? change.raftAddress;
     const joinAddresses = view.members.filter((one) => one.isActive).map((one) => one.raftAddress);
-    return { clusterId, groupId, nodeId, raftAddress, joinAddresses, ...issued };
+    const adminFrom = this.#options.adminFrom.join(',');
+    const ticket = { clusterId, groupId, nodeId, raftAddress, joinAddresses, ...issued };
+    return adminFrom === '' ? ticket : { ...ticket, adminFrom };
   }
 
   /** A new node takes its time: whoever waits asks again. */

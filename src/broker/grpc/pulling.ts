@@ -70,7 +70,7 @@ async function answerPull(environment: Environment, call: PullCall): Promise<voi
   call.on('cancelled', () => abort.abort());
   const forget = environment.closing.onClose(() => abort.abort());
   let rest: readonly PullMessageResponse[] = [];
-  const { status } = await serve(environment, 'PullMessage', async () => {
+  const { status } = await serve(environment, 'PullMessage', call, async () => {
     const caller = callerOf(call);
     const own = admitted(environment, 'PullMessage', call);
     const pulled = await pull(own, call, caller, abort.signal);

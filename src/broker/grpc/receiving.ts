@@ -78,7 +78,7 @@ async function poll(
   const topic = call.request.messageQueue?.topic ?? null;
   let messages: readonly DeliveredMessage[] = [];
   let namespace = '';
-  const { status } = await serve(environment, 'ReceiveMessage', async () => {
+  const { status } = await serve(environment, 'ReceiveMessage', call, async () => {
     const caller = callerOf(call);
     namespace = caller.namespace;
     const own = admitted(environment, 'ReceiveMessage', call);

@@ -75,7 +75,7 @@ export function unary<Request>(
   return (call, answer) => {
     const budgetMs = workMs(remainingMs(call.getDeadline(), environment.clock));
     const context = new UnaryContext(call, environment.clock.monotonicMs() + budgetMs);
-    const served = serve(environment, rpc, () =>
+    const served = serve(environment, rpc, call, () =>
       work(admitted(environment, rpc, call, needs), call.request, callerOf(call), context),
     ).then((response) => {
       context.isAnswered = true;
@@ -126,6 +126,7 @@ export function asGuest<Request>(work: UnaryWork<Request>): UnaryWork<Request> {
 export async function serve<Response extends UnaryResponse>(
   environment: Environment,
   rpc: string,
+  call: IncomingCall & { readonly request: unknown },
   work: () => Promise<Response>,
 ): Promise<UnaryResponse> {
   try {
@@ -137,7 +138,8 @@ export async function serve<Response extends UnaryResponse>(
   } catch (error) {
     const status = statusOf(error) ?? unexpected(environment, rpc, error);
     environment.counters.countRejection(status.code);
-    await environment.access.pacer.delayFor(error, environment.clock);
+    const failed = { peer: call.getPeer(), request: call.request };
+    await environment.access.pacer.delayFor(error, failed, environment.clock);
     return { status };
   }
 }

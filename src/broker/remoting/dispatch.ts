@@ -189,7 +189,7 @@ function admitted(request: Frame, peer: Peer, environment: Environment): Environ
       : environment;
   }
   const caller = access.askerOf(signatureOfFrame(request), peer.address, peer.certificate);
-  const asker = access.mode === 'enforce' ? caller : { ...caller, isOnClientPort: true };
+  const asker = access.mode === 'enforce' ? caller : { ...caller, isPortOpen: false };
   const needs = NEEDS.get(request.code)?.(request) ?? 'anyUser';
   try {
     access.require(asker, needs, { kind: NAMES.get(request.code) ?? String(request.code) });

@@ -240,7 +240,8 @@ class Clients {
     );
   }
 
-  async #answerOfError(error: unknown, { code }: Frame, peer: Peer): Promise<FrameAnswer | null> {
+  async #answerOfError(error: unknown, request: Frame, peer: Peer): Promise<FrameAnswer | null> {
+    const { code } = request;
     if (error instanceof NoAnswer) {
       const fields = { event: 'remoting.cut', code, peer: peer.address, why: error.message };
       const sentence = 'Cut a connection whose client could misread an error';
@@ -249,7 +250,8 @@ class Clients {
     }
     const answer = answerOfError(error);
     if (answer === null) throw error;
-    await this.#environment.access.pacer.delayFor(error, this.#environment.clock);
+    const { access, clock } = this.#environment;
+    await access.pacer.delayFor(error, { peer: peer.address, request }, clock);
     return frameAnswer(answer);
   }
 }

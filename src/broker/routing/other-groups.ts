@@ -34,6 +34,7 @@ interface KnownRoute {
 export class OtherGroups {
   readonly #options: OtherGroupsOptions;
   #names: readonly string[] = [];
+  readonly #raftAddresses = new Map<string, readonly string[]>();
   /** By group and topic; the oldest first. */
   readonly #routes = new Map<string, KnownRoute>();
   readonly #bodies = new HeldBodies();
@@ -54,6 +55,12 @@ export class OtherGroups {
   /** In their order. */
   get names(): readonly string[] {
     return this.#names;
+  }
+
+  /** Asks the name servers again for the nodes of these groups. */
+  async raftAddresses(): Promise<readonly string[]> {
+    if (!this.#isClosed) await this.#look();
+    return [...this.#raftAddresses.values()].flat();
   }
 
   /** @throws BrokerError */
@@ -132,6 +139,10 @@ export class OtherGroups {
       if (!(error instanceof NoNodesKnown)) throw error;
     }
     const others = found.filter(({ cluster, group }) => cluster === clusterId && group !== groupId);
+    for (const { group, nodes } of others) {
+      const addresses = nodes.map(({ raft }) => raft);
+      this.#raftAddresses.set(group, addresses);
+    }
     this.#names = [...new Set([...this.#names, ...others.map(({ group }) => group)])].sort();
   }
 }

@@ -138,7 +138,7 @@ test('restore makes a directory for each member and prints the lines that start 
     /--node-id m1 --cluster-id payments-2 --group-id g1 --members m1=\S+,m2=\S+,m3=/,
   );
   match(lines[0]!, /--dir \/new\/m1 --raft 10\.0\.0\.1:10912/);
-  match(lines[0]!, /--grpc 0\.0\.0\.0:8081 --http 0\.0\.0\.0:9910$/);
+  match(lines[0]!, /--grpc 0\.0\.0\.0:8081 --http 0\.0\.0\.0:9910 --admin-from brokers$/);
   match(terminal.stderr.text, /Add --namesrv/);
   equal(await terminal.run(...args), 4);
   match(terminal.stderr.text, /\/new\/m1 is not empty/);

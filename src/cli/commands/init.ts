@@ -3,6 +3,7 @@
  * a broker does that at its first start, on its own machine.
  */
 import type { Command } from 'commander';
+import { BROKERS, isAdminSource } from '../../config/access-settings.ts';
 import { portOf } from '../../config/broker-settings.ts';
 import { CliError, usageError } from '../cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';
@@ -20,6 +21,7 @@ interface InitOptions {
   readonly clusterId: string;
   readonly groupId: string;
   readonly namesrv?: string;
+  readonly adminFrom?: string;
   readonly dataDir: string;
   readonly out: string;
   readonly allowEven?: true;
@@ -48,6 +50,10 @@ Examples:
       .requiredOption('--cluster-id <id>', 'name of the cluster')
       .option('--group-id <id>', 'name of the broker group', 'broker-a')
       .option('--data-dir <path>', 'where nodes keep their data', '/var/lib/mq-raft')
+      .option(
+        '--admin-from <networks>',
+        "networks that may administer, besides the brokers' machines",
+      )
       .option('--out <directory>', 'where the files go', '.')
       .option('--allow-even', 'also an even number of voters')
       .option('--overwrite', 'replace files that are there')
@@ -63,6 +69,7 @@ function init(invocation: Invocation, options: InitOptions): CliExit {
   const voters = votersOf(options);
   for (const name of [options.clusterId, options.groupId]) nodeIdOf(name);
   const namesrv = options.namesrv === undefined ? [] : parseAddresses('--namesrv', options.namesrv);
+  const adminFrom = adminSourcesOf(options);
   const planned = voters.map(({ nodeId }) => ({ nodeId, path: `${options.out}/${nodeId}.yaml` }));
   const taken = planned.filter(({ path }) => files.read(path) !== null).map(({ path }) => path);
   if (taken.length > 0 && options.overwrite !== true) {
@@ -75,14 +82,29 @@ function init(invocation: Invocation, options: InitOptions): CliExit {
   }
   const isDryRun = options.dryRun === true;
   for (const { nodeId, path } of isDryRun ? [] : planned) {
-    files.write(path, configText(nodeId, voters, namesrv, options), FILE_MODE);
+    files.write(path, configText(nodeId, voters, { namesrv, adminFrom }, options), FILE_MODE);
   }
   if (output === 'json') print(jsonLine({ kind: 'init', isDryRun, files: planned }));
   else print(planned.map(({ path }) => `${isDryRun ? 'would write ' : ''}${path}\n`).join(''));
   if (isDryRun) return CLI_EXIT.ok;
   note(`\nCopy each file to its machine, then on each:\n  mq-raft-broker --config FILE`);
+  note(
+    `Administration is accepted only from: ${adminFrom.join(', ')} (--admin-from adds networks)`,
+  );
   note(`When all run:  mq-raft status --endpoints ${voters[0]?.raftAddress}`);
   return CLI_EXIT.ok;
+}
+
+function adminSourcesOf({ adminFrom = '' }: InitOptions): readonly string[] {
+  const sources = adminFrom
+    .toLowerCase()
+    .split(/[\s,]+/)
+    .filter((each) => each !== '');
+  const wrong = sources.find((each) => !isAdminSource(each));
+  if (wrong !== undefined) {
+    throw usageError(`--admin-from: '${wrong}' is not an IP address or a network like 10.0.0.0/8`);
+  }
+  return [...new Set([BROKERS, ...sources])];
 }
 
 function votersOf({ voters: text, allowEven }: InitOptions): readonly Voter[] {
@@ -116,7 +138,7 @@ function votersOf({ voters: text, allowEven }: InitOptions): readonly Voter[] {
 function configText(
   nodeId: string,
   voters: readonly Voter[],
-  namesrv: readonly string[],
+  { namesrv, adminFrom }: Readonly<Record<'namesrv' | 'adminFrom', readonly string[]>>,
   { clusterId, groupId, dataDir }: InitOptions,
 ): string {
   const own = voters.find((voter) => voter.nodeId === nodeId)?.raftAddress ?? '';
@@ -125,41 +147,41 @@ function configText(
   return `# mq-raft-broker --config ${nodeId}.yaml
 # Every key: mq-raft config explain KEY. Check: mq-raft config validate ${nodeId}.yaml
 
-# Who this is. The name is unique in the group for ever, also after the node has gone.
+# A node id is never reused in its group, even after the node is removed.
 node-id: ${nodeId}
 cluster-id: ${clusterId}
 group-id: ${groupId}
 
-# The founders, equal on each of them, and left as they are later on.
+# The founding members. Use the same list on each, and do not update it when members change.
 members:
 ${members}
-# The log and the promises of this node alone. Never copied, never given to another node.
+# This node's log and votes. Never copy the directory or give it to another node.
 dir: ${dataDir}/${nodeId}
 
-# What fails together with this node: warned of where one zone holds a majority of the voters.
+# Failure domain. You are warned if one zone holds a majority of the voters.
 # zone: eu-1a
 
-# What is listened on: for RocketMQ 5 clients, for peers and administration, for monitoring.
+# Listen addresses for RocketMQ 5 clients, for peers and administration, for monitoring.
 grpc: 0.0.0.0:8081
 raft: 0.0.0.0:${portOf(own)}
 http: 0.0.0.0:9910
 
-# What others are told, where it is not the address of this node in members:
+# Advertised addresses, if they differ from this node's address in members:
 # advertise-grpc: mq.example.com:8081
 # advertise-raft: ${own}
 # advertise-http: mq.example.com:9910
 
-# Without this, any machine that reaches the raft port can administer the node. List the networks of
-# all brokers and operators, or enable access control (docs/access.md).
-# admin-from: [10.0.0.0/24]
+# Machines that may administer without credentials. Add your operators' networks, such as 10.9.0.0/24.
+# Addresses are not authentication: on an untrusted network, enable access control (docs/access.md).
+admin-from: [${adminFrom.map((each) => `"${each}"`).join(', ')}]
 
-# All name servers: they know nothing of each other.
+# List every name server; they do not share registrations.
 namesrv:${namesrv.length === 0 ? ' []' : servers}
 
-# Fixed when the directory is made, equal in the group.
+# Fixed when the directory is created, and the same on all members.
 segment-size-bytes: 1073741824
 
-# Keep messages so long; 0 is for ever. Refuse messages when less than the reserve is free.
+# How long to keep messages; 0 means forever. Sends are refused when less than the reserve is free.
 retention-hours: 72
 # disk-reserve-bytes: 1073741824
 `;

@@ -91,7 +91,10 @@ async function restore(
       return CLI_EXIT.ok;
     }
     print(`done: the backup was good, and every directory is whole. Start the members:\n`);
-    const lines = startLines(plan, invocation.nameServers);
+    // The JSON form omits the flag: scripts written for 0.1.0 run those lines, then administer remotely.
+    const lines = startLines(plan, invocation.nameServers).map(
+      (line) => `${line} --admin-from brokers`,
+    );
     for (const line of lines) print(`  ${line}\n`);
     if (!lines.every((line) => line.includes('--namesrv'))) note(ADD_NAME_SERVERS);
     return CLI_EXIT.ok;

@@ -218,6 +218,7 @@ export function ticketText(
     `    ${serving.listen} \\`,
     ...(serving.advertise === null ? [] : [`    ${serving.advertise} \\`]),
     ...(serving.nameServers === null ? [] : [`    ${serving.nameServers} \\`]),
+    ...(ticket.adminFrom === undefined ? [] : [`    --admin-from ${ticket.adminFrom} \\`]),
     `    --dir /var/lib/mq-raft/${nodeId}`,
     '',
     ...(serving.nameServers === null ? [...wrap(ADD_NAME_SERVERS, columns), ''] : []),

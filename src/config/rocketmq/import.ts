@@ -75,6 +75,7 @@ export function importBroker(properties: readonly Property[], choice: ImportChoi
     peer === undefined ? 'haListenPort' : 'dLegerPeers',
   ]);
   file.set('http', `${bound}:9910`, []);
+  if (bound !== LOOPBACK) file.set('admin-from', ['brokers'], []);
   const nameServers = file.list('namesrvAddr');
   file.setIf('namesrv', nameServers, ['namesrvAddr']);
   setRules(file);

@@ -32,6 +32,16 @@ export async function resolvedHost(host: string): Promise<string | null> {
   }
 }
 
+/** @returns all IP addresses of a host, or null when the lookup fails. */
+export async function addressesOfHost(host: string): Promise<readonly string[] | null> {
+  try {
+    return (await lookup(host, { all: true })).map(({ address }) => address);
+  } catch (error) {
+    if (!(error instanceof Error && 'code' in error)) throw error;
+    return null;
+  }
+}
+
 function bare(host: string): string {
   return host.replace(/^\[(.*)\]$/, '$1');
 }

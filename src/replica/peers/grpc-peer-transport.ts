@@ -37,6 +37,8 @@ export interface GrpcPeerTransportOptions extends LocalRosterOptions {
 }
 
 export interface GrpcPeerTransport extends PeerTransport {
+  /** The source `ip:port` of each admitted stream. */
+  peerAddresses(): readonly string[];
   /**
    * Opens this node's streams. Call it after `start`, once the server listens: a peer calls back at once, and backs
    * off for up to a second if it finds the port closed.
@@ -59,8 +61,8 @@ class GrpcPeers implements GrpcPeerTransport {
   readonly #options: GrpcPeerTransportOptions;
   readonly #book: PeerBook<GrpcPeerLink>;
   readonly #counts = newPeerCounts();
-  /** All streams of others that are open. */
-  readonly #sessions = new Set<InboundSession>();
+  /** All streams of others that are open, with their source addresses. */
+  readonly #sessions = new Map<InboundSession, string>();
   #receiver: PeerReceiver | null = null;
   #closed = false;
 
@@ -115,6 +117,10 @@ class GrpcPeers implements GrpcPeerTransport {
     return this.#book.linkOf(peer);
   }
 
+  peerAddresses(): readonly string[] {
+    return [...this.#sessions].flatMap(([{ peer }, address]) => (peer === null ? [] : address));
+  }
+
   peerService() {
     return {
       definition: peerServiceDefinition(),
@@ -128,7 +134,7 @@ class GrpcPeers implements GrpcPeerTransport {
   close(): Promise<void> {
     this.#closed = true;
     this.#book.close();
-    for (const session of this.#sessions) session.end('this node closes');
+    for (const session of this.#sessions.keys()) session.end('this node closes');
     return Promise.resolve();
   }
 
@@ -167,7 +173,7 @@ class GrpcPeers implements GrpcPeerTransport {
       },
       onFatal: (error) => this.#fail(error),
     });
-    this.#sessions.add(session);
+    this.#sessions.set(session, call.getPeer());
     this.#listen(call, session);
     // Streams come as soon as the server listens; before the replica runs nobody could be told.
     if (this.#receiver === null || this.#closed) session.end('this node is not ready');

@@ -8,7 +8,7 @@ import { AdminError } from '../../../protocol/admin.ts';
 import type { AccessGate } from '../../access/access-gate.ts';
 import { outcomeOf } from '../../access/outcome.ts';
 import { BrokerError } from '../../broker-api.ts';
-import { needsOfPage } from '../http-access.ts';
+import { needsOfPage, peerOf } from '../http-access.ts';
 import { API_LIMITS } from '../limits.ts';
 import { type Right, refusalOf } from './callers.ts';
 import { type AnyChange, changeHandlers } from './changes.ts';
@@ -47,7 +47,8 @@ export class PageApi {
   async respond(request: IncomingMessage, response: ServerResponse, url: URL): Promise<void> {
     const { statusCode, body, cookie } = await this.#answer(request, url).catch(
       async (error: unknown) => {
-        await this.#access.pacer.delayFor(error, this.#sources.clock);
+        const failed = { peer: peerOf(request), request: request.headers };
+        await this.#access.pacer.delayFor(error, failed, this.#sources.clock);
         return troubleOf(error);
       },
     );

@@ -1,0 +1,76 @@
+/** Every declared request of the raft port, from another machine and without credentials (ADR-12). */
+import { deepEqual, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { type AccessGate, isOperation } from '../../src/broker/access/access-gate.ts';
+import { judgedReply } from '../../src/broker/access/grpc-asker.ts';
+import { ADMIN_CALLS } from '../../src/protocol/admin.ts';
+import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
+import type { AnyMessage, RequestForm } from '../../src/protocol/requests/define-request.ts';
+import { openBroker } from './broker-fixture.ts';
+
+type Form = RequestForm<AnyMessage, AnyMessage>;
+
+const [BROKER, OUTSIDER] = ['10.0.0.2', '10.0.0.5'];
+const FORMS: readonly Form[] = [...BROKER_CALLS.requests, ...ADMIN_CALLS.requests];
+const ADMINISTRATION = FORMS.filter((form) => isOperation(form.needsOf(emptyRequest(form))));
+/** The administration of version 0.1.0. This list must never grow. */
+const RELEASED =
+  `topicPut topicDelete groupPut clientSeen clientGone resetOffset topicSet add promote remove replace
+  transfer drain undrain snapshot scrub finalizeFeatures unlock rollingRestart`.split(/\s+/);
+
+function emptyRequest({ kind, fields }: Form): AnyMessage {
+  const values = Object.entries(fields).map(([name, { type }]) => [
+    name,
+    type.absent === undefined ? {} : type.absent,
+  ]);
+  return { ...Object.fromEntries(values), kind };
+}
+
+async function refusedKinds(gate: AccessGate, ip: string): Promise<readonly string[]> {
+  gate.recogniseBrokers({ has: async (from) => from === BROKER });
+  const refused: string[] = [];
+  for (const form of FORMS) {
+    const act = async () => ({ kind: 'answer', response: { kind: 'done' } }) as const;
+    const asked = { form, request: emptyRequest(form) };
+    const reply = await judgedReply(gate, gate.askerOf(null, `${ip}:1`), asked, act, String);
+    if (reply.kind === 'failure') refused.push(form.kind);
+  }
+  return refused;
+}
+
+const ALL = ADMINISTRATION.map(({ kind }) => kind);
+
+for (const accessMode of ['off', 'observe'] as const) {
+  test(`${accessMode}: an outsider is refused all administration newer than 0.1.0`, async () => {
+    const { access } = await openBroker({ accessMode });
+    const refused = await refusedKinds(access, OUTSIDER);
+    deepEqual(
+      refused,
+      ALL.filter((kind) => !RELEASED.includes(kind)),
+    );
+    for (const kind of ['userChange', 'accessPut', 'quotaPut', 'topicPurge', 'auditSearch'])
+      ok(refused.includes(kind), kind);
+    for (const ip of [BROKER, '127.0.0.1']) deepEqual(await refusedKinds(access, ip), []);
+  });
+
+  test(`${accessMode}: admin-from brokers closes the rest, but not replication`, async () => {
+    const adminFrom = [{ ip: Uint8Array.of(10, 9, 0, 0), bitCount: 24 }];
+    const { access } = await openBroker({
+      accessMode,
+      gate: { isAdminFromBrokers: true, adminFrom },
+    });
+    deepEqual(await refusedKinds(access, OUTSIDER), ALL);
+    for (const ip of [BROKER, '10.9.0.7']) deepEqual(await refusedKinds(access, ip), []);
+    access.requireNode(access.askerOf(null, `${OUTSIDER}:1`), { kind: 'stream' });
+  });
+}
+
+test("a broker's address does not replace credentials where they are required", async () => {
+  const local = await openBroker({ accessMode: 'local-admin' });
+  deepEqual(await refusedKinds(local.access, BROKER), ALL);
+  const enforced = await openBroker({ accessMode: 'enforce', gate: { isAdminFromBrokers: true } });
+  deepEqual(
+    await refusedKinds(enforced.access, BROKER),
+    FORMS.map(({ kind }) => kind).filter((kind) => kind !== 'join'),
+  );
+});
