@@ -155,7 +155,7 @@ export const HAZARDS: readonly Hazard[] = [
   },
   {
     id: 'H16',
-    what: 'what was compacted is asked for, or taken for a conflict',
+    what: 'a compacted entry is requested, or treated as a conflict',
     scenarios: [
       script('behind-the-base.txt'),
       at(
@@ -208,7 +208,7 @@ export const HAZARDS: readonly Hazard[] = [
   },
   {
     id: 'H19',
-    what: 'applied index apart from derived state',
+    what: 'the applied index and derived state disagree',
     scenarios: [
       stack('H19: nodes die at any step of applying'),
       at(STORE, 'derived/state-machine.test.ts', 'what can be observed equals the plain model'),

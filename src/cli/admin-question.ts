@@ -33,5 +33,5 @@ export interface StaleFlag {
 export function addStaleOption(command: Command): Command {
   return command
     .addOption(brokerGroupOption())
-    .option('--stale', 'also without a leader: what one node knows by itself');
+    .option('--stale', 'show the local view of one node; needs no leader');
 }

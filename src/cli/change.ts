@@ -80,16 +80,16 @@ export function addChangeOptions(command: Command): Command {
     .option('--if-plan <hash>', 'only if the plan is still the one with this hash')
     .option(
       '--wait [duration]',
-      'until it is done (that is the default; 5m, or as given)',
+      'wait this long for completion (default: 5m)',
       parseWait,
     )
-    .option('--no-wait', 'return when it has begun')
+    .option('--no-wait', 'return once the change has started')
     .addOption(
-      new Option('--allow <risk>', 'take a risk that a check names')
+      new Option('--allow <risk>', 'accept a risk reported by a check')
         .choices(ALLOWANCES)
         .argParser(collectedRisk),
     )
-    .option('--steal', 'take the operator lock from whoever holds it');
+    .option('--steal', 'take over the lock of another operator');
 }
 
 export function brokerGroupOption(): Option {

@@ -22,16 +22,16 @@ export type CliExit = (typeof CLI_EXIT)[keyof typeof CLI_EXIT];
 
 /** For help and docs. */
 export const EXIT_MEANINGS: readonly (readonly [CliExit, string])[] = [
-  [CLI_EXIT.ok, 'done, or already so'],
+  [CLI_EXIT.ok, 'done, or nothing to do'],
   [CLI_EXIT.failure, 'failure'],
   [CLI_EXIT.usage, 'wrong usage'],
   [CLI_EXIT.notFound, 'not found'],
   [CLI_EXIT.refused, 'refused by a check; nothing was changed'],
-  [CLI_EXIT.unknown, 'unreachable or out of time: whether a write took effect is unknown'],
-  [CLI_EXIT.pending, 'begun and not finished in time: the same command goes on'],
+  [CLI_EXIT.unknown, 'unreachable or timed out: whether a write took effect is unknown'],
+  [CLI_EXIT.pending, 'started but not finished in time; rerun the command to resume'],
   [CLI_EXIT.unhealthy, 'unhealthy or damaged'],
   [CLI_EXIT.conflict, 'the membership or plan has changed; nothing was changed'],
   [CLI_EXIT.declined, 'declined by the user'],
-  [CLI_EXIT.unavailable, 'no leader, or nobody there; nothing was changed'],
+  [CLI_EXIT.unavailable, 'no leader, or no node reachable; nothing was changed'],
   [CLI_EXIT.interrupted, 'interrupted'],
 ];

@@ -109,7 +109,7 @@ export async function buildProgram(
     .configureHelp({ showGlobalOptions: true })
     .showHelpAfterError('(--help shows what there is)')
     .addOption(
-      new Option('-o, --output <form>', 'form of the result')
+      new Option('-o, --output <form>', 'output format')
         .choices(['table', 'json'])
         .default('table'),
     )
@@ -122,7 +122,7 @@ export async function buildProgram(
       '--credentials <file>',
       'access key and secret, token, or client certificate (or MQ_RAFT_CREDENTIALS)',
     )
-    .option('--timeout <duration>', 'of a request: 500ms, 5s, 2m (default: 5s)', parseDurationMs)
+    .option('--timeout <duration>', 'timeout of each request: 500ms, 5s, 2m (default: 5s)', parseDurationMs)
     .addHelpText('after', PROGRAM_HELP);
   const added = (await loadCommands(firstArgument)).flatMap(({ heading, add }) =>
     inGroup(heading, [add(program, run, runCli)].flat()),

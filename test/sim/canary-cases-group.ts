@@ -59,7 +59,7 @@ export const MEMBERSHIP_CASES: readonly Canary[] = [
   },
   {
     id: 'C38',
-    bug: 'What a removed voter acknowledges still counts',
+    bug: 'Acknowledgements from a removed voter still count',
     hazard: 'H20',
     bugs: withRules({
       forgetsRemovedPeers: () => false,
@@ -99,7 +99,7 @@ export const IDENTITY_CASES: readonly Canary[] = [
   },
   {
     id: 'C23',
-    bug: 'An older copy of a directory is taken for the directory',
+    bug: 'An older copy of a directory is accepted as current',
     hazard: 'H23',
     bugs: { ...NO_BUGS, identity: 'oldImageAccepted' },
     witnesses: [

@@ -108,7 +108,7 @@ export const ELECTION_CASES: readonly Canary[] = [
   },
   {
     id: 'C30',
-    bug: 'Heartbeats keep a leader in place whose disk is stalled',
+    bug: 'Heartbeats keep a leader with a stalled disk in office',
     hazard: 'H11',
     bugs: withRules({ stalledLeaderStepsDown: () => false }),
     witnesses: [{ muted: [], foundBy: ['L8'], profile: 'slow-disk-3', seedCountMax: 20 }],
@@ -122,14 +122,14 @@ export const ELECTION_CASES: readonly Canary[] = [
   },
   {
     id: 'C34',
-    bug: 'The log of a candidate is judged before its term, which is then not taken over',
+    bug: 'A voter checks the log of a candidate first and fails to adopt its term',
     hazard: 'H12',
     bugs: withRules({ adoptsTermOfStaleCandidate: () => false }),
     witnesses: [{ muted: [], foundBy: ['N7'], profile: 'churn-3', seedCountMax: 50 }],
   },
   {
     id: 'C39',
-    bug: 'Leadership is handed to whoever was named, however far behind it is',
+    bug: 'Leadership is transferred regardless of how far the target lags',
     hazard: 'H11',
     bugs: withRules({ mayHandOverTo: () => true }),
     witnesses: [{ muted: [], foundBy: ['L9'], profile: 'transfers-3', seedCountMax: 50 }],
@@ -154,7 +154,7 @@ export const LOG_CASES: readonly Canary[] = [
   },
   {
     id: 'C5',
-    bug: 'Every append cuts what the follower has from its first entry on, conflict or not',
+    bug: 'Every append truncates the log of the follower, even without a conflict',
     hazard: 'H13',
     bugs: withRules({
       cutFrom: (log, incoming) => {

@@ -109,7 +109,7 @@ export const STACK_CANARIES: readonly StackCanary[] = [
   },
   {
     id: 'C10',
-    bug: 'Rot is taken for a torn tail and cut',
+    bug: 'Corruption is treated as a torn tail and cut',
     bugs: storeRules({
       decideRecovery: ({ stop, remains }) =>
         stop === null
@@ -120,7 +120,7 @@ export const STACK_CANARIES: readonly StackCanary[] = [
   },
   {
     id: 'C11',
-    bug: 'A failed sync is taken for a good one',
+    bug: 'A failed sync is treated as successful',
     bugs: { ...NO_BUGS, ignoresSyncErrors: true },
     witnesses: [witness('disk', ['N1', 'N6', 'F1'], 1)],
   },
@@ -181,7 +181,7 @@ export const STACK_CANARIES: readonly StackCanary[] = [
   },
   {
     id: 'C36',
-    bug: 'Clients see what is written and not committed',
+    bug: 'Clients see uncommitted entries',
     bugs: { ...NO_BUGS, wrapLog: remembersWrites, wrapGateway: showsUncommitted },
     witnesses: [witness('crash', ['A5'], 1)],
   },
@@ -223,7 +223,7 @@ export const STACK_CANARIES: readonly StackCanary[] = [
   },
   {
     id: 'delivers-twice',
-    bug: 'A leader delivers again what it has delivered at its time',
+    bug: 'A leader delivers a delayed message twice',
     bugs: { ...NO_BUGS, wrapReplica: deliversTwice },
     witnesses: [witness('reminders', ['A9'], 1)],
   },
@@ -250,7 +250,7 @@ export const STACK_CANARIES: readonly StackCanary[] = [
   },
   {
     id: 'takes-unconsumed',
-    bug: 'Retention takes by size what nobody has consumed',
+    bug: 'Retention by size deletes unconsumed messages',
     bugs: { ...NO_BUGS, wrapLimits: () => ({ ageMsMax: 0, sizeBytesMax: null }) },
     // The consumers wait for what is gone before the log is looked at.
     witnesses: [witness('retention', ['L1'], 1), witness('retention', ['A1'], 1, ['L1'])],
@@ -263,7 +263,7 @@ export const STACK_CANARIES: readonly StackCanary[] = [
   },
   {
     id: 'unlinks-first',
-    bug: 'Files go before the base is durable that says so (H8)',
+    bug: 'Segments are deleted before the new base is durable (H8)',
     bugs: storeRules({ orderOfCompaction: (swapsBase, unlinks) => [...unlinks, swapsBase] }),
     witnesses: [witness('retention', ['F1', 'I3'], 7)],
   },

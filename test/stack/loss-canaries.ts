@@ -28,7 +28,7 @@ export const LOSS_CANARIES: readonly StackCanary[] = [
   },
   {
     id: 'bound-of-half',
-    bug: 'The time in which something may have been lost is told too short',
+    bug: 'A recovery understates the period of possible loss',
     bugs: {
       ...NO_BUGS,
       wrapSurvivor: ({ traffic, ...survivor }) => {
@@ -41,7 +41,7 @@ export const LOSS_CANARIES: readonly StackCanary[] = [
   },
   {
     id: 'old-members-stay',
-    bug: 'Who was lost is a member of the recovered group',
+    bug: 'A lost node stays a member of the recovered group',
     bugs: {
       ...NO_BUGS,
       wrapTask: (task, plan) => ({ ...task, membership: membershipAsWas(plan) }),
@@ -59,7 +59,7 @@ export const LOSS_CANARIES: readonly StackCanary[] = [
   },
   {
     id: 'log-cut',
-    bug: 'A recovery counts as proven, and so as kept, only what it can prove, and says nothing of the rest',
+    bug: 'A recovery reports only proven entries as kept and omits the rest',
     bugs: {
       ...NO_BUGS,
       wrapSurvivor: (survivor) => ({

@@ -35,19 +35,19 @@ export const MEMBERSHIP_CANARIES: readonly StackCanary[] = [
   },
   {
     id: 'removed-decides',
-    bug: 'Whoever was removed last still belongs to those who decide',
+    bug: 'The last removed node still counts towards the quorum',
     bugs: { ...NO_BUGS, coreRules: { decidingSets: countsRemoved } },
     witnesses: [witness('membership-calm', ['L1', 'L2', 'L3', 'M4'], 3)],
   },
   {
     id: 'lock-for-all',
-    bug: 'An operation takes the lock from whoever has it',
+    bug: 'An operation takes a lock that another one holds',
     bugs: { ...NO_BUGS, wrapAdminReplica: takesAnyLock },
     witnesses: [witness('membership-calm', ['M1'], 1)],
   },
   {
     id: 'no-lock',
-    bug: 'An operation writes down that it begins, and takes no lock',
+    bug: 'An operation records its start but takes no lock',
     bugs: { ...NO_BUGS, wrapAdminReplica: takesNoLock },
     witnesses: [witness('membership-calm', ['M1'], 1)],
   },
@@ -65,13 +65,13 @@ export const MEMBERSHIP_CANARIES: readonly StackCanary[] = [
   },
   {
     id: 'all-live',
-    bug: 'Checks take every member for live',
+    bug: 'Checks assume that every member is live',
     bugs: { ...NO_BUGS, wrapAdminReplica: takesAllForLive },
     witnesses: [witness('membership-disk', ['M6', 'L3'], 10)],
   },
   {
     id: 'any-token',
-    bug: 'A token lets in another node than its own',
+    bug: 'A join token admits a different node',
     bugs: { ...NO_BUGS, wrapAdminReplica: takesAnyToken },
     witnesses: [witness('membership-crash', ['M3'], 4)],
   },

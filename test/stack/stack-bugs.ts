@@ -21,7 +21,7 @@ export interface StackBugs {
   /** What a sync of a file comes to. */
   readonly syncFate: (path: string) => SyncFate;
   readonly syncsDirectories: boolean;
-  /** A failed sync is taken for a good one. */
+  /** A failed sync is treated as successful. */
   readonly ignoresSyncErrors: boolean;
   /** A store's uuid is its node's name, and so the same after a wipe. */
   readonly mintsUuidFromName: boolean;

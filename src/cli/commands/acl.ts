@@ -31,8 +31,8 @@ interface RuleOptions extends ResourceOptions, DryRunFlag {
   readonly from?: string;
 }
 
-const PATTERNS = `A name ends with * for all that begin so; * alone is all of them. The
-closest name decides. What one rule allows and another denies is denied.
+const PATTERNS = `A trailing * matches a prefix; * alone matches every name. The most specific
+rule decides. Between equally specific rules, deny wins.
 Actions: pub, sub, create, update, delete, get, list, all.`;
 
 const allow = ruleVerb(
@@ -59,7 +59,7 @@ function ruleVerb(name: string, isDenied: boolean, examples: string): Verb {
     build: (command, run) =>
       void onResource(command)
         .requiredOption('--action <actions>', 'pub,sub or others, or all', parseActions)
-        .option('--from <networks>', 'only from there: 10.0.0.7,10.1.0.0/16')
+        .option('--from <networks>', 'only from these addresses: 10.0.0.7,10.1.0.0/16')
         .option(...DRY_RUN_OPTION)
         .action((options: RuleOptions, self: Command) =>
           run(self, (invocation) => putRule(invocation, options, isDenied), 'write'),
@@ -98,7 +98,7 @@ const explain: Verb = {
   name: 'explain',
   short: null,
   description: 'say what a user may do with something, and by which rule',
-  help: `Exit code 4 when he may not do all that was asked about.
+  help: `Exit code 4 if any of the actions is refused.
 
 Examples:
   mq-raft acl explain --user billing --topic orders
@@ -107,7 +107,7 @@ Examples:
   build: (command, run) =>
     void onResource(command)
       .option('--action <actions>', 'only these (default: all)', parseActions)
-      .option('--from <address>', 'as if asked from there')
+      .option('--from <address>', 'client address to evaluate')
       .action((options: RuleOptions, self: Command) =>
         run(self, (invocation) => explainRule(invocation, options)),
       ),
@@ -126,7 +126,7 @@ Examples:
 };
 
 export function addAclCommand(program: Command, run: Run): readonly Command[] {
-  const description = 'rights: what users may do';
+  const description = 'manage permissions';
   const verbs = [allow, deny, remove, list, explain, report];
   return addNoun(program, { name: 'acl', description, verbs }, run);
 }

@@ -41,8 +41,8 @@ const list: Verb = {
 const verify: Verb = {
   name: 'verify',
   short: null,
-  description: 'check that no record was changed, removed or put in between',
-  help: `Each record has the hash of the one before it. Whoever can write the files can
+  description: 'check that no record was changed, removed or inserted',
+  help: `Each record has the hash of the one before it. Anyone with write access can
 make a new chain: note the last hash elsewhere, and look for it with --has.
 Exit code 8 when something is wrong.
 
@@ -68,8 +68,8 @@ const exportVerb: Verb = {
   build: (command, run) =>
     void command
       .argument('<directory>', 'data directory of a node')
-      .option('--since <time>', 'only later ones', parseTimeMs('--since'))
-      .option('--user <user>', 'only what this one has asked')
+      .option('--since <time>', 'only records after this time', parseTimeMs('--since'))
+      .option('--user <user>', 'only requests of this user')
       .action((directory: string, options: ExportOptions, self: Command) =>
         run(self, (invocation) => exportTrail(invocation, directory, options)),
       ),

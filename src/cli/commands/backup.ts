@@ -30,11 +30,11 @@ interface BackupOptions {
 
 const HELP = `
 Everything that was acknowledged before the command began is in the backup; the
-group goes on meanwhile. It is read from a follower where there is one, and from
-another node when that one is lost. Afterwards every byte is read again.
+group keeps serving. Data is read from a follower if possible, and from another
+node if that one fails. Afterwards every byte is verified.
 
-Cut off, by Ctrl-C or a broken disk: the same command goes on where it was. A
-directory is a backup when MANIFEST.json is in it, and not before.
+After Ctrl-C or a disk failure, rerun the command to resume. A backup is
+complete only when its directory contains MANIFEST.json.
 
 Examples:
   mq-raft backup /backup/2026-11-29
@@ -55,10 +55,10 @@ export function addBackupCommand(program: Command, run: Run): Command {
     .description(
       'copy the committed log and its state, while the group serves, and verify the copy',
     )
-    .argument('<directory>', 'empty, or of a backup that was cut off')
+    .argument('<directory>', 'an empty directory, or that of an interrupted backup')
     .option('--node <id>', 'from this node only, by its id or host:port')
-    .option('--rate <bytes>', 'a second at most: 20M (default: as fast as a node gives)', parseRate)
-    .option('--wait', 'for a leader and for nodes, however long it takes')
+    .option('--rate <bytes>', 'maximum bytes per second: 20M (default: the limit of the node)', parseRate)
+    .option('--wait', 'wait indefinitely for a leader and for nodes')
     .option('--group <id>', 'broker group, where there are several')
     .addHelpText('after', HELP)
     .action((directory: string, options: BackupOptions, command: Command) =>
@@ -66,8 +66,8 @@ export function addBackupCommand(program: Command, run: Run): Command {
     );
   backup
     .command('verify')
-    .description('read every byte of a backup and say whether it is one')
-    .argument('<directory>', 'of a backup')
+    .description('check every byte of a backup')
+    .argument('<directory>', 'backup directory')
     .addHelpText('after', VERIFY_HELP)
     .action((directory: string, _: object, command: Command) =>
       run(command, (invocation) => verify(invocation, plainDirectory(directory))),

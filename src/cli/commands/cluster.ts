@@ -19,7 +19,7 @@ const LEVEL_MAX = 65_535;
 const check: Verb = {
   name: 'check',
   short: 'check',
-  description: 'the doctor: quorum margin, copies, zones, disks, clocks, versions, repairs',
+  description: 'check quorum margin, copies, zones, disks, clocks, versions, repairs',
   help: `Exit code 8 when a check has failed.
 
 Examples:
@@ -51,7 +51,7 @@ const events: Verb = {
           .default(0),
       )
       .addOption(
-        new Option('--count <n>', 'at most so many')
+        new Option('--count <n>', 'maximum number of events')
           .argParser(parseCount('--count', 1, EVENTS_COUNT_MAX))
           .default(EVENTS_COUNT_DEFAULT),
       )
@@ -76,7 +76,7 @@ Examples:
   mq-raft features --finalize 2 --dry-run`,
   build: (command, run) =>
     void addChangeOptions(command)
-      .option('--stale', 'also without a leader: what one node knows by itself')
+      .option('--stale', 'show the local view of one node; needs no leader')
       .option('--finalize <level>', 'raise it', parseCount('--finalize', 1, LEVEL_MAX))
       .action((options: FeaturesOptions, self: Command) =>
         run(
@@ -90,8 +90,8 @@ Examples:
 const unlock: Verb = {
   name: 'unlock',
   short: 'unlock',
-  description: 'give up the operation that is under way; what it has done stays',
-  help: `The operation of somebody else is given up with --steal.
+  description: 'abandon the current operation; completed steps are kept',
+  help: `Use --steal to abandon the operation of another operator.
 
 Examples:
   mq-raft member list

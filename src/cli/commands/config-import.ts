@@ -35,7 +35,7 @@ export const configImportVerb: Verb = {
   name: 'import',
   short: null,
   description: 'make a configuration from a broker.conf or namesrv.conf of RocketMQ',
-  help: `Says of each word what it means here. RocketMQ's own files are left alone.
+  help: `Reports how each key is translated. RocketMQ's own files are left alone.
 
 Examples:
   mq-raft config import /opt/rocketmq/conf/broker.conf --dry-run
@@ -49,7 +49,7 @@ Examples:
       .option('--data-dir <path>', 'where nodes keep their data', '/var/lib/mq-raft')
       .option('--out <file>', 'what is written (default: NODE.yaml or namesrv.yaml)')
       .option('--dry-run', 'print it instead')
-      .option('--overwrite', 'replace a file that is there')
+      .option('--overwrite', 'replace an existing file')
       .action((path: string, options: ImportOptions, self: Command) =>
         run(self, async (invocation) => importFile(invocation, path, options)),
       ),

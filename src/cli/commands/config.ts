@@ -47,7 +47,7 @@ const explain: Verb = {
 const validate: Verb = {
   name: 'validate',
   short: null,
-  description: 'check a configuration file; all problems are told at once, with their lines',
+  description: 'check a configuration file; report all problems with their line numbers',
   help: `Exit code 4 when it has problems.
 
 Examples:
@@ -64,7 +64,7 @@ Examples:
 const show: Verb = {
   name: 'show',
   short: null,
-  description: 'what is in effect with a file and the variables of this shell, and where from',
+  description: 'show the effective settings and their sources',
   help: `Examples:
   mq-raft config show /etc/mq-raft/broker.yaml
   mq-raft config show --server namesrv -o json`,

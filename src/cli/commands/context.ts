@@ -34,7 +34,7 @@ const list: Verb = {
 const use: Verb = {
   name: 'use',
   short: null,
-  description: 'use a context from now on, where nothing else is said',
+  description: 'set the default context',
   help: 'Examples:\n  mq-raft context use prod',
   build: (command, run) =>
     void command
@@ -64,7 +64,7 @@ Examples:
     void command
       .argument('<name>', 'a context')
       .option('--dry-run', 'print the result, and do not save it')
-      .option('--protected', 'destroying needs the typed name, whatever --yes says')
+      .option('--protected', 'destructive commands need the typed name, even with --yes')
       .action((name: string, options: AddOptions, self: Command) =>
         run(self, async (invocation) =>
           addContext(unlessDryRun(invocation, self), name, options, self),
@@ -75,7 +75,7 @@ Examples:
 const remove: Verb = {
   name: 'remove',
   short: null,
-  description: 'forget a context; the cluster knows nothing of it',
+  description: 'remove a context; the cluster is not affected',
   help: 'Examples:\n  mq-raft context remove lab',
   build: (command, run) =>
     void command

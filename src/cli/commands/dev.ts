@@ -29,16 +29,16 @@ export function addDevCommand(program: Command, run: Run): Command {
   return program
     .command('dev')
     .description('run a real cluster on this machine until Ctrl-C')
-    .option('--dir <directory>', 'where everything is kept', './.mq-raft')
+    .option('--dir <directory>', 'data directory', './.mq-raft')
     .option('--nodes <count>', '1, 3 or 5 (default: 3, or what the directory has)', parseNodeCount)
     .option(
       '--groups <count>',
-      'broker groups of so many nodes each (default: 1, or what the directory has)',
+      'number of broker groups (default: 1, or what the directory has)',
       parseCount('--groups', 1, GROUP_COUNT_MAX),
     )
     .option(
       '--base-port <port>',
-      'take all ports from here on (default: the well-known ones)',
+      'use consecutive ports starting at this one (default: the well-known ones)',
       parseCount('--base-port', 1, PORT_MAX - PORT_COUNT_MAX),
     )
     .option('--json', 'print one line of JSON when ready')

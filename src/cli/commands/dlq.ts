@@ -24,7 +24,7 @@ export function addDlqCommand(program: Command, run: Run): Command {
     .command('list')
     .description('list the groups that have dead letters, or the latest ones of a group')
     .argument('[group]', 'consumer group')
-    .option('--limit <n>', 'so many at most', parseCount('--limit', 1, LIST_LIMIT_MAX), LIST_LIMIT)
+    .option('--limit <n>', 'maximum number of results', parseCount('--limit', 1, LIST_LIMIT_MAX), LIST_LIMIT)
     .addOption(brokerGroupOption())
     .addHelpText('after', LIST_HELP)
     .action((group: string | undefined, { limit }: { limit: number }, command: Command) =>
@@ -58,7 +58,7 @@ function addReplay(dlq: Command, run: Run): void {
     .option('--copy-to <topic>', 'send copies to a topic instead, where every group gets them')
     .option(
       '--rate <n>',
-      'so many a second at most',
+      'maximum messages per second',
       parseCount('--rate', 1, RATE_MAX),
       RATE_DEFAULT,
     )

@@ -72,7 +72,7 @@ export function addGroupCommand(program: Command, run: Run): Command {
     .command('delete')
     .description('delete a consumer group with its offsets and its dead letters')
     .argument('<group>', 'consumer group')
-    .option('--dry-run', 'say how much would go, and change nothing')
+    .option('--dry-run', 'show what would be deleted, and change nothing')
     .option('--yes', 'do not ask')
     .addHelpText('after', DELETE_HELP)
     .action((name: string, options: DeleteOptions, command: Command) =>
@@ -80,7 +80,7 @@ export function addGroupCommand(program: Command, run: Run): Command {
     );
   group
     .command('reset-offset')
-    .description('let a consumer group go on at another place of a topic')
+    .description('move a consumer group to another position in a topic')
     .argument('<group>', 'consumer group')
     .requiredOption('--topic <topic>', 'topic that it consumes')
     .requiredOption(
@@ -89,7 +89,7 @@ export function addGroupCommand(program: Command, run: Run): Command {
       parseTarget,
     )
     .option('--queue <n>', 'only this queue', parseCount('--queue', 0, QUEUE_ID_MAX))
-    .option('--dry-run', 'print where each queue would go on, and change nothing')
+    .option('--dry-run', 'print the new offset of each queue, and change nothing')
     .addHelpText('after', HELP)
     .action((name: string, options: ResetOptions, command: Command) =>
       run(command, (invocation) => reset(invocation, name, options), 'write'),
@@ -151,7 +151,7 @@ export function parseDelays(text: string): Delays {
 const BACKOFF_FORMS = '10s for the same wait each time, 5s..2h to double it, or default';
 
 const POLICY_HELP = `
-Push consumers wait for the backoff; a simple consumer says itself how long a
+Push consumers wait for the backoff; a simple consumer chooses how long a
 message stays invisible. By default there are 17 attempts, with RocketMQ's
 delays: 1s 5s 10s 30s, 1 to 10 minutes, 20m 30m 1h 2h.`;
 
@@ -260,8 +260,8 @@ interface DeleteOptions {
 }
 
 const DELETE_HELP = `
-It is refused while the group has consumers. A group of the name that comes
-later begins at the first message of each topic.
+It is refused while the group has consumers. A new group with the same name
+starts at the first message of each topic.
 
 Examples:
   mq-raft group delete old-billing --dry-run
@@ -288,8 +288,8 @@ async function deleteGroup(
 
 const HELP = `
 Messages from there on are delivered as if for the first time, also those that
-were acknowledged. What consumers hold below that place stays theirs until its
-time is over.
+were acknowledged. Deliveries before that position stay in flight until their
+invisible time ends.
 
 Examples:
   mq-raft group reset-offset billing --topic orders --to earliest --dry-run

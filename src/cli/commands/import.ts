@@ -31,14 +31,14 @@ interface ImportOptions {
   readonly group?: string;
 }
 
-const HELP = `Copies topics, consumer groups and messages, follows what arrives there, and
-moves each group to where it is there. It says what to do next:
+const HELP = `Copies topics, consumer groups and messages, keeps copying new messages, and
+carries over the offsets of each group. It prints what to do next:
 
   1. stop the consumers of a group there, start them here; group by group
   2. move the producers, one by one
   3. switch RocketMQ off when nothing is left there
 
-It may be stopped at any time: the same command goes on. More: docs/migration.md
+Stop it at any time, and rerun the command to resume. More: docs/migration.md
 
 With access control there, set ROCKETMQ_ACCESS_KEY and ROCKETMQ_SECRET_KEY.
 
@@ -62,10 +62,10 @@ export function addImportCommand(program: Command, run: Run): Command {
         .default('unconsumed'),
     )
     .option('--rate <number>', 'messages per second at most', parseCount('--rate', 1, RATE_MAX))
-    .option('--once', 'take over what is there, and end')
-    .option('--leave-out-large', 'go on where a message is too large for this cluster')
+    .option('--once', 'copy the existing messages and exit')
+    .option('--leave-out-large', 'skip messages that are too large for this cluster')
     .option('--group <name>', 'broker group that gets the messages, where there are several')
-    .option('--dry-run', 'show what would come, and change nothing')
+    .option('--dry-run', 'show what would be imported, and change nothing')
     .addHelpText('after', `\n${HELP}`)
     .action((addresses: string, options: ImportOptions, self: Command) =>
       run(self, async (invocation) => {

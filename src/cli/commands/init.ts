@@ -54,9 +54,9 @@ Examples:
         '--admin-from <networks>',
         "networks that may administer, besides the brokers' machines",
       )
-      .option('--out <directory>', 'where the files go', '.')
-      .option('--allow-even', 'also an even number of voters')
-      .option('--overwrite', 'replace files that are there')
+      .option('--out <directory>', 'output directory', '.')
+      .option('--allow-even', 'allow an even number of voters')
+      .option('--overwrite', 'replace existing files')
       .option('--dry-run', 'list the files, and write nothing')
       .action((_options, self: Command) =>
         run(self, async (invocation) => init(invocation, self.optsWithGlobals<InitOptions>())),

@@ -32,7 +32,7 @@ export function addDumpOptions(command: Command, run: Run): void {
   command
     .option('--from <index>', 'first entry', parseCount('--from', 1, INDEX_MAX), 1)
     .option('--to <index>', 'last entry', parseCount('--to', 1, INDEX_MAX))
-    .option('--limit <count>', 'print at most so many', parseCount('--limit', 1, INDEX_MAX))
+    .option('--limit <count>', 'maximum number of entries', parseCount('--limit', 1, INDEX_MAX))
     .option('--records', 'print the records of the entries: messages and commands')
     .addOption(new Option('--type <type>', 'entries of one type only').choices(TYPES))
     .option('--topic <name>', 'records of one topic only, and entries that hold some')

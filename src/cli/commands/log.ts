@@ -24,7 +24,7 @@ export function addLogCommand(program: Command, run: Run): Command {
   const log = program
     .command('log')
     .description('inspect the commit log in a directory of a node, offline; changes nothing');
-  const info = addReading(log, 'info', 'show whose log it is, and what a start would do');
+  const info = addReading(log, 'info', 'show the owner of a log and what the next start would do');
   info
     .addHelpText('after', INFO_HELP)
     .action((directory: string, options: LogOptions, command: Command) =>

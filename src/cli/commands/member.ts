@@ -15,7 +15,7 @@ import { addNoun, type Verb } from '../verb.ts';
 const list: Verb = {
   name: 'list',
   short: 'members',
-  description: 'who belongs to the group: roles, stores, addresses, what is under way',
+  description: 'list members with their roles, stores, addresses and pending changes',
   help: `Without a leader, --stale shows what one node knows.
 
 Examples:
@@ -44,7 +44,7 @@ Examples:
     void addChangeOptions(
       nodeArgument(command, 'name of the new node, never used before').requiredOption(
         '--addr <host:port>',
-        'where the others will reach it: what it advertises for raft',
+        'advertised raft address of the new node',
       ),
     ).action((name: string, options: AddOptions, self: Command) =>
       run(
@@ -61,7 +61,7 @@ Examples:
     ),
 };
 
-const SLOW_DISK = 'also where its disk is slow: writes that wait for it become slow';
+const SLOW_DISK = 'allow a slow disk, which can slow writes';
 
 interface PromoteOptions extends ChangeFlags {
   readonly allowEven?: true;
@@ -71,8 +71,8 @@ interface PromoteOptions extends ChangeFlags {
 const promote: Verb = {
   name: 'promote',
   short: 'promote',
-  description: 'make learners that have caught up voters, all of them in one change',
-  help: `Three become five in one joint change, and never are four.
+  description: 'promote caught-up learners to voters in one change',
+  help: `Promoting two learners together avoids an intermediate group of four voters.
 
 Examples:
   mq-raft member promote n4 n5 --dry-run
@@ -83,7 +83,7 @@ Examples:
       nodesArgument(command, 'a learner, or several')
         .option(
           '--allow-even',
-          'also where the number of voters becomes even: one more to agree, none more to lose',
+          'allow an even number of voters, which adds no fault tolerance',
         )
         .option('--allow-slow-disk', SLOW_DISK),
     ).action((names: readonly string[], options: PromoteOptions, self: Command) =>
@@ -112,7 +112,7 @@ interface RemoveOptions extends ChangeFlags {
 const remove: Verb = {
   name: 'remove',
   short: 'remove',
-  description: 'remove members for ever, in one change; a leader hands over first',
+  description: 'remove members permanently, in one change; a leader hands over first',
   help: `A name is never used again, and its directory must be wiped before the machine
 serves another node. A dead member is better replaced:
 mq-raft member replace OLD NEW
@@ -123,9 +123,9 @@ Examples:
   build: (command, run) =>
     void addChangeOptions(
       nodesArgument(command, 'a member, or several')
-        .option('--force-below-3', 'also where fewer than three voters are left')
-        .option('--allow-less-tolerance', 'also where fewer failures are survived afterwards')
-        .option('--allow-even', 'also where the number of voters becomes even'),
+        .option('--force-below-3', 'allow fewer than three voters')
+        .option('--allow-less-tolerance', 'allow the group to tolerate fewer failures')
+        .option('--allow-even', 'allow an even number of voters'),
     ).action((names: readonly string[], options: RemoveOptions, self: Command) =>
       run(
         self,
@@ -160,18 +160,18 @@ const replace: Verb = {
   short: 'replace',
   description: 'replace a member: learner, catch up, one joint change; can be resumed',
   help: `Adds NEW, prints the line to run on its machine, waits until it has the log, and
-exchanges the two in one change. Interrupted anywhere, the same command goes on.
-A member that works is replaced with --planned.
+exchanges the two in one change. If interrupted, rerun the command to resume.
+Use --planned to replace a healthy member.
 
 Examples:
   mq-raft member replace n3 n4 --addr 10.0.0.4:10912 --dry-run
   mq-raft member replace n3 n4 --addr 10.0.0.4:10912 --yes`,
   build: (command, run) =>
     void addChangeOptions(
-      nodeArgument(command, 'the member that goes')
-        .argument('<new>', 'name of the node that comes, never used before')
+      nodeArgument(command, 'the member to replace')
+        .argument('<new>', 'name of the new node, never used before')
         .option('--addr <host:port>', 'where the others will reach NEW, unless it was added before')
-        .option('--planned', 'also a member that works')
+        .option('--planned', 'allow replacing a healthy member')
         .option('--allow-slow-disk', SLOW_DISK),
     ).action((old: string, name: string, options: ReplaceOptions, self: Command) =>
       run(
@@ -204,13 +204,13 @@ interface TransferOptions extends ChangeFlags {
 const transfer: Verb = {
   name: 'transfer',
   short: 'transfer',
-  description: 'hand leadership over, to the fittest or to the one that is named',
+  description: 'transfer leadership to the named node or the best candidate',
   help: `Examples:
   mq-raft member transfer
   mq-raft member transfer n2`,
   build: (command, run) =>
     void addChangeOptions(
-      command.argument('[node]', 'who is to lead').option('--to <node>', 'the same'),
+      command.argument('[node]', 'the new leader').option('--to <node>', 'the same'),
     ).action((node: string | undefined, options: TransferOptions, self: Command) =>
       run(
         self,
@@ -227,7 +227,7 @@ const transfer: Verb = {
 const catchup: Verb = {
   name: 'catchup',
   short: 'catchup',
-  description: 'how far a learner is: what is missing, at which rate, how long still',
+  description: 'show the progress of a learner: lag, rate and time remaining',
   help: `Exit code 0 when it has caught up, 7 when not yet.
 
 Examples:
@@ -240,7 +240,7 @@ Examples:
 };
 
 export function addMemberCommand(program: Command, run: Run): readonly Command[] {
-  const description = 'who belongs to the group: list, add, promote, remove, replace';
+  const description = 'manage group members: list, add, promote, remove, replace';
   const verbs = [list, add, promote, remove, replace, transfer, catchup];
   return addNoun(program, { name: 'member', description, verbs }, run);
 }

@@ -75,7 +75,7 @@ function searching(command: Command, limit: number): Command {
     .option('--key <key>', 'match the keys only')
     .option('--time <range>', 'stored in FROM..TO, or since FROM: dates, or ages such as 2h')
     .option('--topic <topic>', 'look in this topic only')
-    .option('--limit <n>', 'so many at most', parseCount('--limit', 1, FOUND_MAX), limit);
+    .option('--limit <n>', 'maximum number of results', parseCount('--limit', 1, FOUND_MAX), limit);
 }
 
 function parseScan(text: string): number {
@@ -202,7 +202,7 @@ async function search(
     exit,
     what: `No message has the ${by} ${printable(id)}`,
     why: /\s/.test(id)
-      ? 'a blank separates two keys: look for one of them'
+      ? 'a space separates two keys: look for one of them'
       : 'it was never stored, is older than the log, or has another key',
     todo: hints.length === 0 ? null : hints.join('; '),
   });

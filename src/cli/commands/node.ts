@@ -21,13 +21,13 @@ import { nodeArgument, nodeIdOf } from './member.ts';
 const status: Verb = {
   name: 'status',
   short: null,
-  description: 'what nodes say of themselves: state, log, disk, sync times; needs no leader',
+  description: 'show node state, log, disk and sync times; needs no leader',
   help: `Examples:
   mq-raft node status
   mq-raft node status n2 -o json`,
   build: (command, run) =>
     void command
-      .argument('[node]', 'one of them; all by default')
+      .argument('[node]', 'a node (default: all)')
       .addOption(brokerGroupOption())
       .action((name: string | undefined, _options, self: Command) =>
         run(self, (invocation) => showNodes(invocation, name ?? null, () => true)),
@@ -37,17 +37,17 @@ const status: Verb = {
 const repair: Verb = {
   name: 'repair',
   short: 'repair',
-  description: 'which nodes repair their log, and how far they are; needs no leader',
+  description: 'show the progress of log repairs; needs no leader',
   help: `A node repairs its log by itself when it finds damage at its start.
-Exit code 8 while one does.
+Exit code 8 while a repair is running.
 
 Examples:
   mq-raft node repair --status
   mq-raft repair n3 --status`,
   build: (command, run) =>
     void command
-      .argument('[node]', 'one of them; all by default')
-      .option('--status', 'show it (there is nothing else to do)')
+      .argument('[node]', 'a node (default: all)')
+      .option('--status', 'show progress (the default)')
       .addOption(brokerGroupOption())
       .action((name: string | undefined, _options, self: Command) =>
         run(self, (invocation) => showRepairs(invocation, name ?? null)),
@@ -56,10 +56,10 @@ Examples:
 
 const drain = changeVerb(
   'drain',
-  'hand leadership over, lead no more, and wait until clients are elsewhere: before a restart',
-  `The routes that clients are given name the node no more until undrain. They
-renew them every 30 s; it serves on meanwhile. After a minute it waits no more,
-and says how many are left. --no-wait returns when it is drained.
+  'move leadership and clients off a node before a restart',
+  `Routes omit the node until undrain. Clients refresh routes every 30 s, and the
+node keeps serving meanwhile. After a minute the command stops waiting and
+reports how many clients remain. --no-wait does not wait for clients.
 
 Examples:
   mq-raft node drain n1

@@ -39,14 +39,13 @@ const HELP = `
 For a group whose nodes all refuse to start because the same entries are damaged
 on every one of them. Give the directory of every member that is left, and name
 with --lost those that will never come back. Without --execute nothing is
-changed: it says whether the entries are lost, what goes with them, and what of
-it which consumer group has not consumed.
+changed: it reports whether the entries are lost, which messages would be
+dropped, and how many of those each consumer group has not consumed.
 
-With --execute one directory goes on alone, under another cluster id, with a log
-that begins behind the loss. It needs a whole snapshot at or behind the last of
-the entries. What goes and can be read is written to a file first, one JSON
-object a line, to be looked at and sent again. The other members are never
-started again; add new ones under new names.
+With --execute, one directory becomes a group of one with a new cluster id, and
+its log starts after the loss. This needs an intact snapshot at or after the
+last lost entry. Readable dropped messages are first exported as JSON lines.
+Never start the other members again; add new ones under new ids.
 
 A database that does not fit into the directory for temporary files needs
 TMPDIR to name another one.
@@ -61,20 +60,20 @@ const parseLostAt = parseTimeMs('--lost-at');
 export function addRecoverCommand(program: Command, run: Run): Command {
   return program
     .command('recover')
-    .description('whether damaged entries are lost for good, offline, and going on without them')
-    .argument('<dir...>', 'directories of nodes that are left; none of them may run')
+    .description('continue without entries that are damaged on every node, offline')
+    .argument('<dir...>', 'directories of the surviving nodes, which must be stopped')
     .requiredOption('--accept-loss <range>', 'first and last entry, as 1200-1203', parseRange)
     .option('--lost <nodes>', 'members that never come back: n2,n3', (text) => text.split(','))
     .option('--lost-at <time>', 'when they were lost, as 2026-11-20T10:03:00Z', parseLostAt)
     .option('--new-cluster-id <id>', 'instead of the old one with -r1')
     .option(
       '--addr <host:port>',
-      'of the node that goes on, if no entry left says it',
+      'address of the surviving node, if the log does not contain it',
       parseAddress,
     )
     .addOption(new Option('--dry-run', 'print the plan only (the default)').conflicts('execute'))
     .option('--execute', 'do it')
-    .option('--confirm <words>', 'what would be typed: the group and the number')
+    .option('--confirm <words>', 'confirmation text: the group id and the message count')
     .addHelpText('after', HELP)
     .action((names: readonly string[], options: RecoverOptions, self: Command) => {
       const work = (invocation: Invocation) => recover(invocation, names, options);

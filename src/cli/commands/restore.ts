@@ -21,11 +21,10 @@ interface RestoreOptions {
 }
 
 const HELP = `
-Makes a new cluster: with an id of its own, stores of its own, and members with
-names that the old one never used. Its log is that of the backup, byte for byte:
-messages, offsets of queues and consumers, topics, groups, and what was sent
-already and would be recognised if it were sent again. Old and new never take
-each other for members, also while both run.
+Creates a cluster with a new id, new stores and new node ids. Its log is
+identical to the backup, so messages, offsets, topics, groups and the
+de-duplication window are preserved. The old and new clusters can run side by
+side; they refuse connections from each other.
 
 Every member gets a directory below --to; bring each to its machine before it is
 started for the first time, and start no member with an empty one. Or make each

@@ -20,10 +20,10 @@ export const rollingRestart: Verb = {
 restart its process, wait until the group is whole again, undrain it. The leader
 comes last.
 
-Without --command it says when to restart a process, and notices that by itself.
-The command is run as it stands, without a shell: blanks divide words, {node}
-is the name of the node, {host} the host of its raft address. When it is
-interrupted it says with which --since it goes on.
+Without --command, you are prompted to restart each process yourself.
+The command is split at spaces and run without a shell. {node} expands to the
+node id, and {host} to the host of its raft address. An interrupted run prints
+the --since option that resumes it.
 
 Examples:
   mq-raft rolling-restart --plan
@@ -33,10 +33,10 @@ Examples:
     void command
       .option('--plan', 'print the steps, and restart nothing')
       .addOption(new Option('--dry-run', 'the same as --plan').implies({ plan: true }))
-      .option('--command <words>', 'what restarts the process of a node', parseCommand)
+      .option('--command <words>', 'command that restarts a broker process', parseCommand)
       .option(
         '--since <time>',
-        'go on: processes that started later are done',
+        'resume: skip processes started after this time',
         parseTimeMs('--since'),
       )
       .addOption(brokerGroupOption())

@@ -59,7 +59,7 @@ export function addSendCommand(program: Command, run: Run): Command {
       '--files <files...>',
       'instead of a body: each file is a message, or is split by --each',
     )
-    .option('--key <key>', 'index key, may be repeated; a blank separates two keys', collected, [])
+    .option('--key <key>', 'index key, may be repeated; a space separates two keys', collected, [])
     .option('--tag <tag>', 'tag that consumers can filter by')
     .option('--property <name=value>', 'property, may be repeated', collected, [])
     .option('--message-group <name>', 'consumed in order with the others of this name')
@@ -68,8 +68,8 @@ export function addSendCommand(program: Command, run: Run): Command {
       'consumers get the highest first',
       parseCount('--priority', 0, PRIORITY_MAX),
     )
-    .option('--deliver <when>', 'not before: in 10m, or at a time', parseDelivery)
-    .option('--text', "the body is text, also '-' and '@file'")
+    .option('--deliver <when>', 'delivery delay, such as 10m, or a time', parseDelivery)
+    .option('--text', "take the body literally, even '-' and '@file'")
     .addOption(
       new Option('--each <part>', 'of @FILE or -: each line is a message, or a JSON object')
         .choices(['line', 'json'])
@@ -81,10 +81,10 @@ export function addSendCommand(program: Command, run: Run): Command {
       'pad the body to this size',
       parseSizeBytes('--size', 1, BODY_SIZE_BYTES_MAX),
     )
-    .option('--rate <n>', 'messages a second at most', parseCount('--rate', 1, RATE_MAX))
+    .option('--rate <n>', 'maximum messages per second', parseCount('--rate', 1, RATE_MAX))
     .option(
       '--in-flight <n>',
-      'of many: messages under way at once (default: 64, in a message group 1)',
+      'concurrent sends (default: 64, in a message group 1)',
       parseCount('--in-flight', 1, IN_FLIGHT_MAX),
     )
     .option('--dry-run', 'read and count the messages, and send nothing')

@@ -15,7 +15,7 @@ export const statusVerb: Verb = {
   name: 'status',
   short: 'status',
   description: 'show the nodes: roles, log positions, lag, disk',
-  help: `lag: entries that the leader has and the disk of this node has not.
+  help: `lag: entries of the leader that are not yet on the disk of this node.
 Exit code 8 while a group has no leader, 6 when no node answers at all.
 
 Examples:

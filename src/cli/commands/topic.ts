@@ -32,7 +32,7 @@ export function addTopicCommand(program: Command, run: Run): Command {
   const topic = program.command('topic').description('create and inspect topics');
   topic
     .command('create')
-    .description('create a topic; one that exists already is left as it is or gets more queues')
+    .description('create a topic, or add queues to an existing one')
     .argument('<name>', 'name of the topic')
     .option(
       '--queues <count>',
@@ -66,9 +66,9 @@ export function addTopicCommand(program: Command, run: Run): Command {
     );
   topic
     .command('delete')
-    .description('delete a topic with its messages, also those that nobody has consumed')
+    .description('delete a topic and all its messages, consumed or not')
     .argument('<name>', 'name of the topic')
-    .option('--dry-run', 'say how much would go, and change nothing')
+    .option('--dry-run', 'show what would be deleted, and change nothing')
     .option('--yes', 'do not ask')
     .addHelpText('after', DELETE_HELP)
     .action((name: string, options: DeleteOptions, command: Command) =>
@@ -92,7 +92,7 @@ function addTopicSet(topic: Command, run: Run): void {
     .addOption(
       new Option(
         '--retention <duration>',
-        'keep its messages exactly so long: sets minimum and maximum',
+        'keep messages exactly this long: sets minimum and maximum',
       )
         .argParser(parseKeptMs('--retention'))
         .conflicts(['minRetention', 'maxRetention']),
@@ -104,12 +104,12 @@ function addTopicSet(topic: Command, run: Run): void {
     )
     .option(
       '--min-retention <duration>',
-      'keep its messages at least so long, whatever the group says: 30d, 12h; 0 for no minimum',
+      'keep messages at least this long, overriding broker retention: 30d, 12h; 0 for no minimum',
       parseKeptMs('--min-retention'),
     )
     .option(
       '--lite-expiry <duration>',
-      'give up a lite topic that gets no message for so long, read or not: 15m to 30d; 0 for never',
+      'expire a lite topic after this long without a message, read or not: 15m to 30d; 0 for never',
       parseKeptMs('--lite-expiry'),
     )
     .addOption(typeOption())
@@ -126,8 +126,8 @@ interface DeleteOptions {
 }
 
 const DELETE_HELP = `
-Delayed messages that wait for their time go with it. Clients that go on sending
-are refused, or make the topic anew where --auto-create-topics is set.
+Waiting delayed messages are deleted too. Later sends are refused, or recreate
+the topic if --auto-create-topics is set.
 
 Examples:
   mq-raft topic delete old-orders --dry-run

@@ -36,10 +36,10 @@ export function addTransactionCommand(program: Command, run: Run): Command {
     .description('messages that wait for the decision of their producer');
   transaction
     .command('list')
-    .description('list transactions without a decision, those for an operator first')
+    .description('list undecided transactions, parked ones first')
     .option('--topic <topic>', 'only of this topic')
     .option('--parked', 'only those whose producers are not asked any more')
-    .option('--max <n>', 'so many at most', parseCount('--max', 1, LISTED_MAX), LISTED_DEFAULT)
+    .option('--max <n>', 'maximum number of results', parseCount('--max', 1, LISTED_MAX), LISTED_DEFAULT)
     .addHelpText('after', LIST_HELP)
     .action((options: ListOptions, command: Command) =>
       run(command, (invocation) => list(invocation, options)),
@@ -78,8 +78,8 @@ export function addTransactionCommand(program: Command, run: Run): Command {
 const ID = 'id of the transaction or of its message, or a key of the message';
 
 const DECISIONS: readonly (readonly [Decision, string])[] = [
-  ['commit', 'deliver the message, in place of its producer'],
-  ['rollback', 'deliver the message to nobody, in place of its producer'],
+  ['commit', 'commit the message on behalf of its producer'],
+  ['rollback', 'discard the message on behalf of its producer'],
 ];
 
 const LIST_HELP = `
@@ -93,7 +93,7 @@ Examples:
 function decideHelp(decision: Decision): string {
   return `
 The first decision stands: a producer that says something else later is told so.
-Look first into the database of the application, whose answer this is.
+Check the outcome in the database of the application first.
 
 Examples:
   mq-raft transaction ${decision} order-7 --dry-run

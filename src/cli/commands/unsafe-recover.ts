@@ -31,13 +31,13 @@ interface RecoverOptions {
 }
 
 const HELP = `
-For a group whose majority is gone for good, and only then: what the lost have
-acknowledged and no survivor holds is lost. Give every directory that is left.
+Use this only if the majority is permanently gone. Acknowledged messages that no
+survivor holds are lost. Pass every remaining directory.
 Without --execute nothing is changed.
 
-The lost must never be started again: together they still are a majority of the
-old group. The survivor gets another cluster id, so that neither takes the other
-for a member; put it into its configuration. Add new members under new names.
+Never start the lost nodes again: together they are still a majority of the old
+group. The survivor gets a new cluster id, which keeps the two apart; set it in
+its configuration. Add new members under new ids.
 
 Examples:
   mq-raft unsafe-recover /var/lib/mq-raft/n1
@@ -48,13 +48,13 @@ const parseLostAt = parseTimeMs('--lost-at');
 export function addUnsafeRecoverCommand(program: Command, run: Run): Command {
   return program
     .command('unsafe-recover')
-    .description('go on after a majority was lost, offline, with a bound of what is lost')
-    .argument('<dir...>', 'directories of nodes that are left; none of them may run')
+    .description('recover from a lost majority and estimate the loss, offline')
+    .argument('<dir...>', 'directories of the surviving nodes, which must be stopped')
     .option('--lost-at <time>', 'when the others were lost, as 2026-11-20T10:03:00Z', parseLostAt)
     .option('--new-cluster-id <id>', 'instead of the old one with -r1')
     .addOption(new Option('--dry-run', 'print the plan only (the default)').conflicts('execute'))
     .option('--execute', 'do it')
-    .option('--confirm <words>', 'what would be typed: the group and the number')
+    .option('--confirm <words>', 'confirmation text: the group id and the message count')
     .addHelpText('after', HELP)
     .action((names: readonly string[], options: RecoverOptions, self: Command) => {
       const work = (invocation: Invocation) => recover(invocation, names, options);

@@ -57,8 +57,8 @@ const set: Verb = {
       .argument('<user>', 'name of a user')
       .option('--super', 'may do everything')
       .option('--normal', 'may do what rules allow')
-      .option('--enable', 'is let in')
-      .option('--disable', 'is refused; its rules stay')
+      .option('--enable', 'enable the user')
+      .option('--disable', 'disable the user and keep its rules')
       .option(...DRY_RUN_OPTION)
       .action((user: string, options: UserOptions, self: Command) =>
         run(self, (invocation) => change(invocation, user, options), 'write'),
@@ -133,7 +133,7 @@ const remove: Verb = {
 };
 
 export function addUserCommand(program: Command, run: Run): readonly Command[] {
-  const description = 'users: whose clients are let in';
+  const description = 'manage users and their secrets';
   return addNoun(
     program,
     { name: 'user', description, verbs: [add, set, rotate, token, list, remove] },

@@ -29,7 +29,7 @@ export function addVerifyCommand(program: Command, run: Run): Command {
     .description('check the log and state of all replicas, and compare them, while they serve')
     .option(
       '--rate <size>',
-      'of reading, per node and second: 20M, 1G (default: unlimited)',
+      'bytes read per second on each node: 20M, 1G (default: unlimited)',
       rateOf,
     )
     .option('--node <ids>', 'only these: n1,n3', (text) => text.split(','))
@@ -128,11 +128,10 @@ function skipOf(text: string): 'derived' {
 }
 
 const HELP = `
-Asks the leader for a checkpoint, then all nodes at once: each reads its log
-from the device to the end, says what chain and state it had at the checkpoint,
-and derives its state from the log again, into a database beside, to compare the
-rows. Sending and receiving go on. Damage that is found is repaired as always:
-the node ends, and fetches the entries from the others when it starts again.
+The leader appends a checkpoint. Each node then reads its log from the device,
+reports its checksum chain and state at the checkpoint, and rebuilds its state
+in a scratch database to compare the rows. The cluster keeps serving. A node
+that finds damage exits, and repairs its log from its peers at the next start.
 
 Exit code 0 when everything asked for is good and equal, 8 when anything is not,
 or a node does not answer, 6 when none does. Offline: mq-raft log verify.

@@ -42,7 +42,7 @@ const FIRST_TABLES: readonly TableForm[] = [
     ...{ isCompared: false, topicAt: null },
     key: 'index u64',
     value:
-      'index u64, own digest 8 bytes, claimed u8; if it is: header CRC u32, digest 8 bytes, first index u64, SHA-256 32 bytes; the last 16',
+      'index u64, own digest 8 bytes, claimed u8; if claimed: header CRC u32, digest 8 bytes, first index u64, SHA-256 32 bytes; the last 16',
   },
   {
     ...{ letter: TABLE.deletedTopic, name: 'deleted topics', since: 1, snapshot: 'state' },
@@ -55,7 +55,7 @@ const FIRST_TABLES: readonly TableForm[] = [
     ...{ letter: TABLE.repeat, name: 'repeats', since: 1, snapshot: 'state' },
     ...{ isCompared: false, topicAt: null },
     key: 'physical offset u64',
-    value: '`01`: the message came when its id was known in the window',
+    value: '`01`: the id was already in the window when the message was stored',
   },
   {
     ...{ letter: TABLE.group, name: 'groups', since: 1, snapshot: 'state' },
@@ -68,7 +68,7 @@ const FIRST_TABLES: readonly TableForm[] = [
     ...{ isCompared: false, topicAt: null },
     key: '-',
     value:
-      'next u64, newest store time u64, first message at or behind the start of the log u64, highest store time before it u64',
+      'next u64, newest store time u64, first message at or after the start of the log u64, highest store time before it u64',
   },
   {
     ...{ letter: TABLE.meta, name: 'meta', since: 1, snapshot: 'state' },
@@ -95,7 +95,7 @@ const FIRST_TABLES: readonly TableForm[] = [
     ...{ isCompared: true, topicAt: 'first' },
     key: 'topic u32, text group, queue u32, queue offset u64',
     value:
-      'text delivery id, attempt u32, invisible until u64, text client, auto-renew u8, text attempt id, first delivered at u64; since 2, unless they say nothing, the relay: text boot id, and u8 1: suspended',
+      'text delivery id, attempt u32, invisible until u64, text client, auto-renew u8, text attempt id, first delivered at u64; since level 2, omitted when unset: text boot id of the relaying node, then u8 1 if suspended',
   },
   {
     ...{ letter: TABLE.progress, name: 'progress', since: 1, snapshot: 'state' },

@@ -9,14 +9,14 @@ import { encodeCommandRecord } from '../../../src/store/tables/commands.ts';
 import { recordsOf } from '../../../src/store/tables/records.ts';
 import { withOverrides } from './with-overrides.ts';
 
-/** An operation takes the lock from whoever has it, without being told to. */
+/** An operation takes a lock that another one holds, without being told to. */
 export function takesAnyLock(replica: Replica): Replica {
   return withDeeds(hidesLock(replica), (deed) =>
     deed.kind === 'takeLock' ? { ...deed, steal: true } : deed,
   );
 }
 
-/** An operation writes down that it begins, and takes no lock. */
+/** An operation records its start but takes no lock. */
 export function takesNoLock(replica: Replica): Replica {
   return withDeeds(replica, (deed) => (deed.kind === 'takeLock' ? { kind: 'note' } : deed));
 }
@@ -76,7 +76,7 @@ export function forgetsRemoved({ index, membership }: LoggedMembership): LoggedM
   return { index, membership: { ...membership, removed: [] } };
 }
 
-/** Whoever was removed last still belongs to those who decide. */
+/** The last removed node still counts towards the quorum. */
 export function countsRemoved({ voters, outgoing, removed }: Membership): readonly NodeId[][] {
   const last = removed.slice(-1);
   return (outgoing.length === 0 ? [voters] : [voters, outgoing]).map((set) => [...set, ...last]);

@@ -21,7 +21,7 @@ export interface UserPutResult {
 }
 
 export const userPut = defineCommand(userPutFormat, {
-  summary: 'creates a user, who can do nothing without a secret, or changes what he is',
+  summary: 'creates or updates a user; the secret is set separately',
   apply: ({ access }, { user, isSuper, isEnabled, atMs }): UserPutResult => {
     const before = access.user(user);
     const { sealedSecret = '', createdAtMs = atMs } = before ?? {};
@@ -45,7 +45,7 @@ export interface UserChangedResult {
 }
 
 export const userSecretPut = defineCommand(userSecretPutFormat, {
-  summary: 'gives a user another secret, which is sealed',
+  summary: 'sets the encrypted secret of a user',
   apply: ({ access }, { user, sealedSecret }): UserChangedResult => {
     const before = access.user(user);
     if (before !== null) access.put({ ...before, sealedSecret });
@@ -62,7 +62,7 @@ export interface UserDeletedResult {
 }
 
 export const userDelete = defineCommand(userDeleteFormat, {
-  summary: 'removes a user with all his rules',
+  summary: 'removes a user and their rules',
   apply: ({ access }, { user }): UserDeletedResult => ({
     kind: 'userDeleted',
     existed: access.delete(user),
@@ -94,7 +94,7 @@ const accessRulePutFormat = commandFormat(
 );
 
 export const accessRulePut = defineCommand(accessRulePutFormat, {
-  summary: 'allows or denies a user actions, besides those of the rule that is there',
+  summary: 'adds actions to an allow or deny rule of a user',
   apply: ({ access }, { kind: _, ...rule }): UserChangedResult => ({
     kind: 'userChanged',
     existed: access.putRule(rule),
@@ -111,7 +111,7 @@ export interface RulesChangedResult {
 
 export const accessRuleTake = defineCommand(accessRuleTakeFormat, {
   summary:
-    'takes actions out of the rules that a user has for a resource, or with an empty pattern for all',
+    'removes actions from the rules of a user for one resource, or for all if the pattern is empty',
   apply: ({ access }, { actions, ...choice }): RulesChangedResult => ({
     kind: 'rulesChanged',
     ruleCount: access.takeFromRules(choice, actions),

@@ -82,7 +82,7 @@ export interface AdminAppliedResult {
 
 export const admin = defineCommand(adminFormat, {
   summary:
-    'a line of the audit trail and its deed; when the deed is not possible, neither is recorded',
+    'applies an action and records its audit event; if the action is impossible, does neither',
   apply: (tables, command, { index, levelMax }): AdminAppliedResult => {
     const { deed } = command;
     // What follows in the log may be anything. Here the level is known, and with it the program that it takes.

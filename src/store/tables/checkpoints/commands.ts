@@ -46,7 +46,7 @@ export interface CheckpointClaimedResult {
 }
 
 export const checkpointClaim = defineCommand(checkpointClaimFormat, {
-  summary: 'what the leader says of a checkpoint, for all replicas to compare with their own note',
+  summary: 'publishes the checkpoint values of the leader, which each replica compares with its own',
   apply: (tables, command): CheckpointClaimedResult => {
     const isKnown = tables.checkpoints.claim(command);
     return { kind: 'checkpointClaimed', index: command.index, isKnown };

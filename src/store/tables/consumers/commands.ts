@@ -90,7 +90,7 @@ export interface DeliveredResult {
 }
 
 export const deliver = defineCommand(deliverFormat, {
-  summary: 'hands messages to a consumer and hides them from the others of its group',
+  summary: 'hands messages to a consumer and hides them from the rest of its group',
   apply: (tables, command): DeliveredResult => {
     const accepted = command.queues.flatMap((queue) => {
       const topic = topicWithQueue(tables, command.topic, queue.queueId);
@@ -194,7 +194,7 @@ export interface OffsetSavedResult {
 }
 
 export const offsetSave = defineCommand(offsetSaveFormat, {
-  summary: 'sets the offset where a group goes on; its deliveries at or above it are forgotten',
+  summary: 'sets the offset at which a group resumes; its deliveries at or above it are forgotten',
   apply: (tables, command): OffsetSavedResult => {
     const { group, queueId } = command;
     const topic = topicWithQueue(tables, command.topic, queueId);

@@ -30,7 +30,7 @@ export interface QueueResetResult {
 }
 
 export const queueReset = defineCommand(queueResetFormat, {
-  summary: 'sends members that pull to another offset of their queue, or notes that one is there',
+  summary: 'moves pulling members to another queue offset, or records that they reached it',
   apply: (tables, { group, isDone, queues, topic: name }): QueueResetResult => {
     const topic = tables.topics.get(name);
     const rows = tables.of(queueResets);

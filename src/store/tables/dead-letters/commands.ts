@@ -48,7 +48,7 @@ export interface RedeliveredResult {
 
 export const redeliver = defineCommand(redeliverFormat, {
   summary:
-    'a message that became a dead letter, or that members gave back who pull, is given to its group again',
+    'redelivers a message that was dead-lettered or sent back by a pulling consumer',
   apply: (tables, command): RedeliveredResult => {
     const { group, queueId } = command;
     const topicNumber = tables.topics.get(command.topic)?.number ?? null;

@@ -51,7 +51,7 @@ export interface GroupPolicyPutResult {
 
 export const groupPolicyPut = defineCommand(groupPolicyPutFormat, {
   summary:
-    'sets when a group gets a message again that it could not consume, and where its dead letters go',
+    'sets the retry backoff and dead-letter topic of a group',
   apply: (tables, command): GroupPolicyPutResult => {
     return { kind: 'groupPolicyPut', existed: tables.groups.putPolicy(command) };
   },
@@ -75,7 +75,7 @@ export interface GroupDeletedResult {
 }
 
 export const groupDelete = defineCommand(groupDeleteFormat, {
-  summary: 'deletes a consumer group, with or without what it has consumed of each topic',
+  summary: 'deletes a consumer group, with or without its offsets',
   apply: (tables, { group, withOffsets }): GroupDeletedResult => {
     const existed = tables.groups.delete(group);
     tables.of(exclusiveGroups).delete({ group });

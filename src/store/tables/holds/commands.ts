@@ -33,7 +33,7 @@ export interface HeldResult {
 }
 
 export const hold = defineCommand(holdFormat, {
-  summary: 'the message that follows is held: it waits, and is in no queue',
+  summary: 'holds the following message outside any queue',
   apply: (tables, { topic: name, holdKind, dueMs, sizeBytes }, { end }): HeldResult => {
     const topic = tables.topics.get(name);
     assert(topic !== null, 'a held message has a topic', () => ({ topic: name, end }));
@@ -61,7 +61,7 @@ export interface HoldMovedResult {
 }
 
 export const holdMove = defineCommand(holdMoveFormat, {
-  summary: 'a held message is the one that follows: the log may lose the place where it lay',
+  summary: 'moves a held message to the following copy, so that the original can expire',
   apply: (tables, { topic, holdId }, { end }): HoldMovedResult => {
     const number = tables.topics.get(topic)?.number ?? null;
     const found = number === null ? null : tables.holds.get(number, holdId);
@@ -86,7 +86,7 @@ export interface HoldPostponedResult {
 }
 
 export const holdPostpone = defineCommand(holdPostponeFormat, {
-  summary: 'a held message waits until another time; how often is counted',
+  summary: 'sets a new due time for a held message and counts the postponement',
   apply: (tables, { topic, holdId, dueMs }): HoldPostponedResult => {
     const number = tables.topics.get(topic)?.number ?? null;
     const found = number === null ? null : tables.holds.get(number, holdId);
@@ -116,7 +116,7 @@ export interface HoldParkedResult {
 }
 
 export const holdPark = defineCommand(holdParkFormat, {
-  summary: 'nobody asks the producer of a held message any more: an operator may decide',
+  summary: 'stops the transaction checks of a held message and leaves it to an operator',
   apply: (tables, { topic, holdId, atMs }): HoldParkedResult => {
     const number = tables.topics.get(topic)?.number ?? null;
     const found = number === null ? null : tables.holds.get(number, holdId);
@@ -151,7 +151,7 @@ export interface HoldsEndedResult {
 }
 
 export const holdEnd = defineCommand(holdEndFormat, {
-  summary: 'held messages wait no more: what is to be delivered is in the same entry',
+  summary: 'ends holds; any messages to deliver are in the same entry',
   apply: (tables, { topic, holds, outcome, knownUntilMs }): HoldsEndedResult => {
     const number = tables.topics.get(topic)?.number ?? null;
     const before = holds.map(({ holdId }) => {

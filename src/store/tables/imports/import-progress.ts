@@ -44,7 +44,7 @@ export interface ImportAdvancedResult {
 
 export const importAdvance = defineCommand(importAdvanceFormat, {
   summary:
-    'the messages in front of it were taken over from a queue of RocketMQ, up to this offset',
+    'records that the preceding messages were imported from a RocketMQ queue, up to this offset',
   apply: (tables, command): ImportAdvancedResult => {
     const { queueId, source, sourceQueueId, sourceFrom, sourceNext, count } = command;
     const topicNumber = tables.topics.get(command.topic)?.number;

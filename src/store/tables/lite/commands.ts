@@ -53,7 +53,7 @@ export interface LiteSubscribedResult {
 }
 
 export const liteSubscribe = defineCommand(liteSubscribeFormat, {
-  summary: 'a consumer subscribes to lite topics, and gives others up',
+  summary: 'adds and removes lite-topic subscriptions of a consumer',
   apply: (tables, command): LiteSubscribedResult => {
     const { topic: name, group, clientId, added, removed, isGone } = command;
     const topicNumber = tables.topics.get(name)?.number ?? null;
@@ -99,7 +99,7 @@ export interface LiteMovedResult {
 }
 
 export const liteMove = defineCommand(liteMoveFormat, {
-  summary: 'a group goes on at another place of a lite topic; its deliveries of it are forgotten',
+  summary: 'moves the position of a group in a lite topic and discards its deliveries there',
   apply: (tables, { topic: name, group, liteTopic, queueOffset: from }): LiteMovedResult => {
     const topicNumber = tables.topics.get(name)?.number ?? 0;
     const orderKey = tables.lite.find(topicNumber, liteTopic);

@@ -29,7 +29,7 @@ export interface GroupExclusivePutResult {
 }
 
 export const groupExclusivePut = defineCommand(groupExclusivePutFormat, {
-  summary: 'says whether a lite topic has one subscriber of the group, or any number',
+  summary: 'sets whether a group allows one subscriber per lite topic or several',
   apply: (tables, { group, isExclusive }): GroupExclusivePutResult => {
     const rows = tables.of(exclusiveGroups);
     if (isExclusive) rows.put({ group });
@@ -55,7 +55,7 @@ export interface TopicExpiryPutResult {
 }
 
 export const topicExpiryPut = defineCommand(topicExpiryPutFormat, {
-  summary: 'says after which time without a message nobody waits for a lite topic of this topic',
+  summary: 'sets the idle time after which the lite topics of a topic expire',
   apply: (tables, { topic, expiryMs }): TopicExpiryPutResult => {
     const topicNumber = tables.topics.get(topic)?.number;
     if (topicNumber === undefined) return { kind: 'topicExpiryPut' };

@@ -33,7 +33,7 @@ export interface LogStartAdvancedResult {
  * another one has moved the start further, does nothing.
  */
 export const advanceLogStart = defineCommand(advanceLogStartFormat, {
-  summary: 'the log begins at this entry from now on: everything before it is forgotten',
+  summary: 'moves the log start to this entry and discards everything before it',
   apply: (tables, command, place): LogStartAdvancedResult => {
     const { physicalOffset: offset, firstIndex: index } = command;
     const isForward = offset > tables.logStart.offset && index > tables.logStart.index;

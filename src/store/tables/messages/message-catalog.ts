@@ -83,7 +83,7 @@ export class MessageCatalog {
     return this.#next;
   }
 
-  /** Number of the first message at or behind the start of the log. */
+  /** Number of the first message at or after the start of the log. */
   get first(): number {
     return this.#first;
   }

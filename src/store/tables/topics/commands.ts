@@ -19,7 +19,7 @@ export interface TopicPutResult {
 }
 
 export const topicPut = defineCommand(topicPutFormat, {
-  summary: 'creates a topic or replaces its settings; queues never become fewer',
+  summary: 'creates a topic or replaces its settings; the queue count never decreases',
   apply: (tables, command, { offset }): TopicPutResult => {
     return { kind: 'topicPut', created: tables.topics.put(command, offset).created };
   },
@@ -38,7 +38,7 @@ export interface TopicDeletedResult {
  * be read there by physical offset; their rows are purged in the background.
  */
 export const topicDelete = defineCommand(topicDeleteFormat, {
-  summary: 'deletes a topic; a new one of the name begins empty',
+  summary: 'deletes a topic; a new one with the same name starts empty',
   apply: (tables, command, { offset }): TopicDeletedResult => {
     const topic = tables.topics.get(command.topic);
     if (topic === null) return { kind: 'topicDeleted', existed: false };
@@ -64,7 +64,7 @@ export interface TopicRetentionPutResult {
 }
 
 export const topicRetentionPut = defineCommand(topicRetentionPutFormat, {
-  summary: 'messages of the topic are kept at least so long, whatever the limits of the group say',
+  summary: 'sets the minimum retention of a topic, which overrides the limits of the group',
   apply: (tables, command): TopicRetentionPutResult => {
     return { kind: 'topicRetentionPut', existed: tables.topics.putRetention(command) };
   },
@@ -89,7 +89,7 @@ export interface TopicTypesPutResult {
 }
 
 export const topicTypesPut = defineCommand(topicTypesPutFormat, {
-  summary: 'the topic accepts messages of these types only; with an empty list of every type',
+  summary: 'restricts a topic to these message types; an empty list allows all',
   apply: (tables, command): TopicTypesPutResult => {
     return { kind: 'topicTypesPut', existed: tables.topics.putTypes(command) };
   },

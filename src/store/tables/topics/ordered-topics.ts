@@ -21,7 +21,7 @@ export interface OrderBegunResult {
 }
 
 export const orderBegin = defineCommand(orderBeginFormat, {
-  summary: 'message groups of the topic are spread over the queues that it has, for ever',
+  summary: 'permanently maps the message groups of a topic to its current queues',
   apply: (tables, command): OrderBegunResult => {
     const topic = tables.topics.get(command.topic);
     if (topic === null) return { kind: 'orderBegun', queueCount: 0 };
