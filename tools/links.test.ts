@@ -59,12 +59,13 @@ test('files, commands and options named in the text exist', async () => {
   ok(problems.length === 0, problems.join('\n'));
 });
 
+/** Their commands need a container engine, Kubernetes, a running systemd or a quiet machine. */
+const MAY_STAY_UNRUN = ['docs/operations/deploy.md', 'docs/PERFORMANCE.md'];
+
 const MARKER_HELP = `
 An unmarked block is run against a fresh local cluster (npm run test:only -- page-commands), so it may
-only use mq-raft, relative paths and no addresses. Otherwise put one of these on the line above it:
-  <!-- not run: REASON -->
-  <!-- run by: PATH OF A TEST OR SCRIPT -->
-or, once per page: <!-- not run (whole page): REASON -->
+only use mq-raft, relative paths and no addresses. Otherwise add it to a page-commands-* test, and put this above it:
+  <!-- run by: PATH OF THE TEST -->
 Marked commands must still parse: use example values, not placeholders. See docs/TESTING.md.`;
 
 test('every command block parses, and is either runnable or marked', async () => {
@@ -72,7 +73,9 @@ test('every command block parses, and is either runnable or marked', async () =>
   for (const page of PAGES) {
     for (const { line, commands, marker } of commandBlocksOf(readFileSync(page, 'utf8'))) {
       const report = (problem: string): void => void problems.push(`${page}:${line}: ${problem}`);
-      if (marker?.kind === 'run by' && !existsSync(marker.text)) report(`no file ${marker.text}`);
+      if (marker?.kind === 'run by' && !readFileSync(marker.text, 'utf8').includes(page))
+        report(`${marker.text} does not name this page`);
+      if (marker?.kind === 'not run' && !MAY_STAY_UNRUN.includes(page)) report('no test runs it');
       const outside = commands.find(({ text }) => !isSelfContained(text));
       if (marker === null && outside !== undefined) report(`needs a marker: ${outside.text}`);
       for (const { text } of commands) {

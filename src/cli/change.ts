@@ -78,11 +78,7 @@ export function addChangeOptions(command: Command): Command {
     .option('--yes', 'do not ask')
     .option('--if-config <n>', 'only if config entry #n is in force', parseConfigIndex)
     .option('--if-plan <hash>', 'only if the plan is still the one with this hash')
-    .option(
-      '--wait [duration]',
-      'wait this long for completion (default: 5m)',
-      parseWait,
-    )
+    .option('--wait [duration]', 'wait this long for completion (default: 5m)', parseWait)
     .option('--no-wait', 'return once the change has started')
     .addOption(
       new Option('--allow <risk>', 'accept a risk reported by a check')

@@ -122,7 +122,11 @@ export async function buildProgram(
       '--credentials <file>',
       'access key and secret, token, or client certificate (or MQ_RAFT_CREDENTIALS)',
     )
-    .option('--timeout <duration>', 'timeout of each request: 500ms, 5s, 2m (default: 5s)', parseDurationMs)
+    .option(
+      '--timeout <duration>',
+      'timeout of each request: 500ms, 5s, 2m (default: 5s)',
+      parseDurationMs,
+    )
     .addHelpText('after', PROGRAM_HELP);
   const added = (await loadCommands(firstArgument)).flatMap(({ heading, add }) =>
     inGroup(heading, [add(program, run, runCli)].flat()),

@@ -74,6 +74,8 @@ export async function openBroker(
     onEvent: (event) => void accessEvents.push(event),
     ...options.gate,
   });
+  // The clock stands still, so a delayed refusal would never be answered.
+  access.pacer.close();
   const broker = createBroker({
     ...{ autoCreateTopics: true, ...options, access },
     ...{ replica, clock, storeHost: '10.0.0.9:10911' },

@@ -44,9 +44,7 @@ const WORDS: Readonly<Record<string, string>> = {
 };
 
 /** A guest has no rights, a reader may consume from all topics with all groups, a writer may send to all, and an operator is a super user. */
-async function addUsers({ access, serve }: Fixture): Promise<void> {
-  // The clock stands still, so a delayed refusal would never be answered.
-  access.pacer.close();
+async function addUsers({ serve }: Fixture): Promise<void> {
   const rights: readonly (readonly [string, readonly ('topic' | 'group')[], Action])[] = [
     ['reader', ['topic', 'group'], 'sub'],
     ['writer', ['topic'], 'pub'],

@@ -45,9 +45,9 @@ test('by default, an outsider has only the administration of the first release',
   owning(async (owner) => {
     const { site, log } = await twoGroups(owner, 'sed -i /^admin-from/d n?.yaml');
     match(log, /close with admin-from: brokers/);
-    const one = '--endpoints 10.0.0.1:10912';
+    const groupA = '--endpoints 10.0.0.1:10912,10.0.0.2:10912,10.0.0.3:10912';
     match(
-      (await site.start(OUTSIDER, `mq-raft check ${one}`).end()).stdout,
+      (await site.start(OUTSIDER, `mq-raft check ${groupA}`).end()).stdout,
       /admin-from:\s+brokers/,
     );
     for (const words of [
@@ -62,7 +62,7 @@ test('by default, an outsider has only the administration of the first release',
       'backup copy',
       'topic delete old --yes',
     ])
-      await site.run(OUTSIDER, `mq-raft ${words} ${one}`);
+      await site.run(OUTSIDER, `mq-raft ${words} ${groupA}`);
     for (const line of ['mq-raft user add mallory --super', 'mq-raft user list', PURGE])
       match(await site.run(OUTSIDER, `! ${line}`), REFUSED);
     await brokersAdminister(site);
@@ -80,7 +80,7 @@ test(
       for (const words of ['topic delete orders --yes', 'drain n2 --yes', 'backup copy'])
         match(await site.run(OUTSIDER, `! mq-raft ${words}`), REFUSED);
       await brokersAdminister(site);
-      await site.run(3, 'mq-raft backup copy --node n2');
+      await site.run(3, 'mq-raft backup copy --node 10.0.0.2:10912');
       await site.run(OUTSIDER, 'mq-raft status && mq-raft send orders hello');
       match(await site.run(OUTSIDER, 'mq-raft consume orders --group billing --max 1'), /hello/);
     }),

@@ -9,7 +9,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { CONTAINER } from './containers.ts';
 import { aWorkingDirectory, CommandProcess } from './dev-process.ts';
-import type { Owner } from './owner.ts';
+import { LONG_BODY_TIMEOUT_MS, type Owner } from './owner.ts';
 import { waitFor } from './test-cluster.ts';
 
 /** Machine N is 10.0.0.N and mqN.example.com. */
@@ -31,6 +31,11 @@ for n in ${MACHINES.join(' ')}; do
 done
 echo ready
 read -r line`;
+
+/** An executable script for a program in src/bin. */
+export function launcherOf(program: string): string {
+  return `#!/usr/bin/env node\nimport(${JSON.stringify(resolve(`dist/src/bin/${program}.js`))});\n`;
+}
 
 export class Site {
   readonly cwd: string;
@@ -68,8 +73,7 @@ export class Site {
     equal(String(said), 'ready\n', 'the network could not be set up');
     const site = new Site(owner, cwd, holder.pid ?? 0, close);
     for (const [name, file] of Object.entries(PROGRAMS)) {
-      const path = JSON.stringify(resolve(`dist/src/bin/${file}.js`));
-      site.install(name, `#!/usr/bin/env node\nimport(${path});\n`);
+      site.install(name, launcherOf(file));
     }
     return site;
   }
@@ -100,7 +104,7 @@ export class Site {
 
   /** @returns the output */
   async run(machine: number, line: string, exit = 0): Promise<string> {
-    const { code, stdout } = await this.start(machine, line).end();
+    const { code, stdout } = await this.start(machine, line).end(LONG_BODY_TIMEOUT_MS);
     equal(code, exit, `${line} exited with ${code}:\n${stdout}`);
     return stdout;
   }

@@ -193,5 +193,8 @@ test('whoever starts a broker while the words are typed is not overrun', async (
 test('the help says what it needs and what it leaves', async () => {
   const terminal = await aTerminal();
   equal(await terminal.run('recover', '--help'), 0);
-  match(terminal.stdout.text, /--accept-loss <range>[\s\S]*--execute[\s\S]*needs a whole snapshot/);
+  match(
+    terminal.stdout.text,
+    /--accept-loss <range>[\s\S]*--execute[\s\S]*needs an intact snapshot/,
+  );
 });

@@ -57,7 +57,11 @@ export function addBackupCommand(program: Command, run: Run): Command {
     )
     .argument('<directory>', 'an empty directory, or that of an interrupted backup')
     .option('--node <id>', 'from this node only, by its id or host:port')
-    .option('--rate <bytes>', 'maximum bytes per second: 20M (default: the limit of the node)', parseRate)
+    .option(
+      '--rate <bytes>',
+      'maximum bytes per second: 20M (default: the limit of the node)',
+      parseRate,
+    )
     .option('--wait', 'wait indefinitely for a leader and for nodes')
     .option('--group <id>', 'broker group, where there are several')
     .addHelpText('after', HELP)

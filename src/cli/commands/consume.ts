@@ -39,7 +39,11 @@ export function addConsumeCommand(program: Command, run: Run): Command {
     .description('receive messages, print and acknowledge them')
     .argument('<topic>', 'topic that exists')
     .requiredOption('--group <group>', 'consumer group; one that does not exist is created')
-    .option('--max <n>', 'stop after this many messages', parseCount('--max', 1, Number.MAX_SAFE_INTEGER))
+    .option(
+      '--max <n>',
+      'stop after this many messages',
+      parseCount('--max', 1, Number.MAX_SAFE_INTEGER),
+    )
     .option('--tag <expression>', "only these tags: 'paid' or 'paid || refund'")
     .addOption(
       new Option('--sql <filter>', 'only messages whose properties match: "amount > 5"').conflicts(

@@ -24,7 +24,12 @@ export function addDlqCommand(program: Command, run: Run): Command {
     .command('list')
     .description('list the groups that have dead letters, or the latest ones of a group')
     .argument('[group]', 'consumer group')
-    .option('--limit <n>', 'maximum number of results', parseCount('--limit', 1, LIST_LIMIT_MAX), LIST_LIMIT)
+    .option(
+      '--limit <n>',
+      'maximum number of results',
+      parseCount('--limit', 1, LIST_LIMIT_MAX),
+      LIST_LIMIT,
+    )
     .addOption(brokerGroupOption())
     .addHelpText('after', LIST_HELP)
     .action((group: string | undefined, { limit }: { limit: number }, command: Command) =>

@@ -81,10 +81,7 @@ Examples:
   build: (command, run) =>
     void addChangeOptions(
       nodesArgument(command, 'a learner, or several')
-        .option(
-          '--allow-even',
-          'allow an even number of voters, which adds no fault tolerance',
-        )
+        .option('--allow-even', 'allow an even number of voters, which adds no fault tolerance')
         .option('--allow-slow-disk', SLOW_DISK),
     ).action((names: readonly string[], options: PromoteOptions, self: Command) =>
       run(

@@ -50,7 +50,12 @@ export function addMessageCommand(program: Command, run: Run): Command {
       'latest',
     )
     .option('--queue <n>', 'only of this queue', parseCount('--queue', 0, QUEUE_ID_MAX))
-    .option('--limit <n>', 'maximum number of results', parseCount('--limit', 1, PEEKED_MAX), PEEKED_DEFAULT)
+    .option(
+      '--limit <n>',
+      'maximum number of results',
+      parseCount('--limit', 1, PEEKED_MAX),
+      PEEKED_DEFAULT,
+    )
     .addHelpText('after', PEEK_HELP)
     .action((topic: string, options: PeekOptions, command: Command) =>
       run(command, (invocation) => peek(invocation, topic, options)),
@@ -59,7 +64,11 @@ export function addMessageCommand(program: Command, run: Run): Command {
     .command('tail')
     .description('print the latest messages of a topic, and then all that come, until Ctrl-C')
     .argument('<topic>', 'topic that exists')
-    .option('--max <n>', 'stop after this many messages', parseCount('--max', 1, Number.MAX_SAFE_INTEGER))
+    .option(
+      '--max <n>',
+      'stop after this many messages',
+      parseCount('--max', 1, Number.MAX_SAFE_INTEGER),
+    )
     .addHelpText('after', '\nExamples:\n  mq-raft message tail orders')
     .action((topic: string, options: TailOptions, command: Command) =>
       run(command, (invocation) => tail(invocation, topic, options)),

@@ -39,7 +39,12 @@ export function addTransactionCommand(program: Command, run: Run): Command {
     .description('list undecided transactions, parked ones first')
     .option('--topic <topic>', 'only of this topic')
     .option('--parked', 'only those whose producers are not asked any more')
-    .option('--max <n>', 'maximum number of results', parseCount('--max', 1, LISTED_MAX), LISTED_DEFAULT)
+    .option(
+      '--max <n>',
+      'maximum number of results',
+      parseCount('--max', 1, LISTED_MAX),
+      LISTED_DEFAULT,
+    )
     .addHelpText('after', LIST_HELP)
     .action((options: ListOptions, command: Command) =>
       run(command, (invocation) => list(invocation, options)),

@@ -46,7 +46,8 @@ export interface CheckpointClaimedResult {
 }
 
 export const checkpointClaim = defineCommand(checkpointClaimFormat, {
-  summary: 'publishes the checkpoint values of the leader, which each replica compares with its own',
+  summary:
+    'publishes the checkpoint values of the leader, which each replica compares with its own',
   apply: (tables, command): CheckpointClaimedResult => {
     const isKnown = tables.checkpoints.claim(command);
     return { kind: 'checkpointClaimed', index: command.index, isKnown };

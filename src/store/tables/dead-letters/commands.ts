@@ -47,8 +47,7 @@ export interface RedeliveredResult {
 }
 
 export const redeliver = defineCommand(redeliverFormat, {
-  summary:
-    'redelivers a message that was dead-lettered or sent back by a pulling consumer',
+  summary: 'redelivers a message that was dead-lettered or sent back by a pulling consumer',
   apply: (tables, command): RedeliveredResult => {
     const { group, queueId } = command;
     const topicNumber = tables.topics.get(command.topic)?.number ?? null;

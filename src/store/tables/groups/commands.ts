@@ -50,8 +50,7 @@ export interface GroupPolicyPutResult {
 }
 
 export const groupPolicyPut = defineCommand(groupPolicyPutFormat, {
-  summary:
-    'sets the retry backoff and dead-letter topic of a group',
+  summary: 'sets the retry backoff and dead-letter topic of a group',
   apply: (tables, command): GroupPolicyPutResult => {
     return { kind: 'groupPolicyPut', existed: tables.groups.putPolicy(command) };
   },
