@@ -16,20 +16,26 @@ const SHORTENED: readonly (readonly [RegExp, string])[] = [
   [/\s+# .*/, ''],
   [/--minutes \d+/, '--minutes 0.02'],
   [/--seconds \d+/, '--seconds 5'],
+  [/--nemesis all/, '--nemesis kill'],
+  [/(?<=canary-table.js) --write/, ' C4'],
   [/jepsen:grid -- /, '$&--cells 1 '],
   [/jepsen:canaries$/, '$& -- stale-read --planted'],
 ];
 
-async function copyCheckout(owner: Owner, to: string): Promise<void> {
+async function copyCheckout(
+  owner: Owner,
+  to: string,
+  copyModules: 'cp -aH' | 'ln -sr',
+): Promise<void> {
   await localShell(owner, '.', { TO: to })(`set -e
     git ls-files --cached --others --exclude-standard | grep -v '[.]test[.]ts$' | xargs cp --parents -t "$TO" ${KEPT_TEST}
-    cp -aH node_modules "$TO"`);
+    ${copyModules} node_modules "$TO"`);
 }
 
 pageTests(import.meta.url)('README.md', whyNoContainers(), async (owner, runNext) => {
   // The cluster uses the default ports.
   const site = await Site.open(owner);
-  await copyCheckout(owner, site.cwd);
+  await copyCheckout(owner, site.cwd, 'cp -aH');
   Object.assign(site.variables, { HOME: aWorkingDirectory(owner), npm_config_offline: 'true' });
   const output = await runNext(async (line) => {
     if (!line.includes('npm start')) return site.run(1, line);
@@ -53,7 +59,7 @@ for (const page of [
     test(`the commands of ${page} work, block ${at + 1}`, { skip }, () =>
       owning(async (owner) => {
         const cwd = aWorkingDirectory(owner);
-        await copyCheckout(owner, cwd);
+        await copyCheckout(owner, cwd, 'ln -sr');
         const shell = localShell(owner, cwd, {
           HOME: aWorkingDirectory(owner),
           npm_config_offline: 'true',

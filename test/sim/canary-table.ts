@@ -3,6 +3,7 @@
  *
  *     npm run build && node dist/test/sim/canary-table.js            prints the table
  *     npm run build && node dist/test/sim/canary-table.js --write    puts it into the page
+ *     npm run build && node dist/test/sim/canary-table.js C4 C12     prints the rows of these bugs
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
@@ -121,7 +122,13 @@ function placeOf(page: string): readonly [begin: number, end: number] {
 }
 
 async function main(sources: readonly CanarySource[]): Promise<void> {
-  const table = await tableOf(sources);
+  const named = process.argv.slice(2).filter((word) => word !== '--write');
+  const unknown = named.find((id) => !sources.some(({ ids }) => ids.includes(id)));
+  if (unknown !== undefined) throw new Error(`There is no canary ${unknown}`);
+  if (named.length > 0 && process.argv.includes('--write'))
+    throw new Error('--write needs all canaries');
+  const isWanted = (id: string): boolean => named.length === 0 || named.includes(id);
+  const table = await tableOf(sources.map((each) => ({ ...each, ids: each.ids.filter(isWanted) })));
   console.log(table);
   if (!process.argv.includes('--write')) return;
   writeFileSync(CANARY_PAGE, withTable(readFileSync(CANARY_PAGE, 'utf8'), table));
