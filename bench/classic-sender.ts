@@ -26,6 +26,7 @@ interface Template {
   readonly frame: Buffer;
   readonly opaqueAt: number;
   readonly idAt: number;
+  readonly keyAt: number;
   readonly queueAt: number;
 }
 
@@ -135,7 +136,7 @@ export class ClassicSender {
   }
 
   #nextFrames(count: number): Buffer {
-    const { frame, idAt, opaqueAt, queueAt } = this.#template;
+    const { frame, idAt, keyAt, opaqueAt, queueAt } = this.#template;
     const frames = Buffer.allocUnsafe(count * frame.length);
     const nowMs = performance.now();
     for (let i = 0; i < count; i++) {
@@ -145,6 +146,7 @@ export class ClassicSender {
       frame.copy(frames, at);
       frames.write(digits, at + opaqueAt, 'latin1');
       frames.write(digits, at + idAt, 'latin1');
+      frames.write(digits, at + keyAt, 'latin1');
       frames.write(String(number % QUEUE_COUNT), at + queueAt, 'latin1');
       this.#sentAtMs.set(number, nowMs);
     }
@@ -155,7 +157,7 @@ export class ClassicSender {
 function templateOf(topic: string, bodySizeBytes: number): Template {
   const counter = '0'.repeat(COUNTER_DIGITS);
   const id = randomBytes(11).toString('hex').toUpperCase() + counter;
-  const properties = `KEYS\\u0001key\\u0002UNIQ_KEY\\u0001${id}\\u0002WAIT\\u0001true`;
+  const properties = `KEYS\\u0001key-${counter}\\u0002UNIQ_KEY\\u0001${id}\\u0002WAIT\\u0001true`;
   const fields =
     `"a":"bench","b":"${topic}","c":"TBW102","d":"${QUEUE_COUNT}","e":"0","f":"0","g":"${Date.now()}",` +
     `"h":"0","i":"${properties}","j":"0","k":"false","m":"false"`;
@@ -168,6 +170,7 @@ function templateOf(topic: string, bodySizeBytes: number): Template {
     frame,
     opaqueAt: frame.indexOf('"opaque":') + '"opaque":'.length,
     idAt: frame.indexOf(id) + id.length - COUNTER_DIGITS,
+    keyAt: frame.indexOf('key-') + 'key-'.length,
     queueAt: frame.indexOf('"e":"') + '"e":"'.length,
   };
 }

@@ -9,9 +9,13 @@ export function assert(
   message: string,
   details?: () => object,
 ): asserts condition {
-  if (condition) return;
+  if (!condition) fail(message, details?.());
+}
+
+/** For checks on each message. The thunk of an `assert` makes V8 allocate the variables that it captures. */
+export function fail(message: string, details?: object): never {
   throw new InvariantError(
-    details === undefined ? message : `${message}: ${JSON.stringify(details())}`,
+    details === undefined ? message : `${message}: ${JSON.stringify(details)}`,
   );
 }
 

@@ -1,5 +1,5 @@
 /** Big-endian access to our own byte formats. 64-bit numbers are safe integers or refused. */
-import { assert } from './assert.ts';
+import { fail } from './assert.ts';
 
 const TWO_TO_32 = 2 ** 32;
 /** The high word of the largest safe integer, exclusive. */
@@ -10,9 +10,9 @@ export function viewOf(bytes: Uint8Array): DataView {
 }
 
 export function writeU64(view: DataView, at: number, value: number): void {
-  assert(Number.isSafeInteger(value) && value >= 0, 'a u64 is a safe integer', () => ({ value }));
+  if (!(Number.isSafeInteger(value) && value >= 0)) fail('a u64 is a safe integer', { value });
   view.setUint32(at, Math.floor(value / TWO_TO_32));
-  view.setUint32(at + 4, value % TWO_TO_32);
+  view.setUint32(at + 4, value >>> 0);
 }
 
 /**
@@ -21,7 +21,7 @@ export function writeU64(view: DataView, at: number, value: number): void {
  */
 export function readU64(view: DataView, at: number): number {
   const value = tryReadU64(view, at);
-  assert(value !== null, 'a verified u64 is a safe integer', () => ({ at }));
+  if (value === null) fail('a verified u64 is a safe integer', { at });
   return value;
 }
 
@@ -50,7 +50,7 @@ function u24At(bytes: Uint8Array, at: number): number {
 /** As {@link readU64}: for verified bytes. */
 export function u64At(bytes: Uint8Array, at: number): number {
   const high = u32At(bytes, at);
-  assert(high < HIGH_WORD_LIMIT, 'a verified u64 is a safe integer', () => ({ at }));
+  if (high >= HIGH_WORD_LIMIT) fail('a verified u64 is a safe integer', { at });
   return high * TWO_TO_32 + u32At(bytes, at + 4);
 }
 

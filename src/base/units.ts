@@ -5,7 +5,7 @@
  * All are safe integers (below 2^53): as bytes of log that is 8 PiB, as entries 285 years at one
  * million per second. The constructors below and the byte decoders are the only ways in.
  */
-import { assert } from './assert.ts';
+import { assert, fail } from './assert.ts';
 
 declare const unit: unique symbol;
 type Unit<Name extends string> = number & { readonly [unit]: Name };
@@ -23,8 +23,8 @@ export type QueueOffset = Unit<'QueueOffset'>;
 export type NodeId = string & { readonly [unit]: 'NodeId' };
 
 function checked(value: number): number {
-  assert(Number.isSafeInteger(value), 'a unit is a safe integer', () => ({ value }));
-  assert(value >= 0, 'a unit is not negative', () => ({ value }));
+  if (!Number.isSafeInteger(value)) fail('a unit is a safe integer', { value });
+  if (value < 0) fail('a unit is not negative', { value });
   return value;
 }
 

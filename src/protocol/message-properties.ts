@@ -2,7 +2,7 @@
  * Properties of a message as RocketMQ writes them: `name 0x01 value 0x02`, repeated, in UTF-8. The
  * separators cannot occur in names or values; whoever accepts a message refuses them before.
  */
-import { assert } from '../base/assert.ts';
+import { assert, fail } from '../base/assert.ts';
 
 const NAME_END = '\x01';
 const VALUE_END = '\x02';
@@ -78,9 +78,9 @@ export function formatProperties(properties: ReadonlyMap<string, string>): strin
   let text = '';
   for (const [name, value] of properties) {
     assert(name !== '', 'a property has a name');
-    assert(isPropertyText(name) && isPropertyText(value), 'a property holds no separator', () => ({
-      name,
-    }));
+    if (!(isPropertyText(name) && isPropertyText(value))) {
+      fail('a property holds no separator', { name });
+    }
     text += name + NAME_END + value + VALUE_END;
   }
   return text;

@@ -7,7 +7,7 @@
  *   payload's checksum is computed.
  * - BODYCRC covers the body alone. Properties and topic are covered by the entry's checksum.
  */
-import { assert } from '../base/assert.ts';
+import { assert, fail } from '../base/assert.ts';
 import { tryReadU64, viewOf, writeU64 } from '../base/bytes.ts';
 import { crc32 } from '../base/crc32.ts';
 import { CorruptionError } from '../base/errors.ts';
@@ -350,7 +350,7 @@ function assertWithinLimits(topicBytes: number, propertiesBytes: number, bodyByt
 
 function hostOf(text: string): HostAddress {
   const host = knownHostAddress(text);
-  assert(host !== null, 'a host is ip:port', () => ({ text }));
+  if (host === null) fail('a host is ip:port', { text });
   return host;
 }
 

@@ -66,7 +66,7 @@ export class NodeLogWriter implements LogWriter {
   readonly #published: Published[] = [];
   readonly #stopped: Promise<void>;
   #onStopped: () => void = () => {};
-  /** Counters, never wrapped: descriptors and bytes published, and those free again. */
+  /** Counters: descriptors and bytes published, and those free again. */
   #descriptorsUsed = 0;
   #descriptorsFreed = 0;
   #dataUsed = 0;
@@ -147,6 +147,11 @@ export class NodeLogWriter implements LogWriter {
   }
 
   #publishWaiting(): void {
+    if (this.#published.length === 0) {
+      // An empty ring starts over, so that only its first pages are ever resident.
+      this.#dataUsed = 0;
+      this.#dataFreed = 0;
+    }
     let count = 0;
     for (const job of this.#waiting) {
       if (!this.#fits(job)) break;

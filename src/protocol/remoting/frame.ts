@@ -5,7 +5,7 @@
  *
  * Invariant: an answer has the form of header of its request, for some clients read one form only.
  */
-import { assert } from '../../base/assert.ts';
+import { fail } from '../../base/assert.ts';
 import { CorruptionError } from '../../base/errors.ts';
 import { FrameSplitter, SIZE_SIZE_BYTES } from '../../base/frame-splitter.ts';
 import { KIB } from '../../base/sizes.ts';
@@ -88,7 +88,7 @@ function writeHead(
   bodySizeBytes: number,
 ): number {
   const sizeBytes = HEADER_SIZE_SIZE_BYTES + header.length + bodySizeBytes;
-  assert(sizeBytes <= LIMITS.sizeBytesMax, 'a frame fits its limit', () => ({ sizeBytes }));
+  if (sizeBytes > LIMITS.sizeBytesMax) fail('a frame fits its limit', { sizeBytes });
   bytes.writeUInt32BE(sizeBytes, at);
   const formNumber = HEADER_FORMS.indexOf(form);
   const word = (formNumber << HEADER_FORM_SHIFT) | header.length;

@@ -17,6 +17,7 @@ const ENTRY_TYPE_CODE = { data: 1, noop: 2, config: 3, filler: 4 } as const;
 const TWO_TO_32 = 2 ** 32;
 
 export class ApplyDigest implements DigestWords {
+  // Signed, because V8 boxes numbers above 2^31.
   #high: number;
   #low: number;
   /** By first character of the key. */
@@ -25,17 +26,19 @@ export class ApplyDigest implements DigestWords {
   constructor(high: number, low: number, tables: TableSet = TABLES) {
     const compared = tables.all.filter(({ isCompared }) => isCompared);
     this.#comparedTables = new Set(compared.map(({ letter }) => letter.charCodeAt(0)));
-    this.#high = high >>> 0;
-    this.#low = low >>> 0;
+    this.#high = high | 0;
+    this.#low = low | 0;
   }
 
   get words(): { readonly high: number; readonly low: number } {
-    return { high: this.#high, low: this.#low };
+    return { high: this.#high >>> 0, low: this.#low >>> 0 };
   }
 
   /** 16 hexadecimal digits. */
   toString(): string {
-    return [this.#high, this.#low].map((word) => word.toString(16).padStart(8, '0')).join('');
+    return [this.#high, this.#low]
+      .map((word) => (word >>> 0).toString(16).padStart(8, '0'))
+      .join('');
   }
 
   /** Results follow, record by record. */
@@ -57,7 +60,7 @@ export class ApplyDigest implements DigestWords {
 
   u64(value: number): void {
     this.u32(Math.floor(value / TWO_TO_32));
-    this.u32(value % TWO_TO_32);
+    this.u32(value >>> 0);
   }
 
   /** Each word changes both halves, and each half the other: order counts. */
@@ -66,7 +69,7 @@ export class ApplyDigest implements DigestWords {
     let low = Math.imul((this.#low + word) | 0, 0xc2b2ae35) ^ 0x9e3779b9;
     high ^= low >>> 15;
     low ^= Math.imul(high, 0x27d4eb2f) >>> 13;
-    this.#high = (Math.imul(high, 5) + low) >>> 0;
-    this.#low = ((low << 13) | (low >>> 19)) >>> 0;
+    this.#high = (Math.imul(high, 5) + low) | 0;
+    this.#low = (low << 13) | (low >>> 19);
   }
 }

@@ -53,7 +53,7 @@ export function u32Key(value: number): string {
 }
 
 export function u64Key(value: number): string {
-  return u32Key(Math.floor(value / TWO_TO_32)) + u32Key(value % TWO_TO_32);
+  return u32Key(Math.floor(value / TWO_TO_32)) + u32Key(value >>> 0);
 }
 
 /** The larger the number, the smaller the key: newest first. */

@@ -8,7 +8,7 @@ export const SEGMENT_SIZE_BYTES_MIN = 8 * KIB;
 export const SEGMENT_SIZE_BYTES_MAX = 2 * GIB;
 
 /** The replication window of one peer, so that live followers and consumers cause no reads. */
-export const TAIL_CACHE_SIZE_BYTES_DEFAULT = 16 * MIB;
+export const TAIL_CACHE_SIZE_BYTES_DEFAULT = 2 * MIB;
 
 /** Size of one sequential read: some hundred messages of usual size. */
 export const READ_AHEAD_SIZE_BYTES = 256 * KIB;

@@ -12,7 +12,7 @@
  * Not here: start-up (open-commit-log.ts), what a crash leaves (recovery.ts), what happens in front
  * (log-compaction.ts).
  */
-import { assert } from '../../base/assert.ts';
+import { assert, fail } from '../../base/assert.ts';
 import { FatalError } from '../../base/errors.ts';
 import type { LogIndex, NodeId, PhysicalOffset, Term } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -225,12 +225,11 @@ export class SegmentedCommitLog implements CommitLog {
     if (physicalOffset < base.end)
       throw new EntriesGone(`The record at ${physicalOffset}`, firstIndex);
     const index = this.#table.indexAt(physicalOffset);
-    assert(index !== null, 'a record lies in an entry', () => ({ physicalOffset }));
+    if (index === null) fail('a record lies in an entry', { physicalOffset });
     const at = physicalOffset - this.#table.offsetOf(index);
-    assert(at + sizeBytes <= this.#table.sizeOf(index), 'a record ends in its entry', () => ({
-      physicalOffset,
-      sizeBytes,
-    }));
+    if (at + sizeBytes > this.#table.sizeOf(index)) {
+      fail('a record ends in its entry', { physicalOffset, sizeBytes });
+    }
     const cached = this.#cache.at(index);
     if (cached !== null) return cached.bytes.subarray(at, at + sizeBytes);
     const fixed = Math.min(this.#commitIndex, this.#durableIndex);

@@ -2,7 +2,7 @@
  * What a message of the log does to the tables. One that cannot be placed is a bug, because the leader checked
  * it against the same state in the same order: that stops the replica.
  */
-import { assert } from '../../../base/assert.ts';
+import { fail } from '../../../base/assert.ts';
 import type { PhysicalOffset, QueueOffset } from '../../../base/units.ts';
 import { NO_ORDER } from '../../../protocol/message-group.ts';
 import type { MessageIndexFields } from '../../../protocol/message-index-fields.ts';
@@ -41,16 +41,13 @@ export function applyMessage(
 ): MessageResult {
   const { queueId, queueOffset, physicalOffset, storeTimestampMs } = message;
   const topic = tables.topics.get(message.topic);
-  assert(topic !== null, 'a message has a topic', () => ({ topic: message.topic, placedAt }));
-  assert(queueId < topic.config.queueCount, 'a message has a queue', () => ({
-    topic: message.topic,
-    queueId,
-    placedAt,
-  }));
-  assert(physicalOffset === placedAt, 'a message says where it lies', () => ({
-    physicalOffset,
-    placedAt,
-  }));
+  if (topic === null) fail('a message has a topic', { topic: message.topic, placedAt });
+  if (queueId >= topic.config.queueCount) {
+    fail('a message has a queue', { topic: message.topic, queueId, placedAt });
+  }
+  if (physicalOffset !== placedAt) {
+    fail('a message says where it lies', { physicalOffset, placedAt });
+  }
 
   if (!message.isHeld) tables.queues.append(topic.number, queueId, queueOffset, message);
   const unit = journalUnitOf(topic.number, message);

@@ -6,7 +6,7 @@
  * a chunk never changes once its unit is appended, so a chunk may be committed while it is filled; units
  * below the first offset are zeros, in a chunk that has others too.
  */
-import { assert } from '../../../base/assert.ts';
+import { assert, fail } from '../../../base/assert.ts';
 import { viewOf } from '../../../base/bytes.ts';
 import { advance, type PhysicalOffset, QueueOffset } from '../../../base/units.ts';
 import { NO_ORDER } from '../../../protocol/message-group.ts';
@@ -112,12 +112,9 @@ export class ConsumeQueues {
   append(topicNumber: number, queueId: number, at: QueueOffset, unit: QueueUnit): void {
     const queue =
       this.#topics.get(topicNumber)?.get(queueId) ?? this.#createQueue(topicNumber, queueId);
-    assert(at === queue.next, 'a queue has no gap and no double', () => ({
-      topicNumber,
-      queueId,
-      at,
-      next: queue.next,
-    }));
+    if (at !== queue.next) {
+      fail('a queue has no gap and no double', { topicNumber, queueId, at, next: queue.next });
+    }
     const tail = this.#tailOf(queue);
     const unitNumber = at % UNITS_PER_CHUNK;
     writeQueueUnit(tail.view, unitNumber * QUEUE_UNIT_SIZE_BYTES, unit);

@@ -8,7 +8,7 @@
  *
  * Invariant: bytes of a chunk never change once written, so a chunk may be committed while it is filled.
  */
-import { assert } from '../../../base/assert.ts';
+import { assert, fail } from '../../../base/assert.ts';
 import { readU64, viewOf, writeU64 } from '../../../base/bytes.ts';
 import { PhysicalOffset, QueueOffset } from '../../../base/units.ts';
 import { TABLE, u64Key, writeBinary } from '../../derived/key-codec.ts';
@@ -185,10 +185,9 @@ export class MessageCatalog {
   #place(number: number): { readonly chunk: Chunk; readonly at: number } {
     const chunk = this.#chunk(Math.floor(number / JOURNAL_UNITS_PER_CHUNK));
     const at = chunk.unitAt[number % JOURNAL_UNITS_PER_CHUNK];
-    assert(number < this.#next && at !== undefined, 'a message before the next is known', () => ({
-      number,
-      next: this.#next,
-    }));
+    if (!(number < this.#next && at !== undefined)) {
+      fail('a message before the next is known', { number, next: this.#next });
+    }
     return { chunk, at };
   }
 
