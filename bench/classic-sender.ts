@@ -102,6 +102,7 @@ export class ClassicSender {
     if (inFlight === 0) return Promise.resolve();
     return new Promise((resolve, reject) => {
       let open = inFlight;
+      const onClose = () => reject(new Error('The broker closed the connection'));
       let rest: Buffer | null = null;
       const read = (piece: Buffer): void => {
         const bytes: Buffer = rest === null ? piece : Buffer.concat([rest, piece]);
@@ -126,11 +127,11 @@ export class ClassicSender {
         if (answered > 0 && nowMs < endMs) socket.write(this.#nextFrames(answered));
         else open -= answered;
         if (open > 0) return;
-        socket.off('data', read);
+        socket.off('data', read).off('close', onClose);
         resolve();
       };
       socket.on('data', read);
-      socket.once('close', () => reject(new Error('The broker closed the connection')));
+      socket.once('close', onClose);
       socket.write(this.#nextFrames(inFlight));
     });
   }

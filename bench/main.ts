@@ -8,6 +8,7 @@ import { cpus, loadavg, totalmem } from 'node:os';
 import { dirname } from 'node:path';
 import { parseArgs } from 'node:util';
 import { prepareProfiles } from './broker-profiles.ts';
+import { measureNats } from './nats.ts';
 import { probe } from './probes.ts';
 import { measureProduce, nameOf, type ProducePlan } from './produce.ts';
 import { type BenchRun, tablesOf } from './report.ts';
@@ -64,6 +65,7 @@ const probes = await probe();
 console.error(`Produce path: ${producePlans.length} runs of ${seconds} s ...`);
 if (values.profile !== undefined) prepareProfiles(values.profile);
 const produce = await measureProduce(producePlans, BODY_SIZE_BYTES, values.profile !== undefined);
+const nats = await measureNats(yardstickPlans, BODY_SIZE_BYTES);
 console.error('Yardstick once more, because the speed of a machine varies ...');
 const [yardstickAfter] = await measureYardstick([yardstickPlans.at(-1)!], BODY_SIZE_BYTES);
 
@@ -78,6 +80,7 @@ const run: BenchRun = {
   loadAverage: { atStart: loadAtStart, atEnd: loadavg() },
   bodySizeBytes: BODY_SIZE_BYTES,
   probes,
+  nats,
   yardstick: yardstickPlans.map((plan, i) => ({ ...plan, ...yardstick[i]! })),
   yardstickAfter: yardstickAfter!,
   produce: {

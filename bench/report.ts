@@ -1,11 +1,13 @@
 /** What a run found, as tables: every measurement beside the machine's limit, then the aims. */
 import type { LoadPlan, LoadResult } from './load.ts';
+import type { NatsReport } from './nats.ts';
 import type { Probes } from './probes.ts';
 import { nameOf, type ProducePlan, type ProduceReport, type ProduceResult } from './produce.ts';
 
 /** Aims for a group of three on one two-core machine, load generator included. */
 const AIM = {
   ratioOfLimit: 0.25,
+  ratioOfNats: 1.5,
   /** One in flight: p50 below so many times (two syncs and one loopback round trip). */
   stepsOfOneInFlight: 3,
   /** For single sends of classic clients with 256 in flight. */
@@ -26,6 +28,7 @@ export interface BenchRun {
   readonly loadAverage: { readonly atStart: readonly number[]; readonly atEnd: readonly number[] };
   readonly bodySizeBytes: number;
   readonly probes: Probes;
+  readonly nats: NatsReport | null;
   readonly yardstick: readonly (LoadPlan & LoadResult)[];
   readonly yardstickAfter: LoadResult;
   readonly produce: Omit<ProduceReport, 'results'> & {
@@ -58,6 +61,13 @@ function measurements(run: BenchRun): string {
     `${'1 KiB messages'.padEnd(30)}    msg/s  ratio   p50 ms   p99 ms p99.9 ms   max ms fsync/msg msg/entry CPU us: brokers  main client`,
     ...run.yardstick.map((each) => row(`yardstick, ${each.inFlight} in flight`, each)),
     row('yardstick, 256, at the end', run.yardstickAfter),
+    ...(run.nats?.results ?? []).map((each) =>
+      row(
+        `NATS with sync, ${each.inFlight} in flight`,
+        each,
+        each.cpuMicrosPerMessage.toFixed(0).padStart(35),
+      ),
+    ),
     ...run.produce.results.map((each) =>
       row(
         nameOf(each),
@@ -86,13 +96,13 @@ function aims(run: BenchRun): string {
   const classic = produce.results.find((each) => nameOf(each) === 'classic-leader-256x1');
   const stepMs = 2 * probes.fdatasyncP50Ms + probes.loopbackP50Ms;
   const singleMaxMs = AIM.stepsOfOneInFlight * stepMs;
-  const line = (isMet: boolean, text: string): string => `${isMet ? 'met   ' : 'missed'} ${text}`;
   const ratio = fastest.messagesPerSecond / limit;
   return [
     line(
       ratio >= AIM.ratioOfLimit,
       `produce: ${ratio.toFixed(3)} of the limit of ${Math.round(limit)}/s at ${nameOf(fastest)}; aim ${AIM.ratioOfLimit}`,
     ),
+    classic && besideNats(classic, run.nats),
     classic &&
       line(
         classic.brokerCpuMicrosPerMessage <= AIM.cpuMicros &&
@@ -120,4 +130,17 @@ function aims(run: BenchRun): string {
   ]
     .filter((text) => text !== undefined)
     .join('\n');
+}
+
+function besideNats(classic: LoadResult, nats: NatsReport | null): string {
+  if (nats === null) return 'not compared with NATS: put nats-server on the PATH';
+  const ratio = classic.messagesPerSecond / nats.results.at(-1)!.messagesPerSecond;
+  return line(
+    ratio >= AIM.ratioOfNats,
+    `classic sends: ${ratio.toFixed(2)} x ${nats.version}; aim ${AIM.ratioOfNats}`,
+  );
+}
+
+function line(isMet: boolean, text: string): string {
+  return `${isMet ? 'met   ' : 'missed'} ${text}`;
 }
