@@ -196,6 +196,18 @@ test('members hear of each other, and who is gone is missed at once', async (t) 
   deepEqual(await members(), ['one']);
 });
 
+test('a new pull consumer is told to rebalance at once, a push consumer is not', async (t) => {
+  const { connect } = await start(t);
+  const toldCounts = [];
+  for (const consumeType of ['CONSUME_ACTIVELY', 'CONSUME_PASSIVELY']) {
+    const client = await connect();
+    const consumerDataSet = [{ groupName: consumeType, consumeType }];
+    await client.ask(REQUEST.heartbeat, {}, JSON.stringify({ clientID: 'c', consumerDataSet }));
+    toldCounts.push(client.asked.length);
+  }
+  deepEqual(toldCounts, [1, 0]);
+});
+
 test('a pull without a filter has that of the last heartbeat', async (t) => {
   const { client } = await start(t);
   await sent(client, 'a', { TAGS: 'a' });

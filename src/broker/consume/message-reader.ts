@@ -82,3 +82,22 @@ export async function readRecordUnlessGone(
     return null;
   }
 }
+
+/** One record or null for each unit. Adjacent records share an entry, so one read serves them all. */
+export async function readRecordsUnlessGone(
+  log: Pick<CommitLog, 'readRecord'>,
+  units: readonly Pick<QueueUnit, 'physicalOffset' | 'sizeBytes'>[],
+): Promise<readonly (Uint8Array | null)[]> {
+  const runs: { readonly physicalOffset: PhysicalOffset; sizeBytes: number }[] = [];
+  const places = units.map(({ physicalOffset, sizeBytes }) => {
+    let run = runs.at(-1);
+    if (run === undefined || run.physicalOffset + run.sizeBytes !== physicalOffset) {
+      run = { physicalOffset, sizeBytes: 0 };
+      runs.push(run);
+    }
+    run.sizeBytes += sizeBytes;
+    return { runNumber: runs.length - 1, from: run.sizeBytes - sizeBytes, to: run.sizeBytes };
+  });
+  const read = await Promise.all(runs.map((run) => readRecordUnlessGone(log, run)));
+  return places.map(({ runNumber, from, to }) => read[runNumber]?.subarray(from, to) ?? null);
+}

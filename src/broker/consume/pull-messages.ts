@@ -18,7 +18,7 @@ import { type Metadata, PERMISSION, topicNotReadable } from '../metadata/metadat
 import { checkGroupName } from '../metadata/names.ts';
 import { queueOf } from './group-offsets.ts';
 import { type Matcher, Matchers } from './matcher.ts';
-import { readRecordUnlessGone } from './message-reader.ts';
+import { readRecordsUnlessGone } from './message-reader.ts';
 import { type FoundUnit, scanQueue } from './pull-scan.ts';
 import type { PullTurns } from './pull-turns.ts';
 
@@ -119,20 +119,17 @@ export class PullMessages {
       countMax: Math.max(1, Math.min(request.countMax, LIMITS.countMax)),
       mayMatch: (unit) => matcher.glance(unit) !== false,
     });
-    const read = await Promise.all(scan.units.map((found) => this.#read(found, matcher)));
-    return { records: read.filter((record) => record !== null), ...scan };
-  }
-
-  /** null: the filter leaves it out, or retention has taken it. */
-  async #read({ unit, attempts }: FoundUnit, matcher: Matcher): Promise<Uint8Array | null> {
-    const record = await readRecordUnlessGone(this.#options.replica.log, unit);
-    if (record === null) return null;
-    if (matcher.glance(unit) !== true) {
-      const isMatch = matcher.matches(decodeMessageRecord(record));
-      matcher.learn(unit, isMatch);
-      if (!isMatch) return null;
-    }
-    return attempts === 0 ? record : withAttempts(record, attempts);
+    const read = await readRecordsUnlessGone(
+      replica.log,
+      scan.units.map(({ unit }) => unit),
+    );
+    const records: Uint8Array[] = [];
+    scan.units.forEach((found, at) => {
+      const record = read[at] ?? null;
+      if (record === null || !isMatch(matcher, found, record)) return;
+      records.push(found.attempts === 0 ? record : withAttempts(record, found.attempts));
+    });
+    return { records, nextOffset: scan.nextOffset, heldUntilMs: scan.heldUntilMs };
   }
 
   #answer(
@@ -185,6 +182,13 @@ export class PullMessages {
       waiting.set(wake, () => endOf() !== end);
     });
   }
+}
+
+function isMatch(matcher: Matcher, { unit }: FoundUnit, record: Uint8Array): boolean {
+  if (matcher.glance(unit) === true) return true;
+  const matches = matcher.matches(decodeMessageRecord(record));
+  matcher.learn(unit, matches);
+  return matches;
 }
 
 /** Members that received message by message have had it so often. */

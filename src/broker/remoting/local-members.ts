@@ -162,8 +162,9 @@ export class LocalMembers {
   }
 
   /**
-   * A newcomer divides the queues by itself when all nodes have heard of it. If it did so earlier, its filters of that time
-   * would be missing here for half a minute, so it is told later.
+   * A new push consumer rebalances by itself after its first heartbeats. An earlier rebalance would leave this node with
+   * an outdated subscription for half a minute, so it is notified later. A lite pull consumer waits for the notification,
+   * and sends its subscription with each pull.
    */
   #tell({ group, clientIds }: GroupMembers): void {
     const before = this.#told.get(group) ?? [];
@@ -171,10 +172,12 @@ export class LocalMembers {
     this.#told.set(group, clientIds);
     for (const peer of this.consumersOf(group)) {
       const { heartbeat } = peer;
-      if (heartbeat?.consumerGroups.get(group)?.isClustering !== true) continue;
+      const member = heartbeat?.consumerGroups.get(group);
+      if (heartbeat === null || member?.isClustering !== true) continue;
       const notify = () =>
         peer.notify(REQUEST_CODE.notifyConsumerIdsChanged, { consumerGroup: group });
-      if (before.includes(heartbeat.clientId)) notify();
+      const isPulling = member.said['consumeType'] === 'CONSUME_ACTIVELY';
+      if (isPulling || before.includes(heartbeat.clientId)) notify();
       else this.#options.clock.setTimer(LIMITS.newcomerPauseMs, notify);
     }
   }

@@ -12,18 +12,19 @@ import { compressionOf, expanded } from '../body-compression.ts';
 export function readableRecords(records: Uint8Array): Uint8Array {
   const view = viewOf(records);
   const parts: Uint8Array[] = [];
-  let hasChanged = false;
+  let unchangedAt = 0;
   for (let at = 0; at < records.length; ) {
     const { bodyAt, sizeBytes } = messageLayoutAt(view, at);
     const isCompressed = (view.getInt32(at + SYS_FLAG_AT) & SYS_FLAG.bodyCompressed) !== 0;
-    const record = records.subarray(at, at + sizeBytes);
     const isGzip = isCompressed && compressionOf(records.subarray(bodyAt)) === 'gzip';
-    const plain = isGzip ? gunzipped(record) : null;
-    hasChanged ||= plain !== null;
-    parts.push(plain ?? record);
+    const plain = isGzip ? gunzipped(records.subarray(at, at + sizeBytes)) : null;
+    if (plain !== null) {
+      parts.push(records.subarray(unchangedAt, at), plain);
+      unchangedAt = at + sizeBytes;
+    }
     at += sizeBytes;
   }
-  return hasChanged ? Buffer.concat(parts) : records;
+  return parts.length === 0 ? records : Buffer.concat([...parts, records.subarray(unchangedAt)]);
 }
 
 function gunzipped(record: Uint8Array): Uint8Array | null {
