@@ -58,12 +58,14 @@ export class DirectReader {
     const memory = this.#memory;
     const bytes = new Uint8Array(sizeBytes);
     const end = position + sizeBytes;
+    const alignedEnd = Math.ceil(end / ALIGNMENT_BYTES) * ALIGNMENT_BYTES;
     for (let at = position - (position % ALIGNMENT_BYTES); at < end; at += memory.length) {
-      const { bytesRead } = await handle.read(memory, 0, memory.length, at);
+      const stepSizeBytes = Math.min(memory.length, alignedEnd - at);
+      const { bytesRead } = await handle.read(memory, 0, stepSizeBytes, at);
       const from = Math.max(position, at);
       const to = Math.min(end, at + bytesRead);
       if (to > from) bytes.set(memory.subarray(from - at, to - at), from - position);
-      if (bytesRead < memory.length && at + bytesRead < end) {
+      if (bytesRead < stepSizeBytes && at + bytesRead < end) {
         return bytes.subarray(0, Math.max(0, at + bytesRead - position));
       }
     }

@@ -378,7 +378,7 @@ export class SegmentedCommitLog implements CommitLog {
     assert(done !== undefined, 'a write completes once');
     this.#durableIndex = done.lastIndex;
     this.#durableLast = done.last;
-    this.#cache.shrink(this.#durableIndex);
+    this.#cache.shrink(this.#durableIndex, this.#commitIndex);
     if (this.#pending.length === 0) this.#onIdle();
     onDurable();
   }

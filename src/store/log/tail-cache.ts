@@ -3,9 +3,11 @@
  * It keeps the caller's arrays, no copies. An entry that is not durable yet is never dropped, because
  * it cannot be read back; those are bounded by whoever appends.
  */
+
 import { assert } from '../../base/assert.ts';
 import { LogIndex } from '../../base/units.ts';
 import type { StoredEntry } from './commit-log.ts';
+import { UNCOMMITTED_CACHE_FACTOR } from './limits.ts';
 
 /** Dropped places at the front are given back once they are this many and most of the array. */
 const DROPPED_MIN = 1024;
@@ -34,8 +36,10 @@ export class TailCache {
   }
 
   /** Drops the oldest entries beyond the bound, as far as they are durable. */
-  shrink(durableIndex: LogIndex): void {
+  shrink(durableIndex: LogIndex, commitIndex: LogIndex): void {
     while (this.#sizeBytes > this.#sizeBytesMax && this.#firstIndex <= durableIndex) {
+      const isNeeded = this.#firstIndex > commitIndex;
+      if (isNeeded && this.#sizeBytes <= UNCOMMITTED_CACHE_FACTOR * this.#sizeBytesMax) break;
       if (!this.#dropOldest()) break;
     }
     this.#giveBack();
