@@ -1,4 +1,4 @@
-// Replaces each compiled program by a launcher and a bundle of its modules and dependencies (docs/adr/0012).
+// Replaces each compiled program by a launcher and a bundle of its modules and dependencies (docs/adr/0013).
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join, relative, resolve } from 'node:path';
 import { build } from 'esbuild';

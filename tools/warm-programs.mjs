@@ -1,4 +1,4 @@
-// Starts each program once, so that it writes its code cache for this version of Node (docs/adr/0012).
+// Starts each program once, so that it writes its code cache for this version of Node (docs/adr/0013).
 import { execFileSync } from 'node:child_process';
 import { WRITE_CACHE_VARIABLE } from '../dist/src/bin/code-cache.js';
 import { startCluster } from '../dist/src/bin/testing.js';

@@ -1,5 +1,5 @@
 /**
- * Runs a bundled program with the bytecode that V8 compiled in an earlier start (ADR-12).
+ * Runs a bundled program with the bytecode that V8 compiled in an earlier start (ADR-13).
  *
  * The cache file lies beside the bundle, so only those who can replace the program can replace its cache.
  */

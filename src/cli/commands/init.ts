@@ -52,7 +52,7 @@ Examples:
       .option('--data-dir <path>', 'where nodes keep their data', '/var/lib/mq-raft')
       .option(
         '--admin-from <networks>',
-        "networks that may administer, besides the brokers' machines",
+        "accept administration only from the brokers' machines and these networks; 'brokers' adds none",
       )
       .option('--out <directory>', 'output directory', '.')
       .option('--allow-even', 'allow an even number of voters')
@@ -89,13 +89,17 @@ function init(invocation: Invocation, options: InitOptions): CliExit {
   if (isDryRun) return CLI_EXIT.ok;
   note(`\nCopy each file to its machine, then on each:\n  mq-raft-broker --config FILE`);
   note(
-    `Administration is accepted only from: ${adminFrom.join(', ')} (--admin-from adds networks)`,
+    adminFrom.length === 0
+      ? 'Any machine that reaches a raft port can administer this group; --admin-from brokers prevents that.'
+      : `Administration is accepted only from: ${adminFrom.join(', ')} (--admin-from adds networks)`,
   );
   note(`When all run:  mq-raft status --endpoints ${voters[0]?.raftAddress}`);
   return CLI_EXIT.ok;
 }
 
-function adminSourcesOf({ adminFrom = '' }: InitOptions): readonly string[] {
+/** Empty without the flag: scripts written for 0.1.0 run `init`, then administer remotely (ADR-12). */
+function adminSourcesOf({ adminFrom }: InitOptions): readonly string[] {
+  if (adminFrom === undefined) return [];
   const sources = adminFrom
     .toLowerCase()
     .split(/[\s,]+/)
@@ -173,7 +177,7 @@ http: 0.0.0.0:9910
 
 # Machines that may administer without credentials. Add your operators' networks, such as 10.9.0.0/24.
 # Addresses are not authentication: on an untrusted network, enable access control (docs/access.md).
-admin-from: [${adminFrom.map((each) => `"${each}"`).join(', ')}]
+${adminFrom.length === 0 ? '# admin-from: [brokers]' : `admin-from: ["${adminFrom.join('", "')}"]`}
 
 # List every name server; they do not share registrations.
 namesrv:${namesrv.length === 0 ? ' []' : servers}
