@@ -7,13 +7,13 @@ export const SEGMENT_SIZE_BYTES_MIN = 8 * KIB;
 /** An entry states its size in 32 bits. */
 export const SEGMENT_SIZE_BYTES_MAX = 2 * GIB;
 
+/** The replication window of one peer, so that replicating and applying cause no reads. */
+export const TAIL_CACHE_SIZE_BYTES_DEFAULT = 16 * MIB;
 /**
- * Committed entries kept for live consumers. A larger cache moves every entry into V8's old generation, which holds
- * up to 64 MiB of dead buffers.
+ * Committed entries are kept up to this size, for live consumers. A larger cache moves every entry into V8's old
+ * generation, which holds up to 64 MiB of dead buffers.
  */
-export const TAIL_CACHE_SIZE_BYTES_DEFAULT = 2 * MIB;
-/** Uncommitted entries are still needed for replication and apply, so they may fill the window of one peer. */
-export const UNCOMMITTED_CACHE_FACTOR = 8;
+export const COMMITTED_CACHE_SIZE_BYTES_MAX = 2 * MIB;
 
 /** Size of one sequential read: some hundred messages of usual size. */
 export const READ_AHEAD_SIZE_BYTES = 256 * KIB;

@@ -7,7 +7,7 @@
 import { assert } from '../../base/assert.ts';
 import { LogIndex } from '../../base/units.ts';
 import type { StoredEntry } from './commit-log.ts';
-import { UNCOMMITTED_CACHE_FACTOR } from './limits.ts';
+import { COMMITTED_CACHE_SIZE_BYTES_MAX } from './limits.ts';
 
 /** Dropped places at the front are given back once they are this many and most of the array. */
 const DROPPED_MIN = 1024;
@@ -37,10 +37,10 @@ export class TailCache {
 
   /** Drops the oldest entries beyond the bound, as far as they are durable. */
   shrink(durableIndex: LogIndex, commitIndex: LogIndex): void {
-    while (this.#sizeBytes > this.#sizeBytesMax && this.#firstIndex <= durableIndex) {
-      const isNeeded = this.#firstIndex > commitIndex;
-      if (isNeeded && this.#sizeBytes <= UNCOMMITTED_CACHE_FACTOR * this.#sizeBytesMax) break;
-      if (!this.#dropOldest()) break;
+    const committedBytesMax = Math.min(this.#sizeBytesMax, COMMITTED_CACHE_SIZE_BYTES_MAX);
+    while (this.#firstIndex <= durableIndex) {
+      const sizeBytesMax = this.#firstIndex <= commitIndex ? committedBytesMax : this.#sizeBytesMax;
+      if (this.#sizeBytes <= sizeBytesMax || !this.#dropOldest()) break;
     }
     this.#giveBack();
   }
