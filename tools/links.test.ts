@@ -59,8 +59,8 @@ test('files, commands and options named in the text exist', async () => {
   ok(problems.length === 0, problems.join('\n'));
 });
 
-/** Their commands need a container engine, Kubernetes, a running systemd or a quiet machine. */
-const MAY_STAY_UNRUN = ['docs/operations/deploy.md', 'docs/PERFORMANCE.md'];
+/** Their commands need a container engine, Kubernetes or a running systemd. */
+const MAY_STAY_UNRUN = ['docs/operations/deploy.md'];
 
 const MARKER_HELP = `
 An unmarked block is run against a fresh local cluster (npm run test:only -- page-commands), so it may
