@@ -146,12 +146,14 @@ test('who holds a message from here is waited for, for a time', () => {
   equal(taking.departure().userCount, 0);
 });
 
-test('a producer that was turned away goes on to send, and is not waited for', () => {
+test('a producer that was turned away is waited for only until its retries have arrived', () => {
   const { clock, node, taking, send } = setUp();
   send('node');
   node.isLeaving = true;
   equal(taking.departure().userCount, 1);
   send('node');
+  equal(taking.departure().userCount, 1);
+  clock.advance(LEAVE_LIMITS.retriesMs);
   send('node');
   equal(taking.departure().userCount, 0);
   clock.advance(routesMs);

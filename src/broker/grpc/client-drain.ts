@@ -25,6 +25,7 @@ interface Guest {
   heldAtMs: number;
   /** The departure in which it was turned away; 0: none. */
   turnedAwayIn: number;
+  turnedAwayAtMs: number;
 }
 
 export interface ClientDrainOptions {
@@ -76,6 +77,7 @@ export class ClientDrain {
     const guest = this.#guestOf(clientId);
     if (guest.turnedAwayIn === this.#departureCount) return;
     guest.turnedAwayIn = this.#departureCount;
+    guest.turnedAwayAtMs = this.#nowMs();
     throw new StatusError(
       CODE.haNotAvailable,
       'This node is about to stop. Nothing was taken in: send it again, to another node if there is one',
@@ -119,7 +121,9 @@ export class ClientDrain {
     const isHolding = guest.heldCount > 0 && nowMs - guest.heldAtMs < LEAVE_LIMITS.heldMs;
     if (isHolding) return true;
     // It goes on to send here among others, and can do without.
-    if (guest.turnedAwayIn === this.#departureCount) return false;
+    if (guest.turnedAwayIn === this.#departureCount) {
+      return nowMs - guest.turnedAwayAtMs < LEAVE_LIMITS.retriesMs;
+    }
     return guest.openCount > 0 || nowMs - guest.usedAtMs < LEAVE_LIMITS.quietMs;
   }
 
@@ -136,7 +140,7 @@ export class ClientDrain {
     const guest: Guest = {
       ...{ openCount: 0, usedAtMs: this.#nowMs() },
       ...{ heldCount: 0, heldAtMs: 0 },
-      ...{ turnedAwayIn: 0 },
+      ...{ turnedAwayIn: 0, turnedAwayAtMs: 0 },
     };
     this.#guests.set(clientId, guest);
     return guest;

@@ -49,6 +49,8 @@ export const LEAVE_LIMITS = {
   routesMs: 35_000,
   /** A client that polls or sends without a pause is heard of sooner. */
   quietMs: 3_000,
+  /** Sends that had chosen this node before their producer was turned away still retry here. */
+  retriesMs: 500,
   /** A message that is worked on for longer comes again, from another node. */
   heldMs: 30_000,
   /** Polls that begin at a node which is leaving are short: who is not told to come again does not. */
