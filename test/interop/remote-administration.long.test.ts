@@ -11,16 +11,16 @@ const NAMESRV = '10.0.0.1:9876';
 const REFUSED = /Administration\s+from\s+10\.0\.0\.5\s+is\s+refused/;
 const PURGE = 'mq-raft topic purge orders --yes';
 
-/** Group broker-a on machines 1 to 3, and broker-b on machine 4. @param edit changes the generated configuration */
-async function twoGroups(owner: Owner, edit = 'true') {
+/** Group broker-a on machines 1 to 3, and broker-b on machine 4. */
+async function twoGroups(owner: Owner, initFlags = '') {
   const site = await Site.open(owner);
   Object.assign(site.variables, {
     MQ_RAFT_NAMESRV: NAMESRV,
     MQ_RAFT_BROKER_SEGMENT_SIZE_BYTES: '8388608',
   });
-  const init = `mq-raft init --cluster-id c --namesrv ${NAMESRV} --voters`;
+  const init = `mq-raft init ${initFlags} --cluster-id c --namesrv ${NAMESRV} --voters`;
   await site.run(1, `${init} n1=10.0.0.1:10912,n2=mq2.example.com:10912,n3=10.0.0.3:10912`);
-  await site.run(1, `${init} n4=mq4.example.com:10912 --group-id broker-b && ${edit}`);
+  await site.run(1, `${init} n4=mq4.example.com:10912 --group-id broker-b`);
   // Machine 3 connects from an address that it does not advertise.
   await site.run(
     3,
@@ -43,7 +43,7 @@ async function brokersAdminister(site: Site): Promise<void> {
 
 test('by default, an outsider has only the administration of the first release', { skip }, () =>
   owning(async (owner) => {
-    const { site, log } = await twoGroups(owner, 'sed -i /^admin-from/d n?.yaml');
+    const { site, log } = await twoGroups(owner);
     match(log, /close with admin-from: brokers/);
     const groupA = '--endpoints 10.0.0.1:10912,10.0.0.2:10912,10.0.0.3:10912';
     match(
@@ -70,11 +70,11 @@ test('by default, an outsider has only the administration of the first release',
 );
 
 test(
-  'with the files from mq-raft init, an outsider can only use messages and read status',
+  'after init --admin-from brokers, an outsider can only use messages and read status',
   { skip },
   () =>
     owning(async (owner) => {
-      const { site } = await twoGroups(owner);
+      const { site } = await twoGroups(owner, '--admin-from brokers');
       site.variables['MQ_RAFT_ENDPOINTS'] = '10.0.0.1:10912,10.0.0.2:10912,10.0.0.3:10912';
       site.variables['MQ_RAFT_NAMESRV'] = '';
       for (const words of ['topic delete orders --yes', 'drain n2 --yes', 'backup copy'])
