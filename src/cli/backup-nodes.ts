@@ -99,7 +99,7 @@ function noLeader(why: readonly string[]): CliError {
     exit: CLI_EXIT.unavailable,
     what: 'backup: nobody could say what has been acknowledged until now',
     why: why.length === 0 ? 'no node is known' : why.join('; '),
-    todo: 'see `mq-raft status`; with --wait it waits for a leader',
+    todo: '--endpoints must include the leader (see `mq-raft status`); --wait waits for an election',
   });
 }
 

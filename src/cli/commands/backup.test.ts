@@ -127,6 +127,15 @@ test('restore --dry-run says what would be different, and makes nothing', async 
   deepEqual(terminal.writable.paths, before);
 });
 
+test('restore --admin-from adds the setting to every start line', async () => {
+  for (const output of ['table', 'json']) {
+    const terminal = await backedUp();
+    const args = ['restore', '/b', '--to', '/new', '--node', MEMBERS, '-o', output];
+    equal(await terminal.run(...args, '--admin-from', '10.9.0.0/24'), 0, terminal.stderr.text);
+    equal(terminal.stdout.text.match(/ --admin-from brokers,10\.9\.0\.0\/24/g)?.length, 3);
+  }
+});
+
 test('restore makes a directory for each member and prints the lines that start them', async () => {
   const terminal = await backedUp();
   const args = ['restore', '/b', '--to', '/new/', '--node', MEMBERS, '--cluster-id', 'payments-2'];
@@ -138,7 +147,8 @@ test('restore makes a directory for each member and prints the lines that start 
     /--node-id m1 --cluster-id payments-2 --group-id g1 --members m1=\S+,m2=\S+,m3=/,
   );
   match(lines[0]!, /--dir \/new\/m1 --raft 10\.0\.0\.1:10912/);
-  match(lines[0]!, /--grpc 0\.0\.0\.0:8081 --http 0\.0\.0\.0:9910 --admin-from brokers$/);
+  match(lines[0]!, /--grpc 0\.0\.0\.0:8081 --http 0\.0\.0\.0:9910$/);
+  match(terminal.stderr.text, /Any machine/);
   match(terminal.stderr.text, /Add --namesrv/);
   equal(await terminal.run(...args), 4);
   match(terminal.stderr.text, /\/new\/m1 is not empty/);

@@ -3,8 +3,8 @@
  * a broker does that at its first start, on its own machine.
  */
 import type { Command } from 'commander';
-import { BROKERS, isAdminSource } from '../../config/access-settings.ts';
 import { portOf } from '../../config/broker-settings.ts';
+import { ADMIN_FROM_OPTION, adminSourcesNote, adminSourcesOf } from '../admin-from.ts';
 import { CliError, usageError } from '../cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';
 import type { Invocation } from '../invocation.ts';
@@ -50,10 +50,7 @@ Examples:
       .requiredOption('--cluster-id <id>', 'name of the cluster')
       .option('--group-id <id>', 'name of the broker group', 'broker-a')
       .option('--data-dir <path>', 'where nodes keep their data', '/var/lib/mq-raft')
-      .option(
-        '--admin-from <networks>',
-        "accept administration only from the brokers' machines and these networks; 'brokers' adds none",
-      )
+      .option(...ADMIN_FROM_OPTION)
       .option('--out <directory>', 'output directory', '.')
       .option('--allow-even', 'allow an even number of voters')
       .option('--overwrite', 'replace existing files')
@@ -69,7 +66,7 @@ function init(invocation: Invocation, options: InitOptions): CliExit {
   const voters = votersOf(options);
   for (const name of [options.clusterId, options.groupId]) nodeIdOf(name);
   const namesrv = options.namesrv === undefined ? [] : parseAddresses('--namesrv', options.namesrv);
-  const adminFrom = adminSourcesOf(options);
+  const adminFrom = adminSourcesOf(options.adminFrom);
   const planned = voters.map(({ nodeId }) => ({ nodeId, path: `${options.out}/${nodeId}.yaml` }));
   const taken = planned.filter(({ path }) => files.read(path) !== null).map(({ path }) => path);
   if (taken.length > 0 && options.overwrite !== true) {
@@ -88,27 +85,9 @@ function init(invocation: Invocation, options: InitOptions): CliExit {
   else print(planned.map(({ path }) => `${isDryRun ? 'would write ' : ''}${path}\n`).join(''));
   if (isDryRun) return CLI_EXIT.ok;
   note(`\nCopy each file to its machine, then on each:\n  mq-raft-broker --config FILE`);
-  note(
-    adminFrom.length === 0
-      ? 'Any machine that reaches a raft port can administer this group; --admin-from brokers prevents that.'
-      : `Administration is accepted only from: ${adminFrom.join(', ')} (--admin-from adds networks)`,
-  );
+  note(adminSourcesNote(adminFrom));
   note(`When all run:  mq-raft status --endpoints ${voters[0]?.raftAddress}`);
   return CLI_EXIT.ok;
-}
-
-/** Empty without the flag: scripts written for 0.1.0 run `init`, then administer remotely (ADR-12). */
-function adminSourcesOf({ adminFrom }: InitOptions): readonly string[] {
-  if (adminFrom === undefined) return [];
-  const sources = adminFrom
-    .toLowerCase()
-    .split(/[\s,]+/)
-    .filter((each) => each !== '');
-  const wrong = sources.find((each) => !isAdminSource(each));
-  if (wrong !== undefined) {
-    throw usageError(`--admin-from: '${wrong}' is not an IP address or a network like 10.0.0.0/8`);
-  }
-  return [...new Set([BROKERS, ...sources])];
 }
 
 function votersOf({ voters: text, allowEven }: InitOptions): readonly Voter[] {

@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { restoreBackup, targetProblem } from '../../store/backup/restore.ts';
 import type { RestorePlan, RestoreVerdict } from '../../store/backup/restore-plan.ts';
 import { planRestore } from '../../store/backup/restore-plan.ts';
+import { ADMIN_FROM_OPTION, adminSourcesNote, adminSourcesOf } from '../admin-from.ts';
 import { CliError, usageError } from '../cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';
 import type { Invocation, Run } from '../invocation.ts';
@@ -17,6 +18,7 @@ interface RestoreOptions {
   readonly node: string;
   readonly nodeId?: string;
   readonly clusterId?: string;
+  readonly adminFrom?: string;
   readonly dryRun?: true;
 }
 
@@ -45,6 +47,7 @@ export function addRestoreCommand(program: Command, run: Run): Command {
     .requiredOption('--node <members>', 'members of the new cluster: m1=host:port,...')
     .option('--node-id <id>', 'make the directory of this member only')
     .option('--cluster-id <id>', 'of the new cluster (default: a new one)')
+    .option(...ADMIN_FROM_OPTION)
     .option('--dry-run', 'say what would be made, and make nothing')
     .addHelpText('after', HELP)
     .action((backup: string, options: RestoreOptions, command: Command) =>
@@ -59,6 +62,7 @@ async function restore(
 ): Promise<CliExit> {
   const { environment, output, print, note, signal } = invocation;
   const { stores, clock, stderr, stdout } = environment;
+  const adminFrom = adminSourcesOf(options.adminFrom);
   const disk = stores.writable;
   const meter = new CopyMeter(clock);
   const progress = new Progress(stderr, clock, () => meter.text());
@@ -77,8 +81,9 @@ async function restore(
       onBytes: (sizeBytes) => meter.on({ kind: 'verified', sizeBytes }),
     });
     progress.stop();
+    const adminFlag = adminFrom.length === 0 ? '' : ` --admin-from ${adminFrom.join(',')}`;
+    const start = startLines(plan, invocation.nameServers).map((line) => line + adminFlag);
     if (output === 'json') {
-      const start = startLines(plan, invocation.nameServers);
       print(
         jsonLine({
           kind: 'restored',
@@ -90,12 +95,9 @@ async function restore(
       return CLI_EXIT.ok;
     }
     print(`done: the backup was good, and every directory is whole. Start the members:\n`);
-    // The JSON form omits the flag: scripts written for 0.1.0 run those lines, then administer remotely.
-    const lines = startLines(plan, invocation.nameServers).map(
-      (line) => `${line} --admin-from brokers`,
-    );
-    for (const line of lines) print(`  ${line}\n`);
-    if (!lines.every((line) => line.includes('--namesrv'))) note(ADD_NAME_SERVERS);
+    for (const line of start) print(`  ${line}\n`);
+    if (!start.every((line) => line.includes('--namesrv'))) note(ADD_NAME_SERVERS);
+    note(adminSourcesNote(adminFrom));
     return CLI_EXIT.ok;
   } catch (error) {
     throw backupTrouble(error, backup);
