@@ -10,6 +10,7 @@ import {
   createServer as createTlsServer,
   type DetailedPeerCertificate,
   type TLSSocket,
+  type Server as TlsServer,
 } from 'node:tls';
 import { assert } from '../../base/assert.ts';
 import { identityInAltNames, setVerifiedIdentity } from '../certificate-identity.ts';
@@ -64,7 +65,9 @@ class TlsDoor implements OpenDoor {
   readonly #options: TlsDoorOptions;
   readonly #silenceMsMax: number;
   readonly #admit: (connection: Duplex) => void;
-  readonly #tls;
+  readonly #protocol: ApplicationProtocol;
+  /** Created for the first handshake: it takes milliseconds, and most ports never see one. */
+  #tls: TlsServer | null = null;
   readonly #refusal = refusalServer();
   /** Not admitted yet, or never to be. */
   readonly #waiting = new Set<Socket>();
@@ -77,29 +80,29 @@ class TlsDoor implements OpenDoor {
     admit: (connection: Duplex) => void,
     protocol: ApplicationProtocol,
   ) {
-    const {
-      certificate,
-      clientAuthorities = null,
-      onRefusedHandshake,
-      silenceMsMax = SILENCE_MS_MAX,
-    } = options;
+    const { certificate, clientAuthorities = null, silenceMsMax = SILENCE_MS_MAX } = options;
     this.#options = options;
     this.#silenceMsMax = silenceMsMax;
     this.#admit = admit;
-    this.#tls = createTlsServer({
-      ...this.#context(),
-      ALPNProtocols: [protocol],
-      requestCert: clientAuthorities !== null,
-      rejectUnauthorized: false,
-      handshakeTimeout: silenceMsMax,
-    });
+    this.#protocol = protocol;
     this.#stopListening = [
-      certificate.onChange((pair) => this.#tls.setSecureContext(this.#context(pair))),
+      certificate.onChange((pair) => this.#tls?.setSecureContext(this.#context(pair))),
       ...(clientAuthorities === null
         ? []
         : [clientAuthorities.onChange(() => this.#trustOnly(clientAuthorities.current))]),
     ];
-    this.#tls.on('secureConnection', (connection) => {
+  }
+
+  #createTlsServer(): TlsServer {
+    const { clientAuthorities = null, onRefusedHandshake } = this.#options;
+    const server = createTlsServer({
+      ...this.#context(),
+      ALPNProtocols: [this.#protocol],
+      requestCert: clientAuthorities !== null,
+      rejectUnauthorized: false,
+      handshakeTimeout: this.#silenceMsMax,
+    });
+    server.on('secureConnection', (connection) => {
       for (const socket of this.#waiting) {
         if (isSameConnection(socket, connection)) this.#waiting.delete(socket);
       }
@@ -108,10 +111,11 @@ class TlsDoor implements OpenDoor {
       if (connection.authorized) this.#identify(connection);
       this.#admit(connection);
     });
-    this.#tls.on('tlsClientError', (error, connection) => {
+    server.on('tlsClientError', (error, connection) => {
       onRefusedHandshake?.(connection.remoteAddress ?? 'a client that left', error.message);
       connection.destroy();
     });
+    return server;
   }
 
   receive(connection: Duplex): void {
@@ -144,7 +148,7 @@ class TlsDoor implements OpenDoor {
 
   /** Removing an authority revokes its certificates, including on connections that are already open. */
   #trustOnly(authorities: readonly string[]): void {
-    this.#tls.setSecureContext(this.#context());
+    this.#tls?.setSecureContext(this.#context());
     const trusted = authorities.map((pem) => new X509Certificate(pem).fingerprint256);
     for (const [connection, root] of this.#identified) {
       if (!trusted.includes(root)) connection.destroy();
@@ -153,6 +157,7 @@ class TlsDoor implements OpenDoor {
 
   #sort(socket: Socket, bytes: Buffer): void {
     if (bytes[0] === TLS_HANDSHAKE) {
+      this.#tls ??= this.#createTlsServer();
       this.#tls.emit('connection', socket);
     } else if (this.#options.takesPlainText) {
       this.#waiting.delete(socket);
