@@ -8,9 +8,35 @@ const manifestOf = (folder) => JSON.parse(readFileSync(join(folder, 'package.jso
 const { bin, dependencies } = manifestOf('.');
 const common = { bundle: true, platform: 'node', target: 'node20.19', logLevel: 'warning' };
 
+/** Every broker starts these threads, and Node starts one sooner from a single CommonJS file. */
+const THREADS = ['src/io/node/disk-worker', 'src/io/node/process-watchdog-thread'];
+
+function withThreadBundles(source) {
+  const names = THREADS.map((thread) => basename(thread)).join('|');
+  return source.replace(new RegExp(`new URL\\('\\./(${names})\\.js'`, 'g'), "new URL('./$1.cjs'");
+}
+
+function writeThreadBundle(thread) {
+  return build({
+    ...common,
+    entryPoints: [`${thread}.ts`],
+    format: 'cjs',
+    banner: {
+      js: '"use strict";const moduleUrl=require("node:url").pathToFileURL(__filename).href;',
+    },
+    define: { 'import.meta.url': 'moduleUrl' },
+    outfile: `dist/${thread}.cjs`,
+  });
+}
+
+/** esbuild bundles the package of a plain `require` and still runs it only when that call is reached. */
+function withLazyPackages(source) {
+  return source.replace(/createRequire\(import\.meta\.url\)\('(?!node:)/g, "require('");
+}
+
 function withModuleUrl(path, pathExpression) {
   const url = `bundleRequire('node:url').pathToFileURL(${pathExpression}).href`;
-  return readFileSync(path, 'utf8').replaceAll('import.meta.url', url);
+  return withLazyPackages(readFileSync(path, 'utf8')).replaceAll('import.meta.url', url);
 }
 
 /** A module finds worker scripts and assets from its own compiled file, not from the bundle. */
@@ -20,7 +46,7 @@ const keepModuleUrls = {
     onLoad({ filter: /\.ts$/ }, ({ path }) => {
       const compiled = JSON.stringify(`/../${relative('src', path).replace(/\.ts$/, '.js')}`);
       const contents = withModuleUrl(path, `__dirname + ${compiled}`).replace(/^#!.*/, '');
-      return { contents, loader: 'ts' };
+      return { contents: withThreadBundles(contents), loader: 'ts' };
     }),
 };
 
@@ -53,6 +79,7 @@ async function writeBundle(name) {
     supported: { 'dynamic-import': false },
     // V8 keeps the source in memory. Names stay as they are, for stack traces and profiles.
     minifyWhitespace: true,
+    minifySyntax: true,
     lineLimit: 200,
     legalComments: 'none',
     metafile: true,
@@ -100,7 +127,7 @@ rmSync(target, { recursive: true, force: true });
 mkdirSync(target);
 const programs = Object.values(bin);
 const inputs = await Promise.all(programs.map((program) => writeBundle(basename(program))));
-await Promise.all(programs.map(writeLauncher));
+await Promise.all([...programs.map(writeLauncher), ...THREADS.map(writeThreadBundle)]);
 const packages = inputs
   .flat()
   .flatMap((path) => path.match(/.*node_modules\/(?:@[^/]+\/)?[^/]+/) ?? []);

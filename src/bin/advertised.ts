@@ -10,6 +10,7 @@ import { reachProblem, resolvedHost } from '../io/node/reach-probe.ts';
 import type { BrokerOptions } from './broker-options.ts';
 import type { Logger } from './logger.ts';
 
+const LOOPBACK = '127.0.0.1';
 const REACH_TIMEOUT_MS = 2_000;
 
 /**
@@ -36,6 +37,10 @@ export async function checkAdvertised(
 ): Promise<void> {
   const fields = { event: 'process.advertised', ...advertised, listening: { grpc, raft, http } };
   logger.info(fields, 'What clients, peers and name servers are told to connect to');
+  const isAsListening =
+    advertised.grpc === grpc && advertised.raft === raft && advertised.http === http;
+  // Only this process can answer at a loopback address on which it listens.
+  if (isAsListening && [grpc, raft, http].every((address) => hostOf(address) === LOOPBACK)) return;
   const problems = await Promise.all([
     reachOf(advertised.grpc).then((why) => [`clients are told ${advertised.grpc}`, why] as const),
     otherThanMe(advertised.raft, storeUuid, signal).then(

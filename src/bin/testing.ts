@@ -11,13 +11,11 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { EXIT_CODE } from '../base/errors.ts';
 import { MIB } from '../base/sizes.ts';
 import { exitCodeMeaning } from '../cli/exit-meaning.ts';
-import { clusterStatus, type GroupStatus } from '../client/cluster-status.ts';
-import type { MqClient } from '../client/mq-client.ts';
 import { NodeClock } from '../io/node/node-clock.ts';
 import { freePorts } from '../io/node/ports.ts';
-import { isSettled, openDevClient } from './dev/dev-client.ts';
 import { ChildFailed, LocalCluster } from './dev/local-cluster.ts';
 import { HOST, planDev } from './dev/plan.ts';
+import { isReady } from './dev/ready-probe.ts';
 
 export interface ClusterOptions {
   /** 3 (or 5) to see what happens when one dies. Default: 1. */
@@ -54,7 +52,7 @@ export interface Cluster extends AsyncDisposable {
 /** Two clusters that start together may be given the same port. */
 const START_TRIES_MAX = 3;
 const READY_TIMEOUT_MS = 30_000;
-const READY_POLL_MS = 20;
+const READY_POLL_MS = 10;
 /** Just holds the largest log entry. Each node fills two segments with zeros as it starts. */
 const SEGMENT_SIZE_BYTES = 9 * MIB;
 const NODE_COUNTS: readonly number[] = [1, 3, 5];
@@ -92,7 +90,7 @@ class TestCluster implements Cluster {
   readonly nodes: readonly ClusterNode[];
   readonly #directory: string;
   readonly #processes: LocalCluster;
-  readonly #client: MqClient;
+  readonly #plan: Plan;
   readonly #onExit = (): void => this.#end();
   #stopping: Promise<void> | null = null;
 
@@ -121,22 +119,19 @@ class TestCluster implements Cluster {
       // The test notices it through its clients, and the process log says why.
       onUnexpectedExit: () => {},
     });
-    this.#client = openDevClient(
-      plan.nodes.map((node) => ({ ...node, nodeId: node.id })),
-      clock,
-    );
+    this.#plan = plan;
     process.once('exit', this.#onExit);
   }
 
   async start(): Promise<void> {
     await this.#processes.start();
-    await this.#untilSettled();
+    for (const { http } of this.#plan.nodes) await until(() => isReady(http));
     // A test that forgets to stop the cluster ends all the same.
     this.#processes.hold(false);
   }
 
   async leader(): Promise<string | null> {
-    return (await this.#group())?.leader ?? null;
+    return (await this.#group()).leader;
   }
 
   async kill(name: string): Promise<void> {
@@ -152,7 +147,7 @@ class TestCluster implements Cluster {
       throw new Error(`${name} runs: kill it first`);
     }
     await this.#processes.startNode(name);
-    await this.#untilSettled();
+    await until(async () => (await this.#group()).isSettled);
     this.#processes.hold(false);
   }
 
@@ -166,7 +161,6 @@ class TestCluster implements Cluster {
   }
 
   async #stop(): Promise<void> {
-    this.#client.close();
     this.#processes.hold(true);
     await this.#processes.stop();
     process.off('exit', this.#onExit);
@@ -184,19 +178,20 @@ class TestCluster implements Cluster {
       throw new RangeError(`No node ${name}; there is ${names.join(', ')}`);
   }
 
-  async #group(): Promise<GroupStatus | undefined> {
-    return (await clusterStatus(this.#client)).groups[0];
+  async #group(): Promise<{ readonly leader: string | null; readonly isSettled: boolean }> {
+    // Loading the client takes a fifth of a second, and most tests never get here.
+    const { askGroup } = await import('./dev/dev-client.ts');
+    const nodes = this.#plan.nodes.map((node) => ({ ...node, nodeId: node.id }));
+    return askGroup(nodes, clock);
   }
+}
 
-  async #untilSettled(): Promise<void> {
-    const deadlineAtMs = clock.monotonicMs() + READY_TIMEOUT_MS;
-    for (;;) {
-      const group = await this.#group();
-      if (group !== undefined && isSettled(group)) return;
-      if (clock.monotonicMs() > deadlineAtMs) {
-        throw new Error(`The cluster is not ready after ${READY_TIMEOUT_MS / 1000} s`);
-      }
-      await delay(READY_POLL_MS);
+async function until(isTrue: () => Promise<boolean>): Promise<void> {
+  const deadlineAtMs = clock.monotonicMs() + READY_TIMEOUT_MS;
+  while (!(await isTrue())) {
+    if (clock.monotonicMs() > deadlineAtMs) {
+      throw new Error(`The cluster is not ready after ${READY_TIMEOUT_MS / 1000} s`);
     }
+    await delay(READY_POLL_MS);
   }
 }

@@ -2,7 +2,8 @@
  * A configuration file: YAML, one map of settings. Every key is remembered with its line, so that each
  * problem can be found; what YAML itself objects to is a problem like any other.
  */
-import { isMap, isScalar, LineCounter, parseDocument } from 'yaml';
+import { createRequire } from 'node:module';
+import type * as Yaml from 'yaml';
 import { type Problem, problem } from './problem.ts';
 
 /** More is a slip: a data file instead of a configuration. */
@@ -26,6 +27,7 @@ export function parseConfigFile(path: string, text: string): ConfigFile {
     const what = `it has ${text.length} characters, at most ${FILE_SIZE_CHARACTERS_MAX} make sense`;
     return { path, entries: [], problems: [problem(path, what)] };
   }
+  const { isMap, isScalar, LineCounter, parseDocument } = loadYaml();
   const lines = new LineCounter();
   // Core schema and unique keys: `no` stays a word, and the second of two equal keys is an error.
   const document = parseDocument(text, { lineCounter: lines, prettyErrors: false });
@@ -51,7 +53,12 @@ export function parseConfigFile(path: string, text: string): ConfigFile {
   return { path, entries, problems };
 }
 
-function plainOf(value: unknown, document: ReturnType<typeof parseDocument>): unknown {
+/** A server without a configuration file does not pay for the parser. */
+function loadYaml(): typeof Yaml {
+  return createRequire(import.meta.url)('yaml');
+}
+
+function plainOf(value: unknown, document: Yaml.Document): unknown {
   if (typeof value !== 'object' || value === null) return value;
   return 'toJS' in value && typeof value.toJS === 'function' ? value.toJS(document) : null;
 }

@@ -1,7 +1,7 @@
 /** What a local cluster is asked, by addresses that its starter knows. */
 
 import { createBrokerCallClient } from '../../client/broker-call-client.ts';
-import type { GroupStatus } from '../../client/cluster-status.ts';
+import { clusterStatus, type GroupStatus } from '../../client/cluster-status.ts';
 import { MqClient } from '../../client/mq-client.ts';
 import { type KnownNode, NodeDirectory } from '../../client/node-directory.ts';
 import { stateOf } from '../../client/node-state.ts';
@@ -13,6 +13,17 @@ export function openDevClient(endpoints: readonly KnownNode[], clock: Clock): Mq
   const directory = new NodeDirectory({ nameServers: [], endpoints, clock });
   const timeoutMs = TIMEOUT_MS;
   return new MqClient({ directory, connect: createBrokerCallClient, clock, timeoutMs });
+}
+
+/** Asks the nodes of one group, on connections that last for this question only. */
+export async function askGroup(nodes: readonly KnownNode[], clock: Clock) {
+  const client = openDevClient(nodes, clock);
+  try {
+    const [group] = (await clusterStatus(client)).groups;
+    return { leader: group?.leader ?? null, isSettled: group !== undefined && isSettled(group) };
+  } finally {
+    client.close();
+  }
 }
 
 /**

@@ -95,6 +95,8 @@ export class NodeLogWriter implements LogWriter {
       workerData: memory,
       // Options of the process, such as how its main script is read, are none of the worker's.
       execArgv: [],
+      // Its garbage is short-lived, and a young generation keeps the size that it has grown to.
+      resourceLimits: { maxYoungGenerationSizeMb: 1 },
     });
     this.#worker.on('message', (report: WorkerReport) => this.#onReport(report));
     this.#worker.on('error', (cause) => {

@@ -4,15 +4,15 @@
  * without a timer.
  *
  * System calls are synchronous, because a thread of our own is neither slowed nor blocked by the
- * users of Node's shared pool (H32). It never returns to its event loop: it sleeps on the shared word.
+ * users of Node's shared pool (H32). It sleeps on the shared word, not in its event loop.
  * After the first error it does nothing but sleep until the process ends: what the page cache holds after a
  * failed sync may not be on the disk, and no second try can tell (H2).
  */
 import { closeSync, constants, fdatasyncSync, openSync, writeSync } from 'node:fs';
-import { performance } from 'node:perf_hooks';
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { assert } from '../../base/assert.ts';
 import { MIB } from '../../base/sizes.ts';
+import { collectGarbage } from './collect-garbage.ts';
 import { codeOf } from './disk-errors.ts';
 import { isTaken, type LockGuard } from './disk-lock-guard.ts';
 import {
@@ -38,6 +38,9 @@ const NOTE_SYNC_IDLE_MS = 100;
 const NOTE_SYNC_BUSY_MS = 1000;
 /** A thread that was held up for longer looks whose the directory is before it writes, too. */
 const OWNED_MS_MAX = 1_000;
+/** The start of this thread leaves 2 MiB of garbage, which it collects in its first pause of this length. */
+const COLLECT_AFTER_IDLE_MS = 1_000;
+const COLLECT_MS_MAX = 100;
 const ZEROS = new Uint8Array(MIB);
 
 interface OpenFile {
@@ -62,6 +65,11 @@ class FailedCall extends Error {
     this.operation = operation;
     this.path = path;
   }
+}
+
+/** The same clock as `performance.now()`, whose modules take milliseconds to load. */
+function monotonicMs(): number {
+  return process.uptime() * 1_000;
 }
 
 const { watch } = workerData as SharedMemory;
@@ -94,6 +102,7 @@ class DiskThread {
   #notedFile: OpenFile | null = null;
   #notesSyncedAtMs = 0;
   #ownedAtMs = 0;
+  #hasCollected = false;
   #stopping = false;
 
   constructor(port: MessagePort, memory: SharedMemory) {
@@ -109,8 +118,14 @@ class DiskThread {
     try {
       while (!this.#stopping) {
         const published = Atomics.load(this.#control, PUBLISHED);
-        if (published === (this.#consumed | 0)) this.#sleep(published);
-        else this.#performGroup(published);
+        if (published !== (this.#consumed | 0)) this.#performGroup(published);
+        else if (this.#hasCollected || this.#notedFile !== null) this.#sleep(published);
+        else if (
+          Atomics.wait(this.#control, PUBLISHED, published, COLLECT_AFTER_IDLE_MS) === 'timed-out'
+        ) {
+          this.#collectAndServe();
+          return;
+        }
       }
       for (const file of this.#files.values()) closeSync(file.fd);
       this.#report({ kind: 'stopped' });
@@ -120,6 +135,17 @@ class DiskThread {
       this.#report({ kind: 'failed', operation, path, code: codeOf(error.cause) });
       this.#sleepForEver();
     }
+  }
+
+  /** V8 collects in the event loop. The timer keeps the loop alive, and resumes the work if V8 never reports back. */
+  #collectAndServe(): void {
+    const resume = (): void => {
+      if (this.#hasCollected) return;
+      this.#hasCollected = true;
+      this.serve();
+    };
+    setTimeout(resume, COLLECT_MS_MAX);
+    collectGarbage(resume);
   }
 
   /**
@@ -137,14 +163,14 @@ class DiskThread {
       Atomics.wait(this.#control, PUBLISHED, published);
       return;
     }
-    const dueInMs = this.#notesSyncedAtMs + NOTE_SYNC_IDLE_MS - performance.now();
+    const dueInMs = this.#notesSyncedAtMs + NOTE_SYNC_IDLE_MS - monotonicMs();
     if (dueInMs <= 0) this.#syncNotes();
     else Atomics.wait(this.#control, PUBLISHED, published, dueInMs);
   }
 
   /** Batches up to `published`, or one batch that wants to be alone. */
   #performGroup(published: number): void {
-    if (performance.now() - this.#ownedAtMs > OWNED_MS_MAX) this.#requireOwner();
+    if (monotonicMs() - this.#ownedAtMs > OWNED_MS_MAX) this.#requireOwner();
     let batchCount = 0;
     while ((this.#consumed | 0) !== published) {
       assert(this.#field(this.#consumed, OPERATION) === OPERATION_CODE.begin, 'a batch begins');
@@ -249,9 +275,9 @@ class DiskThread {
   #syncGroup(): void {
     let syncMs: number | null = null;
     if (this.#dirty.size > 0) {
-      const startedAtMs = performance.now();
+      const startedAtMs = monotonicMs();
       for (const file of this.#dirty) this.#syncFile(file);
-      syncMs = performance.now() - startedAtMs;
+      syncMs = monotonicMs() - startedAtMs;
     }
     this.#requireOwner();
     // The note is read before the report: afterwards its bytes may be overwritten.
@@ -266,7 +292,7 @@ class DiskThread {
     this.#write(noteFile, notePosition, noteBytes);
     this.#dirty.delete(noteFile);
     this.#notedFile = noteFile;
-    const isOverdue = performance.now() - this.#notesSyncedAtMs > NOTE_SYNC_BUSY_MS;
+    const isOverdue = monotonicMs() - this.#notesSyncedAtMs > NOTE_SYNC_BUSY_MS;
     if (isOverdue) this.#syncNotes();
   }
 
@@ -277,7 +303,7 @@ class DiskThread {
       this.#report({ kind: 'lost', directory: guard.directory });
       this.#sleepForEver();
     }
-    this.#ownedAtMs = performance.now();
+    this.#ownedAtMs = monotonicMs();
   }
 
   #syncFile(file: OpenFile): void {
@@ -291,7 +317,7 @@ class DiskThread {
     assert(file !== null, 'there are notes to sync');
     attempt('sync', file.path, () => fdatasyncSync(file.fd));
     this.#notedFile = null;
-    this.#notesSyncedAtMs = performance.now();
+    this.#notesSyncedAtMs = monotonicMs();
   }
 
   #fileOf(descriptor: number): OpenFile {
