@@ -20,3 +20,25 @@ export function writeBinary(target: Uint8Array, at: number, binary: string): num
   for (let i = 0; i < binary.length; i++) target[at + i] = binary.charCodeAt(i);
   return at + binary.length;
 }
+
+export function isBinaryAt(bytes: Uint8Array, from: number, to: number, binary: string): boolean {
+  if (to - from !== binary.length) return false;
+  for (let i = 0; i < binary.length; i++) {
+    if (bytes[from + i] !== binary.charCodeAt(i)) return false;
+  }
+  return true;
+}
+
+/** Decodes UTF-8 that is usually the same as last time, such as the topic of consecutive messages. */
+export class RepeatedText {
+  #binary = '';
+  #text = '';
+
+  read(bytes: Buffer, from: number, to: number): string {
+    if (!isBinaryAt(bytes, from, to, this.#binary)) {
+      this.#binary = bytes.toString('latin1', from, to);
+      this.#text = textOf(this.#binary);
+    }
+    return this.#text;
+  }
+}

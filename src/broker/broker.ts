@@ -327,10 +327,7 @@ class LocalBroker implements Broker {
 
   #onApplied(_entry: CommittedEntry, results: readonly RecordResult[]): void {
     const nowMs = this.#clock.monotonicMs();
-    for (const [topic, { messageCount, sizeBytes }] of storedVolumes(
-      results,
-      this.#replica.state,
-    )) {
+    for (const [topic, { messageCount, sizeBytes }] of storedVolumes(results)) {
       this.counters.traffic.store(topic, messageCount, sizeBytes, nowMs);
       this.#receive.wakeTopic(topic);
       this.#pulling.onStored(topic);

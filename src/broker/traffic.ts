@@ -2,7 +2,7 @@
  * What went through this node since it started, by topic and consumer group. Every node counts what it applies;
  * metrics show the numbers of the leader only, so nothing is counted twice.
  */
-import type { DerivedState, RecordResult } from '../store/derived/derived-state.ts';
+import type { RecordResult } from '../store/derived/derived-state.ts';
 import { TRAFFIC } from './limits.ts';
 
 export interface Volume {
@@ -125,18 +125,14 @@ function known<T>(volumes: Map<string, T>, key: string, create: () => T): T {
 }
 
 /** What an entry brought, by topic. */
-export function storedVolumes(
-  results: readonly RecordResult[],
-  state: Pick<DerivedState, 'queueUnit'>,
-): ReadonlyMap<string, Volume> {
+export function storedVolumes(results: readonly RecordResult[]): ReadonlyMap<string, Volume> {
   const volumes = new Map<string, Volume>();
   for (const result of results) {
     if (result.kind !== 'messageStored') continue;
-    const { topic, queueId, queueOffset } = result;
+    const { topic, sizeBytes } = result;
     const volume = volumes.get(topic) ?? nothing();
-    volumes.set(topic, volume);
-    volume.messageCount++;
-    volume.sizeBytes += state.queueUnit(topic, queueId, queueOffset)?.sizeBytes ?? 0;
+    if (volume.messageCount++ === 0) volumes.set(topic, volume);
+    volume.sizeBytes += sizeBytes;
   }
   return volumes;
 }

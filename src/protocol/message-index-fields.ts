@@ -3,8 +3,8 @@
  * runs for every message that is applied or replayed. The body's checksum is not verified here; the
  * entry's checksum, which covers it, was verified when the entry was received or read.
  */
-import { textOf } from '../base/binary-string.ts';
-import { readU64 } from '../base/bytes.ts';
+import { isBinaryAt, RepeatedText } from '../base/binary-string.ts';
+import { indexOfByte, readU64 } from '../base/bytes.ts';
 import { PhysicalOffset, QueueOffset } from '../base/units.ts';
 import { tagsCodeOf } from './java-hash.ts';
 import { NO_ORDER, orderKeyOf } from './message-group.ts';
@@ -13,7 +13,6 @@ import {
   LITE_TYPE,
   MESSAGE_GROUP_PROPERTY,
   MESSAGE_PROPERTY,
-  splitKeys,
 } from './message-properties.ts';
 import {
   messageLayoutAt,
@@ -23,6 +22,14 @@ import {
   SYS_FLAG,
   SYS_FLAG_AT,
 } from './message-record.ts';
+
+const NAME_END = 1;
+const VALUE_END = 2;
+
+export interface ByteSpan {
+  readonly from: number;
+  readonly to: number;
+}
 
 export interface MessageIndexFields {
   readonly sizeBytes: number;
@@ -34,10 +41,9 @@ export interface MessageIndexFields {
   readonly physicalOffset: PhysicalOffset;
   readonly storeTimestampMs: number;
   readonly tagsCode: number;
-  /** UTF-8 as one character per byte; null without id. */
-  readonly messageIdBinary: string | null;
-  /** Like the id; each word once. */
-  readonly keysBinary: readonly string[];
+  /** Where the value of the property lies in the bytes; null without it. */
+  readonly id: ByteSpan | null;
+  readonly keys: ByteSpan | null;
   /** Of the message group, or the number of the lite topic; 0 without one. */
   readonly orderKey: number;
 }
@@ -49,61 +55,69 @@ export function messageIndexFieldsAt(
   at: number,
 ): MessageIndexFields {
   const layout = messageLayoutAt(view, at);
-  // The topic and the properties are neighbours, and each conversion is a call of native code.
-  const text = bytes.toString('latin1', layout.topicAt, at + layout.sizeBytes);
-  const properties = indexedProperties(text, layout.propertiesAt - layout.topicAt);
+  const properties = indexedProperties(bytes, layout.propertiesAt, at + layout.sizeBytes);
+  const { tag } = properties;
   return {
     sizeBytes: layout.sizeBytes,
-    topic: textOf(text.slice(0, layout.topicSizeBytes)),
+    topic: topics.read(bytes, layout.topicAt, layout.topicAt + layout.topicSizeBytes),
     isHeld: (view.getInt32(at + SYS_FLAG_AT) & SYS_FLAG.held) !== 0,
     queueId: view.getUint32(at + QUEUE_ID_AT),
     queueOffset: QueueOffset(readU64(view, at + QUEUE_OFFSET_AT)),
     physicalOffset: PhysicalOffset(readU64(view, at + PHYSICAL_OFFSET_AT)),
     storeTimestampMs: readU64(view, layout.storeTimestampAt),
-    tagsCode: properties.tagBinary === '' ? 0 : tagsCodeOf(textOf(properties.tagBinary)),
-    messageIdBinary: properties.messageIdBinary,
-    keysBinary: properties.keys === '' ? [] : splitKeys(properties.keys),
-    orderKey: orderKeyIn(properties),
+    tagsCode: tag === null ? 0 : tagsCodeOf(tags.read(bytes, tag.from, tag.to)),
+    id: properties.id,
+    keys: properties.keys,
+    orderKey: orderKeyIn(bytes, properties),
   };
 }
 
-/** Bytes as characters: the separators are below 0x80, so UTF-8 cannot contain them by accident. */
-function indexedProperties(text: string, from: number) {
-  let messageIdBinary: string | null = null;
-  let tagBinary = '';
-  let keys = '';
-  let messageGroup = '';
-  let type = '';
-  let liteOrderKey = '';
-  let at = from;
-  while (at < text.length) {
-    const nameEnd = text.indexOf('\x01', at);
-    if (nameEnd < 0) break;
-    const mark = text.indexOf('\x02', nameEnd);
-    const valueEnd = mark < 0 ? text.length : mark;
-    const name = text.slice(at, nameEnd);
-    if (name === MESSAGE_PROPERTY.uniqueKey) messageIdBinary = text.slice(nameEnd + 1, valueEnd);
-    else if (name === MESSAGE_PROPERTY.tags) tagBinary = text.slice(nameEnd + 1, valueEnd);
-    else if (name === MESSAGE_PROPERTY.keys) keys = text.slice(nameEnd + 1, valueEnd);
-    else if (name === MESSAGE_GROUP_PROPERTY) messageGroup = text.slice(nameEnd + 1, valueEnd);
-    else if (name === MESSAGE_PROPERTY.messageType) type = text.slice(nameEnd + 1, valueEnd);
-    else if (name === MESSAGE_PROPERTY.liteOrderKey) {
-      liteOrderKey = text.slice(nameEnd + 1, valueEnd);
-    }
-    at = valueEnd + 1;
+const topics = new RepeatedText();
+const tags = new RepeatedText();
+
+type IndexedProperties = Record<
+  'id' | 'tag' | 'keys' | 'messageGroup' | 'type' | 'liteOrderKey',
+  ByteSpan | null
+>;
+
+/** The separators are below 0x80, so UTF-8 cannot contain them by accident. */
+function indexedProperties(bytes: Buffer, from: number, to: number): IndexedProperties {
+  const found: IndexedProperties = {
+    id: null,
+    tag: null,
+    keys: null,
+    messageGroup: null,
+    type: null,
+    liteOrderKey: null,
+  };
+  for (let at = from; at < to; ) {
+    const end = indexOfByte(bytes, NAME_END, at, to);
+    if (end === to) break;
+    const value = { from: end + 1, to: indexOfByte(bytes, VALUE_END, end, to) };
+    if (isBinaryAt(bytes, at, end, MESSAGE_PROPERTY.uniqueKey)) found.id = value;
+    else if (isBinaryAt(bytes, at, end, MESSAGE_PROPERTY.keys)) found.keys = value;
+    else if (isBinaryAt(bytes, at, end, MESSAGE_PROPERTY.tags)) found.tag = value;
+    else if (isBinaryAt(bytes, at, end, MESSAGE_GROUP_PROPERTY)) found.messageGroup = value;
+    else if (isBinaryAt(bytes, at, end, MESSAGE_PROPERTY.messageType)) found.type = value;
+    else if (isBinaryAt(bytes, at, end, MESSAGE_PROPERTY.liteOrderKey)) found.liteOrderKey = value;
+    at = value.to + 1;
   }
-  return { messageIdBinary, tagBinary, keys, messageGroup, type, liteOrderKey };
+  return found;
 }
 
-function orderKeyIn({
-  type,
-  messageGroup,
-  liteOrderKey,
-}: {
-  readonly type: string;
-  readonly messageGroup: string;
-  readonly liteOrderKey: string;
-}): number {
-  if (type === FIFO_TYPE) return orderKeyOf(textOf(messageGroup));
-  return type === LITE_TYPE ? Number(liteOrderKey) : NO_ORDER;
+function orderKeyIn(
+  bytes: Buffer,
+  { type, messageGroup, liteOrderKey }: IndexedProperties,
+): number {
+  if (type === null) return NO_ORDER;
+  if (isBinaryAt(bytes, type.from, type.to, FIFO_TYPE))
+    return orderKeyOf(textAt(bytes, messageGroup));
+  return isBinaryAt(bytes, type.from, type.to, LITE_TYPE)
+    ? Number(textAt(bytes, liteOrderKey))
+    : NO_ORDER;
+}
+
+/** Empty without a span. */
+export function textAt(bytes: Buffer, span: ByteSpan | null): string {
+  return span === null ? '' : bytes.toString('utf8', span.from, span.to);
 }

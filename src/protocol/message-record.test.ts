@@ -6,8 +6,8 @@ import { viewOf } from '../base/bytes.ts';
 import { CorruptionError } from '../base/errors.ts';
 import { PhysicalOffset, QueueOffset } from '../base/units.ts';
 import { tagsCodeOf } from './java-hash.ts';
-import { messageIndexFieldsAt } from './message-index-fields.ts';
-import { isPropertyText } from './message-properties.ts';
+import { messageIndexFieldsAt, textAt } from './message-index-fields.ts';
+import { isPropertyText, splitKeys } from './message-properties.ts';
 import {
   BODY_CRC_AT,
   BORN_HOST_AT,
@@ -146,11 +146,6 @@ const aMessage: fc.Arbitrary<StoredMessage> = fc.record(
   PLAIN,
 );
 
-/** UTF-8 bytes as characters. */
-function latin1Of(text: string): string {
-  return Buffer.from(text).toString('latin1');
-}
-
 function placed(message: StoredMessage, padding = 0): Buffer {
   const record = encodeMessageRecord(message);
   const bytes = Buffer.alloc(padding + record.length + padding);
@@ -176,8 +171,9 @@ test('the index fields are those of the whole message', () => {
   fc.assert(
     fc.property(aMessage, fc.nat(20), (message, padding) => {
       const bytes = placed(message, padding);
-      const fields = messageIndexFieldsAt(bytes, viewOf(bytes), padding);
-      const id = messageIdOf(message);
+      const { id, keys, ...fields } = messageIndexFieldsAt(bytes, viewOf(bytes), padding);
+      assert.equal(id && textAt(bytes, id), messageIdOf(message));
+      assert.deepEqual(splitKeys(textAt(bytes, keys)), keysOf(message));
       const { topic, queueId, queueOffset, physicalOffset, storeTimestampMs } = message;
       assert.deepEqual(fields, {
         ...{ topic, queueId, queueOffset, physicalOffset, storeTimestampMs },
@@ -185,8 +181,6 @@ test('the index fields are those of the whole message', () => {
         isHeld: (message.sysFlag & SYS_FLAG.held) !== 0,
         orderKey: 0,
         tagsCode: tagsCodeOf(tagOf(message)),
-        messageIdBinary: id === null ? null : latin1Of(id),
-        keysBinary: keysOf(message).map(latin1Of),
       });
     }),
   );

@@ -15,11 +15,14 @@ test('a proposal is applied on the leader first, then everywhere', async () => {
   const outcome = await group.outcomeOf(leader.replica.propose(messageProposal(0, { count: 3 })));
   const stored = storedOf(outcome);
   assert.deepEqual(
-    stored.map((result) => [result.queueOffset, result.messageId]),
+    stored.map(({ topic, queueOffset }) => [
+      queueOffset,
+      leader.replica.state.firstOutcome(topic, `m-0-${queueOffset}`)?.queueOffset,
+    ]),
     [
-      [0, 'm-0-0'],
-      [1, 'm-0-1'],
-      [2, 'm-0-2'],
+      [0, 0],
+      [1, 1],
+      [2, 2],
     ],
   );
   await group.allApplied();

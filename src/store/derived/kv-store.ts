@@ -5,6 +5,7 @@
  * A key is a string of characters 0-255, one per byte. JavaScript hashes and compares such strings
  * natively, and their order is the order of the bytes.
  */
+import type { ByteBuilder } from '../../base/byte-builder.ts';
 
 export type KvKey = string;
 
@@ -15,7 +16,14 @@ export interface KvRow {
 }
 
 /** null deletes. */
-export type KvChanges = ReadonlyMap<KvKey, Uint8Array | null>;
+export type KvChange = readonly [KvKey, Uint8Array | null];
+
+/** Each key once. A Map is one. */
+export interface KvChanges extends Iterable<KvChange> {
+  readonly size: number;
+  /** Faster than iterating. A key in a builder is valid during its visit only. */
+  forEach(visit: (value: Uint8Array | null, key: KvKey | ByteBuilder) => void): void;
+}
 
 /**
  * The store of a view was closed while it was open, because another database took its place: what it

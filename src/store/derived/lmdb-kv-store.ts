@@ -8,6 +8,7 @@
  */
 import { type Key, open, type RangeOptions, type RootDatabase, type Transaction } from 'lmdb';
 import { assert } from '../../base/assert.ts';
+import { ByteBuilder } from '../../base/byte-builder.ts';
 import { FatalError } from '../../base/errors.ts';
 import { KIB } from '../../base/sizes.ts';
 import { type Disk, DiskError } from '../../io/disk.ts';
@@ -23,7 +24,12 @@ import {
 
 /** Keys are binary strings (kv-store.ts): one byte per character, no other encoding. */
 const keyEncoder = {
-  writeKey(key: Key, target: Buffer, start: number): number {
+  writeKey(key: Key | ByteBuilder, target: Buffer, start: number): number {
+    if (key instanceof ByteBuilder) {
+      const { bytes, length } = key;
+      for (let i = 0; i < length; i++) target[start + i] = bytes[i]!; // below the length
+      return start + length;
+    }
     assert(typeof key === 'string', 'a key is a binary string');
     return writeBinary(target, start, key);
   },
@@ -100,10 +106,11 @@ export class LmdbKvStore implements KvStore {
     assert(this.#closing === null, 'a closed database takes no commit');
     // A batch is one transaction, and the promise of the batch is the one of its commit.
     const committed = this.#database.batch(() => {
-      for (const [key, value] of changes) {
-        if (value === null) this.#database.remove(key);
-        else this.#database.put(key, value);
-      }
+      changes.forEach((value, key) => {
+        // Only `keyEncoder` looks at the key, and it takes both forms.
+        if (value === null) this.#database.remove(key as KvKey);
+        else this.#database.put(key as KvKey, value);
+      });
     });
     try {
       await committed;

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { ByteBuilder } from '../../base/byte-builder.ts';
 import { MemoryKvStore } from './memory-kv-store.ts';
 import { Overlay } from './overlay.ts';
 
@@ -47,4 +48,54 @@ test('reads see the last change of every row, pending, being committed or commit
       }
     }),
   );
+});
+
+const idKey = (producer: string, count: number) => `U${producer}${String(count).padStart(12, '0')}`;
+const bytesOf = (key: string) => new ByteBuilder().binary(key);
+
+test('index rows are found exactly when they exist, in whatever order runs of ids come', async () => {
+  const aRun = fc.record({
+    producer: fc.constantFrom('a', 'b', 'a0'),
+    first: fc.nat(300),
+    count: fc.nat(100),
+    action: fc.constantFrom('read', 'put', 'delete', 'commit'),
+  });
+  await fc.assert(
+    fc.asyncProperty(fc.array(aRun, { maxLength: 40, size: 'max' }), async (runs) => {
+      const store = new MemoryKvStore();
+      const overlay = new Overlay(store);
+      const model = new Set<string>();
+      let isFrozen = false;
+      for (const { producer, first, count, action } of runs) {
+        if (action === 'commit') {
+          if (isFrozen) overlay.thaw();
+          else await store.commit(overlay.freeze());
+          isFrozen = !isFrozen;
+        }
+        for (let at = first; at < first + count; at++) {
+          const key = idKey(producer, at);
+          assert.equal(overlay.getIndexRow(bytesOf(key)) !== null, model.has(key), key);
+          if (action === 'put') {
+            overlay.setIndexRow(bytesOf(key), Uint8Array.of(1));
+            model.add(key);
+          } else if (action === 'delete') {
+            overlay.delete(key);
+            model.delete(key);
+          }
+        }
+      }
+      assert.deepEqual(
+        [...overlay.range('U', 'V')].map(({ key }) => key),
+        [...model].sort(),
+      );
+    }),
+  );
+});
+
+test('ids that count upwards hardly read the database', (t) => {
+  const store = new MemoryKvStore();
+  const get = t.mock.method(store, 'get');
+  const overlay = new Overlay(store);
+  for (let at = 0; at < 1_000; at++) overlay.getIndexRow(bytesOf(idKey('a', at)));
+  assert.ok(get.mock.callCount() <= 16);
 });

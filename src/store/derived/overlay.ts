@@ -4,8 +4,17 @@
  * Invariant: a row's value is the one in `active`, else in `frozen` (being committed), else in the
  * store. `freeze` happens only when the last commit has finished.
  */
+
 import { assert } from '../../base/assert.ts';
-import type { KvChanges, KvKey, KvRow, KvStore } from './kv-store.ts';
+import { ByteBuilder } from '../../base/byte-builder.ts';
+import { AbsentKeys } from './absent-keys.ts';
+import { keyHash } from './key-hash.ts';
+import type { KvChange, KvChanges, KvKey, KvRow, KvStore } from './kv-store.ts';
+import { AUTO_FLUSH_CHANGES } from './limits.ts';
+import { byKey, PendingChanges } from './pending-changes.ts';
+
+/** The memory of a larger commit is given back. */
+const REUSED_CHANGES_MAX = 4 * AUTO_FLUSH_CHANGES;
 
 /** @param value null: the row is gone */
 export type ChangeListener = (key: KvKey, value: Uint8Array | null) => void;
@@ -14,35 +23,48 @@ export class Overlay {
   readonly #store: KvStore;
   #active = new PendingChanges();
   #frozen: PendingChanges | null = null;
+  /** Empty; the next `active`. */
+  #spare = new PendingChanges();
+  readonly #absent: AbsentKeys;
+  readonly #key = new ByteBuilder();
   /** Hears of each change while somebody listens. */
   #listener: ChangeListener | null = null;
 
   constructor(store: KvStore) {
     this.#store = store;
+    this.#absent = new AbsentKeys(store);
   }
 
   get changeCount(): number {
-    return this.#active.rows.size;
+    return this.#active.size;
   }
 
   /** The caller must not modify the value. */
   get(key: KvKey): Uint8Array | null {
-    const active = this.#active.rows.get(key);
-    if (active !== undefined) return active;
-    const frozen = this.#frozen?.rows.get(key);
-    if (frozen !== undefined) return frozen;
-    return this.#store.get(key);
+    const pending = this.#pending(this.#key.clear().binary(key));
+    return pending === undefined ? this.#store.get(key) : pending;
   }
 
   /** The value must not change afterwards. */
   put(key: KvKey, value: Uint8Array): void {
-    this.#active.set(key, value);
+    this.setIndexRow(this.#key.clear().binary(key), value);
     this.#listener?.(key, value);
   }
 
   delete(key: KvKey): void {
-    this.#active.set(key, null);
+    this.setIndexRow(this.#key.clear().binary(key), null);
     this.#listener?.(key, null);
+  }
+
+  /** As `get`, for the index of messages, where most keys are absent. */
+  getIndexRow(key: ByteBuilder): Uint8Array | null {
+    const pending = this.#pending(key);
+    return pending === undefined ? this.#absent.get(key) : pending;
+  }
+
+  /** As `put` or `delete`, but the listener is not told. */
+  setIndexRow(key: ByteBuilder, value: Uint8Array | null): void {
+    this.#active.set(key, keyHash(key.view, key.length), value);
   }
 
   /** Tells the listener of every change that `work` makes. */
@@ -77,71 +99,28 @@ export class Overlay {
   freeze(): KvChanges {
     assert(this.#frozen === null, 'one commit at a time');
     this.#frozen = this.#active;
-    this.#active = new PendingChanges();
-    return this.#frozen.rows;
+    this.#active = this.#spare;
+    return this.#frozen;
   }
 
   /** The database has what was frozen. */
   thaw(): void {
     assert(this.#frozen !== null, 'only what is frozen can be thawed');
+    this.#spare = this.#frozen.size <= REUSED_CHANGES_MAX ? this.#frozen : new PendingChanges();
+    this.#spare.clear();
+    this.#absent.clear();
     this.#frozen = null;
   }
 
-  #pendingIn(from: KvKey, to: KvKey): readonly (readonly [KvKey, Uint8Array | null])[] {
-    const active = this.#active.keysIn(from, to);
-    const frozen = this.#frozen?.keysIn(from, to) ?? [];
-    const keys =
-      frozen.length === 0 ? active : [...new Set([...active, ...frozen])].sort(compareKeys);
-    return keys.map((key) => {
-      const value = this.#active.rows.get(key);
-      return [key, value !== undefined ? value : (this.#frozen?.rows.get(key) ?? null)];
-    });
-  }
-}
-
-/** Point reads are by hash; a range sorts the new keys of its table once, when it is asked for. */
-class PendingChanges {
-  readonly rows = new Map<KvKey, Uint8Array | null>();
-  /** By first character of the key. */
-  readonly #tables = new Map<number, { keys: KvKey[]; sorted: boolean }>();
-
-  set(key: KvKey, value: Uint8Array | null): void {
-    const countBefore = this.rows.size;
-    this.rows.set(key, value);
-    if (this.rows.size === countBefore) return;
-    const letter = key.charCodeAt(0);
-    const table = this.#tables.get(letter);
-    if (table === undefined) {
-      this.#tables.set(letter, { keys: [key], sorted: true });
-    } else {
-      table.keys.push(key);
-      table.sorted = false;
-    }
+  #pending(key: ByteBuilder): Uint8Array | null | undefined {
+    const hash = keyHash(key.view, key.length);
+    const active = this.#active.get(key, hash);
+    return active === undefined ? this.#frozen?.get(key, hash) : active;
   }
 
-  keysIn(from: KvKey, to: KvKey): readonly KvKey[] {
-    const table = this.#tables.get(from.charCodeAt(0));
-    if (table === undefined) return [];
-    if (!table.sorted) {
-      table.keys.sort(compareKeys);
-      table.sorted = true;
-    }
-    return table.keys.slice(lowerBound(table.keys, from), lowerBound(table.keys, to));
+  #pendingIn(from: KvKey, to: KvKey): readonly KvChange[] {
+    const active = this.#active.range(from, to);
+    const frozen = this.#frozen?.range(from, to) ?? [];
+    return frozen.length === 0 ? active : [...new Map([...frozen, ...active])].sort(byKey);
   }
-}
-
-function compareKeys(a: KvKey, b: KvKey): number {
-  return a < b ? -1 : a > b ? 1 : 0;
-}
-
-function lowerBound(keys: readonly KvKey[], key: KvKey): number {
-  let low = 0;
-  let high = keys.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if (keys[middle]! < key)
-      low = middle + 1; // below the length
-    else high = middle;
-  }
-  return low;
 }

@@ -14,6 +14,7 @@ const UTF8_BYTES_PER_UNIT_MAX = 3;
 export class RowWriter {
   #block = Buffer.allocUnsafeSlow(ROW_BLOCK_SIZE_BYTES);
   #view = viewOf(this.#block);
+  #memory = this.#block.buffer;
   #start = 0;
   #at = 0;
 
@@ -24,6 +25,7 @@ export class RowWriter {
     if (this.#block.length - this.#at < sizeBytesMax) {
       this.#block = Buffer.allocUnsafeSlow(Math.max(ROW_BLOCK_SIZE_BYTES, sizeBytesMax));
       this.#view = viewOf(this.#block);
+      this.#memory = this.#block.buffer;
       this.#at = 0;
     }
     this.#start = this.#at;
@@ -63,7 +65,8 @@ export class RowWriter {
   }
 
   finish(): Uint8Array {
-    return this.#block.subarray(this.#start, this.#at);
+    // Several times as fast as `subarray` of a Buffer.
+    return new Uint8Array(this.#memory, this.#start, this.#at - this.#start);
   }
 }
 

@@ -241,9 +241,14 @@ class Run {
     }
     if (record.queueOffset !== topic.queue(record.queueId).length) return null;
     this.#model.store(record, placedAt);
-    const { topic: name, messageId, queueId, queueOffset, storeTimestampMs } = record;
-    const place = { topic: name, messageId, queueId, queueOffset, physicalOffset: placedAt };
-    return { kind: 'messageStored', ...place, storeTimestampMs };
+    const { topic: name, queueId, queueOffset, storeTimestampMs } = record;
+    const place = { topic: name, queueId, queueOffset, physicalOffset: placedAt };
+    return {
+      kind: 'messageStored',
+      ...place,
+      storeTimestampMs,
+      sizeBytes: recordBytes(record).length,
+    };
   }
 
   #recordsOf(choice: Choice): readonly (Command | TestMessage)[] {

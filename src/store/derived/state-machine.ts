@@ -81,10 +81,10 @@ export interface StateMachineOptions {
   readonly onCommitWaits: () => void;
 }
 
-interface AppliedRecord {
-  readonly result: RecordResult;
-  /** null: of a message. */
-  readonly rules: CommandDeclaration<Command, CommandResult> | null;
+interface AppliedRecords {
+  readonly results: RecordResult[];
+  /** Of the commands among them, in order. */
+  readonly rules: CommandDeclaration<Command, CommandResult>[];
 }
 
 interface ViewWaiter {
@@ -188,19 +188,21 @@ export class StateMachine implements DerivedState {
     }));
     assert(entry.term >= this.#appliedTerm, 'terms do not decrease');
     const messagesBefore = this.#tables.journal.next;
-    const applied = entry.type === 'data' ? this.#applyWhole(entry) : [];
+    const applied: AppliedRecords = { results: [], rules: [] };
+    if (entry.type === 'data') this.#applyWhole(entry, applied);
     this.#tables.purge.step();
     this.#tables.trim.step(this.#tables.journal.next - messagesBefore);
     this.#digest.addEntry(entry);
-    for (const { result, rules } of applied) {
+    let commandCount = 0;
+    for (const result of applied.results) {
       if (result.kind === 'messageStored' || result.kind === 'messageHeld')
         digestMessage(this.#digest, result);
-      else rules?.digest(this.#digest, result);
+      else applied.rules[commandCount++]?.digest(this.#digest, result);
     }
     this.#appliedIndex = entry.index;
     this.#appliedTerm = entry.term;
     if (this.#overlay.changeCount >= AUTO_FLUSH_CHANGES && this.#commit === null) this.flush();
-    return applied.map(({ result }) => result);
+    return applied.results;
   }
 
   flush(): void {
@@ -344,9 +346,9 @@ export class StateMachine implements DerivedState {
   }
 
   /** An entry is applied whole or not at all: of one that cannot be, nothing may reach the database. */
-  #applyWhole(entry: CommittedEntry): readonly AppliedRecord[] {
+  #applyWhole(entry: CommittedEntry, applied: AppliedRecords): void {
     try {
-      return this.#overlay.listenDuring(this.#onChange, () => this.#applyRecords(entry));
+      this.#overlay.listenDuring(this.#onChange, () => this.#applyRecords(entry, applied));
     } catch (error) {
       // A record of a newer program, or a bug: half of the entry is in memory, and stays there.
       this.#hasGivenUp = true;
@@ -354,30 +356,29 @@ export class StateMachine implements DerivedState {
     }
   }
 
-  #applyRecords({ index, payload, payloadOffset }: CommittedEntry): readonly AppliedRecord[] {
+  #applyRecords({ index, payload, payloadOffset }: CommittedEntry, applied: AppliedRecords): void {
     const bytes = Buffer.from(payload.buffer, payload.byteOffset, payload.byteLength);
     const view = viewOf(payload);
     const { commandOf, commands = COMMANDS } = this.#options.rules ?? standardApplyRules;
-    const applied: AppliedRecord[] = [];
     for (let at = 0; at < payload.length; ) {
       const { kind, sizeBytes } = recordPlaceAt(view, at);
       if (kind === 'newer') throw newerRecordAt(view, at);
       const offset = advance(payloadOffset, at);
       if (kind === 'message') {
         const message = messageIndexFieldsAt(bytes, view, at);
-        applied.push({ result: applyMessage(this.#tables, message, offset), rules: null });
+        applied.results.push(applyMessage(this.#tables, bytes, view, message, offset));
       } else {
         const command = commandOf(commands.decode(bytes, at, view));
         const rules = commands.rulesOf(command);
         const end = advance(offset, sizeBytes);
         const { levelMax } = commands;
         const place = { index, offset, end, digestBefore: this.#digest, levelMax };
-        applied.push({ result: rules.apply(this.#tables, command, place), rules });
+        applied.results.push(rules.apply(this.#tables, command, place));
+        applied.rules.push(rules);
       }
       at += sizeBytes;
     }
     this.#tables.holds.settle();
-    return applied;
   }
 
   async #commitApplied(): Promise<void> {

@@ -4,18 +4,15 @@
  */
 import { fail } from '../../../base/assert.ts';
 import type { PhysicalOffset, QueueOffset } from '../../../base/units.ts';
-import { NO_ORDER } from '../../../protocol/message-group.ts';
-import type { MessageIndexFields } from '../../../protocol/message-index-fields.ts';
-import { indexedKey, textOf } from '../../derived/key-codec.ts';
+import { type MessageIndexFields, textAt } from '../../../protocol/message-index-fields.ts';
 import type { DigestWords } from '../define-command.ts';
 import type { Tables } from '../tables.ts';
-import type { JournalUnit } from './message-catalog.ts';
-import { orderIndexKey } from './message-order.ts';
+import { IndexTerms } from './index-terms.ts';
 
 export interface MessageStoredResult {
   readonly kind: 'messageStored';
   readonly topic: string;
-  readonly messageId: string;
+  readonly sizeBytes: number;
   readonly queueId: number;
   readonly queueOffset: QueueOffset;
   readonly physicalOffset: PhysicalOffset;
@@ -33,9 +30,13 @@ export interface MessageHeldResult {
 
 export type MessageResult = MessageStoredResult | MessageHeldResult;
 
+const terms = new IndexTerms();
+
 /** @param placedAt where the record lies in the log */
 export function applyMessage(
   tables: Tables,
+  bytes: Buffer,
+  view: DataView,
   message: MessageIndexFields,
   placedAt: PhysicalOffset,
 ): MessageResult {
@@ -50,26 +51,20 @@ export function applyMessage(
   }
 
   if (!message.isHeld) tables.queues.append(topic.number, queueId, queueOffset, message);
-  const unit = journalUnitOf(topic.number, message);
-  tables.journal.append(unit);
+  tables.journal.append(topic.number, message, terms.read(bytes, view, message));
   tables.window.follow();
-  if (unit.id !== null) {
-    tables.keys.addId(topic.number, unit.id, message, {
-      windowStart: tables.window.startOffset,
-      logStart: tables.logStart.offset,
-    });
-  }
-  tables.keys.addKeys(topic.number, unit);
+  tables.keys.add(topic.number, terms, message, tables.window.startOffset, tables.logStart.offset);
   const name = topic.config.topic;
-  const messageId = message.messageIdBinary === null ? '' : textOf(message.messageIdBinary);
-  if (message.isHeld)
+  if (message.isHeld) {
+    const messageId = textAt(bytes, message.id);
     return { kind: 'messageHeld', topic: name, messageId, physicalOffset, storeTimestampMs };
+  }
   return {
     kind: 'messageStored',
     topic: name,
-    messageId,
     physicalOffset,
     storeTimestampMs,
+    sizeBytes: message.sizeBytes,
     queueId,
     queueOffset,
   };
@@ -83,19 +78,4 @@ export function digestMessage(words: DigestWords, result: MessageResult): void {
   words.u32(1);
   words.u32(result.queueId);
   words.u64(result.queueOffset);
-}
-
-export function journalUnitOf(topicNumber: number, message: MessageIndexFields): JournalUnit {
-  const { messageIdBinary, keysBinary, orderKey } = message;
-  const keys = keysBinary.map(indexedKey);
-  if (orderKey !== NO_ORDER) keys.push(orderIndexKey(message));
-  return {
-    physicalOffset: message.physicalOffset,
-    storeTimestampMs: message.storeTimestampMs,
-    topicNumber,
-    queueId: message.queueId,
-    queueOffset: message.queueOffset,
-    id: messageIdBinary === null ? null : indexedKey(messageIdBinary),
-    keys,
-  };
 }

@@ -6,6 +6,7 @@ import { MemoryKvStore } from '../../derived/memory-kv-store.ts';
 import { Overlay } from '../../derived/overlay.ts';
 import { RowWriter } from '../../derived/row-codec.ts';
 import { DedupWindow } from './dedup-window.ts';
+import { IndexTerms } from './index-terms.ts';
 import { MessageCatalog } from './message-catalog.ts';
 
 const BOUNDS = { countMin: 20, countMax: 150, ageMsMax: 40 };
@@ -31,15 +32,13 @@ test('the window starts at the first message that is not one too many and not to
         for (const [step, reopen] of steps) {
           timeMs += step;
           timesMs.push(Math.max(timeMs, timesMs.at(-1) ?? 0));
-          journal.append({
+          const place = {
             physicalOffset: PhysicalOffset(timesMs.length * OFFSET_STEP),
             storeTimestampMs: timeMs,
-            topicNumber: 1,
             queueId: 0,
             queueOffset: QueueOffset(timesMs.length - 1),
-            id: null,
-            keys: [],
-          });
+          };
+          journal.append(1, place, new IndexTerms());
           window.follow();
 
           const oldestMs = timesMs.at(-1)! - BOUNDS.ageMsMax;

@@ -6,6 +6,8 @@
  *
  * Ids and keys are as `indexedKey` (key-codec.ts) makes them.
  */
+
+import { ByteBuilder } from '../../../base/byte-builder.ts';
 import { u64At } from '../../../base/bytes.ts';
 import { PhysicalOffset, QueueOffset } from '../../../base/units.ts';
 import type { FirstOutcome } from '../../derived/derived-state.ts';
@@ -19,6 +21,7 @@ import {
 } from '../../derived/key-codec.ts';
 import type { Overlay } from '../../derived/overlay.ts';
 import { RowReader, type RowWriter } from '../../derived/row-codec.ts';
+import { type IndexTerms, termSizeBytesAt } from './index-terms.ts';
 import type { JournalUnit } from './message-catalog.ts';
 
 const QUEUE_ID_AT = 0; // u32
@@ -30,25 +33,10 @@ const OUTCOME_SIZE_BYTES = STORE_TIMESTAMP_AT + 8;
 /** Presence is all a row of the key table says. */
 const PRESENT = Uint8Array.of(1);
 
-export interface IndexStarts {
-  /** Messages from here on are in the de-duplication window. */
-  readonly windowStart: number;
-  readonly logStart: PhysicalOffset;
-}
-
-interface KnownId {
-  /** The key of the row of the id. Made once, because each new string is hashed again. */
-  readonly key: string;
-  /** Where the message lies that stood for the id so far; null: none. */
-  readonly known: number | null;
-  /** It goes on standing for it. */
-  readonly repeats: boolean;
-  readonly logStart: PhysicalOffset;
-}
-
 export class KeyIndex {
   readonly #overlay: Overlay;
   readonly #rows: RowWriter;
+  readonly #key = new ByteBuilder();
 
   constructor(overlay: Overlay, rows: RowWriter) {
     this.#overlay = overlay;
@@ -59,35 +47,42 @@ export class KeyIndex {
    * A message whose id is known inside the window is stored all the same: the leader looked before it
    * appended, and here the message has its offset already. The first outcome stays, because that is
    * what the producer of the id was told.
+   *
+   * @param windowStart where the de-duplication window begins; null: the index is being rebuilt, and the rows of
+   * repeats say what the window was
    */
-  addId(topicNumber: number, id: string, outcome: FirstOutcome, starts: IndexStarts): void {
-    const key = idKey(topicNumber, id);
-    const known = this.#offsetOf(key);
-    const repeats = known !== null && known >= starts.windowStart;
-    if (repeats) this.#overlay.put(repeatKey(outcome.physicalOffset), PRESENT);
-    this.#addId(topicNumber, id, outcome, { key, known, repeats, logStart: starts.logStart });
-  }
-
-  /** The same, when the index is made anew. */
-  addIdAgain(
+  add(
     topicNumber: number,
-    id: string,
+    terms: IndexTerms,
     outcome: FirstOutcome,
+    windowStart: number | null,
     logStart: PhysicalOffset,
   ): void {
-    const key = idKey(topicNumber, id);
-    const known = this.#offsetOf(key);
-    const repeats = this.#overlay.get(repeatKey(outcome.physicalOffset)) !== null;
-    this.#addId(topicNumber, id, outcome, { key, known, repeats, logStart });
-  }
-
-  addKeys(topicNumber: number, { keys, physicalOffset }: JournalUnit): void {
-    for (const key of keys) this.#overlay.put(entryKey(topicNumber, key, physicalOffset), PRESENT);
+    const { view, length } = terms.encoded;
+    const { physicalOffset } = outcome;
+    for (let at = terms.idSizeBytes; at < length; at += termSizeBytesAt(view, at)) {
+      this.#addEntry(topicNumber, view, at, physicalOffset);
+    }
+    if (terms.idSizeBytes === 0) return;
+    const key = this.#begin(TABLE.uniqueKey, topicNumber).copy(view, 0, terms.idSizeBytes);
+    const row = this.#overlay.getIndexRow(key);
+    const known = row === null ? null : outcomeOffset(row);
+    const repeats =
+      windowStart === null
+        ? this.#overlay.get(repeatKey(physicalOffset)) !== null
+        : known !== null && known >= windowStart;
+    if (repeats) {
+      this.#overlay.put(repeatKey(physicalOffset), PRESENT);
+      this.#addEntry(topicNumber, view, 0, physicalOffset);
+      return;
+    }
+    this.#overlay.setIndexRow(key, this.#rowOf(outcome));
+    if (known !== null && known >= logStart) this.#addEntry(topicNumber, view, 0, known);
   }
 
   /** The message that the id stands for, in the window or before it. */
   outcomeOf(topicNumber: number, id: string): FirstOutcome | null {
-    const value = this.#overlay.get(idKey(topicNumber, id));
+    const value = this.#overlay.getIndexRow(this.#begin(TABLE.uniqueKey, topicNumber).binary(id));
     if (value === null) return null;
     const row = new RowReader(value);
     const outcome = {
@@ -141,27 +136,24 @@ export class KeyIndex {
     for (const key of keys) this.#overlay.delete(entryKey(topicNumber, key, physicalOffset));
   }
 
-  #addId(
-    topicNumber: number,
-    id: string,
-    outcome: FirstOutcome,
-    { key, known, repeats, logStart }: KnownId,
-  ): void {
-    if (repeats) {
-      this.#overlay.put(entryKey(topicNumber, id, outcome.physicalOffset), PRESENT);
-      return;
-    }
-    if (known !== null && known >= logStart) {
-      this.#overlay.put(entryKey(topicNumber, id, PhysicalOffset(known)), PRESENT);
-    }
-    const row = this.#rows
+  #begin(table: string, topicNumber: number): ByteBuilder {
+    return this.#key.clear().u8(table.charCodeAt(0)).u32(topicNumber);
+  }
+
+  /** The key is that of `entryKey`. */
+  #addEntry(topicNumber: number, terms: DataView, at: number, physicalOffset: number): void {
+    const key = this.#begin(TABLE.key, topicNumber).copy(terms, at, termSizeBytesAt(terms, at));
+    this.#overlay.setIndexRow(key.u64(Number.MAX_SAFE_INTEGER - physicalOffset), PRESENT);
+  }
+
+  #rowOf(outcome: FirstOutcome): Uint8Array {
+    return this.#rows
       .begin(OUTCOME_SIZE_BYTES)
       .u32(outcome.queueId)
       .u64(outcome.queueOffset)
       .u64(outcome.physicalOffset)
       .u64(outcome.storeTimestampMs)
       .finish();
-    this.#overlay.put(key, row);
   }
 
   #offsetOf(key: string): number | null {

@@ -8,14 +8,17 @@
  *
  * Invariant: bytes of a chunk never change once written, so a chunk may be committed while it is filled.
  */
+
 import { assert, fail } from '../../../base/assert.ts';
+import { copyShort } from '../../../base/byte-builder.ts';
 import { readU64, viewOf, writeU64 } from '../../../base/bytes.ts';
 import { PhysicalOffset, QueueOffset } from '../../../base/units.ts';
-import { TABLE, u64Key, writeBinary } from '../../derived/key-codec.ts';
+import { TABLE, u64Key } from '../../derived/key-codec.ts';
 import { JOURNAL_CACHE_MAX } from '../../derived/limits.ts';
 import { LruCache } from '../../derived/lru-cache.ts';
 import type { Overlay } from '../../derived/overlay.ts';
 import { RowReader, type RowWriter } from '../../derived/row-codec.ts';
+import { type IndexTerms, termSizeBytesAt } from './index-terms.ts';
 
 /** What the journal keeps of a message. Id and keys as `indexedKey` makes them. */
 export interface JournalUnit {
@@ -29,6 +32,8 @@ export interface JournalUnit {
   readonly keys: readonly string[];
 }
 
+type JournalPlace = Omit<JournalUnit, 'topicNumber' | 'id' | 'keys'>;
+
 const PHYSICAL_OFFSET_AT = 0; // u64
 const STORE_TIMESTAMP_AT = PHYSICAL_OFFSET_AT + 8; // u64
 const TOPIC_NUMBER_AT = STORE_TIMESTAMP_AT + 8; // u32
@@ -38,9 +43,6 @@ const HAS_ID_AT = QUEUE_OFFSET_AT + 8; // u8
 const KEY_COUNT_AT = HAS_ID_AT + 1; // u16
 const TEXTS_AT = KEY_COUNT_AT + 2; // id, then keys
 const KEY_COUNT_MAX = 0xffff;
-/** Of an indexed key: kind, length, then so many bytes. */
-const TEXT_LENGTH_AT = 1;
-const TEXT_HEADER_SIZE_BYTES = 2;
 
 export const JOURNAL_UNITS_PER_CHUNK = 64;
 const CHUNK_SIZE_BYTES_FIRST = 8 * 1024;
@@ -92,10 +94,10 @@ export class MessageCatalog {
     return this.#newestStoreTimestampMs;
   }
 
-  append(unit: JournalUnit): void {
+  append(topicNumber: number, unit: JournalPlace, terms: IndexTerms): void {
     const tail = this.#tailChunk();
     this.#newestStoreTimestampMs = Math.max(this.#newestStoreTimestampMs, unit.storeTimestampMs);
-    writeUnit(tail, unit, this.#newestStoreTimestampMs);
+    writeUnit(tail, topicNumber, unit, terms, this.#newestStoreTimestampMs);
     this.#next++;
     this.#dirty = true;
     if (this.#next % JOURNAL_UNITS_PER_CHUNK === 0) this.#putTail(tail);
@@ -242,7 +244,7 @@ export function unitPlaces(chunk: Uint8Array): number[] {
   for (let at = 0; at < chunk.length; places.push(at)) {
     let textCount = view.getUint8(at + HAS_ID_AT) + view.getUint16(at + KEY_COUNT_AT);
     for (at += TEXTS_AT; textCount > 0; textCount--) {
-      at += TEXT_HEADER_SIZE_BYTES + view.getUint8(at + TEXT_LENGTH_AT);
+      at += termSizeBytesAt(view, at);
     }
   }
   assert(places.at(-1) === chunk.length, 'a chunk ends with a unit');
@@ -263,25 +265,27 @@ function emptyChunk(number: number): Chunk {
   return { number, bytes, view: viewOf(bytes), unitAt: [0] };
 }
 
-function writeUnit(chunk: Chunk, unit: JournalUnit, storeTimestampMs: number): void {
-  const { id, keys } = unit;
-  assert(keys.length <= KEY_COUNT_MAX, 'keys fit their count');
-  let sizeBytes = TEXTS_AT + (id?.length ?? 0);
-  for (const key of keys) sizeBytes += key.length;
+function writeUnit(
+  chunk: Chunk,
+  topicNumber: number,
+  unit: JournalPlace,
+  { encoded, idSizeBytes, keyCount }: IndexTerms,
+  storeTimestampMs: number,
+): void {
+  assert(keyCount <= KEY_COUNT_MAX, 'keys fit their count');
+  const sizeBytes = TEXTS_AT + encoded.length;
   const at = chunk.unitAt.at(-1) ?? 0;
   makeRoom(chunk, at, sizeBytes);
-  const { bytes, view } = chunk;
+  const { view } = chunk;
   writeU64(view, at + PHYSICAL_OFFSET_AT, unit.physicalOffset);
   writeU64(view, at + STORE_TIMESTAMP_AT, storeTimestampMs);
-  view.setUint32(at + TOPIC_NUMBER_AT, unit.topicNumber);
+  view.setUint32(at + TOPIC_NUMBER_AT, topicNumber);
   view.setUint32(at + QUEUE_ID_AT, unit.queueId);
   writeU64(view, at + QUEUE_OFFSET_AT, unit.queueOffset);
-  view.setUint8(at + HAS_ID_AT, id === null ? 0 : 1);
-  view.setUint16(at + KEY_COUNT_AT, keys.length);
-  let textAt = at + TEXTS_AT;
-  if (id !== null) textAt = writeBinary(bytes, textAt, id);
-  for (const key of keys) textAt = writeBinary(bytes, textAt, key);
-  chunk.unitAt.push(textAt);
+  view.setUint8(at + HAS_ID_AT, idSizeBytes === 0 ? 0 : 1);
+  view.setUint16(at + KEY_COUNT_AT, keyCount);
+  copyShort(encoded.view, 0, view, at + TEXTS_AT, encoded.length);
+  chunk.unitAt.push(at + sizeBytes);
 }
 
 /** What was handed out before stays as it is: a commit may still be reading it. */
@@ -296,7 +300,7 @@ function makeRoom(chunk: Chunk, usedBytes: number, sizeBytes: number): void {
 function readUnit({ bytes, view }: Pick<Chunk, 'bytes' | 'view'>, at: number): JournalUnit {
   let textAt = at + TEXTS_AT;
   const nextText = () => {
-    const end = textAt + TEXT_HEADER_SIZE_BYTES + view.getUint8(textAt + TEXT_LENGTH_AT);
+    const end = textAt + termSizeBytesAt(view, textAt);
     const text = bytes.toString('latin1', textAt, end);
     textAt = end;
     return text;

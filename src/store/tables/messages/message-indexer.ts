@@ -21,9 +21,9 @@ import type { Overlay } from '../../derived/overlay.ts';
 import { RowWriter } from '../../derived/row-codec.ts';
 import { refuseUnless } from '../../snapshot/snapshot-format.ts';
 import { TopicPlaces } from '../topics/topic-places.ts';
-import { journalUnitOf } from './apply-message.ts';
 import { ConsumeQueues, type QueueShortage } from './consume-queues.ts';
 import { DEDUP_WINDOW_BOUNDS, DedupWindow } from './dedup-window.ts';
+import { IndexTerms } from './index-terms.ts';
 import { KeyIndex } from './key-index.ts';
 import { MessageCatalog } from './message-catalog.ts';
 import { RowTrim } from './row-trim.ts';
@@ -54,6 +54,7 @@ export class MessageIndexer {
   readonly #overlay: Overlay;
   readonly #logStart: PhysicalOffset;
   readonly #rows = new RowWriter();
+  readonly #terms = new IndexTerms();
   readonly #topics: TopicPlaces;
   readonly #queues: ConsumeQueues;
   readonly #keys: KeyIndex;
@@ -112,9 +113,10 @@ export class MessageIndexer {
     this.#lostAt = physicalOffset;
     if (!isFirst) return;
     const { messageCount, newestStoreTimestampMs: storeTimestampMs } = this.#lost;
-    const nobodys = { topicNumber: NO_TOPIC, queueId: 0, queueOffset: QueueOffset(0) };
+    const place = { queueId: 0, queueOffset: QueueOffset(0), physicalOffset, storeTimestampMs };
+    const noTerms = new IndexTerms();
     for (let i = 0; i < messageCount; i++) {
-      this.#journal.append({ ...nobodys, physicalOffset, storeTimestampMs, id: null, keys: [] });
+      this.#journal.append(NO_TOPIC, place, noTerms);
     }
   }
 
@@ -166,14 +168,11 @@ export class MessageIndexer {
     refuseUnless(physicalOffset === placedAt, 'a message of another place in the log');
     const found = this.#topics.find(topic, placedAt);
     refuseUnless(found !== null, 'a message of a topic that the snapshot does not know');
-    const unit = journalUnitOf(found.number, message);
-    this.#journal.append(unit);
+    const terms = this.#terms.read(bytes, view, message);
+    this.#journal.append(found.number, message, terms);
     if (!found.isLive) return;
     if (!message.isHeld) this.#addToQueue(found.number, message);
-    if (unit.id !== null) {
-      this.#keys.addIdAgain(found.number, unit.id, message, this.#logStart);
-    }
-    this.#keys.addKeys(found.number, unit);
+    this.#keys.add(found.number, terms, message, null, this.#logStart);
   }
 
   #addToQueue(topicNumber: number, message: MessageIndexFields): void {

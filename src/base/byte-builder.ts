@@ -1,0 +1,95 @@
+/**
+ * A reusable, growing buffer for short byte strings on hot paths. It allocates nothing per use and avoids calls of
+ * native code, which cost more than copying a few dozen bytes. Numbers are big-endian.
+ */
+import { writeBinary } from './binary-string.ts';
+import { viewOf, writeU64 } from './bytes.ts';
+
+const FIRST_SIZE_BYTES = 128;
+
+export class ByteBuilder {
+  /** Valid up to `length`, and replaced when it grows. */
+  bytes = Buffer.allocUnsafeSlow(FIRST_SIZE_BYTES);
+  view = viewOf(this.bytes);
+  length = 0;
+
+  clear(): this {
+    this.length = 0;
+    return this;
+  }
+
+  u8(value: number): this {
+    const at = this.#extend(1);
+    this.bytes[at] = value;
+    return this;
+  }
+
+  u32(value: number): this {
+    const at = this.#extend(4);
+    this.view.setUint32(at, value);
+    return this;
+  }
+
+  u64(value: number): this {
+    const at = this.#extend(8);
+    writeU64(this.view, at, value);
+    return this;
+  }
+
+  /** @param binary one character for each byte */
+  binary(binary: string): this {
+    const at = this.#extend(binary.length);
+    writeBinary(this.bytes, at, binary);
+    return this;
+  }
+
+  copy(source: DataView, from: number, sizeBytes: number): this {
+    const at = this.#extend(sizeBytes);
+    copyShort(source, from, this.view, at, sizeBytes);
+    return this;
+  }
+
+  /** One character for each byte. */
+  toString(): string {
+    return this.bytes.toString('latin1', 0, this.length);
+  }
+
+  /** @returns where the new bytes begin */
+  #extend(sizeBytes: number): number {
+    const at = this.length;
+    this.length = at + sizeBytes;
+    if (this.length > this.bytes.length) this.#grow();
+    return at;
+  }
+
+  #grow(): void {
+    const larger = Buffer.allocUnsafeSlow(2 * this.length);
+    larger.set(this.bytes);
+    this.bytes = larger;
+    this.view = viewOf(larger);
+  }
+}
+
+export function copyShort(
+  source: DataView,
+  from: number,
+  target: DataView,
+  at: number,
+  sizeBytes: number,
+): void {
+  let i = 0;
+  for (; i + 4 <= sizeBytes; i += 4) target.setInt32(at + i, source.getInt32(from + i, true), true);
+  for (; i < sizeBytes; i++) target.setUint8(at + i, source.getUint8(from + i));
+}
+
+/** How many leading bytes of `key` equal those of `other` from `at`. `other` must be at least as long. */
+export function commonSizeBytes(
+  { view, length }: ByteBuilder,
+  other: DataView,
+  at: number,
+): number {
+  let i = 0;
+  while (i + 4 <= length && view.getInt32(i, true) === other.getInt32(at + i, true)) i += 4;
+  while (i < length && view.getUint8(i) === other.getUint8(at + i)) i++;
+  return i;
+}

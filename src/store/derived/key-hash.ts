@@ -1,0 +1,21 @@
+/** A hash of keys for tables in memory. Nothing that is stored or ordered depends on it. */
+import { randomFillSync } from 'node:crypto';
+
+/** One for every two bytes of the longest key. */
+const FACTOR_COUNT = 1024;
+/** Clients choose message ids, so they must not be able to predict collisions. */
+const FACTORS = randomFillSync(new Int32Array(FACTOR_COUNT));
+
+/** Multilinear hashing over 16-bit halves. @returns 30 bits, so that V8 never boxes it */
+export function keyHash(key: DataView, sizeBytes: number): number {
+  let sum = sizeBytes;
+  let at = 0;
+  for (; at + 2 <= sizeBytes; at += 2) sum = (sum + termOf(key.getUint16(at, true), at)) | 0;
+  if (at < sizeBytes) sum = (sum + termOf(key.getUint8(at), at)) | 0;
+  const mixed = Math.imul(sum ^ (sum >>> 16), 0x85ebca6b);
+  return (mixed ^ (mixed >>> 13)) >>> 2;
+}
+
+function termOf(half: number, at: number): number {
+  return Math.imul(half, FACTORS[(at >>> 1) % FACTOR_COUNT]!); // by modulo
+}

@@ -1,0 +1,64 @@
+/**
+ * The id and the keys under which one message is indexed, one after the other as `indexedKey` (key-codec.ts) encodes
+ * them. One object is reused for all messages.
+ */
+import { ByteBuilder } from '../../../base/byte-builder.ts';
+import { indexOfByte } from '../../../base/bytes.ts';
+import { NO_ORDER } from '../../../protocol/message-group.ts';
+import type { ByteSpan, MessageIndexFields } from '../../../protocol/message-index-fields.ts';
+import { splitKeys } from '../../../protocol/message-properties.ts';
+import { indexedKey } from '../../derived/key-codec.ts';
+import { INDEX_KEY_SIZE_BYTES_MAX } from '../../derived/limits.ts';
+import { orderIndexKey } from './message-order.ts';
+
+const BLANK = 0x20;
+/** A term is its kind, its length, and that many bytes. */
+const EXACT_KIND = 0;
+const LENGTH_AT = 1;
+const HEADER_SIZE_BYTES = 2;
+
+export function termSizeBytesAt(view: DataView, at: number): number {
+  return HEADER_SIZE_BYTES + view.getUint8(at + LENGTH_AT);
+}
+
+export class IndexTerms {
+  readonly encoded = new ByteBuilder();
+  /** 0 without an id. The keys follow it. */
+  idSizeBytes = 0;
+  keyCount = 0;
+
+  /** @param bytes in which the message's record lies */
+  read(bytes: Buffer, view: DataView, message: MessageIndexFields): this {
+    const { id, keys, orderKey } = message;
+    this.encoded.clear();
+    this.keyCount = 0;
+    if (id !== null) this.#add(bytes, view, id);
+    this.idSizeBytes = this.encoded.length;
+    if (keys !== null && keys.to > keys.from) this.#addKeys(bytes, view, keys);
+    if (orderKey !== NO_ORDER) this.#addEncodedKey(orderIndexKey(message));
+    return this;
+  }
+
+  #addKeys(bytes: Buffer, view: DataView, keys: ByteSpan): void {
+    const { from, to } = keys;
+    if (indexOfByte(bytes, BLANK, from, to) === to) {
+      this.#add(bytes, view, keys);
+      this.keyCount++;
+      return;
+    }
+    for (const key of splitKeys(bytes.toString('latin1', from, to)))
+      this.#addEncodedKey(indexedKey(key));
+  }
+
+  #addEncodedKey(key: string): void {
+    this.encoded.binary(key);
+    this.keyCount++;
+  }
+
+  #add(bytes: Buffer, view: DataView, { from, to }: ByteSpan): void {
+    const sizeBytes = to - from;
+    if (sizeBytes <= INDEX_KEY_SIZE_BYTES_MAX)
+      this.encoded.u8(EXACT_KIND).u8(sizeBytes).copy(view, from, sizeBytes);
+    else this.encoded.binary(indexedKey(bytes.toString('latin1', from, to)));
+  }
+}
