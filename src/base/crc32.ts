@@ -15,13 +15,22 @@ const BYTE_TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
   return crc;
 });
 
+export type Crc32 = (bytes: Uint8Array, seed: number) => number;
+
+let crc32OfLong: Crc32 = zlibCrc32;
+
+/** Replaces zlib's implementation in this thread (ADR-14). */
+export function useCrc32(implementation: Crc32): void {
+  crc32OfLong = implementation;
+}
+
 /** @returns an unsigned 32-bit value. `seed` continues a checksum over split bytes. A text counts as UTF-8. */
 export function crc32(bytes: Uint8Array | string, seed = 0): number {
   return typeof bytes === 'string' ? zlibCrc32(bytes, seed) : crc32OfBytes(bytes, seed);
 }
 
 function crc32OfBytes(bytes: Uint8Array, seed: number): number {
-  if (bytes.length > SHORT_SIZE_BYTES_MAX) return zlibCrc32(bytes, seed);
+  if (bytes.length > SHORT_SIZE_BYTES_MAX) return crc32OfLong(bytes, seed);
   let crc = ~seed;
   for (let i = 0; i < bytes.length; i++) crc = step(crc, bytes[i]!); // below the length
   return ~crc >>> 0;

@@ -52,6 +52,7 @@ import { diagnosticFiles } from './diagnostics.ts';
 import { type DiskCare, startDiskCare } from './disk-care.ts';
 import { requireNoDivergence } from './divergence-note.ts';
 import { endWith, exitOnUncaught, exitWith } from './exit.ts';
+import { useFastCrc32WhenBusy } from './fast-crc32.ts';
 import { settleFounding } from './founding.ts';
 import { tuneHeap } from './heap-tuning.ts';
 import { openHttpPort } from './http-port.ts';
@@ -81,6 +82,9 @@ export async function runBroker(asked: AskedOptions, notes: readonly string[] = 
   const clock = new NodeClock();
   const addresses = asked.advertised;
   for (const note of notes) logger.warn({ event: 'config.note', note }, 'The configuration');
+  useFastCrc32WhenBusy((why) =>
+    logger.info({ event: 'process.slow_crc32', why }, 'Keeps the slower CRC-32 of zlib'),
+  );
 
   const starting = new AbortController();
   let stop = async (): Promise<void> => starting.abort();
