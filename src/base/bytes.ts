@@ -54,10 +54,14 @@ export function u64At(bytes: Uint8Array, at: number): number {
   return high * TWO_TO_32 + u32At(bytes, at + 4);
 }
 
-export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
+export function totalSizeBytes(parts: readonly Uint8Array[]): number {
   let sizeBytes = 0;
   for (const part of parts) sizeBytes += part.length;
-  const whole = new Uint8Array(sizeBytes);
+  return sizeBytes;
+}
+
+export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
+  const whole = new Uint8Array(totalSizeBytes(parts));
   let at = 0;
   for (const part of parts) {
     whole.set(part, at);

@@ -14,7 +14,7 @@ export interface ScopeOptions {
   readonly isRetry: boolean;
   readonly callerSignal: AbortSignal;
   /** Runs once, with `dispose`. */
-  readonly onDispose: (scope: CallScope) => void;
+  readonly onDispose: () => void;
   /** Asked at every change of leadership. */
   readonly isStillRight: () => boolean;
 }
@@ -42,7 +42,7 @@ export class CallScope implements ServeContext {
     this.#dispose = () => {
       timer.cancel();
       callerSignal.removeEventListener('abort', onAbort);
-      options.onDispose(this);
+      options.onDispose();
     };
     if (callerSignal.aborted) this.end('gone');
   }

@@ -8,8 +8,10 @@
  *
  * A call is forwarded once at most: a node that was asked by another one and does not lead says so.
  */
+
 import { unreachable } from '../base/assert.ts';
 import { CorruptionError } from '../base/errors.ts';
+import { InFlightMap } from '../base/in-flight-map.ts';
 import { type NodeId, Term } from '../base/units.ts';
 import { BrokerCallFailure } from '../client/broker-call-client.ts';
 import type { Clock } from '../io/clock.ts';
@@ -93,7 +95,8 @@ class GroupGateway implements Gateway {
   readonly #options: GatewayOptions;
   readonly #nodeId: NodeId;
   readonly #bootId: string;
-  readonly #scopes = new Set<CallScope>();
+  readonly #scopes = new InFlightMap<number, CallScope>();
+  #scopeCount = 0;
   readonly #bodies = new HeldBodies();
   readonly #sends: JointCalls<SendRequest>;
   readonly #acks: JointCalls<AckRequest>;
@@ -188,7 +191,7 @@ class GroupGateway implements Gateway {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    for (const scope of [...this.#scopes]) scope.end('closed');
+    for (const scope of this.#scopes.values()) scope.end('closed');
     this.#options.transport.close();
   }
 
@@ -367,22 +370,23 @@ class GroupGateway implements Gateway {
   }
 
   #openScope(attempt: Attempt, isStillRight: () => boolean): CallScope {
+    const number = this.#scopeCount++;
     const scope = new CallScope({
       clock: this.#options.clock,
       remainingMs: this.#remainingMs(attempt),
       isRetry: attempt.retried,
       callerSignal: attempt.context.signal,
-      onDispose: (disposed) => this.#scopes.delete(disposed),
+      onDispose: () => this.#scopes.delete(number),
       isStillRight,
     });
     // It can be over from the start: the caller has gone already.
-    if (!scope.isOver) this.#scopes.add(scope);
+    if (!scope.isOver) this.#scopes.set(number, scope);
     if (this.#closed) scope.end('closed');
     return scope;
   }
 
   #onChange(): void {
-    for (const scope of [...this.#scopes]) scope.onLeadershipChange();
+    for (const scope of this.#scopes.values()) scope.onLeadershipChange();
   }
 
   #remainingMs({ context }: Attempt): number {

@@ -2,7 +2,9 @@
  * Sends or acknowledgements of one turn of the event loop go on as one call, which pays once for its deadline, its way
  * to the leader and its wait for the log. Each keeps its own outcome. A call that comes alone goes on as it is.
  */
+
 import { setMaxListeners } from 'node:events';
+import { InFlightMap } from '../base/in-flight-map.ts';
 import {
   type AckRequest,
   BrokerError,
@@ -74,7 +76,7 @@ export interface JointCallsOptions {
 export class JointCalls<Request extends BrokerRequest> {
   readonly #joining: Joining<Request>;
   readonly #options: JointCallsOptions;
-  readonly #open = new Map<string, Batch<Request>>();
+  readonly #open = new InFlightMap<string, Batch<Request>>();
 
   constructor(joining: Joining<Request>, options: JointCallsOptions) {
     this.#joining = joining;

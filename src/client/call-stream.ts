@@ -4,6 +4,7 @@
  *
  * Nobody is told when a caller gives up: what is asked for here ends soon by itself.
  */
+import { InFlightMap } from '../base/in-flight-map.ts';
 import { OutboundStream } from '../io/framed/outbound-stream.ts';
 import { decodeCallFrame } from '../protocol/call-frames.ts';
 import { CodecError, type MethodDefinition } from '../protocol/schema.ts';
@@ -27,7 +28,7 @@ interface Pending<Reply> {
 interface OpenStream<Reply> {
   readonly call: OutboundStream;
   readonly pipe: CallPipe;
-  readonly pending: Map<number, Pending<Reply>>;
+  readonly pending: InFlightMap<number, Pending<Reply>>;
 }
 
 export class CallStream<Call, Reply> {
@@ -88,8 +89,8 @@ export class CallStream<Call, Reply> {
       onMessage: (frame) => this.#onFrame(open, frame),
       onLost: (why, reason) => this.#onLost(open, reason, why),
     });
-    const pipe = new CallPipe((frame, onWritten) => void call.write(frame, onWritten));
-    const open: OpenStream<Reply> = { call, pipe, pending: new Map() };
+    const pipe = new CallPipe((frame, onWritten) => void call.write([frame], onWritten));
+    const open: OpenStream<Reply> = { call, pipe, pending: new InFlightMap() };
     this.#open = open;
     return open;
   }
@@ -113,7 +114,7 @@ export class CallStream<Call, Reply> {
     if (this.#open === open) this.#open = null;
     open.call.close();
     const failure = this.#failure(reason, why);
-    for (const pending of [...open.pending.values()]) pending.reject(failure);
+    for (const pending of open.pending.values()) pending.reject(failure);
   }
 
   #failure(reason: 'unreachable' | 'unsupported', why: string): BrokerCallFailure {

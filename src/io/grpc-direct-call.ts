@@ -111,15 +111,13 @@ class DirectCall extends EventEmitter implements StreamingCall<object, object> {
   readonly request: object;
   readonly #direct: DirectStream;
   readonly #responses: object[] = [];
-  #hasEnded = false;
+  readonly #onClose = (): void => void this.emit('cancelled');
 
   constructor(direct: DirectStream, request: object) {
     super();
     this.#direct = direct;
     this.request = request;
-    direct.stream.on('close', () => {
-      if (!this.#hasEnded) this.emit('cancelled');
-    });
+    direct.stream.on('close', this.#onClose);
   }
 
   get cancelled(): boolean {
@@ -151,7 +149,8 @@ class DirectCall extends EventEmitter implements StreamingCall<object, object> {
 
   end(): void {
     const { stream, method } = this.#direct;
-    this.#hasEnded = true;
+    // The stream outlives its call (base/in-flight-map.ts says why), and must not keep the request alive.
+    stream.off('close', this.#onClose);
     if (isClosed(stream)) return;
     const messages = this.#responses.map((response) => method.responseSerialize(response));
     stream.respond(RESPONSE_HEADERS, RESPONSE_OPTIONS);

@@ -5,6 +5,7 @@
  * are read from their own headers. Whatever a peer sends is either a frame that holds together or a
  * problem in words; no input throws.
  */
+import { totalSizeBytes } from '../base/bytes.ts';
 import { crc32, crc32OfU32 } from '../base/crc32.ts';
 import { Term } from '../base/units.ts';
 import type { EntryId } from '../raft/entry.ts';
@@ -18,6 +19,7 @@ import {
   type WireMessage,
   wireMessage,
 } from './peer-messages.ts';
+import { ByteWriter, FIXED_32, SIZED, VARINT } from './protobuf-bytes.ts';
 import { CodecError, messageCodec } from './schema.ts';
 
 export type { ReceivedEntry } from './peer-entries.ts';
@@ -110,16 +112,39 @@ const BOOT_ID_COUNT_MAX = 64;
 const VOTER_COUNT_MAX = 64;
 const SENTENCE_LENGTH_MAX = 4096;
 
-/** @param entries the bytes of an appendRequest's entries, in order */
-export function encodePeerFrame(
+/** The fields of `mqraft.PeerFrame`. */
+const FRAME_TAG = {
+  sequence: 1 * 8 + VARINT,
+  crc: 2 * 8 + FIXED_32,
+  body: 3 * 8 + SIZED,
+  entries: 4 * 8 + SIZED,
+} as const;
+const head = new ByteWriter();
+
+/**
+ * @param entries the bytes of an appendRequest's entries, in order
+ * @returns the frame in pieces: a head, then the entries themselves, which are not copied
+ */
+export function peerFramePieces(
   sequence: number,
   content: PeerContent,
   entries: readonly Uint8Array[],
-): Uint8Array {
+): readonly Uint8Array[] {
   const body = bodyCodec.encode(bodyOf(content));
-  const joined = joinEntries(entries);
-  const crc = frameCrc(sequence, body, joined);
-  return frameCodec.encode({ sequence, crc, body, entries: joined });
+  head.begin();
+  head.varint(FRAME_TAG.sequence);
+  head.varint(sequence);
+  head.varint(FRAME_TAG.crc);
+  head.fixed32(frameCrc(sequence, body, entries));
+  head.varint(FRAME_TAG.body);
+  head.bytes(body);
+  head.varint(FRAME_TAG.entries);
+  head.varint(totalSizeBytes(entries));
+  return [head.take(), ...entries];
+}
+
+export function encodePeerFrame(...frame: Parameters<typeof peerFramePieces>): Uint8Array {
+  return Buffer.concat(peerFramePieces(...frame));
 }
 
 /** Large entries are views of `bytes`, so the caller must not write to them again. */
@@ -141,7 +166,7 @@ function readFrame(frame: WireFrame, expectedSequence: number): DecodedFrame {
   if (frame.sequence !== expectedSequence) {
     return problem(`frame ${frame.sequence} came instead of ${expectedSequence}`);
   }
-  if (frame.crc !== frameCrc(frame.sequence, frame.body, frame.entries)) {
+  if (frame.crc !== frameCrc(frame.sequence, frame.body, [frame.entries])) {
     return problem(`the CRC of frame ${frame.sequence} is wrong`);
   }
   const content = readBody(bodyCodec.decode(frame.body));
@@ -176,16 +201,10 @@ function problem(words: string): DecodedFrame {
   return { kind: 'problem', problem: words };
 }
 
-function frameCrc(sequence: number, body: Uint8Array, entries: Uint8Array): number {
-  const head = crc32OfU32(sequence >>> 0, crc32OfU32(Math.floor(sequence / 2 ** 32)));
-  return crc32(entries, crc32(body, head));
-}
-
-function joinEntries(entries: readonly Uint8Array[]): Uint8Array {
-  if (entries.length === 0) return NO_BYTES;
-  // One entry per message is the usual case under load: no copy.
-  if (entries.length === 1) return entries[0]!;
-  return Buffer.concat(entries);
+function frameCrc(sequence: number, body: Uint8Array, entries: readonly Uint8Array[]): number {
+  let crc = crc32(body, crc32OfU32(sequence >>> 0, crc32OfU32(Math.floor(sequence / 2 ** 32))));
+  for (const entry of entries) crc = crc32(entry, crc);
+  return crc;
 }
 
 function bodyOf(content: PeerContent): WireBody {

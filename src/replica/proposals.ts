@@ -7,7 +7,9 @@
  *   queue, never in it: later proposals may count on the queue offsets of earlier ones.
  * - Each proposal gets exactly one outcome, and `rejected` only when it surely is not in the log (H29).
  */
+
 import { assert } from '../base/assert.ts';
+import { InFlightMap } from '../base/in-flight-map.ts';
 import { type LogIndex, Term } from '../base/units.ts';
 import { levelOfRecords } from '../protocol/records.ts';
 import type { CommittedEntry, RecordResult } from '../store/derived/derived-state.ts';
@@ -42,8 +44,8 @@ export class Proposals {
   readonly #proposalSizeBytesMax: number;
   readonly #levelInForce: () => number;
   readonly #queue = new ProposalQueue();
-  readonly #openByTag = new Map<number, OpenBatch>();
-  readonly #openByIndex = new Map<LogIndex, OpenBatch>();
+  readonly #openByTag = new InFlightMap<number, OpenBatch>();
+  readonly #openByIndex = new InFlightMap<LogIndex, OpenBatch>();
   #nextTag = 1;
   #appliedTerm = Term(0);
 
@@ -164,7 +166,7 @@ export class Proposals {
   #onTermApplied(term: Term): void {
     if (term === this.#appliedTerm) return;
     this.#appliedTerm = term;
-    for (const open of [...this.#openByTag.values()]) {
+    for (const open of this.#openByTag.values()) {
       if (open.term < term) this.#settle(open, { kind: 'rejected', why: 'notLeader' });
     }
   }

@@ -186,7 +186,7 @@ export class MemoryPeers implements PeerTransport {
       this.#counts.messagesDropped++;
       return;
     }
-    this.#post(stream, stream.outbound.encode(message, entryBytes));
+    this.#post(stream, Buffer.concat(stream.outbound.encode(message, entryBytes)));
   }
 
   setMembership(current: LoggedMembership): void {

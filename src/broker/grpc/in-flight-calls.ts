@@ -4,21 +4,25 @@
  */
 
 export class InFlightCalls {
-  readonly #calls = new Set<Promise<void>>();
+  #count = 0;
+  readonly #idleWaiters: (() => void)[] = [];
 
   get count(): number {
-    return this.#calls.size;
+    return this.#count;
   }
 
   track(work: Promise<void>): void {
-    const tracked = work.then(() => {
-      this.#calls.delete(tracked);
-    });
-    this.#calls.add(tracked);
+    this.#count++;
+    void work.then(this.#onDone);
   }
 
   /** Resolves when everything that is being served now, and comes meanwhile, is done. */
   async idle(): Promise<void> {
-    while (this.#calls.size > 0) await Promise.all(this.#calls);
+    while (this.#count > 0) await new Promise<void>((resolve) => this.#idleWaiters.push(resolve));
   }
+
+  readonly #onDone = (): void => {
+    if (--this.#count > 0) return;
+    for (const resolve of this.#idleWaiters.splice(0)) resolve();
+  };
 }

@@ -7,7 +7,9 @@
  * the leadership has ended and later ones are not applied either. A refused proposal has no place and
  * leaves no gap.
  */
+
 import { assert } from '../../base/assert.ts';
+import { InFlightMap } from '../../base/in-flight-map.ts';
 import { advance, type QueueOffset, type Term } from '../../base/units.ts';
 import type { StoredMessage } from '../../protocol/message-record.ts';
 import type { DerivedState, RecordResult } from '../../store/derived/derived-state.ts';
@@ -71,7 +73,7 @@ export class QueueAppender {
   readonly #state: DerivedState;
   readonly #proposer: Proposer;
   readonly #time: LeaderTime;
-  readonly #lanes = new Map<string, Lane>();
+  readonly #lanes = new InFlightMap<string, Lane>();
   /** Topics that are being deleted, with the number of lanes that still run. */
   readonly #closing = new Map<string, { onIdle: () => void }>();
 

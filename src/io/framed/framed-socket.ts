@@ -2,8 +2,10 @@
  * A stream of messages between two nodes on a socket of its own: what a bidirectional gRPC call does, for a fraction of
  * its cost (ADR-11). docs/format/peer-protocol.md has the bytes.
  */
+
 import { EventEmitter } from 'node:events';
 import type { Duplex } from 'node:stream';
+import { totalSizeBytes } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
 import { FrameSplitter, SIZE_SIZE_BYTES } from '../../base/frame-splitter.ts';
 import { KIB, MIB } from '../../base/sizes.ts';
@@ -12,7 +14,7 @@ import { KIB, MIB } from '../../base/sizes.ts';
 export const FRAMED_MARK = 0x46;
 /** The same as for a gRPC message at the port for peers. */
 const FRAME_SIZE_BYTES_MAX = 32 * MIB;
-/** A smaller message is copied behind its size, which costs less than a write of two buffers. */
+/** Pieces up to this average size are copied together, which costs less than a write of several buffers. */
 const COPIED_SIZE_BYTES_MAX = 2 * KIB;
 const KEEPALIVE_MS = 1_000;
 /** Counted in timer periods, so that a pause of this process is not taken for silence of the other. */
@@ -44,18 +46,28 @@ export class FramedSocket extends EventEmitter {
 
   /** @returns false: wait for `drain` */
   write(message: Uint8Array, onWritten?: () => void): boolean {
+    return this.writePieces([message], onWritten);
+  }
+
+  /** One message. The pieces must not change until they are written. */
+  writePieces(pieces: readonly Uint8Array[], onWritten?: () => void): boolean {
     const socket = this.#socket;
     if (!socket.writable) return false;
-    const isCopied = message.length <= COPIED_SIZE_BYTES_MAX;
-    const head = Buffer.allocUnsafe(SIZE_SIZE_BYTES + (isCopied ? message.length : 0));
-    head.writeUInt32BE(message.length);
+    const sizeBytes = totalSizeBytes(pieces);
+    const isCopied = sizeBytes <= COPIED_SIZE_BYTES_MAX * pieces.length;
+    const head = Buffer.allocUnsafe(SIZE_SIZE_BYTES + (isCopied ? sizeBytes : 0));
+    let at = head.writeUInt32BE(sizeBytes);
     if (isCopied) {
-      head.set(message, SIZE_SIZE_BYTES);
+      for (const piece of pieces) {
+        head.set(piece, at);
+        at += piece.length;
+      }
       return socket.write(head, onWritten);
     }
     socket.cork();
-    socket.write(head);
-    const hasRoom = socket.write(message, onWritten);
+    let hasRoom = socket.write(head);
+    for (const [i, piece] of pieces.entries())
+      hasRoom = socket.write(piece, i === pieces.length - 1 ? onWritten : undefined);
     socket.uncork();
     return hasRoom;
   }

@@ -58,7 +58,7 @@ for (const kind of ['framed', 'gRPC']) {
       fc.asyncProperty(fc.array(fc.constantFrom(1, 2_048, 2_049, 300_000)), async (sizes) => {
         const { stream, messages } = open(port);
         const sent = sizes.map((sizeBytes, i) => Buffer.alloc(sizeBytes, i));
-        for (const message of sent) stream.write(message);
+        for (const message of sent) stream.write([message.subarray(0, 7), message.subarray(7)]);
         for (const want of sent) deepEqual((await messages.next()).value, [want]);
         stream.close();
       }),

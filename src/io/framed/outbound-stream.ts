@@ -22,7 +22,7 @@ export interface OutboundStreamOptions {
   readonly onLost: (why: string, reason: 'unreachable' | 'unsupported') => void;
 }
 
-type Write = (message: Buffer, onWritten: (() => void) | undefined) => boolean;
+type Write = (message: readonly Uint8Array[], onWritten: (() => void) | undefined) => boolean;
 
 export class OutboundStream {
   readonly #options: OutboundStreamOptions;
@@ -59,8 +59,8 @@ export class OutboundStream {
     });
   }
 
-  /** @returns false: wait for `onDrain` */
-  write(message: Buffer, onWritten?: () => void): boolean {
+  /** @param message in pieces. @returns false: wait for `onDrain` */
+  write(message: readonly Uint8Array[], onWritten?: () => void): boolean {
     if (this.#isClosed) return false;
     if (this.#write !== null) return this.#write(message, onWritten);
     this.#waiting.push([message, onWritten]);
@@ -87,7 +87,8 @@ export class OutboundStream {
         return;
       }
       socket.off('close', onDeclined);
-      this.#use(new FramedSocket(socket).on('close', (why: string) => this.#lose(why)));
+      const framed = new FramedSocket(socket).on('close', (why: string) => this.#lose(why));
+      this.#use(framed, (pieces, onWritten) => framed.writePieces(pieces, onWritten));
       socket.unshift(piece.subarray(1));
     });
   }
@@ -106,14 +107,14 @@ export class OutboundStream {
     call.on('error', ({ code, message }: Error & { readonly code?: status }) =>
       this.#lose(message, code === status.UNIMPLEMENTED ? 'unsupported' : 'unreachable'),
     );
-    this.#use(call);
+    this.#use(call, (pieces, onWritten) => call.write(Buffer.concat(pieces), onWritten));
   }
 
-  #use(stream: NodeJS.EventEmitter & { write: Write }): void {
+  #use(stream: NodeJS.EventEmitter, write: Write): void {
     const { onMessage, onDrain } = this.#options;
     clearTimeout(this.#timer);
     stream.on('data', onMessage).on('drain', () => onDrain?.());
-    this.#write = (message, onWritten) => stream.write(message, onWritten);
+    this.#write = write;
     for (const waiting of this.#waiting.splice(0)) this.#write(...waiting);
     onDrain?.();
   }

@@ -3,16 +3,19 @@
  * bytes. A frame that is in is never dropped alone, because the next one's sequence number would
  * break the stream.
  */
+import { totalSizeBytes } from '../../base/bytes.ts';
 import { OUTBOUND_SIZE_BYTES_MAX } from '../limits.ts';
+
+type Pieces = readonly Uint8Array[];
 
 export class FramePipe {
   /** Hands a frame to the socket; false: it is full now. */
-  readonly #write: (frame: Uint8Array) => boolean;
-  #waiting: Uint8Array[] = [];
+  readonly #write: (frame: Pieces) => boolean;
+  #waiting: Pieces[] = [];
   #waitingSizeBytes = 0;
   #blocked = false;
 
-  constructor(write: (frame: Uint8Array) => boolean) {
+  constructor(write: (frame: Pieces) => boolean) {
     this.#write = write;
   }
 
@@ -21,13 +24,13 @@ export class FramePipe {
     return this.#waitingSizeBytes + sizeBytes <= OUTBOUND_SIZE_BYTES_MAX;
   }
 
-  push(frame: Uint8Array): void {
+  push(frame: Pieces): void {
     if (!this.#blocked) {
       this.#blocked = !this.#write(frame);
       return;
     }
     this.#waiting.push(frame);
-    this.#waitingSizeBytes += frame.length;
+    this.#waitingSizeBytes += totalSizeBytes(frame);
   }
 
   /** The socket takes frames again. */
@@ -37,7 +40,7 @@ export class FramePipe {
     while (written < this.#waiting.length && !this.#blocked) {
       const frame = this.#waiting[written]!; // written < length
       this.#blocked = !this.#write(frame);
-      this.#waitingSizeBytes -= frame.length;
+      this.#waitingSizeBytes -= totalSizeBytes(frame);
       written++;
     }
     this.#waiting = this.#waiting.slice(written);

@@ -3,6 +3,7 @@
  * first time at once, then after growing pauses with jitter. Each attempt has a channel of its own,
  * so that no back-off hidden in gRPC delays the next one.
  */
+import { totalSizeBytes } from '../../base/bytes.ts';
 import { intBelow, type RandomSource } from '../../base/prng.ts';
 import type { NodeId } from '../../base/units.ts';
 import type { Clock, Timer } from '../../io/clock.ts';
@@ -17,7 +18,7 @@ import {
   STREAM_HEALTHY_MS,
 } from '../limits.ts';
 import { FramePipe } from './frame-pipe.ts';
-import { asFrame, PEER_CHANNEL_OPTIONS, peerMethod } from './grpc-peer-method.ts';
+import { PEER_CHANNEL_OPTIONS, peerMethod } from './grpc-peer-method.ts';
 import type { PeerRoster } from './handshake.ts';
 import type { PeerCounts } from './peer-counts.ts';
 import type { ManagedLink } from './peer-links.ts';
@@ -83,8 +84,7 @@ export class GrpcPeerLink implements ManagedLink {
       counts.messagesDropped++;
       return;
     }
-    let sizeBytes = FRAME_OVERHEAD_SIZE_BYTES_MAX;
-    for (const bytes of entryBytes) sizeBytes += bytes.length;
+    const sizeBytes = FRAME_OVERHEAD_SIZE_BYTES_MAX + totalSizeBytes(entryBytes);
     if (!attempt.pipe.hasRoomFor(sizeBytes)) {
       this.#overflow();
       return;
@@ -125,11 +125,11 @@ export class GrpcPeerLink implements ManagedLink {
     const call = this.#openStream(() => attempt);
     const pipe = new FramePipe((frame) => {
       counts.framesSent++;
-      counts.bytesSent += frame.length;
-      return call.write(asFrame(frame));
+      counts.bytesSent += totalSizeBytes(frame);
+      return call.write(frame);
     });
     const stream = {
-      write: (frame: Uint8Array) => pipe.push(frame),
+      write: (frame: Uint8Array) => pipe.push([frame]),
       end: (why: string) => this.#onLost(attempt, why),
     };
     const session = new OutboundSession(roster, peer, stream, {

@@ -42,7 +42,7 @@ type FrameMethod = Pick<MethodDefinition, 'path' | 'requestStream' | 'responseSt
   readonly responseDeserialize: (bytes: Buffer) => Buffer;
 };
 
-export function asFrame(bytes: Uint8Array): Buffer {
+function asFrame(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 

@@ -103,7 +103,7 @@ test('a member is welcomed, its store pinned on both sides, its addresses learne
   assert.equal(called.addressesOf(n1)?.grpc, 'n1:2');
   assert.equal(caller.addressesOf(n2)?.raft, 'n2:1');
 
-  inbound.receive(outbound.encode(heartbeat, []));
+  inbound.receive(Buffer.concat(outbound.encode(heartbeat, [])));
   assert.equal(trace.at(-1), 'n1: heartbeat');
 });
 
@@ -195,10 +195,10 @@ test('a damaged frame ends the stream; later good frames are not delivered', asy
   const { outbound, inbound, trace } = openPair();
   outbound.open();
   await settle();
-  const damaged = outbound.encode(heartbeat, []);
+  const damaged = Buffer.concat(outbound.encode(heartbeat, []));
   damaged[damaged.length - 1]! ^= 1;
   inbound.receive(damaged);
-  inbound.receive(outbound.encode(heartbeat, []));
+  inbound.receive(Buffer.concat(outbound.encode(heartbeat, [])));
   assert.match(trace.at(-2) ?? '', /^called corrupt: /);
   assert.equal(trace.at(-1), 'called ends');
 });
@@ -208,7 +208,10 @@ test('a repeated, skipped or swapped frame ends the stream', async () => {
     const { outbound, inbound, trace } = openPair();
     outbound.open();
     await settle();
-    const frames = [outbound.encode(heartbeat, []), outbound.encode(heartbeat, [])];
+    const frames = [
+      Buffer.concat(outbound.encode(heartbeat, [])),
+      Buffer.concat(outbound.encode(heartbeat, [])),
+    ];
     for (const i of order) inbound.receive(frames[i]!);
     assert.equal(trace.at(-1), 'called ends', order.join());
   }

@@ -13,6 +13,7 @@ import {
   decodePeerFrame,
   encodePeerFrame,
   type PeerContent,
+  peerFramePieces,
   type ReceivedEntry,
 } from '../../protocol/peer-codec.ts';
 import type { Message } from '../../raft/messages.ts';
@@ -42,8 +43,6 @@ export interface InboundEvents extends SessionEvents {
   readonly onMessage: (from: NodeId, message: Message, entries: readonly ReceivedEntry[]) => void;
 }
 
-const NO_ENTRIES: readonly Uint8Array[] = [];
-
 /** What both ends have in common: counting, decoding, ending once. */
 class FrameLane {
   readonly #stream: SessionStream;
@@ -61,12 +60,12 @@ class FrameLane {
     return this.#ended;
   }
 
-  encode(content: PeerContent, entries: readonly Uint8Array[] = NO_ENTRIES): Uint8Array {
-    return encodePeerFrame(this.#sentCount++, content, entries);
+  encode(content: PeerContent, entries: readonly Uint8Array[]): readonly Uint8Array[] {
+    return peerFramePieces(this.#sentCount++, content, entries);
   }
 
   write(content: PeerContent): void {
-    if (!this.#ended) this.#stream.write(this.encode(content));
+    if (!this.#ended) this.#stream.write(encodePeerFrame(this.#sentCount++, content, []));
   }
 
   /** @returns null when the stream is over, now or before */
@@ -137,8 +136,8 @@ export class OutboundSession {
     this.#lane.write({ kind: 'hello', hello });
   }
 
-  /** The frame to write next; frames must be written in the order in which they were encoded. */
-  encode(message: Message, entryBytes: readonly Uint8Array[]): Uint8Array {
+  /** The pieces of the next frame; frames must be written in the order in which they were encoded. */
+  encode(message: Message, entryBytes: readonly Uint8Array[]): readonly Uint8Array[] {
     assert(this.#state === 'welcomed', 'messages follow the welcome');
     return this.#lane.encode({ kind: 'message', message }, entryBytes);
   }
