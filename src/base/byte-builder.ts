@@ -6,6 +6,11 @@ import { writeBinary } from './binary-string.ts';
 import { viewOf, writeU64 } from './bytes.ts';
 
 const FIRST_SIZE_BYTES = 128;
+const BLANK = 0x20;
+const QUOTE = 0x22;
+const ZERO = 0x30;
+const BACKSLASH = 0x5c;
+const TILDE = 0x7e;
 
 export class ByteBuilder {
   /** Valid up to `length`, and replaced when it grows. */
@@ -41,6 +46,54 @@ export class ByteBuilder {
     const at = this.#extend(binary.length);
     writeBinary(this.bytes, at, binary);
     return this;
+  }
+
+  /** As UTF-8. */
+  text(text: string): this {
+    if (this.plainText(text)) return this;
+    const at = this.#extend(Buffer.byteLength(text));
+    this.bytes.write(text, at);
+    return this;
+  }
+
+  /** Appends the text only if it is printable ASCII without quotes or backslashes, which no format escapes. */
+  plainText(text: string): boolean {
+    const at = this.#extend(text.length);
+    const { bytes } = this;
+    for (let i = 0; i < text.length; i++) {
+      const code = text.charCodeAt(i);
+      if (code < BLANK || code > TILDE || code === QUOTE || code === BACKSLASH) {
+        this.length = at;
+        return false;
+      }
+      bytes[at + i] = code;
+    }
+    return true;
+  }
+
+  /** As `String` writes it. That function keeps its results in a cache, where they survive collections. */
+  decimal(value: number): this {
+    if (value < 0 || (value | 0) !== value) return this.binary(String(value));
+    let digitCount = 1;
+    for (let rest = value; rest > 9; rest = (rest / 10) | 0) digitCount++;
+    const at = this.#extend(digitCount);
+    for (let rest = value; digitCount > 0; rest = (rest / 10) | 0)
+      this.bytes[at + --digitCount] = ZERO + (rest % 10);
+    return this;
+  }
+
+  append(bytes: Uint8Array): this {
+    const at = this.#extend(bytes.length);
+    this.bytes.set(bytes, at);
+    return this;
+  }
+
+  /** A copy of the bytes; the builder is empty afterwards. */
+  take(): Buffer {
+    const copy = Buffer.allocUnsafe(this.length);
+    this.bytes.copy(copy, 0, 0, this.length);
+    this.length = 0;
+    return copy;
   }
 
   copy(source: DataView, from: number, sizeBytes: number): this {

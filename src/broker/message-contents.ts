@@ -72,7 +72,8 @@ export function storedMessageOf(
 
 export function propertiesOf(message: OutgoingMessage, sender: string | null): Map<string, string> {
   const properties = new Map<string, string>();
-  for (const [key, value] of Object.entries(message.userProperties)) properties.set(key, value);
+  const { userProperties } = message;
+  for (const key of Object.keys(userProperties)) properties.set(key, userProperties[key] ?? '');
   properties.set(MESSAGE_PROPERTY.uniqueKey, message.messageId);
   if (message.tag !== null) properties.set(MESSAGE_PROPERTY.tags, message.tag);
   if (message.keys.length > 0) properties.set(MESSAGE_PROPERTY.keys, joinKeys(message.keys));

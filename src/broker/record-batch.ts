@@ -1,4 +1,5 @@
 /** Records of one proposal, each written where it will be proposed from. */
+import { viewOf } from '../base/bytes.ts';
 import {
   MESSAGE_OVERHEAD_BYTES,
   recordFormOf,
@@ -24,12 +25,14 @@ export interface EncodedRecord {
 export class RecordBatch {
   readonly #messageRecordAt: number[] = [];
   #bytes: Buffer;
+  #view: DataView;
   #at = 0;
   #count = 0;
 
   /** @param sizeBytes that they will have, or about: what is missing costs a copy */
   constructor(sizeBytes: number) {
     this.#bytes = Buffer.allocUnsafe(sizeBytes);
+    this.#view = viewOf(this.#bytes);
   }
 
   get count(): number {
@@ -39,7 +42,7 @@ export class RecordBatch {
   addMessage(message: StoredMessage): void {
     const form = recordFormOf(message);
     this.#reserve(form.sizeBytes);
-    writeMessageRecord(this.#bytes, this.#at, message, form);
+    writeMessageRecord(this.#bytes, this.#view, this.#at, message, form);
     this.#messageRecordAt.push(this.#at);
     this.#at += form.sizeBytes;
     this.#count++;
@@ -65,5 +68,6 @@ export class RecordBatch {
     const larger = Buffer.allocUnsafeSlow(2 * (this.#at + sizeBytes));
     this.#bytes.copy(larger, 0, 0, this.#at);
     this.#bytes = larger;
+    this.#view = viewOf(larger);
   }
 }

@@ -13,6 +13,8 @@ import {
   LITE_TYPE,
   MESSAGE_GROUP_PROPERTY,
   MESSAGE_PROPERTY,
+  NAME_END_BYTE,
+  VALUE_END_BYTE,
 } from './message-properties.ts';
 import {
   messageLayoutAt,
@@ -22,9 +24,6 @@ import {
   SYS_FLAG,
   SYS_FLAG_AT,
 } from './message-record.ts';
-
-const NAME_END = 1;
-const VALUE_END = 2;
 
 export interface ByteSpan {
   readonly from: number;
@@ -91,9 +90,9 @@ function indexedProperties(bytes: Buffer, from: number, to: number): IndexedProp
     liteOrderKey: null,
   };
   for (let at = from; at < to; ) {
-    const end = indexOfByte(bytes, NAME_END, at, to);
+    const end = indexOfByte(bytes, NAME_END_BYTE, at, to);
     if (end === to) break;
-    const value = { from: end + 1, to: indexOfByte(bytes, VALUE_END, end, to) };
+    const value = { from: end + 1, to: indexOfByte(bytes, VALUE_END_BYTE, end, to) };
     if (isBinaryAt(bytes, at, end, MESSAGE_PROPERTY.uniqueKey)) found.id = value;
     else if (isBinaryAt(bytes, at, end, MESSAGE_PROPERTY.keys)) found.keys = value;
     else if (isBinaryAt(bytes, at, end, MESSAGE_PROPERTY.tags)) found.tag = value;

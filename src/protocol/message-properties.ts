@@ -2,10 +2,14 @@
  * Properties of a message as RocketMQ writes them: `name 0x01 value 0x02`, repeated, in UTF-8. The
  * separators cannot occur in names or values; whoever accepts a message refuses them before.
  */
-import { assert, fail } from '../base/assert.ts';
+
+import { assert } from '../base/assert.ts';
+import { ByteBuilder } from '../base/byte-builder.ts';
 
 const NAME_END = '\x01';
 const VALUE_END = '\x02';
+export const NAME_END_BYTE = 1;
+export const VALUE_END_BYTE = 2;
 
 /** Names of the properties that the store or the broker gives a meaning to. */
 export const MESSAGE_PROPERTY = {
@@ -75,15 +79,28 @@ export function isPropertyText(text: string): boolean {
 }
 
 export function formatProperties(properties: ReadonlyMap<string, string>): string {
-  let text = '';
-  for (const [name, value] of properties) {
+  const bytes = new ByteBuilder();
+  writeProperties(bytes, properties);
+  return bytes.take().toString();
+}
+
+export function writeProperties(
+  target: ByteBuilder,
+  properties: ReadonlyMap<string, string>,
+): void {
+  properties.forEach((value, name) => {
     assert(name !== '', 'a property has a name');
-    if (!(isPropertyText(name) && isPropertyText(value))) {
-      fail('a property holds no separator', { name });
-    }
-    text += name + NAME_END + value + VALUE_END;
+    writePart(target, name, NAME_END_BYTE);
+    writePart(target, value, VALUE_END_BYTE);
+  });
+}
+
+function writePart(target: ByteBuilder, text: string, endByte: number): void {
+  if (!target.plainText(text)) {
+    assert(isPropertyText(text), 'a property holds no separator');
+    target.text(text);
   }
-  return text;
+  target.u8(endByte);
 }
 
 /** RocketMQ's own reader accepts a last value without its end mark, so this one does. */

@@ -7,7 +7,9 @@
  *   payload's checksum is computed.
  * - BODYCRC covers the body alone. Properties and topic are covered by the entry's checksum.
  */
+
 import { assert, fail } from '../base/assert.ts';
+import { ByteBuilder, copyShort } from '../base/byte-builder.ts';
 import { tryReadU64, viewOf, writeU64 } from '../base/bytes.ts';
 import { crc32 } from '../base/crc32.ts';
 import { CorruptionError } from '../base/errors.ts';
@@ -21,10 +23,10 @@ import {
   knownHostAddress,
 } from './host-address.ts';
 import {
-  formatProperties,
   MESSAGE_PROPERTY,
   parseProperties,
   splitKeys,
+  writeProperties,
 } from './message-properties.ts';
 
 /** One byte of topic length. */
@@ -124,7 +126,7 @@ export function isBodyCompressed(message: Pick<StoredMessage, 'sysFlag'>): boole
 export function encodeMessageRecord(message: StoredMessage): Uint8Array {
   const form = recordFormOf(message);
   const bytes = new Uint8Array(form.sizeBytes);
-  writeMessageRecord(Buffer.from(bytes.buffer), 0, message, form);
+  writeMessageRecord(bytes, viewOf(bytes), 0, message, form);
   return bytes;
 }
 
@@ -132,17 +134,20 @@ export function encodeMessageRecord(message: StoredMessage): Uint8Array {
 export interface RecordForm {
   readonly sizeBytes: number;
   readonly topicSizeBytes: number;
-  readonly properties: string;
+  /** The topic, then the properties. Valid until the next form is made. */
+  readonly texts: DataView;
   readonly propertiesSizeBytes: number;
   readonly bornHost: HostAddress;
   readonly storeHost: HostAddress;
 }
 
+const texts = new ByteBuilder();
+
 /** @throws InvariantError as above */
 export function recordFormOf(message: StoredMessage): RecordForm {
-  const topicSizeBytes = Buffer.byteLength(message.topic);
-  const properties = formatProperties(message.properties);
-  const propertiesSizeBytes = Buffer.byteLength(properties);
+  const topicSizeBytes = texts.clear().text(message.topic).length;
+  writeProperties(texts, message.properties);
+  const propertiesSizeBytes = texts.length - topicSizeBytes;
   const bornHost = hostOf(message.bornHost);
   const storeHost = hostOf(message.storeHost);
   assertWithinLimits(topicSizeBytes, propertiesSizeBytes, message.body.length);
@@ -154,7 +159,7 @@ export function recordFormOf(message: StoredMessage): RecordForm {
     message.body.length +
     topicSizeBytes +
     propertiesSizeBytes;
-  return { sizeBytes, topicSizeBytes, properties, propertiesSizeBytes, bornHost, storeHost };
+  return { sizeBytes, topicSizeBytes, texts: texts.view, propertiesSizeBytes, bornHost, storeHost };
 }
 
 function versionOf(topicSizeBytes: number): 'v1' | 'v2' {
@@ -163,25 +168,25 @@ function versionOf(topicSizeBytes: number): 'v1' | 'v2' {
 
 /** Writes every byte of it, whatever was there before. */
 export function writeMessageRecord(
-  bytes: Buffer,
+  bytes: Uint8Array,
+  view: DataView,
   recordAt: number,
   message: StoredMessage,
   form: RecordForm,
 ): void {
   const { sizeBytes, topicSizeBytes, propertiesSizeBytes, bornHost, storeHost } = form;
   const version = versionOf(topicSizeBytes);
-  const view = new DataView(bytes.buffer, bytes.byteOffset + recordAt, sizeBytes);
-  view.setUint32(TOTAL_SIZE_AT, sizeBytes);
-  view.setUint32(MAGIC_AT, version === 'v1' ? MESSAGE_MAGIC_V1 : MESSAGE_MAGIC_V2);
-  view.setUint32(BODY_CRC_AT, bodyCrcOf(message.body));
-  view.setUint32(QUEUE_ID_AT, message.queueId);
-  view.setInt32(FLAG_AT, message.flag);
-  writeU64(view, QUEUE_OFFSET_AT, message.queueOffset);
-  writeU64(view, PHYSICAL_OFFSET_AT, 0);
-  view.setInt32(SYS_FLAG_AT, withHostBits(message.sysFlag, bornHost, storeHost));
-  writeU64(view, BORN_TIMESTAMP_AT, message.bornTimestampMs);
+  view.setUint32(recordAt + TOTAL_SIZE_AT, sizeBytes);
+  view.setUint32(recordAt + MAGIC_AT, version === 'v1' ? MESSAGE_MAGIC_V1 : MESSAGE_MAGIC_V2);
+  view.setUint32(recordAt + BODY_CRC_AT, bodyCrcOf(message.body));
+  view.setUint32(recordAt + QUEUE_ID_AT, message.queueId);
+  view.setInt32(recordAt + FLAG_AT, message.flag);
+  writeU64(view, recordAt + QUEUE_OFFSET_AT, message.queueOffset);
+  writeU64(view, recordAt + PHYSICAL_OFFSET_AT, 0);
+  view.setInt32(recordAt + SYS_FLAG_AT, withHostBits(message.sysFlag, bornHost, storeHost));
+  writeU64(view, recordAt + BORN_TIMESTAMP_AT, message.bornTimestampMs);
 
-  let at = writeHost(view, BORN_HOST_AT, bornHost);
+  let at = writeHost(view, recordAt + BORN_HOST_AT, bornHost);
   writeU64(view, at, message.storeTimestampMs);
   at = writeHost(view, at + STORE_TIMESTAMP_SIZE_BYTES, storeHost);
   view.setInt32(at, message.reconsumeTimes);
@@ -190,16 +195,17 @@ export function writeMessageRecord(
   at += PREPARED_OFFSET_SIZE_BYTES;
   view.setUint32(at, message.body.length);
   at += BODY_LENGTH_SIZE_BYTES;
-  bytes.set(message.body, recordAt + at);
+  bytes.set(message.body, at);
   at += message.body.length;
   if (version === 'v1') view.setUint8(at, topicSizeBytes);
   else view.setUint16(at, topicSizeBytes);
   at += TOPIC_LENGTH_SIZE_BYTES[version];
-  at += bytes.write(message.topic, recordAt + at);
+  copyShort(form.texts, 0, view, at, topicSizeBytes);
+  at += topicSizeBytes;
   view.setUint16(at, propertiesSizeBytes);
   at += PROPERTIES_LENGTH_SIZE_BYTES;
-  at += bytes.write(form.properties, recordAt + at);
-  assert(at === sizeBytes, 'a record fills its size');
+  copyShort(form.texts, topicSizeBytes, view, at, propertiesSizeBytes);
+  assert(at + propertiesSizeBytes === recordAt + sizeBytes, 'a record fills its size');
 }
 
 /** The one field that is known only when the entry is placed. */

@@ -285,6 +285,8 @@ interface Slot extends Field<unknown> {
  */
 export class MessageShape {
   readonly #slots: readonly Slot[];
+  /** Those that can raise the level. */
+  readonly #laterSlots: readonly Slot[];
   readonly #byTag: (Slot | null)[] = [];
   /** By place of the slot: what a record says that does not have the field. */
   readonly #absent: readonly unknown[];
@@ -325,7 +327,8 @@ export class MessageShape {
       names.every((name) => /^[a-zA-Z][a-zA-Z0-9]*$/.test(name)),
       'a field has a plain name',
     );
-    this.hasLevels = slots.some(({ since, type }) => since > FIRST_LEVEL || type.levelOf);
+    this.#laterSlots = slots.filter(({ since, type }) => since > FIRST_LEVEL || type.levelOf);
+    this.hasLevels = this.#laterSlots.length > 0;
     this.levelMax = Math.max(
       FIRST_LEVEL,
       ...slots.map(({ since, type }) => Math.max(since, type.levelMax ?? FIRST_LEVEL)),
@@ -376,7 +379,8 @@ export class MessageShape {
     if (!this.hasLevels) return FIRST_LEVEL;
     const values = message as Values;
     let level = FIRST_LEVEL;
-    for (const { name, type, since } of this.#slots) {
+    for (const { name, type, since } of this.#laterSlots) {
+      if (level === this.levelMax) break;
       const value = values[name];
       if (since > level && !isAbsent(type, value)) level = since;
       level = Math.max(level, type.levelOf?.(value) ?? FIRST_LEVEL);

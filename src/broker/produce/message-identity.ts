@@ -22,6 +22,7 @@ import { propertiesOf } from '../message-contents.ts';
 const SENDER_LENGTH = 11;
 /** Enough to tell most bodies apart. */
 const PRINTED_BODY_SIZE_BYTES = 1024;
+const FNV_PRIME = 0x0100_0193;
 
 /** Not what the user sent; a client may renew the trace with each attempt. */
 const NO_CONTENTS: ReadonlySet<string> = new Set([
@@ -95,8 +96,16 @@ export function printOf(
   { topic, messageId, body }: Pick<OutgoingMessage, 'topic' | 'messageId' | 'body'>,
   who: string,
 ): number {
-  const bodyPrint = crc32(body.subarray(0, PRINTED_BODY_SIZE_BYTES), body.length);
-  return crc32(`${who} ${topic} ${messageId}`, bodyPrint);
+  const printed =
+    body.length > PRINTED_BODY_SIZE_BYTES ? body.subarray(0, PRINTED_BODY_SIZE_BYTES) : body;
+  return withText(withText(withText(crc32(printed, body.length), who), topic), messageId) >>> 0;
+}
+
+/** FNV-1a with a fold, because the index of places uses the low bits. */
+function withText(print: number, text: string): number {
+  let hash = print | 0;
+  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), FNV_PRIME);
+  return hash ^ (hash >>> 15);
 }
 
 /** As it is read from a record, whatever way the client writes an address. */

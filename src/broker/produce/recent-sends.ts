@@ -42,7 +42,6 @@ export class Attempt {
   readonly sender: string | null;
   /** The sender, or what stands for it. */
   readonly who: string;
-  readonly idKey: string;
   readonly print: number;
   /** Another message of the window has its id, or the same one. */
   isIdKnown = false;
@@ -56,9 +55,12 @@ export class Attempt {
     this.message = message;
     this.sender = sender;
     this.who = sender ?? originOf(message);
-    // A topic has no blanks.
-    this.idKey = `${message.topic} ${message.messageId}`;
     this.print = printOf(message, this.who);
+  }
+
+  get idKey(): string {
+    // A topic has no blanks.
+    return `${this.message.topic} ${this.message.messageId}`;
   }
 
   get identity(): MessageIdentity {

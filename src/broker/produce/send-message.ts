@@ -6,6 +6,7 @@
  * can know a message: the log, this request, and requests that are being proposed; the check of all
  * three and the claim happen in one turn.
  */
+
 import { assert } from '../../base/assert.ts';
 import type { Term } from '../../base/units.ts';
 import { queueOfGroup } from '../../protocol/message-group.ts';
@@ -34,6 +35,7 @@ import { commandRecord, type EncodedRecord, type Proposer } from '../proposer.ts
 import { roughSizeOf } from '../record-batch.ts';
 import type { RoomGate } from '../room-gate.ts';
 import type { TransactionSettings } from '../transactions/transaction-limits.ts';
+import { Claims } from './claims.ts';
 import { type JointAppend, JointAppends } from './joint-appends.ts';
 import { isSameMessage, senderOf } from './message-identity.ts';
 import { checkType, messageTypeOf } from './message-type.ts';
@@ -65,11 +67,7 @@ export class SendMessage {
   readonly #options: SendMessageOptions;
   readonly #recent: RecentSends;
   readonly #senders = new LruCache<string, string>(RECENT_SENDS.sendersMax);
-  /**
-   * What is being proposed, by id and then by who sends it; settles when the outcome is known, whatever
-   * it is.
-   */
-  readonly #claims = new Map<string, Map<string, Promise<void>>>();
+  readonly #claims = new Claims();
   #nextQueue = 0;
 
   constructor(options: SendMessageOptions) {
@@ -124,7 +122,8 @@ export class SendMessage {
     const outcomes = new Array<SendOutcome>(requests.length);
     const joint = new JointAppends();
     const alone: Promise<void>[] = [];
-    for (const [at, request] of requests.entries()) {
+    for (let at = 0; at < requests.length; at++) {
+      const request = requests[at]!; // below the length
       try {
         if (!this.#join(joint, at, request)) {
           const sending = this.send(request).then((receipts) => {
@@ -159,7 +158,7 @@ export class SendMessage {
   #join(joint: JointAppends, at: number, request: Send): boolean {
     const { counters, gate, proposer, replica } = this.#options;
     const topic = checkSend(request);
-    const [message] = request.messages;
+    const message = request.messages[0];
     const config = replica.state.topic(topic);
     if (message === undefined || request.messages.length > 1 || config === null) return false;
     const type = messageTypeOf(message);
@@ -167,13 +166,13 @@ export class SendMessage {
     const term = proposer.requireTerm();
     this.#recent.enter(term);
     const attempt = new Attempt(message, this.#senderOf(request));
-    const claim = this.#claims.get(attempt.idKey)?.get(attempt.who);
+    const claim = this.#claims.get(attempt);
     if (claim !== undefined || this.#recent.find(attempt) !== null) return false;
     checkWritable(config);
     checkType(config, type);
     gate.requireRoom();
-    if (attempt.isIdKnown || this.#claims.has(attempt.idKey)) counters.sentWithTakenId++;
-    this.#claim(attempt, joint.settled);
+    if (attempt.isIdKnown || this.#claims.hasId(attempt)) counters.sentWithTakenId++;
+    this.#claims.add(attempt, joint.settled);
     joint.add(term, topic, this.#queueFor(config, message, request.queueId), { at, attempt });
     return true;
   }
@@ -192,15 +191,16 @@ export class SendMessage {
         commands: [],
         sizeBytes,
       });
-      for (const [i, { at, attempt }] of sends.entries()) {
-        const place = stored[i]!; // one for each
+      let next = 0;
+      for (const { at, attempt } of sends) {
+        const place = stored[next++]!; // one for each
         this.#recent.add(attempt, place);
         const receipts = [receiptOf(attempt.message.messageId, place, false)];
         outcomes[at] = { receipts, message: '' };
       }
       counters.sent += sends.length;
     } finally {
-      for (const { attempt } of sends) this.#release(attempt);
+      for (const { attempt } of sends) this.#claims.release(attempt);
       append.onSettled();
     }
   }
@@ -232,7 +232,7 @@ export class SendMessage {
     const [first] = attempts;
     if (first !== undefined) waits.push(...this.#beginningsOf(first.message));
     for (const attempt of attempts) {
-      const claim = this.#claims.get(attempt.idKey)?.get(attempt.who);
+      const claim = this.#claims.get(attempt);
       const wait = claim ?? this.#recent.find(attempt);
       if (wait !== null) waits.push(wait);
     }
@@ -255,8 +255,9 @@ export class SendMessage {
   #takenIdCount(fresh: readonly Attempt[]): number {
     const ids = new Set<string>();
     let count = 0;
-    for (const { idKey, isIdKnown } of fresh) {
-      if (isIdKnown || ids.has(idKey) || this.#claims.has(idKey)) count++;
+    for (const attempt of fresh) {
+      const { idKey, isIdKnown } = attempt;
+      if (isIdKnown || ids.has(idKey) || this.#claims.hasId(attempt)) count++;
       ids.add(idKey);
     }
     return count;
@@ -290,7 +291,7 @@ export class SendMessage {
       // The failure belongs to the request that claimed; the others look again.
       () => {},
     );
-    for (const attempt of attempts) this.#claim(attempt, settled);
+    for (const attempt of attempts) this.#claims.add(attempt, settled);
     try {
       const { stored, others } = await appending;
       const places =
@@ -301,7 +302,7 @@ export class SendMessage {
       for (const [at, attempt] of attempts.entries()) this.#recent.add(attempt, places[at]!);
       return places;
     } finally {
-      for (const attempt of attempts) this.#release(attempt);
+      for (const attempt of attempts) this.#claims.release(attempt);
     }
   }
 
@@ -321,18 +322,6 @@ export class SendMessage {
     const orderedCount = this.#options.replica.state.orderedQueueCount(config.topic);
     assert(orderedCount !== null, 'the topic has an order before the first message of a group');
     return queueOfGroup(messageGroup, orderedCount);
-  }
-
-  #claim({ idKey, who }: Attempt, settled: Promise<void>): void {
-    const claims = this.#claims.get(idKey);
-    if (claims === undefined) this.#claims.set(idKey, new Map([[who, settled]]));
-    else claims.set(who, settled);
-  }
-
-  #release({ idKey, who }: Attempt): void {
-    const claims = this.#claims.get(idKey);
-    claims?.delete(who);
-    if (claims?.size === 0) this.#claims.delete(idKey);
   }
 
   #senderOf({ clientId }: Send): string | null {

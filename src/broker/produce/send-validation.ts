@@ -22,12 +22,17 @@ const CONTROL_CHARACTER = /[\u0000-\u001f\u007f-\u009f]/;
 /** What a decoder puts where bytes were no text. */
 const REPLACEMENT_CHARACTER = '\ufffd';
 
+const UTF8_BYTES_PER_UNIT_MAX = 3;
+
+/** Most sends repeat the topic of the one before. */
+let lastValidTopic: string | null = null;
+
 /**
  * @returns the topic of all messages
  * @throws BrokerError
  */
 export function checkSend(request: Send): string {
-  const [first] = request.messages;
+  const first = request.messages[0];
   if (first === undefined) {
     throw new BrokerError('messageCorrupted', 'The send holds no message. Send at least one.');
   }
@@ -39,7 +44,8 @@ export function checkSend(request: Send): string {
   }
   if (request.messages.length > 1) checkOneQueue(request, first);
   if (first.liteTopic === undefined && isLiteHome(first.topic)) throw isOfLiteTopics(first.topic);
-  checkTopicName(first.topic);
+  if (first.topic !== lastValidTopic) checkTopicName(first.topic);
+  lastValidTopic = first.topic;
   let sizeBytes = 0;
   for (const message of request.messages) {
     checkMessage(message);
@@ -115,14 +121,15 @@ function checkBody(body: Uint8Array): void {
 }
 
 function checkProperties(properties: Readonly<Record<string, string>>): void {
-  const entries = Object.entries(properties);
-  if (entries.length > LIMITS.propertyCountMax) {
+  const keys = Object.keys(properties);
+  if (keys.length > LIMITS.propertyCountMax) {
     throw new BrokerError(
       'propertiesTooLarge',
-      `The message has ${entries.length} user properties, the most is ${LIMITS.propertyCountMax}. Move some into the body.`,
+      `The message has ${keys.length} user properties, the most is ${LIMITS.propertyCountMax}. Move some into the body.`,
     );
   }
-  for (const [key, value] of entries) {
+  for (const key of keys) {
+    const value = properties[key] ?? '';
     if (key.trim() === '') {
       throw new BrokerError('illegalPropertyKey', 'A user property has a blank key. Name it.');
     }
@@ -180,12 +187,24 @@ function checkKey(key: string): void {
   }
 }
 
+function textsSizeOf(
+  { tag, keys, userProperties }: OutgoingMessage,
+  sizeOf: (text: string) => number,
+): number {
+  let sizeBytes = sizeOf(tag ?? '');
+  for (const key of keys) sizeBytes += sizeOf(key);
+  for (const name of Object.keys(userProperties))
+    sizeBytes += sizeOf(name) + sizeOf(userProperties[name] ?? '');
+  return sizeBytes;
+}
+
+function sizeBytesMaxOf(text: string): number {
+  return UTF8_BYTES_PER_UNIT_MAX * text.length;
+}
+
 function checkSizes(message: OutgoingMessage): void {
-  let sizeBytes = message.tag === null ? 0 : Buffer.byteLength(message.tag);
-  for (const key of message.keys) sizeBytes += Buffer.byteLength(key);
-  for (const [name, value] of Object.entries(message.userProperties)) {
-    sizeBytes += Buffer.byteLength(name) + Buffer.byteLength(value);
-  }
+  if (textsSizeOf(message, sizeBytesMaxOf) <= LIMITS.propertiesSizeBytesMax) return;
+  const sizeBytes = textsSizeOf(message, Buffer.byteLength);
   if (sizeBytes > LIMITS.propertiesSizeBytesMax) {
     throw new BrokerError(
       'propertiesTooLarge',
@@ -269,7 +288,8 @@ function checkOrigin(message: OutgoingMessage): void {
       `The born timestamp ${message.bornTimestampMs} is not a number of milliseconds since 1970.`,
     );
   }
-  const traceContext = message.traceContext ?? '';
+  const { traceContext } = message;
+  if (traceContext === null) return;
   const sizeBytes = Buffer.byteLength(traceContext);
   if (sizeBytes > LIMITS.traceContextSizeBytesMax || CONTROL_CHARACTER.test(traceContext)) {
     throw new BrokerError(

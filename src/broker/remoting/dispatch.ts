@@ -174,7 +174,8 @@ const MESSAGING: ReadonlySet<number> = new Set([
   ...[REQUEST.heartbeat, REQUEST.viewMessageById],
 ]);
 
-export const dispatch: Handler = async (request, peer, environment) => {
+/** May throw instead of rejecting. */
+export const dispatch: Handler = (request, peer, environment) => {
   const handler = HANDLERS.get(request.code);
   if (handler !== undefined) return handler(request, peer, admitted(request, peer, environment));
   throw new Refusal(CODE.notSupported, refusalOf(request.code));

@@ -235,9 +235,13 @@ class Clients {
   }
 
   #answer(request: Frame, peer: Peer): Promise<FrameAnswer | null> {
-    return dispatch(request, peer, this.#environment).then(frameAnswer, (error: unknown) =>
-      this.#answerOfError(error, request, peer),
-    );
+    const onError = (error: unknown) => this.#answerOfError(error, request, peer);
+    try {
+      return dispatch(request, peer, this.#environment).then(frameAnswer, onError);
+    } catch (error) {
+      // Refusals become answers there, and anything else is thrown again.
+      return onError(error);
+    }
   }
 
   async #answerOfError(error: unknown, request: Frame, peer: Peer): Promise<FrameAnswer | null> {

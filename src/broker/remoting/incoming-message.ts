@@ -16,20 +16,38 @@ export interface SentMessage {
   readonly properties: string;
 }
 
+export interface Origin {
+  readonly bornHost: string;
+  readonly clusterName: string;
+}
+
+/** The reserved properties of a normal message. */
+const USUAL_PROPERTIES: ReadonlySet<string> = new Set([
+  MESSAGE_PROPERTY.uniqueKey,
+  MESSAGE_PROPERTY.keys,
+  MESSAGE_PROPERTY.tags,
+  'WAIT',
+]);
+const NO_PROPERTIES = Object.freeze({});
+
 /** @throws Refusal */
 export function incomingMessage(
   { topic, sysFlag, bornTimestampMs }: SendHeader,
   { flag, body, properties: text }: SentMessage,
-  { bornHost, clusterName }: { readonly bornHost: string; readonly clusterName: string },
+  { bornHost, clusterName }: Origin,
 ): OutgoingMessage {
   const properties = parseProperties(text);
   if (properties === null) {
     throw new Refusal(CODE.messageIllegal, 'A property of the message has no name.');
   }
-  const priority = numberIn(properties, MESSAGE_PROPERTY.priority);
   const own: [string, string][] = [];
-  for (const property of properties) if (!RESERVED_PROPERTIES.has(property[0])) own.push(property);
-  return {
+  let isUsual = flag === 0 && (sysFlag & SEND_FLAG.transaction) === 0;
+  properties.forEach((value, name) => {
+    if (USUAL_PROPERTIES.has(name)) return;
+    isUsual = false;
+    if (!RESERVED_PROPERTIES.has(name)) own.push([name, value]);
+  });
+  const message: OutgoingMessage = {
     topic,
     // Old clients leave it to the broker.
     messageId: properties.get(MESSAGE_PROPERTY.uniqueKey) ?? randomUUID(),
@@ -37,18 +55,22 @@ export function incomingMessage(
     bodyEncoding: isCompressed(sysFlag, body) ? 'gzip' : 'identity',
     tag: properties.get(MESSAGE_PROPERTY.tags) || null,
     keys: splitKeys(properties.get(MESSAGE_PROPERTY.keys) ?? ''),
-    userProperties: Object.fromEntries(own),
+    userProperties: own.length === 0 ? NO_PROPERTIES : Object.fromEntries(own),
     bornTimestampMs,
     bornHost,
     traceContext: properties.get(MESSAGE_PROPERTY.traceContext) ?? null,
     isTraced: true,
+  };
+  if (isUsual) return message;
+  const priority = numberIn(properties, MESSAGE_PROPERTY.priority);
+  return Object.assign(message, {
     // A number with a sign, which the log has too.
     ...(flag !== 0 && { userFlag: flag >>> 0 }),
     ...delayOf(properties),
     ...transactionOf(sysFlag, properties),
     ...replyToOf(properties, clusterName),
     ...(priority !== null && { priority }),
-  };
+  });
 }
 
 function replyToOf(

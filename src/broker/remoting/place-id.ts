@@ -2,9 +2,7 @@
 import { PhysicalOffset } from '../../base/units.ts';
 import { parseHostAddress } from '../../protocol/host-address.ts';
 
-const BYTE_DIGITS = Array.from({ length: 256 }, (_, byte) =>
-  byte.toString(16).toUpperCase().padStart(2, '0'),
-);
+const HEX_DIGITS = '0123456789ABCDEF';
 
 /** A node has one store host, so its digits are computed once. */
 let known = { storeHost: '', digits: '' };
@@ -30,6 +28,6 @@ function digitsOf(storeHost: string): string {
 
 /** Eight digits. `toString(16)` is slow for numbers above 2^31. */
 function hex(u32: number): string {
-  const digits = (shift: number) => BYTE_DIGITS[(u32 >>> shift) & 0xff];
-  return `${digits(24)}${digits(16)}${digits(8)}${digits(0)}`;
+  const at = (shift: number) => HEX_DIGITS.charCodeAt((u32 >>> shift) & 0xf);
+  return String.fromCharCode(at(28), at(24), at(20), at(16), at(12), at(8), at(4), at(0));
 }

@@ -1,61 +1,84 @@
 /** Producers send a message, or several in one body. */
 import { decodeBatchBody } from '../../protocol/remoting/batch-body.ts';
 import { REQUEST_CODE } from '../../protocol/remoting/codes.ts';
-import { readExt } from '../../protocol/remoting/ext-fields.ts';
 import type { Frame } from '../../protocol/remoting/frame.ts';
-import { SEND_V1, SEND_V2, type SendHeader } from '../../protocol/remoting/requests.ts';
-import { ask, type SendReceipt, type SendRequest } from '../broker-api.ts';
+import {
+  readSendHeader,
+  SEND_V1,
+  SEND_V2,
+  type SendHeader,
+} from '../../protocol/remoting/requests.ts';
+import { ask, type OutgoingMessage, type SendReceipt, type SendRequest } from '../broker-api.ts';
 import { MESSAGE_LIMITS } from '../limits.ts';
 import { REGION } from '../message-contents.ts';
 import { type Answer, OK } from './answer.ts';
 import { type Handler, within } from './environment.ts';
-import { incomingMessage, type SentMessage } from './incoming-message.ts';
+import { incomingMessage, type Origin } from './incoming-message.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 import { placeId } from './place-id.ts';
 import { classicRecallHandle } from './recalling.ts';
 import { isRetryTopic, sendCopyBack } from './retrying.ts';
 import { transactionIdOf } from './transactions.ts';
 
-export const sendMessage: Handler = async (frame, peer, environment) => {
-  const header = readExt(frame.code === REQUEST_CODE.sendMessage ? SEND_V1 : SEND_V2, frame.fields);
-  const { clusterName } = environment;
-  const messages = messagesIn(frame, header).map((sent) =>
-    incomingMessage(header, sent, { bornHost: peer.address, clusterName }),
+export const sendMessage: Handler = (frame, peer, environment) => {
+  const header = readSendHeader(
+    frame.code === REQUEST_CODE.sendMessage ? SEND_V1 : SEND_V2,
+    frame.fields,
   );
-  if (isRetryTopic(header.topic)) return sendCopyBack(header, messages, peer, environment);
+  const origin = { bornHost: peer.address, clusterName: environment.clusterName };
+  const messages = messagesIn(frame, header, origin);
+  const { topic } = header;
+  if (isRetryTopic(topic)) return sendCopyBack(header, messages, peer, environment);
   const clientId = senderOf(header, peer.address);
   const queueId = header.queueId >= 0 ? header.queueId : undefined;
   const request: SendRequest = { kind: 'send', messages, clientId, queueId };
   const context = within(environment, peer, LIMITS.sendMs);
-  const { receipts } = await ask(environment.gateway, request, context);
-  const answer = answerOf(header.topic, receipts, environment.storeHost);
-  const handle = receipts[0]?.recallHandle;
-  if (handle === undefined || messages[0]?.isTransactional === true) return answer;
-  const recallHandle = classicRecallHandle(header.topic, environment.brokerName, handle);
-  return { ...answer, fields: { ...answer.fields, recallHandle } };
+  // Not `await`: it would keep every local variable alive, and the collector copies whatever is in flight.
+  return ask(environment.gateway, request, context).then(({ receipts }) => {
+    const answer = answerOf(topic, receipts, environment.storeHost);
+    const handle = receipts[0]?.recallHandle;
+    if (handle === undefined || messages[0]?.isTransactional === true) return answer;
+    const recallHandle = classicRecallHandle(topic, environment.brokerName, handle);
+    return { ...answer, fields: { ...answer.fields, recallHandle } };
+  });
 };
 
-function messagesIn({ code, body }: Frame, header: SendHeader): readonly SentMessage[] {
-  const isBatch = code === REQUEST_CODE.sendBatchMessage || header.isBatch;
-  if (isBatch) return decodeBatchBody(body, MESSAGE_LIMITS.messagesPerSendMax);
-  const { flag, properties } = header;
-  return [{ flag, properties, body }];
+function messagesIn(
+  { code, body }: Frame,
+  header: SendHeader,
+  origin: Origin,
+): readonly OutgoingMessage[] {
+  const { flag, isBatch, properties } = header;
+  if (code !== REQUEST_CODE.sendBatchMessage && !isBatch)
+    return [incomingMessage(header, { flag, properties, body }, origin)];
+  const batch = decodeBatchBody(body, MESSAGE_LIMITS.messagesPerSendMax);
+  return batch.map((sent) => incomingMessage(header, sent, origin));
 }
+
+/** Sends come in runs from one producer, and the leader finds a string that it has seen before much sooner. */
+let last = { producerGroup: '', address: '', sender: ' ' };
 
 /**
  * The same for each attempt, whatever connection and node it takes: a client says who it is in its heartbeat only, which
  * comes later.
  */
 function senderOf({ producerGroup }: SendHeader, address: string): string {
-  return `${producerGroup} ${address.slice(0, address.lastIndexOf(':'))}`;
+  if (last.producerGroup !== producerGroup || last.address !== address) {
+    const sender = `${producerGroup} ${address.slice(0, address.lastIndexOf(':'))}`;
+    last = { producerGroup, address, sender };
+  }
+  return last.sender;
 }
 
 function answerOf(topic: string, receipts: readonly SendReceipt[], storeHost: string): Answer {
-  const [first] = receipts;
+  const first = receipts[0];
+  let msgId = '';
+  for (const { physicalOffset } of receipts)
+    msgId += (msgId === '' ? '' : ',') + placeId(physicalOffset, storeHost);
   return {
     code: OK.code,
     fields: {
-      msgId: receipts.map((receipt) => placeId(receipt.physicalOffset, storeHost)).join(','),
+      msgId,
       queueId: first?.queueId ?? 0,
       queueOffset: first?.queueOffset ?? 0,
       transactionId: first === undefined ? '' : transactionIdOf(topic, first),

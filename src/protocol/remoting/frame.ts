@@ -5,12 +5,14 @@
  *
  * Invariant: an answer has the form of header of its request, for some clients read one form only.
  */
+
 import { fail } from '../../base/assert.ts';
+import { ByteBuilder } from '../../base/byte-builder.ts';
 import { CorruptionError } from '../../base/errors.ts';
 import { FrameSplitter, SIZE_SIZE_BYTES } from '../../base/frame-splitter.ts';
 import { KIB } from '../../base/sizes.ts';
 import { decodeBinaryHeader, encodeBinaryHeader } from './binary-header.ts';
-import { decodeJsonHeader, encodeJsonHeader } from './json-header.ts';
+import { decodeJsonHeader, writeJsonHeader } from './json-header.ts';
 import type { Language } from './languages.ts';
 import { FRAME_LIMITS as LIMITS } from './limits.ts';
 import type { ExtFields } from './object-fields.ts';
@@ -48,54 +50,40 @@ export interface Frame extends FrameHeader {
 
 /** A body up to this size is copied: that costs less than a piece of its own. */
 const COPIED_BODY_SIZE_BYTES_MAX = 4 * KIB;
+/** A piece ends with the frame that passes this size, which bounds the buffer below. */
+const PIECE_SIZE_BYTES = 256 * KIB;
+const piece = new ByteBuilder();
 
 /**
  * Frames that leave together, in as few pieces as is cheap.
  * @throws InvariantError when a frame exceeds its limit; callers check their answers before
  */
 export function encodeFrames(frames: readonly Frame[]): readonly Uint8Array[] {
-  const headers = frames.map((frame) =>
-    frame.form === 'json' ? encodeJsonHeader(frame) : encodeBinaryHeader(frame),
-  );
-  let sizeBytes = 0;
-  for (const [i, { body }] of frames.entries()) {
-    sizeBytes += HEADER_AT + headers[i]!.length; // one for each
-    if (body.length <= COPIED_BODY_SIZE_BYTES_MAX) sizeBytes += body.length;
-  }
-  const bytes = Buffer.allocUnsafe(sizeBytes);
   const pieces: Uint8Array[] = [];
-  let [from, at] = [0, 0];
-  for (const [i, { form, body }] of frames.entries()) {
-    at = writeHead(bytes, at, form, headers[i]!, body.length); // one for each
-    if (body.length <= COPIED_BODY_SIZE_BYTES_MAX) {
-      bytes.set(body, at);
-      at += body.length;
-    } else {
-      pieces.push(bytes.subarray(from, at), body);
-      from = at;
-    }
+  piece.clear();
+  for (const frame of frames) {
+    writeHead(frame);
+    const { body } = frame;
+    if (body.length > COPIED_BODY_SIZE_BYTES_MAX) pieces.push(piece.take(), body);
+    else if (body.length > 0) piece.append(body);
+    if (piece.length > PIECE_SIZE_BYTES) pieces.push(piece.take());
   }
-  if (at > from) pieces.push(bytes.subarray(from, at));
+  if (piece.length > 0) pieces.push(piece.take());
   return pieces;
 }
 
-/** @returns one past it */
-function writeHead(
-  bytes: Buffer,
-  at: number,
-  form: HeaderForm,
-  header: Uint8Array | string,
-  bodySizeBytes: number,
-): number {
-  const sizeBytes = HEADER_SIZE_SIZE_BYTES + header.length + bodySizeBytes;
+function writeHead(frame: Frame): void {
+  const at = piece.length;
+  // The two sizes are known after the header.
+  piece.u32(0).u32(0);
+  if (frame.form === 'json') writeJsonHeader(piece, frame);
+  else piece.append(encodeBinaryHeader(frame));
+  const headerSizeBytes = piece.length - at - HEADER_AT;
+  const sizeBytes = HEADER_SIZE_SIZE_BYTES + headerSizeBytes + frame.body.length;
   if (sizeBytes > LIMITS.sizeBytesMax) fail('a frame fits its limit', { sizeBytes });
-  bytes.writeUInt32BE(sizeBytes, at);
-  const formNumber = HEADER_FORMS.indexOf(form);
-  const word = (formNumber << HEADER_FORM_SHIFT) | header.length;
-  bytes.writeUInt32BE(word, at + SIZE_SIZE_BYTES);
-  if (typeof header === 'string') bytes.write(header, at + HEADER_AT, 'latin1');
-  else bytes.set(header, at + HEADER_AT);
-  return at + HEADER_AT + header.length;
+  const formNumber = HEADER_FORMS.indexOf(frame.form);
+  piece.view.setUint32(at, sizeBytes);
+  piece.view.setUint32(at + SIZE_SIZE_BYTES, (formNumber << HEADER_FORM_SHIFT) | headerSizeBytes);
 }
 
 /** Makes frames of the pieces in which they come. */
@@ -111,8 +99,8 @@ export class FrameReader {
    * Bodies are views of the pieces.
    * @throws CorruptionError when this is no frame, or too large a one: nothing that follows can be read
    */
-  push(piece: Buffer): readonly Frame[] {
-    return this.#splitter.push(piece).map(decodeFrame);
+  push(bytes: Buffer): readonly Frame[] {
+    return this.#splitter.push(bytes).map(decodeFrame);
   }
 }
 
@@ -130,8 +118,10 @@ function decodeFrame(bytes: Buffer): Frame {
   if (headerSizeBytes > LIMITS.headerSizeBytesMax || bodyAt > bytes.length) {
     throw new CorruptionError(`A frame whose header has ${headerSizeBytes} bytes`);
   }
-  const header = bytes.subarray(HEADER_AT, bodyAt);
-  const decoded = form === 'json' ? decodeJsonHeader(header) : decodeBinaryHeader(header);
+  const decoded =
+    form === 'json'
+      ? decodeJsonHeader(bytes.toString('utf8', HEADER_AT, bodyAt))
+      : decodeBinaryHeader(bytes.subarray(HEADER_AT, bodyAt));
   if (decoded.fields.size > LIMITS.fieldCountMax) {
     throw new CorruptionError(`A frame with ${decoded.fields.size} fields`);
   }

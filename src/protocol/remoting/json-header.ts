@@ -2,7 +2,7 @@
  * The header as JSON. Clients differ: C++ writes numbers where others write texts, and Go reads texts only, so both
  * are understood and texts are written.
  */
-import { binaryOf } from '../../base/binary-string.ts';
+import type { ByteBuilder } from '../../base/byte-builder.ts';
 import { CorruptionError } from '../../base/errors.ts';
 import type { FrameHeader } from './frame.ts';
 import { flagOf, isOneway, isResponse } from './header-flags.ts';
@@ -11,40 +11,41 @@ import { type ExtFields, ObjectFields } from './object-fields.ts';
 
 const INT_MAX = 2 ** 31 - 1;
 
-/** @returns UTF-8 as a binary string */
-export function encodeJsonHeader(header: FrameHeader): string {
+const TAIL = Buffer.from(',"serializeTypeCurrentRPC":"JSON","version":');
+
+/** By hand, because every answer passes here and `JSON.stringify` takes several times as long. */
+export function writeJsonHeader(target: ByteBuilder, header: FrameHeader): void {
   const { code, opaque, language, version, remark, fields } = header;
-  // By hand: three times as fast as an object and JSON.stringify, and each answer comes by here.
-  let texts = '';
-  for (const name of fields.keys()) {
-    texts += `${texts === '' ? '"' : ',"'}${escaped(name)}":"${escaped(fields.get(name) ?? '')}"`;
-  }
-  const extFields = texts === '' ? '' : `"extFields":{${texts}},`;
-  const remarkField = remark === null ? '' : `"remark":"${escaped(remark)}",`;
-  return (
-    `{"code":${code},${extFields}"flag":${flagOf(header)},"language":"${language}","opaque":${opaque},` +
-    `${remarkField}"serializeTypeCurrentRPC":"JSON","version":${version}}`
-  );
+  target.binary('{"code":').decimal(code);
+  let isFirst = true;
+  fields.forEach((value, name) => {
+    writeEscaped(target.binary(isFirst ? ',"extFields":{"' : '","'), name).binary('":"');
+    if (typeof value === 'number') target.decimal(value);
+    else writeEscaped(target, String(value));
+    isFirst = false;
+  });
+  target.binary(isFirst ? ',"flag":' : '"},"flag":').decimal(flagOf(header));
+  target.binary(',"language":"').binary(language).binary('","opaque":').decimal(opaque);
+  if (remark !== null) writeEscaped(target.binary(',"remark":"'), remark).binary('"');
+  target.append(TAIL).decimal(version).binary('}');
 }
 
-const PLAIN_TEXT = /^[\w .,:+-]*$/;
-
-function escaped(text: string): string {
-  return PLAIN_TEXT.test(text) ? text : binaryOf(JSON.stringify(text).slice(1, -1));
+function writeEscaped(target: ByteBuilder, text: string): ByteBuilder {
+  return target.plainText(text) ? target : target.text(JSON.stringify(text).slice(1, -1));
 }
 
 /** @throws CorruptionError */
-export function decodeJsonHeader(bytes: Buffer): FrameHeader {
-  const json = objectIn(bytes.toString());
+export function decodeJsonHeader(text: string): FrameHeader {
+  const json = objectIn(text);
   const remark = json['remark'];
-  const flag = int(json, 'flag');
+  const flag = int(json['flag'], 'flag');
   return {
-    code: int(json, 'code'),
-    opaque: int(json, 'opaque'),
+    code: int(json['code'], 'code'),
+    opaque: int(json['opaque'], 'opaque'),
     isResponse: isResponse(flag),
     isOneway: isOneway(flag),
     language: languageOf(json['language']),
-    version: int(json, 'version'),
+    version: int(json['version'], 'version'),
     remark: typeof remark === 'string' ? remark : null,
     fields: fieldsIn(json['extFields']),
   };
@@ -63,8 +64,8 @@ function objectIn(text: string): Readonly<Record<string, unknown>> {
 }
 
 /** 0 when it is not there, as in Java. */
-function int(json: Readonly<Record<string, unknown>>, name: string): number {
-  const value = json[name] ?? 0;
+function int(json: unknown, name: string): number {
+  const value = json ?? 0;
   if (Number.isInteger(value) && Math.abs(value as number) <= INT_MAX) return value as number;
   throw new CorruptionError(`The header of a frame has a "${name}" that is no number`);
 }

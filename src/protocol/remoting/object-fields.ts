@@ -5,33 +5,38 @@ export interface ExtFields extends Iterable<readonly [string, string]> {
   readonly size: number;
   get(name: string): string | undefined;
   keys(): Iterable<string>;
+  forEach(visit: (value: string | number | boolean, name: string) => void): void;
 }
 
 /** The properties of an object, without a map of their own: each request and each answer has some. */
 export class ObjectFields implements ExtFields {
   readonly #values: Readonly<Record<string, string | number | boolean>>;
-  readonly #names: readonly string[];
 
   constructor(values: Readonly<Record<string, string | number | boolean>>) {
     this.#values = values;
-    this.#names = Object.keys(values);
   }
 
   get size(): number {
-    return this.#names.length;
+    return this.keys().length;
   }
 
   get(name: string): string | undefined {
-    if (!Object.hasOwn(this.#values, name)) return undefined;
     const value = this.#values[name];
-    return typeof value === 'string' ? value : String(value);
+    if (typeof value === 'string') return value;
+    // Everything that an object inherits is of another type.
+    return typeof value === 'number' || typeof value === 'boolean' ? String(value) : undefined;
   }
 
   keys(): readonly string[] {
-    return this.#names;
+    return Object.keys(this.#values);
+  }
+
+  forEach(visit: (value: string | number | boolean, name: string) => void): void {
+    const values = this.#values;
+    for (const name in values) visit(values[name] ?? '', name);
   }
 
   *[Symbol.iterator](): Generator<readonly [string, string]> {
-    for (const name of this.#names) yield [name, this.get(name) ?? ''];
+    for (const name of this.keys()) yield [name, this.get(name) ?? ''];
   }
 }

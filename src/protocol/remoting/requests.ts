@@ -1,5 +1,7 @@
 /** Fields of each request that is served, by their names on the wire. */
+
 import { type ExtValues, extFlag, extInt, extText } from './ext-fields.ts';
+import type { ExtFields } from './object-fields.ts';
 
 /** Flags of a pull. */
 export const PULL_FLAG = { commitOffset: 1, suspend: 2, subscription: 4 } as const;
@@ -35,6 +37,22 @@ export const SEND_V2 = {
   isBatch: extFlag('m'),
 };
 export type SendHeader = ExtValues<typeof SEND_V2>;
+
+/** As `readExt`, which sets each property by its name and takes three times as long. */
+export function readSendHeader(form: typeof SEND_V2, fields: ExtFields): SendHeader {
+  return {
+    producerGroup: form.producerGroup(fields),
+    topic: form.topic(fields),
+    queueId: form.queueId(fields),
+    sysFlag: form.sysFlag(fields),
+    bornTimestampMs: form.bornTimestampMs(fields),
+    flag: form.flag(fields),
+    properties: form.properties(fields),
+    reconsumeTimes: form.reconsumeTimes(fields),
+    retriesMax: form.retriesMax(fields),
+    isBatch: form.isBatch(fields),
+  };
+}
 
 export const PULL = {
   group: extText('consumerGroup'),

@@ -6,6 +6,7 @@
  * that was flushed as a whole, even when the machine did not restart in between: after a power cut of
  * the device alone the boot id is the old one.
  */
+
 import { type Key, open, type RangeOptions, type RootDatabase, type Transaction } from 'lmdb';
 import { assert } from '../../base/assert.ts';
 import { ByteBuilder } from '../../base/byte-builder.ts';
@@ -21,6 +22,7 @@ import {
   type KvView,
   ViewRevoked,
 } from './kv-store.ts';
+import { AUTO_FLUSH_CHANGES } from './limits.ts';
 
 /** Keys are binary strings (kv-store.ts): one byte per character, no other encoding. */
 const keyEncoder = {
@@ -49,7 +51,7 @@ const FAILED_FOR_GOOD = 'MDB_PANIC';
 /** A write that fits only in part fills the disk, and LMDB calls it an input/output error. */
 const FULL_FREE_SIZE_BYTES_MAX = 512 * KIB;
 
-/** A constant of its own because the package's types lack two of its options. */
+/** A constant of its own because the package's types lack some of its options. */
 const OPTIONS = {
   encoding: 'binary',
   keyEncoder,
@@ -58,6 +60,9 @@ const OPTIONS = {
   // Every commit is an explicit batch. Batching by event turn makes promises that nobody owns, and a
   // failed commit would end the process through them.
   eventTurnBatching: false,
+  // The writing thread starts when a batch is complete. By default it starts after five rows, overtakes the event loop
+  // and has to be woken again and again.
+  txnStartThreshold: 4 * AUTO_FLUSH_CHANGES,
   // The directory name may contain a dot, which would make it a file.
   noSubdir: false,
 } as const;
