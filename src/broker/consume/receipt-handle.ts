@@ -3,7 +3,9 @@
  * inside: version, group, topic, queue, offset, delivery id, checksum. The checksum tells a damaged
  * handle from a real one, it does not prove who made it.
  */
-import { readU64, tryReadU64, viewOf, writeU64 } from '../../base/bytes.ts';
+import { assert } from '../../base/assert.ts';
+import { ByteBuilder } from '../../base/byte-builder.ts';
+import { readU64, tryReadU64, viewOf } from '../../base/bytes.ts';
 import { crc32 } from '../../base/crc32.ts';
 import { QueueOffset } from '../../base/units.ts';
 
@@ -22,22 +24,20 @@ const QUEUE_OFFSET_AT = 5; // u64
 const TEXTS_AT = 13; // three times: length u8, UTF-8
 const CRC_SIZE_BYTES = 4; // u32 over everything before it
 const ENCODED_LENGTH_MAX = 1024;
+const TEXT_SIZE_BYTES_MAX = 0xff;
+
+const encoded = new ByteBuilder();
 
 export function encodeReceiptHandle(handle: ReceiptHandle): string {
-  const texts = [handle.group, handle.topic, handle.deliveryId].map((text) => Buffer.from(text));
-  const textsSizeBytes = texts.reduce((sum, text) => sum + 1 + text.length, 0);
-  const bytes = Buffer.alloc(TEXTS_AT + textsSizeBytes + CRC_SIZE_BYTES);
-  bytes.writeUInt8(VERSION, VERSION_AT);
-  bytes.writeUInt32BE(handle.queueId, QUEUE_ID_AT);
-  writeU64(viewOf(bytes), QUEUE_OFFSET_AT, handle.queueOffset);
-  let at = TEXTS_AT;
-  for (const text of texts) {
-    // Throws beyond 255 bytes; names and delivery ids are far below.
-    at = bytes.writeUInt8(text.length, at);
-    at += text.copy(bytes, at);
+  encoded.clear().u8(VERSION).u32(handle.queueId).u64(handle.queueOffset);
+  for (const text of [handle.group, handle.topic, handle.deliveryId]) {
+    const lengthAt = encoded.length;
+    const sizeBytes = encoded.u8(0).text(text).length - lengthAt - 1;
+    assert(sizeBytes <= TEXT_SIZE_BYTES_MAX, 'a name in a handle fits its length');
+    encoded.bytes[lengthAt] = sizeBytes;
   }
-  bytes.writeUInt32BE(crc32(bytes.subarray(0, at)), at);
-  return bytes.toString('base64url');
+  encoded.u32(crc32(encoded.bytes.subarray(0, encoded.length)));
+  return encoded.bytes.toString('base64url', 0, encoded.length);
 }
 
 /** @returns null for anything that `encodeReceiptHandle` did not make. */

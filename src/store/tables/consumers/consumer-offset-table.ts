@@ -7,6 +7,7 @@
  * offset is at most the queue's. A group whose row is before the queue's first offset, or is not there,
  * is at the first.
  */
+
 import { assert } from '../../../base/assert.ts';
 import { advance, QueueOffset } from '../../../base/units.ts';
 import type {
@@ -21,7 +22,6 @@ import {
   readU64Key,
   TABLE,
   textKey,
-  textOf,
   u32Key,
   u64Key,
 } from '../../derived/key-codec.ts';
@@ -41,6 +41,7 @@ import type {
 } from './commands.ts';
 import { Deliveries, nextAttemptOf } from './deliveries.ts';
 import { decodeInFlight, encodeInFlight, invisibleUntilIn } from './in-flight-row.ts';
+import { keyOf, type ProgressKey, QUEUE_ID_SIZE_BYTES, suffixOf } from './progress-key.ts';
 import { QueueOrder } from './queue-order.ts';
 import { type WaitingMessages, waitingMessages } from './waiting-messages.ts';
 
@@ -56,13 +57,6 @@ interface State {
   published: QueueProgress | null;
 }
 
-/** Names one queue as one group sees it. */
-export interface ProgressKey {
-  readonly group: string;
-  readonly topicNumber: number;
-  readonly queueId: number;
-}
-
 interface GivenAgain {
   readonly queueOffset: QueueOffset;
   readonly attempts: number;
@@ -70,10 +64,6 @@ interface GivenAgain {
 }
 
 const OFFSET_ROW_SIZE_BYTES = 8;
-/** At the end of the key of a progress row. */
-const QUEUE_ID_SIZE_BYTES = 4;
-/** In a suffix: behind the topic number and the length of the group. */
-const GROUP_AT = 4 + 2;
 /** At the end of the key of a row in flight. */
 const QUEUE_OFFSET_SIZE_BYTES = 8;
 const PRESENT = Uint8Array.of(1);
@@ -406,8 +396,8 @@ export class ConsumerOffsetTable {
     );
   }
 
-  #stateOf({ group, topicNumber, queueId }: ProgressKey): State {
-    return this.#stateAt(u32Key(topicNumber) + textKey(group) + u32Key(queueId));
+  #stateOf(key: ProgressKey): State {
+    return this.#stateAt(suffixOf(key));
   }
 
   #stateAt(suffix: string): State {
@@ -446,16 +436,6 @@ export class ConsumerOffsetTable {
 
 function nextIn(state: State, queueMin: QueueOffset): QueueOffset {
   return state.nextOffset < queueMin ? queueMin : state.nextOffset;
-}
-
-/** Of the suffix of a state: topic number, group, queue id. */
-function keyOf(suffix: string): ProgressKey {
-  const queueIdAt = suffix.length - QUEUE_ID_SIZE_BYTES;
-  return {
-    topicNumber: readU32Key(suffix, 0),
-    group: textOf(suffix.slice(GROUP_AT, queueIdAt)),
-    queueId: readU32Key(suffix, queueIdAt),
-  };
 }
 
 function inFlightKey(state: State, queueOffset: QueueOffset): string {

@@ -1,0 +1,59 @@
+/**
+ * `node dist/bench/soak.js [--minutes N]`: classic sends at full speed while retention deletes old segments, as in a
+ * group that has run for days. Prints the rate and the memory of the three brokers for each period.
+ */
+import { parseArgs } from 'node:util';
+import { MIB } from '../src/base/sizes.ts';
+import { TestCluster, waitFor } from '../test/interop/test-cluster.ts';
+import { ClassicSender } from './classic-sender.ts';
+import { cpuSecondsOf, ownBytesOf, residentBytesOf } from './process-stats.ts';
+import { BENCH_TOPIC } from './raw-sender.ts';
+
+const BODY_SIZE_BYTES = 1024;
+const IN_FLIGHT = 256;
+const PERIOD_COUNT = 12;
+const COLUMN_WIDTH = 10;
+
+const { values } = parseArgs({ options: { minutes: { type: 'string', default: '60' } } });
+const periodMinutes = Number(values.minutes) / PERIOD_COUNT;
+if (!(periodMinutes > 0)) throw new Error(`--minutes ${values.minutes}: must be a number above 0`);
+
+function printRow(...cells: readonly string[]): void {
+  console.log(cells.map((cell) => cell.padStart(COLUMN_WIDTH)).join(''));
+}
+
+const cluster = await TestCluster.start({
+  segmentSizeBytes: 64 * MIB,
+  brokerArgs: ['--retention-bytes', '1GiB'],
+});
+try {
+  const sumOf = (figure: (pid: number) => number) =>
+    cluster.nodes.reduce((sum, { nodeId }) => sum + figure(cluster.pidOf(nodeId)), 0);
+  const { remoting } = cluster.node(await cluster.leader());
+  const sender = await ClassicSender.open([remoting], BENCH_TOPIC, BODY_SIZE_BYTES);
+  await waitFor('the first send', async () => ((await sender.tryOne()) === null ? true : null));
+  printRow(
+    'minute',
+    'msg/s',
+    'p50 ms',
+    'p99 ms',
+    'p99.9 ms',
+    'max ms',
+    'CPU us',
+    'own MiB',
+    'all MiB',
+  );
+  for (let period = 1; period <= PERIOD_COUNT; period++) {
+    const cpuBefore = sumOf(cpuSecondsOf);
+    const load = await sender.run(IN_FLIGHT, periodMinutes * 60);
+    const figures = [
+      ...[load.messagesPerSecond, load.p50Ms, load.p99Ms, load.p999Ms, load.maxMs],
+      ((sumOf(cpuSecondsOf) - cpuBefore) * 1e6) / load.sentCount,
+      ...[sumOf(ownBytesOf) / MIB, sumOf(residentBytesOf) / MIB],
+    ];
+    printRow((period * periodMinutes).toFixed(1), ...figures.map((figure) => figure.toFixed(0)));
+  }
+  sender.close();
+} finally {
+  await cluster.close();
+}
