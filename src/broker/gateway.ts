@@ -37,6 +37,7 @@ import { JOINT_ACKS, JOINT_SENDS, JointCalls } from './joint-calls.ts';
 import { LeadershipLost } from './leadership-lost.ts';
 import { GATEWAY_LIMITS } from './limits.ts';
 import { describeTopic } from './metadata/topics.ts';
+import { checkNumbers, checkRequestBounds } from './request-bounds.ts';
 
 export interface GatewayOptions {
   readonly replica: Replica;
@@ -213,6 +214,7 @@ class GroupGateway implements Gateway {
   }
 
   async #untilAnswered(attempt: Attempt): Promise<BrokerResponse> {
+    checkRequestBounds(attempt.request);
     for (;;) {
       const result = await this.#tryOnce(attempt);
       switch (result.kind) {
@@ -310,7 +312,11 @@ class GroupGateway implements Gateway {
       return this.#onScopeEnd(attempt, first);
     } catch (error) {
       if (!(error instanceof BrokerCallFailure)) throw error;
-      if (error.reason === 'unsupported') throw tooOld(leader, attempt.request);
+      if (error.reason === 'unsupported') {
+        // The leader answers the same to a request that it cannot decode.
+        checkNumbers(attempt.request);
+        throw tooOld(leader, attempt.request);
+      }
       noteTry(attempt);
       return { kind: 'pause' };
     } finally {

@@ -11,6 +11,12 @@ export const MESSAGE_LIMITS = {
   messageIdLengthMax: 128,
   messageGroupSizeBytesMax: 63,
   propertyCountMax: 128,
+  /** Properties, tag, trace context, and keys with a blank each. The broker adds up to 5 KiB; a record holds 32. */
+  separatedSizeBytesMax: 27 * KIB,
+  /** All properties of a record that no producer sent. Retries and dead letters add some, up to the format's 32 KiB. */
+  storedPropertiesSizeBytesMax: 30 * KIB,
+  /** A producer group, or a part of a reply address. */
+  clientTextSizeBytesMax: 256,
   /** Keys, values, tag and message keys together, in UTF-8. */
   propertiesSizeBytesMax: 16 * KIB,
   traceContextSizeBytesMax: 4 * KIB,
@@ -307,6 +313,8 @@ export const OTHER_GROUPS = {
 export const IMPORT_LIMITS = {
   messagesMax: 1_024,
   queuesMax: 1_024,
+  /** The name of a source broker is part of a database key. */
+  sourceLengthMax: 256,
 } as const;
 
 /** Counting messages by topic and consumer group. */

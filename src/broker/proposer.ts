@@ -4,14 +4,17 @@
  * Invariant: what was decided in one leadership is proposed in that leadership or not at all; what
  * the decision looked at may be outdated in the next one.
  */
+
 import { assert } from '../base/assert.ts';
 import type { Term } from '../base/units.ts';
+import { UnstorableValue } from '../protocol/protobuf-bytes.ts';
 import type { RefusalReason, Replica } from '../replica/replica.ts';
 import type { RecordResult } from '../store/derived/derived-state.ts';
 import { type Command, encodeCommandRecord } from '../store/tables/commands.ts';
 import { BrokerError } from './broker-api.ts';
 import { LeadershipLost } from './leadership-lost.ts';
 import { type EncodedRecord, RecordBatch } from './record-batch.ts';
+import { checkNameSizes } from './request-bounds.ts';
 
 export type { EncodedRecord };
 
@@ -25,8 +28,22 @@ export class FeatureNotYet extends BrokerError {
   }
 }
 
+/**
+ * Services validate their requests. This is the last barrier: a command that cannot be applied would stop every replica,
+ * again at each start.
+ *
+ * @throws BrokerError
+ */
 export function commandRecord(command: Command): EncodedRecord {
-  return { kind: 'command', bytes: encodeCommandRecord(command) };
+  checkNameSizes(command);
+  try {
+    return { kind: 'command', bytes: encodeCommandRecord(command) };
+  } catch (error) {
+    if (!(error instanceof UnstorableValue)) throw error;
+    throw new BrokerError('badRequest', `Cannot store ${command.kind}: ${error.message}.`, {
+      cause: error,
+    });
+  }
 }
 
 export class Proposer {

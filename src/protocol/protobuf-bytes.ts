@@ -1,13 +1,3 @@
-/**
- * Protobuf's varints, texts and nested messages for the records of the log and for requests: every command of
- * a consumer passes here on every replica. What RocketMQ's clients say goes through protobufjs (schema.ts); its
- * generated code takes twice the time for a record, and drops fields that it does not know in silence.
- *
- * Numbers are safe integers from 0 on; what does not fit here is a CorruptionError. A `call` differs from a
- * `record`: a newer program may have more fields in it, which are passed over, and who asks may have given a
- * number below 0, which goes as it is and is refused by the reader.
- */
-import { assert } from '../base/assert.ts';
 import { CorruptionError } from '../base/errors.ts';
 import { KIB, MIB } from '../base/sizes.ts';
 
@@ -29,6 +19,15 @@ export const VARINT = 0;
 export const FIXED_64 = 1;
 export const SIZED = 2;
 export const FIXED_32 = 5;
+
+/** Rows keep the length of a text in 16 bits. */
+const RECORD_TEXT_SIZE_BYTES_MAX = 0xffff;
+export const U32_MAX = 0xffff_ffff;
+
+/** No replica could apply a record with this value, so it must never reach the log. */
+export class UnstorableValue extends Error {
+  override readonly name = 'UnstorableValue';
+}
 
 /** Writes one message after the other into the same memory. */
 export class ByteWriter {
@@ -59,11 +58,12 @@ export class ByteWriter {
     return bytes;
   }
 
-  varint(value: number): void {
+  /** @param max the largest value that the reader accepts */
+  varint(value: number, max = Number.MAX_SAFE_INTEGER): void {
     this.#reserve(FOREIGN_VARINT_SIZE_BYTES_MAX);
-    if (this.#purpose === 'call' && !(value >= 0 && value <= Number.MAX_SAFE_INTEGER)) {
-      this.#foreignVarint(value);
-    } else this.#varint(value);
+    if (value >= 0 && value <= max) this.#varint(value);
+    else if (this.#purpose === 'call') this.#foreignVarint(value);
+    else throw new UnstorableValue(`the number ${value} is not between 0 and ${max}`);
   }
 
   fixed32(value: number): void {
@@ -80,7 +80,13 @@ export class ByteWriter {
     const { length } = text;
     this.#reserve(VARINT_SIZE_BYTES_MAX + UTF8_BYTES_PER_UNIT_MAX * length);
     if (length < SHORT_TEXT_LENGTH_MAX && this.#shortAscii(text)) return;
-    this.#varint(Buffer.byteLength(text));
+    const sizeBytes = Buffer.byteLength(text);
+    if (this.#purpose === 'record' && sizeBytes > RECORD_TEXT_SIZE_BYTES_MAX) {
+      throw new UnstorableValue(
+        `a text has ${sizeBytes} bytes, the most is ${RECORD_TEXT_SIZE_BYTES_MAX}`,
+      );
+    }
+    this.#varint(sizeBytes);
     this.#at += this.#bytes.write(text, this.#at);
   }
 
@@ -136,7 +142,6 @@ export class ByteWriter {
   }
 
   #varint(value: number): void {
-    assert(value >= 0 && value <= Number.MAX_SAFE_INTEGER, 'a number of a record is a count');
     const bytes = this.#bytes;
     let at = this.#at;
     let rest = value;

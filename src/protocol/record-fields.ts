@@ -11,7 +11,14 @@ import { assert } from '../base/assert.ts';
 import { CorruptionError } from '../base/errors.ts';
 import { type LogIndex, NodeId, type PhysicalOffset, type QueueOffset } from '../base/units.ts';
 import { NewerRecord } from './newer-record.ts';
-import { type ByteReader, type ByteWriter, FIXED_32, SIZED, VARINT } from './protobuf-bytes.ts';
+import {
+  type ByteReader,
+  type ByteWriter,
+  FIXED_32,
+  SIZED,
+  U32_MAX,
+  VARINT,
+} from './protobuf-bytes.ts';
 
 /** The level of c32f520, the first program whose records were kept. */
 export const FIRST_LEVEL = 1;
@@ -78,18 +85,24 @@ function scalar<T>(
   };
 }
 
-const U32_MAX = 0xffff_ffff;
-
-function count<T extends number>(name: string, unitOf: (value: number) => T): FieldType<T> {
-  const write = (writer: ByteWriter, value: T): void => writer.varint(value);
+function count<T extends number>(
+  name: string,
+  unitOf: (value: number) => T,
+  max?: number,
+): FieldType<T> {
+  const write = (writer: ByteWriter, value: T): void => writer.varint(value, max);
   return scalar(name, VARINT, unitOf(0), write, (reader) => unitOf(reader.varint()));
 }
 
 export const u64 = count('u64', (value) => value);
-export const u32 = count('u32', (value) => {
-  if (value > U32_MAX) throw new CorruptionError('Record: a number out of range');
-  return value;
-});
+export const u32 = count(
+  'u32',
+  (value) => {
+    if (value > U32_MAX) throw new CorruptionError('Record: a number out of range');
+    return value;
+  },
+  U32_MAX,
+);
 // A varint is a safe integer from 0 on, which is all that their constructors would check again.
 export const queueOffset = count('queue offset', (value) => value as QueueOffset);
 export const physicalOffset = count('physical offset', (value) => value as PhysicalOffset);
@@ -154,7 +167,7 @@ export const u32List: FieldType<readonly number[]> = {
     if (values.length === 0) return;
     writer.varint(tag);
     const start = writer.beginMessage();
-    for (const value of values) writer.varint(value);
+    for (const value of values) writer.varint(value, U32_MAX);
     writer.endMessage(start);
   },
   read: (reader, before = []) => {

@@ -2,6 +2,7 @@
  * A member that pulls could not consume a message. As in RocketMQ, the group gets a copy later, in a topic of its own that
  * all its members read, and the member goes on behind the message; after the last attempt the copy is a dead letter.
  */
+
 import { PhysicalOffset } from '../../base/units.ts';
 import { MESSAGE_PROPERTY } from '../../protocol/message-properties.ts';
 import { messageIdOf, type StoredMessage } from '../../protocol/message-record.ts';
@@ -16,12 +17,16 @@ import type { LeaderTime } from '../leader-time.ts';
 import { SEND_BACK } from '../limits.ts';
 import { deadLetterOf, isOrderedType, storedMessageOf } from '../message-contents.ts';
 import type { Metadata } from '../metadata/metadata.ts';
-import { checkGroupName, deadLetterTopicOf } from '../metadata/names.ts';
+import { checkGroupName, checkTopicName, deadLetterTopicOf } from '../metadata/names.ts';
 import type { QueueAppender } from '../produce/queue-appender.ts';
+import { checkMessage } from '../produce/send-validation.ts';
 import type { Proposer } from '../proposer.ts';
 import type { RoomGate } from '../room-gate.ts';
 import type { MessageLocks } from './message-locks.ts';
 import { findMessageAt, readMessageAt } from './message-reader.ts';
+
+/** A record keeps the count as a signed 32-bit number. */
+const RECONSUME_TIMES_MAX = 2 ** 30;
 
 export interface SendBackOptions {
   readonly replica: Replica;
@@ -46,6 +51,10 @@ export class SendBack {
   async sendBack(request: SendBackRequest): Promise<boolean> {
     const { gate, locks, metadata } = this.#options;
     checkGroupName(request.group);
+    if (request.copy !== null) {
+      checkTopicName(request.copy.topic);
+      checkMessage(request.copy);
+    }
     gate.requireRoom();
     const group = await metadata.groupForReceive(request.group);
     const message = await this.#messageOf(request);
@@ -161,7 +170,7 @@ function copyOf(message: StoredMessage): StoredMessage {
   const { reconsumeTimes } = message;
   return {
     ...{ ...message, properties, physicalOffset: PhysicalOffset(0) },
-    reconsumeTimes: reconsumeTimes + 1,
+    reconsumeTimes: Math.min(reconsumeTimes, RECONSUME_TIMES_MAX) + 1,
   };
 }
 

@@ -2,6 +2,7 @@
  * Takes messages over from a queue of RocketMQ: as they are, in their order, each once. Nobody sends them here, so the
  * rules for producers do not hold: a message keeps its id, its times and its properties, and its delay is over.
  */
+
 import { CorruptionError } from '../../base/errors.ts';
 import { PhysicalOffset, QueueOffset } from '../../base/units.ts';
 import {
@@ -23,6 +24,7 @@ import type { Metadata } from '../metadata/metadata.ts';
 import { groupOfRetryTopic } from '../metadata/names.ts';
 import type { QueueAppender } from '../produce/queue-appender.ts';
 import { commandRecord, type Proposer } from '../proposer.ts';
+import { recordProblemOf } from '../request-bounds.ts';
 import type { RoomGate } from '../room-gate.ts';
 
 export interface ImportMessagesOptions {
@@ -50,9 +52,16 @@ async function store(
   request: ImportMessagesRequest,
 ): Promise<boolean> {
   const { topic, queueId, source, sourceQueueId, expected, sourceNext } = request;
+  if (source.length > IMPORT_LIMITS.sourceLengthMax) {
+    throw new BrokerError(
+      'badRequest',
+      `The name of the source has ${source.length} characters, the most is ${IMPORT_LIMITS.sourceLengthMax}.`,
+    );
+  }
   const { messageTypes } = queueOf(state, request);
   const isOrdered = messageTypes.length === 1 && messageTypes[0] === MESSAGE_TYPES.fifo;
   const messages = messagesOf(request.records).map((each) => importedOf(each, topic, isOrdered));
+  for (const message of messages) checkStorable(message);
   if (isOrdered) await metadata.beginOrder(topic);
   const term = proposer.requireTerm();
   const known = progressOf(state, topic).find(
@@ -96,9 +105,7 @@ function messagesOf(records: Uint8Array): readonly StoredMessage[] {
       if (messages.length === IMPORT_LIMITS.messagesMax) {
         throw new CorruptionError(`more than ${IMPORT_LIMITS.messagesMax} messages`);
       }
-      const message = decodeMessageRecord(records, at);
-      checkSize(message);
-      messages.push(message);
+      messages.push(decodeMessageRecord(records, at));
     }
   } catch (error) {
     if (!(error instanceof CorruptionError)) throw error;
@@ -110,13 +117,18 @@ function messagesOf(records: Uint8Array): readonly StoredMessage[] {
   return messages;
 }
 
-/** @throws BrokerError bodyTooLarge */
-function checkSize({ body, queueOffset, topic }: StoredMessage): void {
+/** @throws BrokerError bodyTooLarge, which tells the importer that it may leave this message out */
+function checkStorable(message: StoredMessage): void {
+  const { body, queueOffset, topic } = message;
   const sizeBytesMax = MESSAGE_LIMITS.bodySizeBytesMax;
-  if (body.length <= sizeBytesMax) return;
+  const problem =
+    body.length > sizeBytesMax
+      ? `a body of ${body.length} bytes, the most is ${sizeBytesMax}`
+      : recordProblemOf(message);
+  if (problem === null) return;
   throw new BrokerError(
     'bodyTooLarge',
-    `The message at ${queueOffset} of "${topic}" has a body of ${body.length} bytes, the most is ${sizeBytesMax}.`,
+    `The message at ${queueOffset} of "${topic}" has ${problem}.`,
   );
 }
 

@@ -1,6 +1,9 @@
 /** Clients that wait for replies, at whichever node they are connected. Endpoints say who is at this one. */
+
 import type { ReplyRequest } from '../broker-api.ts';
+import { BrokerError } from '../broker-api.ts';
 import { decided, type Handlers } from '../handlers.ts';
+import { MESSAGE_LIMITS } from '../limits.ts';
 import type { GroupNodes } from '../transactions/group-nodes.ts';
 
 /** @returns false when the client is not there */
@@ -25,6 +28,7 @@ export function replyHandlers(options: {
   const { nodes, replyTakers } = options;
   return {
     reply: decided(async (request) => {
+      checkSize(request);
       if (replyTakers.take(request)) return { kind: 'replied', isTaken: true };
       if (request.isLast) return { kind: 'replied', isTaken: false };
       const asked = nodes.others().map((node) => nodes.ask(node, { ...request, isLast: true }));
@@ -32,4 +36,15 @@ export function replyHandlers(options: {
       return { kind: 'replied', isTaken: answers.some((answer) => answer?.isTaken === true) };
     }),
   };
+}
+
+/** A reply is not stored, but it must fit in a frame. */
+function checkSize({ body, properties, producerGroup, bornHost }: ReplyRequest): void {
+  const { bodySizeBytesMax, storedPropertiesSizeBytesMax } = MESSAGE_LIMITS;
+  const sizeBytes = Buffer.byteLength(properties + producerGroup + bornHost);
+  if (body.length <= bodySizeBytesMax && sizeBytes <= storedPropertiesSizeBytesMax) return;
+  throw new BrokerError(
+    'bodyTooLarge',
+    `The reply has a body of ${body.length} bytes and ${sizeBytes} bytes of properties; the most is ${bodySizeBytesMax} and ${storedPropertiesSizeBytesMax}.`,
+  );
 }

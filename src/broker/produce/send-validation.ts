@@ -1,7 +1,3 @@
-/**
- * What a send may contain, checked before anything else happens. The order and the classes of error
- * are those of RocketMQ's proxy; each sentence names the value, the limit and the way out.
- */
 import { knownHostAddress } from '../../protocol/host-address.ts';
 import { BrokerError, type OutgoingMessage, type Send } from '../broker-api.ts';
 import { isDelayed } from '../holds/delivery-time.ts';
@@ -88,7 +84,7 @@ function checkOneQueue(request: Send, first: OutgoingMessage): void {
   }
 }
 
-function checkMessage(message: OutgoingMessage): void {
+export function checkMessage(message: OutgoingMessage): void {
   checkBody(message.body);
   checkProperties(message.userProperties);
   checkTag(message.tag);
@@ -106,6 +102,25 @@ function checkMessage(message: OutgoingMessage): void {
   checkMessageId(message.messageId);
   checkOrigin(message);
   checkTransaction(message);
+  checkClientTexts(message);
+}
+
+function checkClientTexts({ producerGroup, replyTo }: OutgoingMessage): void {
+  if (producerGroup === undefined && replyTo === undefined) return;
+  for (const text of [
+    producerGroup,
+    replyTo?.clientId,
+    replyTo?.correlationId,
+    replyTo?.clusterName,
+  ]) {
+    if (text === undefined) continue;
+    if (Buffer.byteLength(text) <= LIMITS.clientTextSizeBytesMax && !CONTROL_CHARACTER.test(text))
+      continue;
+    throw new BrokerError(
+      'badRequest',
+      `The producer group or reply address "${quoted(text)}" has control characters or more than ${LIMITS.clientTextSizeBytesMax} bytes.`,
+    );
+  }
 }
 
 function checkBody(body: Uint8Array): void {
@@ -209,6 +224,17 @@ function checkSizes(message: OutgoingMessage): void {
     throw new BrokerError(
       'propertiesTooLarge',
       `User properties, tag and keys have ${sizeBytes} bytes together, the most is ${LIMITS.propertiesSizeBytesMax}. Move some into the body.`,
+    );
+  }
+  const traceSizeBytes = Math.min(
+    Buffer.byteLength(message.traceContext ?? ''),
+    LIMITS.traceContextSizeBytesMax,
+  );
+  const keyCountMax = LIMITS.separatedSizeBytesMax - sizeBytes - traceSizeBytes;
+  if (message.keys.length > keyCountMax) {
+    throw new BrokerError(
+      'propertiesTooLarge',
+      `The message has ${message.keys.length} keys; its record has room to separate ${keyCountMax}. Use fewer.`,
     );
   }
 }

@@ -6,6 +6,7 @@
 import { setMaxListeners } from 'node:events';
 import { type AddressInfo, createServer, type Server, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
+import { InvariantError } from '../../base/assert.ts';
 import { FatalError } from '../../base/errors.ts';
 import { verifiedIdentityOf } from '../../io/certificate-identity.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -239,7 +240,7 @@ class Clients {
     try {
       return dispatch(request, peer, this.#environment).then(frameAnswer, onError);
     } catch (error) {
-      // Refusals become answers there, and anything else is thrown again.
+      // A handler may refuse before its first wait.
       return onError(error);
     }
   }
@@ -252,11 +253,23 @@ class Clients {
       this.#environment.logger.info(fields, sentence);
       return null;
     }
-    const answer = answerOfError(error);
-    if (answer === null) throw error;
+    const answer = answerOfError(error) ?? this.#answerOfBug(error, code);
     const { access, clock } = this.#environment;
     await access.pacer.delayFor(error, { peer: peer.address, request }, clock);
     return frameAnswer(answer);
+  }
+
+  /** As at the gRPC port: a broken invariant ends the process, any other bug only its request. */
+  #answerOfBug(error: unknown, code: number): Answer {
+    if (error instanceof InvariantError || error instanceof FatalError) throw error;
+    this.#environment.logger.error(
+      { event: 'remoting.unexpected', code, err: error },
+      'Request failed on a bug',
+    );
+    return {
+      code: CODE.systemError,
+      remark: `Request ${code} failed for an unexpected reason; the broker's log has the details.`,
+    };
   }
 }
 

@@ -82,7 +82,7 @@ function groupOf(json: Json): ConsumerGroup {
         text(each, 'topic'),
         {
           filter: filterOf(text(each, 'subString'), text(each, 'expressionType')),
-          version: Number(each['subVersion'] ?? 0),
+          version: typeof each['subVersion'] === 'object' ? 0 : Number(each['subVersion'] ?? 0),
           said: each,
         },
       ]),

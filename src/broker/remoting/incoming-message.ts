@@ -1,4 +1,5 @@
 /** A message as a client of RocketMQ 4 sends it: what is not its body is in one text of properties. */
+
 import { randomUUID } from 'node:crypto';
 import { MESSAGE_PROPERTY, parseProperties, splitKeys } from '../../protocol/message-properties.ts';
 import { RESPONSE_CODE as CODE } from '../../protocol/remoting/codes.ts';
@@ -6,8 +7,10 @@ import { SEND_FLAG, type SendHeader, TRANSACTION } from '../../protocol/remoting
 import { compressionFlagsOf } from '../body-compression.ts';
 import type { OutgoingMessage } from '../broker-api.ts';
 import { RESERVED_PROPERTIES } from '../message-contents.ts';
+import { quoted } from '../metadata/names.ts';
 import { Refusal } from './answer.ts';
 
+const INT_MAX = 2 ** 31 - 1;
 const SECOND_MS = 1_000;
 
 export interface SentMessage {
@@ -62,7 +65,7 @@ export function incomingMessage(
     isTraced: true,
   };
   if (isUsual) return message;
-  const priority = numberIn(properties, MESSAGE_PROPERTY.priority);
+  const priority = numberIn(properties, MESSAGE_PROPERTY.priority, INT_MAX);
   return Object.assign(message, {
     // A number with a sign, which the log has too.
     ...(flag !== 0 && { userFlag: flag >>> 0 }),
@@ -89,7 +92,7 @@ function transactionOf(
   properties: ReadonlyMap<string, string>,
 ): Pick<OutgoingMessage, 'firstCheckAfterMs' | 'isTransactional' | 'producerGroup'> {
   if ((sysFlag & SEND_FLAG.transaction) !== TRANSACTION.prepared) return {};
-  const firstCheckSeconds = numberIn(properties, 'CHECK_IMMUNITY_TIME_IN_SECONDS');
+  const firstCheckSeconds = numberIn(properties, 'CHECK_IMMUNITY_TIME_IN_SECONDS', INT_MAX);
   return {
     ...{ isTransactional: true, producerGroup: properties.get('PGROUP') ?? '' },
     ...(firstCheckSeconds !== null && { firstCheckAfterMs: firstCheckSeconds * SECOND_MS }),
@@ -100,9 +103,9 @@ function transactionOf(
 function delayOf(
   properties: ReadonlyMap<string, string>,
 ): Pick<OutgoingMessage, 'delayLevel' | 'delayMs' | 'deliverAtMs'> {
-  const level = numberIn(properties, 'DELAY') ?? 0;
+  const level = numberIn(properties, 'DELAY', INT_MAX) ?? 0;
   if (level > 0) return { delayLevel: level };
-  const seconds = numberIn(properties, 'TIMER_DELAY_SEC');
+  const seconds = numberIn(properties, 'TIMER_DELAY_SEC', INT_MAX);
   const delayMs = seconds === null ? numberIn(properties, 'TIMER_DELAY_MS') : seconds * SECOND_MS;
   if (delayMs !== null) return { delayMs };
   const deliverAtMs =
@@ -110,14 +113,18 @@ function delayOf(
   return deliverAtMs === null ? {} : { deliverAtMs };
 }
 
-function numberIn(properties: ReadonlyMap<string, string>, name: string): number | null {
+function numberIn(
+  properties: ReadonlyMap<string, string>,
+  name: string,
+  max = Number.MAX_SAFE_INTEGER,
+): number | null {
   const text = properties.get(name);
   if (text === undefined) return null;
   const value = Number(text);
-  if (/^\d+$/.test(text) && Number.isSafeInteger(value)) return value;
+  if (/^\d+$/.test(text) && value <= max) return value;
   throw new Refusal(
     CODE.messageIllegal,
-    `The property "${name}" is no number that it may have: "${text}".`,
+    `The property "${name}" is no number from 0 to ${max}: "${quoted(text)}".`,
   );
 }
 

@@ -5,8 +5,10 @@
  * the answer. The word that RocketMQ calls "revive queue" has the attempt here: with the place of the message it says which
  * delivery is meant, at any node and under any leader.
  */
+
 import { QueueOffset } from '../../base/units.ts';
 import { encodeMessageRecord } from '../../protocol/message-record.ts';
+import { U32_MAX } from '../../protocol/protobuf-bytes.ts';
 import { RESPONSE_CODE as CODE } from '../../protocol/remoting/codes.ts';
 import { type ExtValues, readExt } from '../../protocol/remoting/ext-fields.ts';
 import { ACK, CHANGE_INVISIBLE, NOTIFICATION, POP } from '../../protocol/remoting/requests.ts';
@@ -14,6 +16,7 @@ import { ask, type DeliveredMessage, type ReceiveRequest } from '../broker-api.t
 import { handleOfAttempt } from '../consume/receipt-handle.ts';
 import { CONSUME_LIMITS } from '../limits.ts';
 import { storedMessageOf } from '../message-contents.ts';
+import { checkNameSizes } from '../request-bounds.ts';
 import { type Answer, OK, Refusal } from './answer.ts';
 import { type Environment, type Handler, type Peer, within } from './environment.ts';
 import { filterOf } from './heartbeat-body.ts';
@@ -25,6 +28,8 @@ import { readableRecords } from './readable-records.ts';
 const IS_NO_RETRY = 0;
 const PROPERTY = 'POP_CK';
 const BYTE_BITS = 8;
+/** In base64, of one request. */
+const BITMAPS_LENGTH_MAX = 8_192;
 
 interface Popped {
   readonly group: string;
@@ -101,9 +106,17 @@ export const acknowledge: Handler = async ({ fields }, peer, environment) => {
 /** Each row is a set of offsets in one queue. */
 export const acknowledgeBatch: Handler = async ({ body }, peer, environment) => {
   const rows = objects(parsed(body)['acks'], CONSUME_LIMITS.handlesPerAckMax);
+  const length = rows.reduce((sum, row) => sum + text(row, 'b').length, 0);
+  if (length > BITMAPS_LENGTH_MAX) {
+    throw new Refusal(
+      CODE.invalidParameter,
+      `The bitmaps have ${length} characters, the most is ${BITMAPS_LENGTH_MAX}. Acknowledge in parts.`,
+    );
+  }
   const popped = rows.flatMap((row) => {
     const [first, attempt] = [numberIn(row, 'so'), numberIn(row, 'rq')];
     const named = { group: text(row, 'c'), topic: text(row, 't'), queueId: numberIn(row, 'q') };
+    checkNameSizes(named);
     const offsets = [...Buffer.from(text(row, 'b'), 'base64')].flatMap((byte, at) =>
       Array.from({ length: BYTE_BITS }, (_, bit) => bit)
         .filter((bit) => (byte & (1 << bit)) !== 0)
@@ -123,7 +136,9 @@ async function acknowledgeAll(
   const byOwner = new Map<string, Popped[]>();
   for (const each of popped) {
     const owner = `${each.group} ${each.topic}`;
-    byOwner.set(owner, [...(byOwner.get(owner) ?? []), each]);
+    const ofOwner = byOwner.get(owner) ?? [];
+    byOwner.set(owner, ofOwner);
+    ofOwner.push(each);
   }
   const answers = [...byOwner.values()].map(async (ofOwner) => {
     const [{ group, topic } = { group: '', topic: '' }] = ofOwner;
@@ -174,5 +189,13 @@ function poppedOf(header: ExtValues<typeof ACK>): Popped {
 }
 
 function handleOf({ attempt, queueOffset, ...queue }: Popped): string {
+  checkNameSizes(queue);
+  const { queueId } = queue;
+  if (queueId < 0 || queueId > U32_MAX || queueOffset < 0 || !Number.isSafeInteger(queueOffset)) {
+    throw new Refusal(
+      CODE.invalidParameter,
+      `No message can be in queue ${queueId} at offset ${queueOffset}.`,
+    );
+  }
   return handleOfAttempt({ ...queue, queueOffset: QueueOffset(queueOffset) }, attempt);
 }

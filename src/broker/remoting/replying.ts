@@ -1,9 +1,5 @@
 /** A consumer answers a message whose producer waits for that. */
-import {
-  formatProperties,
-  MESSAGE_PROPERTY,
-  parseProperties,
-} from '../../protocol/message-properties.ts';
+import { MESSAGE_PROPERTY, parseProperties } from '../../protocol/message-properties.ts';
 import { RESPONSE_CODE as CODE, REQUEST_CODE } from '../../protocol/remoting/codes.ts';
 import { readExt } from '../../protocol/remoting/ext-fields.ts';
 import { SEND_V1, SEND_V2 } from '../../protocol/remoting/requests.ts';
@@ -22,7 +18,7 @@ export const sendReply: Handler = async ({ body, code, fields }, peer, environme
   const request: ReplyRequest = {
     ...{ kind: 'reply', clientId, isLast: false, body },
     ...{ producerGroup: header.producerGroup, topic: header.topic },
-    properties: formatProperties(properties),
+    properties: header.properties,
     ...{ sysFlag: header.sysFlag >>> 0, userFlag: header.flag >>> 0 },
     ...{ bornTimestampMs: header.bornTimestampMs, bornHost: peer.address },
   };

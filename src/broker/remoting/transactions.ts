@@ -2,6 +2,7 @@
  * Transactions of RocketMQ 4 producers. They give back the transaction id of the send with their decision; as they do not
  * always name the topic, it is in the id.
  */
+
 import { PhysicalOffset } from '../../base/units.ts';
 import { encodeMessageRecord } from '../../protocol/message-record.ts';
 import { RESPONSE_CODE as CODE, REQUEST_CODE } from '../../protocol/remoting/codes.ts';
@@ -10,6 +11,7 @@ import { END_TRANSACTION, TRANSACTION } from '../../protocol/remoting/requests.t
 import { ask, type SendReceipt, type TransactionCheckRequest } from '../broker-api.ts';
 import { unqueuedAt } from '../holds/hold-records.ts';
 import { storedMessageOf } from '../message-contents.ts';
+import { recordProblemOf } from '../request-bounds.ts';
 import type { ProducerSource } from '../transactions/producer-streams.ts';
 import { OK, Refusal } from './answer.ts';
 import { type Handler, type Peer, within } from './environment.ts';
@@ -69,7 +71,9 @@ export class ClassicProducers implements ProducerSource {
     const producer = producers[this.#turn++ % producers.length];
     if (producer === undefined) return false;
     const place = unqueuedAt(storeTimestampMs);
-    const record = encodeMessageRecord(storedMessageOf(message, null, place, this.#storeHost));
+    const stored = storedMessageOf(message, null, place, this.#storeHost);
+    if (recordProblemOf(stored) !== null) return false;
+    const record = encodeMessageRecord(stored);
     const fields = {
       ...{ topic, msgId: messageId, transactionId: `${topic}${TOPIC_END}${transactionId}` },
       ...{ tranStateTableOffset: 0, commitLogOffset: 0 },

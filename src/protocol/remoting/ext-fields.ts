@@ -37,6 +37,19 @@ export function extInt(name: string, otherwise?: number): ExtField<number> {
   };
 }
 
+export function extRange(
+  name: string,
+  min: number,
+  max = Number.MAX_SAFE_INTEGER,
+): ExtField<number> {
+  const read = extInt(name);
+  return (fields) => {
+    const value = read(fields);
+    if (value >= min && value <= max) return value;
+    throw new BadField(`The field "${name}" is ${value}; it must be from ${min} to ${max}.`);
+  };
+}
+
 export function extFlag(name: string): ExtField<boolean> {
   return (fields) => fields.get(name) === 'true';
 }

@@ -4,11 +4,13 @@
  *
  * Not here: what a request means, and when a silent connection ends.
  */
+
 import { nextTick } from 'node:process';
 import type { Duplex } from 'node:stream';
 import { CorruptionError } from '../../base/errors.ts';
-import { PROTOCOL_VERSION } from './codes.ts';
+import { PROTOCOL_VERSION, RESPONSE_CODE } from './codes.ts';
 import { type ExtFields, encodeFrames, type Frame, FrameReader, type HeaderForm } from './frame.ts';
+import { FRAME_LIMITS } from './limits.ts';
 
 export interface FrameAnswer {
   readonly code: number;
@@ -44,6 +46,9 @@ export interface FrameConnectionOptions {
 
 const SELF = { language: 'OTHER', version: PROTOCOL_VERSION } as const;
 const NOTHING = new Uint8Array(0);
+/** Remarks may quote what a client sent. */
+const REMARK_LENGTH_MAX = 2_000;
+const BODY_SIZE_BYTES_MAX = FRAME_LIMITS.sizeBytesMax - FRAME_LIMITS.headerSizeBytesMax;
 const OPAQUE_MAX = 2 ** 31 - 1;
 
 export class FrameConnection {
@@ -151,7 +156,7 @@ export class FrameConnection {
     this.#openCount--;
     if (answer === null) this.cut();
     else if (!isOneway) {
-      const { code, remark, fields, body } = answer;
+      const { code, remark, fields, body } = withinLimits(answer);
       const { language, version } = SELF;
       // One literal: V8 makes several objects of one with spreads.
       // biome-ignore format: it is one frame
@@ -182,4 +187,14 @@ export class FrameConnection {
     const isFull = this.#openCount >= this.#options.openMax || this.#stream.writableNeedDrain;
     if (!isFull && this.#stream.isPaused()) this.#stream.resume();
   }
+}
+
+function withinLimits(answer: FrameAnswer): FrameAnswer {
+  const { body, remark } = answer;
+  if (body.length > BODY_SIZE_BYTES_MAX) {
+    const why = `The answer has ${body.length} bytes, a frame holds ${BODY_SIZE_BYTES_MAX}. Ask for less.`;
+    return { code: RESPONSE_CODE.systemError, remark: why, fields: new Map(), body: NOTHING };
+  }
+  if (remark === null || remark.length <= REMARK_LENGTH_MAX) return answer;
+  return { ...answer, remark: `${remark.slice(0, REMARK_LENGTH_MAX)}...` };
 }

@@ -1,6 +1,6 @@
 /** Fields of each request that is served, by their names on the wire. */
 
-import { type ExtValues, extFlag, extInt, extText } from './ext-fields.ts';
+import { type ExtValues, extFlag, extInt, extRange, extText } from './ext-fields.ts';
 import type { ExtFields } from './object-fields.ts';
 
 /** Flags of a pull. */
@@ -10,12 +10,14 @@ export const SEND_FLAG = { compressed: 1, transaction: 0xc, compressionType: 0x7
 /** Bits of sysFlag: a half message, and the two decisions about it. */
 export const TRANSACTION = { prepared: 4, commit: 8, rollback: 12 } as const;
 
+const INT_MAX = 2 ** 31 - 1;
+
 export const SEND_V1 = {
   producerGroup: extText('producerGroup'),
   topic: extText('topic'),
-  queueId: extInt('queueId'),
+  queueId: extRange('queueId', -INT_MAX, INT_MAX),
   sysFlag: extInt('sysFlag'),
-  bornTimestampMs: extInt('bornTimestamp'),
+  bornTimestampMs: extRange('bornTimestamp', 0),
   flag: extInt('flag', 0),
   properties: extText('properties', ''),
   reconsumeTimes: extInt('reconsumeTimes', 0),
@@ -27,9 +29,9 @@ export const SEND_V1 = {
 export const SEND_V2 = {
   producerGroup: extText('a'),
   topic: extText('b'),
-  queueId: extInt('e'),
+  queueId: extRange('e', -INT_MAX, INT_MAX),
   sysFlag: extInt('f'),
-  bornTimestampMs: extInt('g'),
+  bornTimestampMs: extRange('g', 0),
   flag: extInt('h', 0),
   properties: extText('i', ''),
   reconsumeTimes: extInt('j', 0),
