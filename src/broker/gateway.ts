@@ -10,14 +10,12 @@
  */
 
 import { unreachable } from '../base/assert.ts';
-import { CorruptionError } from '../base/errors.ts';
 import { InFlightMap } from '../base/in-flight-map.ts';
 import { type NodeId, Term } from '../base/units.ts';
 import { BrokerCallFailure } from '../client/broker-call-client.ts';
 import type { Clock } from '../io/clock.ts';
 import { BROKER_CALLS } from '../protocol/requests/broker-requests.ts';
 import type { NodeAddresses, Replica } from '../replica/replica.ts';
-import { isExpected } from './background.ts';
 import type { Broker } from './broker.ts';
 import {
   type AckRequest,
@@ -32,6 +30,7 @@ import {
 } from './broker-api.ts';
 import { CallScope, type ScopeEnd } from './call-scope.ts';
 import type { ForwardTransport } from './forward-transport.ts';
+import { asBrokerError, ignoreExpected, noLeader, tooOld } from './gateway-errors.ts';
 import { HeldBodies } from './held-bodies.ts';
 import { JOINT_ACKS, JOINT_SENDS, JointCalls } from './joint-calls.ts';
 import { LeadershipLost } from './leadership-lost.ts';
@@ -441,41 +440,5 @@ function noteTry(attempt: Attempt): void {
   throw new BrokerError(
     'timeout',
     `The leader changed or fell silent during ${attempt.request.kind}. Whether it took effect is unknown: look before you ask again.`,
-  );
-}
-
-/** Nobody waits for it any more, but a bug in it must still end this program. */
-function ignoreExpected(abandoned: Promise<unknown>): void {
-  abandoned.catch((error: unknown) => {
-    if (!isExpected(error) && !(error instanceof BrokerCallFailure)) throw error;
-  });
-}
-
-/** What is not for the caller's eyes goes on as it is: a bug. */
-function asBrokerError(error: unknown): BrokerError {
-  if (error instanceof BrokerError) return error;
-  if (error instanceof CorruptionError) {
-    return new BrokerError(
-      'internal',
-      'The message is damaged on the disk of the leader. The operator must look at its log.',
-      { cause: error },
-    );
-  }
-  throw error;
-}
-
-function tooOld(leader: NodeId, request: BrokerRequest): BrokerError {
-  const isSql = request.kind === 'receive' && 'sql' in request.filter;
-  const lacking = isSql ? 'SQL filters' : `"${request.kind}"`;
-  return new BrokerError(
-    'unsupported',
-    `Node "${leader}" leads, and its version of mq-raft does not know ${lacking}. Upgrade that node.`,
-  );
-}
-
-function noLeader(): BrokerError {
-  return new BrokerError(
-    'timeout',
-    'The group had no leader until the deadline. Nothing that was asked for has been lost; repeat it.',
   );
 }
