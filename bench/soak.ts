@@ -24,7 +24,7 @@ function printRow(...cells: readonly string[]): void {
 
 const cluster = await TestCluster.start({
   segmentSizeBytes: 64 * MIB,
-  brokerArgs: ['--retention-bytes', '1GiB'],
+  brokerArgs: ['--retention-bytes', '2GiB'],
 });
 try {
   const sumOf = (figure: (pid: number) => number) =>

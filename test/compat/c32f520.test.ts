@@ -62,6 +62,17 @@ test('every kind of command has the bytes that it had', () => {
   }
 });
 
+/** Results exist in memory only. That of a message had its id in c32f520 and has its size now; the rows hold both. */
+function comparable(results: unknown): unknown {
+  return JSON.parse(
+    JSON.stringify(results, (_, value) =>
+      value?.kind === 'messageStored'
+        ? { ...value, messageId: undefined, sizeBytes: undefined }
+        : value,
+    ),
+  );
+}
+
 test('the same log comes to the same results, digests, rows and snapshot', async () => {
   const wanted = fixture<StateFixture>('state');
   const log = new TestLog();
@@ -72,7 +83,7 @@ test('the same log comes to the same results, digests, rows and snapshot', async
     const { payload, payloadOffset, results, digest } = wanted.entries[i]!;
     assert.equal(hex(entry.payload), payload, `entry ${entry.index}`);
     assert.equal(entry.payloadOffset, payloadOffset);
-    assert.deepEqual(JSON.parse(JSON.stringify(state.apply(entry))), results);
+    assert.deepEqual(comparable(state.apply(entry)), comparable(results));
     assert.equal(state.digest(), digest, `digest after entry ${entry.index}`);
   }
   const snapshot = await bytesOf(await state.takeSnapshot());

@@ -56,11 +56,6 @@ export function u64Key(value: number): string {
   return u32Key(Math.floor(value / TWO_TO_32)) + u32Key(value >>> 0);
 }
 
-/** The larger the number, the smaller the key: newest first. */
-export function invertedU64Key(value: number): string {
-  return u64Key(Number.MAX_SAFE_INTEGER - value);
-}
-
 export function textKey(text: string): string {
   const binary = binaryOf(text);
   assert(binary.length <= TEXT_SIZE_BYTES_MAX, 'a text in a key fits its length');

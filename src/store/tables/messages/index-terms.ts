@@ -39,6 +39,15 @@ export class IndexTerms {
     return this;
   }
 
+  /** Takes terms that are encoded already. */
+  load(view: DataView, from: number, hasId: boolean, keyCount: number): void {
+    this.idSizeBytes = hasId ? termSizeBytesAt(view, from) : 0;
+    this.keyCount = keyCount;
+    let to = from + this.idSizeBytes;
+    for (let i = 0; i < keyCount; i++) to += termSizeBytesAt(view, to);
+    this.encoded.clear().copy(view, from, to - from);
+  }
+
   #addKeys(bytes: Buffer, view: DataView, keys: ByteSpan): void {
     const { from, to } = keys;
     if (indexOfByte(bytes, BLANK, from, to) === to) {

@@ -11,18 +11,11 @@ import { ByteBuilder } from '../../../base/byte-builder.ts';
 import { u64At } from '../../../base/bytes.ts';
 import { PhysicalOffset, QueueOffset } from '../../../base/units.ts';
 import type { FirstOutcome } from '../../derived/derived-state.ts';
-import {
-  invertedU64Key,
-  prefixEnd,
-  readInvertedU64Key,
-  TABLE,
-  u32Key,
-  u64Key,
-} from '../../derived/key-codec.ts';
+import { prefixEnd, readInvertedU64Key, TABLE, u32Key, u64Key } from '../../derived/key-codec.ts';
 import type { Overlay } from '../../derived/overlay.ts';
 import { RowReader, type RowWriter } from '../../derived/row-codec.ts';
 import { type IndexTerms, termSizeBytesAt } from './index-terms.ts';
-import type { JournalUnit } from './message-catalog.ts';
+import type { JournalHead } from './message-catalog.ts';
 
 const QUEUE_ID_AT = 0; // u32
 const QUEUE_OFFSET_AT = QUEUE_ID_AT + 4; // u64
@@ -124,26 +117,54 @@ export class KeyIndex {
     for (const { key } of [...rows]) this.#overlay.delete(key);
   }
 
-  /** The message is before the start of the log, and before the window. */
-  removeId({ topicNumber, id, physicalOffset }: JournalUnit): void {
-    if (id === null || this.#offsetOf(idKey(topicNumber, id)) !== physicalOffset) return;
-    this.#overlay.delete(idKey(topicNumber, id));
+  /**
+   * The message is before the start of the log, and before the window.
+   * @returns whether it stood for its id
+   */
+  removeId({ topicNumber, physicalOffset }: JournalHead, terms: IndexTerms): boolean {
+    if (terms.idSizeBytes === 0) return false;
+    const key = this.#begin(TABLE.uniqueKey, topicNumber).copy(
+      terms.encoded.view,
+      0,
+      terms.idSizeBytes,
+    );
+    const row = this.#overlay.getIndexRow(key);
+    if (row === null || outcomeOffset(row) !== physicalOffset) return false;
+    this.#overlay.setIndexRow(key, null);
+    return true;
   }
 
-  /** The message is before the start of the log. */
-  removeKeys({ topicNumber, id, keys, physicalOffset }: JournalUnit): void {
-    if (id !== null) this.#overlay.delete(entryKey(topicNumber, id, physicalOffset));
-    for (const key of keys) this.#overlay.delete(entryKey(topicNumber, key, physicalOffset));
+  /**
+   * The message is before the start of the log.
+   * @param stoodForId true if known: its id then has no row among the keys
+   */
+  removeKeys(
+    { topicNumber, physicalOffset }: JournalHead,
+    terms: IndexTerms,
+    stoodForId: boolean,
+  ): void {
+    const { view, length } = terms.encoded;
+    for (
+      let at = stoodForId ? terms.idSizeBytes : 0;
+      at < length;
+      at += termSizeBytesAt(view, at)
+    ) {
+      this.#overlay.setIndexRow(this.#entryKey(topicNumber, view, at, physicalOffset), null);
+    }
   }
 
   #begin(table: string, topicNumber: number): ByteBuilder {
     return this.#key.clear().u8(table.charCodeAt(0)).u32(topicNumber);
   }
 
-  /** The key is that of `entryKey`. */
   #addEntry(topicNumber: number, terms: DataView, at: number, physicalOffset: number): void {
+    this.#overlay.setIndexRow(this.#entryKey(topicNumber, terms, at, physicalOffset), PRESENT);
+  }
+
+  /** The offset is inverted, so that the newest message comes first. */
+  #entryKey(topicNumber: number, terms: DataView, at: number, physicalOffset: number): ByteBuilder {
     const key = this.#begin(TABLE.key, topicNumber).copy(terms, at, termSizeBytesAt(terms, at));
-    this.#overlay.setIndexRow(key.u64(Number.MAX_SAFE_INTEGER - physicalOffset), PRESENT);
+    return key.u64(Number.MAX_SAFE_INTEGER - physicalOffset);
   }
 
   #rowOf(outcome: FirstOutcome): Uint8Array {
@@ -173,8 +194,4 @@ export function outcomeOffset(row: Uint8Array): number {
 
 function repeatKey(physicalOffset: PhysicalOffset): string {
   return TABLE.repeat + u64Key(physicalOffset);
-}
-
-function entryKey(topicNumber: number, key: string, physicalOffset: PhysicalOffset): string {
-  return TABLE.key + u32Key(topicNumber) + key + invertedU64Key(physicalOffset);
 }

@@ -20,7 +20,7 @@ import type { Overlay } from '../../derived/overlay.ts';
 import { RowReader, type RowWriter } from '../../derived/row-codec.ts';
 import { type IndexTerms, termSizeBytesAt } from './index-terms.ts';
 
-/** What the journal keeps of a message. Id and keys as `indexedKey` makes them. */
+/** What the journal keeps of a message, beside its keys. The id is as `indexedKey` makes it. */
 export interface JournalUnit {
   readonly physicalOffset: PhysicalOffset;
   /** The highest so far. */
@@ -29,10 +29,10 @@ export interface JournalUnit {
   readonly queueId: number;
   readonly queueOffset: QueueOffset;
   readonly id: string | null;
-  readonly keys: readonly string[];
 }
 
-type JournalPlace = Omit<JournalUnit, 'topicNumber' | 'id' | 'keys'>;
+export type JournalHead = Omit<JournalUnit, 'id'>;
+type JournalPlace = Omit<JournalHead, 'topicNumber'>;
 
 const PHYSICAL_OFFSET_AT = 0; // u64
 const STORE_TIMESTAMP_AT = PHYSICAL_OFFSET_AT + 8; // u64
@@ -113,9 +113,17 @@ export class MessageCatalog {
     return readU64(chunk.view, at + STORE_TIMESTAMP_AT);
   }
 
-  unit(number: number): JournalUnit {
+  /** @param terms receives the id and the keys */
+  read(number: number, terms: IndexTerms): JournalHead {
     const { chunk, at } = this.#place(number);
-    return readUnit(chunk, at);
+    const { view } = chunk;
+    terms.load(
+      view,
+      at + TEXTS_AT,
+      view.getUint8(at + HAS_ID_AT) === 1,
+      view.getUint16(at + KEY_COUNT_AT),
+    );
+    return readHead(view, at);
   }
 
   /** Number of the first message of the log at or behind the offset; `next` when there is none. */
@@ -298,20 +306,18 @@ function makeRoom(chunk: Chunk, usedBytes: number, sizeBytes: number): void {
 }
 
 function readUnit({ bytes, view }: Pick<Chunk, 'bytes' | 'view'>, at: number): JournalUnit {
-  let textAt = at + TEXTS_AT;
-  const nextText = () => {
-    const end = textAt + termSizeBytesAt(view, textAt);
-    const text = bytes.toString('latin1', textAt, end);
-    textAt = end;
-    return text;
-  };
+  const idAt = at + TEXTS_AT;
+  const hasId = view.getUint8(at + HAS_ID_AT) === 1;
+  const id = hasId ? bytes.toString('latin1', idAt, idAt + termSizeBytesAt(view, idAt)) : null;
+  return Object.assign(readHead(view, at), { id });
+}
+
+function readHead(view: DataView, at: number): JournalHead {
   return {
     physicalOffset: PhysicalOffset(readU64(view, at + PHYSICAL_OFFSET_AT)),
     storeTimestampMs: readU64(view, at + STORE_TIMESTAMP_AT),
     topicNumber: view.getUint32(at + TOPIC_NUMBER_AT),
     queueId: view.getUint32(at + QUEUE_ID_AT),
     queueOffset: QueueOffset(readU64(view, at + QUEUE_OFFSET_AT)),
-    id: view.getUint8(at + HAS_ID_AT) === 1 ? nextText() : null,
-    keys: Array.from({ length: view.getUint16(at + KEY_COUNT_AT) }, nextText),
   };
 }

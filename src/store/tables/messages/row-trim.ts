@@ -13,10 +13,11 @@ import type { Overlay } from '../../derived/overlay.ts';
 import { RowReader, type RowWriter } from '../../derived/row-codec.ts';
 import type { ConsumeQueues } from './consume-queues.ts';
 import type { DedupWindow } from './dedup-window.ts';
+import { IndexTerms } from './index-terms.ts';
 import type { KeyIndex } from './key-index.ts';
 import {
   JOURNAL_UNITS_PER_CHUNK,
-  type JournalUnit,
+  type JournalHead,
   type MessageCatalog,
 } from './message-catalog.ts';
 
@@ -33,6 +34,7 @@ export class RowTrim {
   readonly #overlay: Overlay;
   readonly #rows: RowWriter;
   readonly #tables: TrimmedTables;
+  readonly #terms = new IndexTerms();
   /** Ids of messages below are gone, and whole chunks of the journal. */
   #idCursor = 0;
   /** Keys and units of messages below are gone. */
@@ -59,8 +61,14 @@ export class RowTrim {
     const keyEnd = Math.min(journal.first, this.#keyCursor + countMax);
     if (idEnd === this.#idCursor && keyEnd === this.#keyCursor) return;
     const chunkBefore = this.#deadChunks;
-    while (this.#idCursor < idEnd) keys.removeId(journal.unit(this.#idCursor++));
-    while (this.#keyCursor < keyEnd) this.#removeKeys(journal.unit(this.#keyCursor++));
+    while (this.#idCursor < idEnd) {
+      const isAlsoNextKey = this.#idCursor === this.#keyCursor && this.#keyCursor < keyEnd;
+      const unit = journal.read(this.#idCursor++, this.#terms);
+      const stoodForId = keys.removeId(unit, this.#terms);
+      if (isAlsoNextKey) this.#removeKeys(unit, stoodForId);
+    }
+    while (this.#keyCursor < keyEnd)
+      this.#removeKeys(journal.read(this.#keyCursor, this.#terms), false);
     for (let number = chunkBefore; number < this.#deadChunks; number++) journal.deleteChunk(number);
     this.#dirty = true;
   }
@@ -86,8 +94,9 @@ export class RowTrim {
     return Math.floor(Math.min(this.#idCursor, this.#keyCursor) / JOURNAL_UNITS_PER_CHUNK);
   }
 
-  #removeKeys(unit: JournalUnit): void {
-    this.#tables.keys.removeKeys(unit);
+  #removeKeys(unit: JournalHead, stoodForId: boolean): void {
+    this.#keyCursor++;
+    this.#tables.keys.removeKeys(unit, this.#terms, stoodForId);
     this.#tables.queues.removeChunkEndingWith(unit);
   }
 }
