@@ -1,3 +1,5 @@
+/** The errors that the gateway gives to its callers. */
+
 import { CorruptionError } from '../base/errors.ts';
 import type { NodeId } from '../base/units.ts';
 import { BrokerCallFailure } from '../client/broker-call-client.ts';

@@ -1,3 +1,13 @@
+/**
+ * Protobuf's varints, texts and nested messages for the records of the log and for requests: every command of
+ * a consumer passes here on every replica. What RocketMQ's clients say goes through protobufjs (schema.ts); its
+ * generated code takes twice the time for a record, and drops fields that it does not know in silence.
+ *
+ * Numbers are safe integers from 0 on; what does not fit here is a CorruptionError. A `call` differs from a
+ * `record`: a newer program may have more fields in it, which are passed over, and who asks may have given a
+ * number below 0, which goes as it is and is refused by the reader.
+ */
+
 import { CorruptionError } from '../base/errors.ts';
 import { KIB, MIB } from '../base/sizes.ts';
 

@@ -64,6 +64,8 @@ export interface Profile {
   readonly operators: OperatorRates;
   /** Each seed leaves out some kinds of faults and commands altogether. */
   readonly isSwarm: boolean;
+  /** Nodes hear `allConnected` with every tick, whether it is true or not. */
+  readonly isAlwaysToldConnected?: true;
   readonly downMsMax: number;
   readonly partitionMsMax: number;
   readonly pauseMsMax: number;

@@ -89,3 +89,12 @@ test('each seed of a swarm leaves out some kinds of trouble, and none is always 
   }
   assert.deepEqual([...seen].sort(), [...kinds].sort());
 });
+
+test('the hint that all peers are connected breaks no invariant, even when it is false', () => {
+  for (const profile of PROFILES.values()) {
+    for (const seed of SEEDS.slice(1)) {
+      const result = runSeed(seed, { ...profile, chaosMs: 5_000, isAlwaysToldConnected: true });
+      assert.ok(result.ok, `${profile.name}, seed ${seed}: ${result.violation?.message}`);
+    }
+  }
+});

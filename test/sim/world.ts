@@ -336,6 +336,8 @@ export class World implements Host {
 
   #tick(node: SimNode, life: number): void {
     if (life !== node.life || !node.isUp) return;
+    if (this.#script.profile.isAlwaysToldConnected) node.step({ kind: 'allConnected' });
+    if (life !== node.life || !node.isUp) return;
     node.step({ kind: 'tick' });
     node.watchDisk();
     this.#tickLater(node);

@@ -1,3 +1,8 @@
+/**
+ * What a send may contain, checked before anything else happens. The order and the classes of error
+ * are those of RocketMQ's proxy; each sentence names the value, the limit and the way out.
+ */
+
 import { knownHostAddress } from '../../protocol/host-address.ts';
 import { BrokerError, type OutgoingMessage, type Send } from '../broker-api.ts';
 import { isDelayed } from '../holds/delivery-time.ts';
