@@ -1,4 +1,4 @@
-/** Bounds that hold for every kind of request, so that no service has to remember them. */
+/** Bounds on names, numbers and records that many services share. */
 
 import { Term } from '../base/units.ts';
 import { knownHostAddress } from '../protocol/host-address.ts';
