@@ -13,7 +13,7 @@ export function ignoreExpected(abandoned: Promise<unknown>): void {
   });
 }
 
-/** What is not for the caller's eyes goes on as it is: a bug. */
+/** Converts expected errors for the caller, and rethrows any other error as a bug. */
 export function asBrokerError(error: unknown): BrokerError {
   if (error instanceof BrokerError) return error;
   if (error instanceof CorruptionError) {

@@ -83,7 +83,7 @@ export interface StateMachineOptions {
 
 interface AppliedRecords {
   readonly results: RecordResult[];
-  /** Of the commands among them, in order. */
+  /** The declaration of each command in the entry, in order. Messages have none. */
   readonly rules: CommandDeclaration<Command, CommandResult>[];
 }
 
