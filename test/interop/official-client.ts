@@ -55,7 +55,7 @@ function ownClient(owner: Owner, client: Producer | SimpleConsumer | PushConsume
  * it is told that it knows none. And a session with a node that is gone, also one that its routes name no
  * more, is renewed every second for ever: from now on it is given a stream to nowhere.
  */
-async function shutDown(client: Producer | SimpleConsumer | PushConsumer): Promise<void> {
+export async function shutDown(client: Producer | SimpleConsumer | PushConsumer): Promise<void> {
   const createTelemetryStream = () =>
     new Writable({ objectMode: true, write: (_, __, done) => done() });
   Object.assign(client, { createTelemetryStream });

@@ -1,8 +1,10 @@
 /** A user's quota with the official Node client, which spreads its sends over three nodes. */
+
 import { equal, match, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { Producer } from 'rocketmq-client-nodejs';
 import { AccessScene, APP } from './access-scene.ts';
+import { shutDown } from './official-client.ts';
 import { quietLogger } from './quiet-client.ts';
 import { waitFor } from './test-cluster.ts';
 
@@ -21,7 +23,7 @@ test('a quota binds its user at every node, spares others, and survives the lead
     logger: quietLogger as never,
   });
   t.after(async () => {
-    await producer.shutdown();
+    await shutDown(producer);
     await scene.close();
   });
   await scene.addUser(OTHER, '--super');

@@ -67,10 +67,12 @@ export class NewHistory {
       observer.violation('Q2', `entry ${index} was ${print}, and is ${now} after the recovery`);
       return;
     }
-    for (const { messageId, index } of kept.messages) {
+    for (const { messageId, index, physicalOffset: keptAt } of kept.messages) {
       const receipt = this.#workload.receipts.get(messageId);
       if (receipt === undefined || index > state.appliedIndex) continue;
       const { queueId, queueOffset, physicalOffset } = receipt;
+      // Retention deleted this copy before the message was sent again. The receipt is for the later copy, which may be lost.
+      if (observer.renewed.has(messageId) && physicalOffset > keptAt) continue;
       if (queueOffset < state.queueRange(TOPIC, queueId).min) continue;
       observer.checkCount++;
       const unit = state.queueUnit(TOPIC, queueId, queueOffset);

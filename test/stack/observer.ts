@@ -30,6 +30,7 @@ interface Promised {
 export interface CommittedMessage {
   readonly index: LogIndex;
   readonly messageId: string;
+  readonly physicalOffset: number;
   /** By the clock of its leader. */
   readonly storeTimestampMs: number;
 }
@@ -183,11 +184,11 @@ export class Observer {
         this.#logStart = Math.max(this.#logStart, command.firstIndex);
         continue;
       }
-      const { topic, queueId, queueOffset, storeTimestampMs } = record.message;
+      const { topic, queueId, queueOffset, physicalOffset, storeTimestampMs } = record.message;
       const messageId = record.message.properties.get('UNIQ_KEY') ?? '';
       if (isFirst) {
         this.#noteStored(topic, messageId, index);
-        this.messages.push({ index, messageId, storeTimestampMs });
+        this.messages.push({ index, messageId, physicalOffset, storeTimestampMs });
       }
       const next = Math.max(this.nextOffset(topic, queueId), queueOffset + 1);
       this.#nextOffsets.set(`${topic} ${queueId}`, next);
