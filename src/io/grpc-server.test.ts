@@ -52,6 +52,17 @@ test('a client may send the whole window before the server reads', async () => {
   }
 });
 
+test('a forced shutdown ends the open connections', { timeout: 10_000 }, async (t) => {
+  const server = createGrpcServer({});
+  const session = connect(`http://127.0.0.1:${await listen(server)}`);
+  t.after(() => session.destroy());
+  await once(session, 'remoteSettings');
+  await ping(session);
+  server.forceShutdown();
+  await once(session, 'close');
+  equal(session.destroyed, true);
+});
+
 const canBeSet = Number(process.versions.node.split('.')[0]) >= 22;
 const skip = canBeSet ? false : 'Node 20 cannot set how many calls may be cancelled at once';
 

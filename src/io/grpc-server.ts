@@ -94,6 +94,7 @@ export function createGrpcServer(options: GrpcServerOptions): Server {
   const { commonServerOptions } = inside;
   assert(typeof commonServerOptions === 'object', 'grpc-js gives them commonServerOptions');
   Object.assign(commonServerOptions, RESET_LIMITS);
+  const track = destroyOnForcedShutdown(server);
   inside.createHttp2Server = (credentials) => {
     const http2Server = create.call(server, credentials);
     if (directMethods !== undefined) {
@@ -109,12 +110,31 @@ export function createGrpcServer(options: GrpcServerOptions): Server {
     if (flowWindowSizeBytes !== undefined) {
       http2Server.on('session', (session) => widen(session, flowWindowSizeBytes));
     }
-    http2Server.on('session', passIdentityToCalls);
+    http2Server.on('session', track).on('session', passIdentityToCalls);
     if (onSession !== undefined) http2Server.on('session', onSession);
     if (door !== null) putInFront(http2Server, door);
     return http2Server;
   };
   return server;
+}
+
+/**
+ * grpc-js finds its connections through channelz. Without it, `forceShutdown` leaves them open, and their clients never
+ * reach the next server on the port.
+ *
+ * @returns the listener for new connections
+ */
+function destroyOnForcedShutdown(server: Server): (session: ServerHttp2Session) => void {
+  const sessions = new Set<ServerHttp2Session>();
+  const forceShutdown = server.forceShutdown.bind(server);
+  server.forceShutdown = () => {
+    forceShutdown();
+    for (const session of sessions) session.destroy();
+  };
+  return (session) => {
+    sessions.add(session);
+    session.once('close', () => sessions.delete(session));
+  };
 }
 
 function divert(
