@@ -77,6 +77,7 @@ export async function openClassic(
 export class ClassicClient {
   /** What the broker asked, in this order. */
   readonly asked: Frame[] = [];
+  language: Frame['language'] = 'JAVA';
   /** Header form of the next requests. */
   form: Frame['form'] = 'json';
   readonly #socket: Socket;
@@ -173,7 +174,7 @@ export class ClassicClient {
         opaque,
         isResponse: false,
         isOneway,
-        language: 'JAVA',
+        language: this.language,
         version: 479,
         remark: null,
       },

@@ -196,6 +196,19 @@ test('members hear of each other, and who is gone is missed at once', async (t) 
   deepEqual(await members(), ['one']);
 });
 
+test('a Go client, which takes a refusal for an empty group, waits until the members are known', async (t) => {
+  const { clock, client } = await start(t);
+  const list = () => client.ask(REQUEST.getConsumerList, { consumerGroup: GROUP });
+  equal((await list()).code, CODE.systemError);
+  client.language = 'GO';
+  const waiting = list();
+  await client.ask(REQUEST.getMaxOffset, queue);
+  await clock.advanceSettling(3_000);
+  await client.ask(REQUEST.heartbeat, {}, heartbeat('one'));
+  await clock.advanceSettling(500);
+  equal(Buffer.from((await waiting).body).toString(), '{"consumerIdList":["one"]}');
+});
+
 test('a new pull consumer is told to rebalance at once, a push consumer is not', async (t) => {
   const { connect } = await start(t);
   const toldCounts = [];

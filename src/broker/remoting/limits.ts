@@ -3,6 +3,9 @@ export const REMOTING_LIMITS = {
   connectionCountMax: 10_000,
   /** A client beyond them has so long to ask something, and to hear why it is not served. */
   refusedMs: 5_000,
+  /** The Go client waits 3 s for the members of its group. */
+  goMembersWaitMs: 4_000,
+  membersRetryMs: 250,
   /** Between two lines in the log about that. */
   tellPeriodMs: 60_000,
   /** Per connection, including long polls. At this limit the server stops reading from it. */

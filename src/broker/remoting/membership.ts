@@ -1,10 +1,12 @@
 /** Clients come, say that they live, ask for each other, and go. */
+
 import { RESPONSE_CODE as CODE } from '../../protocol/remoting/codes.ts';
 import { readExt } from '../../protocol/remoting/ext-fields.ts';
 import { CONSUMER_LIST, UNREGISTER } from '../../protocol/remoting/requests.ts';
 import { jsonAnswer, OK, Refusal } from './answer.ts';
 import type { Environment, Handler, Peer } from './environment.ts';
 import { decodeHeartbeat } from './heartbeat-body.ts';
+import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 
 export const heartbeat: Handler = async ({ body, language, version }, peer, { members }) => {
   peer.program = { language, version };
@@ -24,18 +26,30 @@ export const unregisterClient: Handler = async ({ fields }, peer, { members }) =
   return OK;
 };
 
-export const consumerList: Handler = async ({ fields }, peer, environment) => {
+/**
+ * The Go client ignores the response code: it takes a refusal for an empty list, drops its queues and later consumes
+ * messages again. It keeps them after a timeout, so its refusal is delayed until it has given up.
+ */
+export const consumerList: Handler = async ({ fields, language }, peer, environment) => {
   const { group } = readExt(CONSUMER_LIST, fields);
-  return jsonAnswer({ consumerIdList: await membersFor(group, peer, environment) });
+  const waitMs = language === 'GO' ? LIMITS.goMembersWaitMs : 0;
+  return jsonAnswer({ consumerIdList: await membersFor(group, peer, environment, waitMs) });
 };
 
-/** After any error a client keeps its queues; a list without it makes it drop them all. @throws Refusal */
+/** A client that is missing from the list drops all its queues, so it gets an error instead. @throws Refusal */
 export async function membersFor(
   group: string,
-  { heartbeat: own }: Peer,
-  { members }: Environment,
+  peer: Peer,
+  { clock, members }: Environment,
+  waitMs = 0,
 ): Promise<readonly string[]> {
-  const clientIds = await members.membersOf(group);
-  if (clientIds !== null && (own === null || clientIds.includes(own.clientId))) return clientIds;
+  const untilMs = clock.monotonicMs() + waitMs;
+  for (;;) {
+    const own = peer.heartbeat;
+    const clientIds = await members.membersOf(group);
+    if (clientIds !== null && (own === null || clientIds.includes(own.clientId))) return clientIds;
+    if (clock.monotonicMs() >= untilMs || peer.signal.aborted) break;
+    await new Promise<void>((resolve) => clock.setTimer(LIMITS.membersRetryMs, resolve));
+  }
   throw new Refusal(CODE.systemError, `The members of group "${group}" are not known yet.`);
 }
