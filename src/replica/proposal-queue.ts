@@ -2,9 +2,6 @@
 import { assert } from '../base/assert.ts';
 import type { PendingProposal } from './proposals.ts';
 
-/** Dead places at the front are dropped when there are this many and they are the majority. */
-const COMPACT_COUNT_MIN = 1024;
-
 export class ProposalQueue {
   #items: PendingProposal[] = [];
   #first = 0;
@@ -56,8 +53,9 @@ export class ProposalQueue {
     for (const item of items) this.#sizeBytes += item.proposal.records.length;
   }
 
+  /** A taken proposal holds its records and results, so it must not stay here for long. */
   #compact(): void {
-    if (this.#first < COMPACT_COUNT_MIN || this.#first * 2 < this.#items.length) return;
+    if (this.#first * 2 < this.#items.length) return;
     this.#items = this.#items.slice(this.#first);
     this.#first = 0;
   }
