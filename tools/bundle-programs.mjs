@@ -1,7 +1,7 @@
 // Replaces each compiled program by a launcher and a bundle of its modules and dependencies (docs/adr/0013).
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join, relative, resolve } from 'node:path';
-import { build } from 'esbuild';
+import { build, transform } from 'esbuild';
 
 const target = 'dist/src/bundles';
 const manifestOf = (folder) => JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
@@ -69,25 +69,43 @@ async function writeBundle(name) {
     ...common,
     entryPoints: [`src/bin/${name}`.replace(/\.js$/, '.ts')],
     format: 'cjs',
-    // Some modules declare a `require` of their own.
-    banner: { js: '(function(require,__dirname){"use strict";const bundleRequire=require;' },
-    footer: { js: '})' },
     // grpc-js needs its loader only for the channelz and ORCA services, which no program offers.
     external: ['@grpc/proto-loader'],
     // Values in LMDB are plain bytes, so msgpackr can do without its own addon.
     alias: { msgpackr: resolve('node_modules/msgpackr/index.js') },
     supported: { 'dynamic-import': false },
-    // V8 keeps the source in memory. Names stay as they are, for stack traces and profiles.
-    minifyWhitespace: true,
-    minifySyntax: true,
-    lineLimit: 200,
     legalComments: 'none',
     metafile: true,
     write: false,
     plugins: [keepModuleUrls, installedLmdbAddon],
   });
-  writeFileSync(join(target, name), toAscii(outputFiles[0].text));
+  const { code } = await transform(await withConstants(outputFiles[0].text), {
+    target: common.target,
+    // Some modules declare a `require` of their own.
+    banner: '(function(require,__dirname){"use strict";const bundleRequire=require;',
+    footer: '})',
+    // V8 keeps the source in memory. Names stay as they are, for stack traces and profiles.
+    minifyWhitespace: true,
+    minifySyntax: true,
+    lineLimit: 200,
+    logOverride: { 'assign-to-constant': 'error' },
+  });
+  writeFileSync(join(target, name), toAscii(code));
   return Object.keys(metafile.inputs);
+}
+
+/**
+ * esbuild declares every top-level name with `var`, which V8 loads and checks at each use. It folds a `const` into the
+ * machine code. The warnings of a trial tell which names are assigned again.
+ */
+async function withConstants(source) {
+  const keeping = (variables) =>
+    source.replace(/^var ([\w$]+) = /gm, (all, name) =>
+      variables.has(name) ? all : `const ${name} = `,
+    );
+  const { warnings } = await transform(keeping(new Set()), { logLimit: 0 });
+  const assignments = warnings.filter(({ id }) => id === 'assign-to-constant');
+  return keeping(new Set(assignments.map(({ text }) => text.split('"')[1])));
 }
 
 /** One wide character would double the size of the source in memory. esbuild leaves them in regular expressions. */

@@ -197,7 +197,7 @@ async function startServing(
   const peers = { admin, ...doors };
   const raftServer = await listenForPeers(options.raft, peerLinks, gateway, services, peers);
   const named = { consumers, liteLosses, producers, ...messagingNames(options, addresses, logger) };
-  const clients = { ...doors, gateway: await tracedGateway(gateway, clock, logger) };
+  const clients = { ...doors, gateway: tracedGateway(gateway, clock, logger) };
   const messaging = await startMessagingEndpoint({ quotas, ...clients, ...named });
   const remoting = await openRemotingPort(options, { broker, replica, ...clients });
   departure = () => messaging.departure();

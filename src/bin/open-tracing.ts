@@ -1,8 +1,10 @@
-/** Makes spans if an OpenTelemetry SDK was preloaded into this process. Otherwise nothing is loaded or wrapped. */
+/** Makes spans if an OpenTelemetry SDK was preloaded into this process. Otherwise the API is not loaded and nothing is wrapped. */
+
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import type { BrokerGateway } from '../broker/broker-api.ts';
 import type { OpenTelemetryApi } from '../broker/opentelemetry/message-spans.ts';
+import { MessageSpans } from '../broker/opentelemetry/message-spans.ts';
 import type { Clock } from '../io/clock.ts';
 import type { Logger } from './logger.ts';
 import { VERSION } from './version.ts';
@@ -11,11 +13,7 @@ import { VERSION } from './version.ts';
 const REGISTRY = Symbol.for('opentelemetry.js.api.1');
 const API_PACKAGE = '@opentelemetry/api';
 
-export async function tracedGateway(
-  gateway: BrokerGateway,
-  clock: Clock,
-  logger: Logger,
-): Promise<BrokerGateway> {
+export function tracedGateway(gateway: BrokerGateway, clock: Clock, logger: Logger): BrokerGateway {
   if (!(REGISTRY in globalThis)) return gateway;
   const api = loadApi();
   if (api === null) {
@@ -23,7 +21,6 @@ export async function tracedGateway(
     logger.warn({ event: 'tracing.no_api' }, `No OpenTelemetry spans: ${advice}`);
     return gateway;
   }
-  const { MessageSpans } = await import('../broker/opentelemetry/message-spans.ts');
   logger.info({ event: 'tracing.on' }, 'Making OpenTelemetry spans');
   return new MessageSpans({ api, clock, version: VERSION }).around(gateway);
 }
