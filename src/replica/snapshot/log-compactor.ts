@@ -66,6 +66,8 @@ export class LogCompactor {
   #wantedBase(): SnapshotDesc | null {
     const { log, core, state } = this.#options;
     const startIndex = Math.min(state.logStart.index, this.#options.pinnedFrom() ?? Infinity);
+    // This runs at every tick, and listing the segments takes longer the more there are.
+    if (startIndex <= (log.base.desc?.last.index ?? 0) + 1) return null;
     const cut = log.segmentStarts().findLast(({ firstIndex }) => firstIndex <= startIndex);
     if (cut === undefined || cut.firstIndex <= 1) return null;
     const index = LogIndex(cut.firstIndex - 1);
