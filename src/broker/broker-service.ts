@@ -2,6 +2,7 @@
  * Broker.Call and Broker.Calls on the port for peers and administration: the answering side of forwarding. A client
  * that cancels a call, or whose connection breaks, cancels what is done for it.
  */
+
 import { setMaxListeners } from 'node:events';
 import {
   type ServerUnaryCall,
@@ -10,6 +11,7 @@ import {
   status,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
+import { InFlightMap } from '../base/in-flight-map.ts';
 import { CallPipe } from '../client/call-pipe.ts';
 import type { InboundStream } from '../io/framed/framed-door.ts';
 import { decodeCallFrame, type NumberedBytes } from '../protocol/call-frames.ts';
@@ -18,6 +20,7 @@ import { CodecError } from '../protocol/schema.ts';
 import { type AccessGate, isOperation, openGate } from './access/access-gate.ts';
 import { askerOfCall, judgedReply, type SignedCall } from './access/grpc-asker.ts';
 import type { BrokerCall, BrokerReply } from './broker-api.ts';
+import { isPoll } from './forward-transport.ts';
 import type { Gateway } from './gateway.ts';
 import { chargedTo } from './quotas/quota-gate.ts';
 
@@ -80,14 +83,22 @@ function behind(
 function answerStream(gateway: Pick<Gateway, 'answer'>, stream: InboundStream): void {
   const controller = new AbortController();
   const { signal } = controller;
-  // Each call listens.
+  // Each call that is no poll listens. Those end soon, so they are not cancelled one by one.
   setMaxListeners(0, signal);
+  const polls = new InFlightMap<number, AbortController>();
+  signal.addEventListener('abort', () => {
+    for (const poll of polls.values()) poll.abort();
+  });
   const pipe = new CallPipe((frame, onWritten) => void stream.write(frame, onWritten));
   const answer = async ({ number, bytes }: NumberedBytes): Promise<void> => {
+    if (bytes.length === 0) return polls.get(number)?.abort();
     const call = decodeKnown(bytes);
-    const reply = call === null ? null : await gateway.answer(call, signal);
-    if (signal.aborted) return;
-    pipe.push({ number, bytes: reply === null ? UNREAD : BROKER_CALLS.encodeReply(reply) });
+    if (call === null) return pipe.push({ number, bytes: UNREAD });
+    const own = isPoll(call.request) ? new AbortController() : controller;
+    if (own !== controller) polls.set(number, own);
+    const reply = await gateway.answer(call, own.signal);
+    polls.delete(number);
+    if (!own.signal.aborted) pipe.push({ number, bytes: BROKER_CALLS.encodeReply(reply) });
   };
   stream.on('cancelled', () => controller.abort());
   stream.on('end', () => stream.end());

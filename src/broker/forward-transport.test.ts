@@ -1,9 +1,9 @@
 /** Forwarded calls between real servers and clients of gRPC. */
 import { deepEqual, equal, rejects } from 'node:assert/strict';
-import { setMaxListeners } from 'node:events';
+import { once, setMaxListeners } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
-import { Term } from '../base/units.ts';
+import { QueueOffset, Term } from '../base/units.ts';
 import type { BrokerCall, BrokerReply, BrokerRequest } from './broker-api.ts';
 import { brokerService } from './broker-service.ts';
 import { createGrpcForwardTransport } from './forward-transport.ts';
@@ -33,7 +33,7 @@ const echo = async ({ request }: BrokerCall): Promise<BrokerReply> => {
 
 async function listen(
   t: TestContext,
-  answer: typeof echo,
+  answer: (call: BrokerCall, signal: AbortSignal) => Promise<BrokerReply>,
   { port = 0, hasStreams = true } = {},
 ): Promise<{ readonly server: Server; readonly port: number }> {
   const server = new Server();
@@ -119,4 +119,29 @@ test('a caller that gives up hears so at once, and the others get their answers'
   await rejects(left, { reason: 'cancelled' });
   for (const answer of answers.values()) answer();
   equal(textOf(await stays), 'stays');
+});
+
+test('a poll ends at the leader when its caller gives up, and all do when the stream is lost', async (t) => {
+  const signals: AbortSignal[] = [];
+  const { port } = await listen(t, async (call, signal) => {
+    signals.push(signal);
+    await once(signal, 'abort');
+    return echo(call);
+  });
+  const transport = transportOf(t);
+  const request: BrokerRequest = {
+    ...{ kind: 'pull', group: 'g', topic: 't', queueId: 0, queueOffset: QueueOffset(0) },
+    ...{ filter: { tags: [] }, waitMs: 60_000, countMax: 1 },
+  };
+  const poll = (signal: AbortSignal) =>
+    transport.call(`127.0.0.1:${port}`, { ...aSend(''), request }, signal);
+  const leaving = new AbortController();
+  const left = rejects(poll(leaving.signal), { reason: 'cancelled' });
+  const lost = rejects(poll(never), { reason: 'unreachable' });
+  while (signals.length < 2) await new Promise((resolve) => setImmediate(resolve));
+  leaving.abort();
+  await Promise.all([left, once(signals[0]!, 'abort')]);
+  equal(signals[1]!.aborted, false);
+  transport.close();
+  await Promise.all([lost, once(signals[1]!, 'abort')]);
 });

@@ -5,9 +5,9 @@ import {
   BrokerCallFailure,
   createBrokerCallClient,
 } from '../client/broker-call-client.ts';
-import { CallStream } from '../client/call-stream.ts';
+import { CallStream, type CallStreamCodec } from '../client/call-stream.ts';
 import { BROKER_CALLS } from '../protocol/requests/broker-requests.ts';
-import type { BrokerCall, BrokerReply } from './broker-api.ts';
+import type { BrokerCall, BrokerReply, BrokerRequest } from './broker-api.ts';
 
 export interface ForwardTransport {
   /**
@@ -39,30 +39,35 @@ export function createGrpcForwardTransport(): ForwardTransport {
   };
 }
 
-/** Sends and acknowledgements go together on a stream; what may take long, or is large, has a call of its own. */
+/** Frequent calls share streams; a rare or large one is a gRPC call of its own. */
 class NodeCalls {
   readonly #single: BrokerCallClient;
-  readonly #stream: CallStream<BrokerCall, BrokerReply>;
-  /** Until the stream is tried again. */
+  readonly #writes: CallStream<BrokerCall, BrokerReply>;
+  /** Separate, because their large answers would delay those of sends. */
+  readonly #polls: CallStream<BrokerCall, BrokerReply>;
+  /** Until the streams are tried again. */
   #unsupportedCalls = 0;
 
   constructor(address: string) {
     this.#single = createBrokerCallClient(address);
-    this.#stream = new CallStream(address, {
+    const codec: CallStreamCodec<BrokerCall, BrokerReply> = {
       method: BROKER_CALLS.definition().calls,
       encode: (call) => BROKER_CALLS.encodeCall(call),
       decode: (bytes) => BROKER_CALLS.decodeReply(bytes),
-    });
+    };
+    this.#writes = new CallStream(address, codec);
+    this.#polls = new CallStream(address, codec);
   }
 
   async call(call: BrokerCall, signal: AbortSignal): Promise<BrokerReply> {
-    if (!isStreamed(call)) return this.#single.call(call, signal);
+    const { request } = call;
+    if (!isPoll(request) && !isSmallWrite(request)) return this.#single.call(call, signal);
     if (this.#unsupportedCalls > 0) {
       this.#unsupportedCalls--;
       return this.#single.call(call, signal);
     }
     try {
-      return await this.#stream.call(call, signal);
+      return await (isPoll(request) ? this.#polls : this.#writes).call(call, signal);
     } catch (error) {
       const isUnsupported = error instanceof BrokerCallFailure && error.reason === 'unsupported';
       if (!isUnsupported) throw error;
@@ -72,14 +77,26 @@ class NodeCalls {
   }
 
   close(): void {
-    this.#stream.close();
+    this.#writes.close();
+    this.#polls.close();
     this.#single.close();
   }
 }
 
-function isStreamed({ request }: BrokerCall): boolean {
-  // Only small ones go together.
-  if (request.kind === 'sendEach' || request.kind === 'ack') return true;
+export function isPoll({ kind }: BrokerRequest): boolean {
+  return kind === 'receive' || kind === 'pull';
+}
+
+const SMALL_WRITES: ReadonlySet<BrokerRequest['kind']> = new Set([
+  'sendEach',
+  'ack',
+  'changeInvisible',
+  'offsetPut',
+  'transactionEnd',
+]);
+
+function isSmallWrite(request: BrokerRequest): boolean {
+  if (SMALL_WRITES.has(request.kind)) return true;
   if (request.kind !== 'send') return false;
   let sizeBytes = 0;
   for (const { body } of request.messages) sizeBytes += body.length;

@@ -1,8 +1,6 @@
 /**
  * Many small calls to one address on one stream. A call of gRPC of its own costs both sides more than the rest of a
  * send; here it is a part of a frame. It is opened by the first call, and again by the next one when it was lost.
- *
- * Nobody is told when a caller gives up: what is asked for here ends soon by itself.
  */
 import { InFlightMap } from '../base/in-flight-map.ts';
 import { OutboundStream } from '../io/framed/outbound-stream.ts';
@@ -19,6 +17,8 @@ export interface CallStreamCodec<Call, Reply> {
   /** @throws CodecError */
   decode(bytes: Uint8Array): Reply;
 }
+
+const CANCEL = new Uint8Array(0);
 
 interface Pending<Reply> {
   resolve(reply: Reply): void;
@@ -52,6 +52,7 @@ export class CallStream<Call, Reply> {
       const number = this.#nextNumber;
       this.#nextNumber = (number + 1) >>> 0;
       const cancel = () => {
+        if (pending.get(number) !== undefined) pipe.push({ number, bytes: CANCEL });
         pending.delete(number);
         reject(new BrokerCallFailure('cancelled', `The call to ${this.#address} was cancelled`));
       };
