@@ -7,8 +7,8 @@ import { appendFileSync, mkdirSync } from 'node:fs';
 import { cpus, loadavg, totalmem } from 'node:os';
 import { dirname } from 'node:path';
 import { parseArgs } from 'node:util';
+import { compareWithNats } from './beside-nats.ts';
 import { prepareProfiles } from './broker-profiles.ts';
-import { measureNats } from './nats.ts';
 import { probe } from './probes.ts';
 import { measureProduce, nameOf, type ProducePlan } from './produce.ts';
 import { type BenchRun, tablesOf } from './report.ts';
@@ -65,7 +65,11 @@ const probes = await probe();
 console.error(`Produce path: ${producePlans.length} runs of ${seconds} s ...`);
 if (values.profile !== undefined) prepareProfiles(values.profile);
 const produce = await measureProduce(producePlans, BODY_SIZE_BYTES, values.profile !== undefined);
-const nats = await measureNats(yardstickPlans, BODY_SIZE_BYTES);
+console.error('Alternating with NATS, if it is installed ...');
+const nats =
+  values.profile !== undefined
+    ? null
+    : await compareWithNats(yardstickPlans.at(-1)!, BODY_SIZE_BYTES);
 console.error('Yardstick once more, because the speed of a machine varies ...');
 const [yardstickAfter] = await measureYardstick([yardstickPlans.at(-1)!], BODY_SIZE_BYTES);
 

@@ -14,16 +14,20 @@ const HOST = '127.0.0.1';
 const NODE_COUNT = 3;
 const STREAM = { name: 'bench', subjects: ['bench'], storage: 'file', num_replicas: NODE_COUNT };
 
-export interface NatsReport {
+export interface NatsResult extends LoadPlan, LoadResult {
+  readonly cpuMicrosPerMessage: number;
+}
+
+export interface Nats {
   readonly version: string;
-  readonly results: readonly (LoadPlan & LoadResult & { readonly cpuMicrosPerMessage: number })[];
+  measure(plan: LoadPlan): Promise<NatsResult>;
 }
 
 /** @returns null when `nats-server` is not on the PATH */
-export async function measureNats(
-  plans: readonly LoadPlan[],
+export async function withNats<T>(
   bodySizeBytes: number,
-): Promise<NatsReport | null> {
+  use: (nats: Nats) => Promise<T>,
+): Promise<T | null> {
   const { status, stdout } = spawnSync('nats-server', ['--version'], { encoding: 'utf8' });
   if (status !== 0) return null;
   const directory = mkdtempSync(join(tmpdir(), 'mq-raft-bench-nats-'));
@@ -40,8 +44,7 @@ export async function measureNats(
     const leader = await NatsClient.open(await createStream(ports[0]!));
     client = leader;
     const body = 'm'.repeat(bodySizeBytes);
-    const results = [];
-    for (const plan of plans) {
+    const measure = async (plan: LoadPlan): Promise<NatsResult> => {
       const before = cpuSeconds();
       let sentCount = 0;
       const load = await runLoad(plan, async () => {
@@ -49,13 +52,13 @@ export async function measureNats(
         if (/"error"|"duplicate"/.test(reply)) throw new Error(`NATS answered ${reply}`);
         sentCount++;
       });
-      results.push({
+      return {
         ...plan,
         ...load,
         cpuMicrosPerMessage: ((cpuSeconds() - before) * 1e6) / sentCount,
-      });
-    }
-    return { version: stdout.trim(), results };
+      };
+    };
+    return await use({ version: stdout.trim(), measure });
   } finally {
     client?.close();
     for (const { child } of servers) child.kill('SIGKILL');

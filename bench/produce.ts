@@ -55,7 +55,7 @@ export async function measureProduce(
   profile = false,
 ): Promise<ProduceReport> {
   const startMs = performance.now();
-  const cluster = await TestCluster.start({ segmentSizeBytes: BENCH_SEGMENT_SIZE_BYTES });
+  const cluster = await startBenchCluster();
   try {
     const startToReadyMs = performance.now() - startMs;
     await delay(IDLE_MS);
@@ -82,7 +82,15 @@ export async function measureProduce(
   }
 }
 
-async function measure(
+export function startBenchCluster(): Promise<TestCluster> {
+  return TestCluster.start({ segmentSizeBytes: BENCH_SEGMENT_SIZE_BYTES });
+}
+
+export function brokerCpuSeconds(cluster: TestCluster): number {
+  return cluster.nodes.reduce((sum, { nodeId }) => sum + cpuSecondsOf(cluster.pidOf(nodeId)), 0);
+}
+
+export async function measure(
   cluster: TestCluster,
   plan: ProducePlan,
   bodySizeBytes: number,
@@ -151,10 +159,7 @@ async function counters(cluster: TestCluster, leader: string): Promise<Counters>
     fsyncs: read('mqraft_fsyncs_total'),
     acknowledged: read('mqraft_acknowledged_messages_total'),
     appliedIndex: read('mqraft_raft_applied_index'),
-    brokerCpu: cluster.nodes.reduce(
-      (sum, { nodeId }) => sum + cpuSecondsOf(cluster.pidOf(nodeId)),
-      0,
-    ),
+    brokerCpu: brokerCpuSeconds(cluster),
     mainCpu: mainThreadCpuSecondsOf(cluster.pidOf(leader)),
     clientCpu: (user + system) / 1e6,
   };

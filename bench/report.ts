@@ -1,6 +1,7 @@
 /** What a run found, as tables: every measurement beside the machine's limit, then the aims. */
+
+import type { NatsComparison, Round } from './beside-nats.ts';
 import type { LoadPlan, LoadResult } from './load.ts';
-import type { NatsReport } from './nats.ts';
 import type { Probes } from './probes.ts';
 import { nameOf, type ProducePlan, type ProduceReport, type ProduceResult } from './produce.ts';
 
@@ -28,7 +29,7 @@ export interface BenchRun {
   readonly loadAverage: { readonly atStart: readonly number[]; readonly atEnd: readonly number[] };
   readonly bodySizeBytes: number;
   readonly probes: Probes;
-  readonly nats: NatsReport | null;
+  readonly nats: NatsComparison | null;
   readonly yardstick: readonly (LoadPlan & LoadResult)[];
   readonly yardstickAfter: LoadResult;
   readonly produce: Omit<ProduceReport, 'results'> & {
@@ -57,20 +58,22 @@ function measurements(run: BenchRun): string {
       ),
       extra,
     ].join(' ');
+  const own = run.produce.results.map((each): [string, ProduceResult] => [nameOf(each), each]);
+  if (run.nats !== null) own.unshift(['classic, same round as NATS', medianOf(run.nats).own]);
   return [
     `${'1 KiB messages'.padEnd(30)}    msg/s  ratio   p50 ms   p99 ms p99.9 ms   max ms fsync/msg msg/entry CPU us: brokers  main client`,
     ...run.yardstick.map((each) => row(`yardstick, ${each.inFlight} in flight`, each)),
     row('yardstick, 256, at the end', run.yardstickAfter),
-    ...(run.nats?.results ?? []).map((each) =>
+    ...(run.nats === null ? [] : [run.nats.oneInFlight, medianOf(run.nats).nats]).map((each) =>
       row(
         `NATS with sync, ${each.inFlight} in flight`,
         each,
         each.cpuMicrosPerMessage.toFixed(0).padStart(35),
       ),
     ),
-    ...run.produce.results.map((each) =>
+    ...own.map(([name, each]) =>
       row(
-        nameOf(each),
+        name,
         each,
         [
           each.fsyncsPerMessageOnLeader.toFixed(4).padStart(9),
@@ -102,7 +105,7 @@ function aims(run: BenchRun): string {
       ratio >= AIM.ratioOfLimit,
       `produce: ${ratio.toFixed(3)} of the limit of ${Math.round(limit)}/s at ${nameOf(fastest)}; aim ${AIM.ratioOfLimit}`,
     ),
-    classic && besideNats(classic, run.nats),
+    besideNats(run.nats),
     classic &&
       line(
         classic.brokerCpuMicrosPerMessage <= AIM.cpuMicros &&
@@ -132,12 +135,18 @@ function aims(run: BenchRun): string {
     .join('\n');
 }
 
-function besideNats(classic: LoadResult, nats: NatsReport | null): string {
-  if (nats === null) return 'not compared with NATS: put nats-server on the PATH';
-  const ratio = classic.messagesPerSecond / nats.results.at(-1)!.messagesPerSecond;
+function medianOf({ rounds }: NatsComparison): Round {
+  return rounds[Math.floor(rounds.length / 2)]!; // there are rounds
+}
+
+function besideNats(nats: NatsComparison | null): string {
+  if (nats === null)
+    return 'not compared with NATS: that needs nats-server on the PATH, and no --profile';
+  const { ratio } = medianOf(nats);
+  const all = nats.rounds.map((round) => round.ratio.toFixed(2)).join(' ');
   return line(
     ratio >= AIM.ratioOfNats,
-    `classic sends: ${ratio.toFixed(2)} x ${nats.version}; aim ${AIM.ratioOfNats}`,
+    `classic sends: ${ratio.toFixed(2)} x ${nats.version} (median of ${all}); aim ${AIM.ratioOfNats}`,
   );
 }
 
