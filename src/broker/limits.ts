@@ -11,8 +11,11 @@ export const MESSAGE_LIMITS = {
   messageIdLengthMax: 128,
   messageGroupSizeBytesMax: 63,
   propertyCountMax: 128,
-  /** Properties, tag, trace context, and keys with a blank each. The broker adds up to 5 KiB; a record holds 32. */
-  separatedSizeBytesMax: 27 * KIB,
+  /**
+   * All texts of the producer, with the blanks between keys. The broker adds up to 3.7 KiB; a record holds 32. Only a
+   * message with a reply address or producer group can exceed it within the other limits.
+   */
+  separatedSizeBytesMax: 28_800,
   /** All properties of a record that no producer sent. Retries and dead letters add some, up to the format's 32 KiB. */
   storedPropertiesSizeBytesMax: 30 * KIB,
   /** A producer group, or a part of a reply address. */

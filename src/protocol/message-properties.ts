@@ -72,6 +72,7 @@ export const LITE_TYPE = 'LITE';
 export const TRANSACTION_ID_PROPERTY = '__transactionId__';
 
 const KEY_SEPARATOR = ' ';
+const VERBATIM_KEYS_LENGTH_MAX = 16_384;
 
 /** True when the text may be the name or the value of a property. */
 export function isPropertyText(text: string): boolean {
@@ -91,7 +92,8 @@ export function writeProperties(
   properties.forEach((value, name) => {
     assert(name !== '', 'a property has a name');
     writePart(target, name, NAME_END_BYTE);
-    writePart(target, value, VALUE_END_BYTE);
+    // Version 0.1.0 stored repeated keys up to the size of a record, and a copy needs room for more properties.
+    writePart(target, name === MESSAGE_PROPERTY.keys ? compactKeys(value) : value, VALUE_END_BYTE);
   });
 }
 
@@ -119,7 +121,12 @@ export function parseProperties(text: string): ReadonlyMap<string, string> | nul
 }
 
 export function joinKeys(keys: readonly string[]): string {
-  return keys.join(KEY_SEPARATOR);
+  return compactKeys(keys.join(KEY_SEPARATOR));
+}
+
+/** Drops the repetitions from a very long list of keys. Readers drop them anyway. */
+function compactKeys(keys: string): string {
+  return keys.length <= VERBATIM_KEYS_LENGTH_MAX ? keys : splitKeys(keys).join(KEY_SEPARATOR);
 }
 
 /** Each key once: a repeated word is one way to find the message, not two. */

@@ -1,12 +1,20 @@
 /** The smallest requests that would stop a broker without their bounds. test/interop/odd-values.long.test.ts searches for others. */
-import { equal, match, notEqual, rejects, throws } from 'node:assert/strict';
+import { deepEqual, equal, match, notEqual, ok, rejects, throws } from 'node:assert/strict';
 import { test } from 'node:test';
+import { QueueOffset } from '../../src/base/units.ts';
+import type { OutgoingMessage } from '../../src/broker/broker-api.ts';
+import { deadLetterOf, storedMessageOf } from '../../src/broker/message-contents.ts';
 import { commandRecord } from '../../src/broker/proposer.ts';
+import {
+  decodeMessageRecord,
+  encodeMessageRecord,
+  keysOf,
+} from '../../src/protocol/message-record.ts';
 import {
   RESPONSE_CODE as CODE,
   REQUEST_CODE as REQUEST,
 } from '../../src/protocol/remoting/codes.ts';
-import { messageTo } from '../interop/odd-values/broker-requests.ts';
+import { DEATH_REASONS } from '../../src/protocol/requests/dead-letters.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
 import { openClassic } from './classic-client.ts';
 
@@ -73,16 +81,53 @@ test('the classic port refuses an odd value by its cause, and goes on', async (t
   equal((await client.ask(REQUEST.sendMessage, send, 'b')).code, CODE.success);
 });
 
-test('keys that fit their limit, but not with the blanks between them, are refused', async (t) => {
-  const { serve } = await openClassic(t);
-  const message = {
-    ...messageTo(TOPIC),
+const LETTERS = Array.from({ length: 94 }, (_, i) => String.fromCharCode(33 + i));
+/** The most different keys that 16 KiB hold. */
+const DISTINCT_KEYS = [...LETTERS, ...LETTERS.flatMap((a) => LETTERS.map((b) => a + b))].slice(
+  0,
+  8_239,
+);
+const largest = (keys: readonly string[]): OutgoingMessage => ({
+  ...{
+    topic: 't'.repeat(127),
+    messageId: '語'.repeat(128),
+    body: Buffer.from('b'),
     bodyEncoding: 'identity',
-    keys: Array(16_379).fill('k'),
-  } as const;
-  await rejects(serve({ kind: 'send', messages: [message] }, 'sent'), {
-    code: 'propertiesTooLarge',
-  });
+  },
+  ...{ tag: null, keys, userProperties: {}, traceContext: 't'.repeat(4_096) },
+  ...{ bornTimestampMs: 1, bornHost: '10.0.0.1:1' },
+});
+
+test('any keys within their limit are stored once, and leave room for a dead letter', async (t) => {
+  const { serve } = await openClassic(t);
+  const place = { queueId: 0, queueOffset: QueueOffset(0), storeTimestampMs: 1 };
+  for (const keys of [DISTINCT_KEYS, Array(16_384).fill('k'), Array(8_192).fill('ä')]) {
+    const message = largest(keys);
+    for (const duplicate of [false, true]) {
+      const { receipts } = await serve({ kind: 'send', messages: [message] }, 'sent');
+      equal(receipts[0]?.duplicate, duplicate);
+    }
+    const stored = storedMessageOf(message, 's'.repeat(32), place, message.bornHost);
+    // As 0.1.0 wrote them.
+    const properties = new Map(stored.properties).set('KEYS', keys.join(' '));
+    const names = { group: 'g'.repeat(120), topic: message.topic, clientId: '語'.repeat(256) };
+    const death = { ...place, ...names, attempts: 1_000, reason: DEATH_REASONS[0] };
+    const record = encodeMessageRecord(
+      deadLetterOf({ ...stored, properties }, death, 'd', place, message.bornHost),
+    );
+    deepEqual(keysOf(decodeMessageRecord(record)), [...new Set(keys)]);
+    ok(
+      record.length < 32_767 - 1_400,
+      `${record.length} bytes leave room for the properties of a retry`,
+    );
+  }
+});
+
+test('keys that leave no room for the reply address are refused', async (t) => {
+  const { serve } = await openClassic(t);
+  const replyTo = { clientId: 'c'.repeat(256), correlationId: 'r', ttlMs: 1, clusterName: 'c' };
+  const messages = [{ ...largest(DISTINCT_KEYS), replyTo }];
+  await rejects(serve({ kind: 'send', messages }, 'sent'), { code: 'propertiesTooLarge' });
 });
 
 test('a command that no replica could apply is refused before it reaches the log', () => {

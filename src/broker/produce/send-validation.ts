@@ -108,6 +108,7 @@ export function checkMessage(message: OutgoingMessage): void {
   checkOrigin(message);
   checkTransaction(message);
   checkClientTexts(message);
+  checkSeparatedSize(message);
 }
 
 function checkClientTexts({ producerGroup, replyTo }: OutgoingMessage): void {
@@ -231,17 +232,19 @@ function checkSizes(message: OutgoingMessage): void {
       `User properties, tag and keys have ${sizeBytes} bytes together, the most is ${LIMITS.propertiesSizeBytesMax}. Move some into the body.`,
     );
   }
-  const traceSizeBytes = Math.min(
-    Buffer.byteLength(message.traceContext ?? ''),
-    LIMITS.traceContextSizeBytesMax,
+}
+
+function checkSeparatedSize(message: OutgoingMessage): void {
+  const { keys, producerGroup, replyTo, traceContext } = message;
+  if (keys.length < 2 || (producerGroup === undefined && replyTo === undefined)) return;
+  const others = [traceContext, producerGroup, ...Object.values(replyTo ?? {})].join('');
+  const sizeBytes = textsSizeOf(message, Buffer.byteLength) + Buffer.byteLength(others);
+  const keyCountMax = LIMITS.separatedSizeBytesMax - sizeBytes;
+  if (keys.length <= keyCountMax) return;
+  throw new BrokerError(
+    'propertiesTooLarge',
+    `The message has ${keys.length} keys; its record has room to separate ${keyCountMax}. Use fewer.`,
   );
-  const keyCountMax = LIMITS.separatedSizeBytesMax - sizeBytes - traceSizeBytes;
-  if (message.keys.length > keyCountMax) {
-    throw new BrokerError(
-      'propertiesTooLarge',
-      `The message has ${message.keys.length} keys; its record has room to separate ${keyCountMax}. Use fewer.`,
-    );
-  }
 }
 
 function checkMessageId(messageId: string): void {
