@@ -6,6 +6,7 @@ import { isPropertyText, MESSAGE_PROPERTY } from '../protocol/message-properties
 import type { StoredMessage } from '../protocol/message-record.ts';
 import { FIRST_LEVEL } from '../protocol/record-fields.ts';
 import { BROKER_CALLS } from '../protocol/requests/broker-requests.ts';
+import type { PullRequest } from '../protocol/requests/pull.ts';
 import { CodecError } from '../protocol/schema.ts';
 import { BrokerError, type BrokerRequest } from './broker-api.ts';
 import { MESSAGE_LIMITS } from './limits.ts';
@@ -18,7 +19,12 @@ export function checkRequestBounds(request: BrokerRequest): void {
   // The services of 0.1.0 check every field, with error codes that clients rely on.
   if (request.kind === 'sendEach' || BROKER_CALLS.formOf(request).since === FIRST_LEVEL) return;
   checkNameSizes(request);
-  checkNumbers(request);
+  if (request.kind !== 'pull' || !hasSmallNumbers(request)) checkNumbers(request);
+}
+
+/** Spares the most frequent request a pass through the codec. */
+function hasSmallNumbers({ queueId, queueOffset, countMax, waitMs }: PullRequest): boolean {
+  return [queueId, queueOffset, countMax, waitMs].every((value) => value >>> 0 === value);
 }
 
 /** @throws BrokerError illegalGroup, illegalTopic */

@@ -56,7 +56,7 @@ export class DirectReader {
   async #readAligned(handle: FileHandle, position: number, sizeBytes: number): Promise<Uint8Array> {
     this.#memory ??= alignedMemory();
     const memory = this.#memory;
-    const bytes = new Uint8Array(sizeBytes);
+    const bytes = new Uint8Array(Buffer.allocUnsafeSlow(sizeBytes).buffer);
     const end = position + sizeBytes;
     const alignedEnd = Math.ceil(end / ALIGNMENT_BYTES) * ALIGNMENT_BYTES;
     for (let at = position - (position % ALIGNMENT_BYTES); at < end; at += memory.length) {

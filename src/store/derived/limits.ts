@@ -41,6 +41,8 @@ export const CHUNK_CACHE_MAX = 1024;
 export const JOURNAL_CACHE_MAX = 16;
 /** Progress of (group, topic, queue) kept in memory: every poll reads it. */
 export const PROGRESS_CACHE_MAX = 16_384;
+/** Pairs of group and topic whose set of pulled queues is kept in memory. */
+export const PULLED_CACHE_MAX = 1_024;
 /** Pending changes that start a commit by themselves: handing them over takes some milliseconds. */
 export const AUTO_FLUSH_CHANGES = 4096;
 /** A commit that found no room on the disk is tried again after this time. */

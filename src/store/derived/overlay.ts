@@ -16,6 +16,8 @@ import { byKey, PendingChanges } from './pending-changes.ts';
 /** The memory of a larger commit is given back. */
 const REUSED_CHANGES_MAX = 4 * AUTO_FLUSH_CHANGES;
 
+const TABLE_COUNT_MAX = 256;
+
 /** @param value null: the row is gone */
 export type ChangeListener = (key: KvKey, value: Uint8Array | null) => void;
 
@@ -27,6 +29,8 @@ export class Overlay {
   #spare = new PendingChanges();
   readonly #absent: AbsentKeys;
   readonly #key = new ByteBuilder();
+  /** By first byte of the key. */
+  readonly #versions = new Float64Array(TABLE_COUNT_MAX);
   /** Hears of each change while somebody listens. */
   #listener: ChangeListener | null = null;
 
@@ -47,13 +51,16 @@ export class Overlay {
 
   /** The value must not change afterwards. */
   put(key: KvKey, value: Uint8Array): void {
-    this.setIndexRow(this.#key.clear().binary(key), value);
-    this.#listener?.(key, value);
+    this.#change(key, value);
   }
 
   delete(key: KvKey): void {
-    this.setIndexRow(this.#key.clear().binary(key), null);
-    this.#listener?.(key, null);
+    this.#change(key, null);
+  }
+
+  /** Rises with each `put` and `delete` in the table. */
+  versionOf(letter: string): number {
+    return this.#versions[letter.charCodeAt(0)] ?? 0;
   }
 
   /** As `get`, for the index of messages, where most keys are absent. */
@@ -110,6 +117,12 @@ export class Overlay {
     this.#spare.clear();
     this.#absent.clear();
     this.#frozen = null;
+  }
+
+  #change(key: KvKey, value: Uint8Array | null): void {
+    this.setIndexRow(this.#key.clear().binary(key), value);
+    this.#versions[key.charCodeAt(0)] = this.versionOf(key) + 1;
+    this.#listener?.(key, value);
   }
 
   #pending(key: ByteBuilder): Uint8Array | null | undefined {

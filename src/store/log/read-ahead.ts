@@ -67,7 +67,10 @@ export class ReadAhead {
 
   #open(offset: PhysicalOffset, end: number, limit: number): Window {
     const follows = this.#windows.some(
-      (before) => offset >= before.end && offset - before.end <= READ_AHEAD_GAP_SIZE_BYTES_MAX,
+      (before) =>
+        end > before.end &&
+        offset >= before.start &&
+        offset - before.end <= READ_AHEAD_GAP_SIZE_BYTES_MAX,
     );
     const aheadEnd = Math.min(offset + READ_AHEAD_SIZE_BYTES, limit);
     const windowEnd = follows ? Math.max(end, aheadEnd) : end;

@@ -41,6 +41,11 @@ export class RowTable<Key extends Columns, Value extends Columns>
     );
   }
 
+  /** Rises with each change of a row. */
+  get version(): number {
+    return this.#overlay.versionOf(this.#form.letter);
+  }
+
   get(key: RowOf<Key>): RowOf<Value> | null {
     const value = this.#overlay.get(this.#keyOf(key));
     return value === null ? null : this.#valueOf(value);

@@ -61,6 +61,7 @@ export function openTables(
   const order = new MessageOrder(overlay, queues);
   const progress = new ConsumerOffsetTable(overlay, rows, order);
   const topics = new TopicTable(overlay, rows, meta.nextTopicNumber);
+  const rowTables = new Map<object, unknown>();
   return {
     topics,
     groups: new GroupTable(overlay, rows),
@@ -79,9 +80,12 @@ export function openTables(
     access: new AccessTable(overlay, rows),
     quotas: new QuotaTable(overlay, rows),
     logStart: meta.logStart,
-    of: (form) => {
-      assert(forms.has(form), 'a table is among those of the state', () => ({ name: form.name }));
-      return new RowTable(form, overlay, rows);
+    of: <Key extends Columns, Value extends Columns>(form: RowForm<Key, Value>) => {
+      if (!rowTables.has(form)) {
+        assert(forms.has(form), 'a table is among those of the state', () => ({ name: form.name }));
+        rowTables.set(form, new RowTable(form, overlay, rows));
+      }
+      return rowTables.get(form) as RowTable<Key, Value>; // made from this form
     },
   };
 }
