@@ -2,7 +2,7 @@
  * Single sends as RocketMQ's classic Java client writes them, without its work: frames come from a template, and what
  * one read brings is answered with one write. A closed loop: each answer is followed by the next send.
  */
-import { randomBytes } from 'node:crypto';
+import { randomBytes, randomInt } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import { createHistogram } from 'node:perf_hooks';
 
@@ -31,6 +31,8 @@ interface Template {
 }
 
 export class ClassicSender {
+  /** As hashes or UUIDs are. Otherwise keys count upwards, as order numbers do. */
+  hasRandomKeys = false;
   readonly #sockets: readonly Socket[];
   readonly #template: Template;
   #sentCount = 0;
@@ -147,7 +149,8 @@ export class ClassicSender {
       frame.copy(frames, at);
       frames.write(digits, at + opaqueAt, 'latin1');
       frames.write(digits, at + idAt, 'latin1');
-      frames.write(digits, at + keyAt, 'latin1');
+      const key = this.hasRandomKeys ? String(OPAQUE_FIRST + randomInt(OPAQUE_FIRST)) : digits;
+      frames.write(key, at + keyAt, 'latin1');
       frames.write(String(number % QUEUE_COUNT), at + queueAt, 'latin1');
       this.#sentAtMs.set(number, nowMs);
     }

@@ -1,5 +1,5 @@
 /**
- * `node dist/bench/soak.js [--minutes N]`: classic sends at full speed while retention deletes old segments, as in a
+ * `node dist/bench/soak.js [--minutes N] [--random-keys]`: classic sends at full speed while retention deletes old segments, as in a
  * group that has run for days. Prints the rate and the memory of the three brokers for each period.
  */
 import { parseArgs } from 'node:util';
@@ -14,7 +14,12 @@ const IN_FLIGHT = 256;
 const PERIOD_COUNT = 12;
 const COLUMN_WIDTH = 10;
 
-const { values } = parseArgs({ options: { minutes: { type: 'string', default: '60' } } });
+const { values } = parseArgs({
+  options: {
+    minutes: { type: 'string', default: '60' },
+    'random-keys': { type: 'boolean', default: false },
+  },
+});
 const periodMinutes = Number(values.minutes) / PERIOD_COUNT;
 if (!(periodMinutes > 0)) throw new Error(`--minutes ${values.minutes}: must be a number above 0`);
 
@@ -31,6 +36,7 @@ try {
     cluster.nodes.reduce((sum, { nodeId }) => sum + figure(cluster.pidOf(nodeId)), 0);
   const { remoting } = cluster.node(await cluster.leader());
   const sender = await ClassicSender.open([remoting], BENCH_TOPIC, BODY_SIZE_BYTES);
+  sender.hasRandomKeys = values['random-keys'];
   await waitFor('the first send', async () => ((await sender.tryOne()) === null ? true : null));
   printRow(
     'minute',
