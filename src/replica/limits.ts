@@ -32,7 +32,7 @@ export const APPLY_READ_SIZE_BYTES_MAX = 4 * MIB;
  */
 export const UNFLUSHED_ENTRIES_MAX = 4096;
 export const UNFLUSHED_SIZE_BYTES_MAX = 32 * MIB;
-export const UNFLUSHED_MS_MAX = 100;
+export const UNFLUSHED_MS_MAX = 500;
 
 /**
  * Entries read from disk for followers that are behind, all together: so much that a follower catches up

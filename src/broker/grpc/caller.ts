@@ -1,7 +1,6 @@
 /**
  * Who calls, from the metadata of a call. The client id is all that is required. `x-mq-language` is
- * free text (the Node client says HTTP) and the authorization header is not looked at: this release
- * authenticates nobody.
+ * free text (the Node client says HTTP). Signatures are checked in access/grpc-asker.ts.
  */
 import type { Metadata } from '@grpc/grpc-js';
 import { SCHEME_HEADER } from '../../io/grpc-server.ts';
