@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { MIB } from '../../src/base/sizes.ts';
 import { type LogIndex, PhysicalOffset } from '../../src/base/units.ts';
 import { decodeMessageRecord } from '../../src/protocol/message-record.ts';
+import { UNFLUSHED_MS_MAX } from '../../src/replica/limits.ts';
 import type { ProposeOutcome } from '../../src/replica/replica.ts';
 import { MemoryKvStore } from '../../src/store/derived/memory-kv-store.ts';
 import { assertSameLogs, dataEntries, nextOffset, storedOf } from './group-views.ts';
@@ -251,7 +252,7 @@ test('derived state is flushed soon after the last entry, without any further tr
   await group.createTopic();
   const leader = await group.leader();
   assert.ok(leader.replica.state.unflushedEntries > 0);
-  await group.pass(200);
+  await group.pass(UNFLUSHED_MS_MAX + 100);
   assert.equal(leader.replica.state.unflushedEntries, 0);
   await group.stopAll();
 });

@@ -1,9 +1,11 @@
 /** Verifying a replica on demand, beside its work: rot, another state, rows that rotted in the database. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KIB } from '../../src/base/sizes.ts';
 import type { NodeId } from '../../src/base/units.ts';
 import type { VerifyVerdict } from '../../src/protocol/verify-codec.ts';
+import { UNFLUSHED_MS_MAX } from '../../src/replica/limits.ts';
 import { VerifyStopped, verifyReplica } from '../../src/replica/verify/verify-run.ts';
 import { type ApplyRules, standardApplyRules } from '../../src/store/derived/apply-rules.ts';
 import { TABLE } from '../../src/store/derived/key-codec.ts';
@@ -81,6 +83,7 @@ test('a row that is another one than the log says is found by deriving it again'
   const group = await loadedGroup();
   const kv = group.kvs.get('n3' as NodeId);
   assert.ok(kv !== undefined);
+  await group.pass(UNFLUSHED_MS_MAX);
   await group.node('n3' as NodeId).replica.state.flushed();
   const [row] = kv.range(TABLE.topic, `${TABLE.topic}\xff`);
   assert.ok(row !== undefined);

@@ -324,6 +324,16 @@ const CUT_WITHOUT_SYNC: readonly Act[] = [
   { kind: 'powerCut', seed: 0 },
 ];
 
+/** Random runs do not always read what was compacted. */
+const READ_OF_COMPACTED: readonly Act[] = [
+  { kind: 'append', sizes: Array(20).fill(2_500) },
+  { kind: 'steps', count: 200 },
+  { kind: 'commit', share: 999 },
+  { kind: 'compact', share: 999 },
+  { kind: 'steps', count: 200 },
+  { kind: 'read', share: 0 },
+];
+
 const RUN_COUNT = 150;
 /** A planted bug is found by some run of so many. */
 const CANARY_RUN_COUNT = 600;
@@ -341,7 +351,7 @@ async function runs(count: number, rules: StoreRules): Promise<ReadonlyMap<strin
   };
   // Nobody reads how a planted bug was found.
   const endOnFailure = rules !== standardStoreRules;
-  const examples: [readonly Act[]][] = [[CUT_WITHOUT_SYNC]];
+  const examples: [readonly Act[]][] = [[CUT_WITHOUT_SYNC], [READ_OF_COMPACTED]];
   const options = { numRuns: count, examples, includeErrorInReport: true, endOnFailure };
   // With a random seed, the search for a planted bug could miss it.
   await fc.assert(fc.asyncProperty(acts, holds), endOnFailure ? { ...options, seed: 1 } : options);
