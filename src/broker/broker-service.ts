@@ -83,7 +83,7 @@ function behind(
 function answerStream(gateway: Pick<Gateway, 'answer'>, stream: InboundStream): void {
   const controller = new AbortController();
   const { signal } = controller;
-  // Each call that is no poll listens. Those end soon, so they are not cancelled one by one.
+  // All calls except polls share this signal: they end soon, so they are not cancelled one by one.
   setMaxListeners(0, signal);
   const polls = new InFlightMap<number, AbortController>();
   signal.addEventListener('abort', () => {

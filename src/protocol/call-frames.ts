@@ -3,7 +3,7 @@
  *
  *     | number u32 | size u32 | bytes | ...
  *
- * An empty call cancels the open call with its number. An empty reply says that the call could not be read.
+ * An empty call cancels the open poll with its number. An empty reply says that the call could not be read.
  */
 import { viewOf } from '../base/bytes.ts';
 import { CodecError } from './schema.ts';

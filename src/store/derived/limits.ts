@@ -43,7 +43,7 @@ export const JOURNAL_CACHE_MAX = 16;
 export const PROGRESS_CACHE_MAX = 16_384;
 /** Pairs of group and topic whose set of pulled queues is kept in memory. */
 export const PULLED_CACHE_MAX = 1_024;
-/** Pending changes that start a commit. More of them share each page that is written, but handing them over blocks for about 10 ms. */
+/** Pending changes that start a commit. More of them share each page that is written, but handing them over blocks the event loop longer. */
 export const AUTO_FLUSH_CHANGES = 16_384;
 /** A commit that found no room on the disk is tried again after this time. */
 export const NO_ROOM_RETRY_MS = 1_000;
