@@ -24,26 +24,26 @@ export class ByteBuilder {
   }
 
   u8(value: number): this {
-    const at = this.#extend(1);
+    const at = this.extend(1);
     this.bytes[at] = value;
     return this;
   }
 
   u32(value: number): this {
-    const at = this.#extend(4);
+    const at = this.extend(4);
     this.view.setUint32(at, value);
     return this;
   }
 
   u64(value: number): this {
-    const at = this.#extend(8);
+    const at = this.extend(8);
     writeU64(this.view, at, value);
     return this;
   }
 
   /** @param binary one character for each byte */
   binary(binary: string): this {
-    const at = this.#extend(binary.length);
+    const at = this.extend(binary.length);
     writeBinary(this.bytes, at, binary);
     return this;
   }
@@ -51,14 +51,14 @@ export class ByteBuilder {
   /** As UTF-8. */
   text(text: string): this {
     if (this.plainText(text)) return this;
-    const at = this.#extend(Buffer.byteLength(text));
+    const at = this.extend(Buffer.byteLength(text));
     this.bytes.write(text, at);
     return this;
   }
 
   /** Appends the text only if it is printable ASCII without quotes or backslashes, which no format escapes. */
   plainText(text: string): boolean {
-    const at = this.#extend(text.length);
+    const at = this.extend(text.length);
     const { bytes } = this;
     for (let i = 0; i < text.length; i++) {
       const code = text.charCodeAt(i);
@@ -76,14 +76,14 @@ export class ByteBuilder {
     if (value < 0 || (value | 0) !== value) return this.binary(String(value));
     let digitCount = 1;
     for (let rest = value; rest > 9; rest = (rest / 10) | 0) digitCount++;
-    const at = this.#extend(digitCount);
+    const at = this.extend(digitCount);
     for (let rest = value; digitCount > 0; rest = (rest / 10) | 0)
       this.bytes[at + --digitCount] = ZERO + (rest % 10);
     return this;
   }
 
   append(bytes: Uint8Array): this {
-    const at = this.#extend(bytes.length);
+    const at = this.extend(bytes.length);
     this.bytes.set(bytes, at);
     return this;
   }
@@ -97,7 +97,7 @@ export class ByteBuilder {
   }
 
   copy(source: DataView, from: number, sizeBytes: number): this {
-    const at = this.#extend(sizeBytes);
+    const at = this.extend(sizeBytes);
     copyShort(source, from, this.view, at, sizeBytes);
     return this;
   }
@@ -107,8 +107,8 @@ export class ByteBuilder {
     return this.bytes.toString('latin1', 0, this.length);
   }
 
-  /** @returns where the new bytes begin */
-  #extend(sizeBytes: number): number {
+  /** Adds bytes that the caller fills. @returns where they begin */
+  extend(sizeBytes: number): number {
     const at = this.length;
     this.length = at + sizeBytes;
     if (this.length > this.bytes.length) this.#grow();

@@ -39,6 +39,8 @@ export interface BrokerGateway {
     /** This node is drained or stopping: it serves, and clients should go elsewhere. */
     isLeaving(): boolean;
     hasLeader(): boolean;
+    /** Whether sends may arrive as `sendDrafts`. A gateway that must see each message leaves it out. */
+    takesDrafts?: (() => boolean) | undefined;
   };
   /** A topic that a client asks for and this group does not have: it comes into being in one group of the cluster. */
   makeTopic(topic: string, queueCount: number, context: CallContext): Promise<void>;

@@ -53,9 +53,11 @@ import { LiteTopics } from './lite/lite-topics.ts';
 import { traceHandlers } from './message-trace/message-tracer.ts';
 import { metadataHandlers } from './metadata/handlers.ts';
 import { Metadata } from './metadata/metadata.ts';
+import { Claims } from './produce/claims.ts';
 import { produceHandlers } from './produce/handlers.ts';
 import { QueueAppender } from './produce/queue-appender.ts';
 import { ReplyTakers, replyHandlers } from './produce/reply-takers.ts';
+import { SendDrafts } from './produce/send-drafts.ts';
 import { SendMessage } from './produce/send-message.ts';
 import { Proposer } from './proposer.ts';
 import { withQuotas } from './quotas/handlers.ts';
@@ -212,9 +214,10 @@ class LocalBroker implements Broker {
     this.#keeper = new InvisibilityRenewer(consuming);
     const [carrier, purger] = [new HoldCarrier(shared), new TopicPurger(shared)];
     this.#retention = new Retention({ ...shared, carrier, purger, ...retentionOf(options) });
-    const send = new SendMessage(consuming);
+    const claims = new Claims();
+    const send = new SendMessage(consuming, claims);
     this.#handlers = withQuotas(shared, {
-      ...produceHandlers(send, this.#lite),
+      ...produceHandlers(send, new SendDrafts(consuming, claims), this.#lite),
       ...holdHandlers(shared),
       ...transactionHandlers({ ...shared, producers: this.producers }),
       ...consumeHandlers({

@@ -89,6 +89,7 @@ export function isPoll({ kind }: BrokerRequest): boolean {
 
 const SMALL_WRITES: ReadonlySet<BrokerRequest['kind']> = new Set([
   'sendEach',
+  'sendDrafts',
   'ack',
   'changeInvisible',
   'offsetPut',

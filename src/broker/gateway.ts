@@ -87,7 +87,7 @@ type TryResult =
   | { readonly kind: 'noLeader' };
 
 const NEW_CALL = { hops: 0, retried: false } as const;
-/** The feature level of `sendEach`. */
+/** The feature level of `sendEach` and `sendDrafts`. */
 const JOINT_LEVEL = 2;
 
 class GroupGateway implements Gateway {
@@ -140,6 +140,7 @@ class GroupGateway implements Gateway {
       ],
       isLeaving: () => this.#isStopping || replica.state.admin.drained.includes(this.#nodeId),
       hasLeader: () => replica.leader() !== null,
+      takesDrafts: () => replica.state.featureLevel >= JOINT_LEVEL,
     };
   }
 

@@ -151,5 +151,5 @@ export class JointCalls<Request extends BrokerRequest> {
 }
 
 /** One caller cannot cancel a call that serves several. Each joint call in progress listens to it. */
-const NEVER = new AbortController().signal;
+export const NEVER = new AbortController().signal;
 setMaxListeners(0, NEVER);

@@ -237,11 +237,11 @@ export const HOLDS = {
 
 /** How a leader recognises what is sent again. What goes beyond is stored as a new message. */
 export const RECENT_SENDS = {
-  /** Messages of a leadership: the de-duplication window has a million. 28 bytes each, as they come. */
+  /** Messages whose id was sent again: the de-duplication window has a million. 28 bytes each, as they come. */
   indexedMax: 2 ** 20,
-  /** Ids from before the leadership that need no second look into the log. */
+  /** Repeated ids that need no second look into the log. */
   loadedIdsMax: 65_536,
-  /** Messages with one id from before the leadership. */
+  /** Messages with one id that are indexed at once. */
   sameIdMax: 4_096,
   /** Bodies read for one id. */
   loadSizeBytesMax: 64 * MIB,

@@ -1,7 +1,9 @@
 /** Records of one proposal, each written where it will be proposed from. */
 import { viewOf } from '../base/bytes.ts';
+import { type DraftPlace, placedSizeOf, writePlacedDraft } from '../protocol/message-draft.ts';
 import {
   MESSAGE_OVERHEAD_BYTES,
+  type MessageLayout,
   recordFormOf,
   type StoredMessage,
   writeMessageRecord,
@@ -45,6 +47,15 @@ export class RecordBatch {
     writeMessageRecord(this.#bytes, this.#view, this.#at, message, form);
     this.#messageRecordAt.push(this.#at);
     this.#at += form.sizeBytes;
+    this.#count++;
+  }
+
+  addDraft(drafts: DataView, draft: MessageLayout, place: DraftPlace): void {
+    const sizeBytes = placedSizeOf(draft, place.storeHost);
+    this.#reserve(sizeBytes);
+    writePlacedDraft({ bytes: this.#bytes, view: this.#view }, this.#at, drafts, draft, place);
+    this.#messageRecordAt.push(this.#at);
+    this.#at += sizeBytes;
     this.#count++;
   }
 

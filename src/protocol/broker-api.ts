@@ -77,6 +77,7 @@ export type {
 } from './requests/metadata.ts';
 export type {
   Send,
+  SendDraftsRequest,
   SendOutcome,
   SendReceipt,
   SendRequest,

@@ -13,7 +13,7 @@ export interface HostAddress {
 export const IPV4_SIZE_BYTES = 4;
 export const IPV6_SIZE_BYTES = 16;
 const IPV6_WORD_COUNT = 8;
-const PORT_MAX = 0xffff;
+export const PORT_MAX = 0xffff;
 const DIGIT_ZERO = 0x30;
 const IPV4_DIGITS_MAX = 3;
 

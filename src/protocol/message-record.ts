@@ -343,7 +343,7 @@ export function verifyBody(bytes: Uint8Array, view: DataView, layout: MessageLay
 }
 
 /** 31 bits: Java keeps the checksum in a signed int and RocketMQ drops the sign. */
-function bodyCrcOf(body: Uint8Array): number {
+export function bodyCrcOf(body: Uint8Array): number {
   return crc32(body) & 0x7fffffff;
 }
 
@@ -354,7 +354,7 @@ function assertWithinLimits(topicBytes: number, propertiesBytes: number, bodyByt
   assert(bodyBytes <= limits.bodySizeBytesMax, 'a body fits in a record');
 }
 
-function hostOf(text: string): HostAddress {
+export function hostOf(text: string): HostAddress {
   const host = knownHostAddress(text);
   if (host === null) fail('a host is ip:port', { text });
   return host;
@@ -372,7 +372,7 @@ function hostSizeBytes(ipv6Bit: number): number {
 }
 
 /** @returns one past the host. */
-function writeHost(view: DataView, at: number, { ip, port }: HostAddress): number {
+export function writeHost(view: DataView, at: number, { ip, port }: HostAddress): number {
   for (let i = 0; i < ip.length; i++) view.setUint8(at + i, ip[i]!); // below the length
   view.setUint32(at + ip.length, port);
   return at + ip.length + PORT_SIZE_BYTES;

@@ -3,6 +3,7 @@
  * H20). What the checks let through must leave a group that decides, keeps what it acknowledged, and never
  * sees a removed id again.
  */
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { FatalError } from '../../src/base/errors.ts';
 import { Prng } from '../../src/base/prng.ts';
@@ -18,6 +19,7 @@ import { ALLOWANCES } from '../../src/protocol/admin-plan.ts';
 import { isJoint } from '../../src/raft/membership.ts';
 import { assertSameLogs, nextOffset } from '../replica/group-views.ts';
 import { messageProposal } from '../replica/replica-group.ts';
+import { firstPlaceOf } from '../store/first-place.ts';
 import { AdminGroup, addressOf, n } from './admin-group.ts';
 
 const NODE_COUNT = 8;
@@ -115,7 +117,8 @@ class Run {
     for (const nodeId of this.#gone) {
       ok(removed.includes(nodeId), `${nodeId} ended, and nobody has removed it`);
     }
-    for (const id of this.#acknowledged) ok(state.firstOutcome('t', id) !== null, `${id} is there`);
+    for (const id of this.#acknowledged)
+      ok(firstPlaceOf(state, 't', id) !== null, `${id} is there`);
     const digests = this.#runningMembers().map(({ replica }) => replica.state.digest());
     equal(new Set(digests).size, 1);
     await this.#admins.stopAll();

@@ -9,6 +9,7 @@ import fc from 'fast-check';
 import type { DeliveredMessage } from '../../src/broker/broker-api.ts';
 import { LeadershipLost } from '../../src/broker/leadership-lost.ts';
 import { extent } from '../extent.ts';
+import { firstPlaceOf } from '../store/first-place.ts';
 import { type Fixture, GROUP, openBroker, TOPIC } from './broker-fixture.ts';
 
 const INVISIBLE_MS = 5_000;
@@ -172,7 +173,7 @@ class Everybody {
     const topic = `%DLQ%${GROUP}`;
     return [...this.sent.values()]
       .flat()
-      .filter((id) => state.topic(topic) !== null && state.placeOfId(topic, id) !== null);
+      .filter((id) => state.topic(topic) !== null && firstPlaceOf(state, topic, id) !== null);
   }
 
   async ack(message: DeliveredMessage | undefined): Promise<void> {
@@ -217,7 +218,7 @@ class Everybody {
   }
 
   #isDeadLetter(id: string): boolean {
-    return this.#fixture.replica.state.placeOfId(`%DLQ%${GROUP}`, id) !== null;
+    return firstPlaceOf(this.#fixture.replica.state, `%DLQ%${GROUP}`, id) !== null;
   }
 }
 

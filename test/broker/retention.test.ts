@@ -13,6 +13,7 @@ import {
 import { ENTRY_HEADER_SIZE_BYTES } from '../../src/raft/entry.ts';
 import { type Command, encodeCommandRecord } from '../../src/store/tables/commands.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
+import { firstPlaceOf } from '../store/first-place.ts';
 import { GROUP, outgoing, receiveRequest, TOPIC } from './broker-fixture.ts';
 import { MemoryReplica } from './memory-replica.ts';
 
@@ -276,6 +277,6 @@ test('a message that waits longer than messages are kept is carried forward, and
   assert.equal(stage.segments.length, count, 'nothing is carried before it is old again');
   await stage.clock.advanceSettling(6 * HOUR_MS);
   assert.equal(stage.queuedCount, 1);
-  assert.equal(state.firstOutcome(TOPIC, 'kept')?.queueOffset, 0);
+  assert.equal(firstPlaceOf(state, TOPIC, 'kept')?.queueOffset, 0);
   stage.broker.close();
 });

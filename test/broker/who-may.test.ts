@@ -96,7 +96,13 @@ type Rows = ReadonlyMap<string, string>;
 /** Has every field by which a request says what it needs. */
 const ABOUT = {
   ...{ topic: TOPIC, group: GROUP, messages: [{ topic: TOPIC }] },
-  ...{ sends: [{ messages: [{ topic: TOPIC }] }], copy: null, copyTo: null, wanted: null },
+  ...{
+    topics: [TOPIC],
+    sends: [{ messages: [{ topic: TOPIC }] }],
+    copy: null,
+    copyTo: null,
+    wanted: null,
+  },
 };
 
 async function declared(

@@ -145,6 +145,7 @@ export class MemoryGateway implements BrokerGateway {
       case 'deadLetterReplay':
       case 'groupDescribe':
       case 'sendEach':
+      case 'sendDrafts':
       case 'recall':
       case 'transactionEnd':
       case 'transactionProducers':

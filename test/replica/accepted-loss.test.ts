@@ -1,4 +1,5 @@
 /** A group goes on behind a loss: replicas on the directory that goes on, and on new ones that join it. */
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../src/base/prng.ts';
@@ -13,6 +14,7 @@ import {
 import { deriveAcceptedLoss } from '../../src/store/recover/loss-derivation.ts';
 import { writeStagedSnapshot } from '../../src/store/recover/loss-files.ts';
 import { MemoryDisk } from '../memory/memory-disk.ts';
+import { firstPlaceOf } from '../store/first-place.ts';
 import {
   aBusyLog,
   aWorld,
@@ -84,8 +86,8 @@ for (const place of ['first', 'last'] as const) {
     const before = await stateOf(log.chain.entries);
     let knownCount = 0;
     for (const [id, { topic, index }] of log.messages) {
-      const first = index === damagedIndex ? null : before.firstOutcome(topic, id);
-      deepEqual(n1.replica.state.firstOutcome(topic, id), first, id);
+      const first = index === damagedIndex ? null : firstPlaceOf(before, topic, id);
+      deepEqual(firstPlaceOf(n1.replica.state, topic, id), first, id);
       if (first !== null) knownCount += 1;
     }
     ok(knownCount > 30, `${knownCount} ids are known`);

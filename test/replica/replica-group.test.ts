@@ -6,6 +6,7 @@ import { decodeMessageRecord } from '../../src/protocol/message-record.ts';
 import { UNFLUSHED_MS_MAX } from '../../src/replica/limits.ts';
 import type { ProposeOutcome } from '../../src/replica/replica.ts';
 import { MemoryKvStore } from '../../src/store/derived/memory-kv-store.ts';
+import { firstPlaceOf } from '../store/first-place.ts';
 import { assertSameLogs, dataEntries, nextOffset, storedOf } from './group-views.ts';
 import { messageProposal, ReplicaGroup, topicProposal } from './replica-group.ts';
 
@@ -18,7 +19,7 @@ test('a proposal is applied on the leader first, then everywhere', async () => {
   assert.deepEqual(
     stored.map(({ topic, queueOffset }) => [
       queueOffset,
-      leader.replica.state.firstOutcome(topic, `m-0-${queueOffset}`)?.queueOffset,
+      firstPlaceOf(leader.replica.state, topic, `m-0-${queueOffset}`)?.queueOffset,
     ]),
     [
       [0, 0],

@@ -53,8 +53,6 @@ export class ModelTopic {
   readonly messages: ModelMessage[] = [];
   /** By `group/queue`. */
   readonly progress = new Map<string, ModelProgress>();
-  /** The message that stands for an id. */
-  readonly first = new Map<string, ModelMessage>();
   readonly holds = new HoldsModel();
   readonly lite = new LiteModel();
   /** Messages before this physical offset have left their queues. */

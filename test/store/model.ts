@@ -61,10 +61,6 @@ export class Model {
     this.windowHead = Math.max(this.windowHead, tooOld, place + 1 - this.#bounds.countMax);
     const stored = { message, physicalOffset, storeTimestampMs, place };
     topic.messages.push(stored);
-    const first = topic.first.get(message.messageId);
-    if (first === undefined || first.place < this.windowHead) {
-      topic.first.set(message.messageId, stored);
-    }
   }
 
   #pulling(command: PullingCommand): unknown {

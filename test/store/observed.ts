@@ -1,4 +1,5 @@
 /** What callers can see of derived state, and what they should see by the plain model of it. */
+
 import { QueueOffset } from '../../src/base/units.ts';
 import { javaHashCode } from '../../src/protocol/java-hash.ts';
 import { quotaId } from '../../src/protocol/quota.ts';
@@ -6,6 +7,7 @@ import type { DerivedState } from '../../src/store/derived/derived-state.ts';
 import { replays } from '../../src/store/tables/dead-letters/replay-table.ts';
 import { observedAccess } from './access-model.ts';
 import { messageRecord } from './command-log.ts';
+import { firstPlaceOf } from './first-place.ts';
 import { observedDue, observedDueOfModel, observedHolds } from './holds-model.ts';
 import { LiteModel, observedLite } from './lite-model.ts';
 import type { Model } from './model.ts';
@@ -50,7 +52,7 @@ export function observedOf(state: DerivedState, words: Vocabulary): unknown {
     lite: words.topics.map((topic) => observedLite(state, topic)),
     due: observedDue(state),
     access: observedAccess(state),
-    outcomes: words.topics.map((topic) => words.ids.map((id) => state.firstOutcome(topic, id))),
+    outcomes: words.topics.map((topic) => words.ids.map((id) => firstPlaceOf(state, topic, id))),
     found: words.topics.map((topic) =>
       [...words.ids, ...words.keys].map((key) => [
         state.findByKey(topic, key, 3),
@@ -93,11 +95,14 @@ export function observedOfModel(model: Model, words: Vocabulary): unknown {
     access: model.access.observed(),
     outcomes: words.topics.map((name) =>
       words.ids.map((id) => {
-        const first = model.topics.get(name)?.first.get(id);
-        if (first === undefined || first.place < model.windowHead) return null;
-        const { message, physicalOffset, storeTimestampMs } = first;
-        const { queueId, queueOffset } = message;
-        return { queueId, queueOffset, physicalOffset, storeTimestampMs };
+        const first = model.topics
+          .get(name)
+          ?.messages.find(
+            ({ message, place }) => message.messageId === id && place >= model.windowHead,
+          );
+        if (first === undefined) return null;
+        const { queueId, queueOffset } = first.message;
+        return { queueId, queueOffset, physicalOffset: first.physicalOffset };
       }),
     ),
     found: words.topics.map((name) =>

@@ -80,7 +80,7 @@ export class MessageSpans {
           throw error;
         }
       },
-      local: gateway.local,
+      local: { ...gateway.local, takesDrafts: undefined },
       makeTopic: (...asked) => gateway.makeTopic(...asked),
       elsewhere: (topic) => gateway.elsewhere(topic),
     };

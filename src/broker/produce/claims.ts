@@ -1,4 +1,7 @@
 /** The messages that are being proposed. A retry waits for the outcome of the first attempt instead of racing it. */
+import type { ByteSpan } from '../../protocol/message-index-fields.ts';
+import { keyHash } from '../../store/derived/key-hash.ts';
+import { type IndexTerms, idTermOf } from '../../store/tables/messages/index-terms.ts';
 import type { Attempt } from './recent-sends.ts';
 
 /** A new map after so many releases keeps its tables in V8's young generation (base/in-flight-map.ts). */
@@ -14,13 +17,22 @@ interface Claim {
 /** By topic, then by sender. */
 type SharedId = Map<string, Map<string, Promise<void>>>;
 
+export function idHashOf({ encoded, idSizeBytes }: IndexTerms): number {
+  return keyHash(encoded.view, idSizeBytes);
+}
+
 export class Claims {
+  /** By the hash of the id, so such a claim also holds up other senders and topics. */
+  #drafts = new Map<number, Promise<void>>();
   /** By message id. Nearly every id has one claim. */
   #claims = new Map<string, Claim | SharedId>();
   #releasedCount = 0;
 
-  /** The claim of the same sender on the same id. */
+  /** The claim of the same sender on the same id, or that of a draft which may have the id. */
   get({ message: { topic, messageId }, who }: Attempt): Promise<void> | undefined {
+    const draft =
+      this.#drafts.size === 0 ? undefined : this.#drafts.get(idHashOf(idTermOf(messageId)));
+    if (draft !== undefined) return draft;
     const claim = this.#claims.get(messageId);
     if (claim instanceof Map) return claim.get(topic)?.get(who);
     return claim?.topic === topic && claim.who === who ? claim.settled : undefined;
@@ -38,6 +50,20 @@ export class Claims {
     if (known === undefined) this.#claims.set(messageId, claim);
     else if (known instanceof Map) share(known, claim);
     else this.#claims.set(messageId, share(share(new Map(), known), claim));
+  }
+
+  /** @param id where the id lies in the bytes; it is ASCII @returns false if somebody may have claimed it */
+  tryAddDraft(idHash: number, bytes: Buffer, id: ByteSpan, settled: Promise<void>): boolean {
+    if (this.#drafts.has(idHash)) return false;
+    if (this.#claims.size > 0 && this.#claims.has(bytes.toString('latin1', id.from, id.to)))
+      return false;
+    this.#drafts.set(idHash, settled);
+    return true;
+  }
+
+  releaseDrafts(idHashes: readonly number[]): void {
+    if (idHashes.length === this.#drafts.size) this.#drafts = new Map();
+    else for (const idHash of idHashes) this.#drafts.delete(idHash);
   }
 
   release({ message: { topic, messageId }, who }: Attempt): void {

@@ -2,12 +2,14 @@
 import { isAboutState } from '../fresh-answer.ts';
 import { changed, decided, type Handlers } from '../handlers.ts';
 import type { LiteTopics } from '../lite/lite-topics.ts';
+import type { SendDrafts } from './send-drafts.ts';
 import type { SendMessage } from './send-message.ts';
 
 export function produceHandlers(
   service: SendMessage,
+  drafts: SendDrafts,
   lite: LiteTopics,
-): Handlers<'send' | 'sendEach' | 'liteSync' | 'liteLost'> {
+): Handlers<'send' | 'sendEach' | 'sendDrafts' | 'liteSync' | 'liteLost'> {
   return {
     send: decided(async (request) => ({ kind: 'sent', receipts: await service.send(request) })),
     sendEach: {
@@ -15,6 +17,10 @@ export function produceHandlers(
       isOnlyRead: ({ outcomes }) =>
         outcomes.some(({ failure }) => failure !== undefined && isAboutState(failure)),
     },
+    sendDrafts: decided(async (request) => ({
+      kind: 'draftsSent',
+      receipts: await drafts.send(request),
+    })),
     liteSync: changed(
       async (request) => ({ kind: 'liteSynced', hasChanged: await lite.sync(request) }),
       ({ hasChanged }) => hasChanged,

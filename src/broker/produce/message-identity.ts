@@ -19,7 +19,7 @@ import type { OutgoingMessage } from '../broker-api.ts';
 import { propertiesOf } from '../message-contents.ts';
 
 /** 66 bits: no two clients of a group have the same by accident. */
-const SENDER_LENGTH = 11;
+export const SENDER_LENGTH = 11;
 /** Enough to tell most bodies apart. */
 const PRINTED_BODY_SIZE_BYTES = 1024;
 const FNV_PRIME = 0x0100_0193;

@@ -11,7 +11,8 @@
 import { assert } from '../../base/assert.ts';
 import { InFlightMap } from '../../base/in-flight-map.ts';
 import { advance, type QueueOffset, type Term } from '../../base/units.ts';
-import type { StoredMessage } from '../../protocol/message-record.ts';
+import type { HostAddress } from '../../protocol/host-address.ts';
+import type { MessageLayout, StoredMessage } from '../../protocol/message-record.ts';
 import type { DerivedState, RecordResult } from '../../store/derived/derived-state.ts';
 import { BrokerError } from '../broker-api.ts';
 import { GroupCommitQueue } from '../group-commit-queue.ts';
@@ -28,11 +29,19 @@ export interface QueuePlace {
   readonly storeTimestampMs: number;
 }
 
+export interface Drafts {
+  readonly view: DataView;
+  readonly layouts: readonly MessageLayout[];
+  readonly storeHost: HostAddress;
+}
+
 /** Messages for one queue, some as records already, and commands that must be applied with them. */
 export interface AppendJob {
   /** The leadership in which it was decided that these messages are new. */
   readonly term: Term;
   readonly messages: readonly ((place: QueuePlace) => StoredMessage | Uint8Array)[];
+  /** They follow the messages. */
+  readonly drafts?: Drafts;
   readonly commands: readonly EncodedRecord[];
   readonly sizeBytes: number;
 }
@@ -190,6 +199,18 @@ export class QueueAppender {
         else records.addMessage(message);
         nextOffset = advance(nextOffset, 1);
       }
+      if (job.drafts !== undefined) {
+        const { view, layouts, storeHost } = job.drafts;
+        for (const layout of layouts) {
+          records.addDraft(view, layout, {
+            queueId,
+            queueOffset: nextOffset,
+            storeTimestampMs,
+            storeHost,
+          });
+          nextOffset = advance(nextOffset, 1);
+        }
+      }
       for (const command of job.commands) records.add(command);
     }
     return { records, nextOffset, storeTimestampMs };
@@ -206,7 +227,8 @@ export class QueueAppender {
 function split(jobs: readonly AppendJob[], results: readonly RecordResult[]): readonly Appended[] {
   let at = 0;
   return jobs.map((job) => {
-    const stored = results.slice(at, at + job.messages.length).map((result) => {
+    const messageCount = job.messages.length + (job.drafts?.layouts.length ?? 0);
+    const stored = results.slice(at, at + messageCount).map((result) => {
       assert(result.kind === 'messageStored', 'a message record stores a message');
       return result;
     });

@@ -1,18 +1,21 @@
 /**
  * Tells a message that is sent again from another one with the same id. The log says it: what may be
- * the same message is read and compared. An index of what this leadership has stored finds it, so that
- * a thousand producers with equal ids do not read each other's messages; what was stored before is
- * indexed id by id, when it is asked for.
+ * the same message is read and compared. Once an id is sent a second time, its messages are indexed by
+ * sender and contents, so that a thousand producers with equal ids do not read each other's messages.
  *
  * Whatever cannot be read any more, or is one of too many, is taken for another message: a message is
  * stored twice rather than not at all.
  */
 import { CorruptionError } from '../../base/errors.ts';
-import type { PhysicalOffset, Term } from '../../base/units.ts';
+import type { PhysicalOffset } from '../../base/units.ts';
 import { messageIdOf, type StoredMessage } from '../../protocol/message-record.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type { DerivedState } from '../../store/derived/derived-state.ts';
+import type {
+  DerivedState,
+  MessagePlace as QueuedPlace,
+} from '../../store/derived/derived-state.ts';
 import { LruCache } from '../../store/derived/lru-cache.ts';
+import { idTermOf } from '../../store/tables/messages/index-terms.ts';
 import type { OutgoingMessage } from '../broker-api.ts';
 import { readMessageAt } from '../consume/message-reader.ts';
 import { heldPlaceOf, isHeld } from '../holds/hold-records.ts';
@@ -28,10 +31,7 @@ import {
 import { PlaceIndex } from './place-index.ts';
 
 /** Where a message is. */
-export interface MessagePlace {
-  readonly queueId: number;
-  readonly queueOffset: StoredMessage['queueOffset'];
-  readonly physicalOffset: PhysicalOffset;
+export interface MessagePlace extends QueuedPlace {
   /** Of a message that is held: it is in no queue. */
   readonly recallHandle?: string;
 }
@@ -42,20 +42,24 @@ export class Attempt {
   readonly sender: string | null;
   /** The sender, or what stands for it. */
   readonly who: string;
-  readonly print: number;
   /** Another message of the window has its id, or the same one. */
   isIdKnown = false;
   /** Its first attempt had success. */
   first: MessagePlace | null = null;
   /** There are other messages here. */
   others: Set<PhysicalOffset> | null = null;
+  #print: number | null = null;
   #identity: MessageIdentity | null = null;
 
   constructor(message: OutgoingMessage, sender: string | null) {
     this.message = message;
     this.sender = sender;
     this.who = sender ?? originOf(message);
-    this.print = printOf(message, this.who);
+  }
+
+  get print(): number {
+    this.#print ??= printOf(this.message, this.who);
+    return this.#print;
   }
 
   get idKey(): string {
@@ -69,60 +73,34 @@ export class Attempt {
   }
 }
 
-/** What one leadership knows; nothing of it holds in the next one. */
-interface Knowledge {
-  readonly term: Term;
-  /** Messages from here on were appended in this leadership, and are in the index. */
-  readonly beginsAt: PhysicalOffset;
-  readonly places: PlaceIndex;
-  /** Ids whose earlier messages are in the index too, or, with a promise, will be. */
-  readonly loaded: LruCache<string, Promise<void> | null>;
-}
-
 export class RecentSends {
   readonly #replica: Replica;
-  #knowledge: Knowledge | null = null;
+  readonly #places = new PlaceIndex(LIMITS.indexedMax);
+  /** By id: its newest message that is in the index, or the reading of more. */
+  readonly #indexed = new LruCache<string, PhysicalOffset | Promise<void>>(LIMITS.loadedIdsMax);
 
   constructor(replica: Replica) {
     this.#replica = replica;
   }
 
-  /** Before the first append of a leadership, and before each question. */
-  enter(term: Term): void {
-    if (this.#knowledge?.term === term) return;
-    this.#knowledge = {
-      term,
-      beginsAt: this.#replica.status().endOffset,
-      places: new PlaceIndex(LIMITS.indexedMax),
-      loaded: new LruCache(LIMITS.loadedIdsMax),
-    };
-  }
-
   /** @returns null: `first` holds in this turn; else what to wait for, and to ask again after */
   find(attempt: Attempt): Promise<void> | null {
-    const { state } = this.#replica;
-    const knowledge = this.#knowledge;
-    if (attempt.first !== null || knowledge === null) return null;
+    if (attempt.first !== null) return null;
     const { topic, messageId } = attempt.message;
-    const known = state.placeOfId(topic, messageId);
-    attempt.isIdKnown = known !== null && known >= state.dedupWindowStart;
-    if (known === null) return null;
-    if (known < knowledge.beginsAt) {
-      const loading = knowledge.loaded.get(attempt.idKey);
-      if (loading === undefined) return this.#load(knowledge, attempt);
-      if (loading !== null) return loading;
-    }
-    const places = this.#placesOf(knowledge, attempt);
+    const [newest] = this.#replica.state.placesOfId(topic, idTermOf(messageId), 1);
+    attempt.isIdKnown = newest !== undefined;
+    if (newest === undefined) return null;
+    const indexedUpTo = this.#indexed.get(attempt.idKey) ?? -1;
+    if (typeof indexedUpTo !== 'number') return indexedUpTo;
+    if (indexedUpTo < newest.physicalOffset)
+      return this.#load(attempt, indexedUpTo, newest.physicalOffset);
+    const places = this.#placesOf(attempt);
     return places.length === 0 ? null : this.#compare(attempt, places);
   }
 
-  /** It was stored: the next one with its id may be a repeat. */
-  add(attempt: Attempt, { physicalOffset }: MessagePlace): void {
-    this.#knowledge?.places.add(attempt.print, physicalOffset);
-  }
-
   /** That may hold the message, oldest first. */
-  #placesOf({ places }: Knowledge, attempt: Attempt): readonly PhysicalOffset[] {
+  #placesOf(attempt: Attempt): readonly PhysicalOffset[] {
+    const places = this.#places;
     const { message, others, print, sender } = attempt;
     const { dedupWindowStart } = this.#replica.state;
     const found = new Set(places.find(print, LIMITS.comparedMax));
@@ -150,26 +128,24 @@ export class RecentSends {
     }
   }
 
-  /** Indexes the messages with the id that were stored before this leadership. */
-  #load({ beginsAt, loaded, places }: Knowledge, { idKey, message }: Attempt): Promise<void> {
-    const { state } = this.#replica;
-    const earlier = state
-      .findByKey(message.topic, message.messageId, LIMITS.sameIdMax)
-      .filter((place) => place >= state.dedupWindowStart && place < beginsAt);
-    const loading = this.#index(places, earlier).then(() => loaded.set(idKey, null));
-    loaded.set(idKey, loading);
+  /** Indexes the messages with the id that lie after the offset. */
+  #load({ idKey, message }: Attempt, after: number, newest: PhysicalOffset): Promise<void> {
+    const id = idTermOf(message.messageId);
+    const newer = this.#replica.state.placesOfId(message.topic, id, LIMITS.sameIdMax, after);
+    const loading = this.#index(newer).then(() => this.#indexed.set(idKey, newest));
+    this.#indexed.set(idKey, loading);
     return loading;
   }
 
-  async #index(places: PlaceIndex, earlier: readonly PhysicalOffset[]): Promise<void> {
+  async #index(messages: readonly MessagePlace[]): Promise<void> {
     let sizeBytes = 0;
-    for (const place of earlier) {
+    for (const { physicalOffset: place } of messages) {
       if (sizeBytes > LIMITS.loadSizeBytesMax) return;
       const stored = await this.#read(place);
       const identity = stored === null ? null : identityOfStored(stored);
       if (identity === null) continue;
       sizeBytes += identity.body.length;
-      places.add(printOf(identity, identity.sender ?? identity.origin), place);
+      this.#places.add(printOf(identity, identity.sender ?? identity.origin), place);
     }
   }
 

@@ -35,7 +35,7 @@ import { commandRecord, type EncodedRecord, type Proposer } from '../proposer.ts
 import { roughSizeOf } from '../record-batch.ts';
 import type { RoomGate } from '../room-gate.ts';
 import type { TransactionSettings } from '../transactions/transaction-limits.ts';
-import { Claims } from './claims.ts';
+import type { Claims } from './claims.ts';
 import { type JointAppend, JointAppends } from './joint-appends.ts';
 import { isSameMessage, senderOf } from './message-identity.ts';
 import { checkType, messageTypeOf } from './message-type.ts';
@@ -67,10 +67,11 @@ export class SendMessage {
   readonly #options: SendMessageOptions;
   readonly #recent: RecentSends;
   readonly #senders = new LruCache<string, string>(RECENT_SENDS.sendersMax);
-  readonly #claims = new Claims();
+  readonly #claims: Claims;
   #nextQueue = 0;
 
-  constructor(options: SendMessageOptions) {
+  constructor(options: SendMessageOptions, claims: Claims) {
+    this.#claims = claims;
     this.#options = options;
     this.#recent = new RecentSends(options.replica);
   }
@@ -164,7 +165,6 @@ export class SendMessage {
     const type = messageTypeOf(message);
     if (type !== MESSAGE_TYPES.normal) return false;
     const term = proposer.requireTerm();
-    this.#recent.enter(term);
     const attempt = new Attempt(message, this.#senderOf(request));
     const claim = this.#claims.get(attempt);
     if (claim !== undefined || this.#recent.find(attempt) !== null) return false;
@@ -194,7 +194,6 @@ export class SendMessage {
       let next = 0;
       for (const { at, attempt } of sends) {
         const place = stored[next++]!; // one for each
-        this.#recent.add(attempt, place);
         const receipts = [receiptOf(attempt.message.messageId, place, false)];
         outcomes[at] = { receipts, message: '' };
       }
@@ -227,7 +226,6 @@ export class SendMessage {
   /** Whether each message was stored before; with nothing to wait for, it is known in this turn. */
   #look(attempts: readonly Attempt[]): Look {
     const term = this.#options.proposer.requireTerm();
-    this.#recent.enter(term);
     const waits: Promise<void>[] = [];
     const [first] = attempts;
     if (first !== undefined) waits.push(...this.#beginningsOf(first.message));
@@ -294,13 +292,9 @@ export class SendMessage {
     for (const attempt of attempts) this.#claims.add(attempt, settled);
     try {
       const { stored, others } = await appending;
-      const places =
-        delayed.size === 0
-          ? stored
-          : placesOf(attempts, stored, placesOfDelayed(state, delayed, others));
-      // In the turn in which the claims end: whoever asks finds one or the other.
-      for (const [at, attempt] of attempts.entries()) this.#recent.add(attempt, places[at]!);
-      return places;
+      return delayed.size === 0
+        ? stored
+        : placesOf(attempts, stored, placesOfDelayed(state, delayed, others));
     } finally {
       for (const attempt of attempts) this.#claims.release(attempt);
     }

@@ -44,9 +44,8 @@ export function checkSend(request: Send): string {
     );
   }
   if (request.messages.length > 1) checkOneQueue(request, first);
-  if (first.liteTopic === undefined && isLiteHome(first.topic)) throw isOfLiteTopics(first.topic);
-  if (first.topic !== lastValidTopic) checkTopicName(first.topic);
-  lastValidTopic = first.topic;
+  if (first.liteTopic === undefined) checkPlainTopic(first.topic);
+  else checkTopic(first.topic);
   let sizeBytes = 0;
   for (const message of request.messages) {
     checkMessage(message);
@@ -59,6 +58,17 @@ export function checkSend(request: Send): string {
     );
   }
   return first.topic;
+}
+
+/** The topic of a message without a lite topic. @throws BrokerError */
+export function checkPlainTopic(topic: string): void {
+  if (isLiteHome(topic)) throw isOfLiteTopics(topic);
+  checkTopic(topic);
+}
+
+function checkTopic(topic: string): void {
+  if (topic !== lastValidTopic) checkTopicName(topic);
+  lastValidTopic = topic;
 }
 
 function checkOneQueue(request: Send, first: OutgoingMessage): void {

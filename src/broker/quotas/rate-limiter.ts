@@ -4,12 +4,15 @@
  * A send is charged before it is stored, and refused if a bucket is empty. A poll waits for its buckets, and is charged
  * afterwards for what it delivered.
  */
+
 import { assert } from '../../base/assert.ts';
 import { viewOf } from '../../base/bytes.ts';
 import type { Clock } from '../../io/clock.ts';
+import { declinedReceipts } from '../../protocol/message-draft.ts';
 import { messageLayoutAt } from '../../protocol/message-record.ts';
 import type { QuotaMeasure } from '../../protocol/quota.ts';
 import type { DerivedState } from '../../store/derived/derived-state.ts';
+import { idTermOf } from '../../store/tables/messages/index-terms.ts';
 import {
   type AnswerTo,
   BrokerError,
@@ -21,6 +24,7 @@ import {
 } from '../broker-api.ts';
 import type { Handler, Handlers, ServeContext } from '../handlers.ts';
 import { CONSUME_LIMITS } from '../limits.ts';
+import { layoutsOf } from '../produce/send-drafts.ts';
 import type { Proposer } from '../proposer.ts';
 import type { Volume } from '../traffic.ts';
 import { QUOTA_LIMITS as LIMITS } from './limits.ts';
@@ -48,7 +52,7 @@ export class RateLimiter {
   }
 
   around(handlers: Handlers): Handlers {
-    const { send, sendEach, receive, pull } = handlers;
+    const { send, sendEach, sendDrafts, receive, pull } = handlers;
     return {
       ...handlers,
       send: this.#whenOn(send, async (request, context) => {
@@ -62,6 +66,10 @@ export class RateLimiter {
           settle(meters, request, receipts);
         }
       }),
+      sendDrafts: this.#whenOn(sendDrafts, ({ drafts }) => ({
+        kind: 'draftsSent',
+        receipts: declinedReceipts(layoutsOf(viewOf(drafts)).length),
+      })),
       sendEach: this.#whenOn(sendEach, async ({ sends }, context) => ({
         kind: 'sentEach',
         outcomes: await this.#sendEach(sendEach, sends, context),
@@ -117,7 +125,9 @@ export class RateLimiter {
       // The retry of a stored message should get its receipt. An id proves nothing, so the debt stays bounded.
       const mayBeRepeat =
         slowest.bucket.waitMs <= LIMITS.repeatDebtMsMax &&
-        messages.every(({ topic, messageId }) => state.firstOutcome(topic, messageId) !== null);
+        messages.every(({ topic, messageId }) => {
+          return state.placesOfId(topic, idTermOf(messageId), 1).length > 0;
+        });
       if (!mayBeRepeat) {
         slowest.throttledCount++;
         return quotaExceeded(slowest);

@@ -35,6 +35,7 @@ import { dispatch } from './dispatch.ts';
 import type { Environment, Peer } from './environment.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 import { LocalMembers } from './local-members.ts';
+import { PlainSends, Producer } from './plain-sends.ts';
 import { pushReply } from './replying.ts';
 import { TrafficMeter } from './traffic-meter.ts';
 import { ClassicProducers } from './transactions.ts';
@@ -161,6 +162,7 @@ const REFUSED_MAX = 100;
 class Clients {
   readonly #environment: Environment;
   readonly #countMax: number;
+  readonly #plainSends: PlainSends;
   #toldAtMs = Number.NEGATIVE_INFINITY;
   readonly #open = new Map<FrameConnection, AbortController>();
   readonly #budget = new ReadBudget(FRAME_LIMITS.unfinishedBytesMax);
@@ -168,6 +170,7 @@ class Clients {
   constructor(environment: Environment, countMax: number) {
     this.#environment = environment;
     this.#countMax = countMax;
+    this.#plainSends = new PlainSends(environment);
   }
 
   admit(stream: Duplex): void {
@@ -208,8 +211,12 @@ class Clients {
       request: (code, fields, body, signal) =>
         connection.request(code, new ObjectFields(fields), body, signal),
     };
-    const connection = new FrameConnection(stream, {
-      answer: (request) => this.#answer(request, peer),
+    const connection: FrameConnection = new FrameConnection(stream, {
+      answer: (request, failure) =>
+        failure === null
+          ? this.#answer(request, peer)
+          : this.#answerOfError(failure, request, peer),
+      take: (frame) => this.#plainSends.take(frame, producer),
       openMax: LIMITS.openCallsMax,
       budget: this.#budget,
       onClose: () => {
@@ -219,6 +226,7 @@ class Clients {
         void this.#environment.members.left(peer);
       },
     });
+    const producer = new Producer(connection, peer.address);
     this.#open.set(connection, polling);
     // TLS connections are sockets too.
     if (stream instanceof Socket) stream.setTimeout(LIMITS.silenceMsMax, () => stream.destroy());

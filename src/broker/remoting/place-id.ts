@@ -8,7 +8,7 @@ const HEX_DIGITS = '0123456789ABCDEF';
 let known = { storeHost: '', digits: '' };
 
 export function placeId(physicalOffset: PhysicalOffset, storeHost: string): string {
-  if (known.storeHost !== storeHost) known = { storeHost, digits: digitsOf(storeHost) };
+  if (known.storeHost !== storeHost) known = { storeHost, digits: hostDigitsOf(storeHost) };
   return known.digits + hex(Math.floor(physicalOffset / 2 ** 32)) + hex(physicalOffset >>> 0);
 }
 
@@ -21,7 +21,7 @@ export function physicalOffsetOf(id: string): PhysicalOffset | null {
   return Number.isSafeInteger(offset) ? PhysicalOffset(offset) : null;
 }
 
-function digitsOf(storeHost: string): string {
+export function hostDigitsOf(storeHost: string): string {
   const { ip, port } = parseHostAddress(storeHost) ?? { ip: new Uint8Array(4), port: 0 };
   return Buffer.from(ip).toString('hex').toUpperCase() + hex(port);
 }

@@ -29,7 +29,7 @@ export const sendMessage: Handler = (frame, peer, environment) => {
   const messages = messagesIn(frame, header, origin);
   const { topic } = header;
   if (isRetryTopic(topic)) return sendCopyBack(header, messages, peer, environment);
-  const clientId = senderOf(header, peer.address);
+  const clientId = clientIdOf(header.producerGroup, peer.address);
   const queueId = header.queueId >= 0 ? header.queueId : undefined;
   const request: SendRequest = { kind: 'send', messages, clientId, queueId };
   const context = within(environment, peer, LIMITS.sendMs);
@@ -62,7 +62,7 @@ let last = { producerGroup: '', address: '', sender: ' ' };
  * The same for each attempt, whatever connection and node it takes: a client says who it is in its heartbeat only, which
  * comes later.
  */
-function senderOf({ producerGroup }: SendHeader, address: string): string {
+export function clientIdOf(producerGroup: string, address: string): string {
   if (last.producerGroup !== producerGroup || last.address !== address) {
     const sender = `${producerGroup} ${address.slice(0, address.lastIndexOf(':'))}`;
     last = { producerGroup, address, sender };

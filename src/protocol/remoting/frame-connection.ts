@@ -9,7 +9,14 @@ import { nextTick } from 'node:process';
 import type { Duplex } from 'node:stream';
 import { CorruptionError } from '../../base/errors.ts';
 import { PROTOCOL_VERSION, RESPONSE_CODE } from './codes.ts';
-import { type ExtFields, encodeFrames, type Frame, FrameReader, type HeaderForm } from './frame.ts';
+import {
+  decodeFrame,
+  type ExtFields,
+  encodeFrames,
+  type Frame,
+  FrameReader,
+  type HeaderForm,
+} from './frame.ts';
 import { FRAME_LIMITS } from './limits.ts';
 
 export interface FrameAnswer {
@@ -37,7 +44,9 @@ export class ReadBudget {
 
 export interface FrameConnectionOptions {
   /** null: the connection is cut without an answer. Never rejects. */
-  readonly answer: (request: Frame) => Promise<FrameAnswer | null>;
+  readonly answer: (request: Frame, failure: Error | null) => Promise<FrameAnswer | null>;
+  /** Sees each frame first. It ends a JSON request that it takes with `settleTaken` or `handBack`. */
+  readonly take?: (frame: Buffer) => boolean;
   /** Requests without an answer; beyond, and while the other end takes nothing, no more are read. */
   readonly openMax: number;
   readonly budget: ReadBudget;
@@ -128,28 +137,57 @@ export class FrameConnection {
     else stream.resetAndDestroy();
   }
 
+  /** @param answers whole frames, for those of the requests that await one */
+  settleTaken(requestCount: number, answers: Uint8Array): void {
+    this.#openCount -= requestCount;
+    if (answers.length > 0 && this.#stream.writable) this.#stream.write(answers);
+    if (this.#stream.writableNeedDrain) this.#stream.pause();
+    this.#goOn();
+  }
+
+  /** Has `answer` serve a request that was taken. @param failure what the request has failed with already */
+  handBack(frame: Buffer, failure: Error | null): void {
+    this.#openCount--;
+    this.#receive(decodeFrame(frame), failure);
+  }
+
   #read(piece: Buffer): void {
-    let frames: readonly Frame[];
-    try {
-      frames = this.#reader.push(piece);
-    } catch (error) {
-      if (!(error instanceof CorruptionError)) throw error;
-      this.#stream.destroy();
-      return;
-    }
+    const frames = this.#unlessCorrupt(() => this.#reader.split(piece)) ?? [];
     const grownBytes = this.#reader.heldBytes - this.#heldBytes;
     this.#heldBytes += grownBytes;
     if (!this.#options.budget.change(grownBytes)) this.#stream.destroy();
-    for (const frame of frames) {
-      if (frame.isResponse) {
-        this.#awaited?.get(frame.opaque)?.(frame);
+    for (const bytes of frames) {
+      if (this.#options.take?.(bytes) === true) {
+        this.#form = 'json';
+        this.#openCount++;
         continue;
       }
-      this.#form = frame.form;
-      this.#openCount++;
-      void this.#options.answer(frame).then((answer) => this.#answer(frame, answer));
+      const frame = this.#unlessCorrupt(() => decodeFrame(bytes));
+      if (frame === null) return;
+      this.#receive(frame, null);
     }
     if (this.#openCount >= this.#options.openMax) this.#stream.pause();
+  }
+
+  /** null: nothing that follows can be read, so the connection has been ended. */
+  #unlessCorrupt<T>(read: () => T): T | null {
+    try {
+      return read();
+    } catch (error) {
+      if (!(error instanceof CorruptionError)) throw error;
+      this.#stream.destroy();
+      return null;
+    }
+  }
+
+  #receive(frame: Frame, failure: Error | null): void {
+    if (frame.isResponse) {
+      this.#awaited?.get(frame.opaque)?.(frame);
+      return;
+    }
+    this.#form = frame.form;
+    this.#openCount++;
+    void this.#options.answer(frame, failure).then((answer) => this.#answer(frame, answer));
   }
 
   #answer({ form, opaque, isOneway }: Frame, answer: FrameAnswer | null): void {

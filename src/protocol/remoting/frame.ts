@@ -18,7 +18,7 @@ import { FRAME_LIMITS as LIMITS } from './limits.ts';
 import type { ExtFields } from './object-fields.ts';
 
 const HEADER_SIZE_SIZE_BYTES = 4;
-const HEADER_AT = SIZE_SIZE_BYTES + HEADER_SIZE_SIZE_BYTES;
+export const HEADER_AT = SIZE_SIZE_BYTES + HEADER_SIZE_SIZE_BYTES;
 const HEADER_SIZE_MASK = 0xff_ffff;
 const HEADER_FORM_SHIFT = 24;
 
@@ -100,7 +100,12 @@ export class FrameReader {
    * @throws CorruptionError when this is no frame, or too large a one: nothing that follows can be read
    */
   push(bytes: Buffer): readonly Frame[] {
-    return this.#splitter.push(bytes).map(decodeFrame);
+    return this.split(bytes).map(decodeFrame);
+  }
+
+  /** As `push`, without decoding. */
+  split(bytes: Buffer): readonly Buffer[] {
+    return this.#splitter.push(bytes);
   }
 }
 
@@ -109,7 +114,8 @@ function checkedSize(sizeBytes: number): number {
   throw new CorruptionError(`A frame of ${sizeBytes} bytes; the most is ${LIMITS.sizeBytesMax}`);
 }
 
-function decodeFrame(bytes: Buffer): Frame {
+/** @throws CorruptionError */
+export function decodeFrame(bytes: Buffer): Frame {
   const word = bytes.readUInt32BE(SIZE_SIZE_BYTES);
   const headerSizeBytes = word & HEADER_SIZE_MASK;
   const form = HEADER_FORMS[word >>> HEADER_FORM_SHIFT];

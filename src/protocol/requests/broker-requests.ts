@@ -52,7 +52,7 @@ import {
   topicPut,
   topicSet,
 } from './metadata.ts';
-import { recall, send, sendEach } from './produce.ts';
+import { recall, send, sendDrafts, sendEach } from './produce.ts';
 import {
   membersReport,
   offsetAtTime,
@@ -77,6 +77,7 @@ import {
 const REQUESTS = [
   send,
   sendEach,
+  sendDrafts,
   receive,
   ack,
   changeInvisible,

@@ -11,7 +11,7 @@ import {
   u32,
   type ValueOf,
 } from '../record-fields.ts';
-import { optional, word } from './call-fields.ts';
+import { body, listOf, optional, word } from './call-fields.ts';
 import { contents } from './contents.ts';
 import { type AnswerOf, answer, defineRequest, type RequestOf } from './define-request.ts';
 
@@ -67,6 +67,17 @@ export const sendEach = defineRequest('sendEach', 26, {
   }),
 });
 
+/**
+ * Ordinary sends as records without a place (message-draft.ts). The leader stores those that are new and declines the
+ * others, which the caller then sends as usual. A repeated request is safe: it declines what the first has stored.
+ */
+export const sendDrafts = defineRequest('sendDrafts', 27, {
+  needs: ({ topics }) => topics.map((topic) => onTopic(topic, 'pub')),
+  since: 2,
+  fields: { topics: field(1, listOf(text)), drafts: field(2, body) },
+  answer: answer('draftsSent', 27, { receipts: field(1, body) }),
+});
+
 /** Takes back a message that waits for its time. */
 export const recall = defineRequest('recall', 30, {
   needs: ({ topic }) => [onTopic(topic, 'pub')],
@@ -77,6 +88,7 @@ export const recall = defineRequest('recall', 30, {
 
 export type SendReceipt = ValueOf<typeof receipt>;
 export type SendRequest = RequestOf<typeof send>;
+export type SendDraftsRequest = RequestOf<typeof sendDrafts>;
 /** A send that is not a request of its own. */
 export type Send = ValueOf<typeof sendFields>;
 export type SendOutcome = AnswerOf<typeof sendEach>['outcomes'][number];

@@ -19,6 +19,7 @@ import type { QueueOrderView } from '../tables/consumers/queue-order.ts';
 import type { Columns, RowForm } from '../tables/define-table.ts';
 import type { HoldsView } from '../tables/holds/holds-view.ts';
 import type { MessageResult } from '../tables/messages/apply-message.ts';
+import type { IndexTerms } from '../tables/messages/index-terms.ts';
 import type { QuotaView } from '../tables/quotas/quota-table.ts';
 import type { RowTableView } from '../tables/row-table.ts';
 import type { KvView } from './kv-store.ts';
@@ -127,12 +128,10 @@ export interface QueueOfGroup {
   readonly queueId: number;
 }
 
-/** The first outcome of a message id inside the window. */
-export interface FirstOutcome {
+export interface MessagePlace {
   readonly queueId: number;
   readonly queueOffset: QueueOffset;
   readonly physicalOffset: PhysicalOffset;
-  readonly storeTimestampMs: number;
 }
 
 export interface DerivedState {
@@ -205,15 +204,19 @@ export interface DerivedState {
   queuesDue(atMs: number): readonly QueueOfGroup[];
   /** Topics that the group has received from. */
   topicsOf(group: string): readonly string[];
-  firstOutcome(topic: string, messageId: string): FirstOutcome | null;
   /** The number that keys the rows of a topic; 0 if the topic does not exist, which finds no rows. */
   topicNumber(topic: string): number;
   /** Of a table that was declared by its columns: a feature reads its own without a method here. */
   rows<Key extends Columns, Value extends Columns>(
     form: RowForm<Key, Value>,
   ): RowTableView<Key, Value>;
-  /** Where the message lies that stands for the id, in the de-duplication window or before it. */
-  placeOfId(topic: string, messageId: string): PhysicalOffset | null;
+  /** Messages of the de-duplication window that have the id, newest first. */
+  placesOfId(
+    topic: string,
+    id: IndexTerms,
+    countMax: number,
+    afterOffset?: number,
+  ): readonly MessagePlace[];
   /** Messages from here on are in the de-duplication window; infinite when it is empty. */
   readonly dedupWindowStart: number;
   /** Messages that wait for their time, or for their producer's decision. */

@@ -4,6 +4,7 @@
  */
 
 import { liveRows, tableRows } from '../snapshot/live-rows.ts';
+import { hashRuns } from '../tables/messages/hash-runs.ts';
 import { outcomeOffset } from '../tables/messages/key-index.ts';
 import { decodeJournalMeta, JOURNAL_UNITS_PER_CHUNK } from '../tables/messages/message-catalog.ts';
 import { UNITS_PER_CHUNK } from '../tables/messages/queue-unit.ts';
@@ -48,6 +49,8 @@ export function liveFilterOf(view: KvView): IsLive {
     switch (key.charAt(0)) {
       case TABLE.purge:
       case TABLE.trim:
+      // Rows mix live and dead entries; rederive.ts compares the live ones.
+      case hashRuns.letter:
         return false;
       case TABLE.key: {
         const offset = readInvertedU64Key(key, key.length - PLACE_SIZE_BYTES);

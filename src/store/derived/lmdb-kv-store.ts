@@ -11,7 +11,7 @@ import { type Key, open, type RangeOptions, type RootDatabase, type Transaction 
 import { assert } from '../../base/assert.ts';
 import { ByteBuilder } from '../../base/byte-builder.ts';
 import { FatalError } from '../../base/errors.ts';
-import { KIB } from '../../base/sizes.ts';
+import { GIB, KIB } from '../../base/sizes.ts';
 import { type Disk, DiskError } from '../../io/disk.ts';
 import { END_KEY, FIRST_KEY, writeBinary } from './key-codec.ts';
 import {
@@ -63,6 +63,9 @@ const OPTIONS = {
   // The writing thread starts when a batch is complete. By default it starts after five rows, overtakes the event loop
   // and has to be woken again and again.
   txnStartThreshold: 4 * AUTO_FLUSH_CHANGES,
+  // Address space only. When the file outgrows its map, LMDB adds a larger one and keeps the old, so that the same pages
+  // count as resident several times.
+  mapSize: 16 * GIB,
   // The directory name may contain a dot, which would make it a file.
   noSubdir: false,
 } as const;

@@ -91,11 +91,3 @@ test('index rows are found exactly when they exist, in whatever order runs of id
     }),
   );
 });
-
-test('ids that count upwards hardly read the database', (t) => {
-  const store = new MemoryKvStore();
-  const get = t.mock.method(store, 'get');
-  const overlay = new Overlay(store);
-  for (let at = 0; at < 1_000; at++) overlay.getIndexRow(bytesOf(idKey('a', at)));
-  assert.ok(get.mock.callCount() <= 16);
-});

@@ -7,7 +7,6 @@
 
 import { assert } from '../../base/assert.ts';
 import { ByteBuilder } from '../../base/byte-builder.ts';
-import { AbsentKeys } from './absent-keys.ts';
 import { keyHash } from './key-hash.ts';
 import type { KvChange, KvChanges, KvKey, KvRow, KvStore } from './kv-store.ts';
 import { AUTO_FLUSH_CHANGES } from './limits.ts';
@@ -27,7 +26,6 @@ export class Overlay {
   #frozen: PendingChanges | null = null;
   /** Empty; the next `active`. */
   #spare = new PendingChanges();
-  readonly #absent: AbsentKeys;
   readonly #key = new ByteBuilder();
   /** By first byte of the key. */
   readonly #versions = new Float64Array(TABLE_COUNT_MAX);
@@ -36,7 +34,6 @@ export class Overlay {
 
   constructor(store: KvStore) {
     this.#store = store;
-    this.#absent = new AbsentKeys(store);
   }
 
   get changeCount(): number {
@@ -63,10 +60,10 @@ export class Overlay {
     return this.#versions[letter.charCodeAt(0)] ?? 0;
   }
 
-  /** As `get`, for the index of messages, where most keys are absent. */
+  /** As `get`, for a key that is no string yet. */
   getIndexRow(key: ByteBuilder): Uint8Array | null {
     const pending = this.#pending(key);
-    return pending === undefined ? this.#absent.get(key) : pending;
+    return pending === undefined ? this.#store.get(key.toString()) : pending;
   }
 
   /** As `put` or `delete`, but the listener is not told. */
@@ -115,7 +112,6 @@ export class Overlay {
     assert(this.#frozen !== null, 'only what is frozen can be thawed');
     this.#spare = this.#frozen.size <= REUSED_CHANGES_MAX ? this.#frozen : new PendingChanges();
     this.#spare.clear();
-    this.#absent.clear();
     this.#frozen = null;
   }
 

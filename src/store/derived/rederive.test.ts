@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { TestLog } from '../../../test/store/command-log.ts';
+import { bytesOf, sourceOf } from '../../../test/store/rows.ts';
 import { advance, LogIndex } from '../../base/units.ts';
 import type { StoredEntry } from '../log/commit-log.ts';
 import { compareRows } from './compare-rows.ts';
@@ -151,4 +152,52 @@ test('one changed, missing or foreign row of any table is told by its table', as
       assert.equal(advance(result.index, 0), 21);
     }
   }
+});
+
+test('the hash index of a replica that began with a snapshot is accepted, and a damaged one is not', async () => {
+  const log = new TestLog();
+  const messagesFrom = (first: number) =>
+    Array.from({ length: 1_000 }, (_, at) => {
+      const queueOffset = first + at;
+      return { topic: 't', queueId: 0, queueOffset, messageId: `m${queueOffset}`, keys: 'all' };
+    });
+  const line = { atMs: 1, actor: '', action: '', phase: '', planHash: '', details: '' };
+  log.append({
+    kind: 'topicPut',
+    topic: 't',
+    queueCount: 1,
+    permission: 6,
+    messageTypes: [],
+    atMs: 1,
+  });
+  log.append(...messagesFrom(0));
+  log.append({
+    ...{ kind: 'admin', deed: { kind: 'setFeatureLevel', level: 2 } },
+    line: { ...line, configIndex: LogIndex(0) },
+  });
+  for (let first = 1_000; first < 67_000; first += 1_000) log.append(...messagesFrom(first));
+  const start = log.entries[5]!;
+  log.append({
+    ...{ kind: 'advanceLogStart', reason: 'age', storeTimestampMs: 0, atMs: 1 },
+    ...{ physicalOffset: advance(start.payloadOffset, -64), firstIndex: start.index },
+  });
+  const kv = new MemoryKvStore();
+  const state = await openDerivedState({ kv, durableIndexMax: LogIndex(0), onEvent: () => {} });
+  for (const entry of log.entries) state.apply(entry);
+  const foundCount = (key: string) => state.findByKey('t', key, 100_000).length;
+  assert.deepEqual(['m2999', 'm3000', 'm66999', 'all'].map(foundCount), [0, 1, 1, 64_000]);
+  const chunks = await bytesOf(await state.takeSnapshot());
+  const differences = async () => {
+    const result = await rederive({
+      log: { readEntries: async (from) => [storedEntryOf(log.entries[from - 1]!)] },
+      live: state,
+      from: { appliedIndex: state.appliedIndex, chunks: sourceOf(chunks, []).chunks },
+      ...{ scratch: new MemoryKvStore(), onProgress: () => {}, breathe },
+    });
+    return result.differences;
+  };
+  assert.deepEqual(await differences(), []);
+  const [row] = kv.range('b', 'c');
+  await kv.commit(new Map([[row!.key, row!.value.subarray(0, -8)]]));
+  assert.deepEqual(await differences(), ['table b: the rows have other entries']);
 });

@@ -9,10 +9,14 @@ import { advance, LogIndex } from '../../base/units.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../raft/entry.ts';
 import type { CommitLog, StoredEntry } from '../log/commit-log.ts';
 import { type InstallSource, installSnapshot } from '../snapshot/install-snapshot.ts';
+import { tableRows } from '../snapshot/live-rows.ts';
+import { hashRuns, liveEntriesSum } from '../tables/messages/hash-runs.ts';
+import { decodeJournalMeta } from '../tables/messages/message-catalog.ts';
 import { compareRows, type RowComparison } from './compare-rows.ts';
 import type { CommittedEntry, DerivedState } from './derived-state.ts';
-import type { KvStore } from './kv-store.ts';
-import { REDERIVE_READ_SIZE_BYTES } from './limits.ts';
+import { TABLE } from './key-codec.ts';
+import type { KvStore, KvView } from './kv-store.ts';
+import { COMPARED_ROWS_PER_TURN, REDERIVE_READ_SIZE_BYTES } from './limits.ts';
 import { liveFilterOf } from './live-filter.ts';
 import { appliedIndexOf } from './meta-row.ts';
 import { openDerivedState } from './open-derived-state.ts';
@@ -73,13 +77,38 @@ export async function rederive(options: RederiveOptions): Promise<Rederived> {
         onProgress: (done) => onProgress({ phase: 'rows', done, total: null }),
         breathe: () => breathe(0),
       });
-      return { index, ...comparison };
+      const isIndexEqual =
+        (await hashIndexSum(view, expected, breathe)) ===
+        (await hashIndexSum(expected, expected, breathe));
+      const more = isIndexEqual ? [] : [`table ${hashRuns.letter}: the rows have other entries`];
+      return {
+        index,
+        rowCount: comparison.rowCount,
+        differenceCount: comparison.differenceCount + more.length,
+        differences: [...comparison.differences, ...more],
+      };
     } finally {
       expected.close();
     }
   } finally {
     view.close();
   }
+}
+
+/** @param expected says which messages are live */
+async function hashIndexSum(
+  view: KvView,
+  expected: KvView,
+  breathe: RederiveOptions['breathe'],
+): Promise<number> {
+  const journal = expected.get(TABLE.journalMeta);
+  const first = journal === null ? 0 : decodeJournalMeta(journal).first;
+  let [sum, rowCount] = [0, 0];
+  for (const row of tableRows(view, hashRuns.letter)) {
+    sum = (sum + liveEntriesSum(row, first)) | 0;
+    if (++rowCount % COMPARED_ROWS_PER_TURN === 0) await breathe(0);
+  }
+  return sum;
 }
 
 /** For the installation of the snapshot. */

@@ -549,10 +549,12 @@ test('what can be observed equals the plain model after every entry, commit, cra
 
 function adminCommand(pick: number, other: number): AdminCommand {
   const operationId = `op${other % 2}`;
-  const deed: AdminOperation =
+  const lock: AdminOperation =
     pick % 2 === 0
       ? { kind: 'takeLock', operationId, steal: pick === 6 }
       : { kind: 'releaseLock', operationId };
+  // From this level on, messages go into the hash index.
+  const deed: AdminOperation = other % 3 === 0 ? { kind: 'setFeatureLevel', level: 2 } : lock;
   const line = { atMs: pick, actor: 'who', action: 'what', phase: 'begun', planHash: '' };
   return { kind: 'admin', line: { ...line, configIndex: LogIndex(0), details: '' }, deed };
 }

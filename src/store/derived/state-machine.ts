@@ -33,6 +33,7 @@ import type { Columns, RowForm } from '../tables/define-table.ts';
 import { HoldsView } from '../tables/holds/holds-view.ts';
 import { applyMessage, digestMessage } from '../tables/messages/apply-message.ts';
 import type { DedupWindowBounds } from '../tables/messages/dedup-window.ts';
+import type { IndexTerms } from '../tables/messages/index-terms.ts';
 import type { QuotaView } from '../tables/quotas/quota-table.ts';
 import type { RowTableView } from '../tables/row-table.ts';
 import { openTables, type Tables } from '../tables/tables.ts';
@@ -42,9 +43,9 @@ import { type ApplyRules, standardApplyRules } from './apply-rules.ts';
 import type {
   CommittedEntry,
   DerivedState,
-  FirstOutcome,
   GroupConfig,
   HeldMessages,
+  MessagePlace,
   QueueOfGroup,
   QueueProgress,
   QueueUnit,
@@ -192,6 +193,7 @@ export class StateMachine implements DerivedState {
     if (entry.type === 'data') this.#applyWhole(entry, applied);
     this.#tables.purge.step();
     this.#tables.trim.step(this.#tables.journal.next - messagesBefore);
+    this.#tables.hashes.trim();
     this.#digest.addEntry(entry);
     let commandCount = 0;
     for (const result of applied.results) {
@@ -322,15 +324,13 @@ export class StateMachine implements DerivedState {
     return topics.flatMap((topic) => (topic === null ? [] : [topic.config.topic])).sort();
   }
 
-  firstOutcome(topic: string, messageId: string): FirstOutcome | null {
-    const { keys, window } = this.#tables;
-    const outcome = keys.outcomeOf(this.topicNumber(topic), indexedKey(binaryOf(messageId)));
-    return outcome !== null && outcome.physicalOffset >= window.startOffset ? outcome : null;
-  }
-
-  placeOfId(topic: string, messageId: string): PhysicalOffset | null {
-    const id = indexedKey(binaryOf(messageId));
-    return this.#tables.keys.outcomeOf(this.topicNumber(topic), id)?.physicalOffset ?? null;
+  placesOfId(
+    topic: string,
+    id: IndexTerms,
+    countMax: number,
+    afterOffset = -1,
+  ): readonly MessagePlace[] {
+    return this.#tables.recentIds.find(this.topicNumber(topic), id, countMax, afterOffset);
   }
 
   get dedupWindowStart(): number {

@@ -10,15 +10,16 @@ import type { Checkpoint } from '../tables/checkpoints/checkpoint-table.ts';
 import type { PullingView } from '../tables/consumers/pulling-view.ts';
 import type { Columns, RowForm } from '../tables/define-table.ts';
 import type { HoldsView } from '../tables/holds/holds-view.ts';
+import type { IndexTerms } from '../tables/messages/index-terms.ts';
 import type { QuotaView } from '../tables/quotas/quota-table.ts';
 import type { RowTableView } from '../tables/row-table.ts';
 import type {
   CommittedEntry,
   DerivedState,
-  FirstOutcome,
   GroupConfig,
   HeldMessages,
   LogStart,
+  MessagePlace,
   QueueOfGroup,
   QueueProgress,
   QueueUnit,
@@ -196,12 +197,13 @@ export class SwitchableState implements DerivedState {
     return this.#current.topicsOf(group);
   }
 
-  firstOutcome(topic: string, messageId: string): FirstOutcome | null {
-    return this.#current.firstOutcome(topic, messageId);
-  }
-
-  placeOfId(topic: string, messageId: string): PhysicalOffset | null {
-    return this.#current.placeOfId(topic, messageId);
+  placesOfId(
+    topic: string,
+    id: IndexTerms,
+    countMax: number,
+    afterOffset?: number,
+  ): readonly MessagePlace[] {
+    return this.#current.placesOfId(topic, id, countMax, afterOffset);
   }
 
   get dedupWindowStart(): number {

@@ -2,6 +2,7 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { MemoryDisk } from '../../../test/memory/memory-disk.ts';
+import { firstPlaceOf } from '../../../test/store/first-place.ts';
 import { openTestLog, Steps } from '../../../test/store/log-fixture.ts';
 import {
   aBusyLog,
@@ -225,8 +226,8 @@ test('law: what goes on is what would be if nothing were lost and the log began 
         plan.lost.some(({ from, to }) => index >= from && index <= to);
       for (const [id, { topic, index }] of scene.log.messages) {
         if (index > plan.lastIndex) continue;
-        const first = isLost(index) ? null : want.firstOutcome(topic, id);
-        deepEqual(state.firstOutcome(topic, id), first, `${id} of entry ${index}`);
+        const first = isLost(index) ? null : firstPlaceOf(want, topic, id);
+        deepEqual(firstPlaceOf(state, topic, id), first, `${id} of entry ${index}`);
       }
       await state.close();
       await want.close();

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TestLog } from '../../../test/store/command-log.ts';
+import { firstPlaceOf } from '../../../test/store/first-place.ts';
 import { bytesOf, dumpOf, liveDumpOf, sourceOf } from '../../../test/store/rows.ts';
 import { CorruptionError } from '../../base/errors.ts';
 import { LogIndex, PhysicalOffset, QueueOffset } from '../../base/units.ts';
@@ -119,7 +120,7 @@ test('what the start of the log leaves behind is gone for everybody at once', as
   assert.deepEqual([nextOffset, consumerOffset, inFlight.length], [5, 4, 1], 'one was in flight');
   const other = state.progress('other', 'a', 0);
   assert.deepEqual([other.nextOffset, other.consumerOffset], [3, 3], 'who never came begins there');
-  assert.equal(state.firstOutcome('a', 'm0')?.queueOffset, 0, 'but its id is still known');
+  assert.equal(firstPlaceOf(state, 'a', 'm0')?.queueOffset, 0, 'but its id is still known');
   await state.close();
 });
 

@@ -24,6 +24,7 @@ import {
   liteSubscriptions,
   liteTopics,
 } from './lite/lite-topics.ts';
+import { hashedFrom, hashRuns } from './messages/hash-runs.ts';
 import { quotaRows } from './quotas/quota-table.ts';
 import { orderedTopics } from './topics/ordered-topics.ts';
 import { priorityQueues } from './topics/priority-queues.ts';
@@ -173,6 +174,7 @@ export const TABLE_FORMS: readonly TableForm[] = [
   importProgress,
   ...[users, accessRules],
   ...[liteGroups, liteOwners, exclusiveGroups, liteExpiries],
+  ...[hashedFrom, hashRuns],
 ];
 
 export class TableSet {

@@ -15,9 +15,11 @@ import { HoldTable } from './holds/hold-table.ts';
 import { LiteTopicTable } from './lite/lite-topics.ts';
 import { ConsumeQueues } from './messages/consume-queues.ts';
 import { DedupWindow, type DedupWindowBounds } from './messages/dedup-window.ts';
+import { HashIndex } from './messages/hash-index.ts';
 import { KeyIndex } from './messages/key-index.ts';
 import { MessageCatalog } from './messages/message-catalog.ts';
 import { MessageOrder } from './messages/message-order.ts';
+import { RecentIds } from './messages/recent-ids.ts';
 import { RowTrim } from './messages/row-trim.ts';
 import { QuotaTable } from './quotas/quota-table.ts';
 import { RowTable } from './row-table.ts';
@@ -31,6 +33,8 @@ export interface Tables {
   readonly queues: ConsumeQueues;
   readonly order: MessageOrder;
   readonly keys: KeyIndex;
+  readonly hashes: HashIndex;
+  readonly recentIds: RecentIds;
   readonly window: DedupWindow;
   readonly progress: ConsumerOffsetTable;
   readonly holds: HoldTable;
@@ -56,7 +60,8 @@ export function openTables(
 ): Tables {
   const journal = new MessageCatalog(overlay, rows);
   const window = new DedupWindow(overlay, rows, journal, windowBounds);
-  const keys = new KeyIndex(overlay, rows);
+  const hashes = new HashIndex(overlay, rows, journal);
+  const keys = new KeyIndex(overlay, rows, journal, hashes);
   const queues = new ConsumeQueues(overlay, rows);
   const order = new MessageOrder(overlay, queues);
   const progress = new ConsumerOffsetTable(overlay, rows, order);
@@ -69,6 +74,8 @@ export function openTables(
     queues,
     order,
     keys,
+    hashes,
+    recentIds: new RecentIds(journal, window),
     journal,
     window,
     trim: new RowTrim(overlay, rows, { journal, window, keys, queues }),

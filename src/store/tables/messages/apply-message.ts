@@ -7,6 +7,7 @@ import type { PhysicalOffset, QueueOffset } from '../../../base/units.ts';
 import { type MessageIndexFields, textAt } from '../../../protocol/message-index-fields.ts';
 import type { DigestWords } from '../define-command.ts';
 import type { Tables } from '../tables.ts';
+import { hashRuns } from './hash-runs.ts';
 import { IndexTerms } from './index-terms.ts';
 
 export interface MessageStoredResult {
@@ -51,8 +52,11 @@ export function applyMessage(
   }
 
   if (!message.isHeld) tables.queues.append(topic.number, queueId, queueOffset, message);
+  if (tables.admin.featureLevel >= hashRuns.since) tables.hashes.begin();
   tables.journal.append(topic.number, message, terms.read(bytes, view, message));
   tables.window.follow();
+  tables.recentIds.follow(topic.number, terms);
+  tables.hashes.follow(topic.number, terms);
   tables.keys.add(topic.number, terms, message, tables.window.startOffset, tables.logStart.offset);
   const name = topic.config.topic;
   if (message.isHeld) {

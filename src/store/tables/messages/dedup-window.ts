@@ -5,8 +5,7 @@
  * replica has the same window at the same index, and the messages of a leader whose clock is behind
  * are not old when they come.
  *
- * The window is the end of the journal; an id is known when the message that its row names lies at or
- * after {@link DedupWindow.startOffset}. So leaving the window costs nothing but moving its start. It
+ * The window is the end of the journal, so leaving it costs nothing but moving its start. It
  * may reach back beyond the start of the log: what was sent is not sent again only because it is gone.
  */
 import { TABLE } from '../../derived/key-codec.ts';

@@ -2,14 +2,14 @@
  * The id and the keys under which one message is indexed, one after the other as `indexedKey` (key-codec.ts) encodes
  * them. One object is reused for all messages.
  */
-import { ByteBuilder } from '../../../base/byte-builder.ts';
+import { ByteBuilder, commonSizeBytes } from '../../../base/byte-builder.ts';
 import { indexOfByte } from '../../../base/bytes.ts';
 import { NO_ORDER } from '../../../protocol/message-group.ts';
 import type { ByteSpan, MessageIndexFields } from '../../../protocol/message-index-fields.ts';
 import { splitKeys } from '../../../protocol/message-properties.ts';
-import { indexedKey } from '../../derived/key-codec.ts';
-import { INDEX_KEY_SIZE_BYTES_MAX } from '../../derived/limits.ts';
-import { orderIndexKey } from './message-order.ts';
+import { binaryOf, indexedKey } from '../../derived/key-codec.ts';
+import { HASHED_KEYS_MAX, INDEX_KEY_SIZE_BYTES_MAX } from '../../derived/limits.ts';
+import { ORDER_MARK_BYTE, orderIndexKey } from './message-order.ts';
 
 const BLANK = 0x20;
 /** A term is its kind, its length, and that many bytes. */
@@ -37,6 +37,31 @@ export class IndexTerms {
     if (keys !== null && keys.to > keys.from) this.#addKeys(bytes, view, keys);
     if (orderKey !== NO_ORDER) this.#addEncodedKey(orderIndexKey(message));
     return this;
+  }
+
+  /** Takes one id, to look it up. */
+  readId(bytes: Buffer, view: DataView, id: ByteSpan): this {
+    this.encoded.clear();
+    this.keyCount = 0;
+    this.#add(bytes, view, id);
+    this.idSizeBytes = this.encoded.length;
+    return this;
+  }
+
+  /** Whether the hash index takes the term. Order keys need sorted rows, and many keys would overfill a block. */
+  isHashed(at: number): boolean {
+    if (at < this.idSizeBytes) return true;
+    const isOrderKey = this.encoded.bytes[at + HEADER_SIZE_BYTES] === ORDER_MARK_BYTE;
+    return this.keyCount <= HASHED_KEYS_MAX && !isOrderKey;
+  }
+
+  has(term: ByteBuilder): boolean {
+    const { view, length } = this.encoded;
+    for (let at = 0; at < length; at += termSizeBytesAt(view, at)) {
+      const isAsLong = termSizeBytesAt(view, at) === term.length;
+      if (isAsLong && commonSizeBytes(term, view, at) === term.length) return true;
+    }
+    return false;
   }
 
   /** Takes terms that are encoded already. */
@@ -70,4 +95,12 @@ export class IndexTerms {
       this.encoded.u8(EXACT_KIND).u8(sizeBytes).copy(view, from, sizeBytes);
     else this.encoded.binary(indexedKey(bytes.toString('latin1', from, to)));
   }
+}
+
+const lookedUp = new IndexTerms();
+
+/** The term under which an id is looked up. Valid until the next call. */
+export function idTermOf(messageId: string): IndexTerms {
+  lookedUp.idSizeBytes = lookedUp.encoded.clear().binary(indexedKey(binaryOf(messageId))).length;
+  return lookedUp;
 }

@@ -1,21 +1,24 @@
 /**
- * Where messages with a given id or key lie. The id (UNIQ_KEY) has one row with the outcome of the
- * message that stands for it; the words of KEYS, and other messages with the id, have one row each,
- * newest first. Which message stands for an id depends on the window of its time, so those that did not
- * get to are noted: whoever makes the index anew has forgotten that window.
+ * Where messages with a given id or key lie. From feature level 2 on, ids and most keys are in the hash index; the other
+ * keys have one row each, newest first.
+ *
+ * Earlier messages are indexed as 0.1.0 does it. The id (UNIQ_KEY) has one row with the outcome of the message that
+ * stands for it; all keys, and other messages with the id, have one row each. Which message stands for an id depends on
+ * the window of its time, so repeats are noted: a rebuild of the index does not know that window.
  *
  * Ids and keys are as `indexedKey` (key-codec.ts) makes them.
  */
 
 import { ByteBuilder } from '../../../base/byte-builder.ts';
 import { u64At } from '../../../base/bytes.ts';
-import { PhysicalOffset, QueueOffset } from '../../../base/units.ts';
-import type { FirstOutcome } from '../../derived/derived-state.ts';
+import { PhysicalOffset } from '../../../base/units.ts';
 import { prefixEnd, readInvertedU64Key, TABLE, u32Key, u64Key } from '../../derived/key-codec.ts';
 import type { Overlay } from '../../derived/overlay.ts';
-import { RowReader, type RowWriter } from '../../derived/row-codec.ts';
-import { type IndexTerms, termSizeBytesAt } from './index-terms.ts';
-import type { JournalHead } from './message-catalog.ts';
+import type { RowWriter } from '../../derived/row-codec.ts';
+import type { HashIndex } from './hash-index.ts';
+import { termHash } from './hash-runs.ts';
+import { IndexTerms, termSizeBytesAt } from './index-terms.ts';
+import type { JournalHead, JournalPlace, MessageCatalog } from './message-catalog.ts';
 
 const QUEUE_ID_AT = 0; // u32
 const QUEUE_OFFSET_AT = QUEUE_ID_AT + 4; // u64
@@ -30,13 +33,19 @@ export class KeyIndex {
   readonly #overlay: Overlay;
   readonly #rows: RowWriter;
   readonly #key = new ByteBuilder();
+  readonly #journal: MessageCatalog;
+  readonly #hashes: HashIndex;
 
-  constructor(overlay: Overlay, rows: RowWriter) {
+  constructor(overlay: Overlay, rows: RowWriter, journal: MessageCatalog, hashes: HashIndex) {
+    this.#journal = journal;
+    this.#hashes = hashes;
     this.#overlay = overlay;
     this.#rows = rows;
   }
 
   /**
+   * Adds the rows of the newest message of the journal.
+   *
    * A message whose id is known inside the window is stored all the same: the leader looked before it
    * appended, and here the message has its offset already. The first outcome stays, because that is
    * what the producer of the id was told.
@@ -47,16 +56,17 @@ export class KeyIndex {
   add(
     topicNumber: number,
     terms: IndexTerms,
-    outcome: FirstOutcome,
+    outcome: JournalPlace,
     windowStart: number | null,
     logStart: PhysicalOffset,
   ): void {
     const { view, length } = terms.encoded;
     const { physicalOffset } = outcome;
+    const isHashed = this.#journal.next > this.#hashes.from;
     for (let at = terms.idSizeBytes; at < length; at += termSizeBytesAt(view, at)) {
-      this.#addEntry(topicNumber, view, at, physicalOffset);
+      if (!isHashed || !terms.isHashed(at)) this.#addEntry(topicNumber, view, at, physicalOffset);
     }
-    if (terms.idSizeBytes === 0) return;
+    if (isHashed || terms.idSizeBytes === 0) return;
     const key = this.#begin(TABLE.uniqueKey, topicNumber).copy(view, 0, terms.idSizeBytes);
     const row = this.#overlay.getIndexRow(key);
     const known = row === null ? null : outcomeOffset(row);
@@ -73,21 +83,6 @@ export class KeyIndex {
     if (known !== null && known >= logStart) this.#addEntry(topicNumber, view, 0, known);
   }
 
-  /** The message that the id stands for, in the window or before it. */
-  outcomeOf(topicNumber: number, id: string): FirstOutcome | null {
-    const value = this.#overlay.getIndexRow(this.#begin(TABLE.uniqueKey, topicNumber).binary(id));
-    if (value === null) return null;
-    const row = new RowReader(value);
-    const outcome = {
-      queueId: row.u32(),
-      queueOffset: QueueOffset(row.u64()),
-      physicalOffset: PhysicalOffset(row.u64()),
-      storeTimestampMs: row.u64(),
-    };
-    row.end();
-    return outcome;
-  }
-
   /** Newest first, none before the start of the log. */
   find(
     topicNumber: number,
@@ -95,14 +90,15 @@ export class KeyIndex {
     countMax: number,
     logStart: PhysicalOffset,
   ): readonly PhysicalOffset[] {
-    const found = new Set<number>();
+    const found = this.#findHashed(topicNumber, key, countMax);
+    const hashedCount = found.size;
     const byId = this.#offsetOf(idKey(topicNumber, key));
     if (byId !== null && byId >= logStart) found.add(byId);
     const prefix = TABLE.key + u32Key(topicNumber) + key;
     for (const row of this.#overlay.range(prefix, prefixEnd(prefix))) {
       const offset = readInvertedU64Key(row.key, prefix.length);
       // One more than asked for: the id's own message may be older than all of them.
-      if (found.size > countMax || offset < logStart) break;
+      if (found.size - hashedCount > countMax || offset < logStart) break;
       found.add(offset);
     }
     return [...found]
@@ -121,8 +117,8 @@ export class KeyIndex {
    * The message is before the start of the log, and before the window.
    * @returns whether it stood for its id
    */
-  removeId({ topicNumber, physicalOffset }: JournalHead, terms: IndexTerms): boolean {
-    if (terms.idSizeBytes === 0) return false;
+  removeId({ number, topicNumber, physicalOffset }: JournalHead, terms: IndexTerms): boolean {
+    if (terms.idSizeBytes === 0 || number >= this.#hashes.from) return false;
     const key = this.#begin(TABLE.uniqueKey, topicNumber).copy(
       terms.encoded.view,
       0,
@@ -139,7 +135,7 @@ export class KeyIndex {
    * @param stoodForId true if known: its id then has no row among the keys
    */
   removeKeys(
-    { topicNumber, physicalOffset }: JournalHead,
+    { number, topicNumber, physicalOffset }: JournalHead,
     terms: IndexTerms,
     stoodForId: boolean,
   ): void {
@@ -149,8 +145,21 @@ export class KeyIndex {
       at < length;
       at += termSizeBytesAt(view, at)
     ) {
+      if (number >= this.#hashes.from && terms.isHashed(at)) continue;
       this.#overlay.setIndexRow(this.#entryKey(topicNumber, view, at, physicalOffset), null);
     }
+  }
+
+  #findHashed(topicNumber: number, key: string, countMax: number): Set<number> {
+    const term = new ByteBuilder().binary(key);
+    const terms = new IndexTerms();
+    const found = new Set<number>();
+    for (const number of this.#hashes.numbersOf(termHash(topicNumber, term.view, 0, term.length))) {
+      if (found.size >= countMax) break;
+      const unit = this.#journal.read(number, terms);
+      if (unit.topicNumber === topicNumber && terms.has(term)) found.add(unit.physicalOffset);
+    }
+    return found;
   }
 
   #begin(table: string, topicNumber: number): ByteBuilder {
@@ -167,7 +176,7 @@ export class KeyIndex {
     return key.u64(Number.MAX_SAFE_INTEGER - physicalOffset);
   }
 
-  #rowOf(outcome: FirstOutcome): Uint8Array {
+  #rowOf(outcome: JournalPlace): Uint8Array {
     return this.#rows
       .begin(OUTCOME_SIZE_BYTES)
       .u32(outcome.queueId)

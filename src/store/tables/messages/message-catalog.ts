@@ -31,8 +31,10 @@ export interface JournalUnit {
   readonly id: string | null;
 }
 
-export type JournalHead = Omit<JournalUnit, 'id'>;
-type JournalPlace = Omit<JournalHead, 'topicNumber'>;
+export interface JournalHead extends Omit<JournalUnit, 'id'> {
+  readonly number: number;
+}
+export type JournalPlace = Omit<JournalUnit, 'id' | 'topicNumber'>;
 
 const PHYSICAL_OFFSET_AT = 0; // u64
 const STORE_TIMESTAMP_AT = PHYSICAL_OFFSET_AT + 8; // u64
@@ -123,7 +125,7 @@ export class MessageCatalog {
       view.getUint8(at + HAS_ID_AT) === 1,
       view.getUint16(at + KEY_COUNT_AT),
     );
-    return readHead(view, at);
+    return readHead(view, at, number);
   }
 
   /** Number of the first message of the log at or behind the offset; `next` when there is none. */
@@ -265,7 +267,7 @@ export function journalUnitsOf(row: Uint8Array): readonly JournalUnit[] {
   const view = viewOf(row);
   return unitPlaces(row)
     .slice(0, -1)
-    .map((at) => readUnit({ bytes, view }, at));
+    .map((at, number) => readUnit({ bytes, view }, at, number));
 }
 
 function emptyChunk(number: number): Chunk {
@@ -305,15 +307,20 @@ function makeRoom(chunk: Chunk, usedBytes: number, sizeBytes: number): void {
   chunk.view = viewOf(larger);
 }
 
-function readUnit({ bytes, view }: Pick<Chunk, 'bytes' | 'view'>, at: number): JournalUnit {
+function readUnit(
+  { bytes, view }: Pick<Chunk, 'bytes' | 'view'>,
+  at: number,
+  number: number,
+): JournalUnit {
   const idAt = at + TEXTS_AT;
   const hasId = view.getUint8(at + HAS_ID_AT) === 1;
   const id = hasId ? bytes.toString('latin1', idAt, idAt + termSizeBytesAt(view, idAt)) : null;
-  return Object.assign(readHead(view, at), { id });
+  return Object.assign(readHead(view, at, number), { id });
 }
 
-function readHead(view: DataView, at: number): JournalHead {
+function readHead(view: DataView, at: number, number: number): JournalHead {
   return {
+    number,
     physicalOffset: PhysicalOffset(readU64(view, at + PHYSICAL_OFFSET_AT)),
     storeTimestampMs: readU64(view, at + STORE_TIMESTAMP_AT),
     topicNumber: view.getUint32(at + TOPIC_NUMBER_AT),

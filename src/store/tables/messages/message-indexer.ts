@@ -23,6 +23,7 @@ import { refuseUnless } from '../../snapshot/snapshot-format.ts';
 import { TopicPlaces } from '../topics/topic-places.ts';
 import { ConsumeQueues, type QueueShortage } from './consume-queues.ts';
 import { DEDUP_WINDOW_BOUNDS, DedupWindow } from './dedup-window.ts';
+import { HashIndex } from './hash-index.ts';
 import { IndexTerms } from './index-terms.ts';
 import { KeyIndex } from './key-index.ts';
 import { MessageCatalog } from './message-catalog.ts';
@@ -58,6 +59,7 @@ export class MessageIndexer {
   readonly #topics: TopicPlaces;
   readonly #queues: ConsumeQueues;
   readonly #keys: KeyIndex;
+  readonly #hashes: HashIndex;
   readonly #journal: MessageCatalog;
   readonly #shortages: () => readonly QueueShortage[];
   readonly #wanted: { readonly next: number; readonly newestStoreTimestampMs: number };
@@ -75,8 +77,9 @@ export class MessageIndexer {
     this.#overlay = overlay;
     this.#topics = new TopicPlaces(overlay);
     this.#queues = new ConsumeQueues(overlay, this.#rows);
-    this.#keys = new KeyIndex(overlay, this.#rows);
     this.#journal = new MessageCatalog(overlay, this.#rows);
+    this.#hashes = new HashIndex(overlay, this.#rows, this.#journal);
+    this.#keys = new KeyIndex(overlay, this.#rows, this.#journal, this.#hashes);
     this.#shortages = this.#queues.rewind();
     this.#wanted = this.#journal.rewind();
   }
@@ -117,6 +120,7 @@ export class MessageIndexer {
     const noTerms = new IndexTerms();
     for (let i = 0; i < messageCount; i++) {
       this.#journal.append(NO_TOPIC, place, noTerms);
+      this.#hashes.follow(NO_TOPIC, noTerms);
     }
   }
 
@@ -170,6 +174,7 @@ export class MessageIndexer {
     refuseUnless(found !== null, 'a message of a topic that the snapshot does not know');
     const terms = this.#terms.read(bytes, view, message);
     this.#journal.append(found.number, message, terms);
+    this.#hashes.follow(found.number, terms);
     if (!found.isLive) return;
     if (!message.isHeld) this.#addToQueue(found.number, message);
     this.#keys.add(found.number, terms, message, null, this.#logStart);

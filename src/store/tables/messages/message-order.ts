@@ -15,7 +15,8 @@ import type { Overlay } from '../../derived/overlay.ts';
 import type { ConsumeQueues } from './consume-queues.ts';
 
 /** No word of KEYS begins with it: it ends a property. */
-const MARK = '\x02';
+export const ORDER_MARK_BYTE = 2;
+const MARK = String.fromCharCode(ORDER_MARK_BYTE);
 
 export interface QueueName {
   readonly topicNumber: number;

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TestLog } from '../../../../test/store/command-log.ts';
+import { firstPlaceOf } from '../../../../test/store/first-place.ts';
 import { QueueOffset } from '../../../base/units.ts';
 import type { DerivedState } from '../../derived/derived-state.ts';
 import type { KvStore } from '../../derived/kv-store.ts';
@@ -79,10 +80,10 @@ test('a purged topic leaves nothing behind but what other topics own', async () 
 
   assert.deepEqual(state.queueRange('a', 0), { min: 0, next: 0 });
   assert.equal(state.queueUnit('a', 0, QueueOffset(0)), null);
-  assert.equal(state.firstOutcome('a', 'm1'), null);
+  assert.equal(firstPlaceOf(state, 'a', 'm1'), null);
   assert.deepEqual(state.findByKey('a', 'k1', 10), []);
   assert.deepEqual(state.topicsOf('g'), ['c']);
-  assert.notEqual(state.firstOutcome('c', 'c'), null);
+  assert.notEqual(firstPlaceOf(state, 'c', 'c'), null);
   await state.close();
 
   const letters = dumpOf(store).map((row) => Buffer.from(row.slice(0, 2), 'hex').toString());

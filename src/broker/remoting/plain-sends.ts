@@ -1,0 +1,249 @@
+/**
+ * The short path of ordinary sends. Those that arrive in one turn of the event loop, on any connection, become drafts in one
+ * buffer and one request (produce/send-drafts.ts). No message gets a promise or a decoded header of its own.
+ *
+ * A send that is not plain, or that the leader declines, is served from its frame as if this path did not exist.
+ */
+import { setImmediate } from 'node:timers';
+import { isBinaryAt, RepeatedText } from '../../base/binary-string.ts';
+import { ByteBuilder } from '../../base/byte-builder.ts';
+import { indexOfByte, readU64, viewOf } from '../../base/bytes.ts';
+import { knownHostAddress } from '../../protocol/host-address.ts';
+import {
+  ANY_QUEUE,
+  DECLINED,
+  DRAFT_RECEIPT,
+  type DraftParts,
+  draftHeadOf,
+  draftSizeOf,
+  writeDraft,
+} from '../../protocol/message-draft.ts';
+import type { ByteSpan } from '../../protocol/message-index-fields.ts';
+import {
+  formatProperties,
+  MESSAGE_PROPERTY,
+  VALUE_END_BYTE,
+} from '../../protocol/message-properties.ts';
+import type { FrameConnection } from '../../protocol/remoting/frame-connection.ts';
+import { PlainReceiptWriter, PlainSendReader } from '../../protocol/remoting/plain-send.ts';
+import { ask, BrokerError } from '../broker-api.ts';
+import { NEVER } from '../joint-calls.ts';
+import { JOINT_CALLS, NAME_LIMITS } from '../limits.ts';
+import { REGION, REGION_PROPERTY } from '../message-contents.ts';
+import { senderOf } from '../produce/message-identity.ts';
+import { plainIdIn } from '../produce/plain-properties.ts';
+import type { Environment } from './environment.ts';
+import { REMOTING_LIMITS } from './limits.ts';
+import { hostDigitsOf } from './place-id.ts';
+import { isRetryTopic } from './retrying.ts';
+import { clientIdOf } from './sending.ts';
+
+/** Java and Go clients add it to each message. It is not stored. */
+const WAIT_PROPERTY = 'WAIT\x01';
+
+/** What the drafts of one connection share. */
+export class Producer {
+  readonly connection: FrameConnection;
+  readonly #address: string;
+  #head: DataView | null = null;
+  #group: string | null = null;
+  #added = viewOf(new Uint8Array(0));
+
+  constructor(connection: FrameConnection, address: string) {
+    this.connection = connection;
+    this.#address = address;
+  }
+
+  /** null: no record can hold the address. */
+  get head(): DataView | null {
+    if (this.#head === null && knownHostAddress(this.#address) !== null)
+      this.#head = draftHeadOf(this.#address);
+    return this.#head;
+  }
+
+  /** The properties that the broker adds to the messages of this producer group. */
+  addedFor(group: string): DataView {
+    if (group === this.#group) return this.#added;
+    const sender = senderOf(clientIdOf(group, this.#address));
+    const added = new Map<string, string>().set(MESSAGE_PROPERTY.sender, sender);
+    this.#added = viewOf(Buffer.from(formatProperties(added.set(REGION_PROPERTY, REGION))));
+    this.#group = group;
+    return this.#added;
+  }
+}
+
+interface PlainSend {
+  readonly connection: FrameConnection;
+  readonly frame: Buffer;
+  /** null: nobody waits for an answer. */
+  readonly opaque: number | null;
+  /** In the block of the batch. */
+  readonly idFrom: number;
+  readonly idTo: number;
+}
+
+interface Batch {
+  readonly block: DataView;
+  readonly from: number;
+  to: number;
+  readonly topics: Set<string>;
+  readonly sends: PlainSend[];
+  readonly deadlineAtMonotonicMs: number;
+}
+
+export class PlainSends {
+  readonly #environment: Environment;
+  readonly #reader = new PlainSendReader();
+  readonly #writer: PlainReceiptWriter;
+  readonly #topicText = new RepeatedText();
+  readonly #groupText = new RepeatedText();
+  readonly #texts = new ByteBuilder();
+  readonly #answers = new ByteBuilder();
+  /** Successive batches share a block until it is full. */
+  #block = new Uint8Array(0);
+  #view = viewOf(this.#block);
+  #usedBytes = 0;
+  #open: Batch | null = null;
+
+  constructor(environment: Environment) {
+    this.#environment = environment;
+    this.#writer = new PlainReceiptWriter(hostDigitsOf(environment.storeHost), REGION);
+  }
+
+  /** @returns whether this path has taken the frame, and will settle it at its connection */
+  take(frame: Buffer, producer: Producer): boolean {
+    const reader = this.#reader;
+    if (!reader.read(frame) || !this.#isOpen) return false;
+    const { bodyAt, topicFrom, topicTo, queueId, bornTimestampMs } = reader;
+    const { head } = producer;
+    const topic = this.#topicText.read(frame, topicFrom, topicTo);
+    const bodySizeBytes = frame.length - bodyAt;
+    if (head === null || bodySizeBytes > JOINT_CALLS.sendSizeBytesMax) return false;
+    if (topic.length > NAME_LIMITS.topicLengthMax || isRetryTopic(topic)) return false;
+    const texts = this.#texts.clear().binary(topic);
+    reader.writeProperties(frame, texts);
+    endProperties(texts, topic.length);
+    const added = producer.addedFor(this.#groupText.read(frame, reader.groupFrom, reader.groupTo));
+    texts.copy(added, 0, added.byteLength);
+    const id = plainIdIn(texts.bytes, topic.length, texts.length);
+    if (id === null) return false;
+    const parts = {
+      head,
+      queueId: queueId < 0 ? ANY_QUEUE : queueId,
+      bornTimestampMs,
+      body: new Uint8Array(frame.buffer, frame.byteOffset + bodyAt, bodySizeBytes),
+      texts: texts.view,
+      topicSizeBytes: topic.length,
+      propertiesSizeBytes: texts.length - topic.length,
+    };
+    this.#add(frame, producer.connection, parts, id).topics.add(topic);
+    return true;
+  }
+
+  /** Signatures, quotas and spans need the decoded request. */
+  get #isOpen(): boolean {
+    const { access, quotas, gateway } = this.#environment;
+    return !access.isOn && quotas?.isOn !== true && gateway.local.takesDrafts?.() === true;
+  }
+
+  /** @param id in the texts */
+  #add(frame: Buffer, connection: FrameConnection, parts: DraftParts, id: ByteSpan): Batch {
+    const sizeBytes = draftSizeOf(parts);
+    const batch = this.#batchFor(sizeBytes);
+    writeDraft(this.#block, this.#view, batch.to, parts);
+    batch.to += sizeBytes;
+    this.#usedBytes = batch.to;
+    // The texts end where the draft ends.
+    const textsAt = batch.to - this.#texts.length;
+    const opaque = this.#reader.isOneway ? null : this.#reader.opaque;
+    batch.sends.push({
+      connection,
+      frame,
+      opaque,
+      idFrom: textsAt + id.from,
+      idTo: textsAt + id.to,
+    });
+    return batch;
+  }
+
+  #batchFor(sizeBytes: number): Batch {
+    if (this.#usedBytes + sizeBytes > this.#block.length) {
+      this.#block = Buffer.allocUnsafeSlow(JOINT_CALLS.sizeBytesMax);
+      this.#view = viewOf(this.#block);
+      this.#usedBytes = 0;
+      this.#open = null;
+    }
+    if (this.#open !== null) return this.#open;
+    const { clock } = this.#environment;
+    const batch: Batch = {
+      block: this.#view,
+      from: this.#usedBytes,
+      to: this.#usedBytes,
+      topics: new Set(),
+      sends: [],
+      deadlineAtMonotonicMs: clock.monotonicMs() + REMOTING_LIMITS.sendMs,
+    };
+    this.#open = batch;
+    // By then, every socket that was ready has been read.
+    setImmediate(() => {
+      if (this.#open === batch) this.#open = null;
+      void this.#send(batch); // rejects only on a bug, which ends the process
+    });
+    return batch;
+  }
+
+  async #send(batch: Batch): Promise<void> {
+    const { gateway, counters } = this.#environment;
+    const { block, from, to, sends, deadlineAtMonotonicMs } = batch;
+    const drafts = new Uint8Array(block.buffer, block.byteOffset + from, to - from);
+    const request = { kind: 'sendDrafts', topics: [...batch.topics], drafts } as const;
+    let receipts: Uint8Array;
+    try {
+      ({ receipts } = await ask(gateway, request, { deadlineAtMonotonicMs, signal: NEVER }));
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error;
+      // The time of these sends is over. After any other failure the general path tries, and gives the reason.
+      const isLate = error.code === 'timeout';
+      counters.rejected[error.code] += (isLate ? sends.length : 0) - 1;
+      for (const { connection, frame } of sends) connection.handBack(frame, isLate ? error : null);
+      return;
+    }
+    this.#answer(batch, viewOf(receipts));
+  }
+
+  #answer({ block: ids, sends }: Batch, receipts: DataView): void {
+    const answers = this.#answers.clear();
+    let settledCount = 0;
+    for (let number = 0; number < sends.length; number++) {
+      const { connection, frame, opaque, idFrom, idTo } = sends[number]!; // below the length
+      const at = number * DRAFT_RECEIPT.sizeBytes;
+      const queueId = receipts.getUint32(at);
+      if (queueId === DECLINED) connection.handBack(frame, null);
+      else settledCount++;
+      if (queueId !== DECLINED && opaque !== null) {
+        const queueOffset = readU64(receipts, at + DRAFT_RECEIPT.queueOffsetAt);
+        const physicalOffset = readU64(receipts, at + DRAFT_RECEIPT.physicalOffsetAt);
+        const receipt = { opaque, queueId, queueOffset, physicalOffset, ids, idFrom, idTo };
+        this.#writer.write(answers, receipt);
+      }
+      if (sends[number + 1]?.connection === connection) continue;
+      connection.settleTaken(settledCount, answers.take());
+      settledCount = 0;
+    }
+  }
+}
+
+/** Ends the last value, which some clients leave open, and removes `WAIT`. */
+function endProperties(texts: ByteBuilder, from: number): void {
+  if (texts.bytes[texts.length - 1] !== VALUE_END_BYTE) texts.u8(VALUE_END_BYTE);
+  const { bytes, length } = texts;
+  for (let at = from; at < length; ) {
+    const next = indexOfByte(bytes, VALUE_END_BYTE, at, length) + 1;
+    if (isBinaryAt(bytes, at, at + WAIT_PROPERTY.length, WAIT_PROPERTY)) {
+      for (let i = next; i < length; i++) bytes[at + i - next] = bytes[i]!; // below the length
+      texts.length -= next - at;
+      return;
+    }
+    at = next;
+  }
+}

@@ -1,0 +1,127 @@
+/**
+ * A draft is a message record that has no place yet. The node that receives a send writes it once; the leader copies it
+ * into a proposal and fills in the checksum, the queue, the store time and the store host.
+ */
+import { copyShort } from '../base/byte-builder.ts';
+import { viewOf, writeU64 } from '../base/bytes.ts';
+import { PhysicalOffset, QueueOffset } from '../base/units.ts';
+import { type HostAddress, IPV4_SIZE_BYTES } from './host-address.ts';
+import {
+  BODY_CRC_AT,
+  BORN_TIMESTAMP_AT,
+  bodyCrcOf,
+  encodeMessageRecord,
+  type MessageLayout,
+  messageLayoutAt,
+  QUEUE_ID_AT,
+  QUEUE_OFFSET_AT,
+  type StoredMessage,
+  SYS_FLAG,
+  SYS_FLAG_AT,
+  TOTAL_SIZE_AT,
+  writeHost,
+} from './message-record.ts';
+
+/** The queue id of a draft whose producer leaves the choice to the broker. */
+export const ANY_QUEUE = 0xffff_ffff;
+
+const BODY_LENGTH_SIZE_BYTES = 4;
+/** The length of the topic, and that of the properties. */
+const TEXT_LENGTHS_SIZE_BYTES = 1 + 2;
+/** Reconsume times and the offset of a prepared transaction. Both are 0. */
+const UNUSED_WORDS = 3;
+
+/** Everything before the body, for the drafts of one connection. @param bornHost valid */
+export function draftHeadOf(bornHost: string): DataView {
+  const record = encodeMessageRecord({
+    ...{ topic: '-', queueId: 0, queueOffset: QueueOffset(0), physicalOffset: PhysicalOffset(0) },
+    ...{ flag: 0, sysFlag: 0, bornTimestampMs: 0, bornHost, reconsumeTimes: 0 },
+    ...{ storeTimestampMs: 0, storeHost: '0.0.0.0:0' },
+    ...{ body: new Uint8Array(0), properties: new Map() },
+  });
+  return viewOf(record.subarray(0, messageLayoutAt(viewOf(record), 0).bodyAt));
+}
+
+export interface DraftParts {
+  readonly head: DataView;
+  readonly queueId: number;
+  readonly bornTimestampMs: number;
+  readonly body: Uint8Array;
+  /** The topic, then the properties. */
+  readonly texts: DataView;
+  readonly topicSizeBytes: number;
+  readonly propertiesSizeBytes: number;
+}
+
+export function draftSizeOf(parts: DraftParts): number {
+  const { head, body, topicSizeBytes, propertiesSizeBytes } = parts;
+  const textsSizeBytes = TEXT_LENGTHS_SIZE_BYTES + topicSizeBytes + propertiesSizeBytes;
+  return head.byteLength + body.length + textsSizeBytes;
+}
+
+/** The topic has at most 127 bytes. */
+export function writeDraft(bytes: Uint8Array, view: DataView, at: number, parts: DraftParts): void {
+  const { head, body, texts, topicSizeBytes, propertiesSizeBytes } = parts;
+  const bodyAt = at + head.byteLength;
+  copyShort(head, 0, view, at, head.byteLength);
+  view.setUint32(at + TOTAL_SIZE_AT, draftSizeOf(parts));
+  view.setUint32(at + QUEUE_ID_AT, parts.queueId);
+  writeU64(view, at + BORN_TIMESTAMP_AT, parts.bornTimestampMs);
+  view.setUint32(bodyAt - BODY_LENGTH_SIZE_BYTES, body.length);
+  bytes.set(body, bodyAt);
+  const topicAt = bodyAt + body.length + 1;
+  view.setUint8(topicAt - 1, topicSizeBytes);
+  copyShort(texts, 0, view, topicAt, topicSizeBytes);
+  view.setUint16(topicAt + topicSizeBytes, propertiesSizeBytes);
+  copyShort(texts, topicSizeBytes, view, topicAt + topicSizeBytes + 2, propertiesSizeBytes);
+}
+
+export interface DraftPlace extends Pick<StoredMessage, 'queueId' | 'storeTimestampMs'> {
+  readonly queueOffset: number;
+  readonly storeHost: HostAddress;
+}
+
+export function placedSizeOf(draft: MessageLayout, storeHost: HostAddress): number {
+  return draft.sizeBytes + storeHost.ip.length - IPV4_SIZE_BYTES;
+}
+
+/** Writes the record of a draft whose store host is an IPv4 address. */
+export function writePlacedDraft(
+  target: { readonly bytes: Uint8Array; readonly view: DataView },
+  recordAt: number,
+  drafts: DataView,
+  draft: MessageLayout,
+  place: DraftPlace,
+): void {
+  const { bytes, view } = target;
+  const { buffer, byteOffset } = drafts;
+  const storeTimestampAt = recordAt + draft.storeTimestampAt - draft.at;
+  copyShort(drafts, draft.at, view, recordAt, storeTimestampAt - recordAt);
+  const body = new Uint8Array(buffer, byteOffset + draft.bodyAt, draft.bodySizeBytes);
+  view.setUint32(recordAt + TOTAL_SIZE_AT, placedSizeOf(draft, place.storeHost));
+  view.setUint32(recordAt + BODY_CRC_AT, bodyCrcOf(body));
+  view.setUint32(recordAt + QUEUE_ID_AT, place.queueId);
+  writeU64(view, recordAt + QUEUE_OFFSET_AT, place.queueOffset);
+  if (place.storeHost.ip.length !== IPV4_SIZE_BYTES) {
+    const sysFlag = view.getInt32(recordAt + SYS_FLAG_AT);
+    view.setInt32(recordAt + SYS_FLAG_AT, sysFlag | SYS_FLAG.storeHostIpv6);
+  }
+  writeU64(view, storeTimestampAt, place.storeTimestampMs);
+  let at = writeHost(view, recordAt + draft.storeHostAt - draft.at, place.storeHost);
+  for (let word = 0; word < UNUSED_WORDS; word++, at += 4) view.setUint32(at, 0);
+  view.setUint32(at, body.length);
+  at += BODY_LENGTH_SIZE_BYTES;
+  bytes.set(body, at);
+  const bodyEnd = draft.bodyAt + body.length;
+  copyShort(drafts, bodyEnd, view, at + body.length, draft.at + draft.sizeBytes - bodyEnd);
+}
+
+/** The answer to drafts has one of these for each: queue id u32, queue offset u64, physical offset u64. */
+export const DRAFT_RECEIPT = { queueOffsetAt: 4, physicalOffsetAt: 12, sizeBytes: 20 } as const;
+/** In the place of the queue id: the draft was not stored. */
+export const DECLINED = 0xffff_ffff;
+
+/** Receipts that decline all. */
+export function declinedReceipts(count: number): Uint8Array {
+  return new Uint8Array(count * DRAFT_RECEIPT.sizeBytes).fill(0xff);
+}

@@ -1,0 +1,136 @@
+/**
+ * The ids of the de-duplication window, in memory: every send asks for its id, and nearly every id is new. Followers
+ * keep the table too, so that a new leader does not have to read a million journal units first.
+ *
+ * A ring holds the hash of each message by its number. Messages with the same low bits are chained, newest first.
+ * A match is confirmed in the journal. The table takes 12 bytes for each message.
+ */
+import { commonSizeBytes } from '../../../base/byte-builder.ts';
+import { keyHash } from '../../derived/key-hash.ts';
+import type { DedupWindow } from './dedup-window.ts';
+import { IndexTerms } from './index-terms.ts';
+import type { JournalHead, MessageCatalog } from './message-catalog.ts';
+
+const FIRST_CAPACITY = 1024;
+/** Far above the size of the window. A chain that is older still leads to messages that fail the comparison. */
+const DISTANCE_MASK = 2 ** 30 - 1;
+/** Nearly each link misses the processor's cache. In a tight loop those misses overlap. */
+const UNLINKED_MAX = 512;
+const NO_ID = -1;
+const NONE: readonly JournalHead[] = [];
+
+export class RecentIds {
+  readonly #journal: MessageCatalog;
+  readonly #window: DedupWindow;
+  readonly #candidate = new IndexTerms();
+  /** Number of the next message; null until the table is first needed. */
+  #next: number | null = null;
+  /** Messages below are in their chains. */
+  #linkedEnd = 0;
+  #mask = 0;
+  #hashes = new Int32Array(0);
+  /** By message: how far back the next one of its chain is; 0 ends the chain. */
+  #distances = new Uint32Array(0);
+  /** By low bits of the hash: the low bits of the newest message's number, plus one; 0 for none. */
+  #newest = new Uint32Array(0);
+
+  constructor(journal: MessageCatalog, window: DedupWindow) {
+    this.#journal = journal;
+    this.#window = window;
+  }
+
+  /** Call it after the window has followed an append to the journal. */
+  follow(topicNumber: number, terms: IndexTerms): void {
+    if (this.#next === null) {
+      this.#load();
+      return;
+    }
+    if (this.#next - this.#window.head > this.#mask) this.#resize(this.#next);
+    this.#hashes[this.#next++ & this.#mask] = hashOf(topicNumber, terms);
+    if (this.#next - this.#linkedEnd >= UNLINKED_MAX) this.#link(this.#next);
+  }
+
+  /** Messages of the window with the id of the terms, newest first. */
+  find(
+    topicNumber: number,
+    id: IndexTerms,
+    countMax: number,
+    afterOffset: number,
+  ): readonly JournalHead[] {
+    const next = this.#next ?? this.#load();
+    if (this.#linkedEnd < next) this.#link(next);
+    const hash = hashOf(topicNumber, id);
+    const { head } = this.#window;
+    let found: JournalHead[] | null = null;
+    let number = next;
+    for (let back = this.#distanceTo(hash, next); back > 0 && number - back >= head; ) {
+      number -= back;
+      // Indices in this file are masked. Bit operators keep the low bits of numbers above 2^32.
+      back = this.#distances[number & this.#mask]!;
+      if (this.#hashes[number & this.#mask] !== hash) continue;
+      const unit = this.#journal.read(number, this.#candidate);
+      if (unit.topicNumber !== topicNumber || !hasSameId(id, this.#candidate)) continue;
+      if (unit.physicalOffset <= afterOffset) break;
+      found ??= [];
+      if (found.push(unit) === countMax) break;
+    }
+    return found ?? NONE;
+  }
+
+  #load(): number {
+    const { next } = this.#journal;
+    this.#allocate(next);
+    for (let number = this.#window.head; number < next; number++) {
+      const { topicNumber } = this.#journal.read(number, this.#candidate);
+      this.#hashes[number & this.#mask] = hashOf(topicNumber, this.#candidate);
+    }
+    this.#next = next;
+    return next;
+  }
+
+  #resize(next: number): void {
+    const [hashes, mask] = [this.#hashes, this.#mask];
+    this.#allocate(next);
+    for (let number = this.#window.head; number < next; number++) {
+      this.#hashes[number & this.#mask] = hashes[number & mask]!;
+    }
+  }
+
+  #allocate(next: number): void {
+    let capacity = FIRST_CAPACITY;
+    while (capacity <= next - this.#window.head) capacity *= 2;
+    this.#mask = capacity - 1;
+    this.#linkedEnd = this.#window.head;
+    this.#hashes = new Int32Array(capacity);
+    this.#distances = new Uint32Array(capacity);
+    this.#newest = new Uint32Array(capacity);
+  }
+
+  #link(end: number): void {
+    for (let number = Math.max(this.#linkedEnd, this.#window.head); number < end; number++) {
+      const hash = this.#hashes[number & this.#mask]!;
+      if (hash === NO_ID) continue;
+      this.#distances[number & this.#mask] = this.#distanceTo(hash, number);
+      this.#newest[hash & this.#mask] = (number & DISTANCE_MASK) + 1;
+    }
+    this.#linkedEnd = end;
+  }
+
+  /** From a message back to the newest one in the chain of the hash; 0 if the chain is empty. */
+  #distanceTo(hash: number, from: number): number {
+    const newest = this.#newest[hash & this.#mask]!;
+    return newest === 0 ? 0 : (from + 1 - newest) & DISTANCE_MASK;
+  }
+}
+
+function hashOf(topicNumber: number, { encoded, idSizeBytes }: IndexTerms): number {
+  if (idSizeBytes === 0) return NO_ID;
+  return keyHash(encoded.view, idSizeBytes) ^ (Math.imul(topicNumber, 0x9e3779b1) >>> 2);
+}
+
+function hasSameId(id: IndexTerms, other: IndexTerms): boolean {
+  return (
+    id.idSizeBytes === other.idSizeBytes &&
+    commonSizeBytes(id.encoded, other.encoded.view, 0) === id.idSizeBytes
+  );
+}
