@@ -295,7 +295,7 @@ export class MemoryReplica implements Replica {
         await this.beforeRead?.();
         const { logStart } = this.state;
         if (at < logStart.offset) throw new EntriesGone(`The record at ${at}`, logStart.index);
-        const found = this.#payloads.find(
+        const found = this.#payloads.findLast(
           ({ at: start, bytes }) => start <= at && at + sizeBytes <= start + bytes.length,
         );
         assert(found !== undefined, 'the record lies in an applied entry');

@@ -141,6 +141,26 @@ test('sends that arrive together share a request, and repeats among them are sto
   ok(port.path.kinds.filter((kind) => kind === 'sendDrafts').length < 100);
 });
 
+test('the sends of a connection keep their order, whichever path each takes', async (t) => {
+  const port = await openPort(t);
+  let count = 0;
+  await fc.assert(
+    fc.asyncProperty(
+      fc.array(fc.constantFrom('plain', 'plain', '不'), { maxLength: 30 }),
+      async (keys) => {
+        const answers = await Promise.all(
+          keys.map((key) => port.send({ properties: `UNIQ_KEY\x01${count++}\x02KEYS\x01${key}` })),
+        );
+        const offsets = answers.map(({ fields }) => Number(fields.get('queueOffset')));
+        deepEqual(
+          offsets,
+          offsets.toSorted((a, b) => a - b),
+        );
+      },
+    ),
+  );
+});
+
 test('a send whose time is over is refused, and after any other failure it takes the general path', async (t) => {
   let failure: BrokerError | null = null;
   const port = await openPort(t, (kind) => {

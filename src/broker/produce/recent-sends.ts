@@ -78,6 +78,8 @@ export class RecentSends {
   readonly #places = new PlaceIndex(LIMITS.indexedMax);
   /** By id: its newest message that is in the index, or the reading of more. */
   readonly #indexed = new LruCache<string, PhysicalOffset | Promise<void>>(LIMITS.loadedIdsMax);
+  /** Messages that are in the index, although they lie after that newest one. */
+  readonly #added = new Set<PhysicalOffset>();
 
   constructor(replica: Replica) {
     this.#replica = replica;
@@ -92,10 +94,21 @@ export class RecentSends {
     if (newest === undefined) return null;
     const indexedUpTo = this.#indexed.get(attempt.idKey) ?? -1;
     if (typeof indexedUpTo !== 'number') return indexedUpTo;
-    if (indexedUpTo < newest.physicalOffset)
-      return this.#load(attempt, indexedUpTo, newest.physicalOffset);
+    const loading =
+      indexedUpTo < newest.physicalOffset
+        ? this.#load(attempt, indexedUpTo, newest.physicalOffset)
+        : null;
+    if (loading !== null) return loading;
     const places = this.#placesOf(attempt);
     return places.length === 0 ? null : this.#compare(attempt, places);
+  }
+
+  /** Spares `find` the read of a message that was just stored. */
+  add(attempt: Attempt, { physicalOffset }: MessagePlace): void {
+    if (!attempt.isIdKnown) return;
+    if (this.#added.size === LIMITS.loadedIdsMax) this.#added.clear();
+    this.#added.add(physicalOffset);
+    this.#places.add(attempt.print, physicalOffset);
   }
 
   /** That may hold the message, oldest first. */
@@ -128,10 +141,15 @@ export class RecentSends {
     }
   }
 
-  /** Indexes the messages with the id that lie after the offset. */
-  #load({ idKey, message }: Attempt, after: number, newest: PhysicalOffset): Promise<void> {
-    const id = idTermOf(message.messageId);
-    const newer = this.#replica.state.placesOfId(message.topic, id, LIMITS.sameIdMax, after);
+  /** Indexes the messages with the id that lie after the offset. @returns null: none had to be read */
+  #load({ idKey, message }: Attempt, after: number, newest: PhysicalOffset): Promise<void> | null {
+    const newer = this.#replica.state
+      .placesOfId(message.topic, idTermOf(message.messageId), LIMITS.sameIdMax, after)
+      .filter(({ physicalOffset }) => !this.#added.delete(physicalOffset));
+    if (newer.length === 0) {
+      this.#indexed.set(idKey, newest);
+      return null;
+    }
     const loading = this.#index(newer).then(() => this.#indexed.set(idKey, newest));
     this.#indexed.set(idKey, loading);
     return loading;

@@ -194,6 +194,7 @@ export class SendMessage {
       let next = 0;
       for (const { at, attempt } of sends) {
         const place = stored[next++]!; // one for each
+        this.#recent.add(attempt, place);
         const receipts = [receiptOf(attempt.message.messageId, place, false)];
         outcomes[at] = { receipts, message: '' };
       }
@@ -292,9 +293,12 @@ export class SendMessage {
     for (const attempt of attempts) this.#claims.add(attempt, settled);
     try {
       const { stored, others } = await appending;
-      return delayed.size === 0
-        ? stored
-        : placesOf(attempts, stored, placesOfDelayed(state, delayed, others));
+      const places =
+        delayed.size === 0
+          ? stored
+          : placesOf(attempts, stored, placesOfDelayed(state, delayed, others));
+      for (const [at, attempt] of attempts.entries()) this.#recent.add(attempt, places[at]!); // one for each
+      return places;
     } finally {
       for (const attempt of attempts) this.#claims.release(attempt);
     }

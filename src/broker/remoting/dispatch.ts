@@ -174,6 +174,10 @@ const MESSAGING: ReadonlySet<number> = new Set([
   ...[REQUEST.heartbeat, REQUEST.viewMessageById],
 ]);
 
+export function isSend({ code }: Frame): boolean {
+  return HANDLERS.get(code) === sendMessage;
+}
+
 /** May throw instead of rejecting. */
 export const dispatch: Handler = (request, peer, environment) => {
   const handler = HANDLERS.get(request.code);

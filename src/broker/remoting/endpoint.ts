@@ -31,7 +31,7 @@ import type { QuotaGate } from '../quotas/quota-gate.ts';
 import type { ProducerStreams } from '../transactions/producer-streams.ts';
 import { type Answer, answerOfError, NoAnswer } from './answer.ts';
 import { classicConsumers } from './consumer-sessions.ts';
-import { dispatch } from './dispatch.ts';
+import { dispatch, isSend } from './dispatch.ts';
 import type { Environment, Peer } from './environment.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 import { LocalMembers } from './local-members.ts';
@@ -212,10 +212,11 @@ class Clients {
         connection.request(code, new ObjectFields(fields), body, signal),
     };
     const connection: FrameConnection = new FrameConnection(stream, {
-      answer: (request, failure) =>
-        failure === null
-          ? this.#answer(request, peer)
-          : this.#answerOfError(failure, request, peer),
+      answer: (request, failure) => {
+        if (failure !== null) return this.#answerOfError(failure, request, peer);
+        if (isSend(request)) this.#plainSends.makeWayFor(connection);
+        return this.#answer(request, peer);
+      },
       take: (frame) => this.#plainSends.take(frame, producer),
       openMax: LIMITS.openCallsMax,
       budget: this.#budget,

@@ -87,6 +87,7 @@ interface Batch {
   readonly from: number;
   to: number;
   readonly topics: Set<string>;
+  readonly connections: Set<FrameConnection>;
   readonly sends: PlainSend[];
   readonly deadlineAtMonotonicMs: number;
 }
@@ -103,7 +104,10 @@ export class PlainSends {
   #block = new Uint8Array(0);
   #view = viewOf(this.#block);
   #usedBytes = 0;
-  #open: Batch | null = null;
+  /** The last one takes the next draft. */
+  #unsent: Batch[] = [];
+  /** Connections that have had a send for the general path in this turn. */
+  readonly #general = new Set<FrameConnection>();
 
   constructor(environment: Environment) {
     this.#environment = environment;
@@ -113,7 +117,8 @@ export class PlainSends {
   /** @returns whether this path has taken the frame, and will settle it at its connection */
   take(frame: Buffer, producer: Producer): boolean {
     const reader = this.#reader;
-    if (!reader.read(frame) || !this.#isOpen) return false;
+    if (!this.#isOpen || this.#general.has(producer.connection) || !reader.read(frame))
+      return false;
     const { bodyAt, topicFrom, topicTo, queueId, bornTimestampMs } = reader;
     const { head } = producer;
     const topic = this.#topicText.read(frame, topicFrom, topicTo);
@@ -140,6 +145,17 @@ export class PlainSends {
     return true;
   }
 
+  /**
+   * Call it before a send takes the general path. It keeps the sends of a connection in order: the earlier ones leave now,
+   * and the later ones of this turn take the general path too.
+   */
+  makeWayFor(connection: FrameConnection): void {
+    if (!this.#isOpen || this.#general.has(connection)) return;
+    if (this.#general.size === 0) setImmediate(() => this.#general.clear());
+    this.#general.add(connection);
+    if (this.#unsent.some(({ connections }) => connections.has(connection))) this.#sendUnsent();
+  }
+
   /** Signatures, quotas and spans need the decoded request. */
   get #isOpen(): boolean {
     const { access, quotas, gateway } = this.#environment;
@@ -156,6 +172,7 @@ export class PlainSends {
     // The texts end where the draft ends.
     const textsAt = batch.to - this.#texts.length;
     const opaque = this.#reader.isOneway ? null : this.#reader.opaque;
+    batch.connections.add(connection);
     batch.sends.push({
       connection,
       frame,
@@ -171,25 +188,28 @@ export class PlainSends {
       this.#block = Buffer.allocUnsafeSlow(JOINT_CALLS.sizeBytesMax);
       this.#view = viewOf(this.#block);
       this.#usedBytes = 0;
-      this.#open = null;
     }
-    if (this.#open !== null) return this.#open;
+    const last = this.#unsent.at(-1);
+    if (last?.block === this.#view) return last;
     const { clock } = this.#environment;
     const batch: Batch = {
       block: this.#view,
       from: this.#usedBytes,
       to: this.#usedBytes,
       topics: new Set(),
+      connections: new Set(),
       sends: [],
       deadlineAtMonotonicMs: clock.monotonicMs() + REMOTING_LIMITS.sendMs,
     };
-    this.#open = batch;
     // By then, every socket that was ready has been read.
-    setImmediate(() => {
-      if (this.#open === batch) this.#open = null;
-      void this.#send(batch); // rejects only on a bug, which ends the process
-    });
+    if (this.#unsent.push(batch) === 1) setImmediate(() => this.#sendUnsent());
     return batch;
+  }
+
+  #sendUnsent(): void {
+    const batches = this.#unsent;
+    this.#unsent = [];
+    for (const batch of batches) void this.#send(batch); // rejects only on a bug, which ends the process
   }
 
   async #send(batch: Batch): Promise<void> {
