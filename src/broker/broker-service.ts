@@ -20,7 +20,6 @@ import { CodecError } from '../protocol/schema.ts';
 import { type AccessGate, isOperation, openGate } from './access/access-gate.ts';
 import { askerOfCall, judgedReply, type SignedCall } from './access/grpc-asker.ts';
 import type { BrokerCall, BrokerReply } from './broker-api.ts';
-import { isPoll } from './forward-transport.ts';
 import type { Gateway } from './gateway.ts';
 import { chargedTo } from './quotas/quota-gate.ts';
 
@@ -94,7 +93,8 @@ function answerStream(gateway: Pick<Gateway, 'answer'>, stream: InboundStream): 
     if (bytes.length === 0) return polls.get(number)?.abort();
     const call = decodeKnown(bytes);
     if (call === null) return pipe.push({ number, bytes: UNREAD });
-    const own = isPoll(call.request) ? new AbortController() : controller;
+    const isPoll = BROKER_CALLS.formOf(call.request).stream === 'polls';
+    const own = isPoll ? new AbortController() : controller;
     if (own !== controller) polls.set(number, own);
     const reply = await gateway.answer(call, own.signal);
     polls.delete(number);

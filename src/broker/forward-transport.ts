@@ -7,7 +7,8 @@ import {
 } from '../client/broker-call-client.ts';
 import { CallStream, type CallStreamCodec } from '../client/call-stream.ts';
 import { BROKER_CALLS } from '../protocol/requests/broker-requests.ts';
-import type { BrokerCall, BrokerReply, BrokerRequest } from './broker-api.ts';
+import type { BrokerCall, BrokerReply } from './broker-api.ts';
+import { bodySizeOf } from './held-bodies.ts';
 
 export interface ForwardTransport {
   /**
@@ -43,7 +44,6 @@ export function createGrpcForwardTransport(): ForwardTransport {
 class NodeCalls {
   readonly #single: BrokerCallClient;
   readonly #writes: CallStream<BrokerCall, BrokerReply>;
-  /** Separate, because their large answers would delay those of sends. */
   readonly #polls: CallStream<BrokerCall, BrokerReply>;
   /** Until the streams are tried again. */
   #unsupportedCalls = 0;
@@ -61,13 +61,15 @@ class NodeCalls {
 
   async call(call: BrokerCall, signal: AbortSignal): Promise<BrokerReply> {
     const { request } = call;
-    if (!isPoll(request) && !isSmallWrite(request)) return this.#single.call(call, signal);
+    const { stream } = BROKER_CALLS.formOf(request);
+    const isLarge = request.kind === 'send' && bodySizeOf(request) > STREAMED_SIZE_BYTES_MAX;
+    if (stream === null || isLarge) return this.#single.call(call, signal);
     if (this.#unsupportedCalls > 0) {
       this.#unsupportedCalls--;
       return this.#single.call(call, signal);
     }
     try {
-      return await (isPoll(request) ? this.#polls : this.#writes).call(call, signal);
+      return await (stream === 'polls' ? this.#polls : this.#writes).call(call, signal);
     } catch (error) {
       const isUnsupported = error instanceof BrokerCallFailure && error.reason === 'unsupported';
       if (!isUnsupported) throw error;
@@ -81,25 +83,4 @@ class NodeCalls {
     this.#polls.close();
     this.#single.close();
   }
-}
-
-export function isPoll({ kind }: BrokerRequest): boolean {
-  return kind === 'receive' || kind === 'pull';
-}
-
-const SMALL_WRITES: ReadonlySet<BrokerRequest['kind']> = new Set([
-  'sendEach',
-  'sendDrafts',
-  'ack',
-  'changeInvisible',
-  'offsetPut',
-  'transactionEnd',
-]);
-
-function isSmallWrite(request: BrokerRequest): boolean {
-  if (SMALL_WRITES.has(request.kind)) return true;
-  if (request.kind !== 'send') return false;
-  let sizeBytes = 0;
-  for (const { body } of request.messages) sizeBytes += body.length;
-  return sizeBytes <= STREAMED_SIZE_BYTES_MAX;
 }

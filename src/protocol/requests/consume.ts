@@ -65,6 +65,7 @@ export const delivered = {
 };
 
 export const receive = defineRequest('receive', 11, {
+  stream: 'polls',
   needs: consumes,
   fields: {
     group: field(1, text),
@@ -94,6 +95,7 @@ export const receive = defineRequest('receive', 11, {
 const ACK_OUTCOMES = ['ok', 'staleHandle', 'invalidHandle'] as const;
 
 export const ack = defineRequest('ack', 12, {
+  stream: 'writes',
   needs: consumes,
   fields: { group: field(1, text), topic: field(2, text), handles: field(3, listOf(text)) },
   /** In the order of the handles. */
@@ -101,6 +103,7 @@ export const ack = defineRequest('ack', 12, {
 });
 
 export const changeInvisible = defineRequest('changeInvisible', 13, {
+  stream: 'writes',
   needs: consumes,
   fields: {
     group: field(1, text),

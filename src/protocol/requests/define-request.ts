@@ -50,6 +50,8 @@ export interface RequestForm<
   readonly answeredBy: 'leader' | 'askedNode';
   /** `never`: when a try ends without an answer, the caller hears that the outcome is unknown. */
   readonly repeat: 'safe' | 'never';
+  /** The stream on which nodes forward it; null: as a gRPC call of its own. */
+  readonly stream: 'writes' | 'polls' | null;
   /** Who may have it answered. */
   needsOf(request: R): Needs;
 }
@@ -76,6 +78,8 @@ export function defineRequest<const Kind extends string, F extends Fields, A ext
      * has to find out what a first try has done.
      */
     readonly repeat?: 'safe' | 'never';
+    /** For frequent requests. Polls have their own, because their large answers would delay those of sends. */
+    readonly stream?: 'writes' | 'polls';
   },
 ): RequestForm<Kinded<Kind, F>, A, Kind> {
   const { fields, answer: answers, since = FIRST_LEVEL, answeredBy = 'leader' } = declared;
@@ -83,6 +87,7 @@ export function defineRequest<const Kind extends string, F extends Fields, A ext
   const shape = new MessageShape(fields, { kind });
   return {
     ...{ kind, number, fields, since, answeredBy, repeat: declared.repeat ?? 'safe' },
+    stream: declared.stream ?? null,
     answers: 'kind' in answers ? [answers] : answers,
     levelMax: Math.max(since, shape.levelMax),
     levelOf: (request) => Math.max(since, shape.levelOf(request)),

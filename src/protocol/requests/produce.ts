@@ -42,6 +42,7 @@ function publishes(messages: readonly { readonly topic: string }[]): Needs {
 
 /** All messages have the same topic; they are stored together or not at all. */
 export const send = defineRequest('send', 10, {
+  stream: 'writes',
   needs: ({ messages }) => publishes(messages),
   fields: sendFields,
   answer: answer('sent', 10, { receipts: field(1, list(receipt)) }),
@@ -52,6 +53,7 @@ export const send = defineRequest('send', 10, {
  * failed.
  */
 export const sendEach = defineRequest('sendEach', 26, {
+  stream: 'writes',
   needs: ({ sends }) => publishes(sends.flatMap(({ messages }) => messages)),
   since: 2,
   fields: { sends: field(1, list(sendFields)) },
@@ -72,6 +74,7 @@ export const sendEach = defineRequest('sendEach', 26, {
  * others, which the caller then sends as usual. A repeated request is safe: it declines what the first has stored.
  */
 export const sendDrafts = defineRequest('sendDrafts', 27, {
+  stream: 'writes',
   needs: ({ topics }) => topics.map((topic) => onTopic(topic, 'pub')),
   since: 2,
   fields: { topics: field(1, listOf(text)), drafts: field(2, body) },

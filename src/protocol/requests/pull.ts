@@ -26,6 +26,7 @@ const queue = { group: field(1, text), topic: field(2, text), queueId: field(4, 
 const PULL_OUTCOMES = ['found', 'passed', 'nothingNew', 'moved'] as const;
 
 export const pull = defineRequest('pull', 60, {
+  stream: 'polls',
   needs: consumes,
   since: 2,
   fields: {
@@ -60,6 +61,7 @@ export const offsetGet = defineRequest('offsetGet', 61, {
 
 /** The group has consumed everything before the offset, and goes on there. */
 export const offsetPut = defineRequest('offsetPut', 62, {
+  stream: 'writes',
   needs: consumes,
   since: 2,
   fields: { ...queue, queueOffset: field(5, queueOffset) },

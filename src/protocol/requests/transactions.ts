@@ -10,6 +10,7 @@ export type Decision = (typeof DECISIONS)[number];
 
 /** The first decision stands; a later one that contradicts it fails. */
 export const transactionEnd = defineRequest('transactionEnd', 50, {
+  stream: 'writes',
   needs: ({ topic }) => [onTopic(topic, 'pub')],
   since: 2,
   fields: {
