@@ -13,7 +13,12 @@ import type { Clock } from '../io/clock.ts';
 import type { AppendRequest, Message } from '../raft/messages.ts';
 import { type CommitLog, EntriesGone, type StoredEntry } from '../store/log/commit-log.ts';
 import { ByteRate } from './byte-rate.ts';
-import { CATCH_UP_BYTES_PER_SECOND_MAX, READING_COUNT_MAX } from './limits.ts';
+import {
+  CATCH_UP_BYTES_PER_SECOND_MAX,
+  CATCH_UP_QUIET_FACTOR,
+  CATCH_UP_QUIET_MS,
+  READING_COUNT_MAX,
+} from './limits.ts';
 import type { PeerTransport } from './peers/peer-transport.ts';
 
 export interface EntrySenderOptions {
@@ -33,6 +38,8 @@ export class EntrySender {
   readonly #reads = new Set<Promise<void>>();
   /** Of what is read from disk, for all peers together. */
   readonly #rate: ByteRate;
+  /** The highest commit index that was sent, and since when (monotonic). */
+  #commit = { index: 0, sinceMs: Number.NEGATIVE_INFINITY };
   #closed = false;
 
   constructor(options: EntrySenderOptions) {
@@ -44,6 +51,9 @@ export class EntrySender {
     if (message.kind !== 'appendRequest') {
       this.#options.transport.send(to, message, []);
       return;
+    }
+    if (message.commitIndex > this.#commit.index) {
+      this.#commit = { index: message.commitIndex, sinceMs: this.#options.clock.monotonicMs() };
     }
     const waiting = this.#waiting.get(to);
     if (waiting !== undefined) {
@@ -130,7 +140,8 @@ export class EntrySender {
     let from: LogIndex = message.entries[0]!.index;
     let sizeBytes = 0;
     for (const desc of message.entries) sizeBytes += desc.sizeBytes;
-    await this.#rate.take(sizeBytes);
+    const isQuiet = this.#options.clock.monotonicMs() - this.#commit.sinceMs > CATCH_UP_QUIET_MS;
+    await this.#rate.take(isQuiet ? sizeBytes / CATCH_UP_QUIET_FACTOR : sizeBytes);
     while (from <= last) {
       if (!this.#stillWanted(message)) return null;
       const part = await this.#readPart(message, from, last, sizeBytes);

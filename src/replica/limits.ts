@@ -39,6 +39,12 @@ export const UNFLUSHED_MS_MAX = 500;
  * with any load this process can take, and not so much that it holds up live sends.
  */
 export const CATCH_UP_BYTES_PER_SECOND_MAX = 96 * MIB;
+/**
+ * A group that has committed nothing for this long is idle, or needs the follower for its majority. No live send is then
+ * held up, and catching up may be so many times faster.
+ */
+export const CATCH_UP_QUIET_MS = 500;
+export const CATCH_UP_QUIET_FACTOR = 6;
 /** Messages to one peer that wait for entries to be read from disk; the core's window is smaller. */
 export const READING_COUNT_MAX = 512;
 

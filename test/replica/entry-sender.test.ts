@@ -7,7 +7,11 @@ import { encodeEntry } from '../../src/protocol/entry-codec.ts';
 import { type EntryDesc, entrySizeBytes, placeEntry } from '../../src/raft/entry.ts';
 import type { AppendRequest, Message } from '../../src/raft/messages.ts';
 import { EntrySender } from '../../src/replica/entry-sender.ts';
-import { READING_COUNT_MAX } from '../../src/replica/limits.ts';
+import {
+  CATCH_UP_BYTES_PER_SECOND_MAX,
+  CATCH_UP_QUIET_FACTOR,
+  READING_COUNT_MAX,
+} from '../../src/replica/limits.ts';
 import { newPeerCounts } from '../../src/replica/peers/peer-counts.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { MemoryCommitLog, MemoryStore } from './memory-commit-log.ts';
@@ -79,9 +83,10 @@ function openSender(log: MemoryCommitLog) {
   const unreachable: NodeId[] = [];
   const failures: unknown[] = [];
   let term = Term(1);
+  const clock = new ManualClock();
   const sender = new EntrySender({
     log,
-    clock: new ManualClock(),
+    clock,
     transport: {
       start: () => {},
       send: (to: NodeId, message: Message, entryBytes: readonly Uint8Array[]) => {
@@ -107,7 +112,7 @@ function openSender(log: MemoryCommitLog) {
   const setTerm = (next: number) => {
     term = Term(next);
   };
-  return { sender, sent, unreachable, failures, setTerm };
+  return { sender, clock, sent, unreachable, failures, setTerm };
 }
 
 async function settle(): Promise<void> {
@@ -162,6 +167,21 @@ test('too many appends waiting for the disk make the peer unreachable, and drop'
   assert.deepEqual(unreachable, [n2]);
   await settle();
   assert.equal(sent.length, 1);
+});
+
+test('catching up is slower while the group commits', async () => {
+  /** The first append is charged as 60 ms at the lower rate. */
+  const msUntilSecond = async (commitIndex: LogIndex) => {
+    const { sender, clock, sent } = openSender(openLog(2));
+    const first = appendOf(1, 1);
+    const sizeBytes = 0.06 * CATCH_UP_BYTES_PER_SECOND_MAX;
+    sender.send(n2, { ...first, commitIndex, entries: [{ ...first.entries[0]!, sizeBytes }] });
+    sender.send(n2, { ...appendOf(2, 2), commitIndex });
+    for (await settle(); sent.length < 2; await settle()) clock.advance(1);
+    return clock.monotonicMs();
+  };
+  assert.equal(await msUntilSecond(LogIndex(1)), 60);
+  assert.equal(await msUntilSecond(LogIndex(0)), 60 / CATCH_UP_QUIET_FACTOR);
 });
 
 test('a failed read is reported, once', async () => {
