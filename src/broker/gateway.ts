@@ -158,7 +158,9 @@ class GroupGateway implements Gateway {
   call(request: BrokerRequest, context: CallContext): Promise<BrokerResponse> {
     if (request.kind === 'send') return this.#sends.call(request, context).catch(this.#onFailure);
     if (request.kind === 'ack') return this.#acks.call(request, context).catch(this.#onFailure);
-    return this.#run(request, context, NEW_CALL).catch(this.#onFailure);
+    // Only the caller of drafts knows which of them end as refusals.
+    const onFailure = request.kind === 'sendDrafts' ? throwAsBrokerError : this.#onFailure;
+    return this.#run(request, context, NEW_CALL).catch(onFailure);
   }
 
   readonly #onFailure = (error: unknown): never => {
@@ -418,6 +420,10 @@ class GroupGateway implements Gateway {
     this.#attemptCount++;
     return { ...relayed, attemptId: `${this.#nodeId}.${clock.wallMs()}.${this.#attemptCount}` };
   }
+}
+
+function throwAsBrokerError(error: unknown): never {
+  throw asBrokerError(error);
 }
 
 function resultOf(reply: BrokerReply, attempt: Attempt): TryResult {

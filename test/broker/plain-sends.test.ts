@@ -169,6 +169,7 @@ test('a send whose time is over is refused, and after any other failure it takes
   failure = new BrokerError('timeout', 'Too late.');
   const late = await port.send({ properties: 'UNIQ_KEY\x01a' });
   deepEqual([late.code, late.remark], [CODE.serviceNotAvailable, 'Too late.']);
+  equal(port.broker.counters.rejected.timeout, 1);
   failure = new BrokerError('unsupported', 'Too old.');
   equal((await port.send({ properties: 'UNIQ_KEY\x01a' })).code, CODE.success);
   deepEqual(port.path.kinds, ['sendDrafts', 'sendDrafts', 'send']);

@@ -221,11 +221,12 @@ export class PlainSends {
     try {
       ({ receipts } = await ask(gateway, request, { deadlineAtMonotonicMs, signal: NEVER }));
     } catch (error) {
-      if (!(error instanceof BrokerError)) throw error;
-      // The time of these sends is over. After any other failure the general path tries, and gives the reason.
-      const isLate = error.code === 'timeout';
-      counters.rejected[error.code] += (isLate ? sends.length : 0) - 1;
-      for (const { connection, frame } of sends) connection.handBack(frame, isLate ? error : null);
+      if (!(error instanceof Error)) throw error;
+      const isLate = error instanceof BrokerError && error.code === 'timeout';
+      if (isLate) counters.rejected.timeout += sends.length;
+      // The general path tries again and gives the reason. The endpoint reports a timeout, or a bug, as for any request.
+      const failure = error instanceof BrokerError && !isLate ? null : error;
+      for (const { connection, frame } of sends) connection.handBack(frame, failure);
       return;
     }
     this.#answer(batch, viewOf(receipts));

@@ -23,6 +23,8 @@ export const TRIMMED_MESSAGES_PER_ENTRY = 64;
 export const TRIMMED_MESSAGES_PER_MESSAGE = 2;
 /** Rows of dead runs of the hash index that go with each applied entry. A block of 65,536 messages has about 128. */
 export const TRIMMED_RUN_ROWS_PER_ENTRY = 64;
+/** Messages of other keys with the same hash that one query passes. Crafted keys must not block the event loop. */
+export const HASH_COLLISIONS_MAX = 16_384;
 /** LOG. A message with more keys has a row for each. This bounds a block of the hash index to 2.5 MiB. */
 export const HASHED_KEYS_MAX = 4;
 /** LOG. Longer keys and message ids are indexed by their SHA-256, within LMDB's bound of 1978 bytes. */

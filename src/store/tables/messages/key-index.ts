@@ -13,6 +13,7 @@ import { ByteBuilder } from '../../../base/byte-builder.ts';
 import { u64At } from '../../../base/bytes.ts';
 import { PhysicalOffset } from '../../../base/units.ts';
 import { prefixEnd, readInvertedU64Key, TABLE, u32Key, u64Key } from '../../derived/key-codec.ts';
+import { HASH_COLLISIONS_MAX } from '../../derived/limits.ts';
 import type { Overlay } from '../../derived/overlay.ts';
 import type { RowWriter } from '../../derived/row-codec.ts';
 import type { HashIndex } from './hash-index.ts';
@@ -154,10 +155,12 @@ export class KeyIndex {
     const term = new ByteBuilder().binary(key);
     const terms = new IndexTerms();
     const found = new Set<number>();
+    let collisionCount = 0;
     for (const number of this.#hashes.numbersOf(termHash(topicNumber, term.view, 0, term.length))) {
-      if (found.size >= countMax) break;
+      if (found.size >= countMax || collisionCount > HASH_COLLISIONS_MAX) break;
       const unit = this.#journal.read(number, terms);
       if (unit.topicNumber === topicNumber && terms.has(term)) found.add(unit.physicalOffset);
+      else collisionCount++;
     }
     return found;
   }

@@ -23,8 +23,8 @@ export class RecentIds {
   readonly #journal: MessageCatalog;
   readonly #window: DedupWindow;
   readonly #candidate = new IndexTerms();
-  /** Number of the next message; null until the table is first needed. */
-  #next: number | null = null;
+  /** Number of the next message. */
+  #next: number;
   /** Messages below are in their chains. */
   #linkedEnd = 0;
   #mask = 0;
@@ -37,14 +37,17 @@ export class RecentIds {
   constructor(journal: MessageCatalog, window: DedupWindow) {
     this.#journal = journal;
     this.#window = window;
+    this.#next = journal.next;
+    this.#allocate(this.#next);
+    for (let number = window.head; number < this.#next; number++) {
+      const { topicNumber } = journal.read(number, this.#candidate);
+      this.#hashes[number & this.#mask] = hashOf(topicNumber, this.#candidate);
+    }
+    this.#link(this.#next);
   }
 
   /** Call it after the window has followed an append to the journal. */
   follow(topicNumber: number, terms: IndexTerms): void {
-    if (this.#next === null) {
-      this.#load();
-      return;
-    }
     if (this.#next - this.#window.head > this.#mask) this.#resize(this.#next);
     this.#hashes[this.#next++ & this.#mask] = hashOf(topicNumber, terms);
     if (this.#next - this.#linkedEnd >= UNLINKED_MAX) this.#link(this.#next);
@@ -57,7 +60,7 @@ export class RecentIds {
     countMax: number,
     afterOffset: number,
   ): readonly JournalHead[] {
-    const next = this.#next ?? this.#load();
+    const next = this.#next;
     if (this.#linkedEnd < next) this.#link(next);
     const hash = hashOf(topicNumber, id);
     const { head } = this.#window;
@@ -75,17 +78,6 @@ export class RecentIds {
       if (found.push(unit) === countMax) break;
     }
     return found ?? NONE;
-  }
-
-  #load(): number {
-    const { next } = this.#journal;
-    this.#allocate(next);
-    for (let number = this.#window.head; number < next; number++) {
-      const { topicNumber } = this.#journal.read(number, this.#candidate);
-      this.#hashes[number & this.#mask] = hashOf(topicNumber, this.#candidate);
-    }
-    this.#next = next;
-    return next;
   }
 
   #resize(next: number): void {
