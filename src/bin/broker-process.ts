@@ -135,7 +135,7 @@ export async function runBroker(asked: AskedOptions, notes: readonly string[] = 
   const ready = { event: 'ready', nodeId, pid: process.pid, ...listening, advertised, fsyncP99Ms };
   new LineOutput(STDOUT).write(`${JSON.stringify(ready)}\n`);
   saveCodeCacheSoon(() => {
-    tuneHeap();
+    tuneHeap(replica);
     releaseStartUpGarbage();
   });
   await checkAdvertised(options, log.identity.storeUuid, logger, starting.signal);

@@ -1,12 +1,46 @@
 /** The V8 settings of a broker. */
 import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { MIB } from '../base/sizes.ts';
+import type { Replica } from '../replica/replica.ts';
+
+/** Twice the cache of committed entries, so that a cached entry survives at most one collection and stays young. */
+const SCAVENGE_AFTER_SIZE_BYTES = 4 * MIB;
+
+type Collect = (options: { readonly type: 'minor' }) => void;
 
 /**
  * Call it after the start. Once a flag has changed, V8 rejects every code cache, including the one for Node's own
  * modules that each worker thread starts from.
  */
-export function tuneHeap(): void {
+export function tuneHeap(replica: Pick<Replica, 'onApplied'>): void {
   // The heap is small, and V8 counts the buffers of messages against it. With its own growth factor it then collects the
   // whole heap about once a second under load, which takes a tenth of the processor time.
   setFlagsFromString('--heap-growing-percent=200');
+  scavengeByLogGrowth(replica);
+}
+
+/**
+ * Sends leave dead buffers, but too few objects to fill the young generation. Left alone, V8 keeps those buffers until they
+ * reach 64 MiB, and then collects the whole heap.
+ */
+function scavengeByLogGrowth(replica: Pick<Replica, 'onApplied'>): void {
+  let collect: Collect | null = null;
+  let sizeBytes = 0;
+  replica.onApplied(({ payload }) => {
+    sizeBytes += payload.length;
+    if (sizeBytes < SCAVENGE_AFTER_SIZE_BYTES) return;
+    sizeBytes = 0;
+    // The answers of this entry leave first.
+    setImmediate(() => {
+      collect ??= exposedCollector();
+      collect({ type: 'minor' });
+    });
+  });
+}
+
+/** The flag adds `gc` to new contexts only. One costs memory, so an idle broker does without. */
+function exposedCollector(): Collect {
+  setFlagsFromString('--expose-gc');
+  return runInNewContext('gc');
 }
