@@ -22,7 +22,7 @@ import {
 import { RESPONSE_CODE as CODE, REQUEST_CODE } from '../../src/protocol/remoting/codes.ts';
 import type { Frame } from '../../src/protocol/remoting/frame.ts';
 import { withOverrides } from '../stack/planted/with-overrides.ts';
-import { openBroker, TOPIC } from './broker-fixture.ts';
+import { openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 import { openClassic } from './classic-client.ts';
 
 interface Sent {
@@ -198,6 +198,38 @@ test('a placed draft is the record that the general encoder writes, with hosts o
     const message = decodeMessageRecord(records);
     deepEqual({ ...message, ...place, bornHost, storeHost, bornTimestampMs: 17 }, message);
     deepEqual(records, encodeMessageRecord(message));
+  }
+});
+
+test('a draft and its retry on the general path are stored once, whichever is being proposed first', async () => {
+  const { broker, serve, send } = await openBroker();
+  await send({ messageId: 'creates the topic' });
+  for (let turns = 0; turns < 12; turns++) {
+    for (const first of ['draft', 'retry']) {
+      const messageId = `${first}${turns}`;
+      const origin = { bornHost: '10.0.0.1:5000', bornTimestampMs: 17 };
+      const message = outgoing({
+        ...origin,
+        messageId,
+        body: Uint8Array.of(1, 2),
+        tag: null,
+        keys: ['k'],
+        userProperties: {},
+      });
+      const ways = [
+        () =>
+          serve({ kind: 'sendDrafts', topics: [TOPIC], drafts: draftOf(messageId) }, 'draftsSent'),
+        () => serve({ kind: 'send', messages: [message] }, 'sent'),
+      ];
+      const before = broker.counters.sent;
+      const sending: Promise<unknown>[] = [];
+      for (const way of first === 'draft' ? ways : ways.toReversed()) {
+        sending.push(way());
+        for (let turn = 0; turn < turns; turn++) await null;
+      }
+      await Promise.all(sending);
+      equal(broker.counters.sent, before + 1, messageId);
+    }
   }
 });
 
