@@ -53,6 +53,10 @@ test('the sends of official clients are plain', () => {
   for (const header of HEADERS) equal(agreesOrDeclines(frameOf(header)), true, header);
 });
 
+test('a negative zero is left to the general decoder', () => {
+  equal(reader.read(frameOf(HEADERS[0]!.replace('"f":"0"', '"f":"-0"'))), false);
+});
+
 test('whatever is changed in a header, the reader declines it or reads what the general decoder reads', () => {
   const aText = fc.constantFrom(
     ...[

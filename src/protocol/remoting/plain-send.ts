@@ -238,7 +238,7 @@ function numberEnd(frame: Buffer, from: number, end: number): number {
   return at === first || at - first > DIGITS_MAX || hasLeadingZero ? NOT_PLAIN : at;
 }
 
-/** NaN unless the bytes are a whole number. */
+/** NaN unless the bytes are a whole number other than `-0`. */
 function integerAt(frame: Buffer, from: number, to: number): number {
   const first = frame[from] === MINUS ? from + 1 : from;
   if (to <= first || to - first > DIGITS_MAX) return Number.NaN;
@@ -248,7 +248,8 @@ function integerAt(frame: Buffer, from: number, to: number): number {
     if (!isDigit(byte)) return Number.NaN;
     value = value * 10 + byte - ZERO;
   }
-  return first === from ? value : -value;
+  if (first === from) return value;
+  return value === 0 ? Number.NaN : -value;
 }
 
 function isDigit(byte: number): boolean {
