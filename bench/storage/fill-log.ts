@@ -27,7 +27,7 @@ import {
 } from '../../src/raft/entry.ts';
 import type { CommitLog, StoredEntry } from '../../src/store/log/commit-log.ts';
 import { openCommitLog } from '../../src/store/log/open-commit-log.ts';
-import { encodeCommandRecord } from '../../src/store/tables/commands.ts';
+import { COMMANDS, encodeCommandRecord } from '../../src/store/tables/commands.ts';
 import { BENCH_TOPIC } from '../raw-sender.ts';
 
 export interface EntryShape {
@@ -76,6 +76,7 @@ export async function fillLog(
   });
   const writer = new LogFiller(log, segmentSizeBytes, atMs, shape);
   await writer.append('noop', new Uint8Array(0));
+  await writer.append('data', newestLevel(atMs));
   await writer.append('data', topicPut(atMs));
   while (writer.end < sizeBytes && failure === null)
     await writer.append('data', writer.someMessages());
@@ -189,6 +190,22 @@ function tellPlaces(payload: Uint8Array, place: PhysicalOffset): void {
     if (kind === 'message') patchPhysicalOffset(payload, at, advance(place, at));
     at += sizeBytes;
   }
+}
+
+/** A new group raises its level before its first message. */
+function newestLevel(atMs: number): Uint8Array {
+  const line = {
+    atMs,
+    actor: 'bench',
+    action: 'features',
+    phase: 'done',
+    planHash: '',
+    details: '',
+  };
+  return encodeCommandRecord({
+    ...{ kind: 'admin', deed: { kind: 'setFeatureLevel', level: COMMANDS.levelMax } },
+    line: { ...line, configIndex: LogIndex(0) },
+  });
 }
 
 function topicPut(atMs: number): Uint8Array {
