@@ -14,6 +14,7 @@ import { createAdminCallClient } from '../client/admin-client.ts';
 import { NameServerClient } from '../client/name-server-client.ts';
 import { inheritedFd, inheritSocket } from '../io/node/inherited-socket.ts';
 import { LineOutput, STDOUT } from '../io/node/line-output.ts';
+import { loadMemoryRelease } from '../io/node/memory-release.ts';
 import { NodeClock } from '../io/node/node-clock.ts';
 import { NodeDisk } from '../io/node/node-disk.ts';
 import { probeSyncMs } from '../io/node/sync-probe.ts';
@@ -54,7 +55,6 @@ import { requireNoDivergence } from './divergence-note.ts';
 import { endWith, exitOnUncaught, exitWith } from './exit.ts';
 import { useFastCrc32WhenBusy } from './fast-crc32.ts';
 import { settleFounding } from './founding.ts';
-import { tuneHeap } from './heap-tuning.ts';
 import { openHttpPort } from './http-port.ts';
 import { startIntegrity } from './integrity.ts';
 import { createLogger, type Logger } from './logger.ts';
@@ -66,11 +66,13 @@ import { tracedGateway } from './open-tracing.ts';
 import { listenForPeers, peerServices } from './peer-port.ts';
 import { openRemotingPort } from './remoting-port.ts';
 import { repairFirst } from './repair-stage.ts';
+import { limitResidentMemory } from './resident-memory.ts';
 import { releaseStartUpGarbage } from './start-up-garbage.ts';
 import { onStopSignal } from './stop-signals.ts';
 import { logSubscriptionEvent } from './subscription-logging.ts';
 import { takeLeave } from './take-leave.ts';
 import { logTransactionParked } from './transaction-logging.ts';
+import { tuneV8 } from './v8-tuning.ts';
 import { VERSION } from './version.ts';
 
 const MS_PER_SECOND = 1_000;
@@ -85,6 +87,13 @@ export async function runBroker(asked: AskedOptions, notes: readonly string[] = 
   useFastCrc32WhenBusy((why) =>
     logger.info({ event: 'process.slow_crc32', why }, 'Keeps the slower CRC-32 of zlib'),
   );
+  limitResidentMemory({
+    clock,
+    residentBytes: process.memoryUsage.rss,
+    load: loadMemoryRelease,
+    onUnavailable: (why) =>
+      logger.info({ event: 'process.memory_kept', why }, 'Leaves unused pages to the kernel'),
+  });
 
   const starting = new AbortController();
   let stop = async (): Promise<void> => starting.abort();
@@ -135,7 +144,7 @@ export async function runBroker(asked: AskedOptions, notes: readonly string[] = 
   const ready = { event: 'ready', nodeId, pid: process.pid, ...listening, advertised, fsyncP99Ms };
   new LineOutput(STDOUT).write(`${JSON.stringify(ready)}\n`);
   saveCodeCacheSoon(() => {
-    tuneHeap(replica);
+    tuneV8(replica);
     releaseStartUpGarbage();
   });
   await checkAdvertised(options, log.identity.storeUuid, logger, starting.signal);

@@ -4,8 +4,13 @@ import { runInNewContext } from 'node:vm';
 import { MIB } from '../base/sizes.ts';
 import type { Replica } from '../replica/replica.ts';
 
-/** Twice the cache of committed entries, so that a cached entry survives at most one collection and stays young. */
-const SCAVENGE_AFTER_SIZE_BYTES = 4 * MIB;
+/** More than the cache of committed entries, so that a cached entry survives at most one collection and stays young. */
+const SCAVENGE_AFTER_SIZE_BYTES = 3 * MIB;
+
+/** Until then a broker counts as idle. Optimising the code of its timers would cost it memory for nothing. */
+const BUSY_ENTRY_COUNT = 256;
+/** A quarter of the default of V8 11, in bytes of executed bytecode. */
+const INTERRUPT_BUDGET = 16_000;
 
 type Collect = (options: { readonly type: 'minor' }) => void;
 
@@ -13,11 +18,22 @@ type Collect = (options: { readonly type: 'minor' }) => void;
  * Call it after the start. Once a flag has changed, V8 rejects every code cache, including the one for Node's own
  * modules that each worker thread starts from.
  */
-export function tuneHeap(replica: Pick<Replica, 'onApplied'>): void {
+export function tuneV8(replica: Pick<Replica, 'onApplied'>): void {
   // The heap is small, and V8 counts the buffers of messages against it. With its own growth factor it then collects the
   // whole heap about once a second under load, which takes a tenth of the processor time.
   setFlagsFromString('--heap-growing-percent=200');
   scavengeByLogGrowth(replica);
+  // V8 11.3 is that of Node 20. Later versions decide by other flags, and print an error for this one.
+  if (process.versions.v8.startsWith('11.3.')) optimizeSoonerWhenBusy(replica);
+}
+
+/** Code that runs once per log entry would stay unoptimised for the first minute of a load. */
+function optimizeSoonerWhenBusy(replica: Pick<Replica, 'onApplied'>): void {
+  let entryCount = 0;
+  replica.onApplied(() => {
+    if (++entryCount === BUSY_ENTRY_COUNT)
+      setFlagsFromString(`--interrupt-budget=${INTERRUPT_BUDGET}`);
+  });
 }
 
 /**
