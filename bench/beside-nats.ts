@@ -6,7 +6,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { type TestCluster, waitFor } from '../test/interop/test-cluster.ts';
 import type { LoadPlan } from './load.ts';
-import { type NatsResult, withNats } from './nats.ts';
+import { type NatsResult, withNats } from './peers/nats.ts';
 import { brokerCpuSeconds, measure, type ProduceResult, startBenchCluster } from './produce.ts';
 
 const ROUND_COUNT = 7;
@@ -24,7 +24,6 @@ export interface Round {
 
 export interface NatsComparison {
   readonly version: string;
-  readonly oneInFlight: NatsResult;
   /** By rising ratio. */
   readonly rounds: readonly Round[];
 }
@@ -34,8 +33,7 @@ export function compareWithNats(
   plan: LoadPlan,
   bodySizeBytes: number,
 ): Promise<NatsComparison | null> {
-  return withNats(bodySizeBytes, async (peer) => {
-    const oneInFlight = await peer.measure({ ...plan, inFlight: 1 });
+  return withNats({ bodySizeBytes, syncsAlways: true }, async (peer) => {
     const cluster = await startBenchCluster();
     const round = async (each: LoadPlan): Promise<Round> => {
       await waitFor(
@@ -57,7 +55,6 @@ export function compareWithNats(
       while (rounds.length < ROUND_COUNT) rounds.push(await round(plan));
       return {
         version: peer.version,
-        oneInFlight,
         rounds: rounds.sort((a, b) => a.ratio - b.ratio),
       };
     } finally {

@@ -5,6 +5,7 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import { createHistogram } from 'node:perf_hooks';
+import { waitFor } from '../test/interop/test-cluster.ts';
 
 const NS_PER_MS = 1e6;
 /** Ten digits from the first to the last one, so that all frames have one size. */
@@ -62,6 +63,11 @@ export class ClassicSender {
     const text = (await answer).toString();
     this.#sentAtMs.clear();
     return text.includes('"code":0,') ? null : text;
+  }
+
+  /** The group may still be electing its leader. */
+  async untilStored(): Promise<void> {
+    await waitFor('the first send', async () => (await this.tryOne()) === null || null);
   }
 
   /** Rejects at the first send that is refused. */

@@ -1,5 +1,5 @@
 /**
- * `npm run bench [-- --seconds N]`: the machine's limit and the produce path in one run, so that the
+ * `npm run bench [-- --seconds N]`: the machine's limit, the produce path and the peers in one run, so that the
  * ratio means something. Prints tables and appends a line to bench/results/produce.jsonl.
  */
 import { execFileSync } from 'node:child_process';
@@ -9,6 +9,7 @@ import { dirname } from 'node:path';
 import { parseArgs } from 'node:util';
 import { compareWithNats } from './beside-nats.ts';
 import { prepareProfiles } from './broker-profiles.ts';
+import { compare, SYSTEM_NAMES } from './peers/compare.ts';
 import { probe } from './probes.ts';
 import { measureProduce, nameOf, type ProducePlan } from './produce.ts';
 import { type BenchRun, tablesOf } from './report.ts';
@@ -25,6 +26,8 @@ const { values } = parseArgs({
     only: { type: 'string' },
     /** CPU profiles of the brokers go into this folder; use it with --only. */
     profile: { type: 'string' },
+    /** Leaves out the table of peers, which downloads Kafka and RocketMQ and takes a quarter of an hour. */
+    'no-peers': { type: 'boolean', default: false },
     'dry-run': { type: 'boolean', default: false },
   },
 });
@@ -70,6 +73,8 @@ const nats =
   values.profile !== undefined
     ? null
     : await compareWithNats(yardstickPlans.at(-1)!, BODY_SIZE_BYTES);
+const systems = isPartial || values['no-peers'] ? [] : SYSTEM_NAMES;
+const peers = await compare(systems, { seconds, bodySizeBytes: BODY_SIZE_BYTES });
 console.error('Yardstick once more, because the speed of a machine varies ...');
 const [yardstickAfter] = await measureYardstick([yardstickPlans.at(-1)!], BODY_SIZE_BYTES);
 
@@ -85,6 +90,7 @@ const run: BenchRun = {
   bodySizeBytes: BODY_SIZE_BYTES,
   probes,
   nats,
+  peers,
   yardstick: yardstickPlans.map((plan, i) => ({ ...plan, ...yardstick[i]! })),
   yardstickAfter: yardstickAfter!,
   produce: {

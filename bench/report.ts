@@ -1,7 +1,10 @@
 /** What a run found, as tables: every measurement beside the machine's limit, then the aims. */
 
+import { aimLine } from './aim-line.ts';
 import type { NatsComparison, Round } from './beside-nats.ts';
 import type { LoadPlan, LoadResult } from './load.ts';
+import type { Comparison } from './peers/compare.ts';
+import { comparisonTable } from './peers/table.ts';
 import type { Probes } from './probes.ts';
 import { nameOf, type ProducePlan, type ProduceReport, type ProduceResult } from './produce.ts';
 
@@ -30,6 +33,7 @@ export interface BenchRun {
   readonly bodySizeBytes: number;
   readonly probes: Probes;
   readonly nats: NatsComparison | null;
+  readonly peers: Comparison;
   readonly yardstick: readonly (LoadPlan & LoadResult)[];
   readonly yardstickAfter: LoadResult;
   readonly produce: Omit<ProduceReport, 'results'> & {
@@ -43,7 +47,8 @@ function limitOf(run: BenchRun): number {
 }
 
 export function tablesOf(run: BenchRun): string {
-  return [measurements(run), aims(run)].join('\n\n');
+  const peers = Object.keys(run.peers).length === 0 ? [] : [comparisonTable(run.peers)];
+  return [...peers, measurements(run), aims(run)].join('\n\n');
 }
 
 function measurements(run: BenchRun): string {
@@ -64,7 +69,7 @@ function measurements(run: BenchRun): string {
     `${'1 KiB messages'.padEnd(30)}    msg/s  ratio   p50 ms   p99 ms p99.9 ms   max ms fsync/msg msg/entry CPU us: brokers  main client`,
     ...run.yardstick.map((each) => row(`yardstick, ${each.inFlight} in flight`, each)),
     row('yardstick, 256, at the end', run.yardstickAfter),
-    ...(run.nats === null ? [] : [run.nats.oneInFlight, medianOf(run.nats).nats]).map((each) =>
+    ...(run.nats === null ? [] : [medianOf(run.nats).nats]).map((each) =>
       row(
         `NATS with sync, ${each.inFlight} in flight`,
         each,
@@ -101,31 +106,31 @@ function aims(run: BenchRun): string {
   const singleMaxMs = AIM.stepsOfOneInFlight * stepMs;
   const ratio = fastest.messagesPerSecond / limit;
   return [
-    line(
+    aimLine(
       ratio >= AIM.ratioOfLimit,
       `produce: ${ratio.toFixed(3)} of the limit of ${Math.round(limit)}/s at ${nameOf(fastest)}; aim ${AIM.ratioOfLimit}`,
     ),
     besideNats(run.nats),
     classic &&
-      line(
+      aimLine(
         classic.brokerCpuMicrosPerMessage <= AIM.cpuMicros &&
           classic.leaderMainThreadMicrosPerMessage <= AIM.leaderMainThreadMicros,
         `CPU of a classic send: ${classic.brokerCpuMicrosPerMessage.toFixed(0)} us, ${classic.leaderMainThreadMicrosPerMessage.toFixed(0)} on the leader's main thread; aims ${AIM.cpuMicros} and ${AIM.leaderMainThreadMicros}`,
       ),
     single &&
-      line(
+      aimLine(
         single.p50Ms < singleMaxMs,
         `one in flight: p50 ${single.p50Ms.toFixed(2)} ms; aim below ${singleMaxMs.toFixed(2)} ms (sync ${probes.fdatasyncP50Ms.toFixed(3)}, loopback ${probes.loopbackP50Ms.toFixed(3)})`,
       ),
-    line(
+    aimLine(
       produce.idleResidentMib < AIM.idleMib,
       `idle memory: ${Math.round(produce.idleResidentMib)} MiB of three brokers, ${Math.round(produce.nameServerResidentMib)} of the name server; aim ${AIM.idleMib}`,
     ),
-    line(
+    aimLine(
       produce.loadedResidentMib < AIM.loadedMib,
       `memory after the load: ${Math.round(produce.loadedResidentMib)} MiB, ${Math.round(produce.loadedOwnMib)} without mapped files; aim ${AIM.loadedMib}`,
     ),
-    line(
+    aimLine(
       produce.startToReadyMs < AIM.startToReadyMs,
       `start to ready: ${Math.round(produce.startToReadyMs)} ms; aim ${AIM.startToReadyMs}`,
     ),
@@ -144,12 +149,8 @@ function besideNats(nats: NatsComparison | null): string {
     return 'not compared with NATS: that needs nats-server on the PATH, and no --profile';
   const { ratio } = medianOf(nats);
   const all = nats.rounds.map((round) => round.ratio.toFixed(2)).join(' ');
-  return line(
+  return aimLine(
     ratio >= AIM.ratioOfNats,
     `classic sends: ${ratio.toFixed(2)} x ${nats.version} (median of ${all}); aim ${AIM.ratioOfNats}`,
   );
-}
-
-function line(isMet: boolean, text: string): string {
-  return `${isMet ? 'met   ' : 'missed'} ${text}`;
 }

@@ -4,7 +4,7 @@
  */
 import { parseArgs } from 'node:util';
 import { MIB } from '../src/base/sizes.ts';
-import { TestCluster, waitFor } from '../test/interop/test-cluster.ts';
+import { TestCluster } from '../test/interop/test-cluster.ts';
 import { ClassicSender } from './classic-sender.ts';
 import { cpuSecondsOf, ownBytesOf, residentBytesOf } from './process-stats.ts';
 import { BENCH_TOPIC } from './raw-sender.ts';
@@ -37,7 +37,7 @@ try {
   const { remoting } = cluster.node(await cluster.leader());
   const sender = await ClassicSender.open([remoting], BENCH_TOPIC, BODY_SIZE_BYTES);
   sender.hasRandomKeys = values['random-keys'];
-  await waitFor('the first send', async () => ((await sender.tryOne()) === null ? true : null));
+  await sender.untilStored();
   printRow(
     'minute',
     'msg/s',

@@ -63,10 +63,18 @@ export function javaProgram(version: string): Promise<Prepared> {
   });
 }
 
-async function classicJars(artifact: string, version: string): Promise<string> {
+function classicJars(artifact: string, version: string): Promise<string> {
+  return mavenJars(`org.apache.rocketmq:${artifact}:${version}`);
+}
+
+/** @param coordinates `group:artifact:version` */
+async function mavenJars(coordinates: string): Promise<string> {
+  const [group, artifact, version] = coordinates.split(':');
   return built(`classic-${artifact}-${version}`, async (to) => {
-    const pom = join(sources, 'java/classic-client.xml');
-    const wanted = [`-Dclient.artifact=${artifact}`, `-Dclient.version=${version}`];
+    const pom = join(sources, 'java/libraries.xml');
+    const wanted = Object.entries({ group, artifact, version }).map(
+      ([name, value]) => `-Dwanted.${name}=${value}`,
+    );
     const goal = ['dependency:copy-dependencies', '-DincludeScope=runtime'];
     await download('mvn', ['-B', '-q', '-f', pom, ...wanted, ...goal, `-DoutputDirectory=${to}`]);
   });
@@ -92,30 +100,42 @@ export async function outputOf(
   return `${stdout}${stderr}`;
 }
 
-/** RocketMQ itself: what `java` needs to run its name server and its broker on this machine alone. */
-export interface RocketMqServer {
+/** What `java` needs to run a program that listens on this machine alone. */
+export interface JavaLibraries {
   readonly classPath: string;
   readonly preload: string;
 }
 
-/** A text is the reason why there is none. */
-export async function rocketMqServer(version: string): Promise<RocketMqServer | string> {
-  try {
-    const jars = [
-      await classicJars('rocketmq-namesrv', version),
-      await classicJars('rocketmq-broker', version),
-    ];
-    const source = join(sources, 'loopback.c');
-    const folder = await built(`loopback-${hashOf([source])}`, async (to) => {
-      const library = join(to, 'loopback.so');
-      await compile('cc', ['-shared', '-fPIC', '-Wall', '-o', library, source, '-ldl']);
-    });
-    const classPath = jars.map((each) => `${each}/*`).join(':');
-    return { classPath, preload: join(folder, 'loopback.so') };
-  } catch (error) {
-    if (error instanceof Missing) return error.message;
-    throw error;
+/**
+ * @param artifacts each as `group:artifact:version`
+ * @param javaFiles are compiled against them
+ * @throws Missing
+ */
+export async function javaLibraries(
+  artifacts: readonly string[],
+  javaFiles: readonly string[] = [],
+): Promise<JavaLibraries> {
+  const paths: string[] = [];
+  for (const each of artifacts) paths.push(`${await mavenJars(each)}/*`);
+  if (javaFiles.length > 0) {
+    const options = ['-Xlint:all,-classfile,-path', '-cp', paths.join(':')];
+    const build = (to: string) => compile('javac', [...options, '-d', to, ...javaFiles]);
+    paths.unshift(await built(`classes-${hashOf(javaFiles)}`, build));
   }
+  const source = join(sources, 'loopback.c');
+  const folder = await built(`loopback-${hashOf([source])}`, async (to) => {
+    const library = join(to, 'loopback.so');
+    await compile('cc', ['-shared', '-fPIC', '-Wall', '-o', library, source, '-ldl']);
+  });
+  return { classPath: paths.join(':'), preload: join(folder, 'loopback.so') };
+}
+
+/** RocketMQ's own name server and broker. A text is the reason why there is none. */
+export function rocketMqServer(version: string): Promise<JavaLibraries | string> {
+  const parts = ['namesrv', 'broker'].map(
+    (part) => `org.apache.rocketmq:rocketmq-${part}:${version}`,
+  );
+  return prepared<JavaLibraries>(() => javaLibraries(parts));
 }
 
 /** The client of RocketMQ 4, which lives on in 5. */
@@ -226,9 +246,11 @@ export function rustProgram(mayBuild = true): Promise<Prepared> {
 }
 
 /** What the machine does not have, as against a program that does not compile. */
-class Missing extends Error {}
+export class Missing extends Error {}
 
-async function prepared(build: () => Promise<ForeignProgram>): Promise<Prepared> {
+async function prepared<Built = ForeignProgram>(
+  build: () => Promise<NoInfer<Built>>,
+): Promise<Built | string> {
   try {
     return await build();
   } catch (error) {

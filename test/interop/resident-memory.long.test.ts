@@ -13,7 +13,7 @@ test('a busy broker releases its database pages and goes on storing', { skip }, 
   const leader = await cluster.leader();
   const sender = await ClassicSender.open([cluster.node(leader).remoting], 'busy', 1024);
   t.after(() => sender.close());
-  await waitFor('the first send', async () => (await sender.tryOne()) === null || null);
+  await sender.untilStored();
   const maps = () => readFileSync(`/proc/${cluster.pidOf(leader)}/maps`, 'latin1');
   await waitFor(
     'the package',

@@ -4,7 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { aBasePort, aWorkingDirectory } from './dev-process.ts';
-import type { RocketMqServer } from './foreign-programs.ts';
+import type { JavaLibraries } from './foreign-programs.ts';
 import type { Owner } from './owner.ts';
 import { waitFor } from './test-cluster.ts';
 
@@ -13,7 +13,7 @@ const START_TIMEOUT_MS = 60_000;
 const SUPERVISED = '"$0" "$@" & read line; kill -9 $!; wait';
 
 /** @returns the address of its name server */
-export async function startRocketMq(owner: Owner, server: RocketMqServer): Promise<string> {
+export async function startRocketMq(owner: Owner, server: JavaLibraries): Promise<string> {
   const home = aWorkingDirectory(owner);
   const port = await aBasePort();
   // A broker has a second port two below its first, and one for its replicas behind it.
@@ -59,7 +59,7 @@ export async function startRocketMq(owner: Owner, server: RocketMqServer): Promi
   return nameServer;
 }
 
-function isOpen(port: number): Promise<boolean> {
+export function isOpen(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(port, '127.0.0.1', () => {
       socket.destroy();

@@ -1,17 +1,17 @@
-/** The fastest peer with the same promise: three NATS JetStream servers that sync every write. */
+/** Three NATS JetStream servers. When they sync every write, they are the fastest peer with our promise. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePorts } from '../src/io/node/ports.ts';
-import { waitFor } from '../test/interop/test-cluster.ts';
-import { type LoadPlan, type LoadResult, runLoad } from './load.ts';
+import { freePorts } from '../../src/io/node/ports.ts';
+import { waitFor } from '../../test/interop/test-cluster.ts';
+import { type LoadPlan, type LoadResult, runLoad } from '../load.ts';
+import { cpuSecondsOf } from '../process-stats.ts';
 import { NatsClient } from './nats-client.ts';
-import { cpuSecondsOf } from './process-stats.ts';
+import { NODE_COUNT } from './peer.ts';
 
 const HOST = '127.0.0.1';
-const NODE_COUNT = 3;
 const STREAM = { name: 'bench', subjects: ['bench'], storage: 'file', num_replicas: NODE_COUNT };
 
 export interface NatsResult extends LoadPlan, LoadResult {
@@ -20,12 +20,13 @@ export interface NatsResult extends LoadPlan, LoadResult {
 
 export interface Nats {
   readonly version: string;
+  readonly pids: readonly number[];
   measure(plan: LoadPlan): Promise<NatsResult>;
 }
 
 /** @returns null when `nats-server` is not on the PATH */
 export async function withNats<T>(
-  bodySizeBytes: number,
+  { bodySizeBytes, syncsAlways }: { readonly bodySizeBytes: number; readonly syncsAlways: boolean },
   use: (nats: Nats) => Promise<T>,
 ): Promise<T | null> {
   const { status, stdout } = spawnSync('nats-server', ['--version'], { encoding: 'utf8' });
@@ -33,8 +34,11 @@ export async function withNats<T>(
   const directory = mkdtempSync(join(tmpdir(), 'mq-raft-bench-nats-'));
   const ports = await freePorts(HOST, 2 * NODE_COUNT);
   const routePorts = ports.slice(NODE_COUNT);
-  const servers = routePorts.map((_, at) => startServer(directory, ports[at]!, routePorts, at));
-  const cpuSeconds = () => servers.reduce((sum, { child }) => sum + cpuSecondsOf(child.pid!), 0);
+  const servers = routePorts.map((_, at) =>
+    startServer({ directory, routePorts, syncsAlways }, ports[at]!, routePorts[at]!),
+  );
+  const pids = servers.map(({ child }) => child.pid!);
+  const cpuSeconds = () => pids.reduce((sum, pid) => sum + cpuSecondsOf(pid), 0);
   let client: NatsClient | null = null;
   try {
     await waitFor(
@@ -58,7 +62,7 @@ export async function withNats<T>(
         cpuMicrosPerMessage: ((cpuSeconds() - before) * 1e6) / sentCount,
       };
     };
-    return await use({ version: stdout.trim(), measure });
+    return await use({ version: stdout.trim(), pids, measure });
   } finally {
     client?.close();
     for (const { child } of servers) child.kill('SIGKILL');
@@ -67,16 +71,26 @@ export async function withNats<T>(
   }
 }
 
+interface Group {
+  readonly directory: string;
+  readonly routePorts: readonly number[];
+  readonly syncsAlways: boolean;
+}
+
 /** A server is named after its client port. */
-function startServer(directory: string, port: number, routePorts: readonly number[], at: number) {
+function startServer(
+  { directory, routePorts, syncsAlways }: Group,
+  port: number,
+  routePort: number,
+) {
   const path = join(directory, String(port));
   const routes = routePorts.map((each) => `nats://${HOST}:${each}`);
   const config = {
     server_name: String(port),
     listen: `${HOST}:${port}`,
     log_file: `${path}.log`,
-    jetstream: { store_dir: path, sync_interval: 'always' },
-    cluster: { name: 'bench', listen: `${HOST}:${routePorts[at]}`, routes },
+    jetstream: { store_dir: path, ...(syncsAlways && { sync_interval: 'always' }) },
+    cluster: { name: 'bench', listen: `${HOST}:${routePort}`, routes },
   };
   writeFileSync(`${path}.json`, JSON.stringify(config, null, 1));
   writeFileSync(config.log_file, '');
