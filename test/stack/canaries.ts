@@ -8,6 +8,7 @@ import { standardStoreRules } from '../../src/store/log/store-rules.ts';
 import type { CheckId } from './check-id.ts';
 import { LOSS_CANARIES } from './loss-canaries.ts';
 import { MEMBERSHIP_CANARIES } from './membership-canaries.ts';
+import { takesDraftsForNew } from './planted/blind-drafts.ts';
 import { servesBeforeNoop } from './planted/eager-leader.ts';
 import { givesToAnybody } from './planted/for-anybody.ts';
 import { forgetsOlderReplays } from './planted/forgets-replays.ts';
@@ -238,6 +239,12 @@ export const STACK_CANARIES: readonly StackCanary[] = [
     bug: 'A new leader does not know what was replayed before it',
     bugs: { ...NO_BUGS, wrapReplica: forgetsOlderReplays },
     witnesses: [witness('dead-letters', ['A10'], 1)],
+  },
+  {
+    id: 'blind-drafts',
+    bug: 'The short path stores a draft whose id the log already has',
+    bugs: { ...NO_BUGS, wrapReplica: takesDraftsForNew },
+    witnesses: [witness('plain-sends', ['A2'], 1)],
   },
   {
     id: 'ignores-level',

@@ -39,6 +39,8 @@ export interface StackProfile {
   readonly hasChats: boolean;
   /** Messages die soon, and an operator replays them. */
   readonly replays: boolean;
+  /** Producers use the short path of the classic port. */
+  readonly sendsDrafts: boolean;
   /** Mean time between two commands of operators; null: there are none. */
   readonly loss: LossProfile | null;
   readonly operations: { readonly gapMsMin: number; readonly gapMsMax: number } | null;
@@ -113,6 +115,7 @@ const BASE = {
   hasReminders: false,
   hasChats: false,
   replays: false,
+  sendsDrafts: false,
   operations: null,
   loss: null,
 } as const;
@@ -271,6 +274,7 @@ export const STACK_PROFILES: readonly StackProfile[] = [
     kinds: ['kill', 'powerCut', 'isolate', 'mute', 'slowDisk', 'cutPair', 'deleteDerived'],
     ...{ enabledPer10: 4, gapMsMin: 500, gapMsMax: 2_000, producersMax: 6, chaosMs: 6_000 },
   },
+  { ...BASE, name: 'plain-sends', kinds: [...CRASH_KINDS, ...DISK_KINDS], sendsDrafts: true },
   { ...BASE, name: 'swarm', kinds: [...CRASH_KINDS, ...DISK_KINDS, ...IDENTITY_KINDS] },
 ];
 

@@ -176,8 +176,8 @@ class Run {
     this.#world.startAll();
     this.#workload.start(producers, consumers);
     for (const each of this.#beside) each.start();
-    const { inOrder = false, replays = false } = this.#script;
-    if (inOrder || replays || this.#beside.length > 0) void raiseLevel(this.#world);
+    const { inOrder = false, replays = false, sendsDrafts = false } = this.#script;
+    if (inOrder || replays || sendsDrafts || this.#beside.length > 0) void raiseLevel(this.#world);
     while (clock.monotonicMs() < chaosMs && !observer.isBroken) {
       await this.#world.step(() => this.#faults.run());
       this.#operators?.run();

@@ -28,6 +28,8 @@ export interface StackScript {
   readonly hasChats?: boolean;
   /** Messages die soon, and an operator replays them. */
   readonly replays?: boolean;
+  /** Producers use the short path of the classic port. */
+  readonly sendsDrafts?: boolean;
   readonly faults: readonly StackFault[];
   /** What operators type; null, or in older scripts nothing: there are none. */
   readonly operations?: readonly StackOperation[] | null;
@@ -47,5 +49,6 @@ export function scriptOf(seed: number, profile: StackProfile): StackScript {
     ...(profile.hasReminders && { hasReminders: true }),
     ...(profile.hasChats && { hasChats: true }),
     ...(profile.replays && { replays: true }),
+    ...(profile.sendsDrafts && { sendsDrafts: true }),
   };
 }

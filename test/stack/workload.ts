@@ -10,6 +10,7 @@ import {
   type OutgoingMessage,
   type SendReceipt,
 } from '../../src/broker/broker-api.ts';
+import { sendPlainly } from './classic-port.ts';
 import { OrderWatch } from './order-watch.ts';
 import { Replayer } from './replayer.ts';
 import type { StackScript } from './script.ts';
@@ -72,10 +73,13 @@ export class Workload {
   /** By message, where messages have one: that of the producer. */
   readonly #messageGroups: Map<string, string> | null;
   readonly #order: OrderWatch;
+  readonly #sendsDrafts: boolean;
   /** Where messages die soon. */
   readonly replayer: Replayer | null;
 
-  constructor(world: StackWorld, { inOrder = false, replays = false }: Partial<StackScript> = {}) {
+  constructor(world: StackWorld, script: Partial<StackScript> = {}) {
+    const { inOrder = false, replays = false, sendsDrafts = false } = script;
+    this.#sendsDrafts = sendsDrafts;
     this.#world = world;
     this.#messageGroups = inOrder ? new Map() : null;
     this.#order = new OrderWatch(world);
@@ -183,23 +187,33 @@ export class Workload {
     triesMax = TRIES_MAX,
   ): Promise<void> {
     const { random } = client;
-    const ids = messages.map(({ messageId }) => messageId);
     for (let tries = 0; tries < triesMax && !this.#isGone; tries++) {
-      const request = { kind: 'send', messages } as const;
       // An impatient client asks twice at once.
-      if (random.chance(1, 10)) {
-        const other = random.pick(this.#world.nodes);
-        void this.#world
-          .call(other, request, SEND_TIMEOUT_MS)
-          .then((also) => this.#note(ids, also));
-      }
-      const result = await this.#ask(client, request, SEND_TIMEOUT_MS);
-      this.#note(ids, result);
+      if (random.chance(1, 10)) void this.#sendAt(random.pick(this.#world.nodes), messages, random);
+      const result = await this.#atSomeNode(client, (node) => this.#sendAt(node, messages, random));
       if (result.kind === 'answer') return;
       const givesUp = isSureFailure(result) && random.chance(1, 2);
       if (givesUp && triesMax === TRIES_MAX) return;
       await this.#world.sleep(20 + random.below(200));
     }
+  }
+
+  /** @returns an answer only if every message has one */
+  async #sendAt(
+    node: StackNode,
+    messages: readonly OutgoingMessage[],
+    random: Prng,
+  ): Promise<CallResult> {
+    const ids = messages.map(({ messageId }) => messageId);
+    // The tries of one message may take different paths.
+    if (!this.#sendsDrafts || random.chance(1, 4)) {
+      const result = await this.#world.call(node, { kind: 'send', messages }, SEND_TIMEOUT_MS);
+      this.#note(ids, result);
+      return result;
+    }
+    const results = await sendPlainly(this.#world, node, messages, SEND_TIMEOUT_MS);
+    for (const [at, result] of results.entries()) this.#note(ids.slice(at, at + 1), result);
+    return results.find(({ kind }) => kind !== 'answer') ?? results[0]!;
   }
 
   #note(ids: readonly string[], result: CallResult): void {
@@ -363,11 +377,18 @@ export class Workload {
     };
   }
 
+  #ask(client: Client, request: BrokerRequest, timeoutMs: number): Promise<CallResult> {
+    return this.#atSomeNode(client, (node) => this.#world.call(node, request, timeoutMs));
+  }
+
   /** In the storm anybody, for more of a mess; afterwards whoever has answered, as clients do. */
-  async #ask(client: Client, request: BrokerRequest, timeoutMs: number): Promise<CallResult> {
+  async #atSomeNode(
+    client: Client,
+    call: (node: StackNode) => Promise<CallResult>,
+  ): Promise<CallResult> {
     const anyone = client.random.pick(this.#world.nodes);
     const node = (this.stopping ? client.answering : null) ?? anyone;
-    const result = await this.#world.call(node, request, timeoutMs);
+    const result = await call(node);
     client.answering = result.kind === 'answer' ? node : null;
     return result;
   }

@@ -1,0 +1,58 @@
+/**
+ * Plain sends as the classic port makes them (broker/remoting/plain-sends.ts): drafts first, and the general path for each
+ * that is declined. The port itself needs sockets, so the simulator has this model of it.
+ */
+import { readU64, viewOf } from '../../src/base/bytes.ts';
+import { PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
+import { BrokerError, type OutgoingMessage } from '../../src/broker/broker-api.ts';
+import { storedMessageOf } from '../../src/broker/message-contents.ts';
+import { ANY_QUEUE, DECLINED, DRAFT_RECEIPT } from '../../src/protocol/message-draft.ts';
+import { encodeMessageRecord, QUEUE_ID_AT } from '../../src/protocol/message-record.ts';
+import type { StackNode } from './stack-node.ts';
+import type { CallResult, StackWorld } from './stack-world.ts';
+
+const NO_PLACE = { queueId: 0, queueOffset: QueueOffset(0), storeTimestampMs: 0 };
+
+/** @returns for each message, what its producer hears */
+export async function sendPlainly(
+  world: StackWorld,
+  node: StackNode,
+  messages: readonly OutgoingMessage[],
+  timeoutMs: number,
+): Promise<readonly CallResult[]> {
+  const sendGenerally = (message: OutgoingMessage) =>
+    world.call(node, { kind: 'send', messages: [message] }, timeoutMs);
+  if (node.running?.gateway?.local.takesDrafts?.() !== true) {
+    return Promise.all(messages.map(sendGenerally));
+  }
+  const topics = [...new Set(messages.map(({ topic }) => topic))];
+  const drafts = Buffer.concat(messages.map(draftOf));
+  const { running } = node;
+  const result = await world.call(node, { kind: 'sendDrafts', topics, drafts }, timeoutMs);
+  const outcomes = messages.map(async (message, number): Promise<CallResult> => {
+    // The connection has died with its process.
+    if (node.running !== running) return { kind: 'unanswered' };
+    if (result.kind !== 'answer') return isRefusal(result) ? sendGenerally(message) : result;
+    if (result.response.kind !== 'draftsSent') return result;
+    const receipt = viewOf(result.response.receipts.subarray(number * DRAFT_RECEIPT.sizeBytes));
+    const queueId = receipt.getUint32(0);
+    if (queueId === DECLINED) return sendGenerally(message);
+    const queueOffset = QueueOffset(readU64(receipt, DRAFT_RECEIPT.queueOffsetAt));
+    const physicalOffset = PhysicalOffset(readU64(receipt, DRAFT_RECEIPT.physicalOffsetAt));
+    const { messageId } = message;
+    const receipts = [{ messageId, queueId, queueOffset, physicalOffset, duplicate: false }];
+    return { kind: 'answer', response: { kind: 'sent', receipts } };
+  });
+  return Promise.all(outcomes);
+}
+
+function draftOf(message: OutgoingMessage): Uint8Array {
+  const record = encodeMessageRecord(storedMessageOf(message, null, NO_PLACE, '0.0.0.0:0'));
+  viewOf(record).setUint32(QUEUE_ID_AT, ANY_QUEUE);
+  return record;
+}
+
+function isRefusal(result: CallResult): boolean {
+  if (result.kind !== 'failure') return false;
+  return result.error instanceof BrokerError && result.error.code !== 'timeout';
+}
