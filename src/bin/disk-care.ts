@@ -20,11 +20,8 @@ import type { Logger } from './logger.ts';
 const WATCHDOG_MARGIN_MS = 1_500;
 
 /** Before the directory is touched. @throws FatalError diskDistrusted */
-export function startDiskCare(
-  { directory }: BrokerOptions,
-  clock: Clock,
-  logger: Logger,
-): DiskCare {
+export function startDiskCare(options: BrokerOptions, clock: Clock, logger: Logger): DiskCare {
+  const { directory } = options;
   const failures = readDiskFailures(directory);
   const last = failures.at(-1);
   if (last !== undefined) {
@@ -43,7 +40,7 @@ export function startDiskCare(
     const problems = noteDiskFailure(directory, failure);
     return problems.length === 0 ? 'noted' : `not noted in ${problems.join(', ')}`;
   });
-  return new DiskCare(watchdog, directory, clock, logger);
+  return new DiskCare(watchdog, options, clock, logger);
 }
 
 export class DiskCare {
@@ -56,12 +53,15 @@ export class DiskCare {
   readonly #logger: Logger;
   #guard: DiskSpaceGuard | null = null;
 
-  constructor(watchdog: ProcessWatchdog, directory: string, clock: Clock, logger: Logger) {
+  constructor(watchdog: ProcessWatchdog, options: BrokerOptions, clock: Clock, logger: Logger) {
     this.#watchdog = watchdog;
-    this.#directory = directory;
+    this.#directory = options.directory;
     this.#clock = clock;
     this.#logger = logger;
-    this.logDisk = new NodeDisk(watchdog.memory);
+    this.logDisk = new NodeDisk({
+      watch: watchdog.memory,
+      cachesAllAppends: options.followerPageCache,
+    });
   }
 
   /** Requires the directory. @throws FatalError when its file system says nothing */

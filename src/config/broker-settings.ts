@@ -300,6 +300,15 @@ const table = {
     more: 'The metric mqraft_scrub_late is 1 if scrub-rate-bytes is too low for this period.',
     example: '24',
   }),
+  'follower-page-cache': setting({
+    form: 'switch',
+    value: 'true|false',
+    schema: z.boolean('must be true or false'),
+    standard: false,
+    help: 'a follower writes its log through the page cache, as a leader does',
+    more: 'It costs processor time and memory, but a new leader then has recent messages in memory. Use it if consumers lag and random reads are slow.',
+    example: 'true',
+  }),
   'stop-grace-seconds': setting({
     form: 'number',
     value: 'seconds',

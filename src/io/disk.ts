@@ -131,6 +131,11 @@ export type DiskWrite =
 export interface WriteBatch {
   readonly writes: readonly DiskWrite[];
   /**
+   * Set when only zeros follow each write in its file, so that it may be padded to whole blocks. `uncached`: the bytes bypass
+   * the page cache where the file system allows it.
+   */
+  readonly append?: 'cached' | 'uncached';
+  /**
    * `group`: one fdatasync per file may cover this batch and its neighbours.
    * `alone`: everything before it is durable before its first byte is written, and it is durable
    * before anything after it is written.

@@ -56,6 +56,7 @@ export class PersistRunner {
       base: effect.snapshot === null ? null : this.#baseOf(effect.snapshot),
       truncateFrom: effect.truncateFrom,
       entries: this.#storedEntries(effect, bytes, leaderCommit),
+      isUncached: bytes.received.length > 0,
       onDurable: () => {
         this.#pendingCount--;
         this.#onDurable(effect);

@@ -46,7 +46,8 @@ interface Job {
 type Step =
   | { readonly kind: 'open'; readonly fileId: number; readonly bytes: Uint8Array }
   | { readonly kind: 'close'; readonly fileId: number }
-  | { readonly kind: 'write' | 'note'; readonly write: DiskWrite }
+  | { readonly kind: 'write'; readonly operation: number; readonly write: DiskWrite }
+  | { readonly kind: 'note'; readonly write: DiskWrite }
   | { readonly kind: 'stop' };
 
 interface Published {
@@ -56,8 +57,18 @@ interface Published {
   readonly onDone: (() => void) | null;
 }
 
+export interface LogWriterOptions {
+  /** Counts the calls of one writer at a time: see process-watchdog.ts. */
+  readonly watch: SharedArrayBuffer | null;
+  /** Of the directories that it writes to. */
+  readonly guards: readonly LockGuard[];
+  /** Even appends that ask to bypass the page cache go through it. */
+  readonly cachesAllAppends: boolean;
+}
+
 export class NodeLogWriter implements LogWriter {
   readonly #events: LogWriterEvents;
+  readonly #cachesAllAppends: boolean;
   readonly #worker: Worker;
   readonly #control: Int32Array;
   readonly #descriptors: Float64Array;
@@ -74,16 +85,9 @@ export class NodeLogWriter implements LogWriter {
   #nextFileId = 1;
   #state: 'open' | 'closing' | 'failed' | 'stopped' = 'open';
 
-  /**
-   * @param watch see process-watchdog.ts; of one writer at a time
-   * @param guards of the directories that it writes to
-   */
-  constructor(
-    events: LogWriterEvents,
-    watch: SharedArrayBuffer | null = null,
-    guards: readonly LockGuard[] = [],
-  ) {
+  constructor(events: LogWriterEvents, { watch, guards, cachesAllAppends }: LogWriterOptions) {
     this.#events = events;
+    this.#cachesAllAppends = cachesAllAppends;
     const memory = createSharedMemory(watch, guards);
     this.#control = new Int32Array(memory.control);
     this.#descriptors = new Float64Array(memory.descriptors);
@@ -128,7 +132,8 @@ export class NodeLogWriter implements LogWriter {
     assert(this.#state !== 'closing' && this.#state !== 'stopped', 'the log writer is open');
     assert(batch.writes.length <= BATCH_WRITES_MAX, 'a batch has a bounded number of writes');
     assert(dataSizeOf(batch.writes) <= BATCH_SIZE_BYTES_MAX, 'a batch has a bounded size');
-    const steps: Step[] = batch.writes.map((write) => ({ kind: 'write', write }));
+    const operation = this.#operationOf(batch);
+    const steps: Step[] = batch.writes.map((write) => ({ kind: 'write', operation, write }));
     if (batch.note !== null) steps.push({ kind: 'note', write: batch.note });
     this.#enqueue({ steps, alone: batch.sync === 'alone', onDone: batch.onDone });
   }
@@ -139,6 +144,12 @@ export class NodeLogWriter implements LogWriter {
       this.#state = 'closing';
     }
     return this.#stopped;
+  }
+
+  #operationOf({ append }: WriteBatch): number {
+    if (append === undefined) return OPERATION_CODE.write;
+    const isCached = append === 'cached' || this.#cachesAllAppends;
+    return isCached ? OPERATION_CODE.appendCached : OPERATION_CODE.appendUncached;
   }
 
   #enqueue(job: Job): void {
@@ -213,14 +224,14 @@ export class NodeLogWriter implements LogWriter {
         return;
       }
       case 'write':
-        this.#publishWrite(step.write);
+        this.#publishWrite(step.operation, step.write);
         return;
       default:
         unreachable(step);
     }
   }
 
-  #publishWrite(write: DiskWrite): void {
+  #publishWrite(operation: number, write: DiskWrite): void {
     if ('zeroSizeBytes' in write) {
       const at = this.#slotOf(this.#descriptorsUsed);
       this.#describe(OPERATION_CODE.zero, write.file.id, write.position, null);
@@ -231,9 +242,9 @@ export class NodeLogWriter implements LogWriter {
     const untilWrap = DATA_SIZE_BYTES - (this.#dataUsed % DATA_SIZE_BYTES);
     const first = bytes.subarray(0, untilWrap);
     const rest = bytes.subarray(first.length);
-    this.#describe(OPERATION_CODE.write, file.id, position, first);
+    this.#describe(operation, file.id, position, first);
     if (rest.length > 0) {
-      this.#describe(OPERATION_CODE.write, file.id, position + first.length, rest);
+      this.#describe(operation, file.id, position + first.length, rest);
     }
   }
 

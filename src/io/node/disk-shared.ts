@@ -32,6 +32,9 @@ export const OPERATION_CODE = {
   zero: 5,
   note: 6,
   stop: 7,
+  // These two have the numbers of `write`.
+  appendCached: 8,
+  appendUncached: 9,
 } as const;
 
 /** The only control word: descriptors published so far, modulo 2^32. */

@@ -8,10 +8,12 @@
  * After the first error it does nothing but sleep until the process ends: what the page cache holds after a
  * failed sync may not be on the disk, and no second try can tell (H2).
  */
-import { closeSync, constants, fdatasyncSync, openSync, writeSync } from 'node:fs';
+import { closeSync, constants, fdatasyncSync, fstatSync, openSync, writeSync } from 'node:fs';
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { assert } from '../../base/assert.ts';
 import { MIB } from '../../base/sizes.ts';
+import { O_DIRECT } from './aligned-memory.ts';
+import { type AppendTarget, BlockAppender } from './block-appender.ts';
 import { collectGarbage } from './collect-garbage.ts';
 import { codeOf } from './disk-errors.ts';
 import { isTaken, type LockGuard } from './disk-lock-guard.ts';
@@ -42,14 +44,23 @@ const OWNED_MS_MAX = 1_000;
 const COLLECT_AFTER_IDLE_MS = 1_000;
 const COLLECT_MS_MAX = 100;
 const ZEROS = new Uint8Array(MIB);
+const WRITES: ReadonlySet<number> = new Set([
+  OPERATION_CODE.write,
+  OPERATION_CODE.appendCached,
+  OPERATION_CODE.appendUncached,
+]);
 
 interface OpenFile {
   readonly path: string;
   readonly fd: number;
+  readonly sizeBytes: number;
+  /** The same file with O_DIRECT; null: the file system cannot. */
+  directFd: number | null | 'unopened';
 }
 
 /** Neighbouring writes that are one system call: contiguous in the file and in shared memory. */
 interface Run {
+  readonly operation: number;
   readonly file: OpenFile;
   readonly position: number;
   readonly dataAt: number;
@@ -87,6 +98,46 @@ function attempt<T>(operation: string, path: string, call: () => T): T {
   }
 }
 
+/** A write may be short: it goes on until all is written or the system gives a reason. */
+function writeAll(path: string, fd: number, position: number, bytes: Uint8Array): void {
+  for (let at = 0; at < bytes.length; ) {
+    at += attempt('write', path, () => writeSync(fd, bytes, at, bytes.length - at, position + at));
+  }
+}
+
+function writeCached(file: OpenFile, position: number, bytes: Uint8Array): void {
+  writeAll(file.path, file.fd, position, bytes);
+}
+
+/** The device may still hold the blocks in its own cache, so the file needs its sync all the same. */
+function writeUncached(file: OpenFile, position: number, blocks: Uint8Array): void {
+  const { path } = file;
+  try {
+    if (file.directFd === 'unopened') file.directFd = openDirect(path);
+    writeAll(path, file.directFd ?? file.fd, position, blocks);
+  } catch (error) {
+    if (!(error instanceof FailedCall && codeOf(error.cause) === 'EINVAL')) throw error;
+    closeDirect(file);
+    writeCached(file, position, blocks);
+  }
+}
+
+function openDirect(path: string): number | null {
+  if (O_DIRECT === null) return null;
+  const flags = constants.O_WRONLY | O_DIRECT;
+  return attempt('open', path, () => openSync(path, flags));
+}
+
+function closeDirect(file: OpenFile): void {
+  if (typeof file.directFd === 'number') closeSync(file.directFd);
+  file.directFd = null;
+}
+
+function closeFile(file: OpenFile): void {
+  closeDirect(file);
+  closeSync(file.fd);
+}
+
 class DiskThread {
   readonly #port: MessagePort;
   readonly #control: Int32Array;
@@ -95,6 +146,7 @@ class DiskThread {
   readonly #guards: readonly LockGuard[];
   readonly #files = new Map<number, OpenFile>();
   readonly #dirty = new Set<OpenFile>();
+  readonly #appender = new BlockAppender();
   #consumed = 0;
   #run: Run | null = null;
   /** Descriptor of the last note of the group. */
@@ -127,7 +179,7 @@ class DiskThread {
           return;
         }
       }
-      for (const file of this.#files.values()) closeSync(file.fd);
+      for (const file of this.#files.values()) closeFile(file);
       this.#report({ kind: 'stopped' });
     } catch (error) {
       if (!(error instanceof FailedCall)) throw error;
@@ -189,8 +241,8 @@ class DiskThread {
   #perform(descriptor: number): void {
     const operation = this.#field(descriptor, OPERATION);
     const fileId = this.#field(descriptor, FILE_ID);
-    if (operation === OPERATION_CODE.write) {
-      this.#addToRun(descriptor);
+    if (WRITES.has(operation)) {
+      this.#addToRun(operation, descriptor);
       return;
     }
     if (operation === OPERATION_CODE.note) {
@@ -210,17 +262,18 @@ class DiskThread {
   #open(fileId: number, pathBytes: Uint8Array): void {
     const path = Buffer.from(pathBytes).toString();
     const fd = attempt('open', path, () => openSync(path, constants.O_WRONLY));
-    this.#files.set(fileId, { path, fd });
+    const sizeBytes = attempt('look at', path, () => fstatSync(fd).size);
+    this.#files.set(fileId, { path, fd, sizeBytes, directFd: 'unopened' });
   }
 
   #close(fileId: number, file: OpenFile): void {
     this.#syncFile(file);
     if (this.#notedFile === file) this.#syncNotes();
-    closeSync(file.fd);
+    closeFile(file);
     this.#files.delete(fileId);
   }
 
-  #addToRun(descriptor: number): void {
+  #addToRun(operation: number, descriptor: number): void {
     const file = this.#fileOf(descriptor);
     const position = this.#field(descriptor, POSITION);
     const dataAt = this.#field(descriptor, DATA_AT);
@@ -228,6 +281,7 @@ class DiskThread {
     const run = this.#run;
     const continues =
       run !== null &&
+      run.operation === operation &&
       run.file === file &&
       run.position + run.sizeBytes === position &&
       run.dataAt + run.sizeBytes === dataAt;
@@ -236,18 +290,27 @@ class DiskThread {
       return;
     }
     this.#finishRun();
-    this.#run = { file, position, dataAt, sizeBytes };
+    this.#run = { operation, file, position, dataAt, sizeBytes };
   }
 
   #finishRun(): void {
     const run = this.#run;
     if (run === null) return;
     this.#run = null;
-    this.#write(
-      run.file,
-      run.position,
-      this.#data.subarray(run.dataAt, run.dataAt + run.sizeBytes),
-    );
+    const { operation, file, position } = run;
+    const bytes = this.#data.subarray(run.dataAt, run.dataAt + run.sizeBytes);
+    if (operation === OPERATION_CODE.write) {
+      this.#write(file, position, bytes);
+      return;
+    }
+    const writeBlocks = operation === OPERATION_CODE.appendUncached ? writeUncached : writeCached;
+    const target: AppendTarget = {
+      sizeBytes: file.sizeBytes,
+      writeBlocks: (at, blocks) => writeBlocks(file, at, blocks),
+      write: (at, part) => writeCached(file, at, part),
+    };
+    this.#appender.append(file, target, position, bytes);
+    this.#dirty.add(file);
   }
 
   #writeZeros(descriptor: number): void {
@@ -261,14 +324,9 @@ class DiskThread {
     }
   }
 
-  /** A write may be short: it goes on until all is written or the system gives a reason. */
   #write(file: OpenFile, position: number, bytes: Uint8Array): void {
-    let at = 0;
-    while (at < bytes.length) {
-      at += attempt('write', file.path, () =>
-        writeSync(file.fd, bytes, at, bytes.length - at, position + at),
-      );
-    }
+    this.#appender.forget(file);
+    writeCached(file, position, bytes);
     this.#dirty.add(file);
   }
 

@@ -17,7 +17,7 @@ const AT_ONCE = 4;
 const failing = `
   import { NodeLogWriter } from ${writing};
   import { endProcess } from ${ending};
-  const writer = new NodeLogWriter({ onFail: () => endProcess(${DISK_FAILED}), onSync: () => {} });
+  const writer = new NodeLogWriter({ onFail: () => endProcess(${DISK_FAILED}), onSync: () => {} }, { watch: null, guards: [] });
   const file = writer.open('/no/such/directory/file');
   const write = { file, position: 0, bytes: new Uint8Array(8) };
   writer.submit({ writes: [write], note: null, sync: 'together', onDone: () => {} });`;

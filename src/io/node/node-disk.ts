@@ -27,11 +27,12 @@ import {
   type LogWriter,
   type LogWriterEvents,
 } from '../disk.ts';
+import { alignedMemory, O_DIRECT } from './aligned-memory.ts';
 import { DirectReader } from './direct-reader.ts';
 import { attempting, codeOf } from './disk-errors.ts';
 import { lockDirectory } from './disk-lock.ts';
 import type { LockGuard } from './disk-lock-guard.ts';
-import { NodeLogWriter } from './disk-log-writer.ts';
+import { type LogWriterOptions, NodeLogWriter } from './disk-log-writer.ts';
 import { RoomReader } from './disk-room.ts';
 
 /** Files kept open for reading; the one not used for longest goes first. */
@@ -43,19 +44,24 @@ const PREALLOCATE_STEPS_PER_SYNC = 8;
 
 /** Shared: what it has learnt of a file system holds for all. */
 const rooms = new RoomReader();
+/** Made when first needed, and never written. */
+let zeros: Uint8Array | null = null;
+
+export type NodeDiskOptions = Partial<Pick<LogWriterOptions, 'watch' | 'cachesAllAppends'>>;
 
 export class NodeDisk implements Disk {
   /** In order of last use, oldest first. */
   readonly #readHandles = new Map<string, Promise<FileHandle>>();
   readonly #direct = new DirectReader();
   readonly #watch: SharedArrayBuffer | null;
+  readonly #cachesAllAppends: boolean;
   #watched: NodeLogWriter | null = null;
   /** Of the directories that are locked through this disk. */
   readonly #guards = new Set<LockGuard>();
 
-  /** @param watch for the calls of the log writer: see process-watchdog.ts */
-  constructor(watch: SharedArrayBuffer | null = null) {
+  constructor({ watch = null, cachesAllAppends = false }: NodeDiskOptions = {}) {
     this.#watch = watch;
+    this.#cachesAllAppends = cachesAllAppends;
   }
 
   async list(directory: string): Promise<readonly string[]> {
@@ -190,10 +196,11 @@ export class NodeDisk implements Disk {
   }
 
   openLogWriter(events: LogWriterEvents): LogWriter {
+    const options = { guards: [...this.#guards], cachesAllAppends: this.#cachesAllAppends };
     // Two that count in one place would hide each other.
-    const guards = [...this.#guards];
-    if (this.#watched?.isOver === false) return new NodeLogWriter(events, null, guards);
-    this.#watched = new NodeLogWriter(events, this.#watch, guards);
+    if (this.#watched?.isOver === false)
+      return new NodeLogWriter(events, { ...options, watch: null });
+    this.#watched = new NodeLogWriter(events, { ...options, watch: this.#watch });
     return this.#watched;
   }
 
@@ -249,10 +256,29 @@ async function openNew(path: string): Promise<FileHandle> {
   return open(path, 'w');
 }
 
-/** @returns false when it was told to stop */
+/**
+ * Bypasses the page cache where it can: zeros would evict what consumers read, and cost twenty times the processor time.
+ *
+ * @returns false when it was told to stop
+ */
 async function writeZeros(path: string, sizeBytes: number, signal: AbortSignal): Promise<boolean> {
-  await using handle = await openNew(path);
-  const zeros = new Uint8Array(Math.min(PREALLOCATE_STEP_SIZE_BYTES, sizeBytes));
+  try {
+    return await fillWithZeros(path, O_DIRECT ?? 0, sizeBytes, signal);
+  } catch (error) {
+    if (codeOf(error) !== 'EINVAL') throw error;
+    return fillWithZeros(path, 0, sizeBytes, signal);
+  }
+}
+
+async function fillWithZeros(
+  path: string,
+  flags: number,
+  sizeBytes: number,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { O_CREAT, O_TRUNC, O_WRONLY } = constants;
+  await using handle = await open(path, O_CREAT | O_TRUNC | O_WRONLY | flags);
+  zeros ??= alignedMemory(PREALLOCATE_STEP_SIZE_BYTES);
   let stepCount = 0;
   for (let position = 0; position < sizeBytes; position += zeros.length) {
     if (signal.aborted) return false;

@@ -79,6 +79,8 @@ export interface LogWrite {
   /** Entries from here on are void. Never at or below a committed index: the core asserts it. */
   readonly truncateFrom: LogIndex | null;
   readonly entries: readonly StoredEntry[];
+  /** The entries bypass the page cache: no consumer reads them on this node (ADR-18). */
+  readonly isUncached?: boolean;
   /** Runs once, in order of the writes. An empty write completes after all before it. */
   readonly onDurable: () => void;
 }

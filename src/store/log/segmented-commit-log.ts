@@ -162,7 +162,7 @@ export class SegmentedCommitLog implements CommitLog {
     for (const entry of write.entries) this.#accept(entry);
     const last = this.#lastEntry();
     this.#pending.push({ sinceMs, lastIndex: last.index, last });
-    this.#write(write.entries, () => this.#complete(write.onDurable));
+    this.#write(write, () => this.#complete(write.onDurable));
   }
 
   get pendingWrites(): number {
@@ -318,7 +318,7 @@ export class SegmentedCommitLog implements CommitLog {
     return Math.min(this.#commitIndex, this.#table.lastIndex) as LogIndex;
   }
 
-  #write(entries: readonly StoredEntry[], onDone: () => void): void {
+  #write({ entries, isUncached }: LogWrite, onDone: () => void): void {
     const { lane } = this.#parts;
     const { segments } = this.#front;
     const note = entries.length === 0 ? null : this.#nextNote();
@@ -334,6 +334,7 @@ export class SegmentedCommitLog implements CommitLog {
       const isLast = place === batches.length - 1;
       lane.submitTo(segments, batch.segment, (file) => ({
         writes: batch.writes.map((write) => ({ file, ...write })),
+        append: isUncached === true ? 'uncached' : 'cached',
         sync: 'group',
         note: isLast && note !== null ? this.#noteWrite(note) : null,
         onDone: isLast ? onDone : () => {},

@@ -1,0 +1,155 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import fc from 'fast-check';
+import { KIB, MIB } from '../../base/sizes.ts';
+import type { LogWriter, WriteBatch } from '../disk.ts';
+import { BLOCK_SIZE_BYTES } from './aligned-memory.ts';
+import { BlockAppender } from './block-appender.ts';
+import { NodeDisk } from './node-disk.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'mq-raft-append-'));
+after(() => rmSync(root, { recursive: true }));
+
+const aSize = fc.oneof(
+  { weight: 6, arbitrary: fc.integer({ min: 1, max: 3 * BLOCK_SIZE_BYTES }) },
+  { weight: 3, arbitrary: fc.constantFrom(1, BLOCK_SIZE_BYTES - 1, BLOCK_SIZE_BYTES) },
+  {
+    weight: 1,
+    arbitrary: fc.integer({ min: MIB - BLOCK_SIZE_BYTES, max: MIB + BLOCK_SIZE_BYTES }),
+  },
+);
+/** A cut zeroes the end of the log; a mend overwrites it. */
+const aStep = fc.record({
+  kind: fc.constantFrom('cached', 'uncached', 'uncached', 'cut', 'mend'),
+  isSecondFile: fc.constantFrom(false, false, false, true),
+  sizeBytes: aSize,
+});
+const aLife = fc.record({
+  fileSizeBytes: fc.constantFrom(8 * KIB, 20_000, 3 * MIB),
+  steps: fc.array(aStep, { maxLength: 40, size: 'max' }),
+});
+type Life = typeof aLife extends fc.Arbitrary<infer Value> ? Value : never;
+
+/** Yields each write of the steps after it has made it in the model. */
+function* writesOf({ steps }: Life, models: readonly Buffer[]) {
+  const ends = [0, 0];
+  for (const [number, { kind, isSecondFile, sizeBytes }] of steps.entries()) {
+    const fileNumber = Number(isSecondFile);
+    const [model, end] = [models[fileNumber]!, ends[fileNumber]!];
+    const append = kind === 'cached' || kind === 'uncached' ? kind : undefined;
+    const position = append === undefined ? Math.max(0, end - sizeBytes) : end;
+    const to = append === undefined ? end : Math.min(model.length, end + sizeBytes);
+    if (to === position) continue;
+    const bytes = Buffer.alloc(to - position, kind === 'cut' ? 0 : `step ${number};`);
+    model.set(bytes, position);
+    ends[fileNumber] = kind === 'cut' ? position : to;
+    yield { fileNumber, position, bytes, append } as const;
+  }
+}
+
+function submitted(writer: LogWriter, batch: Pick<WriteBatch, 'writes' | 'append'>) {
+  return new Promise<void>((onDone) =>
+    writer.submit({ ...batch, sync: 'group', note: null, onDone }),
+  );
+}
+
+test('appends leave the bytes of plain writes, and an append that continues another is whole blocks', () => {
+  fc.assert(
+    fc.property(aLife, (life) => {
+      const [models, files] = [0, 1].map(() => [0, 1].map(() => Buffer.alloc(life.fileSizeBytes)));
+      const appender = new BlockAppender();
+      let alignedEnd = '';
+      for (const { fileNumber, position, bytes, append } of writesOf(life, models!)) {
+        const file = files![fileNumber]!;
+        const mustAlign =
+          alignedEnd === `${fileNumber} ${position}` && life.fileSizeBytes !== 20_000;
+        alignedEnd = '';
+        const target = {
+          sizeBytes: file.length,
+          write(at: number, part: Uint8Array) {
+            assert.ok(!mustAlign);
+            file.set(part, at);
+          },
+          writeBlocks(at: number, blocks: Uint8Array) {
+            assert.deepEqual([at % BLOCK_SIZE_BYTES, blocks.length % BLOCK_SIZE_BYTES], [0, 0]);
+            file.set(blocks, at);
+            alignedEnd = `${fileNumber} ${position + bytes.length}`;
+          },
+        };
+        if (append === undefined) {
+          appender.forget(file);
+          file.set(bytes, position);
+        } else appender.append(file, target, position, bytes);
+        assert.ok(file.equals(models![fileNumber]!));
+      }
+    }),
+  );
+});
+
+test('the device and the page cache hold what was written, in any mix of cached and uncached appends', async () => {
+  const disk = new NodeDisk();
+  const writer = disk.openLogWriter({ onFail: assert.fail, onSync: () => {} });
+  let fileCount = 0;
+  const law = fc.asyncProperty(aLife, async (life) => {
+    const { fileSizeBytes } = life;
+    const paths = [0, 1].map(() => join(root, `mix-${fileCount++}`));
+    for (const path of paths)
+      await disk.preallocate(path, fileSizeBytes, new AbortController().signal);
+    const files = paths.map((path) => writer.open(path));
+    const models = paths.map(() => Buffer.alloc(fileSizeBytes));
+    for (const { fileNumber, position, bytes, append } of writesOf(life, models)) {
+      const file = files[fileNumber]!;
+      // This read races with the write, and puts the old content of its blocks into the page cache.
+      await Promise.all([
+        disk.read(file.path, position, bytes.length),
+        submitted(writer, { writes: [{ file, position, bytes }], ...(append && { append }) }),
+      ]);
+      assert.ok(bytes.equals(await disk.read(file.path, position, bytes.length)));
+    }
+    for (const [at, file] of files.entries()) {
+      writer.closeFile(file);
+      assert.ok(models[at]!.equals(readFileSync(file.path)));
+      assert.ok(models[at]!.equals((await disk.readPastCache(file.path, 0, 4 * MIB)).bytes));
+    }
+  });
+  try {
+    await fc.assert(law, { numRuns: 25 });
+  } finally {
+    await writer.close();
+    await disk.close();
+  }
+});
+
+async function cachedBytesAfter(disk: NodeDisk, append: 'cached' | 'uncached') {
+  const path = join(mkdtempSync(join(root, 'cache-')), 'segment');
+  await disk.preallocate(path, 4 * MIB, new AbortController().signal);
+  const writer = disk.openLogWriter({ onFail: assert.fail, onSync: () => {} });
+  const file = writer.open(path);
+  const bytes = Buffer.alloc(100_000, 1);
+  for (let position = 0; position < MIB; position += bytes.length)
+    await submitted(writer, { writes: [{ file, position, bytes }], append });
+  await writer.close();
+  return Number(execFileSync('fincore', ['--bytes', '--noheadings', '--output', 'RES', path]));
+}
+
+const CACHING_TYPES = /^(ext2\/ext3|xfs)$/m;
+const canTell =
+  process.platform === 'linux' &&
+  CACHING_TYPES.test(
+    `${execFileSync('sh', ['-c', 'command -v fincore && stat -fc %T "$0"; :', root])}`,
+  );
+
+test('zeros and uncached appends stay out of the page cache, unless the disk is told to cache all appends', {
+  skip: !canTell && 'needs fincore, and ext4 or XFS',
+}, async () => {
+  assert.equal(await cachedBytesAfter(new NodeDisk(), 'uncached'), 0);
+  for (const sizeBytes of [
+    await cachedBytesAfter(new NodeDisk(), 'cached'),
+    await cachedBytesAfter(new NodeDisk({ cachesAllAppends: true }), 'uncached'),
+  ])
+    assert.ok(sizeBytes > MIB && sizeBytes < 4 * MIB, `${sizeBytes}`);
+});
