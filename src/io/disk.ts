@@ -64,8 +64,15 @@ export interface Disk {
   /**
    * As `read`, but what the device holds, not what the system remembers of it, where the platform can. For
    * whoever doubts the disk: slower, and nothing is faster for it later.
+   *
+   * @param reused memory of the caller that the bytes may be a view of
    */
-  readPastCache(path: string, position: number, sizeBytes: number): Promise<DeviceRead>;
+  readPastCache(
+    path: string,
+    position: number,
+    sizeBytes: number,
+    reused?: Uint8Array,
+  ): Promise<DeviceRead>;
   /**
    * Writes a whole new file: content durable, name durable, and at no time does `path` name a part of it.
    */

@@ -291,3 +291,20 @@ test('entries that are other bytes with the same checksums are found by the dige
   assert.equal(watched.of(victim).wrong[0]?.kind, 'bytes');
   await watched.stopAll();
 });
+
+test('a divergence is found although retention deletes the range while the leader reads it', async () => {
+  const watched = await divergedGroup((nodeId) => nodeId === 'n3');
+  const { group } = watched;
+  await leadBy(watched, 'n1' as NodeId);
+  const { onDisk } = group.node('n1' as NodeId).log;
+  const check = onDisk.check.bind(onDisk);
+  Object.assign(onDisk, {
+    check: async (from: LogIndex, to: LogIndex, sizeBytesMax: number) =>
+      from === 1 ? { kind: 'gone' } : check(from, to, sizeBytesMax),
+  });
+  await watched.send(0, 25);
+  await group.until('n3 stops', () => watched.of('n3' as NodeId).wrong.length === 1);
+  const [first] = group.node('n1' as NodeId).replica.state.checkpoints();
+  assert.equal(first?.claim?.firstIndex, first?.index);
+  await watched.stopAll();
+});

@@ -17,20 +17,20 @@ export class DirectReader {
   #turn: Promise<void> = Promise.resolve();
 
   /**
-   * Shorter than asked only at the end of the file.
-   * @returns null when the system or the file system cannot
+   * Fills the bytes, up to the end of the file.
+   * @returns the filled part; null when the system or the file system cannot
    */
-  read(path: string, position: number, sizeBytes: number): Promise<Uint8Array | null> {
-    const reading = this.#turn.then(() => this.#read(path, position, sizeBytes));
+  read(path: string, position: number, bytes: Uint8Array): Promise<Uint8Array | null> {
+    const reading = this.#turn.then(() => this.#read(path, position, bytes));
     this.#turn = reading.then(ignored, ignored);
     return reading;
   }
 
-  async #read(path: string, position: number, sizeBytes: number): Promise<Uint8Array | null> {
+  async #read(path: string, position: number, bytes: Uint8Array): Promise<Uint8Array | null> {
     if (O_DIRECT === null) return null;
     try {
       await using handle = await open(path, constants.O_RDONLY | O_DIRECT);
-      return await this.#readAligned(handle, position, sizeBytes);
+      return await this.#readAligned(handle, position, bytes);
     } catch (error) {
       // tmpfs of older kernels, some network and stacked file systems: no such reads, or other alignment.
       if (codeOf(error) !== 'EINVAL') throw error;
@@ -38,11 +38,10 @@ export class DirectReader {
     }
   }
 
-  async #readAligned(handle: FileHandle, position: number, sizeBytes: number): Promise<Uint8Array> {
+  async #readAligned(handle: FileHandle, position: number, bytes: Uint8Array): Promise<Uint8Array> {
     this.#memory ??= alignedMemory(STEP_SIZE_BYTES);
     const memory = this.#memory;
-    const bytes = new Uint8Array(Buffer.allocUnsafeSlow(sizeBytes).buffer);
-    const end = position + sizeBytes;
+    const end = position + bytes.length;
     const alignedEnd = blockEndOf(end);
     for (let at = blockStartOf(position); at < end; at += memory.length) {
       const stepSizeBytes = Math.min(memory.length, alignedEnd - at);

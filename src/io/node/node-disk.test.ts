@@ -67,3 +67,13 @@ test('a read past the cache has the same bytes at any place and of any size', as
   await assert.rejects(disk.readPastCache(join(root, 'none'), 0, 1), { code: 'ENOENT' });
   await disk.close();
 });
+
+test('a read past the cache has the same bytes with memory to reuse, whatever its size', async () => {
+  const path = join(root, 'reused');
+  const content = Uint8Array.from({ length: 10_000 }, (_, at) => at % 251);
+  await disk.writeFile(path, content);
+  for (const reusedSizeBytes of [0, 8_999, 9_000, 20_000]) {
+    const { bytes } = await disk.readPastCache(path, 2_000, 9_000, new Uint8Array(reusedSizeBytes));
+    assert.deepEqual(bytes, content.subarray(2_000));
+  }
+});

@@ -93,7 +93,7 @@ export class NodeDisk implements Disk {
   }
 
   async read(path: string, position: number, sizeBytes: number): Promise<Uint8Array> {
-    const bytes = new Uint8Array(Buffer.allocUnsafeSlow(sizeBytes).buffer);
+    const bytes = uninitialized(sizeBytes);
     return attempting('read', path, async () => {
       const handle = await this.#readHandle(path);
       let at = 0;
@@ -106,10 +106,15 @@ export class NodeDisk implements Disk {
     });
   }
 
-  async readPastCache(path: string, position: number, sizeBytes: number): Promise<DeviceRead> {
-    const bytes = await attempting('read', path, () =>
-      this.#direct.read(path, position, sizeBytes),
-    );
+  async readPastCache(
+    path: string,
+    position: number,
+    sizeBytes: number,
+    reused?: Uint8Array,
+  ): Promise<DeviceRead> {
+    const fits = reused !== undefined && reused.length >= sizeBytes;
+    const target = fits ? reused.subarray(0, sizeBytes) : uninitialized(sizeBytes);
+    const bytes = await attempting('read', path, () => this.#direct.read(path, position, target));
     if (bytes !== null) return { bytes, isFromDevice: true };
     return { bytes: await this.read(path, position, sizeBytes), isFromDevice: false };
   }
@@ -246,6 +251,10 @@ export class NodeDisk implements Disk {
       if (codeOf(error) === 'UNKNOWN') throw error;
     }
   }
+}
+
+function uninitialized(sizeBytes: number): Uint8Array {
+  return new Uint8Array(Buffer.allocUnsafeSlow(sizeBytes).buffer);
 }
 
 function newNameOf(path: string): string {

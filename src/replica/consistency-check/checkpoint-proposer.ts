@@ -107,9 +107,14 @@ export class CheckpointProposer {
     const headerCrc = replica.log.headerCrcAt(index);
     // Forgotten meanwhile, said by somebody else, or the log no longer reaches back so far.
     if (own === undefined || own.claim !== null || headerCrc === null) return;
-    const from = this.#firstIndexOf(index, all);
-    const read = { from, to: index, bytesPerSecondMax: CLAIM_BYTES_PER_SECOND_MAX, signal };
-    const range = await rangeDigest(replica.log.onDisk, clock, read);
+    let from = this.#firstIndexOf(index, all);
+    const read = { to: index, bytesPerSecondMax: CLAIM_BYTES_PER_SECOND_MAX, signal };
+    let range = await rangeDigest(replica.log.onDisk, clock, { ...read, from });
+    if (range.kind === 'gone' && !signal.aborted) {
+      // Retention has overtaken the read. Without a claim nobody would compare chain and state.
+      from = index;
+      range = await rangeDigest(replica.log.onDisk, clock, { ...read, from });
+    }
     if (range.kind === 'damaged') for (const damage of range.damages) onDamage(damage);
     if (range.kind !== 'digest' || replica.leadership() === null) return;
     const digests = { stateDigest: own.digest, rangeDigest: range.digest };

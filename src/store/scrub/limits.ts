@@ -11,6 +11,8 @@ export const SCRUB_PASSES_PER_PERIOD = 2;
 
 /** One read, unless an entry is larger: little enough to be no burden to what waits behind it. */
 export const SCRUB_READ_SIZE_BYTES = 512 * KIB;
+/** One read for a checkpoint. Hashing it blocks the event loop for about a millisecond. */
+export const DIGEST_READ_SIZE_BYTES = MIB;
 /** Entries of one read: bounds the work of one turn of the event loop. */
 export const SCRUB_READ_ENTRIES_MAX = 4096;
 

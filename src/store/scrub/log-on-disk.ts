@@ -47,7 +47,7 @@ export type CheckOutcome =
       readonly isFromDevice: boolean;
       /** The first read was bad and the second was not: the way from the device, not what is on it. */
       readonly wasFlaky: boolean;
-      /** The entries as they are on every disk, fillers by their headers; valid until the next check. */
+      /** The entries as they are on every disk, fillers by their headers. */
       readonly entries: readonly Uint8Array[];
     }
   | {
@@ -67,9 +67,15 @@ export interface LogOnDisk {
   /**
    * Reads and checks entries from `from` on, at least one, at most to `to`, to the end of the segment, and
    * about `sizeBytesMax`; with the first entry of a segment also its header.
+   * @param reused memory of the caller that the entries may be views of
    * @throws DiskError when the disk says something else than that it cannot read these bytes
    */
-  check(from: LogIndex, to: LogIndex, sizeBytesMax: number): Promise<CheckOutcome>;
+  check(
+    from: LogIndex,
+    to: LogIndex,
+    sizeBytesMax: number,
+    reused?: Uint8Array,
+  ): Promise<CheckOutcome>;
 }
 
 export interface LogOnDiskParts {
@@ -140,12 +146,17 @@ export class SegmentedLogOnDisk implements LogOnDisk {
     return extents;
   }
 
-  async check(from: LogIndex, to: LogIndex, sizeBytesMax: number): Promise<CheckOutcome> {
+  async check(
+    from: LogIndex,
+    to: LogIndex,
+    sizeBytesMax: number,
+    reused?: Uint8Array,
+  ): Promise<CheckOutcome> {
     const stretch = this.#stretchOf(from, to, sizeBytesMax);
     const last = stretch?.entries.at(-1);
     if (stretch === null || last === undefined) return { kind: 'gone' };
     const read = { lastIndex: last.index, sizeBytes: stretch.sizeBytes };
-    const first = await this.#look(stretch, 'device');
+    const first = await this.#look(stretch, 'device', reused);
     if (!this.#isCurrent(stretch)) return { kind: 'gone' };
     const { isFromDevice } = first;
     if (first.problems.length === 0) {
@@ -217,13 +228,13 @@ export class SegmentedLogOnDisk implements LogOnDisk {
     );
   }
 
-  async #look(stretch: Stretch, way: 'device' | 'system'): Promise<Look> {
+  async #look(stretch: Stretch, way: 'device' | 'system', reused?: Uint8Array): Promise<Look> {
     const { disk } = this.#parts;
     const { path, position, sizeBytes } = stretch;
     try {
       const { bytes, isFromDevice } =
         way === 'device'
-          ? await disk.readPastCache(path, position, sizeBytes)
+          ? await disk.readPastCache(path, position, sizeBytes, reused)
           : { bytes: await disk.read(path, position, sizeBytes), isFromDevice: false };
       return { ...judge(stretch, bytes), isFromDevice };
     } catch (error) {

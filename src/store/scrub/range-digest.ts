@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { LogIndex } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
-import { SCRUB_READ_SIZE_BYTES } from './limits.ts';
+import { DIGEST_READ_SIZE_BYTES } from './limits.ts';
 import type { LogDamage, LogOnDisk } from './log-on-disk.ts';
 import { pause } from './pause.ts';
 
@@ -26,8 +26,10 @@ export async function rangeDigest(
   { from, to, bytesPerSecondMax, signal }: RangeRead,
 ): Promise<RangeDigest> {
   const hash = createHash('sha256');
+  // This runs all the time under load, and a fresh buffer for each read would cost more than the hash.
+  const reused = new Uint8Array(DIGEST_READ_SIZE_BYTES);
   for (let next = from; next <= to; ) {
-    const outcome = await log.check(next, to, SCRUB_READ_SIZE_BYTES);
+    const outcome = await log.check(next, to, reused.length, reused);
     if (outcome.kind === 'damaged') return { kind: 'damaged', damages: outcome.damages };
     if (outcome.kind === 'gone') return outcome;
     for (const entry of outcome.entries) hash.update(entry);
