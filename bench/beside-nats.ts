@@ -24,7 +24,6 @@ export interface Round {
 
 export interface NatsComparison {
   readonly version: string;
-  /** By rising ratio. */
   readonly rounds: readonly Round[];
 }
 
@@ -53,10 +52,7 @@ export function compareWithNats(
       await round({ ...plan, seconds: WARM_UP_SECONDS });
       const rounds: Round[] = [];
       while (rounds.length < ROUND_COUNT) rounds.push(await round(plan));
-      return {
-        version: peer.version,
-        rounds: rounds.sort((a, b) => a.ratio - b.ratio),
-      };
+      return { version: peer.version, rounds };
     } finally {
       await cluster.close();
     }

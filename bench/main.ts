@@ -8,9 +8,10 @@ import { cpus, loadavg, totalmem } from 'node:os';
 import { dirname } from 'node:path';
 import { parseArgs } from 'node:util';
 import { compareWithNats } from './beside-nats.ts';
+import { compareWithRelease } from './beside-release.ts';
 import { prepareProfiles } from './broker-profiles.ts';
+import { measureOneInFlight } from './one-in-flight.ts';
 import { compare, SYSTEM_NAMES } from './peers/compare.ts';
-import { probe } from './probes.ts';
 import { measureProduce, nameOf, type ProducePlan } from './produce.ts';
 import { type BenchRun, tablesOf } from './report.ts';
 import { measureYardstick } from './yardstick.ts';
@@ -26,7 +27,7 @@ const { values } = parseArgs({
     only: { type: 'string' },
     /** CPU profiles of the brokers go into this folder; use it with --only. */
     profile: { type: 'string' },
-    /** Leaves out the table of peers, which downloads Kafka and RocketMQ and takes a quarter of an hour. */
+    /** Leaves out what needs Java: the table of peers and the comparison with 0.1.0. They take twenty minutes. */
     'no-peers': { type: 'boolean', default: false },
     'dry-run': { type: 'boolean', default: false },
   },
@@ -64,7 +65,6 @@ const isPartial = values.only !== undefined || values.profile !== undefined;
 const loadAtStart = loadavg();
 console.error(`Yardstick: ${yardstickPlans.length} runs of ${seconds} s ...`);
 const yardstick = await measureYardstick(yardstickPlans, BODY_SIZE_BYTES);
-const probes = await probe();
 console.error(`Produce path: ${producePlans.length} runs of ${seconds} s ...`);
 if (values.profile !== undefined) prepareProfiles(values.profile);
 const produce = await measureProduce(producePlans, BODY_SIZE_BYTES, values.profile !== undefined);
@@ -73,8 +73,13 @@ const nats =
   values.profile !== undefined
     ? null
     : await compareWithNats(yardstickPlans.at(-1)!, BODY_SIZE_BYTES);
-const systems = isPartial || values['no-peers'] ? [] : SYSTEM_NAMES;
-const peers = await compare(systems, { seconds, bodySizeBytes: BODY_SIZE_BYTES });
+const oneInFlight = isPartial ? [] : await measureOneInFlight(BODY_SIZE_BYTES);
+const hasPeers = !isPartial && !values['no-peers'];
+const release = hasPeers ? await compareWithRelease(seconds, BODY_SIZE_BYTES) : null;
+const peers = await compare(hasPeers ? SYSTEM_NAMES : [], {
+  seconds,
+  bodySizeBytes: BODY_SIZE_BYTES,
+});
 console.error('Yardstick once more, because the speed of a machine varies ...');
 const [yardstickAfter] = await measureYardstick([yardstickPlans.at(-1)!], BODY_SIZE_BYTES);
 
@@ -88,7 +93,8 @@ const run: BenchRun = {
   /** The run itself keeps the load of a small machine near its number of cores. */
   loadAverage: { atStart: loadAtStart, atEnd: loadavg() },
   bodySizeBytes: BODY_SIZE_BYTES,
-  probes,
+  oneInFlight,
+  release,
   nats,
   peers,
   yardstick: yardstickPlans.map((plan, i) => ({ ...plan, ...yardstick[i]! })),

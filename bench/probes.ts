@@ -5,6 +5,7 @@ import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { medianBy } from './median.ts';
 
 const PAGE_SIZE_BYTES = 4096;
 const PAGE_COUNT = 4096;
@@ -57,7 +58,7 @@ async function loopbackP50Ms(): Promise<number> {
     const samplesMs: number[] = [];
     for (let i = 0; i < SAMPLE_COUNT; i++) samplesMs.push(await roundTripMs(socket));
     socket.destroy();
-    return median(samplesMs);
+    return medianBy(samplesMs, Number);
   } finally {
     child.stdin.end();
     await exited;
@@ -78,9 +79,5 @@ function medianOf(count: number, act: (i: number) => void): number {
     act(i);
     return performance.now() - startedAtMs;
   });
-  return median(samplesMs);
-}
-
-function median(values: readonly number[]): number {
-  return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)]!; // not empty
+  return medianBy(samplesMs, Number);
 }

@@ -13,7 +13,7 @@ import {
 import { BENCH_TOPIC, RawSender } from './raw-sender.ts';
 
 const MIB = 1024 * 1024;
-const BENCH_SEGMENT_SIZE_BYTES = 64 * MIB;
+export const BENCH_SEGMENT_SIZE_BYTES = 64 * MIB;
 const IDLE_MS = 3_000;
 /** Compilers and caches of all processes settle before the first measurement. */
 const SETTLING = { warmUpSeconds: 0, seconds: 4 };

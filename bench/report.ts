@@ -1,17 +1,20 @@
 /** What a run found, as tables: every measurement beside the machine's limit, then the aims. */
 
 import { aimLine } from './aim-line.ts';
-import type { NatsComparison, Round } from './beside-nats.ts';
+import type { NatsComparison } from './beside-nats.ts';
+import type { ReleaseComparison } from './beside-release.ts';
 import type { LoadPlan, LoadResult } from './load.ts';
+import { medianBy } from './median.ts';
+import type { SingleRound } from './one-in-flight.ts';
 import type { Comparison } from './peers/compare.ts';
 import { comparisonTable } from './peers/table.ts';
-import type { Probes } from './probes.ts';
 import { nameOf, type ProducePlan, type ProduceReport, type ProduceResult } from './produce.ts';
 
 /** Aims for a group of three on one two-core machine, load generator included. */
 const AIM = {
   ratioOfLimit: 0.25,
   ratioOfNats: 1.5,
+  ratioOfRelease: 3,
   /** One in flight: p50 below so many times (two syncs and one loopback round trip). */
   stepsOfOneInFlight: 3,
   /** For single sends of classic clients with 256 in flight. */
@@ -31,7 +34,8 @@ export interface BenchRun {
   readonly memoryGib: number;
   readonly loadAverage: { readonly atStart: readonly number[]; readonly atEnd: readonly number[] };
   readonly bodySizeBytes: number;
-  readonly probes: Probes;
+  readonly oneInFlight: readonly SingleRound[];
+  readonly release: ReleaseComparison | null;
   readonly nats: NatsComparison | null;
   readonly peers: Comparison;
   readonly yardstick: readonly (LoadPlan & LoadResult)[];
@@ -64,12 +68,13 @@ function measurements(run: BenchRun): string {
       extra,
     ].join(' ');
   const own = run.produce.results.map((each): [string, ProduceResult] => [nameOf(each), each]);
-  if (run.nats !== null) own.unshift(['classic, same round as NATS', medianOf(run.nats).own]);
+  if (run.nats !== null)
+    own.unshift(['classic, same round as NATS', medianOf(run.nats.rounds).own]);
   return [
     `${'1 KiB messages'.padEnd(30)}    msg/s  ratio   p50 ms   p99 ms p99.9 ms   max ms fsync/msg msg/entry CPU us: brokers  main client`,
     ...run.yardstick.map((each) => row(`yardstick, ${each.inFlight} in flight`, each)),
     row('yardstick, 256, at the end', run.yardstickAfter),
-    ...(run.nats === null ? [] : [medianOf(run.nats).nats]).map((each) =>
+    ...(run.nats === null ? [] : [medianOf(run.nats.rounds).nats]).map((each) =>
       row(
         `NATS with sync, ${each.inFlight} in flight`,
         each,
@@ -93,17 +98,12 @@ function measurements(run: BenchRun): string {
 }
 
 function aims(run: BenchRun): string {
-  const { probes, produce } = run;
+  const { produce } = run;
   const limit = limitOf(run);
   const fastest = produce.results.reduce((a, b) =>
     b.messagesPerSecond > a.messagesPerSecond ? b : a,
   );
-  const single = produce.results.find(
-    ({ inFlight, messagesPerRequest }) => inFlight === 1 && messagesPerRequest === 1,
-  );
   const classic = produce.results.find((each) => nameOf(each) === 'classic-leader-256x1');
-  const stepMs = 2 * probes.fdatasyncP50Ms + probes.loopbackP50Ms;
-  const singleMaxMs = AIM.stepsOfOneInFlight * stepMs;
   const ratio = fastest.messagesPerSecond / limit;
   return [
     aimLine(
@@ -117,11 +117,8 @@ function aims(run: BenchRun): string {
           classic.leaderMainThreadMicrosPerMessage <= AIM.leaderMainThreadMicros,
         `CPU of a classic send: ${classic.brokerCpuMicrosPerMessage.toFixed(0)} us, ${classic.leaderMainThreadMicrosPerMessage.toFixed(0)} on the leader's main thread; aims ${AIM.cpuMicros} and ${AIM.leaderMainThreadMicros}`,
       ),
-    single &&
-      aimLine(
-        single.p50Ms < singleMaxMs,
-        `one in flight: p50 ${single.p50Ms.toFixed(2)} ms; aim below ${singleMaxMs.toFixed(2)} ms (sync ${probes.fdatasyncP50Ms.toFixed(3)}, loopback ${probes.loopbackP50Ms.toFixed(3)})`,
-      ),
+    run.release === null ? undefined : besideRelease(run.release),
+    run.oneInFlight.length === 0 ? undefined : oneInFlight(run.oneInFlight),
     aimLine(
       produce.idleResidentMib < AIM.idleMib,
       `idle memory: ${Math.round(produce.idleResidentMib)} MiB of three brokers, ${Math.round(produce.nameServerResidentMib)} of the name server; aim ${AIM.idleMib}`,
@@ -140,17 +137,44 @@ function aims(run: BenchRun): string {
     .join('\n');
 }
 
-function medianOf({ rounds }: NatsComparison): Round {
-  return rounds[Math.floor(rounds.length / 2)]!; // there are rounds
+interface Rated {
+  readonly ratio: number;
+}
+
+function medianOf<Round extends Rated>(rounds: readonly Round[]): Round {
+  return medianBy(rounds, ({ ratio }) => ratio);
+}
+
+function spreadOf(rounds: readonly Rated[]): string {
+  const ratios = rounds.map(({ ratio }) => ratio);
+  return `median of ${ratios.length} rounds, ${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`;
+}
+
+function oneInFlight(rounds: readonly SingleRound[]): string {
+  const { p50Ms, ratio, fdatasyncP50Ms, loopbackP50Ms } = medianOf(rounds);
+  const steps = `two syncs of ${fdatasyncP50Ms.toFixed(3)} and a round trip of ${loopbackP50Ms.toFixed(3)}`;
+  return aimLine(
+    ratio < AIM.stepsOfOneInFlight,
+    `one in flight: p50 ${p50Ms.toFixed(2)} ms, ${ratio.toFixed(2)} x ${steps} (${spreadOf(rounds)}); aim below ${AIM.stepsOfOneInFlight}`,
+  );
+}
+
+function besideRelease(rounds: ReleaseComparison): string {
+  if (typeof rounds === 'string') return `not compared with 0.1.0: ${rounds}`;
+  const { own, released, ratio } = medianOf(rounds);
+  const rates = `${own.messagesPerSecond.toFixed(0)}/s, ${ratio.toFixed(2)} x the ${released.messagesPerSecond.toFixed(0)}/s of 0.1.0`;
+  return aimLine(
+    ratio >= AIM.ratioOfRelease,
+    `gRPC sends from Java: ${rates} (${spreadOf(rounds)}); aim ${AIM.ratioOfRelease}`,
+  );
 }
 
 function besideNats(nats: NatsComparison | null): string {
   if (nats === null)
     return 'not compared with NATS: that needs nats-server on the PATH, and no --profile';
-  const { ratio } = medianOf(nats);
-  const all = nats.rounds.map((round) => round.ratio.toFixed(2)).join(' ');
+  const { ratio } = medianOf(nats.rounds);
   return aimLine(
     ratio >= AIM.ratioOfNats,
-    `classic sends: ${ratio.toFixed(2)} x ${nats.version} (median of ${all}); aim ${AIM.ratioOfNats}`,
+    `classic sends: ${ratio.toFixed(2)} x ${nats.version} (${spreadOf(nats.rounds)}); aim ${AIM.ratioOfNats}`,
   );
 }

@@ -2,8 +2,8 @@
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { javaLibraries } from '../../test/interop/foreign-programs.ts';
+import { JavaProcess } from '../../test/interop/java-process.ts';
 import type { Owner } from '../../test/interop/owner.ts';
-import { JavaProcess } from './java-process.ts';
 import type { ConsumingWay, Sender, SendResult } from './peer.ts';
 
 export const ROCKETMQ_VERSION = '5.5.0';
@@ -30,7 +30,10 @@ export async function startJavaLoad(
     fileURLToPath(new URL(`../../../bench/peers/java/${name}.java`, import.meta.url)),
   );
   const libraries = await javaLibraries([CLIENTS[client]], sources);
-  const load = new JavaProcess(owner, libraries, 'Load', [client, address, `${bodySizeBytes}`]);
+  const load = new JavaProcess(owner, libraries, {
+    main: 'Load',
+    args: [client, address, `${bodySizeBytes}`],
+  });
   const lines = createInterface({ input: load.child.stdout })[Symbol.asyncIterator]();
   const answer = async <Result>(): Promise<Result> => {
     for (;;) {

@@ -4,12 +4,11 @@ import { join } from 'node:path';
 import { freePorts } from '../../src/io/node/ports.ts';
 import { aWorkingDirectory } from '../../test/interop/dev-process.ts';
 import { javaLibraries } from '../../test/interop/foreign-programs.ts';
+import { HOST, JavaProcess, writeProperties } from '../../test/interop/java-process.ts';
 import type { Owner } from '../../test/interop/owner.ts';
 import { KAFKA_VERSION } from './java-load.ts';
-import { HOST, JavaProcess, writeProperties } from './java-process.ts';
 import { NODE_COUNT } from './peer.ts';
 
-const PARTITION_COUNT = 4;
 /** In hexadecimal these are the 22 characters of a cluster id, and none is a hyphen that would read as an option. */
 const CLUSTER_ID_SIZE_BYTES = 11;
 
@@ -27,16 +26,14 @@ export async function startKafka(owner: Owner, flushesEach: boolean) {
       'controller.quorum.voters': controllerPorts.map((each, at) => `${at}@${HOST}:${each}`),
       listeners: [`PLAINTEXT://${HOST}:${port}`, `CONTROLLER://${HOST}:${controllerPorts[id]}`],
       'log.dirs': join(directory, 'log'),
-      'num.partitions': PARTITION_COUNT,
-      'default.replication.factor': NODE_COUNT,
       'min.insync.replicas': 2,
       ...(flushesEach && { 'log.flush.interval.messages': 1 }),
     });
-    const words = ['format', '--cluster-id', clusterId, '--config', path];
-    const format = new JavaProcess(owner, libraries, 'kafka.tools.StorageTool', words);
+    const args = ['format', '--cluster-id', clusterId, '--config', path];
+    const format = new JavaProcess(owner, libraries, { main: 'kafka.tools.StorageTool', args });
     await format.exited;
     if (format.child.exitCode !== 0) throw format.failure();
-    return new JavaProcess(owner, libraries, 'kafka.Kafka', [path]).listening(port);
+    return new JavaProcess(owner, libraries, { main: 'kafka.Kafka', args: [path] }).listening(port);
   });
   const pids = (await Promise.all(starting)).map(({ pid }) => pid);
   return { pids, address: clientPorts.map((port) => `${HOST}:${port}`).join() };

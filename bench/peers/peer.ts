@@ -1,12 +1,16 @@
 /** What the comparison asks of a system of three nodes, and how it measures sends. */
 import type { LoadResult } from '../load.ts';
+import { medianBy } from '../median.ts';
 import { cpuSecondsOf } from '../process-stats.ts';
 
 export const NODE_COUNT = 3;
 export const IN_FLIGHT = 256;
-/** Java's compilers need about this long under load, in servers and in clients. */
-const WARM_UP_SECONDS = 40;
-const ONE_IN_FLIGHT_WARM_UP_SECONDS = 8;
+/**
+ * Java's compilers need about 40 s under load, in servers and in clients. They start again when a round ends for the first time,
+ * so the warm-up consists of rounds too.
+ */
+const WARM_UP = { roundSeconds: 2, roundCount: 20, roundCountWithOne: 5 } as const;
+const ROUND_COUNT = 3;
 
 export type ConsumingWay = 'push' | 'pull' | 'simple';
 
@@ -21,7 +25,7 @@ export interface Sender {
 export interface Sending extends SendResult {
   readonly cpuMicrosPerMessage: number;
   readonly oneInFlightP50Ms: number;
-  /** With the warm-up. */
+  /** At least so many can be consumed. */
   readonly storedCount: number;
 }
 
@@ -31,12 +35,34 @@ export async function measureSending(
   seconds: number,
 ): Promise<Sending> {
   const cpuSeconds = () => serverPids.reduce((sum, pid) => sum + cpuSecondsOf(pid), 0);
-  const warmUp = await sender.send(IN_FLIGHT, WARM_UP_SECONDS);
-  const before = cpuSeconds();
-  const result = await sender.send(IN_FLIGHT, seconds);
-  const cpuMicrosPerMessage = ((cpuSeconds() - before) * 1e6) / result.messages;
-  await sender.send(1, ONE_IN_FLIGHT_WARM_UP_SECONDS);
-  const oneInFlightP50Ms = (await sender.send(1, seconds)).p50Ms;
-  const storedCount = warmUp.messages + result.messages;
-  return { ...result, cpuMicrosPerMessage, oneInFlightP50Ms, storedCount };
+  const medianRound = async (inFlight: number, figureOf: (round: SendResult) => number) => {
+    const rounds = [];
+    while (rounds.length < ROUND_COUNT) {
+      const before = cpuSeconds();
+      const round = await sender.send(inFlight, seconds);
+      rounds.push({
+        ...round,
+        cpuMicrosPerMessage: ((cpuSeconds() - before) * 1e6) / round.messages,
+      });
+    }
+    return medianBy(rounds, figureOf);
+  };
+  const storedCount = await warmUp(sender, IN_FLIGHT);
+  const result = await medianRound(IN_FLIGHT, ({ messagesPerSecond }) => messagesPerSecond);
+  await warmUp(sender, 1);
+  const single = await medianRound(1, ({ p50Ms }) => p50Ms);
+  return { ...result, oneInFlightP50Ms: single.p50Ms, storedCount };
+}
+
+/** @returns how many messages it has stored */
+export async function warmUp(sender: Sender, inFlight: number): Promise<number> {
+  let storedCount = 0;
+  for (
+    let left = inFlight === 1 ? WARM_UP.roundCountWithOne : WARM_UP.roundCount;
+    left > 0;
+    left--
+  ) {
+    storedCount += (await sender.send(inFlight, WARM_UP.roundSeconds)).messages;
+  }
+  return storedCount;
 }

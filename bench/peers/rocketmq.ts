@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { freePorts } from '../../src/io/node/ports.ts';
 import { aWorkingDirectory } from '../../test/interop/dev-process.ts';
 import { javaLibraries } from '../../test/interop/foreign-programs.ts';
+import { HOST, JavaProcess, writeProperties } from '../../test/interop/java-process.ts';
 import type { Owner } from '../../test/interop/owner.ts';
 import { reservePorts } from '../../test/interop/port-block.ts';
 import { ROCKETMQ_VERSION } from './java-load.ts';
-import { HOST, JavaProcess, writeProperties } from './java-process.ts';
 import { NODE_COUNT } from './peer.ts';
 
 const PACKAGE = 'org.apache.rocketmq';
@@ -22,8 +22,10 @@ export async function startRocketMqGroup(owner: Owner) {
   const start = (main: string, listenPort: number, settings: object) => {
     const directory = aWorkingDirectory(owner);
     const own = { listenPort, bindAddress: HOST, storePathRootDir: join(directory, 'store') };
-    const words = ['-c', writeProperties(directory, { ...own, ...settings })];
-    return new JavaProcess(owner, libraries, `${PACKAGE}.${main}`, words).listening(listenPort);
+    const args = ['-c', writeProperties(directory, { ...own, ...settings })];
+    return new JavaProcess(owner, libraries, { main: `${PACKAGE}.${main}`, args }).listening(
+      listenPort,
+    );
   };
   const firstPort = Math.min(...(await reservePorts(1 + NODE_COUNT * PORTS_PER_BROKER)));
   const address = `${HOST}:${firstPort}`;
@@ -49,7 +51,9 @@ export async function startRocketMqGroup(owner: Owner) {
     const own = { localServeAddr: HOST, grpcServerPort, remotingListenPort };
     writeFileSync(path, JSON.stringify({ ...cluster, ...own }));
     const main = `${PACKAGE}.proxy.ProxyStartup`;
-    await new JavaProcess(owner, libraries, main, ['-pc', path]).listening(grpcServerPort);
+    await new JavaProcess(owner, libraries, { main, args: ['-pc', path] }).listening(
+      grpcServerPort,
+    );
     return `${HOST}:${grpcServerPort}`;
   };
   return { pids, address, startProxy };

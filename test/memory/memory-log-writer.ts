@@ -15,6 +15,7 @@ import {
   type WriteBatch,
   type WriterFile,
 } from '../../src/io/disk.ts';
+import { blockEndOf } from '../../src/io/node/aligned-memory.ts';
 import type { MemoryFile } from './memory-file.ts';
 
 /** The disk, as its log writer sees it. */
@@ -85,6 +86,7 @@ export class MemoryLogWriter implements LogWriter {
     for (const batch of group) {
       for (const write of batch.writes) {
         this.#write(write);
+        if (batch.append !== undefined) this.#pad(write);
         paths.add(write.file.path);
       }
     }
@@ -127,6 +129,14 @@ export class MemoryLogWriter implements LogWriter {
     const growth = write.position + bytes.length - file.sizeBytes;
     if (growth > 0) this.#disk.takeRoom('write', path, growth);
     file.write(write.position, bytes);
+  }
+
+  /** The real writer fills the last block of an append with zeros, and destroys whatever was there. */
+  #pad(write: DiskWrite): void {
+    const file = this.#disk.fileAt(write.file.path);
+    const end = write.position + sizeOfWrite(write);
+    const rest = file.read(end, blockEndOf(end) - end);
+    if (rest.some((byte) => byte !== 0)) file.write(end, new Uint8Array(rest.length));
   }
 
   #sync(path: string): void {

@@ -1,18 +1,27 @@
-/** A Java program of a peer, from Maven Central, that lives as long as its owner. */
+/** A Java program from Maven Central that lives as long as its owner. */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
 import { join } from 'node:path';
-import { aWorkingDirectory } from '../../test/interop/dev-process.ts';
-import type { JavaLibraries } from '../../test/interop/foreign-programs.ts';
-import type { Owner } from '../../test/interop/owner.ts';
-import { isOpen } from '../../test/interop/rocketmq-process.ts';
-import { waitFor } from '../../test/interop/test-cluster.ts';
+import { aWorkingDirectory } from './dev-process.ts';
+import type { JavaLibraries } from './foreign-programs.ts';
+import type { Owner } from './owner.ts';
+import { waitFor } from './test-cluster.ts';
 
 export const HOST = '127.0.0.1';
-const HEAP = ['-Xms1g', '-Xmx1g'];
+const FULL_SPEED = ['-Xms1g', '-Xmx1g'];
 const START_TIMEOUT_MS = 120_000;
 const KEPT_OUTPUT_LENGTH = 2_000;
+/** The shell becomes Java. A watcher kills their process group when descriptor 3 closes, also if this process has died. */
+const SUPERVISED = '(read line <&3; kill -9 0) >/dev/null 2>&1 & exec "$0" "$@"';
+
+export interface JavaProgram {
+  readonly main: string;
+  readonly args: readonly string[];
+  /** Options of the virtual machine. */
+  readonly vm?: readonly string[];
+}
 
 export class JavaProcess {
   readonly child: ChildProcessWithoutNullStreams;
@@ -20,13 +29,23 @@ export class JavaProcess {
   readonly #main: string;
   #output = '';
 
-  constructor(owner: Owner, libraries: JavaLibraries, main: string, args: readonly string[]) {
+  constructor(
+    owner: Owner,
+    libraries: JavaLibraries,
+    { main, args, vm = FULL_SPEED }: JavaProgram,
+  ) {
     const home = aWorkingDirectory(owner);
-    const options = [...HEAP, `-Duser.home=${home}`, '-cp', libraries.classPath];
+    // RocketMQ 4 does not start without these files.
+    mkdirSync(join(home, 'conf'));
+    for (const each of ['namesrv', 'broker'])
+      writeFileSync(join(home, `conf/logback_${each}.xml`), '<configuration></configuration>');
+    const options = [...vm, `-Duser.home=${home}`, '-cp', libraries.classPath];
     const env = { ROCKETMQ_HOME: home, RMQ_PROXY_HOME: home, LD_PRELOAD: libraries.preload };
     this.#main = main;
-    this.child = spawn('java', [...options, main, ...args], {
+    this.child = spawn('sh', ['-c', SUPERVISED, 'java', ...options, main, ...args], {
       cwd: home,
+      detached: true,
+      stdio: ['pipe', 'pipe', 'pipe', 'pipe'],
       env: { PATH: process.env['PATH'], ...env },
     });
     this.exited = once(this.child, 'exit');
@@ -36,7 +55,7 @@ export class JavaProcess {
       });
     }
     owner.after(async () => {
-      this.child.kill('SIGKILL');
+      this.child.stdio[3]?.destroy();
       await this.exited;
     });
   }
@@ -55,6 +74,16 @@ export class JavaProcess {
     if (this.child.exitCode !== null) throw this.failure();
     return this;
   }
+}
+
+function isOpen(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect(port, HOST, () => {
+      socket.destroy();
+      resolve(true);
+    });
+    socket.once('error', () => resolve(false));
+  });
 }
 
 /** @returns the path of the file */
