@@ -7,7 +7,7 @@ import { after, test } from 'node:test';
 import fc from 'fast-check';
 import { KIB, MIB } from '../../base/sizes.ts';
 import type { LogWriter, WriteBatch } from '../disk.ts';
-import { BLOCK_SIZE_BYTES } from './aligned-memory.ts';
+import { BLOCK_SIZE_BYTES, blockEndOf } from './aligned-memory.ts';
 import { BlockAppender } from './block-appender.ts';
 import { NodeDisk } from './node-disk.ts';
 
@@ -57,36 +57,59 @@ function submitted(writer: LogWriter, batch: Pick<WriteBatch, 'writes' | 'append
   );
 }
 
-test('appends leave the bytes of plain writes, and an append that continues another is whole blocks', () => {
+/** A file in memory that counts the writes which are not whole blocks. */
+function aTarget(sizeBytes: number) {
+  const isWhole = (at: number, { length }: Uint8Array) => (at | length) % BLOCK_SIZE_BYTES === 0;
+  return {
+    sizeBytes,
+    content: Buffer.alloc(sizeBytes),
+    partialCount: 0,
+    write(at: number, bytes: Uint8Array) {
+      if (!isWhole(at, bytes)) this.partialCount++;
+      this.content.set(bytes, at);
+    },
+    writeUncached(at: number, blocks: Uint8Array) {
+      assert.ok(isWhole(at, blocks));
+      this.content.set(blocks, at);
+    },
+  };
+}
+
+test('appends leave the same bytes as plain writes', () => {
   fc.assert(
     fc.property(aLife, (life) => {
-      const [models, files] = [0, 1].map(() => [0, 1].map(() => Buffer.alloc(life.fileSizeBytes)));
+      const files = [aTarget(life.fileSizeBytes), aTarget(life.fileSizeBytes)];
+      const models = files.map(({ content }) => Buffer.from(content));
       const appender = new BlockAppender();
-      let alignedEnd = '';
-      for (const { fileNumber, position, bytes, append } of writesOf(life, models!)) {
-        const file = files![fileNumber]!;
-        const mustAlign =
-          alignedEnd === `${fileNumber} ${position}` && life.fileSizeBytes !== 20_000;
-        alignedEnd = '';
-        const target = {
-          sizeBytes: file.length,
-          write(at: number, part: Uint8Array) {
-            assert.ok(!mustAlign);
-            file.set(part, at);
-          },
-          writeBlocks(at: number, blocks: Uint8Array) {
-            assert.deepEqual([at % BLOCK_SIZE_BYTES, blocks.length % BLOCK_SIZE_BYTES], [0, 0]);
-            file.set(blocks, at);
-            alignedEnd = `${fileNumber} ${position + bytes.length}`;
-          },
-        };
+      for (const { fileNumber, position, bytes, append } of writesOf(life, models)) {
+        const file = files[fileNumber]!;
         if (append === undefined) {
           appender.forget(file);
-          file.set(bytes, position);
-        } else appender.append(file, target, position, bytes);
-        assert.ok(file.equals(models![fileNumber]!));
+          file.write(position, bytes);
+        } else appender.append(file, { position, bytes, isCached: append === 'cached' });
+        assert.ok(file.content.equals(models[fileNumber]!));
       }
     }),
+  );
+});
+
+test('appends that follow each other write whole blocks, once they have left the first block', () => {
+  fc.assert(
+    fc.property(
+      fc.nat(2 * BLOCK_SIZE_BYTES),
+      fc.array(fc.integer({ min: 1, max: 20_000 })),
+      (from, sizes) => {
+        const file = aTarget(MIB);
+        const appender = new BlockAppender();
+        let position = from;
+        for (const sizeBytes of sizes) {
+          file.partialCount = 0;
+          appender.append(file, { position, bytes: Buffer.alloc(sizeBytes, 1), isCached: true });
+          assert.equal(file.partialCount, position < blockEndOf(from) ? 1 : 0);
+          position += sizeBytes;
+        }
+      },
+    ),
   );
 });
 

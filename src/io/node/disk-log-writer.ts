@@ -23,13 +23,15 @@ import {
   DATA_AT,
   DATA_SIZE_BYTES,
   DESCRIPTOR_COUNT,
-  DESCRIPTOR_FIELDS,
   FILE_ID,
+  NO_SYNC,
   OPERATION,
   OPERATION_CODE,
   POSITION,
   PUBLISHED,
   SIZE_BYTES,
+  SYNC_MS,
+  slotOf,
   type WorkerReport,
 } from './disk-shared.ts';
 
@@ -193,7 +195,7 @@ export class NodeLogWriter implements LogWriter {
   #publish(job: Job): void {
     const beginAt = this.#nextDescriptor();
     for (const step of job.steps) this.#publishStep(step);
-    const begin = this.#slotOf(beginAt);
+    const begin = slotOf(beginAt);
     this.#descriptors[begin + OPERATION] = OPERATION_CODE.begin;
     this.#descriptors[begin + BATCH_DESCRIPTORS] = this.#descriptorsUsed - beginAt - 1;
     this.#descriptors[begin + BATCH_ALONE] = job.alone ? 1 : 0;
@@ -233,7 +235,7 @@ export class NodeLogWriter implements LogWriter {
 
   #publishWrite(operation: number, write: DiskWrite): void {
     if ('zeroSizeBytes' in write) {
-      const at = this.#slotOf(this.#descriptorsUsed);
+      const at = slotOf(this.#descriptorsUsed);
       this.#describe(OPERATION_CODE.zero, write.file.id, write.position, null);
       this.#descriptors[at + SIZE_BYTES] = write.zeroSizeBytes;
       return;
@@ -249,7 +251,7 @@ export class NodeLogWriter implements LogWriter {
   }
 
   #describe(operation: number, fileId: number, position: number, bytes: Uint8Array | null): void {
-    const at = this.#slotOf(this.#nextDescriptor());
+    const at = slotOf(this.#nextDescriptor());
     const dataAt = this.#dataUsed % DATA_SIZE_BYTES;
     this.#descriptors[at + OPERATION] = operation;
     this.#descriptors[at + FILE_ID] = fileId;
@@ -272,15 +274,12 @@ export class NodeLogWriter implements LogWriter {
     return this.#descriptorsUsed++;
   }
 
-  #slotOf(descriptor: number): number {
-    return (descriptor % DESCRIPTOR_COUNT) * DESCRIPTOR_FIELDS;
-  }
-
   #onReport(report: WorkerReport): void {
+    if (typeof report === 'number') {
+      this.#onSynced(report);
+      return;
+    }
     switch (report.kind) {
-      case 'synced':
-        this.#onSynced(report.consumed, report.syncMs);
-        return;
       case 'failed':
         this.#fail(new DiskError(report.operation, report.path, report.code));
         return;
@@ -296,8 +295,9 @@ export class NodeLogWriter implements LogWriter {
     }
   }
 
-  #onSynced(consumed: number, syncMs: number | null): void {
+  #onSynced(consumed: number): void {
     if (this.#state === 'failed') return;
+    const syncMs = this.#descriptors[slotOf(consumed - 1) + SYNC_MS]!; // by modulo
     const doneCount = countDone(this.#published, consumed);
     const done = this.#published.splice(0, doneCount);
     const last = done.at(-1);
@@ -306,7 +306,7 @@ export class NodeLogWriter implements LogWriter {
     this.#dataFreed = last.dataBytes;
     // The worker is idle now: what waits goes first, the callbacks may take their time.
     this.#publishWaiting();
-    if (syncMs !== null) this.#events.onSync(syncMs);
+    if (syncMs !== NO_SYNC) this.#events.onSync(syncMs);
     for (const job of done) job.onDone?.();
   }
 

@@ -2,7 +2,7 @@
  * The memory that a log writer and its worker thread share: one ring of bytes, one ring of
  * descriptors that say where those bytes go, and one word that counts published descriptors.
  *
- * The main thread owns both rings; the worker only reads. Descriptors become visible by whole batches: all are
+ * The main thread owns both rings. Descriptors become visible by whole batches: all are
  * written, then the word is stored and the worker notified. The worker reports how many it has consumed
  * in a message, after the sync; only then is their space used again. So nothing here needs a lock,
  * and the size of the byte ring bounds what can be unsynced.
@@ -19,7 +19,10 @@ export const FILE_ID = 1; // open, close, write, zero, note
 export const POSITION = 2; // write, zero, note
 export const SIZE_BYTES = 3; // open (of the path), write, zero, note
 export const DATA_AT = 4; // open (the path), write, note
-export const DESCRIPTOR_FIELDS = 5;
+/** The only number that the worker writes: in the last descriptor of a group, before it reports the group. */
+export const SYNC_MS = 5;
+export const NO_SYNC = -1;
+const DESCRIPTOR_FIELDS = 6;
 /** `begin` uses the same numbers for something else. */
 export const BATCH_DESCRIPTORS = 1; // those that follow it
 export const BATCH_ALONE = 2; // 1: sync mode `alone`
@@ -39,6 +42,11 @@ export const OPERATION_CODE = {
 
 /** The only control word: descriptors published so far, modulo 2^32. */
 export const PUBLISHED = 0;
+
+/** Where the numbers of a descriptor begin. */
+export function slotOf(descriptor: number): number {
+  return (descriptor % DESCRIPTOR_COUNT) * DESCRIPTOR_FIELDS;
+}
 
 export interface SharedMemory {
   readonly control: SharedArrayBuffer;
@@ -65,9 +73,9 @@ export function createSharedMemory(
   };
 }
 
-/** What the worker says. `synced` frees and completes all descriptors before `consumed`. */
+/** What the worker says. A number completes and frees all descriptors before it; it passes between threads faster than an object. */
 export type WorkerReport =
-  | { readonly kind: 'synced'; readonly consumed: number; readonly syncMs: number | null }
+  | number
   | {
       readonly kind: 'failed';
       readonly operation: string;

@@ -8,12 +8,10 @@
  * After the first error it does nothing but sleep until the process ends: what the page cache holds after a
  * failed sync may not be on the disk, and no second try can tell (H2).
  */
-import { closeSync, constants, fdatasyncSync, fstatSync, openSync, writeSync } from 'node:fs';
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { assert } from '../../base/assert.ts';
 import { MIB } from '../../base/sizes.ts';
-import { O_DIRECT } from './aligned-memory.ts';
-import { type AppendTarget, BlockAppender } from './block-appender.ts';
+import { BlockAppender } from './block-appender.ts';
 import { collectGarbage } from './collect-garbage.ts';
 import { codeOf } from './disk-errors.ts';
 import { isTaken, type LockGuard } from './disk-lock-guard.ts';
@@ -21,18 +19,19 @@ import {
   BATCH_ALONE,
   BATCH_DESCRIPTORS,
   DATA_AT,
-  DESCRIPTOR_COUNT,
-  DESCRIPTOR_FIELDS,
   FILE_ID,
+  NO_SYNC,
   OPERATION,
   OPERATION_CODE,
   POSITION,
   PUBLISHED,
   type SharedMemory,
   SIZE_BYTES,
+  SYNC_MS,
+  slotOf,
   type WorkerReport,
 } from './disk-shared.ts';
-import { DISK_CALLS, WATCH_WORDS } from './stall-judge.ts';
+import { attempt, FailedCall, OpenFile } from './disk-worker-file.ts';
 
 /** Notes reach the disk this long after the last time when the thread is idle... */
 const NOTE_SYNC_IDLE_MS = 100;
@@ -50,14 +49,6 @@ const WRITES: ReadonlySet<number> = new Set([
   OPERATION_CODE.appendUncached,
 ]);
 
-interface OpenFile {
-  readonly path: string;
-  readonly fd: number;
-  readonly sizeBytes: number;
-  /** The same file with O_DIRECT; null: the file system cannot. */
-  directFd: number | null | 'unopened';
-}
-
 /** Neighbouring writes that are one system call: contiguous in the file and in shared memory. */
 interface Run {
   readonly operation: number;
@@ -67,75 +58,9 @@ interface Run {
   sizeBytes: number;
 }
 
-class FailedCall extends Error {
-  override readonly name = 'FailedCall';
-  readonly operation: string;
-  readonly path: string;
-  constructor(operation: string, path: string, cause: unknown) {
-    super(`${operation} failed`, { cause });
-    this.operation = operation;
-    this.path = path;
-  }
-}
-
 /** The same clock as `performance.now()`, whose modules take milliseconds to load. */
 function monotonicMs(): number {
   return process.uptime() * 1_000;
-}
-
-const { watch } = workerData as SharedMemory;
-const watched = new Int32Array(watch ?? new SharedArrayBuffer(WATCH_WORDS * 4));
-
-/** A call that hangs shows as a count that stays odd. */
-function attempt<T>(operation: string, path: string, call: () => T): T {
-  Atomics.add(watched, DISK_CALLS, 1);
-  try {
-    return call();
-  } catch (error) {
-    throw new FailedCall(operation, path, error);
-  } finally {
-    Atomics.add(watched, DISK_CALLS, 1);
-  }
-}
-
-/** A write may be short: it goes on until all is written or the system gives a reason. */
-function writeAll(path: string, fd: number, position: number, bytes: Uint8Array): void {
-  for (let at = 0; at < bytes.length; ) {
-    at += attempt('write', path, () => writeSync(fd, bytes, at, bytes.length - at, position + at));
-  }
-}
-
-function writeCached(file: OpenFile, position: number, bytes: Uint8Array): void {
-  writeAll(file.path, file.fd, position, bytes);
-}
-
-/** The device may still hold the blocks in its own cache, so the file needs its sync all the same. */
-function writeUncached(file: OpenFile, position: number, blocks: Uint8Array): void {
-  const { path } = file;
-  try {
-    if (file.directFd === 'unopened') file.directFd = openDirect(path);
-    writeAll(path, file.directFd ?? file.fd, position, blocks);
-  } catch (error) {
-    if (!(error instanceof FailedCall && codeOf(error.cause) === 'EINVAL')) throw error;
-    closeDirect(file);
-    writeCached(file, position, blocks);
-  }
-}
-
-function openDirect(path: string): number | null {
-  if (O_DIRECT === null) return null;
-  const flags = constants.O_WRONLY | O_DIRECT;
-  return attempt('open', path, () => openSync(path, flags));
-}
-
-function closeDirect(file: OpenFile): void {
-  if (typeof file.directFd === 'number') closeSync(file.directFd);
-  file.directFd = null;
-}
-
-function closeFile(file: OpenFile): void {
-  closeDirect(file);
-  closeSync(file.fd);
 }
 
 class DiskThread {
@@ -179,7 +104,7 @@ class DiskThread {
           return;
         }
       }
-      for (const file of this.#files.values()) closeFile(file);
+      for (const file of this.#files.values()) file.close();
       this.#report({ kind: 'stopped' });
     } catch (error) {
       if (!(error instanceof FailedCall)) throw error;
@@ -260,16 +185,13 @@ class DiskThread {
   }
 
   #open(fileId: number, pathBytes: Uint8Array): void {
-    const path = Buffer.from(pathBytes).toString();
-    const fd = attempt('open', path, () => openSync(path, constants.O_WRONLY));
-    const sizeBytes = attempt('look at', path, () => fstatSync(fd).size);
-    this.#files.set(fileId, { path, fd, sizeBytes, directFd: 'unopened' });
+    this.#files.set(fileId, new OpenFile(Buffer.from(pathBytes).toString()));
   }
 
   #close(fileId: number, file: OpenFile): void {
     this.#syncFile(file);
     if (this.#notedFile === file) this.#syncNotes();
-    closeFile(file);
+    file.close();
     this.#files.delete(fileId);
   }
 
@@ -303,13 +225,8 @@ class DiskThread {
       this.#write(file, position, bytes);
       return;
     }
-    const writeBlocks = operation === OPERATION_CODE.appendUncached ? writeUncached : writeCached;
-    const target: AppendTarget = {
-      sizeBytes: file.sizeBytes,
-      writeBlocks: (at, blocks) => writeBlocks(file, at, blocks),
-      write: (at, part) => writeCached(file, at, part),
-    };
-    this.#appender.append(file, target, position, bytes);
+    const isCached = operation === OPERATION_CODE.appendCached;
+    this.#appender.append(file, { position, bytes, isCached });
     this.#dirty.add(file);
   }
 
@@ -326,12 +243,12 @@ class DiskThread {
 
   #write(file: OpenFile, position: number, bytes: Uint8Array): void {
     this.#appender.forget(file);
-    writeCached(file, position, bytes);
+    file.write(position, bytes);
     this.#dirty.add(file);
   }
 
   #syncGroup(): void {
-    let syncMs: number | null = null;
+    let syncMs = NO_SYNC;
     if (this.#dirty.size > 0) {
       const startedAtMs = monotonicMs();
       for (const file of this.#dirty) this.#syncFile(file);
@@ -344,7 +261,8 @@ class DiskThread {
     this.#note = null;
     const noteFile = noteDescriptor === null ? null : this.#fileOf(noteDescriptor);
     const notePosition = noteDescriptor === null ? 0 : this.#field(noteDescriptor, POSITION);
-    this.#report({ kind: 'synced', consumed: this.#consumed, syncMs });
+    this.#descriptors[slotOf(this.#consumed - 1) + SYNC_MS] = syncMs;
+    this.#report(this.#consumed);
 
     if (noteBytes === null || noteFile === null) return;
     this.#write(noteFile, notePosition, noteBytes);
@@ -366,14 +284,14 @@ class DiskThread {
 
   #syncFile(file: OpenFile): void {
     if (!this.#dirty.delete(file)) return;
-    attempt('sync', file.path, () => fdatasyncSync(file.fd));
+    file.sync();
     if (this.#notedFile === file) this.#notedFile = null;
   }
 
   #syncNotes(): void {
     const file = this.#notedFile;
     assert(file !== null, 'there are notes to sync');
-    attempt('sync', file.path, () => fdatasyncSync(file.fd));
+    file.sync();
     this.#notedFile = null;
     this.#notesSyncedAtMs = monotonicMs();
   }
@@ -390,7 +308,7 @@ class DiskThread {
   }
 
   #field(descriptor: number, field: number): number {
-    return this.#descriptors[(descriptor % DESCRIPTOR_COUNT) * DESCRIPTOR_FIELDS + field]!; // by modulo
+    return this.#descriptors[slotOf(descriptor) + field]!; // by modulo
   }
 
   #report(report: WorkerReport): void {

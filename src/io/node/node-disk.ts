@@ -44,8 +44,6 @@ const PREALLOCATE_STEPS_PER_SYNC = 8;
 
 /** Shared: what it has learnt of a file system holds for all. */
 const rooms = new RoomReader();
-/** Made when first needed, and never written. */
-let zeros: Uint8Array | null = null;
 
 export type NodeDiskOptions = Partial<Pick<LogWriterOptions, 'watch' | 'cachesAllAppends'>>;
 
@@ -55,6 +53,8 @@ export class NodeDisk implements Disk {
   readonly #direct = new DirectReader();
   readonly #watch: SharedArrayBuffer | null;
   readonly #cachesAllAppends: boolean;
+  /** Made when first needed, and never written. */
+  #zeros: Uint8Array | null = null;
   #watched: NodeLogWriter | null = null;
   /** Of the directories that are locked through this disk. */
   readonly #guards = new Set<LockGuard>();
@@ -154,10 +154,10 @@ export class NodeDisk implements Disk {
     await attempting('remove', newNameOf(path), () => rm(newNameOf(path), { force: true }));
     const { freeBytes } = await this.room(dirname(path));
     if (freeBytes < sizeBytes + keepFreeBytes) throw new DiskError('prepare', path, 'ENOSPC');
+    this.#zeros ??= alignedMemory(PREALLOCATE_STEP_SIZE_BYTES);
+    const filling = { path: newNameOf(path), sizeBytes, signal, zeros: this.#zeros };
     try {
-      const isWanted = await attempting('prepare', path, () =>
-        writeZeros(newNameOf(path), sizeBytes, signal),
-      );
+      const isWanted = await attempting('prepare', path, () => writeZeros(filling));
       if (!isWanted) throw new DiskError('prepare', path, 'ABORTED');
     } catch (error) {
       // Half a file must not hold the room for which everybody waits.
@@ -265,29 +265,34 @@ async function openNew(path: string): Promise<FileHandle> {
   return open(path, 'w');
 }
 
+interface Filling {
+  readonly path: string;
+  readonly sizeBytes: number;
+  readonly signal: AbortSignal;
+  /** Aligned; one step. */
+  readonly zeros: Uint8Array;
+}
+
 /**
  * Bypasses the page cache where it can: zeros would evict what consumers read, and cost twenty times the processor time.
  *
  * @returns false when it was told to stop
  */
-async function writeZeros(path: string, sizeBytes: number, signal: AbortSignal): Promise<boolean> {
+async function writeZeros(filling: Filling): Promise<boolean> {
   try {
-    return await fillWithZeros(path, O_DIRECT ?? 0, sizeBytes, signal);
+    return await fillWithZeros(filling, O_DIRECT ?? 0);
   } catch (error) {
     if (codeOf(error) !== 'EINVAL') throw error;
-    return fillWithZeros(path, 0, sizeBytes, signal);
+    return fillWithZeros(filling, 0);
   }
 }
 
 async function fillWithZeros(
-  path: string,
+  { path, sizeBytes, signal, zeros }: Filling,
   flags: number,
-  sizeBytes: number,
-  signal: AbortSignal,
 ): Promise<boolean> {
   const { O_CREAT, O_TRUNC, O_WRONLY } = constants;
   await using handle = await open(path, O_CREAT | O_TRUNC | O_WRONLY | flags);
-  zeros ??= alignedMemory(PREALLOCATE_STEP_SIZE_BYTES);
   let stepCount = 0;
   for (let position = 0; position < sizeBytes; position += zeros.length) {
     if (signal.aborted) return false;
