@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -115,8 +115,8 @@ test('appends that follow each other write whole blocks, once they have left the
 
 test('the device and the page cache hold what was written, in any mix of cached and uncached appends', async () => {
   const disk = new NodeDisk();
-  const writer = disk.openLogWriter({ onFail: assert.fail, onSync: () => {} });
-  let fileCount = 0;
+  let [fileCount, syncCount] = [0, 0];
+  const writer = disk.openLogWriter({ onFail: assert.fail, onSync: () => syncCount++ });
   const law = fc.asyncProperty(aLife, async (life) => {
     const { fileSizeBytes } = life;
     const paths = [0, 1].map(() => join(root, `mix-${fileCount++}`));
@@ -126,11 +126,13 @@ test('the device and the page cache hold what was written, in any mix of cached 
     const models = paths.map(() => Buffer.alloc(fileSizeBytes));
     for (const { fileNumber, position, bytes, append } of writesOf(life, models)) {
       const file = files[fileNumber]!;
+      const syncsBefore = syncCount;
       // This read races with the write, and puts the old content of its blocks into the page cache.
       await Promise.all([
         disk.read(file.path, position, bytes.length),
         submitted(writer, { writes: [{ file, position, bytes }], ...(append && { append }) }),
       ]);
+      assert.equal(syncCount, syncsBefore + 1, 'every kind of write is synced');
       assert.ok(bytes.equals(await disk.read(file.path, position, bytes.length)));
     }
     for (const [at, file] of files.entries()) {
@@ -175,4 +177,32 @@ test('zeros and uncached appends stay out of the page cache, unless the disk is 
     await cachedBytesAfter(new NodeDisk({ cachesAllAppends: true }), 'uncached'),
   ])
     assert.ok(sizeBytes > MIB && sizeBytes < 4 * MIB, `${sizeBytes}`);
+});
+
+const canMount = process.platform === 'linux' && process.getuid?.() === 0;
+
+test('a file system without O_DIRECT takes uncached appends all the same', {
+  skip: !canMount && 'needs root on Linux',
+}, async (context) => {
+  const folder = mkdtempSync(join(root, 'ramfs-'));
+  if (spawnSync('mount', ['-t', 'ramfs', 'none', folder]).status !== 0) {
+    context.skip('cannot mount ramfs');
+    return;
+  }
+  const disk = new NodeDisk();
+  const writer = disk.openLogWriter({ onFail: assert.fail, onSync: () => {} });
+  try {
+    const path = join(folder, 'segment');
+    await disk.writeFile(path, Buffer.alloc(64 * KIB));
+    const [file, bytes] = [writer.open(path), Buffer.alloc(5_000, 1)];
+    for (const position of [0, bytes.length])
+      await submitted(writer, { writes: [{ file, position, bytes }], append: 'uncached' });
+    const read = await disk.readPastCache(path, 0, MIB);
+    assert.equal(read.isFromDevice, false);
+    assert.ok(Buffer.concat([bytes, bytes], 64 * KIB).equals(read.bytes));
+  } finally {
+    await writer.close();
+    await disk.close();
+    execFileSync('umount', [folder]);
+  }
 });

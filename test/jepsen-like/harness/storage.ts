@@ -1,4 +1,4 @@
-/** How much the brokers of a run keep of their log: everything, unless a fault of the run is about that. */
+/** How the brokers of a run store their log. They keep all of it, unless a fault of the run is about retention. */
 import {
   MEMBER_GRACE_SECONDS,
   MEMBER_GRACE_SECONDS_NONE,
@@ -14,15 +14,22 @@ export interface Storage {
   /** 0: everything is kept. */
   readonly retentionBytes: number;
   readonly memberGraceSeconds: number;
+  readonly followerPageCache: boolean;
 }
 
-const EVERYTHING: Storage = {
+const EVERYTHING = {
   segmentSizeBytes: SEGMENT_SIZE_BYTES,
   retentionBytes: 0,
   memberGraceSeconds: MEMBER_GRACE_SECONDS_NONE,
 };
 
-export function storageOf({ schedule, workloads }: RunPlan): Storage {
+export function storageOf(plan: RunPlan): Storage {
+  // A cut discards the page cache, but not the cache of the device. It reveals a missing sync only of a cached write.
+  const hasCuts = plan.schedule.some(({ step }) => step.kind === 'powerCut');
+  return { ...retentionOf(plan), followerPageCache: hasCuts && plan.seed % 2 === 1 };
+}
+
+function retentionOf({ schedule, workloads }: RunPlan): Omit<Storage, 'followerPageCache'> {
   if (!schedule.some(({ step }) => step.kind === 'compactPast')) return EVERYTHING;
   const isLarge = workloads.includes('large');
   return {
