@@ -74,7 +74,7 @@ export interface AskedOptions {
   readonly scrubRateBytes: number;
   /** And at least so often; 0: never. */
   readonly scrubPeriodHours: number;
-  readonly followerPageCache: boolean;
+  readonly cachesAllWrites: boolean;
   /** From the wish to stop to the stop, at most. */
   readonly stopGraceSeconds: number;
   /** Of the group, which its leader raises by itself up to here; null: as far as all members support it. */
@@ -122,7 +122,7 @@ export function brokerOptionsOf(values: BrokerValues): AskedOptions {
     memberGraceSeconds: values['member-grace-seconds'],
     scrubRateBytes: values['scrub-rate-bytes'],
     scrubPeriodHours: values['scrub-period-hours'],
-    followerPageCache: values['follower-page-cache'],
+    cachesAllWrites: values['cache-all-writes'],
     stopGraceSeconds:
       values['stop-grace-seconds'] ?? (values.supervised ? 0 : STOP_GRACE_SECONDS_DEFAULT),
     featureLevelMax: values['feature-level'] === 'auto' ? null : values['feature-level'],

@@ -60,7 +60,7 @@ export class DiskCare {
     this.#logger = logger;
     this.logDisk = new NodeDisk({
       watch: watchdog.memory,
-      cachesAllAppends: options.followerPageCache,
+      cachesAllWrites: options.cachesAllWrites,
     });
   }
 

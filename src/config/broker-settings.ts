@@ -1,6 +1,6 @@
 /** The settings of a broker: the one table from which flags, variables, help and the docs page come. */
 import * as z from 'zod';
-import { GIB, KIB, MIB } from '../base/sizes.ts';
+import { GIB, KIB } from '../base/sizes.ts';
 import { parseHostAddress } from '../protocol/host-address.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../raft/entry.ts';
 import { accessProblems, accessSettings } from './access-settings.ts';
@@ -14,6 +14,7 @@ import {
   word,
 } from './common-settings.ts';
 import { delaySettings } from './delay-settings.ts';
+import { diskSettings } from './disk-settings.ts';
 import { type Problem, problem } from './problem.ts';
 import { REMOTING_PORT, remotingSettings } from './remoting-settings.ts';
 import { flagOf, type ServerSettings, setting, type ValuesOf } from './setting.ts';
@@ -33,14 +34,6 @@ const MEMBER_GRACE_SECONDS_MAX = 2_592_000;
 const RETENTION_HOURS_DEFAULT = 72;
 /** A hundred years; for ever is 0. */
 const RETENTION_HOURS_MAX = 876_600;
-/** Little beside what a disk gives, and a fraction of a core. */
-const SCRUB_RATE_BYTES_DEFAULT = 20 * MIB;
-/** More than any disk gives. */
-const SCRUB_RATE_BYTES_MAX = 64 * GIB;
-/** A week: rot is found while the other copies are good. */
-const SCRUB_PERIOD_HOURS_DEFAULT = 168;
-/** A year; never is 0. */
-const SCRUB_PERIOD_HOURS_MAX = 8_784;
 /** Push consumers look for another node every 5 s; renewing all routes takes 30 s, and few wait so long. */
 export const STOP_GRACE_SECONDS_DEFAULT = 10;
 /** An hour: more is a slip of the pen. */
@@ -275,40 +268,7 @@ const table = {
     more: 'After that, it catches up from a snapshot. Entries for a reachable member are kept indefinitely, unless the disk is nearly full.',
     example: '7200',
   }),
-  'scrub-rate-bytes': setting({
-    form: 'number',
-    value: 'bytes',
-    schema: z
-      .number('must be a number of bytes')
-      .int('must be a whole number of bytes')
-      .min(0, 'must not be negative')
-      .max(SCRUB_RATE_BYTES_MAX, `must be at most ${SCRUB_RATE_BYTES_MAX}`),
-    standard: SCRUB_RATE_BYTES_DEFAULT,
-    help: 'maximum read rate of the scrubber, per second; 0 disables it',
-    more: 'The scrubber finds corruption while other replicas still have good copies. It yields to log writes.',
-    example: '5242880',
-  }),
-  'scrub-period-hours': setting({
-    form: 'number',
-    value: 'hours',
-    schema: z
-      .number('must be a number of hours')
-      .min(0, 'must not be negative')
-      .max(SCRUB_PERIOD_HOURS_MAX, `must be at most ${SCRUB_PERIOD_HOURS_MAX}`),
-    standard: SCRUB_PERIOD_HOURS_DEFAULT,
-    help: 'time within which the whole log is scrubbed; 0 disables scrubbing',
-    more: 'The metric mqraft_scrub_late is 1 if scrub-rate-bytes is too low for this period.',
-    example: '24',
-  }),
-  'follower-page-cache': setting({
-    form: 'switch',
-    value: 'true|false',
-    schema: z.boolean('must be true or false'),
-    standard: false,
-    help: 'a follower writes its log through the page cache, as a leader does',
-    more: 'It costs processor time and memory, but a new leader then has recent messages in memory. Use it if consumers lag and random reads are slow.',
-    example: 'true',
-  }),
+  ...diskSettings,
   'stop-grace-seconds': setting({
     form: 'number',
     value: 'seconds',

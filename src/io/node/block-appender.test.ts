@@ -168,15 +168,16 @@ const canTell =
     `${execFileSync('sh', ['-c', 'command -v fincore && stat -fc %T "$0"; :', root])}`,
   );
 
-test('zeros and uncached appends stay out of the page cache, unless the disk is told to cache all appends', {
+test('zeros and uncached appends stay out of the page cache, unless the disk is told to cache all writes', {
   skip: !canTell && 'needs fincore, and ext4 or XFS',
 }, async () => {
   assert.equal(await cachedBytesAfter(new NodeDisk(), 'uncached'), 0);
-  for (const sizeBytes of [
-    await cachedBytesAfter(new NodeDisk(), 'cached'),
-    await cachedBytesAfter(new NodeDisk({ cachesAllAppends: true }), 'uncached'),
-  ])
-    assert.ok(sizeBytes > MIB && sizeBytes < 4 * MIB, `${sizeBytes}`);
+  const sizeBytes = await cachedBytesAfter(new NodeDisk(), 'cached');
+  assert.ok(sizeBytes > MIB && sizeBytes < 4 * MIB, `${sizeBytes}`);
+  assert.equal(
+    await cachedBytesAfter(new NodeDisk({ cachesAllWrites: true }), 'uncached'),
+    4 * MIB,
+  );
 });
 
 const canMount = process.platform === 'linux' && process.getuid?.() === 0;

@@ -64,13 +64,13 @@ export interface LogWriterOptions {
   readonly watch: SharedArrayBuffer | null;
   /** Of the directories that it writes to. */
   readonly guards: readonly LockGuard[];
-  /** Even appends that ask to bypass the page cache go through it. */
-  readonly cachesAllAppends: boolean;
+  /** No write bypasses the page cache (ADR-18). */
+  readonly cachesAllWrites: boolean;
 }
 
 export class NodeLogWriter implements LogWriter {
   readonly #events: LogWriterEvents;
-  readonly #cachesAllAppends: boolean;
+  readonly #cachesAllWrites: boolean;
   readonly #worker: Worker;
   readonly #control: Int32Array;
   readonly #descriptors: Float64Array;
@@ -87,9 +87,9 @@ export class NodeLogWriter implements LogWriter {
   #nextFileId = 1;
   #state: 'open' | 'closing' | 'failed' | 'stopped' = 'open';
 
-  constructor(events: LogWriterEvents, { watch, guards, cachesAllAppends }: LogWriterOptions) {
+  constructor(events: LogWriterEvents, { watch, guards, cachesAllWrites }: LogWriterOptions) {
     this.#events = events;
-    this.#cachesAllAppends = cachesAllAppends;
+    this.#cachesAllWrites = cachesAllWrites;
     const memory = createSharedMemory(watch, guards);
     this.#control = new Int32Array(memory.control);
     this.#descriptors = new Float64Array(memory.descriptors);
@@ -150,7 +150,7 @@ export class NodeLogWriter implements LogWriter {
 
   #operationOf({ append }: WriteBatch): number {
     if (append === undefined) return OPERATION_CODE.write;
-    const isCached = append === 'cached' || this.#cachesAllAppends;
+    const isCached = append === 'cached' || this.#cachesAllWrites;
     return isCached ? OPERATION_CODE.appendCached : OPERATION_CODE.appendUncached;
   }
 

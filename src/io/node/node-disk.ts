@@ -45,23 +45,23 @@ const PREALLOCATE_STEPS_PER_SYNC = 8;
 /** Shared: what it has learnt of a file system holds for all. */
 const rooms = new RoomReader();
 
-export type NodeDiskOptions = Partial<Pick<LogWriterOptions, 'watch' | 'cachesAllAppends'>>;
+export type NodeDiskOptions = Partial<Pick<LogWriterOptions, 'watch' | 'cachesAllWrites'>>;
 
 export class NodeDisk implements Disk {
   /** In order of last use, oldest first. */
   readonly #readHandles = new Map<string, Promise<FileHandle>>();
   readonly #direct = new DirectReader();
   readonly #watch: SharedArrayBuffer | null;
-  readonly #cachesAllAppends: boolean;
+  readonly #cachesAllWrites: boolean;
   /** Made when first needed, and never written. */
   #zeros: Uint8Array | null = null;
   #watched: NodeLogWriter | null = null;
   /** Of the directories that are locked through this disk. */
   readonly #guards = new Set<LockGuard>();
 
-  constructor({ watch = null, cachesAllAppends = false }: NodeDiskOptions = {}) {
+  constructor({ watch = null, cachesAllWrites = false }: NodeDiskOptions = {}) {
     this.#watch = watch;
-    this.#cachesAllAppends = cachesAllAppends;
+    this.#cachesAllWrites = cachesAllWrites;
   }
 
   async list(directory: string): Promise<readonly string[]> {
@@ -155,9 +155,10 @@ export class NodeDisk implements Disk {
     const { freeBytes } = await this.room(dirname(path));
     if (freeBytes < sizeBytes + keepFreeBytes) throw new DiskError('prepare', path, 'ENOSPC');
     this.#zeros ??= alignedMemory(PREALLOCATE_STEP_SIZE_BYTES);
+    const flags = this.#cachesAllWrites ? 0 : (O_DIRECT ?? 0);
     const filling = { path: newNameOf(path), sizeBytes, signal, zeros: this.#zeros };
     try {
-      const isWanted = await attempting('prepare', path, () => writeZeros(filling));
+      const isWanted = await attempting('prepare', path, () => writeZeros(filling, flags));
       if (!isWanted) throw new DiskError('prepare', path, 'ABORTED');
     } catch (error) {
       // Half a file must not hold the room for which everybody waits.
@@ -201,7 +202,7 @@ export class NodeDisk implements Disk {
   }
 
   openLogWriter(events: LogWriterEvents): LogWriter {
-    const options = { guards: [...this.#guards], cachesAllAppends: this.#cachesAllAppends };
+    const options = { guards: [...this.#guards], cachesAllWrites: this.#cachesAllWrites };
     // Two that count in one place would hide each other.
     if (this.#watched?.isOver === false)
       return new NodeLogWriter(events, { ...options, watch: null });
@@ -274,13 +275,13 @@ interface Filling {
 }
 
 /**
- * Bypasses the page cache where it can: zeros would evict what consumers read, and cost twenty times the processor time.
+ * Falls back to the page cache if the file system refuses O_DIRECT, or if the size is not whole blocks.
  *
  * @returns false when it was told to stop
  */
-async function writeZeros(filling: Filling): Promise<boolean> {
+async function writeZeros(filling: Filling, flags: number): Promise<boolean> {
   try {
-    return await fillWithZeros(filling, O_DIRECT ?? 0);
+    return await fillWithZeros(filling, flags);
   } catch (error) {
     if (codeOf(error) !== 'EINVAL') throw error;
     return fillWithZeros(filling, 0);

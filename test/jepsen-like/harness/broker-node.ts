@@ -111,7 +111,7 @@ export class BrokerNode {
       ...['--segment-size-bytes', String(storage.segmentSizeBytes)],
       ...['--retention-bytes', String(storage.retentionBytes)],
       ...['--member-grace-seconds', String(storage.memberGraceSeconds)],
-      ...(storage.followerPageCache ? ['--follower-page-cache'] : []),
+      ...(storage.cachesAllWrites ? ['--cache-all-writes'] : []),
       ...['--disk-reserve-bytes', String(DISK_RESERVE_BYTES)],
       ...['--retention-hours', '0', '--auto-create-topics', '--supervised'],
     ];

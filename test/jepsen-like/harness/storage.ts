@@ -14,7 +14,7 @@ export interface Storage {
   /** 0: everything is kept. */
   readonly retentionBytes: number;
   readonly memberGraceSeconds: number;
-  readonly followerPageCache: boolean;
+  readonly cachesAllWrites: boolean;
 }
 
 const EVERYTHING = {
@@ -26,10 +26,10 @@ const EVERYTHING = {
 export function storageOf(plan: RunPlan): Storage {
   // A cut discards the page cache, but not the cache of the device. It reveals a missing sync only of a cached write.
   const hasCuts = plan.schedule.some(({ step }) => step.kind === 'powerCut');
-  return { ...retentionOf(plan), followerPageCache: hasCuts && plan.seed % 2 === 1 };
+  return { ...retentionOf(plan), cachesAllWrites: hasCuts && plan.seed % 2 === 1 };
 }
 
-function retentionOf({ schedule, workloads }: RunPlan): Omit<Storage, 'followerPageCache'> {
+function retentionOf({ schedule, workloads }: RunPlan): Omit<Storage, 'cachesAllWrites'> {
   if (!schedule.some(({ step }) => step.kind === 'compactPast')) return EVERYTHING;
   const isLarge = workloads.includes('large');
   return {
