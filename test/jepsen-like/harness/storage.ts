@@ -25,7 +25,9 @@ const EVERYTHING = {
 
 export function storageOf(plan: RunPlan): Storage {
   // A cut discards the page cache, but not the cache of the device. It reveals a missing sync only of a cached write.
-  const hasCuts = plan.schedule.some(({ step }) => step.kind === 'powerCut');
+  const hasCuts = plan.schedule.some(
+    ({ step }) => step.kind === 'powerCut' || step.kind === 'syncError',
+  );
   return { ...retentionOf(plan), cachesAllWrites: hasCuts && plan.seed % 2 === 1 };
 }
 
