@@ -180,16 +180,17 @@ test('zeros and uncached appends stay out of the page cache, unless the disk is 
   );
 });
 
-const canMount = process.platform === 'linux' && process.getuid?.() === 0;
+function canMountRamfs(): boolean {
+  if (process.platform !== 'linux') return false;
+  const folder = mkdtempSync(join(root, 'probe-'));
+  return spawnSync('sh', ['-c', 'mount -t ramfs none "$0" && umount "$0"', folder]).status === 0;
+}
 
 test('a file system without O_DIRECT takes uncached appends all the same', {
-  skip: !canMount && 'needs root on Linux',
-}, async (context) => {
+  skip: !canMountRamfs() && 'needs the right to mount ramfs',
+}, async () => {
   const folder = mkdtempSync(join(root, 'ramfs-'));
-  if (spawnSync('mount', ['-t', 'ramfs', 'none', folder]).status !== 0) {
-    context.skip('cannot mount ramfs');
-    return;
-  }
+  execFileSync('mount', ['-t', 'ramfs', 'none', folder]);
   const disk = new NodeDisk();
   const writer = disk.openLogWriter({ onFail: assert.fail, onSync: () => {} });
   try {
