@@ -7,7 +7,7 @@
 import { MIB } from '../../base/sizes.ts';
 import { alignedMemory, blockEndOf, blockStartOf } from './aligned-memory.ts';
 
-/** Of one write; a larger append takes several. */
+/** The largest single write. A larger append is split. */
 const STEP_SIZE_BYTES = MIB;
 
 export interface AppendTarget {

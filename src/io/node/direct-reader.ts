@@ -7,7 +7,7 @@ import { MIB } from '../../base/sizes.ts';
 import { alignedMemory, blockEndOf, blockStartOf, O_DIRECT } from './aligned-memory.ts';
 import { codeOf } from './disk-errors.ts';
 
-/** Of one read; a larger one is several. */
+/** The largest single read. A larger request is split. */
 const STEP_SIZE_BYTES = MIB;
 
 export class DirectReader {

@@ -62,7 +62,7 @@ interface Published {
 export interface LogWriterOptions {
   /** Counts the calls of one writer at a time: see process-watchdog.ts. */
   readonly watch: SharedArrayBuffer | null;
-  /** Of the directories that it writes to. */
+  /** The writer checks after each sync that this process still owns these directories. */
   readonly guards: readonly LockGuard[];
   /** No write bypasses the page cache (ADR-18). */
   readonly cachesAllWrites: boolean;
