@@ -5,7 +5,7 @@
  * entries, in the old generation. Everything that they reach, message bodies included, then survives until the next full
  * collection. Here such a table reaches only an emptied box. Keys must be primitives for the same reason.
  */
-export class InFlightMap<Key extends number | string, Value extends object> {
+export class InFlightMap<Key extends number | string, Value> {
   readonly #boxes = new Map<Key, { value: Value | undefined }>();
 
   get size(): number {

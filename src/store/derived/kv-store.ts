@@ -21,7 +21,7 @@ export type KvChange = readonly [KvKey, Uint8Array | null];
 /** Each key once. A Map is one. */
 export interface KvChanges extends Iterable<KvChange> {
   readonly size: number;
-  /** Faster than iterating. A key in a builder is valid during its visit only. */
+  /** Faster than iterating. A key in a builder is valid during its visit only, and a value until the commit resolves. */
   forEach(visit: (value: Uint8Array | null, key: KvKey | ByteBuilder) => void): void;
 }
 

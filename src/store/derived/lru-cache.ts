@@ -1,12 +1,13 @@
 /** A bounded map that forgets what was used longest ago. */
 import { assert } from '../../base/assert.ts';
+import { InFlightMap } from '../../base/in-flight-map.ts';
 
 const EVICTION_DIVISOR = 128;
 
-export class LruCache<K, V> {
+export class LruCache<K extends number | string, V> {
   readonly #sizeMax: number;
-  /** In order of last use. */
-  readonly #entries = new Map<K, V>();
+  /** In order of last use. A plain Map would keep each evicted value alive until the next full collection. */
+  #entries = new InFlightMap<K, V>();
   /** Used last. Most reads repeat the one before, and moving a key makes the map rehash now and then. */
   #newest: K | undefined;
 
@@ -29,7 +30,7 @@ export class LruCache<K, V> {
   }
 
   clear(): void {
-    this.#entries.clear();
+    this.#entries = new InFlightMap();
   }
 
   set(key: K, value: V): void {

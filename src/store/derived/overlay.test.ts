@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { ByteBuilder } from '../../base/byte-builder.ts';
 import { MemoryKvStore } from './memory-kv-store.ts';
 import { Overlay } from './overlay.ts';
+import { ARENA_SIZE_BYTES, ARENA_VALUE_SIZE_BYTES_MIN } from './value-arena.ts';
 
 const aKey = fc
   .tuple(fc.constantFrom('A', 'B'), fc.constantFrom('', '\x00', 'k', 'ÿ'), fc.nat(5))
@@ -47,6 +48,40 @@ test('reads see the last change of every row, pending, being committed or commit
         }
       }
     }),
+  );
+});
+
+test('values of any size are committed whole, and what was read stays as it was', async () => {
+  const aSize = fc.oneof(
+    { weight: 9, arbitrary: fc.nat(2).map((more) => ARENA_VALUE_SIZE_BYTES_MIN - 1 + more) },
+    { weight: 1, arbitrary: fc.constant(ARENA_SIZE_BYTES / 2) },
+  );
+  const aCommit = fc.array(fc.tuple(aKey, aSize, fc.nat(255)), { maxLength: 8 });
+  await fc.assert(
+    fc.asyncProperty(fc.array(aCommit, { minLength: 3, maxLength: 6 }), async (commits) => {
+      const store = new MemoryKvStore();
+      const overlay = new Overlay(store);
+      const reads: (readonly [got: Uint8Array | null | undefined, want: Buffer])[] = [];
+      for (const puts of commits) {
+        const model = new Map<string, Buffer>();
+        for (const [key, sizeBytes, byte] of puts) {
+          const value = Buffer.alloc(sizeBytes, byte);
+          overlay.put(key, value);
+          model.set(key, value);
+          const [row] = overlay.range(key, `${key}\x00`);
+          reads.push([overlay.get(key), value], [row?.value, value]);
+        }
+        const changes = overlay.freeze();
+        changes.forEach((value, key) => {
+          assert.ok(value && model.get(String(key))?.equals(value));
+        });
+        await store.commit(changes);
+        overlay.thaw();
+        for (const [key, value] of model) reads.push([store.get(key), value]);
+      }
+      for (const [got, want] of reads) assert.ok(got && want.equals(got));
+    }),
+    { numRuns: 30 },
   );
 });
 

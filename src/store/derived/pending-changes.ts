@@ -4,6 +4,7 @@
  */
 import { ByteBuilder, commonSizeBytes } from '../../base/byte-builder.ts';
 import type { KvChange, KvChanges, KvKey } from './kv-store.ts';
+import { ValueArena } from './value-arena.ts';
 
 const FIRST_CAPACITY = 64;
 /** A slot holds a hash and a row number plus one; 0 marks it as free. At most half of the slots are taken. */
@@ -23,6 +24,7 @@ export class PendingChanges implements KvChanges {
   #keyAt = new Int32Array(FIRST_CAPACITY + 1);
   #slots = new Int32Array(2 * SLOT_WORDS * FIRST_CAPACITY);
   readonly #values: (Uint8Array | null)[] = [];
+  readonly #arena = new ValueArena();
   /** By first byte of the key. */
   readonly #tables = new Map<number, SortedRows>();
 
@@ -33,7 +35,7 @@ export class PendingChanges implements KvChanges {
   /** @returns null: deleted; undefined: not changed */
   get(key: ByteBuilder, hash: number): Uint8Array | null | undefined {
     const row = this.#slots[this.#slotOf(key, hash) + 1]! - 1; // indices in this file are within their arrays
-    return row < 0 ? undefined : this.#values[row];
+    return row < 0 ? undefined : this.#lastingValueOf(row);
   }
 
   set(key: ByteBuilder, hash: number, value: Uint8Array | null): void {
@@ -41,11 +43,12 @@ export class PendingChanges implements KvChanges {
     const slot = this.#slotOf(key, hash);
     const row = this.#slots[slot + 1]! - 1;
     if (row >= 0) {
+      // A row that changes again and again must not fill the arena.
       this.#values[row] = value;
       return;
     }
     this.#slots[slot] = hash;
-    this.#slots[slot + 1] = this.#values.push(value);
+    this.#slots[slot + 1] = this.#values.push(value && this.#arena.keep(value));
     this.#keyAt[this.size] = this.#keys.copy(key.view, 0, key.length).length;
   }
 
@@ -54,6 +57,7 @@ export class PendingChanges implements KvChanges {
     this.#keys.clear();
     this.#slots.fill(0);
     this.#values.length = 0;
+    this.#arena.clear();
     this.#tables.clear();
   }
 
@@ -61,7 +65,7 @@ export class PendingChanges implements KvChanges {
   range(from: KvKey, to: KvKey): KvChange[] {
     const { rows } = this.#sorted(from.charCodeAt(0));
     const found = rows.slice(lowerBound(rows, from), lowerBound(rows, to));
-    return found.map(([key, row]) => [key, this.#values[row] ?? null]);
+    return found.map(([key, row]) => [key, this.#lastingValueOf(row)]);
   }
 
   forEach(visit: (value: Uint8Array | null, key: ByteBuilder) => void): void {
@@ -69,7 +73,13 @@ export class PendingChanges implements KvChanges {
   }
 
   *[Symbol.iterator](): Generator<KvChange> {
-    for (const [row, value] of this.#values.entries()) yield [this.#keyOf(row).toString(), value];
+    for (const row of this.#values.keys())
+      yield [this.#keyOf(row).toString(), this.#lastingValueOf(row)];
+  }
+
+  #lastingValueOf(row: number): Uint8Array | null {
+    const value = this.#values[row] ?? null;
+    return value && this.#arena.lasting(value);
   }
 
   #keyOf(row: number): ByteBuilder {

@@ -52,7 +52,7 @@ const META_SIZE_BYTES = 32;
 
 interface Chunk {
   readonly number: number;
-  bytes: Buffer;
+  bytes: Uint8Array;
   view: DataView;
   /** Where its units begin, and, last, where they end. */
   readonly unitAt: number[];
@@ -216,17 +216,19 @@ export class MessageCatalog {
     const number = Math.floor(this.#next / JOURNAL_UNITS_PER_CHUNK);
     if (this.#tail?.number === number) return this.#tail;
     if (this.#tail !== null) this.#chunks.set(this.#tail.number, this.#tail);
-    this.#tail =
-      this.#next % JOURNAL_UNITS_PER_CHUNK === 0 ? emptyChunk(number) : this.#load(number);
+    this.#tail = emptyChunk(number);
+    if (this.#next % JOURNAL_UNITS_PER_CHUNK === 0) return this.#tail;
+    // Appends need bytes of their own.
+    const { bytes, unitAt } = this.#load(number);
+    makeRoom(this.#tail, 0, bytes.length);
+    this.#tail.bytes.set(bytes);
+    this.#tail.unitAt.push(...unitAt.slice(1));
     return this.#tail;
   }
 
-  /** With bytes of its own: the last chunk is written to. */
   #load(number: number): Chunk {
-    const stored = this.#overlay.get(journalChunkKey(number));
-    assert(stored !== null, 'a chunk of messages that are not dead is there', () => ({ number }));
-    const bytes = Buffer.allocUnsafeSlow(stored.length);
-    bytes.set(stored);
+    const bytes = this.#overlay.get(journalChunkKey(number));
+    assert(bytes !== null, 'a chunk of messages that are not dead is there', () => ({ number }));
     return { number, bytes, view: viewOf(bytes), unitAt: unitPlaces(bytes) };
   }
 }
@@ -308,7 +310,7 @@ function makeRoom(chunk: Chunk, usedBytes: number, sizeBytes: number): void {
 }
 
 function readUnit(
-  { bytes, view }: Pick<Chunk, 'bytes' | 'view'>,
+  { bytes, view }: { readonly bytes: Buffer; readonly view: DataView },
   at: number,
   number: number,
 ): JournalUnit {
