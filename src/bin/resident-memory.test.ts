@@ -5,7 +5,8 @@ import { ManualClock } from '../../test/memory/manual-clock.ts';
 import { MIB } from '../base/sizes.ts';
 import { limitResidentMemory, RESIDENT_MEMORY } from './resident-memory.ts';
 
-const { checkMs, busySizeBytes, growthSizeBytes, trimMs } = RESIDENT_MEMORY;
+const { checkMs, growingCheckMs, growingMs, busySizeBytes, growthSizeBytes, trimMs } =
+  RESIDENT_MEMORY;
 
 function aProcess(ownBytes: number) {
   const clock = new ManualClock();
@@ -54,6 +55,20 @@ test('however its pages are read, a busy broker keeps few of them mapped and tri
       equal(Math.min(...gapsMs) >= trimMs, true);
     }),
   );
+});
+
+test('a broker is checked often while it grows, and rarely afterwards', () => {
+  const { clock, seen } = aProcess(busySizeBytes);
+  const growFor = (ms: number) => {
+    seen.mappedBytes = growthSizeBytes;
+    clock.advance(ms);
+    return seen.mappedBytes;
+  };
+  equal(growFor(checkMs), 0);
+  equal(growFor(growingCheckMs), 0);
+  clock.advance(growingMs);
+  equal(growFor(growingCheckMs), growthSizeBytes);
+  equal(growFor(checkMs), 0);
 });
 
 test('a missing package is reported once', () => {

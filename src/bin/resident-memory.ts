@@ -5,6 +5,10 @@ import type { MemoryRelease } from '../io/node/memory-release.ts';
 
 export const RESIDENT_MEMORY = {
   checkMs: 250,
+  /** Retention deletes rows all over the file, and each page fault maps 64 KiB. That can add 100 MiB within `checkMs`. */
+  growingCheckMs: 25,
+  /** A broker counts as growing for this long after a release. */
+  growingMs: 10_000,
   /** An idle broker stays below it, and does not pay the 3 MiB for the package. */
   busySizeBytes: 128 * MIB,
   /** Growth since the last release that starts the next one. */
@@ -23,10 +27,12 @@ export interface ResidentMemoryOptions {
 
 export function limitResidentMemory(options: ResidentMemoryOptions): void {
   const { clock, residentBytes, load, onUnavailable } = options;
-  const { checkMs, busySizeBytes, growthSizeBytes, trimMs } = RESIDENT_MEMORY;
+  const { checkMs, growingCheckMs, growingMs, busySizeBytes, growthSizeBytes, trimMs } =
+    RESIDENT_MEMORY;
   let release: MemoryRelease | null = null;
   let lowestBytes = 0;
   let trimmedAtMs = Number.NEGATIVE_INFINITY;
+  let releasedAtMs = Number.NEGATIVE_INFINITY;
 
   const releaseIfGrown = (): void => {
     const sizeBytes = residentBytes();
@@ -39,6 +45,7 @@ export function limitResidentMemory(options: ResidentMemoryOptions): void {
       trimmedAtMs = clock.monotonicMs();
     }
     lowestBytes = residentBytes();
+    releasedAtMs = clock.monotonicMs();
   };
   const check = (): void => {
     try {
@@ -49,7 +56,8 @@ export function limitResidentMemory(options: ResidentMemoryOptions): void {
       onUnavailable(error.message);
       return;
     }
-    clock.setTimer(checkMs, check);
+    const isGrowing = clock.monotonicMs() - releasedAtMs < growingMs;
+    clock.setTimer(isGrowing ? growingCheckMs : checkMs, check);
   };
   clock.setTimer(checkMs, check);
 }

@@ -20,8 +20,8 @@ type Collect = (options: { readonly type: 'minor' }) => void;
  */
 export function tuneV8(replica: Pick<Replica, 'onApplied'>): void {
   // The heap is small, and V8 counts the buffers of messages against it. With its own growth factor it then collects the
-  // whole heap about once a second under load, which takes a tenth of the processor time.
-  setFlagsFromString('--heap-growing-percent=200');
+  // whole heap about once a second under load, which takes a tenth of the processor time. A larger factor keeps more dead buffers.
+  setFlagsFromString('--heap-growing-percent=150');
   scavengeByLogGrowth(replica);
   // V8 11.3 is that of Node 20. Later versions decide by other flags, and print an error for this one.
   if (process.versions.v8.startsWith('11.3.')) optimizeSoonerWhenBusy(replica);
