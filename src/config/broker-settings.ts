@@ -11,6 +11,7 @@ import {
   supervised,
   tlsProblems,
   tlsSettings,
+  wholeBytes,
   word,
 } from './common-settings.ts';
 import { delaySettings } from './delay-settings.ts';
@@ -203,9 +204,7 @@ const table = {
   'segment-size-bytes': setting({
     form: 'number',
     value: 'bytes',
-    schema: z
-      .number('must be a number of bytes')
-      .int('must be a whole number of bytes')
+    schema: wholeBytes
       .min(SEGMENT_SIZE_BYTES_MIN, `must be at least ${SEGMENT_SIZE_BYTES_MIN}`)
       .max(SEGMENT_SIZE_BYTES_MAX, `must be at most ${SEGMENT_SIZE_BYTES_MAX}`)
       .multipleOf(SEGMENT_HEADER_SIZE_BYTES, `must be a multiple of ${SEGMENT_HEADER_SIZE_BYTES}`),
@@ -217,9 +216,7 @@ const table = {
   'disk-reserve-bytes': setting({
     form: 'number',
     value: 'bytes',
-    schema: z
-      .number('must be a number of bytes')
-      .int('must be a whole number of bytes')
+    schema: wholeBytes
       .min(0, 'must not be negative')
       .max(DISK_RESERVE_BYTES_MAX, `must be at most ${DISK_RESERVE_BYTES_MAX}`)
       .nullable(),
@@ -244,10 +241,7 @@ const table = {
   'retention-bytes': setting({
     form: 'number',
     value: 'bytes',
-    schema: z
-      .number('must be a number of bytes')
-      .int('must be a whole number of bytes')
-      .min(0, 'must not be negative'),
+    schema: wholeBytes.min(0, 'must not be negative'),
     standard: 0,
     help: 'delete consumed messages when the log exceeds this size; 0 disables',
     more: 'Unconsumed messages are kept even above the limit.',

@@ -10,6 +10,10 @@ export const word = z
   .string('must be a word')
   .regex(/^[A-Za-z0-9_-]{1,64}$/, 'must be 1 to 64 of A-Z a-z 0-9 _ -');
 
+export const wholeBytes = z
+  .number('must be a number of bytes')
+  .int('must be a whole number of bytes');
+
 /** A host name is resolved when it is used, again each time. IPv6 literals stand in brackets. */
 export const peerAddress = z
   .string('must be host:port')

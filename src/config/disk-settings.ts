@@ -1,6 +1,7 @@
 /** The settings of a broker about how it reads and writes its log. */
 import * as z from 'zod';
 import { GIB, MIB } from '../base/sizes.ts';
+import { wholeBytes } from './common-settings.ts';
 import { setting } from './setting.ts';
 
 /** Little beside what a disk gives, and a fraction of a core. */
@@ -16,9 +17,7 @@ export const diskSettings = {
   'scrub-rate-bytes': setting({
     form: 'number',
     value: 'bytes',
-    schema: z
-      .number('must be a number of bytes')
-      .int('must be a whole number of bytes')
+    schema: wholeBytes
       .min(0, 'must not be negative')
       .max(SCRUB_RATE_BYTES_MAX, `must be at most ${SCRUB_RATE_BYTES_MAX}`),
     standard: SCRUB_RATE_BYTES_DEFAULT,
