@@ -103,7 +103,6 @@ function aims(run: BenchRun): string {
   const fastest = produce.results.reduce((a, b) =>
     b.messagesPerSecond > a.messagesPerSecond ? b : a,
   );
-  const classic = produce.results.find((each) => nameOf(each) === 'classic-leader-256x1');
   const ratio = fastest.messagesPerSecond / limit;
   return [
     aimLine(
@@ -111,12 +110,7 @@ function aims(run: BenchRun): string {
       `produce: ${ratio.toFixed(3)} of the limit of ${Math.round(limit)}/s at ${nameOf(fastest)}; aim ${AIM.ratioOfLimit}`,
     ),
     besideNats(run.nats),
-    classic &&
-      aimLine(
-        classic.brokerCpuMicrosPerMessage <= AIM.cpuMicros &&
-          classic.leaderMainThreadMicrosPerMessage <= AIM.leaderMainThreadMicros,
-        `CPU of a classic send: ${classic.brokerCpuMicrosPerMessage.toFixed(0)} us, ${classic.leaderMainThreadMicrosPerMessage.toFixed(0)} on the leader's main thread; aims ${AIM.cpuMicros} and ${AIM.leaderMainThreadMicros}`,
-      ),
+    classicCpu(run),
     run.release === null ? undefined : besideRelease(run.release),
     run.oneInFlight.length === 0 ? undefined : oneInFlight(run.oneInFlight),
     aimLine(
@@ -148,6 +142,27 @@ function medianOf<Round extends Rated>(rounds: readonly Round[]): Round {
 function spreadOf(rounds: readonly Rated[]): string {
   const ratios = rounds.map(({ ratio }) => ratio);
   return `median of ${ratios.length} rounds, ${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`;
+}
+
+/** The rounds beside NATS count if there are any: the row of the same load is one sample, with the compiler still at work. */
+function classicCpu({ nats, produce }: BenchRun): string | undefined {
+  const rounds: readonly ProduceResult[] =
+    nats?.rounds.map(({ own }) => own) ??
+    produce.results.filter((each) => nameOf(each) === 'classic-leader-256x1');
+  if (rounds.length === 0) return undefined;
+  const allMicros = medianBy(
+    rounds.map((each) => each.brokerCpuMicrosPerMessage),
+    Number,
+  );
+  const mainMicros = medianBy(
+    rounds.map((each) => each.leaderMainThreadMicrosPerMessage),
+    Number,
+  );
+  const source = nats === null ? 'one row' : `median of ${rounds.length} rounds`;
+  return aimLine(
+    allMicros <= AIM.cpuMicros && mainMicros <= AIM.leaderMainThreadMicros,
+    `CPU of a classic send: ${allMicros.toFixed(1)} us, ${mainMicros.toFixed(1)} on the leader's main thread (${source}); aims ${AIM.cpuMicros} and ${AIM.leaderMainThreadMicros}`,
+  );
 }
 
 function oneInFlight(rounds: readonly SingleRound[]): string {
