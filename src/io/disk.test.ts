@@ -137,11 +137,11 @@ for (const { name, disk, root: base } of disks) {
     const { totalBytes, freeBytes } = await disk.room(directory);
     assert.ok(freeBytes > 0 && freeBytes <= totalBytes);
     const error: unknown = await disk
-      .preallocate(`${directory}/zeros`, MIB, never, freeBytes)
+      .preallocate(`${directory}/zeros`, MIB, never, { keepFreeBytes: freeBytes })
       .catch((reason: unknown) => reason);
     assert.ok(isOutOfSpace(error));
     assert.deepEqual(await disk.list(directory), []);
-    await disk.preallocate(`${directory}/zeros`, MIB, never, MIB);
+    await disk.preallocate(`${directory}/zeros`, MIB, never, { keepFreeBytes: MIB });
     assert.equal(await disk.sizeOf(`${directory}/zeros`), MIB);
   });
 
@@ -375,7 +375,7 @@ test('a memory disk that is full refuses growth, in every way, until there is ro
   for (const growing of [
     () => disk.writeFile('/d/other', new Uint8Array(8 * KIB)),
     () => disk.preallocate('/d/other', 8 * KIB, never),
-    () => disk.preallocate('/d/other', 2 * KIB, never, 3 * KIB),
+    () => disk.preallocate('/d/other', 2 * KIB, never, { keepFreeBytes: 3 * KIB }),
   ]) {
     await assert.rejects(growing(), { code: 'ENOSPC' });
   }

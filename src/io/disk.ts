@@ -51,6 +51,13 @@ export interface DeviceRead {
   readonly isFromDevice: boolean;
 }
 
+export interface PreallocateOptions {
+  /** If the file would leave less to others, the call fails with `ENOSPC` before it takes anything. Default 0. */
+  readonly keepFreeBytes?: number;
+  /** A disk that writes the zeros in steps waits for this before each one. It must not reject. */
+  readonly beforeStep?: (filledBytes: number) => Promise<void>;
+}
+
 /** All methods reject with {@link DiskError}. */
 export interface Disk {
   /** Names in a directory, sorted; empty when there is no such directory. */
@@ -79,16 +86,14 @@ export interface Disk {
   writeFile(path: string, bytes: Uint8Array): Promise<void>;
   /**
    * Makes a file of zeros with every block allocated. Content and name are durable when it resolves; until then
-   * `path` does not exist. Works in small steps, so that a log writer beside it keeps its pace.
-   * Once `signal` is aborted it gives up with the code `ABORTED`. When it would leave less than
-   * `keepFreeBytes` (0 by default) to others, it gives up with `ENOSPC` before it takes anything; and
-   * whenever it gives up, it gives back what it took.
+   * `path` does not exist. Once `signal` is aborted it gives up with the code `ABORTED`. Whenever it gives up, it gives
+   * back what it took.
    */
   preallocate(
     path: string,
     sizeBytes: number,
     signal: AbortSignal,
-    keepFreeBytes?: number,
+    options?: PreallocateOptions,
   ): Promise<void>;
   /** Into a file that is made when it is missing, in parts: nothing of it is durable before `publish`. */
   writeAt(path: string, position: number, bytes: Uint8Array): Promise<void>;

@@ -138,7 +138,7 @@ export class MemoryDisk implements Disk, WriterHost {
     path: string,
     sizeBytes: number,
     signal: AbortSignal,
-    keepFreeBytes = 0,
+    { keepFreeBytes = 0 } = {},
   ): Promise<void> {
     await this.#turn();
     if (signal.aborted) throw new DiskError('prepare', path, 'ABORTED');

@@ -26,6 +26,7 @@ import {
   type DiskRoom,
   type LogWriter,
   type LogWriterEvents,
+  type PreallocateOptions,
 } from '../disk.ts';
 import { alignedMemory, O_DIRECT } from './aligned-memory.ts';
 import { DirectReader } from './direct-reader.ts';
@@ -37,7 +38,7 @@ import { RoomReader } from './disk-room.ts';
 
 /** Files kept open for reading; the one not used for longest goes first. */
 const READ_HANDLES_MAX = 64;
-/** Zeros are written and synced by so much at a time, which a log writer beside it does not notice. */
+/** One write of zeros. It delays a sync of the log by a few milliseconds at most. */
 const PREALLOCATE_STEP_SIZE_BYTES = MIB;
 /** Growing a file costs a journal commit per sync, so not every step is synced. */
 const PREALLOCATE_STEPS_PER_SYNC = 8;
@@ -148,7 +149,7 @@ export class NodeDisk implements Disk {
     path: string,
     sizeBytes: number,
     signal: AbortSignal,
-    keepFreeBytes = 0,
+    { keepFreeBytes = 0, beforeStep }: PreallocateOptions = {},
   ): Promise<void> {
     // What an earlier process began takes room, too.
     await attempting('remove', newNameOf(path), () => rm(newNameOf(path), { force: true }));
@@ -156,7 +157,7 @@ export class NodeDisk implements Disk {
     if (freeBytes < sizeBytes + keepFreeBytes) throw new DiskError('prepare', path, 'ENOSPC');
     this.#zeros ??= alignedMemory(PREALLOCATE_STEP_SIZE_BYTES);
     const flags = this.#cachesAllWrites ? 0 : (O_DIRECT ?? 0);
-    const filling = { path: newNameOf(path), sizeBytes, signal, zeros: this.#zeros };
+    const filling = { path: newNameOf(path), sizeBytes, signal, beforeStep, zeros: this.#zeros };
     try {
       const isWanted = await attempting('prepare', path, () => writeZeros(filling, flags));
       if (!isWanted) throw new DiskError('prepare', path, 'ABORTED');
@@ -270,6 +271,7 @@ interface Filling {
   readonly path: string;
   readonly sizeBytes: number;
   readonly signal: AbortSignal;
+  readonly beforeStep: PreallocateOptions['beforeStep'];
   /** Aligned; one step. */
   readonly zeros: Uint8Array;
 }
@@ -289,13 +291,14 @@ async function writeZeros(filling: Filling, flags: number): Promise<boolean> {
 }
 
 async function fillWithZeros(
-  { path, sizeBytes, signal, zeros }: Filling,
+  { path, sizeBytes, signal, beforeStep, zeros }: Filling,
   flags: number,
 ): Promise<boolean> {
   const { O_CREAT, O_TRUNC, O_WRONLY } = constants;
   await using handle = await open(path, O_CREAT | O_TRUNC | O_WRONLY | flags);
   let stepCount = 0;
   for (let position = 0; position < sizeBytes; position += zeros.length) {
+    if (!signal.aborted) await beforeStep?.(position);
     if (signal.aborted) return false;
     const stepSizeBytes = Math.min(zeros.length, sizeBytes - position);
     await writeAll(handle, zeros.subarray(0, stepSizeBytes), position);

@@ -6,18 +6,23 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, test } from 'node:test';
+import { ManualClock } from '../../../test/memory/manual-clock.ts';
+import { waitFor } from '../../../test/replica/wait-for.ts';
 import {
   baseAt,
   chainOfSegments,
+  EntryChain,
   openTestLog,
   payloadOf,
   persisted,
   TEST_IDENTITY,
   term,
 } from '../../../test/store/log-fixture.ts';
-import { LogIndex, Term } from '../../base/units.ts';
+import { MIB } from '../../base/sizes.ts';
+import { LogIndex, PhysicalOffset, Term } from '../../base/units.ts';
 import { NodeDisk } from '../../io/node/node-disk.ts';
 import { EntriesGone } from './commit-log.ts';
+import { segmentFileName } from './segment.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'mq-raft-log-'));
 after(() => rmSync(root, { recursive: true }));
@@ -112,5 +117,30 @@ test('a log is compacted, and another one takes its place, in real files', async
     entries.map(({ desc }) => desc),
   );
   await again.close();
+  await disk.close();
+});
+
+test('the next segment grows with the log: it is ready in time, and closing does not wait for it', async () => {
+  const directory = join(root, 'paced');
+  const disk = new NodeDisk();
+  const segmentSizeBytes = 8 * MIB;
+  // This clock stands still, so only the growth of the log ends a pause.
+  const clock = new ManualClock();
+  const identity = { ...TEST_IDENTITY, segmentSizeBytes };
+  const log = await openTestLog(disk, { directory, identity, clock });
+  const chain = new EntryChain(segmentSizeBytes);
+  await persisted(log, { hardState: term(1) });
+  for (let i = 0; i < 34; i++) {
+    await persisted(log, {
+      entries: chain.append({ payload: payloadOf(MIB / 2, i), term: Term(1) }),
+    });
+  }
+  const fourth = segmentFileName(PhysicalOffset(3 * segmentSizeBytes));
+  const names = () =>
+    readdirSync(join(directory, 'data')).filter((name) => name.startsWith(fourth));
+  await waitFor('a pause', () => clock.timerCount > 0 && names().length > 0);
+  assert.deepEqual(names(), [`${fourth}.new`]);
+  await log.close();
+  assert.deepEqual(names(), []);
   await disk.close();
 });

@@ -18,6 +18,7 @@ import {
   type WriterFile,
 } from '../../io/disk.ts';
 import { KEEP_FREE_SIZE_BYTES } from './disk-space.ts';
+import { FillPace } from './fill-pace.ts';
 import { OPEN_WRITER_SEGMENTS_MAX, PREPARE_RETRY_MS } from './limits.ts';
 import { type LogPaths, segmentStartOf } from './log-paths.ts';
 
@@ -36,6 +37,7 @@ export interface SegmentSetOptions {
 export class SegmentSet {
   readonly #options: SegmentSetOptions;
   readonly #abort = new AbortController();
+  readonly #pace: FillPace;
   /** Open for writing, in order of last use. */
   readonly #open = new Map<PhysicalOffset, WriterFile>();
   #firstStart: PhysicalOffset;
@@ -52,6 +54,7 @@ export class SegmentSet {
 
   constructor(options: SegmentSetOptions) {
     this.#options = options;
+    this.#pace = new FillPace(options.clock, options.segmentSizeBytes);
     this.#firstStart = options.firstStart;
     this.#readyEnd = options.readyEnd;
     this.#wantedEnd = options.readyEnd;
@@ -90,6 +93,7 @@ export class SegmentSet {
     const { segmentSizeBytes } = this.#options;
     const wantedEnd = advance(segmentStartOf(end, segmentSizeBytes), 2 * segmentSizeBytes);
     if (wantedEnd > this.#wantedEnd) this.#wantedEnd = wantedEnd;
+    this.#pace.noteEnd(end);
     this.#prepareNext();
   }
 
@@ -123,6 +127,7 @@ export class SegmentSet {
   /** Gives up preparing; resolves when nothing of it is left to happen. */
   async stop(): Promise<void> {
     this.#abort.abort();
+    this.#pace.resume();
     this.#retry?.cancel();
     await this.#preparing;
   }
@@ -159,12 +164,10 @@ export class SegmentSet {
     const { disk, paths, segmentSizeBytes, clock, onFail } = this.#options;
     const start = this.#readyEnd;
     try {
-      await disk.preallocate(
-        paths.segment(start),
-        segmentSizeBytes,
-        this.#abort.signal,
-        KEEP_FREE_SIZE_BYTES,
-      );
+      await disk.preallocate(paths.segment(start), segmentSizeBytes, this.#abort.signal, {
+        keepFreeBytes: KEEP_FREE_SIZE_BYTES,
+        beforeStep: (filledBytes) => this.#pace.beforeStep(start, filledBytes),
+      });
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       if (this.#abort.signal.aborted) return;

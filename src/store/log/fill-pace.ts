@@ -1,0 +1,58 @@
+/**
+ * Spreads the zeros of the next segment over the time in which the log fills the current one. At full speed they occupy
+ * the device for seconds, and every sync of the log waits behind them.
+ *
+ * The zeros always advance faster than the log. Fewer of them therefore remain than the log has room left, as at full speed.
+ */
+import type { PhysicalOffset } from '../../base/units.ts';
+import type { Clock, Timer } from '../../io/clock.ts';
+
+/** The next segment is ready when this share of the current one is written. */
+export const FILLED_BY_SHARE = 0.75;
+/** The longest pause before a step, so that a slow log claims its room soon. A log that has not grown for this long is idle. */
+export const FILL_PAUSE_MS_MAX = 100;
+
+interface Pause {
+  readonly untilEnd: number;
+  readonly timer: Timer;
+  readonly resolve: () => void;
+}
+
+export class FillPace {
+  readonly #clock: Clock;
+  readonly #segmentSizeBytes: number;
+  #end: PhysicalOffset | null = null;
+  /** Monotonic. */
+  #wroteAtMs = Number.NEGATIVE_INFINITY;
+  #pause: Pause | null = null;
+
+  constructor(clock: Clock, segmentSizeBytes: number) {
+    this.#clock = clock;
+    this.#segmentSizeBytes = segmentSizeBytes;
+  }
+
+  /** The first call says where the log ends, and each later one that it was written to. */
+  noteEnd(end: PhysicalOffset): void {
+    if (this.#end !== null) this.#wroteAtMs = this.#clock.monotonicMs();
+    this.#end = end;
+    if (this.#pause !== null && end >= this.#pause.untilEnd) this.resume();
+  }
+
+  /** Resolves when the segment at `start`, which has `filledBytes` of zeros, may get more. One caller at a time. */
+  async beforeStep(start: PhysicalOffset, filledBytes: number): Promise<void> {
+    const untilEnd = start - this.#segmentSizeBytes + filledBytes * FILLED_BY_SHARE;
+    const isIdle = this.#clock.monotonicMs() - this.#wroteAtMs >= FILL_PAUSE_MS_MAX;
+    if (isIdle || (this.#end ?? 0) >= untilEnd) return;
+    await new Promise<void>((resolve) => {
+      const timer = this.#clock.setTimer(FILL_PAUSE_MS_MAX, () => this.resume());
+      this.#pause = { untilEnd, timer, resolve };
+    });
+  }
+
+  /** Ends the current pause, if there is one. */
+  resume(): void {
+    this.#pause?.timer.cancel();
+    this.#pause?.resolve();
+    this.#pause = null;
+  }
+}
