@@ -1,9 +1,7 @@
-/** Two calls of the C library that Node has no API for. Linux only, through the optional package `koffi` (ADR-17). */
+/** Returns resident pages to the system, through the C library (ADR-17). */
 import { readFileSync } from 'node:fs';
-import { createRequire } from 'node:module';
+import { loadLibc } from './libc.ts';
 
-/** Named by a constant, so that the build leaves the package out of the bundle. */
-const PACKAGE = 'koffi';
 const MADV_DONTNEED = 4;
 /**
  * Only shared, read-only maps of LMDB's file. The kernel brings their pages back unchanged at the next read; on private
@@ -18,18 +16,9 @@ export interface MemoryRelease {
   trimHeap(): void;
 }
 
-interface Koffi {
-  load(path: null): {
-    func(declaration: string): (...args: readonly (number | bigint)[]) => number;
-  };
-  errno(): number;
-}
-
 /** @throws Error where the package or the calls are missing */
 export function loadMemoryRelease(): MemoryRelease {
-  if (process.platform !== 'linux') throw new Error('This needs Linux');
-  const koffi: Koffi = createRequire(import.meta.url)(PACKAGE);
-  const libc = koffi.load(null);
+  const libc = loadLibc();
   const madvise = libc.func('int madvise(uintptr_t address, size_t size, int advice)');
   // musl has no such call: its allocator returns free pages by itself.
   const isGlibc = /\/libc(\.so\.6|-[\d.]+\.so)$/m.test(readMaps());
@@ -40,7 +29,7 @@ export function loadMemoryRelease(): MemoryRelease {
       for (const [, fromHex, toHex] of readMaps().matchAll(DATABASE_MAP)) {
         const from = BigInt(`0x${fromHex}`);
         if (madvise(from, BigInt(`0x${toHex}`) - from, MADV_DONTNEED) === 0) continue;
-        throw new Error(`madvise failed with errno ${koffi.errno()}`);
+        throw new Error(`madvise failed with errno ${libc.errno()}`);
       }
     },
     trimHeap: () => void mallocTrim?.(0),
