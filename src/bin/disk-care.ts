@@ -6,6 +6,7 @@
 import { FatalError } from '../base/errors.ts';
 import type { Clock } from '../io/clock.ts';
 import { DiskError } from '../io/disk.ts';
+import { BlockReserver } from '../io/node/block-reserver.ts';
 import { NodeDisk } from '../io/node/node-disk.ts';
 import { type ProcessWatchdog, startProcessWatchdog } from '../io/node/process-watchdog.ts';
 import { DISK_FAILED_MS } from '../replica/limits.ts';
@@ -61,6 +62,9 @@ export class DiskCare {
     this.logDisk = new NodeDisk({
       watch: watchdog.memory,
       cachesAllWrites: options.cachesAllWrites,
+      reserver: new BlockReserver((why) =>
+        logger.info({ event: 'log.fills_segments', why }, 'Fills every new segment with zeros'),
+      ),
     });
   }
 

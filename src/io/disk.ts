@@ -54,6 +54,8 @@ export interface DeviceRead {
 export interface PreallocateOptions {
   /** If the file would leave less to others, the call fails with `ENOSPC` before it takes anything. Default 0. */
   readonly keepFreeBytes?: number;
+  /** The disk may allocate the blocks without writing them (ADR-19). */
+  readonly mayReserve?: boolean;
   /** A disk that writes the zeros in steps waits for this before each one. It must not reject. */
   readonly beforeStep?: (filledBytes: number) => Promise<void>;
 }
@@ -143,7 +145,7 @@ export type DiskWrite =
 export interface WriteBatch {
   readonly writes: readonly DiskWrite[];
   /**
-   * Set when only zeros follow each write in its file, so that it may be padded to whole blocks. `uncached`: the bytes bypass
+   * Set when only zeros follow each write to the end of its file, so that it may be padded with zeros. `uncached`: the bytes bypass
    * the page cache where the file system allows it.
    */
   readonly append?: 'cached' | 'uncached';

@@ -24,5 +24,8 @@ test('a busy broker releases its database pages and goes on storing', { skip }, 
     120_000,
   );
   await sender.run(256, 1);
-  doesNotMatch(cluster.logOf(leader), /process\.memory_kept|unrecognized flag|illegal value/);
+  doesNotMatch(
+    cluster.logOf(leader),
+    /process\.memory_kept|log\.fills_segments|unrecognized flag|illegal value/,
+  );
 });

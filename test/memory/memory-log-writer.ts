@@ -16,6 +16,8 @@ import {
   type WriterFile,
 } from '../../src/io/disk.ts';
 import { blockEndOf } from '../../src/io/node/aligned-memory.ts';
+import { ZEROS_AHEAD_SIZE_BYTES } from '../../src/io/node/block-appender.ts';
+import { isZero } from '../../src/store/log/scan-remains.ts';
 import type { MemoryFile } from './memory-file.ts';
 
 /** The disk, as its log writer sees it. */
@@ -131,12 +133,12 @@ export class MemoryLogWriter implements LogWriter {
     file.write(write.position, bytes);
   }
 
-  /** The real writer fills the last block of an append with zeros, and destroys whatever was there. */
+  /** The real writer may write zeros behind an append, and destroys whatever was there. */
   #pad(write: DiskWrite): void {
     const file = this.#disk.fileAt(write.file.path);
     const end = write.position + sizeOfWrite(write);
-    const rest = file.read(end, blockEndOf(end) - end);
-    if (rest.some((byte) => byte !== 0)) file.write(end, new Uint8Array(rest.length));
+    const rest = file.read(end, blockEndOf(end) + ZEROS_AHEAD_SIZE_BYTES - end);
+    if (!isZero(rest)) file.write(end, new Uint8Array(rest.length));
   }
 
   #sync(path: string): void {

@@ -8,7 +8,12 @@ import fc from 'fast-check';
 import { KIB, MIB } from '../../base/sizes.ts';
 import type { LogWriter, WriteBatch } from '../disk.ts';
 import { BLOCK_SIZE_BYTES, blockEndOf } from './aligned-memory.ts';
-import { BlockAppender } from './block-appender.ts';
+import {
+  BlockAppender,
+  SMALL_APPEND_SIZE_BYTES_MAX,
+  ZEROS_AHEAD_SIZE_BYTES,
+} from './block-appender.ts';
+import { BlockReserver } from './block-reserver.ts';
 import { NodeDisk } from './node-disk.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'mq-raft-append-'));
@@ -113,15 +118,45 @@ test('appends that follow each other write whole blocks, once they have left the
   );
 });
 
+test('small appends seldom reach a block that was never written, and large ones write no block twice', () => {
+  const sizes = fc.array(fc.integer({ min: 1, max: 2 * SMALL_APPEND_SIZE_BYTES_MAX }), {
+    maxLength: 100,
+    size: 'max',
+  });
+  fc.assert(
+    fc.property(sizes, fc.boolean(), (appends, isCached) => {
+      let writtenUntil = 0;
+      const write = (at: number, { length }: Uint8Array) => {
+        assert.ok(at <= writtenUntil, 'no unwritten block is skipped');
+        writtenUntil = Math.max(writtenUntil, at + length);
+      };
+      const file = { sizeBytes: 16 * MIB, write, writeUncached: write };
+      const appender = new BlockAppender();
+      let position = 0;
+      for (const sizeBytes of appends) {
+        const before = writtenUntil;
+        appender.append(file, { position, bytes: Buffer.alloc(sizeBytes, 1), isCached });
+        position += sizeBytes;
+        const aheadBytes = sizeBytes > SMALL_APPEND_SIZE_BYTES_MAX ? 0 : ZEROS_AHEAD_SIZE_BYTES;
+        assert.equal(writtenUntil, position <= before ? before : blockEndOf(position) + aheadBytes);
+      }
+    }),
+  );
+});
+
 test('the device and the page cache hold what was written, in any mix of cached and uncached appends', async () => {
-  const disk = new NodeDisk();
+  // Where the system cannot reserve, both files are filled.
+  const disk = new NodeDisk({ reserver: new BlockReserver(() => {}) });
   let [fileCount, syncCount] = [0, 0];
   const writer = disk.openLogWriter({ onFail: assert.fail, onSync: () => syncCount++ });
   const law = fc.asyncProperty(aLife, async (life) => {
     const { fileSizeBytes } = life;
     const paths = [0, 1].map(() => join(root, `mix-${fileCount++}`));
-    for (const path of paths)
-      await disk.preallocate(path, fileSizeBytes, new AbortController().signal);
+    for (const [at, path] of paths.entries()) {
+      await disk.preallocate(path, fileSizeBytes, new AbortController().signal, {
+        mayReserve: at === 0,
+      });
+    }
     const files = paths.map((path) => writer.open(path));
     const models = paths.map(() => Buffer.alloc(fileSizeBytes));
     for (const { fileNumber, position, bytes, append } of writesOf(life, models)) {

@@ -29,6 +29,7 @@ import {
   type PreallocateOptions,
 } from '../disk.ts';
 import { alignedMemory, O_DIRECT } from './aligned-memory.ts';
+import type { BlockReserver } from './block-reserver.ts';
 import { DirectReader } from './direct-reader.ts';
 import { attempting, codeOf } from './disk-errors.ts';
 import { lockDirectory } from './disk-lock.ts';
@@ -46,7 +47,11 @@ const PREALLOCATE_STEPS_PER_SYNC = 8;
 /** Shared: what it has learnt of a file system holds for all. */
 const rooms = new RoomReader();
 
-export type NodeDiskOptions = Partial<Pick<LogWriterOptions, 'watch' | 'cachesAllWrites'>>;
+export interface NodeDiskOptions
+  extends Partial<Pick<LogWriterOptions, 'watch' | 'cachesAllWrites'>> {
+  /** Without it, a prepared file is always filled with zeros. */
+  readonly reserver?: BlockReserver;
+}
 
 export class NodeDisk implements Disk {
   /** In order of last use, oldest first. */
@@ -54,13 +59,15 @@ export class NodeDisk implements Disk {
   readonly #direct = new DirectReader();
   readonly #watch: SharedArrayBuffer | null;
   readonly #cachesAllWrites: boolean;
+  readonly #reserver: BlockReserver | undefined;
   /** Made when first needed, and never written. */
   #zeros: Uint8Array | null = null;
   #watched: NodeLogWriter | null = null;
   /** Of the directories that are locked through this disk. */
   readonly #guards = new Set<LockGuard>();
 
-  constructor({ watch = null, cachesAllWrites = false }: NodeDiskOptions = {}) {
+  constructor({ watch = null, cachesAllWrites = false, reserver }: NodeDiskOptions = {}) {
+    this.#reserver = reserver;
     this.#watch = watch;
     this.#cachesAllWrites = cachesAllWrites;
   }
@@ -149,7 +156,7 @@ export class NodeDisk implements Disk {
     path: string,
     sizeBytes: number,
     signal: AbortSignal,
-    { keepFreeBytes = 0, beforeStep }: PreallocateOptions = {},
+    { keepFreeBytes = 0, mayReserve = false, beforeStep }: PreallocateOptions = {},
   ): Promise<void> {
     // What an earlier process began takes room, too.
     await attempting('remove', newNameOf(path), () => rm(newNameOf(path), { force: true }));
@@ -159,7 +166,10 @@ export class NodeDisk implements Disk {
     const flags = this.#cachesAllWrites ? 0 : (O_DIRECT ?? 0);
     const filling = { path: newNameOf(path), sizeBytes, signal, beforeStep, zeros: this.#zeros };
     try {
-      const isWanted = await attempting('prepare', path, () => writeZeros(filling, flags));
+      const isWanted = await attempting('prepare', path, async () => {
+        const reserver = mayReserve && !signal.aborted ? this.#reserver : undefined;
+        return (reserver && (await reserve(filling, reserver))) || writeZeros(filling, flags);
+      });
       if (!isWanted) throw new DiskError('prepare', path, 'ABORTED');
     } catch (error) {
       // Half a file must not hold the room for which everybody waits.
@@ -274,6 +284,14 @@ interface Filling {
   readonly beforeStep: PreallocateOptions['beforeStep'];
   /** Aligned; one step. */
   readonly zeros: Uint8Array;
+}
+
+/** @returns false when the system cannot */
+async function reserve({ path, sizeBytes }: Filling, reserver: BlockReserver): Promise<boolean> {
+  await using handle = await openNew(path);
+  if (!(await reserver.reserve(handle.fd, sizeBytes))) return false;
+  await handle.sync();
+  return true;
 }
 
 /**

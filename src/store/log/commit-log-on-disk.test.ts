@@ -20,6 +20,7 @@ import {
 } from '../../../test/store/log-fixture.ts';
 import { MIB } from '../../base/sizes.ts';
 import { LogIndex, PhysicalOffset, Term } from '../../base/units.ts';
+import { BlockReserver } from '../../io/node/block-reserver.ts';
 import { NodeDisk } from '../../io/node/node-disk.ts';
 import { EntriesGone } from './commit-log.ts';
 import { segmentFileName } from './segment.ts';
@@ -142,5 +143,36 @@ test('the next segment grows with the log: it is ready in time, and closing does
   assert.deepEqual(names(), [`${fourth}.new`]);
   await log.close();
   assert.deepEqual(names(), []);
+  await disk.close();
+});
+
+test('an idle log fills its next segment, and one that is written to reserves it', {
+  skip: process.platform !== 'linux' && 'it needs Linux',
+}, async () => {
+  const directory = join(root, 'reserved');
+  let reservedCount = 0;
+  const reserver = new (class extends BlockReserver {
+    override reserve(fd: number, sizeBytes: number) {
+      reservedCount++;
+      return super.reserve(fd, sizeBytes);
+    }
+  })(assert.fail);
+  const disk = new NodeDisk({ reserver });
+  const { segmentSizeBytes } = TEST_IDENTITY;
+  const log = await openTestLog(disk, { directory });
+  const second = segmentFileName(PhysicalOffset(segmentSizeBytes));
+  await waitFor('two segments', () => readdirSync(join(directory, 'data')).includes(second));
+  assert.equal(reservedCount, 0);
+  const { entries } = chainOfSegments(segmentSizeBytes, 6);
+  await persisted(log, { hardState: term(1), entries });
+  assert.ok(reservedCount >= 4, `${reservedCount}`);
+  await log.close();
+
+  const again = await openTestLog(disk, { directory });
+  assert.deepEqual(
+    again.recovered.entries,
+    entries.map(({ desc }) => desc),
+  );
+  await again.close();
   await disk.close();
 });

@@ -31,6 +31,10 @@ export class FillPace {
     this.#segmentSizeBytes = segmentSizeBytes;
   }
 
+  get isLogIdle(): boolean {
+    return this.#clock.monotonicMs() - this.#wroteAtMs >= FILL_PAUSE_MS_MAX;
+  }
+
   /** The first call says where the log ends, and each later one that it was written to. */
   noteEnd(end: PhysicalOffset): void {
     if (this.#end !== null) this.#wroteAtMs = this.#clock.monotonicMs();
@@ -41,8 +45,7 @@ export class FillPace {
   /** Resolves when the segment at `start`, which has `filledBytes` of zeros, may get more. One caller at a time. */
   async beforeStep(start: PhysicalOffset, filledBytes: number): Promise<void> {
     const untilEnd = start - this.#segmentSizeBytes + filledBytes * FILLED_BY_SHARE;
-    const isIdle = this.#clock.monotonicMs() - this.#wroteAtMs >= FILL_PAUSE_MS_MAX;
-    if (isIdle || (this.#end ?? 0) >= untilEnd) return;
+    if (this.isLogIdle || (this.#end ?? 0) >= untilEnd) return;
     await new Promise<void>((resolve) => {
       const timer = this.#clock.setTimer(FILL_PAUSE_MS_MAX, () => this.resume());
       this.#pause = { untilEnd, timer, resolve };

@@ -1,7 +1,7 @@
 /**
  * The segments of one generation on disk: which exist, which is prepared next, which are open for writing.
  *
- * The next segment is filled with zeros in the background while the current one is written, so rolling over
+ * The next segment is allocated in the background while the current one is written, so rolling over
  * is a write like any other. A segment, once prepared, is never renamed or removed here; a cut makes it
  * zeros again, and those in front are removed when the base has passed them (segmented-commit-log.ts).
  * Without space the preparation is tried again every second: writes that need it wait, and
@@ -166,6 +166,8 @@ export class SegmentSet {
     try {
       await disk.preallocate(paths.segment(start), segmentSizeBytes, this.#abort.signal, {
         keepFreeBytes: KEEP_FREE_SIZE_BYTES,
+        // Written zeros make later syncs a little faster, and they delay nobody while the log is idle.
+        mayReserve: !this.#pace.isLogIdle,
         beforeStep: (filledBytes) => this.#pace.beforeStep(start, filledBytes),
       });
     } catch (error) {
