@@ -11,7 +11,7 @@
 
 import { unreachable } from '../base/assert.ts';
 import { InFlightMap } from '../base/in-flight-map.ts';
-import { type NodeId, Term } from '../base/units.ts';
+import type { NodeId, Term } from '../base/units.ts';
 import { BrokerCallFailure } from '../client/broker-call-client.ts';
 import type { Clock } from '../io/clock.ts';
 import { BROKER_CALLS } from '../protocol/requests/broker-requests.ts';
@@ -179,8 +179,7 @@ class GroupGateway implements Gateway {
       return { kind: 'answer', response };
     } catch (error) {
       if (error instanceof LeadershipLost) {
-        const { term } = replica.status();
-        return { kind: 'notLeader', term, leader: replica.leader() };
+        return { kind: 'notLeader', term: replica.term(), leader: replica.leader() };
       }
       const { code, message } = asBrokerError(error);
       return { kind: 'failure', code, message };
@@ -298,7 +297,7 @@ class GroupGateway implements Gateway {
       {
         remainingMs: this.#remainingMs(attempt),
         hops: attempt.hops + 1,
-        leaderTerm: Term(replica.status().term),
+        leaderTerm: replica.term(),
         retried: attempt.retried,
         request: this.#currentRequest(attempt),
       },

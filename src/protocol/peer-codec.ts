@@ -181,8 +181,12 @@ function readFrame(frame: WireFrame, expectedSequence: number): DecodedFrame {
   if (lastTerm > content.message.term) return problem('an entry is of a later term than its frame');
   const decoded = membershipsIn(entries);
   if (decoded.kind === 'problem') return decoded;
+  const { kind, term, prev, commitIndex } = content.message;
   const message = {
-    ...content.message,
+    kind,
+    term,
+    prev,
+    commitIndex,
     entries: entries.map((entry) => entry.desc),
     memberships: decoded.memberships,
   };

@@ -63,6 +63,9 @@ export interface WireMessage {
 }
 
 export function wireMessage(message: Message): WireMessage {
+  // A computed key is a call into V8's runtime, and these two kinds travel for every entry.
+  if (message.kind === 'appendRequest') return { appendRequest: message };
+  if (message.kind === 'appendAccepted') return { appendAccepted: message };
   if (message.kind !== 'installSnapshot') return { [message.kind]: message };
   const { term, snapshot } = message;
   return { installSnapshot: { term, snapshot: wireSnapshotDesc(snapshot) } };
@@ -123,9 +126,14 @@ function readAppending({
     const { term, commitIndex } = appendRequest;
     const prev = readEntryId(appendRequest.prev);
     if (prev === null || !areCounts(term, commitIndex)) return null;
-    const commit = LogIndex(commitIndex);
-    const nothing = { entries: [], memberships: [] };
-    return { kind: 'appendRequest', term: Term(term), prev, ...nothing, commitIndex: commit };
+    return {
+      kind: 'appendRequest',
+      term: Term(term),
+      prev,
+      entries: [],
+      memberships: [],
+      commitIndex: LogIndex(commitIndex),
+    };
   }
   if (appendAccepted) {
     const { term, matchIndex } = appendAccepted;

@@ -301,8 +301,16 @@ export class CoreState {
     if (token !== null) {
       const { hardState, snapshot, entries, memberships } = output;
       const truncateFrom = snapshot === null ? output.truncateFrom : null;
-      const write = { hardState, snapshot, truncateFrom, entries, memberships };
-      effects.push({ kind: 'persist', token, ...write, after });
+      effects.push({
+        kind: 'persist',
+        token,
+        hardState,
+        snapshot,
+        truncateFrom,
+        entries,
+        memberships,
+        after,
+      });
     }
     effects.push(...sends, ...this.#applyCommitted());
     return effects;

@@ -136,7 +136,11 @@ export class LogView {
 
   entryAt(index: LogIndex): EntryDesc | null {
     if (index <= this.#baseIndex || index > this.lastIndex) return null;
-    return { index, term: this.#terms.termOf(index), ...this.#columns.at(rowOf(index)) };
+    const { type, physicalOffset, sizeBytes, payloadSizeBytes, payloadCrc } = this.#columns.at(
+      rowOf(index),
+    );
+    const term = this.#terms.termOf(index);
+    return { index, term, type, physicalOffset, sizeBytes, payloadSizeBytes, payloadCrc };
   }
 
   /** One past the last byte of the entry. Requires an index of the log, or the base. */

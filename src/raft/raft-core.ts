@@ -123,6 +123,14 @@ export class RaftCore {
     return this.#state.commitIndex;
   }
 
+  get lastIndex(): LogIndex {
+    return this.#state.log.lastIndex;
+  }
+
+  get isLeader(): boolean {
+    return this.#state.role.kind === 'leader';
+  }
+
   get leader(): NodeId | null {
     return this.#state.leader;
   }

@@ -193,6 +193,10 @@ export class ReplicaDriver implements RunningReplica {
     return this.#halted ? null : this.#gate.leadership;
   }
 
+  term(): Term {
+    return this.#core.term;
+  }
+
   leader(): NodeId | null {
     return this.#core.leader;
   }

@@ -159,6 +159,7 @@ export interface Replica {
 
   /** null unless this node leads and may serve. */
   leadership(): Leadership | null;
+  term(): Term;
   /** The leader this node believes in, itself included. */
   leader(): NodeId | null;
   addressesOf(nodeId: NodeId): NodeAddresses | null;

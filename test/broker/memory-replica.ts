@@ -219,6 +219,10 @@ export class MemoryReplica implements Replica {
     return this.#leadership;
   }
 
+  term(): Term {
+    return this.status().term;
+  }
+
   leader(): NodeId | null {
     return this.#leader;
   }

@@ -1,5 +1,5 @@
 /** What the leader asks the other nodes of its group about their clients. A node that does not answer has none. */
-import { type NodeId, Term } from '../../base/units.ts';
+import type { NodeId } from '../../base/units.ts';
 import { BrokerCallFailure } from '../../client/broker-call-client.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { type AnswerTo, type BrokerRequest, isAnswerTo } from '../broker-api.ts';
@@ -28,7 +28,7 @@ export class GroupNodes {
   async ask<R extends BrokerRequest>(nodeId: NodeId, request: R): Promise<AnswerTo<R> | null> {
     const address = this.#replica.addressesOf(nodeId)?.raft ?? null;
     if (address === null || this.#transport === null) return null;
-    const leaderTerm = Term(this.#replica.status().term);
+    const leaderTerm = this.#replica.term();
     const call = { remainingMs: TRANSACTIONS.nodeCallMs, hops: 1, leaderTerm, retried: false };
     const controller = new AbortController();
     this.#open.add(controller);

@@ -3,7 +3,7 @@
  * from messages that wait for the sender's disk, or that only a leader sends, who waited for it before;
  * and what a follower acknowledges to us while we lead.
  */
-import { LogIndex, type NodeId } from '../../base/units.ts';
+import { LogIndex, type NodeId, type Term } from '../../base/units.ts';
 import type { EntryId } from '../../raft/entry.ts';
 import type { Message } from '../../raft/messages.ts';
 import type { RaftCore } from '../../raft/raft-core.ts';
@@ -12,7 +12,7 @@ import { NO_PROMISE, type PeerPromise } from '../../store/log/remembered-peer.ts
 import { withPromise } from './peer-history.ts';
 
 export interface PeerPromisesOptions {
-  readonly core: Pick<RaftCore, 'status' | 'termAt'>;
+  readonly core: Pick<RaftCore, 'isLeader' | 'term' | 'lastIndex' | 'commitIndex' | 'termAt'>;
   readonly log: Pick<CommitLog, 'peers' | 'notePeer'>;
   /** Of the peer that talks to us. */
   readonly storeOf: (peer: NodeId) => string | null;
@@ -34,7 +34,10 @@ export class PeerPromises {
     if (news === null || (news.term === known.promise.term && news.last.index === 0)) return;
     // A stranger, or a store that the membership has only just named: it is not the one remembered.
     if (storeOf(from) !== known.storeUuid) return;
-    log.notePeer(from, { ...known, promise: withPromise(known.promise, news) });
+    // No spread: on this path V8 would leave its optimised code for every entry.
+    const { storeUuid, bootCount, bootId, refusedBootId } = known;
+    const promise = withPromise(known.promise, news);
+    log.notePeer(from, { storeUuid, bootCount, bootId, refusedBootId, promise });
   }
 
   #promiseIn(message: Message): PeerPromise | null {
@@ -44,7 +47,7 @@ export class PeerPromises {
       case 'appendRequest':
       case 'heartbeat':
       case 'campaignNow':
-        return { ...NO_PROMISE, term: message.term };
+        return termOnly(message.term);
       case 'appendAccepted':
         return this.#acknowledged(message);
       // The others leave before the term they name is durable.
@@ -54,10 +57,10 @@ export class PeerPromises {
   }
 
   #acknowledged({ term, matchIndex }: Extract<Message, { kind: 'appendAccepted' }>): PeerPromise {
-    const status = this.#options.core.status();
-    const isOurs = status.role === 'leader' && status.term === term;
-    if (!isOurs || matchIndex > status.lastIndex) return { ...NO_PROMISE, term };
-    const committedIndex = LogIndex(Math.min(matchIndex, status.commitIndex));
+    const { core } = this.#options;
+    const isOurs = core.isLeader && core.term === term;
+    if (!isOurs || matchIndex > core.lastIndex) return termOnly(term);
+    const committedIndex = LogIndex(Math.min(matchIndex, core.commitIndex));
     return { term, last: this.#entry(matchIndex), committed: this.#entry(committedIndex) };
   }
 
@@ -66,4 +69,8 @@ export class PeerPromises {
     const term = this.#options.core.termAt(index);
     return typeof term === 'number' ? { term, index } : NO_PROMISE.last;
   }
+}
+
+function termOnly(term: Term): PeerPromise {
+  return { term, last: NO_PROMISE.last, committed: NO_PROMISE.committed };
 }

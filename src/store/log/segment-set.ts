@@ -40,6 +40,7 @@ export class SegmentSet {
   readonly #pace: FillPace;
   /** Open for writing, in order of last use. */
   readonly #open = new Map<PhysicalOffset, WriterFile>();
+  #usedLast: PhysicalOffset | null = null;
   #firstStart: PhysicalOffset;
   #readyEnd: PhysicalOffset;
   /** How far there should be some: the one the log ends in and the next. */
@@ -81,6 +82,8 @@ export class SegmentSet {
   writerFile(start: PhysicalOffset): WriterFile {
     assert(this.isReady(start), 'only a prepared segment is opened');
     const known = this.#open.get(start);
+    if (known !== undefined && start === this.#usedLast) return known;
+    this.#usedLast = start;
     this.#open.delete(start);
     const file = known ?? this.#options.writer.open(this.#options.paths.segment(start));
     this.#open.set(start, file);

@@ -333,7 +333,7 @@ export class SegmentedCommitLog implements CommitLog {
     for (const [place, batch] of batches.entries()) {
       const isLast = place === batches.length - 1;
       lane.submitTo(segments, batch.segment, (file) => ({
-        writes: batch.writes.map((write) => ({ file, ...write })),
+        writes: batch.writes.map(({ position, bytes }) => ({ file, position, bytes })),
         append: isUncached === true ? 'uncached' : 'cached',
         sync: 'group',
         note: isLast && note !== null ? this.#noteWrite(note) : null,
