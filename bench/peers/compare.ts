@@ -11,8 +11,8 @@ import { type ConsumingWay, measureSending, type Sender, type Sending } from './
 import { startRocketMqGroup } from './rocketmq.ts';
 
 const SYSTEM_TIMEOUT_MS = 900_000;
-/** The proxy takes about a minute for those of a simple consumer. */
-const CONSUMED_COUNT = { push: 100_000, pull: 100_000, simple: 60_000 } as const;
+/** RocketMQ's proxy takes minutes for them. */
+const CONSUMED_COUNT = 100_000;
 
 export interface PeerPlan {
   readonly seconds: number;
@@ -142,7 +142,7 @@ async function startOwn(owner: Owner) {
 async function consumed(load: JavaLoad, { storedCount }: Sending, ways: readonly ConsumingWay[]) {
   const rates: Partial<Record<ConsumingWay, number>> = {};
   for (const way of ways) {
-    rates[way] = await load.consume(way, Math.min(storedCount, CONSUMED_COUNT[way]));
+    rates[way] = await load.consume(way, Math.min(storedCount, CONSUMED_COUNT));
   }
   return rates;
 }
