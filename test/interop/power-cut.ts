@@ -7,19 +7,21 @@ import { mkdirSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-const IMAGE_SIZE_BYTES = 256 * 1024 * 1024;
+/** XFS refuses less than 300 MB. */
+const IMAGE_SIZE_BYTES = { ext4: 256 * 1024 * 1024, xfs: 320 * 1024 * 1024 } as const;
+type FileSystem = keyof typeof IMAGE_SIZE_BYTES;
 const UNMOUNT_ATTEMPTS_MAX = 50;
 
 /** Why the machine cannot do it, or null when it can. */
-export function powerCutObstacle(): string | null {
+export function powerCutObstacle(fileSystem: FileSystem = 'ext4'): string | null {
   if (process.platform !== 'linux') return 'needs Linux';
   if (process.getuid?.() !== 0) return 'needs root';
-  for (const tool of ['xfs_io', 'mkfs.ext4', 'mount', 'umount', 'losetup']) {
+  for (const tool of ['xfs_io', `mkfs.${fileSystem}`, 'mount', 'umount', 'losetup']) {
     const found = spawnSync('sh', ['-c', `command -v ${tool}`], { env: toolEnvironment() });
     if (found.status !== 0) return `needs ${tool}`;
   }
   try {
-    const trial = new CuttableDisk('trial');
+    const trial = new CuttableDisk('trial', fileSystem);
     trial.destroy();
     return null;
   } catch (error) {
@@ -38,15 +40,15 @@ export class CuttableDisk {
   readonly #image: string;
   #isMounted = false;
 
-  constructor(name: string) {
+  constructor(name: string, fileSystem: FileSystem = 'ext4') {
     this.#directory = mkdtempSync(join(tmpdir(), `mq-raft-disk-${name}-`));
     this.#image = join(this.#directory, 'image');
     this.mountPoint = join(this.#directory, 'mount');
     mkdirSync(this.mountPoint);
     writeFileSync(this.#image, '');
-    truncateSync(this.#image, IMAGE_SIZE_BYTES);
+    truncateSync(this.#image, IMAGE_SIZE_BYTES[fileSystem]);
     try {
-      run('mkfs.ext4', '-q', '-F', this.#image);
+      run(`mkfs.${fileSystem}`, '-q', this.#image);
       this.mount();
     } catch (error) {
       this.destroy();
