@@ -69,7 +69,7 @@ export const CANARIES: readonly CanaryCase[] = [
     bug: 'Term and vote are written and not synced (C2, C3)',
     finds: ['term-regressed', 'two-leaders'],
     workloads: ['queue'],
-    seconds: 21,
+    seconds: 25,
     // It knows a term of which it has no entry yet, and forgets it with its power. When entries of that term are
     // on its disk the start refuses such a superblock (exit code 76), and what is found is the end of the node.
     steps: [
@@ -79,8 +79,8 @@ export const CANARIES: readonly CanaryCase[] = [
       [7_500, { kind: 'transferStorm', lastsMs: 900 }],
       [8_000, { kind: 'slowLinks', target: sameAs(0), ...SLOW, lastsMs: 30_000 }],
       [14_000, { kind: 'powerCut', target: sameAs(0), downMs: 2_500, staggerMs: 0 }],
-      // Alone when it starts: nobody tells it the term again.
-      [14_500, { kind: 'pause', target: { pick: 'otherThan', step: 0 }, lastsMs: 6_000 }],
+      // Alone when it starts: nobody tells it the term again. On a busy machine that start takes seconds.
+      [14_500, { kind: 'pause', target: { pick: 'otherThan', step: 0 }, lastsMs: 10_000 }],
     ],
   },
   {
