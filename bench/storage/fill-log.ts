@@ -14,6 +14,7 @@ import {
   QueueOffset,
   Term,
 } from '../../src/base/units.ts';
+import { BlockReserver } from '../../src/io/node/block-reserver.ts';
 import { NodeClock } from '../../src/io/node/node-clock.ts';
 import { NodeDisk } from '../../src/io/node/node-disk.ts';
 import { CHAIN_SEED, encodeEntry, headerCrcOf } from '../../src/protocol/entry-codec.ts';
@@ -59,7 +60,7 @@ export async function fillLog(
   atMs = Date.now(),
   shape = LARGE_ENTRIES,
 ): Promise<FilledLog> {
-  const disk = new NodeDisk();
+  const disk = new NodeDisk({ reserver: new BlockReserver(console.error) });
   let failure: Error | null = null;
   const log = await openCommitLog(disk, {
     directory,
