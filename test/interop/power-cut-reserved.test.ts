@@ -9,7 +9,7 @@ import { NodeDisk } from '../../src/io/node/node-disk.ts';
 import { CuttableDisk, powerCutObstacle } from './power-cut.ts';
 
 const SEGMENT_SIZE_BYTES = 8 * MIB;
-/** What is appended before each cut: nothing, small appends with zeros ahead, and large ones without. */
+/** Each round appends these sizes in bytes and then cuts the power. The writer adds zeros only after the small ones. */
 const APPEND_SIZES = [[], [1_200, 1_200, 5_000], [300 * KIB, MIB + 1], [MIB, 1_200, 400 * KIB]];
 
 /** @returns the segment's bytes when the power was cut */

@@ -14,7 +14,7 @@ import { alignedMemory, blockEndOf, blockStartOf } from './aligned-memory.ts';
 const STEP_SIZE_BYTES = MIB;
 /** From this size on, writing the blocks twice costs more than the change of metadata. */
 export const SMALL_APPEND_SIZE_BYTES_MAX = 64 * KIB;
-/** More makes the sync that carries them slower. */
+/** A small append writes this many zeros ahead. A larger amount slows the sync of that append. */
 export const ZEROS_AHEAD_SIZE_BYTES = 256 * KIB;
 
 export interface AppendTarget {

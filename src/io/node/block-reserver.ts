@@ -2,7 +2,7 @@
 import { constants } from 'node:os';
 import { loadLibc } from './libc.ts';
 
-/** These speak of the disk. Every other error says that the system or the file system lacks the call. */
+/** These errors mean that the disk is full or broken. After any other error the caller writes zeros instead. */
 const DISK_CODES: ReadonlySet<string> = new Set(['ENOSPC', 'EDQUOT', 'EIO']);
 
 /** Resolves to null, or to the name of the error. */
@@ -52,7 +52,7 @@ export class BlockReserver {
 }
 
 function loadFallocate(): Fallocate {
-  // On others the size of `off_t` depends on how the C library was built.
+  // On a 32-bit processor, the size of `off_t` depends on how the C library was built.
   if (!process.arch.endsWith('64')) throw new Error('This needs a 64-bit processor');
   const libc = loadLibc();
   // Not `posix_fallocate`, which glibc imitates with one write per block.

@@ -286,7 +286,7 @@ interface Filling {
   readonly zeros: Uint8Array;
 }
 
-/** @returns false when the system cannot */
+/** @returns false when the system cannot reserve blocks */
 async function reserve({ path, sizeBytes }: Filling, reserver: BlockReserver): Promise<boolean> {
   await using handle = await openNew(path);
   if (!(await reserver.reserve(handle.fd, sizeBytes))) return false;

@@ -2,7 +2,7 @@
  * Spreads the zeros of the next segment over the time in which the log fills the current one. At full speed they occupy
  * the device for seconds, and every sync of the log waits behind them.
  *
- * The zeros always advance faster than the log. Fewer of them therefore remain than the log has room left, as at full speed.
+ * The fill advances faster than the log, so it never has more bytes left to write than the current segment has free.
  */
 import type { PhysicalOffset } from '../../base/units.ts';
 import type { Clock, Timer } from '../../io/clock.ts';
@@ -35,7 +35,7 @@ export class FillPace {
     return this.#clock.monotonicMs() - this.#wroteAtMs >= FILL_PAUSE_MS_MAX;
   }
 
-  /** The first call says where the log ends, and each later one that it was written to. */
+  /** The first call only sets the end of the log. Each later call also counts as a write. */
   noteEnd(end: PhysicalOffset): void {
     if (this.#end !== null) this.#wroteAtMs = this.#clock.monotonicMs();
     this.#end = end;
