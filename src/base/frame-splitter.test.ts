@@ -19,3 +19,12 @@ test('frames come out as they went in, wherever the stream is cut', () => {
     }),
   );
 });
+
+test('the start of a frame does not hold on to the large buffer that it came in', () => {
+  const splitter = new FrameSplitter((sizeBytes) => sizeBytes);
+  const large = Buffer.alloc(1_000);
+  large.set([0, 0, 0, 2, 7]);
+  deepEqual(splitter.push(large.subarray(0, 5)), []);
+  large.fill(0xff);
+  deepEqual(splitter.push(Buffer.of(8)), [Buffer.of(0, 0, 0, 2, 7, 8)]);
+});

@@ -8,7 +8,7 @@ export const SIZE_SIZE_BYTES = 4;
 export class FrameSplitter {
   readonly #checkedSize: (sizeBytes: number) => number;
   /** The incomplete frame. */
-  #pieces: Buffer[] = [];
+  #pieces: Uint8Array[] = [];
   #heldBytes = 0;
   /** Its whole size; null while even the size is incomplete. */
   #frameSizeBytes: number | null = null;
@@ -31,7 +31,7 @@ export class FrameSplitter {
       const part = piece.subarray(at, end);
       at = end;
       if (end > piece.length) {
-        this.#pieces.push(part);
+        this.#pieces.push(keptPart(part));
         this.#heldBytes += part.length;
       } else frames.push(this.#complete(part));
     }
@@ -55,4 +55,9 @@ export class FrameSplitter {
     this.#heldBytes = 0;
     return frame;
   }
+}
+
+/** A small part is copied. Otherwise a client that sends byte by byte could make each byte hold a large buffer. */
+function keptPart(part: Buffer): Uint8Array {
+  return 2 * part.length >= part.buffer.byteLength ? part : new Uint8Array(part);
 }

@@ -8,6 +8,7 @@
 import { nextTick } from 'node:process';
 import type { Duplex } from 'node:stream';
 import { CorruptionError } from '../../base/errors.ts';
+import { readPieces } from '../../base/socket-pieces.ts';
 import { PROTOCOL_VERSION, RESPONSE_CODE } from './codes.ts';
 import {
   decodeFrame,
@@ -77,7 +78,7 @@ export class FrameConnection {
   constructor(stream: Duplex, options: FrameConnectionOptions) {
     this.#stream = stream;
     this.#options = options;
-    stream.on('data', (piece: Buffer) => this.#read(piece));
+    readPieces(stream, (piece) => this.#read(piece));
     stream.on('drain', () => this.#goOn());
     stream.on('end', () => stream.destroy());
     // Its close follows; without a listener the error would end the process.
