@@ -13,6 +13,7 @@ import type { CommittedEntry, DerivedState, RecordResult } from '../store/derive
 import { type CommitLog, EntriesGone, type StoredEntry } from '../store/log/commit-log.ts';
 import { committedEntryOf } from './committed-entry.ts';
 import {
+  APPLY_DEFERRED_SIZE_BYTES_MAX,
   APPLY_READ_SIZE_BYTES_MAX,
   APPLY_TURN_MS_MAX,
   APPLY_TURN_SIZE_BYTES_MAX,
@@ -35,8 +36,11 @@ export interface ApplyLoopOptions {
 
 export class ApplyLoop {
   readonly #options: ApplyLoopOptions;
-  /** Committed up to here. */
+  #committed: LogIndex;
+  /** Entries are applied up to here. */
   #target: LogIndex;
+  /** Received since the target was last raised. */
+  #deferredSizeBytes = 0;
   /** Read from disk, not applied yet. */
   #fetched: readonly StoredEntry[] = [];
   #reading: Promise<void> | null = null;
@@ -52,7 +56,8 @@ export class ApplyLoop {
 
   constructor(options: ApplyLoopOptions) {
     this.#options = options;
-    this.#target = options.state.appliedIndex;
+    this.#committed = options.state.appliedIndex;
+    this.#target = this.#committed;
   }
 
   get hasWork(): boolean {
@@ -66,9 +71,23 @@ export class ApplyLoop {
     );
   }
 
-  extendTo(target: LogIndex): void {
-    assert(target >= this.#target, 'what is committed does not shrink');
-    this.#target = target;
+  /**
+   * While small entries arrive, a follower collects the committed ones and applies them together. That costs less, and
+   * the write of the new entries, for which the leader waits, does not compete with it.
+   * @param received the entries that came with the commit index
+   */
+  extendTo(committed: LogIndex, received: readonly Pick<StoredEntry, 'bytes'>[] = []): void {
+    assert(committed >= this.#committed, 'what is committed does not shrink');
+    this.#committed = committed;
+    for (const { bytes } of received) this.#deferredSizeBytes += bytes.length;
+    if (received.length === 0 || this.#deferredSizeBytes >= APPLY_DEFERRED_SIZE_BYTES_MAX)
+      this.release();
+  }
+
+  /** Lets all committed entries be applied. Call it at each tick. */
+  release(): void {
+    this.#target = this.#committed;
+    this.#deferredSizeBytes = 0;
   }
 
   /** @returns whether anything was applied */

@@ -26,6 +26,8 @@ export const READ_BARRIERS_MAX = 65_536;
 export const APPLY_TURN_SIZE_BYTES_MAX = 8 * MIB;
 export const APPLY_TURN_MS_MAX = 10;
 export const APPLY_READ_SIZE_BYTES_MAX = 4 * MIB;
+/** A follower puts off applying until it has received this much, or until the next tick. */
+export const APPLY_DEFERRED_SIZE_BYTES_MAX = 64 * KIB;
 /**
  * Derived state is committed to its database after so many entries, so much log, or so long. Two
  * such batches at most are in memory: one that the database is taking, one that grows.

@@ -205,10 +205,11 @@ export class RaftLoop {
       if (effect.kind !== 'persist') continue;
       this.#persistRunner.write(effect, bytes, this.#core.commitIndex);
     }
-    for (const effect of effects) this.#run(effect);
+    for (const effect of effects) this.#run(effect, bytes);
+    if (input.kind === 'tick') this.#applyLoop.release();
   }
 
-  #run(effect: Effect): void {
+  #run(effect: Effect, { received }: TurnBytes): void {
     const { replica, events } = this.#options;
     switch (effect.kind) {
       case 'persist':
@@ -217,7 +218,7 @@ export class RaftLoop {
         this.#sender.send(effect.to, effect.message);
         return;
       case 'apply':
-        this.#applyLoop.extendTo(effect.to);
+        this.#applyLoop.extendTo(effect.to, received);
         replica.log.noteCommitIndex(effect.to);
         this.#rebuilder?.commitTo(effect.to);
         return;

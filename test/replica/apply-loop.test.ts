@@ -6,7 +6,7 @@ import { LogIndex, NodeId, PhysicalOffset, Term } from '../../src/base/units.ts'
 import { encodeEntry } from '../../src/protocol/entry-codec.ts';
 import { type EntryType, entrySizeBytes } from '../../src/raft/entry.ts';
 import { ApplyLoop } from '../../src/replica/apply-loop.ts';
-import { UNFLUSHED_ENTRIES_MAX } from '../../src/replica/limits.ts';
+import { APPLY_DEFERRED_SIZE_BYTES_MAX, UNFLUSHED_ENTRIES_MAX } from '../../src/replica/limits.ts';
 import type { KvChanges } from '../../src/store/derived/kv-store.ts';
 import { MemoryKvStore } from '../../src/store/derived/memory-kv-store.ts';
 import { openDerivedState } from '../../src/store/derived/open-derived-state.ts';
@@ -118,6 +118,25 @@ test('a slice ends after its share of bytes, and the next comes in a later turn'
   assert.equal(state.appliedIndex, 20);
   await loop.close();
   assert.equal(clock.timerCount, 0);
+});
+
+test('a follower collects small entries until a bound, a tick, or a commit without entries', async () => {
+  const { loop, state } = await openLoop(openLog(10, 0), new MemoryKvStore());
+  const received = [{ bytes: new Uint8Array(APPLY_DEFERRED_SIZE_BYTES_MAX / 3 + 1) }];
+  const appliedAfter = (act: () => void): number => {
+    act();
+    loop.runSlice();
+    return state.appliedIndex;
+  };
+  const commit = (index: number, entries = received) =>
+    appliedAfter(() => loop.extendTo(LogIndex(index), entries));
+  assert.deepEqual([commit(1), commit(2), commit(3), commit(4)], [0, 0, 3, 3]);
+  assert.equal(
+    appliedAfter(() => loop.release()),
+    4,
+  );
+  assert.deepEqual([commit(5), commit(6, [])], [4, 6]);
+  await loop.close();
 });
 
 test('a read from disk that fails is reported', async () => {
