@@ -9,11 +9,7 @@ export const CRC32_ALGORITHM_ID = 1;
 /** Below it a call of native code costs more than the checksum. */
 const SHORT_SIZE_BYTES_MAX = 64;
 const POLYNOMIAL_REVERSED = 0xedb88320;
-const BYTE_TABLE = Int32Array.from({ length: 256 }, (_, byte) => {
-  let crc = byte;
-  for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (crc & 1 ? POLYNOMIAL_REVERSED : 0);
-  return crc;
-});
+const BYTE_TABLE = byteTable();
 
 export type Crc32 = (bytes: Uint8Array, seed: number) => number;
 
@@ -30,9 +26,16 @@ export function crc32(bytes: Uint8Array | string, seed = 0): number {
 }
 
 function crc32OfBytes(bytes: Uint8Array, seed: number): number {
-  if (bytes.length > SHORT_SIZE_BYTES_MAX) return crc32OfLong(bytes, seed);
+  return bytes.length > SHORT_SIZE_BYTES_MAX
+    ? crc32OfLong(bytes, seed)
+    : crc32OfRange(bytes, 0, bytes.length, seed);
+}
+
+/** For a short range, making a view would cost as much as the checksum. The range lies within the bytes. */
+export function crc32OfRange(bytes: Uint8Array, from: number, to: number, seed = 0): number {
+  if (to - from > SHORT_SIZE_BYTES_MAX) return crc32OfLong(bytes.subarray(from, to), seed);
   let crc = ~seed;
-  for (let i = 0; i < bytes.length; i++) crc = step(crc, bytes[i]!); // below the length
+  for (let at = from; at < to; at++) crc = step(crc, bytes[at]!); // within the bytes
   return ~crc >>> 0;
 }
 
@@ -50,4 +53,14 @@ export function crc32OfU32(value: number, seed = 0): number {
 
 function step(crc: number, byte: number): number {
   return (crc >>> 8) ^ BYTE_TABLE[(crc ^ byte) & 0xff]!; // 256 of them
+}
+
+/** A CRC is linear, so the entries for single bits give all others. A loop over all bits would start V8's optimiser. */
+function byteTable(): Int32Array {
+  const table = new Int32Array(256);
+  for (let bit = 0x80, crc = 1; bit > 0; bit >>= 1) {
+    crc = (crc >>> 1) ^ (crc & 1 ? POLYNOMIAL_REVERSED : 0);
+    for (let rest = 0; rest < table.length; rest += 2 * bit) table[bit + rest] = crc ^ table[rest]!; // below the length
+  }
+  return table;
 }

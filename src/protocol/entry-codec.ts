@@ -15,8 +15,8 @@
  * are zeros. Bytes may come from a peer or a damaged disk: nothing here throws on what they say.
  */
 import { assert } from '../base/assert.ts';
-import { tryReadU64, viewOf, writeU64 } from '../base/bytes.ts';
-import { crc32, crc32OfU32 } from '../base/crc32.ts';
+import { tryReadU64, u32At, viewOf, writeU64 } from '../base/bytes.ts';
+import { crc32OfRange, crc32OfU32 } from '../base/crc32.ts';
 import { LogIndex, PhysicalOffset, Term } from '../base/units.ts';
 import {
   ENTRY_HEADER_SIZE_BYTES,
@@ -138,7 +138,7 @@ export function writeEntryHeader(bytes: Uint8Array, fields: EntryFields): void {
   view.setUint32(PAYLOAD_SIZE_AT, payloadSizeBytes);
   view.setUint32(PAYLOAD_CRC_AT, fields.payloadCrc);
   view.setUint32(CHAIN_CRC_AT, chainCrcOf(bytes, fields.prevHeaderCrc));
-  view.setUint32(HEADER_CRC_AT, crc32(bytes.subarray(0, HEADER_CRC_AT)));
+  view.setUint32(HEADER_CRC_AT, crc32OfRange(bytes, 0, HEADER_CRC_AT));
 }
 
 /** Bytes of an entry that are written and sent: all of it, except the zeros of a filler. */
@@ -148,12 +148,12 @@ export function storedSizeBytes(desc: EntryDesc): number {
 
 /** What the chain CRC of the entry starting at `at` must be after an entry with this header CRC. */
 export function chainCrcOf(bytes: Uint8Array, prevHeaderCrc: number, at = 0): number {
-  return crc32OfU32(prevHeaderCrc, crc32(bytes.subarray(at, at + CHAIN_CRC_AT)));
+  return crc32OfU32(prevHeaderCrc, crc32OfRange(bytes, at, at + CHAIN_CRC_AT));
 }
 
 /** The stored header CRC of an entry that is known to be good. */
 export function headerCrcOf(bytes: Uint8Array): number {
-  return viewOf(bytes).getUint32(HEADER_CRC_AT);
+  return u32At(bytes, HEADER_CRC_AT);
 }
 
 /** Checks the header that starts at `at`: not the payload, nor its place or predecessor. */
@@ -162,7 +162,7 @@ export function decodeEntryHeader(bytes: Uint8Array, at = 0): EntryHeaderResult 
   const view = new DataView(bytes.buffer, bytes.byteOffset + at, ENTRY_HEADER_SIZE_BYTES);
   if (view.getUint32(MAGIC_AT) !== ENTRY_MAGIC) return { kind: 'badMagic' };
   const headerCrc = view.getUint32(HEADER_CRC_AT);
-  if (crc32(bytes.subarray(at, at + HEADER_CRC_AT)) !== headerCrc) return { kind: 'badHeaderCrc' };
+  if (crc32OfRange(bytes, at, at + HEADER_CRC_AT) !== headerCrc) return { kind: 'badHeaderCrc' };
 
   const type = TYPE_OF_CODE.get(view.getUint8(TYPE_AT));
   if (type === undefined || !hasKnownForm(view)) return { kind: 'unknownType' };
@@ -219,8 +219,8 @@ export function payloadProblem(
   desc: EntryDesc,
 ): 'badPayloadCrc' | 'badPadding' | null {
   const payloadEnd = ENTRY_HEADER_SIZE_BYTES + desc.payloadSizeBytes;
-  const payload = bytes.subarray(ENTRY_HEADER_SIZE_BYTES, payloadEnd);
-  if (crc32(payload) !== desc.payloadCrc) return 'badPayloadCrc';
+  if (crc32OfRange(bytes, ENTRY_HEADER_SIZE_BYTES, payloadEnd) !== desc.payloadCrc)
+    return 'badPayloadCrc';
   const paddedEnd = storedSizeBytes(desc);
   for (let at = payloadEnd; at < paddedEnd; at++) {
     if (bytes[at] !== 0) return 'badPadding';

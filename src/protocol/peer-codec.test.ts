@@ -187,7 +187,6 @@ test('no damage to a byte of a frame changes what arrives, and none throws', () 
       const damaged = frame.slice();
       damaged[at]! ^= mask;
       const decoded = decodePeerFrame(damaged, 1);
-      // protobuf readers ignore the wire type of known fields: such damage has no effect.
       if (decoded.kind === 'frame') assert.deepEqual(decoded, whole, `byte ${at} mask ${mask}`);
       else refused++;
     }

@@ -6,11 +6,13 @@
  * problem in words; no input throws.
  */
 import { totalSizeBytes } from '../base/bytes.ts';
-import { crc32, crc32OfU32 } from '../base/crc32.ts';
+import { crc32, crc32OfRange, crc32OfU32 } from '../base/crc32.ts';
+import { CorruptionError } from '../base/errors.ts';
 import { Term } from '../base/units.ts';
 import type { EntryId } from '../raft/entry.ts';
 import type { Message } from '../raft/messages.ts';
 import { membershipsIn } from './membership-codec.ts';
+import { isAppendMessage, readAppendBody, writeAppendBody } from './peer-appends.ts';
 import { type ReceivedEntry, readEntries } from './peer-entries.ts';
 import {
   areCounts,
@@ -19,7 +21,7 @@ import {
   type WireMessage,
   wireMessage,
 } from './peer-messages.ts';
-import { ByteWriter, FIXED_32, SIZED, VARINT } from './protobuf-bytes.ts';
+import { ByteReader, ByteWriter, FIXED_32, SIZED, VARINT } from './protobuf-bytes.ts';
 import { CodecError, messageCodec } from './schema.ts';
 
 export type { ReceivedEntry } from './peer-entries.ts';
@@ -68,11 +70,14 @@ export type DecodedFrame =
     }
   | { readonly kind: 'problem'; readonly problem: string };
 
-interface WireFrame {
+/** A `mqraft.PeerFrame`, with the places of its bytes. */
+interface FrameFields {
   readonly sequence: number;
   readonly crc: number;
-  readonly body: Uint8Array;
-  readonly entries: Uint8Array;
+  readonly bodyFrom: number;
+  readonly bodyTo: number;
+  readonly entriesFrom: number;
+  readonly entriesTo: number;
 }
 
 interface WireIdentity {
@@ -100,10 +105,8 @@ interface WireBody extends WireMessage {
   readonly refused?: { readonly code: string; readonly sentence: string };
 }
 
-const frameCodec = messageCodec<WireFrame>('mqraft.PeerFrame');
 const bodyCodec = messageCodec<WireBody>('mqraft.PeerBody');
 const COPIED_SIZE_BYTES_MAX = 8_192;
-const NO_BYTES = new Uint8Array(0);
 /** Of each text in an identity: refusals repeat them to the other side and to the log. */
 const TEXT_LENGTH_MAX = 256;
 /** Receivers keep it for ever, of each member. */
@@ -130,17 +133,34 @@ export function peerFramePieces(
   content: PeerContent,
   entries: readonly Uint8Array[],
 ): readonly Uint8Array[] {
-  const body = bodyCodec.encode(bodyOf(content));
   head.begin();
   head.varint(FRAME_TAG.sequence);
   head.varint(sequence);
   head.varint(FRAME_TAG.crc);
-  head.fixed32(frameCrc(sequence, body, entries));
+  const crcAt = head.sizeBytes;
+  head.fixed32(0);
   head.varint(FRAME_TAG.body);
-  head.bytes(body);
+  const bodyFrom = writeBody(content);
+  const bodyTo = head.sizeBytes;
   head.varint(FRAME_TAG.entries);
   head.varint(totalSizeBytes(entries));
-  return [head.take(), ...entries];
+  const bytes = head.take();
+  let crc = crc32OfRange(bytes, bodyFrom, bodyTo, crcOfSequence(sequence));
+  for (const entry of entries) crc = crc32(entry, crc);
+  bytes.writeUInt32LE(crc, crcAt);
+  return [bytes, ...entries];
+}
+
+/** @returns where the body begins, behind its size */
+function writeBody(content: PeerContent): number {
+  if (content.kind === 'message' && isAppendMessage(content.message)) {
+    const start = head.beginMessage();
+    writeAppendBody(head, content.message);
+    return start + head.endMessage(start);
+  }
+  const body = bodyCodec.encode(bodyOf(content));
+  head.bytes(body);
+  return head.sizeBytes - body.length;
 }
 
 export function encodePeerFrame(...frame: Parameters<typeof peerFramePieces>): Uint8Array {
@@ -149,33 +169,54 @@ export function encodePeerFrame(...frame: Parameters<typeof peerFramePieces>): U
 
 /** Large entries are views of `bytes`, so the caller must not write to them again. */
 export function decodePeerFrame(bytes: Uint8Array, expectedSequence: number): DecodedFrame {
+  const buffer = Buffer.isBuffer(bytes)
+    ? bytes
+    : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   try {
-    const wire = frameCodec.decode(bytes);
-    // The schema's default for absent bytes is an empty array, not empty bytes.
-    const body = Object.hasOwn(wire, 'body') ? wire.body : NO_BYTES;
-    const entries = Object.hasOwn(wire, 'entries') ? wire.entries : NO_BYTES;
-    const { sequence, crc } = wire;
-    return readFrame({ sequence, crc, body, entries }, expectedSequence);
+    return readFrame(buffer, readFields(buffer), expectedSequence);
   } catch (error) {
-    if (!(error instanceof CodecError)) throw error;
-    return problem(error.message);
+    if (error instanceof CodecError) return problem(error.message);
+    if (!(error instanceof CorruptionError)) throw error;
+    return problem(`Cannot decode mqraft.PeerFrame: ${error.message}`);
   }
 }
 
-function readFrame(frame: WireFrame, expectedSequence: number): DecodedFrame {
+/** @throws CorruptionError */
+function readFields(bytes: Buffer): FrameFields {
+  const fields = { sequence: 0, crc: 0, bodyFrom: 0, bodyTo: 0, entriesFrom: 0, entriesTo: 0 };
+  const reader = new ByteReader(bytes, 0, bytes.length, 'call');
+  while (reader.at < bytes.length) {
+    const tag = reader.varint();
+    if (tag === FRAME_TAG.sequence) fields.sequence = reader.varint();
+    else if (tag === FRAME_TAG.crc) fields.crc = reader.fixed32();
+    else if (tag === FRAME_TAG.body) {
+      fields.bodyFrom = reader.passOverSized();
+      fields.bodyTo = reader.at;
+    } else if (tag === FRAME_TAG.entries) {
+      fields.entriesFrom = reader.passOverSized();
+      fields.entriesTo = reader.at;
+    } else reader.passOver(tag);
+  }
+  if (reader.at > bytes.length) throw new CorruptionError('The frame ends within a number');
+  return fields;
+}
+
+function readFrame(bytes: Buffer, frame: FrameFields, expectedSequence: number): DecodedFrame {
+  const { bodyFrom, bodyTo, entriesFrom, entriesTo } = frame;
   if (frame.sequence !== expectedSequence) {
     return problem(`frame ${frame.sequence} came instead of ${expectedSequence}`);
   }
-  if (frame.crc !== frameCrc(frame.sequence, frame.body, [frame.entries])) {
+  const bodyCrc = crc32OfRange(bytes, bodyFrom, bodyTo, crcOfSequence(frame.sequence));
+  if (frame.crc !== crc32OfRange(bytes, entriesFrom, entriesTo, bodyCrc)) {
     return problem(`the CRC of frame ${frame.sequence} is wrong`);
   }
-  const content = readBody(bodyCodec.decode(frame.body));
+  const content = contentOf(bytes, bodyFrom, bodyTo);
   if (content === null) return problem(`frame ${frame.sequence} has no valid content`);
   if (content.kind !== 'message' || content.message.kind !== 'appendRequest') {
-    if (frame.entries.length > 0) return problem(`frame ${frame.sequence} has stray entries`);
+    if (entriesTo > entriesFrom) return problem(`frame ${frame.sequence} has stray entries`);
     return { kind: 'frame', content, entries: [] };
   }
-  const entries = readEntries(keptBytes(frame.entries), content.message.prev);
+  const entries = readEntries(keptBytes(bytes, entriesFrom, entriesTo), content.message.prev);
   if (typeof entries === 'string') return problem(entries);
   const lastTerm = entries.at(-1)?.desc.term ?? content.message.prev.term;
   if (lastTerm > content.message.term) return problem('an entry is of a later term than its frame');
@@ -194,21 +235,25 @@ function readFrame(frame: WireFrame, expectedSequence: number): DecodedFrame {
 }
 
 /** Entries live on in the cache of the log, where they must not hold a much larger buffer of a socket (H32). */
-function keptBytes(entries: Uint8Array): Uint8Array {
-  const { buffer, byteOffset, length } = entries;
-  const fillsBuffer = length > COPIED_SIZE_BYTES_MAX && 2 * length > buffer.byteLength;
+function keptBytes({ buffer, byteOffset }: Buffer, from: number, to: number): Uint8Array {
   // Never a Buffer, whose `slice` does not copy.
-  return fillsBuffer ? new Uint8Array(buffer, byteOffset, length) : new Uint8Array(entries);
+  const entries = new Uint8Array(buffer, byteOffset + from, to - from);
+  const fillsBuffer = to - from > COPIED_SIZE_BYTES_MAX && 2 * (to - from) > buffer.byteLength;
+  return fillsBuffer ? entries : entries.slice();
+}
+
+function contentOf(bytes: Buffer, from: number, to: number): PeerContent | null {
+  const message = readAppendBody(new ByteReader(bytes, from, to, 'call'), to);
+  if (message !== null) return { kind: 'message', message };
+  return readBody(bodyCodec.decode(bytes.subarray(from, to)));
 }
 
 function problem(words: string): DecodedFrame {
   return { kind: 'problem', problem: words };
 }
 
-function frameCrc(sequence: number, body: Uint8Array, entries: readonly Uint8Array[]): number {
-  let crc = crc32(body, crc32OfU32(sequence >>> 0, crc32OfU32(Math.floor(sequence / 2 ** 32))));
-  for (const entry of entries) crc = crc32(entry, crc);
-  return crc;
+function crcOfSequence(sequence: number): number {
+  return crc32OfU32(sequence >>> 0, crc32OfU32(Math.floor(sequence / 2 ** 32)));
 }
 
 function bodyOf(content: PeerContent): WireBody {

@@ -63,9 +63,6 @@ export interface WireMessage {
 }
 
 export function wireMessage(message: Message): WireMessage {
-  // A computed key is a call into V8's runtime, and these two kinds travel for every entry.
-  if (message.kind === 'appendRequest') return { appendRequest: message };
-  if (message.kind === 'appendAccepted') return { appendAccepted: message };
   if (message.kind !== 'installSnapshot') return { [message.kind]: message };
   const { term, snapshot } = message;
   return { installSnapshot: { term, snapshot: wireSnapshotDesc(snapshot) } };

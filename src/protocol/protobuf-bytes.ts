@@ -53,6 +53,11 @@ export class ByteWriter {
     this.#at = 0;
   }
 
+  /** Written since `begin`. */
+  get sizeBytes(): number {
+    return this.#at;
+  }
+
   /** A copy of what was written since `begin`, behind so many bytes for the caller. */
   finish(headerSizeBytes: number): Buffer {
     const bytes = Buffer.allocUnsafe(headerSizeBytes + this.#at);
@@ -202,6 +207,13 @@ export class ByteReader {
     return first;
   }
 
+  /** Passes over a tag of one byte if it comes next, before `end`. */
+  takeTag(tag: number, end: number): boolean {
+    if (this.at >= end || this.#bytes[this.at] !== tag) return false;
+    this.at += 1;
+    return true;
+  }
+
   #longVarint(): number {
     const bytes = this.#bytes;
     let value = 0;
@@ -232,9 +244,7 @@ export class ByteReader {
   }
 
   text(): string {
-    const sizeBytes = this.varint();
-    const from = this.at;
-    this.at = this.endOf(sizeBytes);
+    const from = this.passOverSized();
     return this.#bytes.toString('utf8', from, this.at);
   }
 
@@ -245,10 +255,16 @@ export class ByteReader {
 
   /** Of the same memory: whoever keeps them longer than the call copies them (hazard H32). */
   view(): Uint8Array {
+    const from = this.passOverSized();
+    return this.#bytes.subarray(from, this.at);
+  }
+
+  /** Passes over a size and that many bytes. @returns where those bytes begin */
+  passOverSized(): number {
     const sizeBytes = this.varint();
     const from = this.at;
     this.at = this.endOf(sizeBytes);
-    return this.#bytes.subarray(from, this.at);
+    return from;
   }
 
   /** Passes over a field whose tag has been read. */
@@ -262,7 +278,7 @@ export class ByteReader {
         this.at = this.endOf(8);
         break;
       case SIZED:
-        this.at = this.endOf(this.varint());
+        this.passOverSized();
         break;
       case FIXED_32:
         this.at = this.endOf(4);

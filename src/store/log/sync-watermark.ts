@@ -12,7 +12,7 @@
  * something newer: the durable note of a cut is never followed by the notes before it.
  */
 import { tryReadU64, viewOf, writeU64 } from '../../base/bytes.ts';
-import { crc32 } from '../../base/crc32.ts';
+import { crc32OfRange } from '../../base/crc32.ts';
 import { KIB } from '../../base/sizes.ts';
 import { LogIndex, PhysicalOffset, Term } from '../../base/units.ts';
 import { CHAIN_SEED } from '../../protocol/entry-codec.ts';
@@ -92,9 +92,12 @@ export function notePosition(note: DurableNote): number {
   return (note.sequence % DURABLE_NOTE_COUNT) * DURABLE_NOTE_SIZE_BYTES;
 }
 
+/** Notes are encoded here and copied out. A view of each new array would make V8 move that array out of its heap. */
+const draft = new Uint8Array(DURABLE_NOTE_SIZE_BYTES);
+const draftView = viewOf(draft);
+
 export function encodeNote(note: DurableNote): Uint8Array {
-  const bytes = new Uint8Array(DURABLE_NOTE_SIZE_BYTES);
-  const view = viewOf(bytes);
+  const view = draftView;
   view.setUint32(MAGIC_AT, DURABLE_NOTE_MAGIC);
   view.setUint32(SLOT_AT, note.sequence % DURABLE_NOTE_COUNT);
   writeU64(view, SEQUENCE_AT, note.sequence);
@@ -102,8 +105,8 @@ export function encodeNote(note: DurableNote): Uint8Array {
   writeU64(view, END_AT, note.end);
   writeU64(view, TERM_AT, note.term);
   view.setUint32(HEADER_CRC_AT, note.headerCrc);
-  view.setUint32(CRC_AT, crc32(bytes.subarray(0, CRC_AT)));
-  return bytes;
+  view.setUint32(CRC_AT, crc32OfRange(draft, 0, CRC_AT));
+  return draft.slice();
 }
 
 /** A ring file that holds one note. */
@@ -130,7 +133,7 @@ function decodeNote(bytes: Uint8Array, slot: number): DurableNote | null {
   const view = viewOf(bytes);
   if (view.getUint32(MAGIC_AT) !== DURABLE_NOTE_MAGIC) return null;
   if (view.getUint32(SLOT_AT) !== slot) return null;
-  if (crc32(bytes.subarray(0, CRC_AT)) !== view.getUint32(CRC_AT)) return null;
+  if (crc32OfRange(bytes, 0, CRC_AT) !== view.getUint32(CRC_AT)) return null;
   const sequence = tryReadU64(view, SEQUENCE_AT);
   const index = tryReadU64(view, INDEX_AT);
   const end = tryReadU64(view, END_AT);
