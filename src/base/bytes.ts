@@ -95,10 +95,3 @@ export function joinBytes(parts: readonly Uint8Array[]): Uint8Array {
   const [only] = runs;
   return runs.length === 1 && only !== undefined ? only : concatBytes(runs);
 }
-
-/** For short distances, where a loop beats a call of native code. @returns `to` if the byte is not there */
-export function indexOfByte(bytes: Uint8Array, byte: number, from: number, to: number): number {
-  let at = from;
-  while (at < to && bytes[at] !== byte) at++;
-  return at;
-}

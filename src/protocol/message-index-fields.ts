@@ -4,7 +4,8 @@
  * entry's checksum, which covers it, was verified when the entry was received or read.
  */
 import { isBinaryAt, RepeatedText } from '../base/binary-string.ts';
-import { indexOfByte, readU64 } from '../base/bytes.ts';
+import { indexOfByte, KnownText } from '../base/byte-scan.ts';
+import { readU64 } from '../base/bytes.ts';
 import { PhysicalOffset, QueueOffset } from '../base/units.ts';
 import { tagsCodeOf } from './java-hash.ts';
 import { NO_ORDER, orderKeyOf } from './message-group.ts';
@@ -54,7 +55,7 @@ export function messageIndexFieldsAt(
   at: number,
 ): MessageIndexFields {
   const layout = messageLayoutAt(view, at);
-  const properties = indexedProperties(bytes, layout.propertiesAt, at + layout.sizeBytes);
+  const properties = indexedProperties(view, layout.propertiesAt, at + layout.sizeBytes);
   const { tag } = properties;
   return {
     sizeBytes: layout.sizeBytes,
@@ -71,6 +72,14 @@ export function messageIndexFieldsAt(
   };
 }
 
+const NAME = {
+  id: new KnownText(MESSAGE_PROPERTY.uniqueKey),
+  keys: new KnownText(MESSAGE_PROPERTY.keys),
+  tag: new KnownText(MESSAGE_PROPERTY.tags),
+  messageGroup: new KnownText(MESSAGE_GROUP_PROPERTY),
+  type: new KnownText(MESSAGE_PROPERTY.messageType),
+  liteOrderKey: new KnownText(MESSAGE_PROPERTY.liteOrderKey),
+} as const;
 const topics = new RepeatedText();
 const tags = new RepeatedText();
 
@@ -80,7 +89,7 @@ type IndexedProperties = Record<
 >;
 
 /** The separators are below 0x80, so UTF-8 cannot contain them by accident. */
-function indexedProperties(bytes: Buffer, from: number, to: number): IndexedProperties {
+function indexedProperties(view: DataView, from: number, to: number): IndexedProperties {
   const found: IndexedProperties = {
     id: null,
     tag: null,
@@ -90,15 +99,15 @@ function indexedProperties(bytes: Buffer, from: number, to: number): IndexedProp
     liteOrderKey: null,
   };
   for (let at = from; at < to; ) {
-    const end = indexOfByte(bytes, NAME_END_BYTE, at, to);
+    const end = indexOfByte(view, NAME_END_BYTE, at, to);
     if (end === to) break;
-    const value = { from: end + 1, to: indexOfByte(bytes, VALUE_END_BYTE, end, to) };
-    if (isBinaryAt(bytes, at, end, MESSAGE_PROPERTY.uniqueKey)) found.id = value;
-    else if (isBinaryAt(bytes, at, end, MESSAGE_PROPERTY.keys)) found.keys = value;
-    else if (isBinaryAt(bytes, at, end, MESSAGE_PROPERTY.tags)) found.tag = value;
-    else if (isBinaryAt(bytes, at, end, MESSAGE_GROUP_PROPERTY)) found.messageGroup = value;
-    else if (isBinaryAt(bytes, at, end, MESSAGE_PROPERTY.messageType)) found.type = value;
-    else if (isBinaryAt(bytes, at, end, MESSAGE_PROPERTY.liteOrderKey)) found.liteOrderKey = value;
+    const value = { from: end + 1, to: indexOfByte(view, VALUE_END_BYTE, end, to) };
+    if (NAME.id.isAt(view, at, end)) found.id = value;
+    else if (NAME.keys.isAt(view, at, end)) found.keys = value;
+    else if (NAME.tag.isAt(view, at, end)) found.tag = value;
+    else if (NAME.messageGroup.isAt(view, at, end)) found.messageGroup = value;
+    else if (NAME.type.isAt(view, at, end)) found.type = value;
+    else if (NAME.liteOrderKey.isAt(view, at, end)) found.liteOrderKey = value;
     at = value.to + 1;
   }
   return found;

@@ -4,7 +4,7 @@
  *
  * Danger: a retry may take the other path. It is recognised only if both paths store the same properties.
  */
-import { isBinaryAt } from '../../base/binary-string.ts';
+import { indexOfByte, KnownText, printableEnd } from '../../base/byte-scan.ts';
 import { KIB } from '../../base/sizes.ts';
 import type { ByteSpan } from '../../protocol/message-index-fields.ts';
 import {
@@ -23,29 +23,37 @@ const BLANK = 0x20;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const BAR = 0x7c;
-const TILDE = 0x7e;
 
 /** Bits for the reserved properties that a plain message may have, each once. */
 const HAS = { id: 1, keys: 2, tag: 4, sender: 8, region: 16 } as const;
+const NAME = {
+  id: new KnownText(MESSAGE_PROPERTY.uniqueKey),
+  keys: new KnownText(MESSAGE_PROPERTY.keys),
+  tag: new KnownText(MESSAGE_PROPERTY.tags),
+  sender: new KnownText(MESSAGE_PROPERTY.sender),
+  region: new KnownText(REGION_PROPERTY),
+} as const;
+const OWN_REGION = new KnownText(REGION);
 const NOT_PLAIN = -1;
 const OTHER = 0;
 
 /** @returns the id of the message; null if the properties are not plain */
-export function plainIdIn(bytes: Buffer, from: number, to: number): ByteSpan | null {
+export function plainIdIn(view: DataView, from: number, to: number): ByteSpan | null {
   if (to - from > SIZE_BYTES_MAX) return null;
   let id: ByteSpan | null = null;
   let seen = 0;
   let userNames: Set<string> | null = null;
   for (let at = from, count = 0; at < to; count++) {
-    const nameEnd = printableEnd(bytes, at, to);
-    const end = printableEnd(bytes, nameEnd + 1, to);
-    const isWhole = end < to && bytes[nameEnd] === NAME_END_BYTE && bytes[end] === VALUE_END_BYTE;
+    const nameEnd = printableEnd(view, at, to);
+    const end = printableEnd(view, nameEnd + 1, to);
+    const isWhole =
+      end < to && view.getUint8(nameEnd) === NAME_END_BYTE && view.getUint8(end) === VALUE_END_BYTE;
     if (!isWhole || count === MESSAGE_LIMITS.propertyCountMax) return null;
-    const kind = kindOf(bytes, at, nameEnd, end);
+    const kind = kindOf(view, at, nameEnd, end);
     if (kind === NOT_PLAIN || (seen & kind) !== 0) return null;
     seen |= kind;
     if (kind === OTHER) {
-      const name = bytes.toString('latin1', at, nameEnd);
+      const name = asciiAt(view, at, nameEnd);
       userNames ??= new Set();
       if (RESERVED_PROPERTIES.has(name) || userNames.has(name)) return null;
       userNames.add(name);
@@ -56,42 +64,41 @@ export function plainIdIn(bytes: Buffer, from: number, to: number): ByteSpan | n
   return id;
 }
 
-function kindOf(bytes: Buffer, at: number, nameEnd: number, end: number): number {
+function kindOf(view: DataView, at: number, nameEnd: number, end: number): number {
   const from = nameEnd + 1;
-  if (isBinaryAt(bytes, at, nameEnd, MESSAGE_PROPERTY.uniqueKey)) {
+  if (NAME.id.isAt(view, at, nameEnd)) {
     const isShort = end - from <= MESSAGE_LIMITS.messageIdLengthMax;
     // Answers repeat the id without escaping it.
-    return isShort && isWordWithout(bytes, from, end, QUOTE, BACKSLASH) ? HAS.id : NOT_PLAIN;
+    const needsNoEscape =
+      isWordWithout(view, from, end, QUOTE) && isWordWithout(view, from, end, BACKSLASH);
+    return isShort && needsNoEscape ? HAS.id : NOT_PLAIN;
   }
-  if (isBinaryAt(bytes, at, nameEnd, MESSAGE_PROPERTY.keys)) {
-    return areCanonicalKeys(bytes, from, end) ? HAS.keys : NOT_PLAIN;
+  if (NAME.keys.isAt(view, at, nameEnd)) {
+    return areCanonicalKeys(view, from, end) ? HAS.keys : NOT_PLAIN;
   }
-  if (isBinaryAt(bytes, at, nameEnd, MESSAGE_PROPERTY.tags)) {
-    return isWordWithout(bytes, from, end, BAR, BAR) ? HAS.tag : NOT_PLAIN;
+  if (NAME.tag.isAt(view, at, nameEnd)) {
+    return isWordWithout(view, from, end, BAR) ? HAS.tag : NOT_PLAIN;
   }
-  if (isBinaryAt(bytes, at, nameEnd, MESSAGE_PROPERTY.sender)) {
+  if (NAME.sender.isAt(view, at, nameEnd)) {
     return end - from === SENDER_LENGTH ? HAS.sender : NOT_PLAIN;
   }
-  if (isBinaryAt(bytes, at, nameEnd, REGION_PROPERTY)) {
-    return isBinaryAt(bytes, from, end, REGION) ? HAS.region : NOT_PLAIN;
+  if (NAME.region.isAt(view, at, nameEnd)) {
+    return OWN_REGION.isAt(view, from, end) ? HAS.region : NOT_PLAIN;
   }
-  return nameEnd === at || bytes[at] === BLANK ? NOT_PLAIN : OTHER;
+  return nameEnd === at || view.getUint8(at) === BLANK ? NOT_PLAIN : OTHER;
 }
 
-function areCanonicalKeys(bytes: Buffer, from: number, to: number): boolean {
-  if (isWordWithout(bytes, from, to, BLANK, BLANK)) return true;
-  const text = bytes.toString('latin1', from, to);
+function areCanonicalKeys(view: DataView, from: number, to: number): boolean {
+  if (isWordWithout(view, from, to, BLANK)) return true;
+  const text = asciiAt(view, from, to);
   return text !== '' && joinKeys(splitKeys(text)) === text;
 }
 
-/** Whether the text begins with a visible character and has neither of the two bytes. */
-function isWordWithout(bytes: Buffer, from: number, to: number, a: number, b: number): boolean {
-  for (let at = from; at < to; at++) if (bytes[at] === a || bytes[at] === b) return false;
-  return to > from && bytes[from] !== BLANK;
+/** Whether the text begins with a visible character and lacks the byte. */
+function isWordWithout(view: DataView, from: number, to: number, byte: number): boolean {
+  return to > from && view.getUint8(from) !== BLANK && indexOfByte(view, byte, from, to) === to;
 }
 
-function printableEnd(bytes: Buffer, from: number, to: number): number {
-  let at = from;
-  while (at < to && bytes[at]! >= BLANK && bytes[at]! <= TILDE) at++; // below the end
-  return at;
+function asciiAt({ buffer, byteOffset }: DataView, from: number, to: number): string {
+  return Buffer.from(buffer, byteOffset + from, to - from).toString('latin1');
 }

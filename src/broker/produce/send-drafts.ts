@@ -137,7 +137,7 @@ export class SendDrafts {
       const name = this.#topicText.read(bytes, topicAt, topicAt + layout.topicSizeBytes);
       const topic = topics.get(name);
       if (topic === undefined || topic.config === null || !hasPlainHead(view, layout)) continue;
-      const span = plainIdIn(bytes, propertiesAt, at + layout.sizeBytes);
+      const span = plainIdIn(view, propertiesAt, at + layout.sizeBytes);
       if (span === null) continue;
       const id = this.#id.readId(bytes, view, span);
       if (state.placesOfId(name, id, 1).length > 0) continue;

@@ -4,10 +4,12 @@
  *
  * A send that is not plain, or that the leader declines, is served from its frame as if this path did not exist.
  */
+import { nextTick } from 'node:process';
 import { setImmediate } from 'node:timers';
-import { isBinaryAt, RepeatedText } from '../../base/binary-string.ts';
+import { RepeatedText } from '../../base/binary-string.ts';
 import { ByteBuilder } from '../../base/byte-builder.ts';
-import { indexOfByte, readU64, viewOf } from '../../base/bytes.ts';
+import { indexOfByte, KnownText } from '../../base/byte-scan.ts';
+import { readU64, viewOf } from '../../base/bytes.ts';
 import { knownHostAddress } from '../../protocol/host-address.ts';
 import {
   ANY_QUEUE,
@@ -39,7 +41,7 @@ import { isRetryTopic } from './retrying.ts';
 import { clientIdOf } from './sending.ts';
 
 /** Java and Go clients add it to each message. It is not stored. */
-const WAIT_PROPERTY = 'WAIT\x01';
+const WAIT_PROPERTY = new KnownText('WAIT\x01');
 
 /** What the drafts of one connection share. */
 export class Producer {
@@ -106,6 +108,7 @@ export class PlainSends {
   #usedBytes = 0;
   /** The last one takes the next draft. */
   #unsent: Batch[] = [];
+  #lastConnection: FrameConnection | null = null;
   /** Connections that have had a send for the general path in this turn. */
   readonly #general = new Set<FrameConnection>();
 
@@ -130,7 +133,7 @@ export class PlainSends {
     endProperties(texts, topic.length);
     const added = producer.addedFor(this.#groupText.read(frame, reader.groupFrom, reader.groupTo));
     texts.copy(added, 0, added.byteLength);
-    const id = plainIdIn(texts.bytes, topic.length, texts.length);
+    const id = plainIdIn(texts.view, topic.length, texts.length);
     if (id === null) return false;
     const parts = {
       head,
@@ -165,7 +168,8 @@ export class PlainSends {
   /** @param id in the texts */
   #add(frame: Buffer, connection: FrameConnection, parts: DraftParts, id: ByteSpan): Batch {
     const sizeBytes = draftSizeOf(parts);
-    const batch = this.#batchFor(sizeBytes);
+    const batch = this.#batchFor(sizeBytes, connection);
+    this.#lastConnection = connection;
     writeDraft(this.#block, this.#view, batch.to, parts);
     batch.to += sizeBytes;
     this.#usedBytes = batch.to;
@@ -183,7 +187,7 @@ export class PlainSends {
     return batch;
   }
 
-  #batchFor(sizeBytes: number): Batch {
+  #batchFor(sizeBytes: number, connection: FrameConnection): Batch {
     if (this.#usedBytes + sizeBytes > this.#block.length) {
       this.#block = Buffer.allocUnsafeSlow(JOINT_CALLS.sizeBytesMax);
       this.#view = viewOf(this.#block);
@@ -201,8 +205,10 @@ export class PlainSends {
       sends: [],
       deadlineAtMonotonicMs: clock.monotonicMs() + REMOTING_LIMITS.sendMs,
     };
-    // By then, every socket that was ready has been read.
-    if (this.#unsent.push(batch) === 1) setImmediate(() => this.#sendUnsent());
+    // An immediate runs when every ready socket has been read. A lone sender, one send at a time, need not wait for that.
+    const isAlone = connection === this.#lastConnection && connection.openCount === 0;
+    const later = isAlone ? nextTick : setImmediate;
+    if (this.#unsent.push(batch) === 1) later(() => this.#sendUnsent());
     return batch;
   }
 
@@ -257,10 +263,10 @@ export class PlainSends {
 /** Ends the last value, which some clients leave open, and removes `WAIT`. */
 function endProperties(texts: ByteBuilder, from: number): void {
   if (texts.bytes[texts.length - 1] !== VALUE_END_BYTE) texts.u8(VALUE_END_BYTE);
-  const { bytes, length } = texts;
+  const { bytes, view, length } = texts;
   for (let at = from; at < length; ) {
-    const next = indexOfByte(bytes, VALUE_END_BYTE, at, length) + 1;
-    if (isBinaryAt(bytes, at, at + WAIT_PROPERTY.length, WAIT_PROPERTY)) {
+    const next = indexOfByte(view, VALUE_END_BYTE, at, length) + 1;
+    if (WAIT_PROPERTY.beginsAt(view, at, next)) {
       for (let i = next; i < length; i++) bytes[at + i - next] = bytes[i]!; // below the length
       texts.length -= next - at;
       return;

@@ -3,7 +3,7 @@
  * them. One object is reused for all messages.
  */
 import { ByteBuilder, commonSizeBytes } from '../../../base/byte-builder.ts';
-import { indexOfByte } from '../../../base/bytes.ts';
+import { indexOfByte } from '../../../base/byte-scan.ts';
 import { NO_ORDER } from '../../../protocol/message-group.ts';
 import type { ByteSpan, MessageIndexFields } from '../../../protocol/message-index-fields.ts';
 import { splitKeys } from '../../../protocol/message-properties.ts';
@@ -75,7 +75,7 @@ export class IndexTerms {
 
   #addKeys(bytes: Buffer, view: DataView, keys: ByteSpan): void {
     const { from, to } = keys;
-    if (indexOfByte(bytes, BLANK, from, to) === to) {
+    if (indexOfByte(view, BLANK, from, to) === to) {
       this.#add(bytes, view, keys);
       this.keyCount++;
       return;
