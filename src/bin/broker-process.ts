@@ -63,6 +63,7 @@ import { startAdmin } from './node-admin.ts';
 import { type NodeTls, openNodeTls } from './node-tls.ts';
 import { openGateway } from './open-gateway.ts';
 import { tracedGateway } from './open-tracing.ts';
+import { pauseOptimizer } from './optimizer-pause.ts';
 import { listenForPeers, peerServices } from './peer-port.ts';
 import { openRemotingPort } from './remoting-port.ts';
 import { repairFirst } from './repair-stage.ts';
@@ -124,11 +125,13 @@ export async function runBroker(asked: AskedOptions, notes: readonly string[] = 
   });
   tls.keep();
   logger.info({ event: 'log.opened', ...recoveredFields(log) }, 'Opened the commit log');
+  const optimizerPause = pauseOptimizer(log.recovered.entries);
   // Before the clock ticks: it blocks for a moment.
   const fsyncP99Ms = probeSyncMs(options.directory);
   const transport = openTransport(options, log, addresses, clock, logger);
   const onFatal = (error: Error): void => endWith(error, logger, () => stop());
   const replica = await startReplicaOf(options, log, transport, onFatal, clock, logger, care);
+  optimizerPause?.endWhenBusy(replica, clock);
   logRoles(logger, replica);
   const gate = access.gate(replica.state);
   const above = { transport, addresses, clock, logger, care, tls, access: gate };

@@ -35,6 +35,11 @@ export function saveCodeCache(): void {
   events.emit(STARTED);
 }
 
+/** Whether this process has yet to write its cache, and must keep V8's flags until then. */
+export function isCodeCacheDue(): boolean {
+  return events.listenerCount(STARTED) > 0;
+}
+
 /** For servers, so that the cache also covers their first connections and election. `onSaved` may change flags. */
 export function saveCodeCacheSoon(onSaved?: () => void): void {
   process.once('exit', (code) => {

@@ -8,7 +8,7 @@ import type { Replica } from '../replica/replica.ts';
 const SCAVENGE_AFTER_SIZE_BYTES = 3 * MIB;
 
 /** Until then a broker counts as idle. Optimising the code of its timers would cost it memory for nothing. */
-const BUSY_ENTRY_COUNT = 256;
+export const BUSY_ENTRY_COUNT = 256;
 /** A quarter of the default of V8 11, in bytes of executed bytecode. */
 const INTERRUPT_BUDGET = 16_000;
 
@@ -23,8 +23,12 @@ export function tuneV8(replica: Pick<Replica, 'onApplied'>): void {
   // whole heap about once a second under load, which takes a tenth of the processor time. A larger factor keeps more dead buffers.
   setFlagsFromString('--heap-growing-percent=150');
   scavengeByLogGrowth(replica);
-  // V8 11.3 is that of Node 20. Later versions decide by other flags, and print an error for this one.
-  if (process.versions.v8.startsWith('11.3.')) optimizeSoonerWhenBusy(replica);
+  if (hasV8OfNode20()) optimizeSoonerWhenBusy(replica);
+}
+
+/** Later versions have other compilers and other flags, and print an error for a flag that they do not know. */
+export function hasV8OfNode20(): boolean {
+  return process.versions.v8.startsWith('11.3.');
 }
 
 /** Code that runs once per log entry would stay unoptimised for the first minute of a load. */

@@ -22,6 +22,8 @@ import {
 
 /** The level of c32f520, the first program whose records were kept. */
 export const FIRST_LEVEL = 1;
+/** Names of fields become part of generated code. */
+const PLAIN_NAME = /^[a-zA-Z][a-zA-Z0-9]*$/;
 
 /** Methods, not functions: a field of a text is a field. */
 export interface FieldType<T> {
@@ -316,15 +318,10 @@ export class MessageShape {
 
   /** @param constants properties that each value has, and no bytes */
   constructor(fields: Fields, constants: object = {}) {
-    const declared = Object.entries<Field<unknown>>(fields).sort(
-      ([, a], [, b]) => a.number - b.number,
-    );
-    const slots = declared.map(([name, { number, type, since }], place) => {
+    const slots = byNumber(fields).map(({ name, field: { number, type, since } }, place) => {
       return { name, number, type, since, place, tag: number * 8 + type.wireType };
     });
     this.#slots = slots;
-    const isUnique = slots.every(({ number }, i) => number !== slots[i - 1]?.number);
-    assert(isUnique, 'a field has a number of its own');
     for (const slot of slots) {
       for (const tag of slot.type.tags ?? [slot.tag]) {
         const { length } = this.#byTag;
@@ -336,10 +333,7 @@ export class MessageShape {
     this.#absent = slots.map(({ type }) => type.absent);
     this.#constants = constants;
     const names = [...Object.keys(constants), ...Object.keys(fields)];
-    assert(
-      names.every((name) => /^[a-zA-Z][a-zA-Z0-9]*$/.test(name)),
-      'a field has a plain name',
-    );
+    for (const name of names) assert(PLAIN_NAME.test(name), 'a field has a plain name');
     this.#laterSlots = slots.filter(({ since, type }) => since > FIRST_LEVEL || type.levelOf);
     this.hasLevels = this.#laterSlots.length > 0;
     this.levelMax = Math.max(
@@ -442,4 +436,21 @@ function writerOf(slots: readonly Slot[]): (writer: ByteWriter, message: object)
 
 function isAbsent({ absent, isList }: FieldType<unknown>, value: unknown): boolean {
   return isList === true ? Array.isArray(value) && value.length === 0 : value === absent;
+}
+
+/** Every start builds hundreds of shapes. Sorting them with a comparator would start V8's optimiser (bin/optimizer-pause.ts). */
+function byNumber(fields: Fields): readonly NamedField[] {
+  const numbered: Record<number, NamedField> = {};
+  for (const name of Object.keys(fields)) {
+    const field = fields[name]!; // an own key
+    assert(numbered[field.number] === undefined, 'a field has a number of its own');
+    numbered[field.number] = { name, field };
+  }
+  // An object lists integer keys in ascending order.
+  return Object.values(numbered);
+}
+
+interface NamedField {
+  readonly name: string;
+  readonly field: Field<unknown>;
 }
