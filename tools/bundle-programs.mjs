@@ -11,22 +11,26 @@ const common = { bundle: true, platform: 'node', target: 'node20.19', logLevel: 
 /** Every broker starts these threads, and Node starts one sooner from a single CommonJS file. */
 const THREADS = ['src/io/node/disk-worker', 'src/io/node/process-watchdog-thread'];
 
+/** Node defines these globals as getters, which V8 calls at each use. */
+const GLOBALS = 'const{Buffer,process}=globalThis;';
+
 function withThreadBundles(source) {
   const names = THREADS.map((thread) => basename(thread)).join('|');
   return source.replace(new RegExp(`new URL\\('\\./(${names})\\.js'`, 'g'), "new URL('./$1.cjs'");
 }
 
-function writeThreadBundle(thread) {
-  return build({
+async function writeThreadBundle(thread) {
+  const { outputFiles } = await build({
     ...common,
     entryPoints: [`${thread}.ts`],
     format: 'cjs',
     banner: {
-      js: '"use strict";const moduleUrl=require("node:url").pathToFileURL(__filename).href;',
+      js: `"use strict";${GLOBALS}const moduleUrl=require("node:url").pathToFileURL(__filename).href;`,
     },
     define: { 'import.meta.url': 'moduleUrl' },
-    outfile: `dist/${thread}.cjs`,
+    write: false,
   });
+  writeFileSync(`dist/${thread}.cjs`, await withConstants(outputFiles[0].text));
 }
 
 /** esbuild bundles the package of a plain `require` and still runs it only when that call is reached. */
@@ -82,7 +86,7 @@ async function writeBundle(name) {
   const { code } = await transform(await withConstants(outputFiles[0].text), {
     target: common.target,
     // Some modules declare a `require` of their own.
-    banner: '(function(require,__dirname){"use strict";const bundleRequire=require;',
+    banner: `(function(require,__dirname){"use strict";const bundleRequire=require;${GLOBALS}`,
     footer: '})',
     // V8 keeps the source in memory. Names stay as they are, for stack traces and profiles.
     minifyWhitespace: true,

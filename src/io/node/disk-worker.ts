@@ -70,7 +70,8 @@ class DiskThread {
   readonly #data: Uint8Array;
   readonly #guards: readonly LockGuard[];
   readonly #files = new Map<number, OpenFile>();
-  readonly #dirty = new Set<OpenFile>();
+  /** Files with writes that await a sync; usually one. A set would allocate a new table after each deletion. */
+  #dirty: readonly OpenFile[] = [];
   readonly #appender = new BlockAppender();
   #consumed = 0;
   #run: Run | null = null;
@@ -227,7 +228,7 @@ class DiskThread {
     }
     const isCached = operation === OPERATION_CODE.appendCached;
     this.#appender.append(file, { position, bytes, isCached });
-    this.#dirty.add(file);
+    this.#markDirty(file);
   }
 
   #writeZeros(descriptor: number): void {
@@ -244,12 +245,16 @@ class DiskThread {
   #write(file: OpenFile, position: number, bytes: Uint8Array): void {
     this.#appender.forget(file);
     file.write(position, bytes);
-    this.#dirty.add(file);
+    this.#markDirty(file);
+  }
+
+  #markDirty(file: OpenFile): void {
+    if (!this.#dirty.includes(file)) this.#dirty = [...this.#dirty, file];
   }
 
   #syncGroup(): void {
     let syncMs = NO_SYNC;
-    if (this.#dirty.size > 0) {
+    if (this.#dirty.length > 0) {
       const startedAtMs = monotonicMs();
       for (const file of this.#dirty) this.#syncFile(file);
       syncMs = monotonicMs() - startedAtMs;
@@ -265,8 +270,8 @@ class DiskThread {
     this.#report(this.#consumed);
 
     if (noteBytes === null || noteFile === null) return;
-    this.#write(noteFile, notePosition, noteBytes);
-    this.#dirty.delete(noteFile);
+    this.#appender.forget(noteFile);
+    noteFile.write(notePosition, noteBytes);
     this.#notedFile = noteFile;
     const isOverdue = monotonicMs() - this.#notesSyncedAtMs > NOTE_SYNC_BUSY_MS;
     if (isOverdue) this.#syncNotes();
@@ -283,7 +288,8 @@ class DiskThread {
   }
 
   #syncFile(file: OpenFile): void {
-    if (!this.#dirty.delete(file)) return;
+    if (!this.#dirty.includes(file)) return;
+    this.#dirty = this.#dirty.filter((each) => each !== file);
     file.sync();
     if (this.#notedFile === file) this.#notedFile = null;
   }

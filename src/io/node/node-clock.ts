@@ -5,8 +5,11 @@
 import type { Clock, Timer } from '../clock.ts';
 
 export class NodeClock implements Clock {
+  /** The global is a getter, which costs as much as reading the time. */
+  readonly #performance = performance;
+
   monotonicMs(): number {
-    return performance.now();
+    return this.#performance.now();
   }
 
   wallMs(): number {

@@ -41,14 +41,16 @@ export class ApplyDigest implements DigestWords {
       .join('');
   }
 
-  /** Results follow, record by record. */
-  addEntry(entry: CommittedEntry): void {
+  /**
+   * Results follow, record by record.
+   * @param payloadCrc computed from the applied bytes, not taken from the header: memory can be corrupted in between
+   */
+  addEntry(entry: CommittedEntry, payloadCrc: number): void {
     this.u64(entry.index);
     this.u64(entry.term);
     this.u32(ENTRY_TYPE_CODE[entry.type]);
     this.u64(entry.payloadOffset);
-    // Computed from the applied bytes, not taken from the header: memory can be corrupted in between.
-    this.u32(crc32(entry.payload));
+    this.u32(payloadCrc);
   }
 
   /** Of a row that a record has changed. */

@@ -9,6 +9,7 @@
  */
 import { assert } from '../../base/assert.ts';
 import { viewOf } from '../../base/bytes.ts';
+import { crc32 } from '../../base/crc32.ts';
 import { FatalError } from '../../base/errors.ts';
 import {
   advance,
@@ -190,11 +191,13 @@ export class StateMachine implements DerivedState {
     assert(entry.term >= this.#appliedTerm, 'terms do not decrease');
     const messagesBefore = this.#tables.journal.next;
     const applied: AppliedRecords = { results: [], rules: [] };
+    // The checksum comes first, because its sequential read brings the records into the processor's cache.
+    const payloadCrc = crc32(entry.payload);
     if (entry.type === 'data') this.#applyWhole(entry, applied);
     this.#tables.purge.step();
     this.#tables.trim.step(this.#tables.journal.next - messagesBefore);
     this.#tables.hashes.trim();
-    this.#digest.addEntry(entry);
+    this.#digest.addEntry(entry, payloadCrc);
     let commandCount = 0;
     for (const result of applied.results) {
       if (result.kind === 'messageStored' || result.kind === 'messageHeld')

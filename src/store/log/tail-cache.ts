@@ -14,7 +14,7 @@ const DROPPED_MIN = 1024;
 
 export class TailCache {
   readonly #sizeBytesMax: number;
-  #entries: StoredEntry[] = [];
+  #entries: (StoredEntry | null)[] = [];
   /** Places at the front of the array that are dropped. */
   #dropped = 0;
   #firstIndex = 1;
@@ -65,7 +65,7 @@ export class TailCache {
       return;
     }
     const removed = this.#entries.splice(this.#dropped + index - this.#firstIndex);
-    for (const entry of removed) this.#sizeBytes -= entry.bytes.length;
+    for (const entry of removed) this.#sizeBytes -= entry?.bytes.length ?? 0;
   }
 
   at(index: LogIndex): StoredEntry | null {
@@ -77,16 +77,17 @@ export class TailCache {
   range(from: LogIndex, to: LogIndex): readonly StoredEntry[] | null {
     if (from < this.#firstIndex || to >= this.#nextIndex || from > to) return null;
     const start = this.#dropped + from - this.#firstIndex;
-    return this.#entries.slice(start, start + (to - from) + 1);
+    // Only places before `start` are empty.
+    return this.#entries.slice(start, start + (to - from) + 1) as StoredEntry[];
   }
 
   /** @returns false when there is none */
   #dropOldest(): boolean {
     const oldest = this.#entries[this.#dropped];
-    if (oldest === undefined) return false;
+    if (!oldest) return false;
     this.#sizeBytes -= oldest.bytes.length;
     // Keep no reference: the array itself is compacted only now and then.
-    delete this.#entries[this.#dropped];
+    this.#entries[this.#dropped] = null;
     this.#dropped += 1;
     this.#firstIndex += 1;
     return true;
