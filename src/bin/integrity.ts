@@ -66,6 +66,7 @@ export function startIntegrity(parts: IntegrityParts): Integrity {
     ...common,
     limits: { records: CHECKPOINT_RECORDS, sizeBytes: CHECKPOINT_SIZE_BYTES },
     onDamage,
+    onRangeRead: (digest) => judge.onRangeRead(digest),
     onClaimed: (index) => judge.onClaimed(index),
   });
   const verify = verifyService({

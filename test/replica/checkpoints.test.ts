@@ -56,6 +56,7 @@ class WatchedGroup {
     const proposer = new CheckpointProposer({
       ...common,
       limits: LIMITS,
+      onRangeRead: (digest) => judge.onRangeRead(digest),
       onClaimed: (index) => judge.onClaimed(index),
     });
     judge.start();
@@ -150,6 +151,24 @@ test('every so many records the group compares itself, and agrees', async () => 
   const [first, second] = all[0] ?? [];
   assert.ok(first?.claim !== null && second?.claim !== null);
   assert.equal(second?.claim.firstIndex, (first?.index ?? 0) + 1, 'ranges follow each other');
+  await watched.stopAll();
+});
+
+test('each replica reads the range of a claim once, also the leader', async (t) => {
+  const watched = await WatchedGroup.started();
+  const { group } = watched;
+  await group.createTopic();
+  const reads = group.nodeIds.map((id) =>
+    t.mock.method(group.node(id).replica.log.onDisk, 'check'),
+  );
+  await watched.send(0, LIMITS.records);
+  await group.until('all have agreed', () =>
+    group.nodeIds.every((id) => watched.of(id).events.length > 0),
+  );
+  assert.deepEqual(
+    reads.map(({ mock }) => mock.callCount()),
+    [1, 1, 1],
+  );
   await watched.stopAll();
 });
 

@@ -72,6 +72,8 @@ export class CheckpointJudge {
   #comparing: Promise<void> = Promise.resolve();
   /** Questions to the others that are under way. */
   readonly #asking = new Set<Promise<void>>();
+  /** What this node last read from its own disk for a claim. */
+  #ownRangeDigest: string | null = null;
   #agreedIndex: LogIndex | null = null;
   #divergence: string | null = null;
   #divergedCount = 0;
@@ -112,6 +114,11 @@ export class CheckpointJudge {
     return own === undefined || headerCrc === null ? null : { headerCrc, digest: own.digest };
   }
 
+  /** Before a claim of this node's own. Reading the range again would compare the disk with itself. */
+  onRangeRead(rangeDigest: string): void {
+    this.#ownRangeDigest = rangeDigest;
+  }
+
   /** After a claim of this node's own: does anybody agree? */
   onClaimed(index: LogIndex): void {
     this.#ask(() => this.#askAround(index));
@@ -149,6 +156,10 @@ export class CheckpointJudge {
     const index = this.#waiting.shift();
     const claim = index === undefined ? null : (this.#checkpointAt(index)?.claim ?? null);
     if (index === undefined || claim === null) return;
+    if (claim.rangeDigest === this.#ownRangeDigest) {
+      onEvent({ kind: 'checkpointAgreed', index });
+      return;
+    }
     const bytesPerSecondMax = CLAIM_BYTES_PER_SECOND_MAX;
     const read = { from: claim.firstIndex, to: index, bytesPerSecondMax, signal };
     const range = await rangeDigest(replica.log.onDisk, clock, read);

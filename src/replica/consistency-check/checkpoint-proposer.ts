@@ -26,6 +26,8 @@ export interface CheckpointProposerOptions {
   readonly clock: Clock;
   readonly limits: CheckpointLimits;
   readonly onDamage: (damage: LogDamage) => void;
+  /** The digest of a range was read from this node's disk, and is about to be claimed. */
+  readonly onRangeRead: (rangeDigest: string) => void;
   /** The claim is in the log and applied here. */
   readonly onClaimed: (index: LogIndex) => void;
   /** The disk, or a bug. */
@@ -100,7 +102,7 @@ export class CheckpointProposer {
   }
 
   async #claim(index: LogIndex): Promise<void> {
-    const { replica, clock, onDamage, onClaimed } = this.#options;
+    const { replica, clock, onDamage, onRangeRead, onClaimed } = this.#options;
     const { signal } = this.#stopping;
     const all = replica.state.checkpoints();
     const own = all.find((each) => each.index === index);
@@ -117,6 +119,7 @@ export class CheckpointProposer {
     }
     if (range.kind === 'damaged') for (const damage of range.damages) onDamage(damage);
     if (range.kind !== 'digest' || replica.leadership() === null) return;
+    onRangeRead(range.digest);
     const digests = { stateDigest: own.digest, rangeDigest: range.digest };
     const command = { kind: 'checkpointClaim', index, headerCrc, firstIndex: from } as const;
     const result = await this.#propose({ ...command, ...digests });
