@@ -51,6 +51,35 @@ export function crc32OfU32(value: number, seed = 0): number {
   return ~step(step(step(step(~seed, value >>> 24), value >>> 16), value >>> 8), value) >>> 0;
 }
 
+/**
+ * Continues a checksum over bytes whose own checksum is known, without reading them; they are fewer than 2^31. Appending n bytes multiplies the
+ * checksum so far by x^(8n), modulo the polynomial.
+ */
+export function crc32Joined(seed: number, partCrc: number, partSizeBytes: number): number {
+  let shifted = seed;
+  for (let bit = 0; partSizeBytes >>> bit !== 0; bit++) {
+    if ((partSizeBytes >>> bit) & 1) shifted = product(shifted, shiftOf(bit));
+  }
+  return (shifted ^ partCrc) >>> 0;
+}
+
+/** By n: x^(8 * 2^n). The highest bit is the lowest power, as everywhere in this CRC. */
+const shifts = [0x0080_0000];
+
+function shiftOf(bit: number): number {
+  shifts[bit] ??= product(shiftOf(bit - 1), shiftOf(bit - 1));
+  return shifts[bit];
+}
+
+function product(a: number, b: number): number {
+  let sum = 0;
+  for (let rest = a | 0, term = b | 0; rest !== 0; rest <<= 1) {
+    sum ^= term & (rest >> 31);
+    term = (term >>> 1) ^ (POLYNOMIAL_REVERSED & -(term & 1));
+  }
+  return sum;
+}
+
 function step(crc: number, byte: number): number {
   return (crc >>> 8) ^ BYTE_TABLE[(crc ^ byte) & 0xff]!; // 256 of them
 }

@@ -16,7 +16,8 @@
  */
 import { assert } from '../base/assert.ts';
 import { tryReadU64, u32At, viewOf, writeU64 } from '../base/bytes.ts';
-import { crc32OfRange, crc32OfU32 } from '../base/crc32.ts';
+import { crc32Joined, crc32OfRange, crc32OfU32 } from '../base/crc32.ts';
+import { KIB } from '../base/sizes.ts';
 import { LogIndex, PhysicalOffset, Term } from '../base/units.ts';
 import {
   ENTRY_HEADER_SIZE_BYTES,
@@ -70,6 +71,9 @@ export const ENTRY_TYPE_CODE = { data: 1, noop: 2, config: 3, filler: 4 } as con
 const TYPE_OF_CODE: ReadonlyMap<number, EntryType> = new Map(
   (Object.keys(ENTRY_TYPE_CODE) as EntryType[]).map((type) => [ENTRY_TYPE_CODE[type], type]),
 );
+
+/** Up to this size, reading a payload is faster than joining its checksum. */
+const READ_WHOLE_SIZE_BYTES_MAX = 8 * KIB;
 
 /** What stands for the header CRC of the entry before the first one. */
 export const CHAIN_SEED = 0;
@@ -154,6 +158,15 @@ export function chainCrcOf(bytes: Uint8Array, prevHeaderCrc: number, at = 0): nu
 /** The stored header CRC of an entry that is known to be good. */
 export function headerCrcOf(bytes: Uint8Array): number {
   return u32At(bytes, HEADER_CRC_AT);
+}
+
+/** Continues a checksum over an entry that is known to be good. The header spares it from reading a large payload. */
+export function crcOverEntry(bytes: Uint8Array, seed: number): number {
+  if (bytes.length <= READ_WHOLE_SIZE_BYTES_MAX) return crc32OfRange(bytes, 0, bytes.length, seed);
+  const payloadSizeBytes = u32At(bytes, PAYLOAD_SIZE_AT);
+  const headCrc = crc32OfRange(bytes, 0, ENTRY_HEADER_SIZE_BYTES, seed);
+  const crc = crc32Joined(headCrc, u32At(bytes, PAYLOAD_CRC_AT), payloadSizeBytes);
+  return crc32OfRange(bytes, ENTRY_HEADER_SIZE_BYTES + payloadSizeBytes, bytes.length, crc);
 }
 
 /** Checks the header that starts at `at`: not the payload, nor its place or predecessor. */

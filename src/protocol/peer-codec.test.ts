@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { crc32 } from '../base/crc32.ts';
 import { LogIndex, NodeId, PhysicalOffset, Term } from '../base/units.ts';
-import { type EntryDesc, entrySizeBytes } from '../raft/entry.ts';
+import { ENTRY_HEADER_SIZE_BYTES, type EntryDesc, entrySizeBytes } from '../raft/entry.ts';
 import { foundingMembership, type LoggedMembership, type Membership } from '../raft/membership.ts';
 import type { Message } from '../raft/messages.ts';
 import { encodeEntry, headerCrcOf } from './entry-codec.ts';
@@ -165,6 +165,18 @@ test('entries arrive as the bytes that were sent, with descriptors read from the
       );
     }),
     { numRuns: 50 },
+  );
+});
+
+test('a frame with large entries arrives, unless a payload was damaged in the memory of the sender', () => {
+  fc.assert(
+    fc.property(fc.array(fc.integer({ min: 1, max: 40_000 }), { minLength: 1 }), (sizes) => {
+      const { descs, bytes } = makeEntries(sizes.map((size) => new Uint8Array(size).fill(size)));
+      const kindOfFrame = () => decodePeerFrame(encodePeerFrame(1, append(descs), bytes), 1).kind;
+      assert.equal(kindOfFrame(), 'frame');
+      bytes[0]![ENTRY_HEADER_SIZE_BYTES]! ^= 1;
+      assert.equal(kindOfFrame(), 'problem');
+    }),
   );
 });
 

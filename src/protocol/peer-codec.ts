@@ -6,11 +6,12 @@
  * problem in words; no input throws.
  */
 import { totalSizeBytes } from '../base/bytes.ts';
-import { crc32, crc32OfRange, crc32OfU32 } from '../base/crc32.ts';
+import { crc32OfRange, crc32OfU32 } from '../base/crc32.ts';
 import { CorruptionError } from '../base/errors.ts';
 import { Term } from '../base/units.ts';
 import type { EntryId } from '../raft/entry.ts';
 import type { Message } from '../raft/messages.ts';
+import { crcOverEntry } from './entry-codec.ts';
 import { membershipsIn } from './membership-codec.ts';
 import { isAppendMessage, readAppendBody, writeAppendBody } from './peer-appends.ts';
 import { type ReceivedEntry, readEntries } from './peer-entries.ts';
@@ -146,7 +147,7 @@ export function peerFramePieces(
   head.varint(totalSizeBytes(entries));
   const bytes = head.take();
   let crc = crc32OfRange(bytes, bodyFrom, bodyTo, crcOfSequence(sequence));
-  for (const entry of entries) crc = crc32(entry, crc);
+  for (const entry of entries) crc = crcOverEntry(entry, crc);
   bytes.writeUInt32LE(crc, crcAt);
   return [bytes, ...entries];
 }
