@@ -205,11 +205,15 @@ export class PlainSends {
       sends: [],
       deadlineAtMonotonicMs: clock.monotonicMs() + REMOTING_LIMITS.sendMs,
     };
-    // An immediate runs when every ready socket has been read. A lone sender, one send at a time, need not wait for that.
-    const isAlone = connection === this.#lastConnection && connection.openCount === 0;
-    const later = isAlone ? nextTick : setImmediate;
-    if (this.#unsent.push(batch) === 1) later(() => this.#sendUnsent());
+    if (this.#unsent.push(batch) === 1) this.#sendSoon(batch, connection);
     return batch;
+  }
+
+  /** An immediate runs when every ready socket has been read. A sole client with one send at a time need not wait for that. */
+  #sendSoon({ sends }: Batch, connection: FrameConnection): void {
+    const send = (): void => this.#sendUnsent();
+    if (connection !== this.#lastConnection || connection.openCount > 0) setImmediate(send);
+    else nextTick(() => (sends.length === 1 ? send() : setImmediate(send)));
   }
 
   #sendUnsent(): void {
