@@ -16,6 +16,8 @@ export const PROPOSAL_SIZE_BYTES_MAX = 8 * MIB;
  * the next entry exactly as long as the disk needs for the previous one.
  */
 export const LOG_WRITES_PENDING_MAX = 1;
+/** After this many entries with one record each, an idle leader packs without waiting for the other sockets. */
+export const SERIAL_ENTRY_COUNT = 64;
 /** After leadership is lost: how long an appended proposal may wait for its outcome. */
 export const OUTCOME_WAIT_MS = 10_000;
 

@@ -7,6 +7,7 @@ import { crc32 } from '../base/crc32.ts';
 import type { Proposal, ProposeResult } from '../raft/effects.ts';
 import type { RaftCore } from '../raft/raft-core.ts';
 import { packEntry, payloadOf } from './entry-packer.ts';
+import { SERIAL_ENTRY_COUNT } from './limits.ts';
 import type { Batch, Proposals } from './proposals.ts';
 
 export interface PackerOptions {
@@ -27,9 +28,16 @@ export class Packer {
   entryCount = 0;
   recordCount = 0;
   payloadSizeBytes = 0;
+  /** Successive entries, up to the last one, that had a single record. */
+  #loneEntryCount = 0;
 
   constructor(options: PackerOptions) {
     this.#options = options;
+  }
+
+  /** Whether records arrive one at a time, so that waiting for others would gain nothing. */
+  get isSerial(): boolean {
+    return this.#loneEntryCount >= SERIAL_ENTRY_COUNT && this.#options.proposals.openCount === 0;
   }
 
   pack(): void {
@@ -57,7 +65,9 @@ export class Packer {
     proposals.onAppended(batch, result.index, result.term);
     this.entryCount++;
     this.payloadSizeBytes += batch.payloadSizeBytes;
+    const countBefore = this.recordCount;
     for (const { recordCount } of batch.proposals) this.recordCount += recordCount;
+    this.#loneEntryCount = this.recordCount === countBefore + 1 ? this.#loneEntryCount + 1 : 0;
   }
 
   /** @returns false when the core has no room now */

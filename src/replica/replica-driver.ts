@@ -378,10 +378,13 @@ export class ReplicaDriver implements RunningReplica {
   #schedulePack(): void {
     if (this.#packScheduled) return;
     this.#packScheduled = true;
-    this.#setTimer(0, () => {
+    const pack = (): void => {
       this.#packScheduled = false;
       this.#turns.pack();
-    });
+    };
+    // A turn reports its own errors, so the promise never rejects. `queueMicrotask` costs more.
+    if (this.#turns.packer.isSerial) void Promise.resolve().then(pack);
+    else this.#setTimer(0, pack);
   }
 
   #setTimer(delayMs: number, onFire: () => void): void {
