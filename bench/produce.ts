@@ -14,7 +14,8 @@ import { BENCH_TOPIC, RawSender } from './raw-sender.ts';
 
 const MIB = 1024 * 1024;
 export const BENCH_SEGMENT_SIZE_BYTES = 64 * MIB;
-const IDLE_MS = 3_000;
+/** Timers alone can make a heap grow, and that takes a while to show. */
+const IDLE_MS = 60_000;
 /** Compilers and caches of all processes settle before the first measurement. */
 const SETTLING = { warmUpSeconds: 0, seconds: 4 };
 
