@@ -16,6 +16,7 @@ import {
 import type { FatalError } from '../../base/errors.ts';
 import { Prng } from '../../base/prng.ts';
 import { LogIndex, NodeId, Term } from '../../base/units.ts';
+import { headerCrcOf } from '../../protocol/entry-codec.ts';
 import type { EntryDesc } from '../../raft/entry.ts';
 import type { CommitLog, StoredEntry } from './commit-log.ts';
 
@@ -231,7 +232,7 @@ class Model {
     for (const [peer, uuid] of this.#durablePins) {
       assert.ok(log.peers.get(NodeId(peer)) !== undefined, `${peer} stays pinned to ${uuid}`);
     }
-    this.#chain = this.#chainOf(entries);
+    this.#chain = this.#chainOf(entries, log);
     this.#term = Math.max(this.#term, hardState.term);
     this.#states = [{ entries, term: hardState.term }];
     return log;
@@ -250,17 +251,30 @@ class Model {
     return common.length;
   }
 
-  /** The bytes of entries, as this run made them. */
-  #chainOf(entries: readonly EntryDesc[]): EntryChain {
+  /** The bytes of entries, as this run made them. A lost filler has the descriptor of a later one, but another chain. */
+  #chainOf(entries: readonly EntryDesc[], log: CommitLog): EntryChain {
     const chain = new EntryChain(identity.segmentSizeBytes);
     for (const desc of entries) {
-      const stored = this.#made.find((made) => isDeepStrictEqual(made.desc, desc));
+      const stored = this.#made.find(
+        (made) =>
+          isDeepStrictEqual(made.desc, desc) &&
+          headerCrcOf(made.bytes) === log.headerCrcAt(desc.index),
+      );
       assert.ok(stored, `entry ${desc.index} was made by this run`);
       chain.entries.push(stored);
     }
     return chain;
   }
 }
+
+const FILLER_MADE_TWICE: Act[] = [
+  { kind: 'append', sizes: [2489, 1409, 0] },
+  { kind: 'powerCut', seed: 0 },
+  { kind: 'append', sizes: [2489, 1409] },
+  { kind: 'steps', count: 14 },
+  { kind: 'powerCut', seed: 0 },
+  { kind: 'cut', keep: 2, sizes: [0] },
+];
 
 test('whatever happens, what was durable is there after a crash', async () => {
   await fc.assert(
@@ -273,7 +287,7 @@ test('whatever happens, what was durable is there after a crash', async () => {
         await model.perform({ kind: 'close' });
       },
     ),
-    { numRuns: 100, includeErrorInReport: true },
+    { numRuns: 100, includeErrorInReport: true, examples: [[FILLER_MADE_TWICE]] },
   );
 });
 
