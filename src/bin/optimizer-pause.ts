@@ -19,7 +19,7 @@ export const OPTIMIZER_PAUSE = {
   observeMs: 1_000,
   idleUtilizationMax: 0.3,
 } as const;
-/** Whoever has set one of these has decided about the compiler. */
+/** The broker does not change the compiler's setting if the operator has passed one of these flags. */
 const OPERATOR_FLAGS = /--(jitless|lite.mode|(no.?)?(opt|turbofan))\b/;
 
 /**
