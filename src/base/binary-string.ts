@@ -28,17 +28,3 @@ export function isBinaryAt(bytes: Uint8Array, from: number, to: number, binary: 
   }
   return true;
 }
-
-/** Decodes UTF-8 that is usually the same as last time, such as the topic of consecutive messages. */
-export class RepeatedText {
-  #binary = '';
-  #text = '';
-
-  read(bytes: Buffer, from: number, to: number): string {
-    if (!isBinaryAt(bytes, from, to, this.#binary)) {
-      this.#binary = bytes.toString('latin1', from, to);
-      this.#text = textOf(this.#binary);
-    }
-    return this.#text;
-  }
-}

@@ -6,6 +6,8 @@ import { writeBinary } from './binary-string.ts';
 import { viewOf, writeU64 } from './bytes.ts';
 
 const FIRST_SIZE_BYTES = 128;
+const DOUBLE_SIZE_BYTES = 8;
+const INT_MAX = 2 ** 31 - 1;
 const BLANK = 0x20;
 const QUOTE = 0x22;
 const ZERO = 0x30;
@@ -73,12 +75,10 @@ export class ByteBuilder {
 
   /** As `String` writes it. That function keeps its results in a cache, where they survive collections. */
   decimal(value: number): this {
-    if (value < 0 || (value | 0) !== value) return this.binary(String(value));
-    let digitCount = 1;
-    for (let rest = value; rest > 9; rest = (rest / 10) | 0) digitCount++;
+    if (value < 0 || !Number.isSafeInteger(value)) return this.binary(String(value));
+    const digitCount = digitCountOf(value);
     const at = this.extend(digitCount);
-    for (let rest = value; digitCount > 0; rest = (rest / 10) | 0)
-      this.bytes[at + --digitCount] = ZERO + (rest % 10);
+    writeDigits(this.bytes, at, digitCount, value);
     return this;
   }
 
@@ -123,6 +123,26 @@ export class ByteBuilder {
   }
 }
 
+/** @param value a safe integer, not negative */
+export function digitCountOf(value: number): number {
+  let count = 1;
+  for (let limit = 10; limit <= value; limit *= 10) count++;
+  return count;
+}
+
+/** Writes a safe integer that is not negative. Dividing is several times faster within 31 bits. */
+export function writeDigits(bytes: Uint8Array, at: number, count: number, value: number): void {
+  let place = at + count;
+  let large = value;
+  for (; large > INT_MAX; large = Math.floor(large / 10)) bytes[--place] = ZERO + (large % 10);
+  for (let rest = large | 0; place > at; ) {
+    const tens = (rest / 10) | 0;
+    bytes[--place] = ZERO + rest - 10 * tens;
+    rest = tens;
+  }
+}
+
+/** The ranges must not overlap. It moves eight bytes at a time as a double; the last move overlaps the one before it. */
 export function copyShort(
   source: DataView,
   from: number,
@@ -130,9 +150,24 @@ export function copyShort(
   at: number,
   sizeBytes: number,
 ): void {
-  let i = 0;
-  for (; i + 4 <= sizeBytes; i += 4) target.setInt32(at + i, source.getInt32(from + i, true), true);
-  for (; i < sizeBytes; i++) target.setUint8(at + i, source.getUint8(from + i));
+  if (sizeBytes < DOUBLE_SIZE_BYTES) {
+    for (let i = 0; i < sizeBytes; i++) target.setUint8(at + i, source.getUint8(from + i));
+    return;
+  }
+  const last = sizeBytes - DOUBLE_SIZE_BYTES;
+  for (let i = 0; i < last; i += DOUBLE_SIZE_BYTES) copyEight(source, from + i, target, at + i);
+  copyEight(source, from + last, target, at + last);
+}
+
+function copyEight(source: DataView, from: number, target: DataView, at: number): void {
+  const double = source.getFloat64(from, true);
+  if (!Number.isNaN(double)) {
+    target.setFloat64(at, double, true);
+    return;
+  }
+  // JavaScript may change the bits of a NaN. It keeps those of every other double.
+  target.setInt32(at, source.getInt32(from, true), true);
+  target.setInt32(at + 4, source.getInt32(from + 4, true), true);
 }
 
 /** How many leading bytes of `key` equal those of `other` from `at`. `other` must be at least as long. */

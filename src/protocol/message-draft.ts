@@ -2,7 +2,8 @@
  * A draft is a message record that has no place yet. The node that receives a send writes it once; the leader copies it
  * into a proposal and fills in the checksum, the queue, the store time and the store host.
  */
-import { copyShort } from '../base/byte-builder.ts';
+import { writeBinary } from '../base/binary-string.ts';
+import { type ByteBuilder, copyShort } from '../base/byte-builder.ts';
 import { viewOf, writeU64 } from '../base/bytes.ts';
 import { PhysicalOffset, QueueOffset } from '../base/units.ts';
 import { type HostAddress, IPV4_SIZE_BYTES } from './host-address.ts';
@@ -32,48 +33,43 @@ const TEXT_LENGTHS_SIZE_BYTES = 1 + 2;
 const UNUSED_WORDS = 3;
 
 /** Everything before the body, for the drafts of one connection. @param bornHost valid */
-export function draftHeadOf(bornHost: string): DataView {
+export function draftHeadOf(bornHost: string): Uint8Array {
   const record = encodeMessageRecord({
     ...{ topic: '-', queueId: 0, queueOffset: QueueOffset(0), physicalOffset: PhysicalOffset(0) },
     ...{ flag: 0, sysFlag: 0, bornTimestampMs: 0, bornHost, reconsumeTimes: 0 },
     ...{ storeTimestampMs: 0, storeHost: '0.0.0.0:0' },
     ...{ body: new Uint8Array(0), properties: new Map() },
   });
-  return viewOf(record.subarray(0, messageLayoutAt(viewOf(record), 0).bodyAt));
+  return record.subarray(0, messageLayoutAt(viewOf(record), 0).bodyAt);
 }
 
 export interface DraftParts {
-  readonly head: DataView;
+  readonly head: Uint8Array;
   readonly queueId: number;
   readonly bornTimestampMs: number;
   readonly body: Uint8Array;
-  /** The topic, then the properties. */
-  readonly texts: DataView;
-  readonly topicSizeBytes: number;
-  readonly propertiesSizeBytes: number;
+  /** ASCII, at most 127 characters. */
+  readonly topic: string;
+  readonly properties: Pick<ByteBuilder, 'view' | 'length'>;
 }
 
-export function draftSizeOf(parts: DraftParts): number {
-  const { head, body, topicSizeBytes, propertiesSizeBytes } = parts;
-  const textsSizeBytes = TEXT_LENGTHS_SIZE_BYTES + topicSizeBytes + propertiesSizeBytes;
-  return head.byteLength + body.length + textsSizeBytes;
+export function draftSizeOf({ head, body, topic, properties }: DraftParts): number {
+  return head.length + body.length + TEXT_LENGTHS_SIZE_BYTES + topic.length + properties.length;
 }
 
-/** The topic has at most 127 bytes. */
 export function writeDraft(bytes: Uint8Array, view: DataView, at: number, parts: DraftParts): void {
-  const { head, body, texts, topicSizeBytes, propertiesSizeBytes } = parts;
-  const bodyAt = at + head.byteLength;
-  copyShort(head, 0, view, at, head.byteLength);
+  const { head, body, topic, properties } = parts;
+  const bodyAt = at + head.length;
+  bytes.set(head, at);
   view.setUint32(at + TOTAL_SIZE_AT, draftSizeOf(parts));
   view.setUint32(at + QUEUE_ID_AT, parts.queueId);
   writeU64(view, at + BORN_TIMESTAMP_AT, parts.bornTimestampMs);
   view.setUint32(bodyAt - BODY_LENGTH_SIZE_BYTES, body.length);
   bytes.set(body, bodyAt);
-  const topicAt = bodyAt + body.length + 1;
-  view.setUint8(topicAt - 1, topicSizeBytes);
-  copyShort(texts, 0, view, topicAt, topicSizeBytes);
-  view.setUint16(topicAt + topicSizeBytes, propertiesSizeBytes);
-  copyShort(texts, topicSizeBytes, view, topicAt + topicSizeBytes + 2, propertiesSizeBytes);
+  view.setUint8(bodyAt + body.length, topic.length);
+  const topicEnd = writeBinary(bytes, bodyAt + body.length + 1, topic);
+  view.setUint16(topicEnd, properties.length);
+  copyShort(properties.view, 0, view, topicEnd + 2, properties.length);
 }
 
 export interface DraftPlace extends Pick<StoredMessage, 'queueId' | 'storeTimestampMs'> {
@@ -95,10 +91,14 @@ export function writePlacedDraft(
 ): void {
   const { bytes, view } = target;
   const { buffer, byteOffset } = drafts;
+  const sizeBytes = placedSizeOf(draft, place.storeHost);
   const storeTimestampAt = recordAt + draft.storeTimestampAt - draft.at;
-  copyShort(drafts, draft.at, view, recordAt, storeTimestampAt - recordAt);
+  // Aligned at its end, the draft has its body and texts in place. A longer store host needs the fields before it moved.
+  const copyAt = recordAt + sizeBytes - draft.sizeBytes;
+  bytes.set(new Uint8Array(buffer, byteOffset + draft.at, draft.sizeBytes), copyAt);
+  if (copyAt > recordAt) copyShort(drafts, draft.at, view, recordAt, storeTimestampAt - recordAt);
   const body = new Uint8Array(buffer, byteOffset + draft.bodyAt, draft.bodySizeBytes);
-  view.setUint32(recordAt + TOTAL_SIZE_AT, placedSizeOf(draft, place.storeHost));
+  view.setUint32(recordAt + TOTAL_SIZE_AT, sizeBytes);
   view.setUint32(recordAt + BODY_CRC_AT, bodyCrcOf(body));
   view.setUint32(recordAt + QUEUE_ID_AT, place.queueId);
   writeU64(view, recordAt + QUEUE_OFFSET_AT, place.queueOffset);
@@ -109,11 +109,6 @@ export function writePlacedDraft(
   writeU64(view, storeTimestampAt, place.storeTimestampMs);
   let at = writeHost(view, recordAt + draft.storeHostAt - draft.at, place.storeHost);
   for (let word = 0; word < UNUSED_WORDS; word++, at += 4) view.setUint32(at, 0);
-  view.setUint32(at, body.length);
-  at += BODY_LENGTH_SIZE_BYTES;
-  bytes.set(body, at);
-  const bodyEnd = draft.bodyAt + body.length;
-  copyShort(drafts, bodyEnd, view, at + body.length, draft.at + draft.sizeBytes - bodyEnd);
 }
 
 /** The answer to drafts has one of these for each: queue id u32, queue offset u64, physical offset u64. */

@@ -3,9 +3,10 @@
  * runs for every message that is applied or replayed. The body's checksum is not verified here; the
  * entry's checksum, which covers it, was verified when the entry was received or read.
  */
-import { isBinaryAt, RepeatedText } from '../base/binary-string.ts';
+import { isBinaryAt } from '../base/binary-string.ts';
 import { indexOfByte, KnownText } from '../base/byte-scan.ts';
 import { readU64 } from '../base/bytes.ts';
+import { RepeatedText } from '../base/repeated-text.ts';
 import { PhysicalOffset, QueueOffset } from '../base/units.ts';
 import { tagsCodeOf } from './java-hash.ts';
 import { NO_ORDER, orderKeyOf } from './message-group.ts';
@@ -59,13 +60,13 @@ export function messageIndexFieldsAt(
   const { tag } = properties;
   return {
     sizeBytes: layout.sizeBytes,
-    topic: topics.read(bytes, layout.topicAt, layout.topicAt + layout.topicSizeBytes),
+    topic: topics.read(view, layout.topicAt, layout.topicAt + layout.topicSizeBytes),
     isHeld: (view.getInt32(at + SYS_FLAG_AT) & SYS_FLAG.held) !== 0,
     queueId: view.getUint32(at + QUEUE_ID_AT),
     queueOffset: QueueOffset(readU64(view, at + QUEUE_OFFSET_AT)),
     physicalOffset: PhysicalOffset(readU64(view, at + PHYSICAL_OFFSET_AT)),
     storeTimestampMs: readU64(view, layout.storeTimestampAt),
-    tagsCode: tag === null ? 0 : tagsCodeOf(tags.read(bytes, tag.from, tag.to)),
+    tagsCode: tag === null ? 0 : tagsCodeOf(tags.read(view, tag.from, tag.to)),
     id: properties.id,
     keys: properties.keys,
     orderKey: orderKeyIn(bytes, properties),

@@ -2,6 +2,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
+import { ByteBuilder } from '../../src/base/byte-builder.ts';
 import { viewOf } from '../../src/base/bytes.ts';
 import { BrokerError, type BrokerGateway } from '../../src/broker/broker-api.ts';
 import { readMessageAt } from '../../src/broker/consume/message-reader.ts';
@@ -176,11 +177,10 @@ test('a send whose time is over is refused, and after any other failure it takes
 });
 
 function draftOf(id: string, bornHost = '10.0.0.1:5000'): Buffer {
-  const texts = Buffer.from(`${TOPIC}UNIQ_KEY\x01${id}\x02KEYS\x01k\x02`);
+  const properties = new ByteBuilder().binary(`UNIQ_KEY\x01${id}\x02KEYS\x01k\x02`);
   const parts = {
     ...{ head: draftHeadOf(bornHost), queueId: 1, bornTimestampMs: 17, body: Uint8Array.of(1, 2) },
-    ...{ texts: viewOf(texts), topicSizeBytes: TOPIC.length },
-    propertiesSizeBytes: texts.length - TOPIC.length,
+    ...{ topic: TOPIC, properties },
   };
   const draft = Buffer.alloc(draftSizeOf(parts));
   writeDraft(draft, viewOf(draft), 0, parts);

@@ -1,7 +1,6 @@
 /** The messages that are being proposed. A retry waits for the outcome of the first attempt instead of racing it. */
 import type { ByteSpan } from '../../protocol/message-index-fields.ts';
-import { keyHash } from '../../store/derived/key-hash.ts';
-import { type IndexTerms, idTermOf } from '../../store/tables/messages/index-terms.ts';
+import { idHashOf, idTermOf } from '../../store/tables/messages/index-terms.ts';
 import type { Attempt } from './recent-sends.ts';
 
 /** A new map after so many releases keeps its tables in V8's young generation (base/in-flight-map.ts). */
@@ -16,10 +15,6 @@ interface Claim {
 
 /** By topic, then by sender. */
 type SharedId = Map<string, Map<string, Promise<void>>>;
-
-export function idHashOf({ encoded, idSizeBytes }: IndexTerms): number {
-  return keyHash(encoded.view, idSizeBytes);
-}
 
 export class Claims {
   /** By the hash of the id, so such a claim also holds up other senders and topics. */

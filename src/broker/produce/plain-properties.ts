@@ -4,7 +4,9 @@
  *
  * Danger: a retry may take the other path. It is recognised only if both paths store the same properties.
  */
-import { indexOfByte, KnownText, printableEnd } from '../../base/byte-scan.ts';
+import { unreachable } from '../../base/assert.ts';
+import type { ByteBuilder } from '../../base/byte-builder.ts';
+import { indexOfByte, KnownText, printableEnd, tokenEnd } from '../../base/byte-scan.ts';
 import { KIB } from '../../base/sizes.ts';
 import type { ByteSpan } from '../../protocol/message-index-fields.ts';
 import {
@@ -34,27 +36,49 @@ const NAME = {
   region: new KnownText(REGION_PROPERTY),
 } as const;
 const OWN_REGION = new KnownText(REGION);
-const NOT_PLAIN = -1;
 const OTHER = 0;
+type Kind = (typeof HAS)[keyof typeof HAS] | typeof OTHER;
+/** Sender and region, each with two separators. */
+const ADDED_SIZE_BYTES =
+  NAME.sender.length + SENDER_LENGTH + NAME.region.length + REGION.length + 4;
 
 /** @returns the id of the message; null if the properties are not plain */
 export function plainIdIn(view: DataView, from: number, to: number): ByteSpan | null {
-  if (to - from > SIZE_BYTES_MAX) return null;
+  return to - from > SIZE_BYTES_MAX ? null : idIn(view, from, to, 0, 0);
+}
+
+/** The same for a client's own properties: they stay plain when the broker adds sender and region. */
+export function plainIdOfClient({ view, length }: ByteBuilder): ByteSpan | null {
+  if (length + ADDED_SIZE_BYTES > SIZE_BYTES_MAX) return null;
+  return idIn(view, 0, length, HAS.sender | HAS.region, 2);
+}
+
+/** @param addedKinds bits of the properties that will be added */
+function idIn(
+  view: DataView,
+  from: number,
+  to: number,
+  addedKinds: number,
+  addedCount: number,
+): ByteSpan | null {
   let id: ByteSpan | null = null;
-  let seen = 0;
+  let seen = addedKinds;
   let userNames: Set<string> | null = null;
-  for (let at = from, count = 0; at < to; count++) {
+  for (let at = from, count = addedCount; at < to; count++) {
     const nameEnd = printableEnd(view, at, to);
-    const end = printableEnd(view, nameEnd + 1, to);
+    const firstEnd = tokenEnd(view, nameEnd + 1, to);
+    const end = printableEnd(view, firstEnd, to);
     const isWhole =
       end < to && view.getUint8(nameEnd) === NAME_END_BYTE && view.getUint8(end) === VALUE_END_BYTE;
     if (!isWhole || count === MESSAGE_LIMITS.propertyCountMax) return null;
-    const kind = kindOf(view, at, nameEnd, end);
-    if (kind === NOT_PLAIN || (seen & kind) !== 0) return null;
+    const kind = kindOf(view, at, nameEnd);
+    const isToken = firstEnd === end && end > nameEnd + 1;
+    if ((seen & kind) !== 0 || !isPlainValue(kind, view, nameEnd + 1, end, isToken)) return null;
     seen |= kind;
     if (kind === OTHER) {
       const name = asciiAt(view, at, nameEnd);
       userNames ??= new Set();
+      if (name === '' || name.startsWith(' ')) return null;
       if (RESERVED_PROPERTIES.has(name) || userNames.has(name)) return null;
       userNames.add(name);
     }
@@ -64,32 +88,46 @@ export function plainIdIn(view: DataView, from: number, to: number): ByteSpan | 
   return id;
 }
 
-function kindOf(view: DataView, at: number, nameEnd: number, end: number): number {
-  const from = nameEnd + 1;
-  if (NAME.id.isAt(view, at, nameEnd)) {
-    const isShort = end - from <= MESSAGE_LIMITS.messageIdLengthMax;
-    // Answers repeat the id without escaping it.
-    const needsNoEscape =
-      isWordWithout(view, from, end, QUOTE) && isWordWithout(view, from, end, BACKSLASH);
-    return isShort && needsNoEscape ? HAS.id : NOT_PLAIN;
+function kindOf(view: DataView, from: number, to: number): Kind {
+  if (NAME.id.isAt(view, from, to)) return HAS.id;
+  if (NAME.keys.isAt(view, from, to)) return HAS.keys;
+  if (NAME.tag.isAt(view, from, to)) return HAS.tag;
+  if (NAME.sender.isAt(view, from, to)) return HAS.sender;
+  return NAME.region.isAt(view, from, to) ? HAS.region : OTHER;
+}
+
+/** @param isToken the value is not empty and has no character that needs a second look */
+function isPlainValue(
+  kind: Kind,
+  view: DataView,
+  from: number,
+  to: number,
+  isToken: boolean,
+): boolean {
+  switch (kind) {
+    case HAS.id:
+      if (to - from > MESSAGE_LIMITS.messageIdLengthMax) return false;
+      // Answers repeat the id without escaping it.
+      return (
+        isToken ||
+        (isWordWithout(view, from, to, QUOTE) && isWordWithout(view, from, to, BACKSLASH))
+      );
+    case HAS.keys:
+      return isToken || areCanonicalKeys(view, from, to);
+    case HAS.tag:
+      return isToken || isWordWithout(view, from, to, BAR);
+    case HAS.sender:
+      return to - from === SENDER_LENGTH;
+    case HAS.region:
+      return OWN_REGION.isAt(view, from, to);
+    case OTHER:
+      return true;
+    default:
+      return unreachable(kind);
   }
-  if (NAME.keys.isAt(view, at, nameEnd)) {
-    return areCanonicalKeys(view, from, end) ? HAS.keys : NOT_PLAIN;
-  }
-  if (NAME.tag.isAt(view, at, nameEnd)) {
-    return isWordWithout(view, from, end, BAR) ? HAS.tag : NOT_PLAIN;
-  }
-  if (NAME.sender.isAt(view, at, nameEnd)) {
-    return end - from === SENDER_LENGTH ? HAS.sender : NOT_PLAIN;
-  }
-  if (NAME.region.isAt(view, at, nameEnd)) {
-    return OWN_REGION.isAt(view, from, end) ? HAS.region : NOT_PLAIN;
-  }
-  return nameEnd === at || view.getUint8(at) === BLANK ? NOT_PLAIN : OTHER;
 }
 
 function areCanonicalKeys(view: DataView, from: number, to: number): boolean {
-  if (isWordWithout(view, from, to, BLANK)) return true;
   const text = asciiAt(view, from, to);
   return text !== '' && joinKeys(splitKeys(text)) === text;
 }

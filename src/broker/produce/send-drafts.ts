@@ -5,9 +5,10 @@
  *
  * Invariant: a draft is stored only if no message of the window, and no message that is being proposed, has its id.
  */
-import { RepeatedText } from '../../base/binary-string.ts';
+
 import { tryReadU64, viewOf, writeU64 } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
+import { RepeatedText } from '../../base/repeated-text.ts';
 import type { Term } from '../../base/units.ts';
 import { type HostAddress, PORT_MAX } from '../../protocol/host-address.ts';
 import {
@@ -16,6 +17,7 @@ import {
   declinedReceipts,
   placedSizeOf,
 } from '../../protocol/message-draft.ts';
+import type { ByteSpan } from '../../protocol/message-index-fields.ts';
 import {
   BORN_TIMESTAMP_AT,
   hostOf,
@@ -29,10 +31,10 @@ import {
 } from '../../protocol/message-record.ts';
 import { MESSAGE_TYPES } from '../../protocol/message-types.ts';
 import type { TopicConfig } from '../../store/derived/derived-state.ts';
-import { IndexTerms } from '../../store/tables/messages/index-terms.ts';
+import { IndexTerms, idHashOf } from '../../store/tables/messages/index-terms.ts';
 import { BrokerError, type SendDraftsRequest } from '../broker-api.ts';
 import { JOINT_CALLS as LIMITS } from '../limits.ts';
-import { type Claims, idHashOf } from './claims.ts';
+import type { Claims } from './claims.ts';
 import { checkType } from './message-type.ts';
 import { plainIdIn } from './plain-properties.ts';
 import { chosenQueueOf, plainQueueOf } from './queue-choice.ts';
@@ -40,6 +42,18 @@ import { checkWritable, type SendMessageOptions } from './send-message.ts';
 import { checkPlainTopic } from './send-validation.ts';
 
 const PORT_SIZE_BYTES = 4;
+
+export interface DraftsToSend extends SendDraftsRequest {
+  /** Where the id of each draft lies, if this process has made the drafts from plain sends. The codec does not carry it. */
+  readonly checkedIds?: readonly ByteSpan[];
+}
+
+interface PlainDraft {
+  /** Where it stands in the request. */
+  readonly number: number;
+  readonly layout: MessageLayout;
+  readonly id: ByteSpan;
+}
 
 /** The accepted drafts of one request for one queue. */
 interface QueueDrafts {
@@ -52,7 +66,7 @@ interface QueueDrafts {
 interface TopicDrafts {
   /** null: the topic takes no drafts now. */
   readonly config: TopicConfig | null;
-  readonly queues: Map<number, QueueDrafts>;
+  readonly plain: PlainDraft[];
 }
 
 interface DraftsClaim {
@@ -75,23 +89,27 @@ export class SendDrafts {
   }
 
   /** @returns a receipt for each draft */
-  async send({ topics: names, drafts }: SendDraftsRequest): Promise<Uint8Array> {
+  async send({ topics: names, drafts, checkedIds }: DraftsToSend): Promise<Uint8Array> {
     const view = viewOf(drafts);
     const layouts = layoutsOf(view);
     const term = this.#options.proposer.requireTerm();
-    const topics = new Map(names.map((name) => [name, this.#open(name)]));
+    const topics = new Map<string, TopicDrafts>();
+    for (const name of names) topics.set(name, { config: this.#writableConfig(name), plain: [] });
+    this.#sortByTopic(view, layouts, checkedIds, topics);
     let onSettled = (): void => {};
     const settled = new Promise<void>((resolve) => {
       onSettled = resolve;
     });
     const claim: DraftsClaim = { idHashes: [], settled };
     const receipts = declinedReceipts(layouts.length);
+    const receiptsView = viewOf(receipts);
     try {
-      this.#sort(view, layouts, topics, claim);
       const appends: Promise<void>[] = [];
-      for (const [topic, { queues }] of topics) {
-        for (const [queueId, queue] of queues) {
-          appends.push(this.#append({ term, topic, queueId }, view, queue, viewOf(receipts)));
+      for (const [topic, { config, plain }] of topics) {
+        if (config === null) continue;
+        const claimed = this.#claimNew(topic, view, plain, claim);
+        for (const [queueId, queue] of this.#sortByQueue(config, view, claimed)) {
+          appends.push(this.#append({ term, topic, queueId }, view, queue, receiptsView));
         }
       }
       // All are settled before the caller hears of a lost leadership, and asks again.
@@ -104,60 +122,85 @@ export class SendDrafts {
     }
   }
 
-  #open(topic: string): TopicDrafts {
+  #writableConfig(topic: string): TopicConfig | null {
     const { replica, gate } = this.#options;
     const config = replica.state.topic(topic);
-    const queues = new Map<number, QueueDrafts>();
-    if (config === null) return { config, queues };
+    if (config === null) return null;
     try {
       checkPlainTopic(topic);
       checkWritable(config);
       checkType(config, MESSAGE_TYPES.normal);
       gate.requireRoom();
-      return { config, queues };
+      return config;
     } catch (error) {
       // The general path gives the reason.
       if (!(error instanceof BrokerError)) throw error;
-      return { config: null, queues };
+      return null;
     }
   }
 
-  /** Claims the id of each draft that can be stored, and adds the draft to its queue. */
-  #sort(
+  /** Leaves out the drafts that are not plain. */
+  #sortByTopic(
     view: DataView,
     layouts: readonly MessageLayout[],
+    checkedIds: readonly ByteSpan[] | undefined,
     topics: ReadonlyMap<string, TopicDrafts>,
-    { idHashes, settled }: DraftsClaim,
   ): void {
-    const { state } = this.#options.replica;
-    const bytes = Buffer.from(view.buffer, view.byteOffset, view.byteLength);
     for (let number = 0; number < layouts.length; number++) {
       const layout = layouts[number]!; // below the length
       const { at, topicAt, propertiesAt } = layout;
-      const name = this.#topicText.read(bytes, topicAt, topicAt + layout.topicSizeBytes);
-      const topic = topics.get(name);
-      if (topic === undefined || topic.config === null || !hasPlainHead(view, layout)) continue;
-      const span = plainIdIn(view, propertiesAt, at + layout.sizeBytes);
-      if (span === null) continue;
-      const id = this.#id.readId(bytes, view, span);
-      if (state.placesOfId(name, id, 1).length > 0) continue;
-      const idHash = idHashOf(id);
-      if (!this.#claims.tryAddDraft(idHash, bytes, span, settled)) continue;
-      idHashes.push(idHash);
-      const chosen = view.getUint32(at + QUEUE_ID_AT);
+      if (!hasPlainHead(view, layout)) continue;
+      const id = checkedIds?.[number] ?? plainIdIn(view, propertiesAt, at + layout.sizeBytes);
+      const name = this.#topicText.read(view, topicAt, topicAt + layout.topicSizeBytes);
+      if (id !== null) topics.get(name)?.plain.push({ number, layout, id });
+    }
+  }
+
+  /** @returns the drafts whose ids were new, and are claimed now */
+  #claimNew(
+    topic: string,
+    view: DataView,
+    drafts: readonly PlainDraft[],
+    claim: DraftsClaim,
+  ): readonly PlainDraft[] {
+    const { state } = this.#options.replica;
+    const bytes = Buffer.from(view.buffer, view.byteOffset, view.byteLength);
+    const idHashes = drafts.map(({ id }) => idHashOf(this.#id.readId(bytes, view, id)));
+    const maybeKnown = state.maybeKnownIds(topic, idHashes);
+    const doubtful = maybeKnown.length === 0 ? null : new Set(maybeKnown);
+    return drafts.filter(({ id }, at) => {
+      const isKnown =
+        doubtful?.has(at) === true &&
+        state.placesOfId(topic, this.#id.readId(bytes, view, id), 1).length > 0;
+      const idHash = idHashes[at]!; // one for each
+      if (isKnown || !this.#claims.tryAddDraft(idHash, bytes, id, claim.settled)) return false;
+      claim.idHashes.push(idHash);
+      return true;
+    });
+  }
+
+  #sortByQueue(
+    config: TopicConfig,
+    view: DataView,
+    drafts: readonly PlainDraft[],
+  ): ReadonlyMap<number, QueueDrafts> {
+    const queues = new Map<number, QueueDrafts>();
+    for (const { number, layout } of drafts) {
+      const chosen = view.getUint32(layout.at + QUEUE_ID_AT);
       const queueId =
         chosen === ANY_QUEUE
-          ? plainQueueOf(topic.config, this.#nextQueue++)
-          : chosenQueueOf(topic.config, chosen);
-      let queue = topic.queues.get(queueId);
+          ? plainQueueOf(config, this.#nextQueue++)
+          : chosenQueueOf(config, chosen);
+      let queue = queues.get(queueId);
       if (queue === undefined) {
         queue = { layouts: [], numbers: [], sizeBytes: 0 };
-        topic.queues.set(queueId, queue);
+        queues.set(queueId, queue);
       }
       queue.layouts.push(layout);
       queue.numbers.push(number);
       queue.sizeBytes += placedSizeOf(layout, this.#storeHost);
     }
+    return queues;
   }
 
   async #append(

@@ -6,10 +6,10 @@
  */
 import { nextTick } from 'node:process';
 import { setImmediate } from 'node:timers';
-import { RepeatedText } from '../../base/binary-string.ts';
 import { ByteBuilder } from '../../base/byte-builder.ts';
 import { indexOfByte, KnownText } from '../../base/byte-scan.ts';
 import { readU64, viewOf } from '../../base/bytes.ts';
+import { RepeatedText } from '../../base/repeated-text.ts';
 import { knownHostAddress } from '../../protocol/host-address.ts';
 import {
   ANY_QUEUE,
@@ -27,13 +27,14 @@ import {
   VALUE_END_BYTE,
 } from '../../protocol/message-properties.ts';
 import type { FrameConnection } from '../../protocol/remoting/frame-connection.ts';
-import { PlainReceiptWriter, PlainSendReader } from '../../protocol/remoting/plain-send.ts';
+import { PlainReceiptWriter } from '../../protocol/remoting/plain-receipt.ts';
+import { PlainSendReader } from '../../protocol/remoting/plain-send.ts';
 import { ask, BrokerError } from '../broker-api.ts';
 import { NEVER } from '../joint-calls.ts';
 import { JOINT_CALLS, NAME_LIMITS } from '../limits.ts';
 import { REGION, REGION_PROPERTY } from '../message-contents.ts';
 import { senderOf } from '../produce/message-identity.ts';
-import { plainIdIn } from '../produce/plain-properties.ts';
+import { plainIdOfClient } from '../produce/plain-properties.ts';
 import type { Environment } from './environment.ts';
 import { REMOTING_LIMITS } from './limits.ts';
 import { hostDigitsOf } from './place-id.ts';
@@ -47,9 +48,9 @@ const WAIT_PROPERTY = new KnownText('WAIT\x01');
 export class Producer {
   readonly connection: FrameConnection;
   readonly #address: string;
-  #head: DataView | null = null;
+  #head: Uint8Array | null = null;
   #group: string | null = null;
-  #added = viewOf(new Uint8Array(0));
+  #added: Uint8Array = new Uint8Array(0);
 
   constructor(connection: FrameConnection, address: string) {
     this.connection = connection;
@@ -57,18 +58,18 @@ export class Producer {
   }
 
   /** null: no record can hold the address. */
-  get head(): DataView | null {
+  get head(): Uint8Array | null {
     if (this.#head === null && knownHostAddress(this.#address) !== null)
       this.#head = draftHeadOf(this.#address);
     return this.#head;
   }
 
   /** The properties that the broker adds to the messages of this producer group. */
-  addedFor(group: string): DataView {
+  addedFor(group: string): Uint8Array {
     if (group === this.#group) return this.#added;
     const sender = senderOf(clientIdOf(group, this.#address));
     const added = new Map<string, string>().set(MESSAGE_PROPERTY.sender, sender);
-    this.#added = viewOf(Buffer.from(formatProperties(added.set(REGION_PROPERTY, REGION))));
+    this.#added = new TextEncoder().encode(formatProperties(added.set(REGION_PROPERTY, REGION)));
     this.#group = group;
     return this.#added;
   }
@@ -76,12 +77,10 @@ export class Producer {
 
 interface PlainSend {
   readonly connection: FrameConnection;
+  readonly topic: string;
   readonly frame: Buffer;
   /** null: nobody waits for an answer. */
   readonly opaque: number | null;
-  /** In the block of the batch. */
-  readonly idFrom: number;
-  readonly idTo: number;
 }
 
 interface Batch {
@@ -91,6 +90,8 @@ interface Batch {
   readonly topics: Set<string>;
   readonly connections: Set<FrameConnection>;
   readonly sends: PlainSend[];
+  /** One for each send, relative to `from`. */
+  readonly ids: ByteSpan[];
   readonly deadlineAtMonotonicMs: number;
 }
 
@@ -100,7 +101,6 @@ export class PlainSends {
   readonly #writer: PlainReceiptWriter;
   readonly #topicText = new RepeatedText();
   readonly #groupText = new RepeatedText();
-  readonly #texts = new ByteBuilder();
   readonly #answers = new ByteBuilder();
   /** Successive batches share a block until it is full. */
   #block = new Uint8Array(0);
@@ -120,31 +120,30 @@ export class PlainSends {
   /** @returns whether this path has taken the frame, and will settle it at its connection */
   take(frame: Buffer, producer: Producer): boolean {
     const reader = this.#reader;
-    if (!this.#isOpen || this.#general.has(producer.connection) || !reader.read(frame))
-      return false;
-    const { bodyAt, topicFrom, topicTo, queueId, bornTimestampMs } = reader;
+    if (!this.#isOpen || this.#general.has(producer.connection)) return false;
+    const view = viewOf(frame);
+    if (!reader.read(frame, view)) return false;
+    const { bodyAt, queueId, bornTimestampMs, properties } = reader;
     const { head } = producer;
-    const topic = this.#topicText.read(frame, topicFrom, topicTo);
+    const topic = this.#topicText.read(view, reader.topicFrom, reader.topicTo);
     const bodySizeBytes = frame.length - bodyAt;
     if (head === null || bodySizeBytes > JOINT_CALLS.sendSizeBytesMax) return false;
     if (topic.length > NAME_LIMITS.topicLengthMax || isRetryTopic(topic)) return false;
-    const texts = this.#texts.clear().binary(topic);
-    reader.writeProperties(frame, texts);
-    endProperties(texts, topic.length);
-    const added = producer.addedFor(this.#groupText.read(frame, reader.groupFrom, reader.groupTo));
-    texts.copy(added, 0, added.byteLength);
-    const id = plainIdIn(texts.view, topic.length, texts.length);
+    endProperties(properties);
+    const id = plainIdOfClient(properties);
     if (id === null) return false;
+    properties.append(
+      producer.addedFor(this.#groupText.read(view, reader.groupFrom, reader.groupTo)),
+    );
     const parts = {
       head,
       queueId: queueId < 0 ? ANY_QUEUE : queueId,
       bornTimestampMs,
-      body: new Uint8Array(frame.buffer, frame.byteOffset + bodyAt, bodySizeBytes),
-      texts: texts.view,
-      topicSizeBytes: topic.length,
-      propertiesSizeBytes: texts.length - topic.length,
+      body: new Uint8Array(view.buffer, view.byteOffset + bodyAt, bodySizeBytes),
+      topic,
+      properties,
     };
-    this.#add(frame, producer.connection, parts, id).topics.add(topic);
+    this.#add(frame, producer.connection, parts, id);
     return true;
   }
 
@@ -165,26 +164,23 @@ export class PlainSends {
     return !access.isOn && quotas?.isOn !== true && gateway.local.takesDrafts?.() === true;
   }
 
-  /** @param id in the texts */
-  #add(frame: Buffer, connection: FrameConnection, parts: DraftParts, id: ByteSpan): Batch {
+  /** @param id in the properties */
+  #add(frame: Buffer, connection: FrameConnection, parts: DraftParts, id: ByteSpan): void {
     const sizeBytes = draftSizeOf(parts);
     const batch = this.#batchFor(sizeBytes, connection);
     this.#lastConnection = connection;
     writeDraft(this.#block, this.#view, batch.to, parts);
     batch.to += sizeBytes;
     this.#usedBytes = batch.to;
-    // The texts end where the draft ends.
-    const textsAt = batch.to - this.#texts.length;
+    // The properties end where the draft ends.
+    const propertiesAt = batch.to - batch.from - parts.properties.length;
+    batch.ids.push({ from: propertiesAt + id.from, to: propertiesAt + id.to });
     const opaque = this.#reader.isOneway ? null : this.#reader.opaque;
-    batch.connections.add(connection);
-    batch.sends.push({
-      connection,
-      frame,
-      opaque,
-      idFrom: textsAt + id.from,
-      idTo: textsAt + id.to,
-    });
-    return batch;
+    const { topic } = parts;
+    const before = batch.sends.at(-1);
+    if (before?.connection !== connection) batch.connections.add(connection);
+    if (before?.topic !== topic) batch.topics.add(topic);
+    batch.sends.push({ connection, topic, frame, opaque });
   }
 
   #batchFor(sizeBytes: number, connection: FrameConnection): Batch {
@@ -203,6 +199,7 @@ export class PlainSends {
       topics: new Set(),
       connections: new Set(),
       sends: [],
+      ids: [],
       deadlineAtMonotonicMs: clock.monotonicMs() + REMOTING_LIMITS.sendMs,
     };
     if (this.#unsent.push(batch) === 1) this.#sendSoon(batch, connection);
@@ -224,9 +221,14 @@ export class PlainSends {
 
   async #send(batch: Batch): Promise<void> {
     const { gateway, counters } = this.#environment;
-    const { block, from, to, sends, deadlineAtMonotonicMs } = batch;
+    const { block, from, to, sends, ids, deadlineAtMonotonicMs } = batch;
     const drafts = new Uint8Array(block.buffer, block.byteOffset + from, to - from);
-    const request = { kind: 'sendDrafts', topics: [...batch.topics], drafts } as const;
+    const request = {
+      kind: 'sendDrafts',
+      topics: [...batch.topics],
+      drafts,
+      checkedIds: ids,
+    } as const;
     let receipts: Uint8Array;
     try {
       ({ receipts } = await ask(gateway, request, { deadlineAtMonotonicMs, signal: NEVER }));
@@ -242,11 +244,11 @@ export class PlainSends {
     this.#answer(batch, viewOf(receipts));
   }
 
-  #answer({ block: ids, sends }: Batch, receipts: DataView): void {
+  #answer({ block, from, sends, ids }: Batch, receipts: DataView): void {
     const answers = this.#answers.clear();
     let settledCount = 0;
     for (let number = 0; number < sends.length; number++) {
-      const { connection, frame, opaque, idFrom, idTo } = sends[number]!; // below the length
+      const { connection, frame, opaque } = sends[number]!; // below the length
       const at = number * DRAFT_RECEIPT.sizeBytes;
       const queueId = receipts.getUint32(at);
       if (queueId === DECLINED) connection.handBack(frame, null);
@@ -254,7 +256,10 @@ export class PlainSends {
       if (queueId !== DECLINED && opaque !== null) {
         const queueOffset = readU64(receipts, at + DRAFT_RECEIPT.queueOffsetAt);
         const physicalOffset = readU64(receipts, at + DRAFT_RECEIPT.physicalOffsetAt);
-        const receipt = { opaque, queueId, queueOffset, physicalOffset, ids, idFrom, idTo };
+        const id = ids[number]!; // one for each
+        const idFrom = from + id.from;
+        const idTo = from + id.to;
+        const receipt = { opaque, queueId, queueOffset, physicalOffset, ids: block, idFrom, idTo };
         this.#writer.write(answers, receipt);
       }
       if (sends[number + 1]?.connection === connection) continue;
@@ -265,14 +270,15 @@ export class PlainSends {
 }
 
 /** Ends the last value, which some clients leave open, and removes `WAIT`. */
-function endProperties(texts: ByteBuilder, from: number): void {
-  if (texts.bytes[texts.length - 1] !== VALUE_END_BYTE) texts.u8(VALUE_END_BYTE);
-  const { bytes, view, length } = texts;
-  for (let at = from; at < length; ) {
+function endProperties(properties: ByteBuilder): void {
+  if (properties.length === 0) return;
+  if (properties.bytes[properties.length - 1] !== VALUE_END_BYTE) properties.u8(VALUE_END_BYTE);
+  const { bytes, view, length } = properties;
+  for (let at = 0; at < length; ) {
     const next = indexOfByte(view, VALUE_END_BYTE, at, length) + 1;
     if (WAIT_PROPERTY.beginsAt(view, at, next)) {
-      for (let i = next; i < length; i++) bytes[at + i - next] = bytes[i]!; // below the length
-      texts.length -= next - at;
+      if (next < length) bytes.copyWithin(at, next, length);
+      properties.length -= next - at;
       return;
     }
     at = next;

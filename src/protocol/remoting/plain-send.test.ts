@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { ByteBuilder } from '../../base/byte-builder.ts';
+import { viewOf } from '../../base/bytes.ts';
 import { decodeFrame } from './frame.ts';
 import { PlainSendReader } from './plain-send.ts';
 import { readSendHeader, SEND_V1, SEND_V2 } from './requests.ts';
@@ -25,11 +25,9 @@ const reader = new PlainSendReader();
 
 /** @returns whether the reader took the frame */
 function agreesOrDeclines(frame: Buffer): boolean {
-  if (!reader.read(frame)) return false;
+  if (!reader.read(frame, viewOf(frame))) return false;
   const { code, fields, body, opaque, isOneway, isResponse } = decodeFrame(frame);
   const header = readSendHeader(code === 10 ? SEND_V1 : SEND_V2, fields);
-  const properties = new ByteBuilder();
-  reader.writeProperties(frame, properties);
   deepEqual(
     {
       ...header,
@@ -37,7 +35,7 @@ function agreesOrDeclines(frame: Buffer): boolean {
       topic: frame.toString('latin1', reader.topicFrom, reader.topicTo),
       queueId: reader.queueId,
       bornTimestampMs: reader.bornTimestampMs,
-      properties: properties.toString(),
+      properties: reader.properties.toString(),
       ...{ sysFlag: 0, flag: 0, isBatch: false },
     },
     header,
@@ -54,7 +52,7 @@ test('the sends of official clients are plain', () => {
 });
 
 test('a negative zero is left to the general decoder', () => {
-  equal(reader.read(frameOf(HEADERS[0]!.replace('"f":"0"', '"f":"-0"'))), false);
+  equal(agreesOrDeclines(frameOf(HEADERS[0]!.replace('"f":"0"', '"f":"-0"'))), false);
 });
 
 test('whatever is changed in a header, the reader declines it or reads what the general decoder reads', () => {

@@ -217,6 +217,8 @@ export interface DerivedState {
     countMax: number,
     afterOffset?: number,
   ): readonly MessagePlace[];
+  /** The indices of the hashes (index-terms.ts) whose ids `placesOfId` may find. It is faster for many ids. */
+  maybeKnownIds(topic: string, idHashes: readonly number[]): readonly number[];
   /** Messages from here on are in the de-duplication window; infinite when it is empty. */
   readonly dedupWindowStart: number;
   /** Messages that wait for their time, or for their producer's decision. */

@@ -10,8 +10,12 @@ const FACTORS = randomFillSync(new Int32Array(FACTOR_COUNT));
 export function keyHash(key: DataView, sizeBytes: number): number {
   let sum = sizeBytes;
   let at = 0;
-  for (; at + 2 <= sizeBytes; at += 2) sum = (sum + termOf(key.getUint16(at, true), at)) | 0;
-  if (at < sizeBytes) sum = (sum + termOf(key.getUint8(at), at)) | 0;
+  for (; at + 4 <= sizeBytes; at += 4) {
+    const word = key.getInt32(at, true);
+    sum = (sum + termOf(word & 0xffff, at) + termOf(word >>> 16, at + 2)) | 0;
+  }
+  if (at + 2 <= sizeBytes) sum = (sum + termOf(key.getUint16(at, true), at)) | 0;
+  if (sizeBytes % 2 === 1) sum = (sum + termOf(key.getUint8(sizeBytes - 1), sizeBytes - 1)) | 0;
   const mixed = Math.imul(sum ^ (sum >>> 16), 0x85ebca6b);
   return (mixed ^ (mixed >>> 13)) >>> 2;
 }

@@ -336,6 +336,10 @@ export class StateMachine implements DerivedState {
     return this.#tables.recentIds.find(this.topicNumber(topic), id, countMax, afterOffset);
   }
 
+  maybeKnownIds(topic: string, idHashes: readonly number[]): readonly number[] {
+    return this.#tables.recentIds.maybeKnown(this.topicNumber(topic), idHashes);
+  }
+
   get dedupWindowStart(): number {
     return this.#tables.window.startOffset;
   }

@@ -197,6 +197,10 @@ export class SwitchableState implements DerivedState {
     return this.#current.topicsOf(group);
   }
 
+  maybeKnownIds(topic: string, idHashes: readonly number[]): readonly number[] {
+    return this.#current.maybeKnownIds(topic, idHashes);
+  }
+
   placesOfId(
     topic: string,
     id: IndexTerms,

@@ -148,7 +148,7 @@ export class HashIndex {
           row.copy(list.view, 0, list.length);
           continue;
         }
-        this.#overlay.put(runRowKey(LIST_LEVEL, block, hash), list.take());
+        this.#overlay.put(runRowKey(LIST_LEVEL, block, hash >>> 0), list.take());
         row.u32(hash).u32(LIST_FLAG);
       }
       if (row.length > 0) this.#overlay.put(runRowKey(0, block, bucket), row.take());
@@ -168,7 +168,8 @@ export class HashIndex {
     const lists = new Map<number, ByteBuilder>();
     for (let at = 0; at < length; at += ENTRY_SIZE_BYTES) {
       if (view.getUint32(at + MESSAGE_AT) < firstMessage) continue;
-      const hash = view.getUint32(at);
+      // Signed, because V8 would compile this loop for small integers, and start over at each larger one.
+      const hash = view.getInt32(at);
       const isRare = tally[hash & mask]! <= this.#shape.entriesPerHashMax; // by the mask
       const target = isRare ? row : (lists.get(hash) ?? new ByteBuilder());
       target.copy(view, at, ENTRY_SIZE_BYTES);

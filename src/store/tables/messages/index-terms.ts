@@ -8,6 +8,7 @@ import { NO_ORDER } from '../../../protocol/message-group.ts';
 import type { ByteSpan, MessageIndexFields } from '../../../protocol/message-index-fields.ts';
 import { splitKeys } from '../../../protocol/message-properties.ts';
 import { binaryOf, indexedKey } from '../../derived/key-codec.ts';
+import { keyHash } from '../../derived/key-hash.ts';
 import { HASHED_KEYS_MAX, INDEX_KEY_SIZE_BYTES_MAX } from '../../derived/limits.ts';
 import { ORDER_MARK_BYTE, orderIndexKey } from './message-order.ts';
 
@@ -95,6 +96,11 @@ export class IndexTerms {
       this.encoded.u8(EXACT_KIND).u8(sizeBytes).copy(view, from, sizeBytes);
     else this.encoded.binary(indexedKey(bytes.toString('latin1', from, to)));
   }
+}
+
+/** For tables in memory only: it differs from process to process. */
+export function idHashOf({ encoded, idSizeBytes }: IndexTerms): number {
+  return keyHash(encoded.view, idSizeBytes);
 }
 
 const lookedUp = new IndexTerms();

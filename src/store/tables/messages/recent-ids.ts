@@ -6,9 +6,8 @@
  * A match is confirmed in the journal. The table takes 12 bytes for each message.
  */
 import { commonSizeBytes } from '../../../base/byte-builder.ts';
-import { keyHash } from '../../derived/key-hash.ts';
 import type { DedupWindow } from './dedup-window.ts';
-import { IndexTerms } from './index-terms.ts';
+import { IndexTerms, idHashOf } from './index-terms.ts';
 import type { JournalHead, MessageCatalog } from './message-catalog.ts';
 
 const FIRST_CAPACITY = 1024;
@@ -80,6 +79,39 @@ export class RecentIds {
     return found ?? NONE;
   }
 
+  /**
+   * Looks up many ids at once. The loops that read the table have no branches that depend on it, so their cache misses overlap.
+   * @param idHashes see {@link idHashOf} @returns the indices of those that the window may have; it has none of the others
+   */
+  maybeKnown(topicNumber: number, idHashes: readonly number[]): readonly number[] {
+    const next = this.#next;
+    if (this.#linkedEnd < next) this.#link(next);
+    const windowCount = next - this.#window.head;
+    const topicHash = topicHashOf(topicNumber);
+    const [hashes, distances, mask] = [this.#hashes, this.#distances, this.#mask];
+    const found: number[] = [];
+    let steps = idHashes.map((idHash, at) => ({
+      at,
+      hash: idHash ^ topicHash,
+      back: 0,
+      foundHash: NO_ID,
+      distance: 0,
+    }));
+    for (const step of steps) step.distance = this.#distanceTo(step.hash, next);
+    while (steps.length > 0) {
+      steps = steps.filter((step) => {
+        if (step.foundHash === step.hash) found.push(step.at);
+        step.back += step.distance;
+        return step.foundHash !== step.hash && step.distance > 0 && step.back <= windowCount;
+      });
+      for (const step of steps) {
+        step.foundHash = hashes[(next - step.back) & mask]!;
+        step.distance = distances[(next - step.back) & mask]! | 0;
+      }
+    }
+    return found;
+  }
+
   #resize(next: number): void {
     const [hashes, mask] = [this.#hashes, this.#mask];
     this.#allocate(next);
@@ -115,9 +147,12 @@ export class RecentIds {
   }
 }
 
-function hashOf(topicNumber: number, { encoded, idSizeBytes }: IndexTerms): number {
-  if (idSizeBytes === 0) return NO_ID;
-  return keyHash(encoded.view, idSizeBytes) ^ (Math.imul(topicNumber, 0x9e3779b1) >>> 2);
+function hashOf(topicNumber: number, terms: IndexTerms): number {
+  return terms.idSizeBytes === 0 ? NO_ID : idHashOf(terms) ^ topicHashOf(topicNumber);
+}
+
+function topicHashOf(topicNumber: number): number {
+  return Math.imul(topicNumber, 0x9e3779b1) >>> 2;
 }
 
 function hasSameId(id: IndexTerms, other: IndexTerms): boolean {
