@@ -5,6 +5,16 @@
 
 export const SIZE_SIZE_BYTES = 4;
 
+export interface FrameSpan {
+  readonly bytes: Buffer;
+  readonly from: number;
+  readonly to: number;
+}
+
+export function bytesOfSpan({ bytes, from, to }: FrameSpan): Buffer {
+  return to - from === bytes.length ? bytes : bytes.subarray(from, to);
+}
+
 export class FrameSplitter {
   readonly #checkedSize: (sizeBytes: number) => number;
   /** The incomplete frame. */
@@ -24,18 +34,22 @@ export class FrameSplitter {
 
   /** @returns the frames that the piece completes, each with its size in front */
   push(piece: Buffer): Buffer[] {
-    const frames: Buffer[] = [];
+    return this.spans(piece).map(bytesOfSpan);
+  }
+
+  /** As `push`, without a view for each frame. */
+  spans(piece: Buffer): FrameSpan[] {
+    const spans: FrameSpan[] = [];
     for (let at = 0; at < piece.length; ) {
       this.#frameSizeBytes ??= this.#sizeAt(piece, at);
       const end = at + (this.#frameSizeBytes ?? SIZE_SIZE_BYTES) - this.#heldBytes;
-      const part = piece.subarray(at, end);
-      at = end;
       if (end > piece.length) {
-        this.#pieces.push(keptPart(part));
-        this.#heldBytes += part.length;
-      } else frames.push(this.#complete(part));
+        this.#pieces.push(keptPart(piece.subarray(at)));
+        this.#heldBytes += piece.length - at;
+      } else spans.push(this.#complete(piece, at, end));
+      at = end;
     }
-    return frames;
+    return spans;
   }
 
   #sizeAt(piece: Buffer, at: number): number | null {
@@ -47,13 +61,13 @@ export class FrameSplitter {
     return SIZE_SIZE_BYTES + this.#checkedSize(sizeBytes);
   }
 
-  #complete(last: Buffer): Buffer {
+  #complete(piece: Buffer, from: number, to: number): FrameSpan {
     this.#frameSizeBytes = null;
-    if (this.#heldBytes === 0) return last;
-    const frame = Buffer.concat([...this.#pieces, last]);
+    if (this.#heldBytes === 0) return { bytes: piece, from, to };
+    const frame = Buffer.concat([...this.#pieces, piece.subarray(from, to)]);
     this.#pieces = [];
     this.#heldBytes = 0;
-    return frame;
+    return { bytes: frame, from: 0, to: frame.length };
   }
 }
 

@@ -1,5 +1,7 @@
 /** Records of one proposal, each written where it will be proposed from. */
 import { viewOf } from '../base/bytes.ts';
+import { KIB } from '../base/sizes.ts';
+import { Slab } from '../base/slab.ts';
 import { type DraftPlace, placedSizeOf, writePlacedDraft } from '../protocol/message-draft.ts';
 import {
   MESSAGE_OVERHEAD_BYTES,
@@ -12,6 +14,9 @@ import type { RecordsProposal } from '../replica/replica.ts';
 
 /** Properties of most messages fit in. */
 const PROPERTIES_ROUGH_SIZE_BYTES = 256;
+
+/** A proposal is dropped when its entry is applied, or when the leadership ends. */
+const slab = new Slab(128 * KIB);
 
 /** Good enough to bound what waits, and to make room for it. */
 export function roughSizeOf(message: Pick<StoredMessage, 'body' | 'topic'>): number {
@@ -26,14 +31,14 @@ export interface EncodedRecord {
 
 export class RecordBatch {
   readonly #messageRecordAt: number[] = [];
-  #bytes: Buffer;
+  #bytes: Uint8Array;
   #view: DataView;
   #at = 0;
   #count = 0;
 
   /** @param sizeBytes that they will have, or about: what is missing costs a copy */
   constructor(sizeBytes: number) {
-    this.#bytes = Buffer.allocUnsafe(sizeBytes);
+    this.#bytes = slab.take(sizeBytes);
     this.#view = viewOf(this.#bytes);
   }
 
@@ -69,15 +74,15 @@ export class RecordBatch {
 
   /** Nothing is added afterwards. */
   proposal(): RecordsProposal {
-    // No Buffer: whose slices are no copies.
-    const records = new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset, this.#at);
+    const bytes = this.#bytes;
+    const records = this.#at === bytes.length ? bytes : bytes.subarray(0, this.#at);
     return { records, messageRecordAt: this.#messageRecordAt };
   }
 
   #reserve(sizeBytes: number): void {
     if (this.#bytes.length - this.#at >= sizeBytes) return;
-    const larger = Buffer.allocUnsafeSlow(2 * (this.#at + sizeBytes));
-    this.#bytes.copy(larger, 0, 0, this.#at);
+    const larger = slab.take(2 * (this.#at + sizeBytes));
+    larger.set(this.#bytes.subarray(0, this.#at));
     this.#bytes = larger;
     this.#view = viewOf(larger);
   }

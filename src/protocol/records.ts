@@ -38,15 +38,23 @@ export function recordPlaceAt(view: DataView, at: number): RecordPlace {
   if (view.getUint32(at) === COMMAND_MAGIC) {
     return { kind: 'command', at, sizeBytes: commandSizeBytesAt(view, at) };
   }
-  const magic = view.getUint32(at + MESSAGE_MAGIC_AT);
-  if (magic === MESSAGE_MAGIC_V1 || magic === MESSAGE_MAGIC_V2) {
+  if (isMessageAt(view, at)) {
     return { kind: 'message', at, sizeBytes: messageLayoutAt(view, at).sizeBytes };
   }
   // Every kind that comes later has the header of a command, with a magic of its own.
   if (view.getUint16(at) === OWN_MAGIC && hasCommandHeader(view, at)) {
     return { kind: 'newer', at, sizeBytes: commandSizeBytesAt(view, at) };
   }
+  const magic = view.getUint32(at + MESSAGE_MAGIC_AT);
   throw new CorruptionError(`Record at ${at}: unknown kind, magic ${magic.toString(16)}`);
+}
+
+/** Whether the record claims to be a message. Its reader checks the rest. */
+export function isMessageAt(view: DataView, at: number): boolean {
+  if (view.byteLength - at < PREFIX_SIZE_BYTES || view.getUint32(at) === COMMAND_MAGIC)
+    return false;
+  const magic = view.getUint32(at + MESSAGE_MAGIC_AT);
+  return magic === MESSAGE_MAGIC_V1 || magic === MESSAGE_MAGIC_V2;
 }
 
 /** What to throw where a record of an unknown kind would have to be understood. */

@@ -1,10 +1,15 @@
 /** Makes one entry of the proposals of a batch, at the place the core has given it. */
 import { assert } from '../base/assert.ts';
 import { viewOf, writeU64 } from '../base/bytes.ts';
+import { KIB } from '../base/sizes.ts';
+import { unclearedBytes } from '../base/slab.ts';
 import { advance, type PhysicalOffset } from '../base/units.ts';
 import { PHYSICAL_OFFSET_AT } from '../protocol/message-record.ts';
 import { ENTRY_HEADER_SIZE_BYTES, entrySizeBytes } from '../raft/entry.ts';
 import type { Batch } from './proposals.ts';
+
+/** Up to this size, clearing a whole entry costs less than clearing its two ends. */
+const CLEARED_SIZE_BYTES_MAX = 16 * KIB;
 
 /**
  * The records of all proposals, each message record with its physical offset, in the bytes of their entry, whose
@@ -13,7 +18,7 @@ import type { Batch } from './proposals.ts';
  * @param entryOffset where the header of the entry will start
  */
 export function packEntry(batch: Batch, entryOffset: PhysicalOffset): Uint8Array {
-  const entry = new Uint8Array(entrySizeBytes(batch.payloadSizeBytes));
+  const entry = emptyEntry(batch.payloadSizeBytes);
   const view = viewOf(entry);
   let at = ENTRY_HEADER_SIZE_BYTES;
   for (const { proposal } of batch.proposals) {
@@ -26,6 +31,15 @@ export function packEntry(batch: Batch, entryOffset: PhysicalOffset): Uint8Array
   }
   assert(at === ENTRY_HEADER_SIZE_BYTES + batch.payloadSizeBytes, 'the payload is filled');
   return entry;
+}
+
+/** All but the payload is zero. */
+function emptyEntry(payloadSizeBytes: number): Uint8Array {
+  const sizeBytes = entrySizeBytes(payloadSizeBytes);
+  if (sizeBytes <= CLEARED_SIZE_BYTES_MAX) return new Uint8Array(sizeBytes);
+  return unclearedBytes(sizeBytes)
+    .fill(0, 0, ENTRY_HEADER_SIZE_BYTES)
+    .fill(0, ENTRY_HEADER_SIZE_BYTES + payloadSizeBytes);
 }
 
 export function payloadOf(entry: Uint8Array, payloadSizeBytes: number): Uint8Array {

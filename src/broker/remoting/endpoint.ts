@@ -217,7 +217,7 @@ class Clients {
         if (isSend(request)) this.#plainSends.makeWayFor(connection);
         return this.#answer(request, peer);
       },
-      take: (frame) => this.#plainSends.take(frame, producer),
+      take: (frame, view) => this.#plainSends.take(frame, view, producer),
       openMax: LIMITS.openCallsMax,
       budget: this.#budget,
       onClose: () => {

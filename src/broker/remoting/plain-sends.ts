@@ -9,6 +9,7 @@ import { setImmediate } from 'node:timers';
 import { ByteBuilder } from '../../base/byte-builder.ts';
 import { indexOfByte, KnownText } from '../../base/byte-scan.ts';
 import { readU64, viewOf } from '../../base/bytes.ts';
+import type { FrameSpan } from '../../base/frame-splitter.ts';
 import { RepeatedText } from '../../base/repeated-text.ts';
 import { knownHostAddress } from '../../protocol/host-address.ts';
 import {
@@ -78,7 +79,7 @@ export class Producer {
 interface PlainSend {
   readonly connection: FrameConnection;
   readonly topic: string;
-  readonly frame: Buffer;
+  readonly frame: FrameSpan;
   /** null: nobody waits for an answer. */
   readonly opaque: number | null;
 }
@@ -118,15 +119,14 @@ export class PlainSends {
   }
 
   /** @returns whether this path has taken the frame, and will settle it at its connection */
-  take(frame: Buffer, producer: Producer): boolean {
+  take(frame: FrameSpan, view: DataView, producer: Producer): boolean {
     const reader = this.#reader;
     if (!this.#isOpen || this.#general.has(producer.connection)) return false;
-    const view = viewOf(frame);
     if (!reader.read(frame, view)) return false;
     const { bodyAt, queueId, bornTimestampMs, properties } = reader;
     const { head } = producer;
     const topic = this.#topicText.read(view, reader.topicFrom, reader.topicTo);
-    const bodySizeBytes = frame.length - bodyAt;
+    const bodySizeBytes = frame.to - bodyAt;
     if (head === null || bodySizeBytes > JOINT_CALLS.sendSizeBytesMax) return false;
     if (topic.length > NAME_LIMITS.topicLengthMax || isRetryTopic(topic)) return false;
     endProperties(properties);
@@ -165,7 +165,7 @@ export class PlainSends {
   }
 
   /** @param id in the properties */
-  #add(frame: Buffer, connection: FrameConnection, parts: DraftParts, id: ByteSpan): void {
+  #add(frame: FrameSpan, connection: FrameConnection, parts: DraftParts, id: ByteSpan): void {
     const sizeBytes = draftSizeOf(parts);
     const batch = this.#batchFor(sizeBytes, connection);
     this.#lastConnection = connection;

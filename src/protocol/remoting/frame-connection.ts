@@ -7,7 +7,9 @@
 
 import { nextTick } from 'node:process';
 import type { Duplex } from 'node:stream';
+import { viewOf } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
+import { bytesOfSpan, type FrameSpan } from '../../base/frame-splitter.ts';
 import { readPieces } from '../../base/socket-pieces.ts';
 import { PROTOCOL_VERSION, RESPONSE_CODE } from './codes.ts';
 import {
@@ -46,8 +48,8 @@ export class ReadBudget {
 export interface FrameConnectionOptions {
   /** null: the connection is cut without an answer. Never rejects. */
   readonly answer: (request: Frame, failure: Error | null) => Promise<FrameAnswer | null>;
-  /** Sees each frame first. It ends a JSON request that it takes with `settleTaken` or `handBack`. */
-  readonly take?: (frame: Buffer) => boolean;
+  /** Sees each frame first, with a view of all `bytes` of its span. It ends a JSON request that it takes with `settleTaken` or `handBack`. */
+  readonly take?: (frame: FrameSpan, view: DataView) => boolean;
   /** Requests without an answer; beyond, and while the other end takes nothing, no more are read. */
   readonly openMax: number;
   readonly budget: ReadBudget;
@@ -147,9 +149,9 @@ export class FrameConnection {
   }
 
   /** Has `answer` serve a request that was taken. @param failure what the request has failed with already */
-  handBack(frame: Buffer, failure: Error | null): void {
+  handBack(frame: FrameSpan, failure: Error | null): void {
     this.#openCount--;
-    this.#receive(decodeFrame(frame), failure);
+    this.#receive(decodeFrame(bytesOfSpan(frame)), failure);
   }
 
   #read(piece: Buffer): void {
@@ -157,13 +159,14 @@ export class FrameConnection {
     const grownBytes = this.#reader.heldBytes - this.#heldBytes;
     this.#heldBytes += grownBytes;
     if (!this.#options.budget.change(grownBytes)) this.#stream.destroy();
-    for (const bytes of frames) {
-      if (this.#options.take?.(bytes) === true) {
+    const view = viewOf(piece);
+    for (const span of frames) {
+      if (this.#options.take?.(span, span.bytes === piece ? view : viewOf(span.bytes)) === true) {
         this.#form = 'json';
         this.#openCount++;
         continue;
       }
-      const frame = this.#unlessCorrupt(() => decodeFrame(bytes));
+      const frame = this.#unlessCorrupt(() => decodeFrame(bytesOfSpan(span)));
       if (frame === null) return;
       this.#receive(frame, null);
     }

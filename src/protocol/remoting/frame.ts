@@ -9,7 +9,7 @@
 import { fail } from '../../base/assert.ts';
 import { ByteBuilder } from '../../base/byte-builder.ts';
 import { CorruptionError } from '../../base/errors.ts';
-import { FrameSplitter, SIZE_SIZE_BYTES } from '../../base/frame-splitter.ts';
+import { type FrameSpan, FrameSplitter, SIZE_SIZE_BYTES } from '../../base/frame-splitter.ts';
 import { KIB } from '../../base/sizes.ts';
 import { decodeBinaryHeader, encodeBinaryHeader } from './binary-header.ts';
 import { decodeJsonHeader, writeJsonHeader } from './json-header.ts';
@@ -100,12 +100,12 @@ export class FrameReader {
    * @throws CorruptionError when this is no frame, or too large a one: nothing that follows can be read
    */
   push(bytes: Buffer): readonly Frame[] {
-    return this.split(bytes).map(decodeFrame);
+    return this.#splitter.push(bytes).map(decodeFrame);
   }
 
   /** As `push`, without decoding. */
-  split(bytes: Buffer): readonly Buffer[] {
-    return this.#splitter.push(bytes);
+  split(bytes: Buffer): readonly FrameSpan[] {
+    return this.#splitter.spans(bytes);
   }
 }
 

@@ -21,18 +21,20 @@ function frameOf(header: string): Buffer {
   return frame;
 }
 
-const reader = new PlainSendReader();
+const NEIGHBOUR = frameOf(HEADERS[0]!);
 
 /** @returns whether the reader took the frame */
-function agreesOrDeclines(frame: Buffer): boolean {
-  if (!reader.read(frame, viewOf(frame))) return false;
+function agreesOrDeclines(frame: Buffer, reader = new PlainSendReader()): boolean {
+  const bytes = Buffer.concat([NEIGHBOUR, frame, NEIGHBOUR]);
+  const span = { bytes, from: NEIGHBOUR.length, to: NEIGHBOUR.length + frame.length };
+  if (!reader.read(span, viewOf(bytes))) return false;
   const { code, fields, body, opaque, isOneway, isResponse } = decodeFrame(frame);
   const header = readSendHeader(code === 10 ? SEND_V1 : SEND_V2, fields);
   deepEqual(
     {
       ...header,
-      producerGroup: frame.toString('latin1', reader.groupFrom, reader.groupTo),
-      topic: frame.toString('latin1', reader.topicFrom, reader.topicTo),
+      producerGroup: bytes.toString('latin1', reader.groupFrom, reader.groupTo),
+      topic: bytes.toString('latin1', reader.topicFrom, reader.topicTo),
       queueId: reader.queueId,
       bornTimestampMs: reader.bornTimestampMs,
       properties: reader.properties.toString(),
@@ -41,7 +43,7 @@ function agreesOrDeclines(frame: Buffer): boolean {
     header,
   );
   deepEqual(
-    [reader.opaque, reader.isOneway, false, frame.subarray(reader.bodyAt)],
+    [reader.opaque, reader.isOneway, false, bytes.subarray(reader.bodyAt, span.to)],
     [opaque, isOneway, isResponse, body],
   );
   return true;
@@ -55,7 +57,7 @@ test('a negative zero is left to the general decoder', () => {
   equal(agreesOrDeclines(frameOf(HEADERS[0]!.replace('"f":"0"', '"f":"-0"'))), false);
 });
 
-test('whatever is changed in a header, the reader declines it or reads what the general decoder reads', () => {
+test('whatever is changed in a header, the reader declines it or reads what the general decoder reads, with or without a pattern', () => {
   const aText = fc.constantFrom(
     ...[
       '',
@@ -89,7 +91,17 @@ test('whatever is changed in a header, the reader declines it or reads what the 
           const at = place % (text.length + 1);
           return text.slice(0, at) + added + text.slice(at + removedCount);
         }, header);
-        if (agreesOrDeclines(frameOf(edited))) takenCount++;
+        const isTaken = agreesOrDeclines(frameOf(edited));
+        if (isTaken) takenCount++;
+        // The first header that a reader accepts becomes its pattern.
+        for (const [first, second, isSecondTaken] of [
+          [header, edited, isTaken],
+          [edited, header, true],
+        ] as const) {
+          const reader = new PlainSendReader();
+          agreesOrDeclines(frameOf(first), reader);
+          equal(agreesOrDeclines(frameOf(second), reader), isSecondTaken);
+        }
       },
     ),
     { numRuns: 30_000 },

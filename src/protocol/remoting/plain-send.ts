@@ -11,6 +11,7 @@
 import { isBinaryAt } from '../../base/binary-string.ts';
 import { ByteBuilder } from '../../base/byte-builder.ts';
 import { KnownText } from '../../base/byte-scan.ts';
+import type { FrameSpan } from '../../base/frame-splitter.ts';
 import { REQUEST_CODE } from './codes.ts';
 import { HEADER_AT } from './frame.ts';
 import { flagOf } from './header-flags.ts';
@@ -27,7 +28,7 @@ const INT_MAX = 2 ** 31 - 1;
 const HEADER_SIZE_BYTES_MAX = 8_192;
 const ONEWAY = flagOf({ isResponse: false, isOneway: true });
 /** Making a pattern costs as much as several full parses, so clients of different kinds must not replace it each time. */
-export const FULL_PARSES_PER_PATTERN = 64;
+const FULL_PARSES_PER_PATTERN = 64;
 
 /** The long names of the fields, in the order of the letters `a` to `m` that stand for them in the second form. */
 const FIELD_NAMES = [
@@ -73,6 +74,7 @@ export class PlainSendReader {
   readonly #to = new Int32Array(OPAQUE + 1);
   /** Receives the texts that a send does not read. */
   readonly #skipped = new ByteBuilder();
+  #headerAt = 0;
   #pattern: HeaderPattern | null = null;
   #fullParseCount = 0;
 
@@ -92,28 +94,29 @@ export class PlainSendReader {
     return this.#to[TOPIC]!;
   }
 
-  /** @param frame whole, with its size in front @param view of the frame @returns whether it is an ordinary send */
-  read(frame: Buffer, view: DataView): boolean {
+  /** @param view of the span's bytes, to which all places refer @returns whether the frame is an ordinary send */
+  read({ bytes, from, to }: FrameSpan, view: DataView): boolean {
+    this.#headerAt = from + HEADER_AT;
     // The first byte of the word is 0 for JSON.
-    const headerSizeBytes = view.getUint32(HEADER_AT - 4);
-    if (headerSizeBytes > Math.min(HEADER_SIZE_BYTES_MAX, frame.length - HEADER_AT)) return false;
-    this.bodyAt = HEADER_AT + headerSizeBytes;
-    if (this.#pattern !== null && this.#match(frame, view, this.#pattern))
-      return this.#readNumbers(frame);
-    if (!this.#parse(frame, view) || !this.#isOrdinary(frame)) return false;
+    const headerSizeBytes = view.getUint32(this.#headerAt - 4);
+    if (headerSizeBytes > Math.min(HEADER_SIZE_BYTES_MAX, to - this.#headerAt)) return false;
+    this.bodyAt = this.#headerAt + headerSizeBytes;
+    if (this.#pattern !== null && this.#match(bytes, view, this.#pattern))
+      return this.#readNumbers(bytes);
+    if (!this.#parse(bytes, view) || !this.#isOrdinary(bytes)) return false;
     if (this.#fullParseCount++ % FULL_PARSES_PER_PATTERN === 0)
-      this.#pattern = this.#patternOf(frame);
-    return this.#readNumbers(frame);
+      this.#pattern = this.#patternOf(bytes);
+    return this.#readNumbers(bytes);
   }
 
-  #match(frame: Buffer, view: DataView, { gaps, rest, isOneway }: HeaderPattern): boolean {
+  #match(bytes: Buffer, view: DataView, { gaps, rest, isOneway }: HeaderPattern): boolean {
     const end = this.bodyAt;
-    let at = HEADER_AT;
+    let at = this.#headerAt;
     for (const { before, field } of gaps) {
       if (!before.beginsAt(view, at, end)) return false;
       const from = at + before.length;
       const isText = field === GROUP || field === TOPIC || field === PROPERTIES;
-      at = isText ? this.#textEnd(view, from, field) : numberEnd(frame, from, end);
+      at = isText ? this.#textEnd(view, from, field) : numberEnd(bytes, from, end);
       if (at === NOT_PLAIN) return false;
       this.#from[field] = from;
       this.#to[field] = at;
@@ -122,77 +125,77 @@ export class PlainSendReader {
     return rest.isAt(view, at, end);
   }
 
-  #patternOf(frame: Buffer): HeaderPattern {
+  #patternOf(bytes: Buffer): HeaderPattern {
     const fields = [GROUP, TOPIC, PROPERTIES, QUEUE_ID, BORN_TIMESTAMP, OPAQUE];
-    let at = HEADER_AT;
+    let at = this.#headerAt;
     const gaps = fields
       .sort((a, b) => this.#from[a]! - this.#from[b]!)
       .map((field) => {
-        const before = new KnownText(frame.toString('latin1', at, this.#from[field]));
+        const before = new KnownText(bytes.toString('latin1', at, this.#from[field]));
         at = this.#to[field]!;
         return { before, field };
       });
-    const rest = new KnownText(frame.toString('latin1', at, this.bodyAt));
+    const rest = new KnownText(bytes.toString('latin1', at, this.bodyAt));
     return { gaps, rest, isOneway: this.isOneway };
   }
 
-  #parse(frame: Buffer, view: DataView): boolean {
-    const codeAt = HEADER_AT + CODE_PREFIX.length;
-    if (!isBinaryAt(frame, HEADER_AT, codeAt, CODE_PREFIX)) return false;
-    const codeEnd = numberEnd(frame, codeAt, this.bodyAt);
-    const code = integerAt(frame, codeAt, codeEnd);
+  #parse(bytes: Buffer, view: DataView): boolean {
+    const codeAt = this.#headerAt + CODE_PREFIX.length;
+    if (!isBinaryAt(bytes, this.#headerAt, codeAt, CODE_PREFIX)) return false;
+    const codeEnd = numberEnd(bytes, codeAt, this.bodyAt);
+    const code = integerAt(bytes, codeAt, codeEnd);
     if (code !== REQUEST_CODE.sendMessageV2 && code !== REQUEST_CODE.sendMessage) return false;
     for (let field = 0; field <= OPAQUE; field++) this.#to[field] = 0;
-    return this.#parseMembers(frame, view, codeEnd, code === REQUEST_CODE.sendMessageV2);
+    return this.#parseMembers(bytes, view, codeEnd, code === REQUEST_CODE.sendMessageV2);
   }
 
-  #parseMembers(frame: Buffer, view: DataView, from: number, hasLetters: boolean): boolean {
+  #parseMembers(bytes: Buffer, view: DataView, from: number, hasLetters: boolean): boolean {
     const end = this.bodyAt;
     let hasFields = false;
     let flag = 0;
     let at = from;
-    while (at > 0 && at < end && frame[at] === COMMA) {
+    while (at > 0 && at < end && bytes[at] === COMMA) {
       const nameAt = at + 2;
-      const valueAt = this.#valueAfterName(frame, view, at + 1);
+      const valueAt = this.#valueAfterName(bytes, view, at + 1);
       if (valueAt === NOT_PLAIN) return false;
       const nameEnd = valueAt - 2;
-      if (!hasFields && isBinaryAt(frame, nameAt, nameEnd, 'extFields')) {
+      if (!hasFields && isBinaryAt(bytes, nameAt, nameEnd, 'extFields')) {
         hasFields = true;
-        at = this.#parseFields(frame, view, valueAt, hasLetters);
-      } else if (frame[valueAt] === QUOTE) {
-        if (!isTextMember(frame, nameAt, nameEnd)) return false;
-        at = this.#parseValue(frame, view, valueAt, NOT_PLAIN);
+        at = this.#parseFields(bytes, view, valueAt, hasLetters);
+      } else if (bytes[valueAt] === QUOTE) {
+        if (!isTextMember(bytes, nameAt, nameEnd)) return false;
+        at = this.#parseValue(bytes, view, valueAt, NOT_PLAIN);
       } else {
-        const isOpaque = isBinaryAt(frame, nameAt, nameEnd, 'opaque');
-        at = this.#parseValue(frame, view, valueAt, isOpaque ? OPAQUE : NOT_PLAIN);
-        const value = integerAt(frame, valueAt, at);
+        const isOpaque = isBinaryAt(bytes, nameAt, nameEnd, 'opaque');
+        at = this.#parseValue(bytes, view, valueAt, isOpaque ? OPAQUE : NOT_PLAIN);
+        const value = integerAt(bytes, valueAt, at);
         if (!(value >= 0 && value <= INT_MAX)) return false;
-        if (isBinaryAt(frame, nameAt, nameEnd, 'flag')) flag = value;
-        else if (!isOpaque && !isBinaryAt(frame, nameAt, nameEnd, 'version')) return false;
+        if (isBinaryAt(bytes, nameAt, nameEnd, 'flag')) flag = value;
+        else if (!isOpaque && !isBinaryAt(bytes, nameAt, nameEnd, 'version')) return false;
       }
     }
     this.isOneway = flag === ONEWAY;
-    return at === end - 1 && frame[at] === CLOSE && (flag === 0 || this.isOneway);
+    return at === end - 1 && bytes[at] === CLOSE && (flag === 0 || this.isOneway);
   }
 
   /** @returns one past the object */
-  #parseFields(frame: Buffer, view: DataView, from: number, hasLetters: boolean): number {
-    if (frame[from] !== OPEN) return NOT_PLAIN;
+  #parseFields(bytes: Buffer, view: DataView, from: number, hasLetters: boolean): number {
+    if (bytes[from] !== OPEN) return NOT_PLAIN;
     for (let at = from, count = 0; count < FRAME_LIMITS.fieldCountMax; count++) {
-      const valueAt = this.#valueAfterName(frame, view, at + 1);
+      const valueAt = this.#valueAfterName(bytes, view, at + 1);
       if (valueAt === NOT_PLAIN) return NOT_PLAIN;
-      const field = fieldNamed(frame, at + 2, valueAt - 2, hasLetters);
-      at = this.#parseValue(frame, view, valueAt, field);
-      if (frame[at] !== COMMA) return frame[at] === CLOSE ? at + 1 : NOT_PLAIN;
+      const field = fieldNamed(bytes, at + 2, valueAt - 2, hasLetters);
+      at = this.#parseValue(bytes, view, valueAt, field);
+      if (bytes[at] !== COMMA) return bytes[at] === CLOSE ? at + 1 : NOT_PLAIN;
     }
     return NOT_PLAIN;
   }
 
   /** @param field negative for a value that a send does not read @returns one past the value */
-  #parseValue(frame: Buffer, view: DataView, at: number, field: number): number {
-    const quotes = frame[at] === QUOTE ? 1 : 0;
+  #parseValue(bytes: Buffer, view: DataView, at: number, field: number): number {
+    const quotes = bytes[at] === QUOTE ? 1 : 0;
     const to =
-      quotes === 1 ? this.#textEnd(view, at + 1, field) : numberEnd(frame, at, this.bodyAt);
+      quotes === 1 ? this.#textEnd(view, at + 1, field) : numberEnd(bytes, at, this.bodyAt);
     if (to === NOT_PLAIN) return NOT_PLAIN;
     if (field >= 0) {
       this.#from[field] = at + quotes;
@@ -208,59 +211,59 @@ export class PlainSendReader {
     return unescapeText(view, from, this.bodyAt, target.clear());
   }
 
-  #valueAfterName(frame: Buffer, view: DataView, from: number): number {
-    const at = frame[from] === QUOTE ? literalEnd(view, from + 1, this.bodyAt) : NOT_PLAIN;
-    return at === NOT_PLAIN || frame[at + 1] !== COLON ? NOT_PLAIN : at + 2;
+  #valueAfterName(bytes: Buffer, view: DataView, from: number): number {
+    const at = bytes[from] === QUOTE ? literalEnd(view, from + 1, this.bodyAt) : NOT_PLAIN;
+    return at === NOT_PLAIN || bytes[at + 1] !== COLON ? NOT_PLAIN : at + 2;
   }
 
   /** Checks all that stays the same in the headers of one pattern. */
-  #isOrdinary(frame: Buffer): boolean {
+  #isOrdinary(bytes: Buffer): boolean {
     return (
-      this.#isText(frame, GROUP) &&
-      this.#isText(frame, TOPIC) &&
-      this.#isText(frame, PROPERTIES) &&
+      this.#isText(bytes, GROUP) &&
+      this.#isText(bytes, TOPIC) &&
+      this.#isText(bytes, PROPERTIES) &&
       Math.min(this.#to[QUEUE_ID]!, this.#to[BORN_TIMESTAMP]!, this.#to[OPAQUE]!) > 0 &&
-      this.#integer(frame, SYS_FLAG, Number.NaN) === 0 &&
-      this.#integer(frame, USER_FLAG, 0) === 0 &&
-      !Number.isNaN(this.#integer(frame, RECONSUME_TIMES, 0)) &&
-      !Number.isNaN(this.#integer(frame, RETRIES_MAX, 0)) &&
-      !isBinaryAt(frame, this.#from[IS_BATCH]!, this.#to[IS_BATCH]!, 'true')
+      this.#integer(bytes, SYS_FLAG, Number.NaN) === 0 &&
+      this.#integer(bytes, USER_FLAG, 0) === 0 &&
+      !Number.isNaN(this.#integer(bytes, RECONSUME_TIMES, 0)) &&
+      !Number.isNaN(this.#integer(bytes, RETRIES_MAX, 0)) &&
+      !isBinaryAt(bytes, this.#from[IS_BATCH]!, this.#to[IS_BATCH]!, 'true')
     );
   }
 
-  #readNumbers(frame: Buffer): boolean {
-    const queueId = this.#integer(frame, QUEUE_ID, Number.NaN);
-    const opaque = this.#integer(frame, OPAQUE, Number.NaN);
+  #readNumbers(bytes: Buffer): boolean {
+    const queueId = this.#integer(bytes, QUEUE_ID, Number.NaN);
+    const opaque = this.#integer(bytes, OPAQUE, Number.NaN);
     // V8 keeps these members unboxed as long as they have held only small integers.
     this.queueId = queueId | 0;
     this.opaque = opaque | 0;
-    this.bornTimestampMs = this.#integer(frame, BORN_TIMESTAMP, Number.NaN);
+    this.bornTimestampMs = this.#integer(bytes, BORN_TIMESTAMP, Number.NaN);
     return (
       Math.abs(queueId) <= INT_MAX && opaque >= 0 && opaque <= INT_MAX && this.bornTimestampMs >= 0
     );
   }
 
-  #isText(frame: Buffer, field: number): boolean {
-    return this.#to[field]! > 0 && frame[this.#from[field]! - 1] === QUOTE;
+  #isText(bytes: Buffer, field: number): boolean {
+    return this.#to[field]! > 0 && bytes[this.#from[field]! - 1] === QUOTE;
   }
 
-  #integer(frame: Buffer, field: number, ifAbsent: number): number {
+  #integer(bytes: Buffer, field: number, ifAbsent: number): number {
     const to = this.#to[field]!;
-    return to === 0 ? ifAbsent : integerAt(frame, this.#from[field]!, to);
+    return to === 0 ? ifAbsent : integerAt(bytes, this.#from[field]!, to);
   }
 }
 
-function isTextMember(frame: Buffer, from: number, to: number): boolean {
+function isTextMember(bytes: Buffer, from: number, to: number): boolean {
   return (
-    isBinaryAt(frame, from, to, 'language') ||
-    isBinaryAt(frame, from, to, 'serializeTypeCurrentRPC') ||
-    isBinaryAt(frame, from, to, 'remark')
+    isBinaryAt(bytes, from, to, 'language') ||
+    isBinaryAt(bytes, from, to, 'serializeTypeCurrentRPC') ||
+    isBinaryAt(bytes, from, to, 'remark')
   );
 }
 
 /** Negative for a field that a send does not read. */
-function fieldNamed(frame: Buffer, from: number, to: number, hasLetters: boolean): number {
-  if (!hasLetters) return FIELD_NAMES.findIndex((name) => isBinaryAt(frame, from, to, name));
-  const field = frame[from]! - LETTER_A; // within the header
+function fieldNamed(bytes: Buffer, from: number, to: number, hasLetters: boolean): number {
+  if (!hasLetters) return FIELD_NAMES.findIndex((name) => isBinaryAt(bytes, from, to, name));
+  const field = bytes[from]! - LETTER_A; // within the header
   return to - from === 1 && field < FIELD_NAMES.length ? field : -1;
 }

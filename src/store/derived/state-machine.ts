@@ -22,7 +22,7 @@ import type { Clock } from '../../io/clock.ts';
 import { isOutOfSpace } from '../../io/disk.ts';
 import { messageIndexFieldsAt } from '../../protocol/message-index-fields.ts';
 import { FIRST_LEVEL } from '../../protocol/record-fields.ts';
-import { newerRecordAt, recordPlaceAt } from '../../protocol/records.ts';
+import { isMessageAt, newerRecordAt, recordPlaceAt } from '../../protocol/records.ts';
 import { type StateSnapshot, snapshotOf } from '../snapshot/state-snapshot.ts';
 import type { AccessView } from '../tables/access/access-table.ts';
 import type { AdminView } from '../tables/admin/admin-view.ts';
@@ -368,21 +368,22 @@ export class StateMachine implements DerivedState {
     const view = viewOf(payload);
     const { commandOf, commands = COMMANDS } = this.#options.rules ?? standardApplyRules;
     for (let at = 0; at < payload.length; ) {
-      const { kind, sizeBytes } = recordPlaceAt(view, at);
-      if (kind === 'newer') throw newerRecordAt(view, at);
       const offset = advance(payloadOffset, at);
-      if (kind === 'message') {
+      if (isMessageAt(view, at)) {
         const message = messageIndexFieldsAt(bytes, view, at);
         applied.results.push(applyMessage(this.#tables, bytes, view, message, offset));
-      } else {
-        const command = commandOf(commands.decode(bytes, at, view));
-        const rules = commands.rulesOf(command);
-        const end = advance(offset, sizeBytes);
-        const { levelMax } = commands;
-        const place = { index, offset, end, digestBefore: this.#digest, levelMax };
-        applied.results.push(rules.apply(this.#tables, command, place));
-        applied.rules.push(rules);
+        at += message.sizeBytes;
+        continue;
       }
+      const { kind, sizeBytes } = recordPlaceAt(view, at);
+      if (kind === 'newer') throw newerRecordAt(view, at);
+      const command = commandOf(commands.decode(bytes, at, view));
+      const rules = commands.rulesOf(command);
+      const end = advance(offset, sizeBytes);
+      const { levelMax } = commands;
+      const place = { index, offset, end, digestBefore: this.#digest, levelMax };
+      applied.results.push(rules.apply(this.#tables, command, place));
+      applied.rules.push(rules);
       at += sizeBytes;
     }
     this.#tables.holds.settle();

@@ -57,7 +57,7 @@ export function applyMessage(
   tables.window.follow();
   tables.recentIds.follow(topic.number, terms);
   tables.hashes.follow(topic.number, terms);
-  tables.keys.add(topic.number, terms, message, tables.window.startOffset, tables.logStart.offset);
+  tables.keys.add(topic.number, terms, message, tables.window, tables.logStart.offset);
   const name = topic.config.topic;
   if (message.isHeld) {
     const messageId = textAt(bytes, message.id);

@@ -40,7 +40,10 @@ export class DedupWindow {
   readonly #bounds: DedupWindowBounds;
   /** Number of the first message in the window, which ends with the journal. */
   #head = 0;
-  #startOffset = Number.POSITIVE_INFINITY;
+  /** null until it is needed: under load the head moves with each message, and its row is no longer in memory. */
+  #startOffset: number | null = null;
+  /** The store time of an earlier head. Store times do not fall, so no message of the window is older. */
+  #earliestMs = Number.NEGATIVE_INFINITY;
   #dirty = false;
 
   constructor(
@@ -58,7 +61,6 @@ export class DedupWindow {
     const row = new RowReader(meta);
     this.#head = row.u64();
     row.end();
-    if (this.#head < journal.next) this.#startOffset = journal.physicalOffset(this.#head);
   }
 
   get head(): number {
@@ -67,6 +69,8 @@ export class DedupWindow {
 
   /** Messages from here on are in the window; infinite when it is empty. */
   get startOffset(): number {
+    if (this.#head >= this.#journal.next) return Number.POSITIVE_INFINITY;
+    this.#startOffset ??= this.#journal.physicalOffset(this.#head);
     return this.#startOffset;
   }
 
@@ -75,18 +79,19 @@ export class DedupWindow {
     const { countMin, countMax, ageMsMax } = this.#bounds;
     const { next, newestStoreTimestampMs } = this.#journal;
     const oldestMs = newestStoreTimestampMs - ageMsMax;
-    const headBefore = this.#head;
     for (;;) {
       // Ends: the newest message is never too old, nor one too many.
       const count = next - this.#head;
-      const isOld = count > countMin && this.#journal.storeTimestampMs(this.#head) < oldestMs;
-      if (count <= countMax && !isOld) break;
+      if (count <= countMax && !(count > countMin && this.#isHeadBefore(oldestMs))) break;
       this.#head++;
+      this.#startOffset = null;
     }
     this.#dirty = true;
-    if (this.#head !== headBefore || next === 1) {
-      this.#startOffset = this.#journal.physicalOffset(this.#head);
-    }
+  }
+
+  #isHeadBefore(ms: number): boolean {
+    if (this.#earliestMs < ms) this.#earliestMs = this.#journal.storeTimestampMs(this.#head);
+    return this.#earliestMs < ms;
   }
 
   /** Puts what is only in memory into the overlay; before every flush. */

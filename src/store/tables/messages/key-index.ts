@@ -16,6 +16,7 @@ import { prefixEnd, readInvertedU64Key, TABLE, u32Key, u64Key } from '../../deri
 import { HASH_COLLISIONS_MAX } from '../../derived/limits.ts';
 import type { Overlay } from '../../derived/overlay.ts';
 import type { RowWriter } from '../../derived/row-codec.ts';
+import type { DedupWindow } from './dedup-window.ts';
 import type { HashIndex } from './hash-index.ts';
 import { termHash } from './hash-runs.ts';
 import { IndexTerms, termSizeBytesAt } from './index-terms.ts';
@@ -51,14 +52,14 @@ export class KeyIndex {
    * appended, and here the message has its offset already. The first outcome stays, because that is
    * what the producer of the id was told.
    *
-   * @param windowStart where the de-duplication window begins; null: the index is being rebuilt, and the rows of
+   * @param window of de-duplication; null: the index is being rebuilt, and the rows of
    * repeats say what the window was
    */
   add(
     topicNumber: number,
     terms: IndexTerms,
     outcome: JournalPlace,
-    windowStart: number | null,
+    window: Pick<DedupWindow, 'startOffset'> | null,
     logStart: PhysicalOffset,
   ): void {
     const { view, length } = terms.encoded;
@@ -72,9 +73,9 @@ export class KeyIndex {
     const row = this.#overlay.getIndexRow(key);
     const known = row === null ? null : outcomeOffset(row);
     const repeats =
-      windowStart === null
+      window === null
         ? this.#overlay.get(repeatKey(physicalOffset)) !== null
-        : known !== null && known >= windowStart;
+        : known !== null && known >= window.startOffset;
     if (repeats) {
       this.#overlay.put(repeatKey(physicalOffset), PRESENT);
       this.#addEntry(topicNumber, view, 0, physicalOffset);

@@ -27,11 +27,10 @@ export class RecentIds {
   /** Messages below are in their chains. */
   #linkedEnd = 0;
   #mask = 0;
-  #hashes = new Int32Array(0);
-  /** By message: how far back the next one of its chain is; 0 ends the chain. */
-  #distances = new Uint32Array(0);
+  /** Two words for each message: its hash, and how far back the next one of its chain is; 0 ends the chain. */
+  #ring = new Int32Array(0);
   /** By low bits of the hash: the low bits of the newest message's number, plus one; 0 for none. */
-  #newest = new Uint32Array(0);
+  #newest = new Int32Array(0);
 
   constructor(journal: MessageCatalog, window: DedupWindow) {
     this.#journal = journal;
@@ -40,7 +39,7 @@ export class RecentIds {
     this.#allocate(this.#next);
     for (let number = window.head; number < this.#next; number++) {
       const { topicNumber } = journal.read(number, this.#candidate);
-      this.#hashes[number & this.#mask] = hashOf(topicNumber, this.#candidate);
+      this.#ring[hashAt(number, this.#mask)] = hashOf(topicNumber, this.#candidate);
     }
     this.#link(this.#next);
   }
@@ -48,7 +47,7 @@ export class RecentIds {
   /** Call it after the window has followed an append to the journal. */
   follow(topicNumber: number, terms: IndexTerms): void {
     if (this.#next - this.#window.head > this.#mask) this.#resize(this.#next);
-    this.#hashes[this.#next++ & this.#mask] = hashOf(topicNumber, terms);
+    this.#ring[hashAt(this.#next++, this.#mask)] = hashOf(topicNumber, terms);
     if (this.#next - this.#linkedEnd >= UNLINKED_MAX) this.#link(this.#next);
   }
 
@@ -68,8 +67,8 @@ export class RecentIds {
     for (let back = this.#distanceTo(hash, next); back > 0 && number - back >= head; ) {
       number -= back;
       // Indices in this file are masked. Bit operators keep the low bits of numbers above 2^32.
-      back = this.#distances[number & this.#mask]!;
-      if (this.#hashes[number & this.#mask] !== hash) continue;
+      back = this.#ring[hashAt(number, this.#mask) + 1]!;
+      if (this.#ring[hashAt(number, this.#mask)] !== hash) continue;
       const unit = this.#journal.read(number, this.#candidate);
       if (unit.topicNumber !== topicNumber || !hasSameId(id, this.#candidate)) continue;
       if (unit.physicalOffset <= afterOffset) break;
@@ -88,35 +87,38 @@ export class RecentIds {
     if (this.#linkedEnd < next) this.#link(next);
     const windowCount = next - this.#window.head;
     const topicHash = topicHashOf(topicNumber);
-    const [hashes, distances, mask] = [this.#hashes, this.#distances, this.#mask];
+    const [ring, mask] = [this.#ring, this.#mask];
     const found: number[] = [];
-    let steps = idHashes.map((idHash, at) => ({
+    let walks = idHashes.map((idHash, at) => ({
       at,
       hash: idHash ^ topicHash,
       back: 0,
-      foundHash: NO_ID,
-      distance: 0,
+      seen: NO_ID,
+      step: 0,
     }));
-    for (const step of steps) step.distance = this.#distanceTo(step.hash, next);
-    while (steps.length > 0) {
-      steps = steps.filter((step) => {
-        if (step.foundHash === step.hash) found.push(step.at);
-        step.back += step.distance;
-        return step.foundHash !== step.hash && step.distance > 0 && step.back <= windowCount;
-      });
-      for (const step of steps) {
-        step.foundHash = hashes[(next - step.back) & mask]!;
-        step.distance = distances[(next - step.back) & mask]! | 0;
+    for (const walk of walks) walk.step = this.#distanceTo(walk.hash, next);
+    while (walks.length > 0) {
+      const open: typeof walks = [];
+      for (const walk of walks) {
+        walk.back += walk.step;
+        if (walk.seen === walk.hash) found.push(walk.at);
+        else if (walk.step > 0 && walk.back <= windowCount) open.push(walk);
       }
+      for (const walk of open) {
+        const at = hashAt(next - walk.back, mask);
+        walk.seen = ring[at]!;
+        walk.step = ring[at + 1]!;
+      }
+      walks = open;
     }
     return found;
   }
 
   #resize(next: number): void {
-    const [hashes, mask] = [this.#hashes, this.#mask];
+    const [ring, mask] = [this.#ring, this.#mask];
     this.#allocate(next);
     for (let number = this.#window.head; number < next; number++) {
-      this.#hashes[number & this.#mask] = hashes[number & mask]!;
+      this.#ring[hashAt(number, this.#mask)] = ring[hashAt(number, mask)]!;
     }
   }
 
@@ -125,16 +127,15 @@ export class RecentIds {
     while (capacity <= next - this.#window.head) capacity *= 2;
     this.#mask = capacity - 1;
     this.#linkedEnd = this.#window.head;
-    this.#hashes = new Int32Array(capacity);
-    this.#distances = new Uint32Array(capacity);
-    this.#newest = new Uint32Array(capacity);
+    this.#ring = new Int32Array(2 * capacity);
+    this.#newest = new Int32Array(capacity);
   }
 
   #link(end: number): void {
     for (let number = Math.max(this.#linkedEnd, this.#window.head); number < end; number++) {
-      const hash = this.#hashes[number & this.#mask]!;
+      const hash = this.#ring[hashAt(number, this.#mask)]!;
       if (hash === NO_ID) continue;
-      this.#distances[number & this.#mask] = this.#distanceTo(hash, number);
+      this.#ring[hashAt(number, this.#mask) + 1] = this.#distanceTo(hash, number);
       this.#newest[hash & this.#mask] = (number & DISTANCE_MASK) + 1;
     }
     this.#linkedEnd = end;
@@ -145,6 +146,10 @@ export class RecentIds {
     const newest = this.#newest[hash & this.#mask]!;
     return newest === 0 ? 0 : (from + 1 - newest) & DISTANCE_MASK;
   }
+}
+
+function hashAt(number: number, mask: number): number {
+  return 2 * (number & mask);
 }
 
 function hashOf(topicNumber: number, terms: IndexTerms): number {
