@@ -2,7 +2,7 @@
  * One try of one call: ends early when the caller has gone, its time is over, or the node that was
  * asked is no longer the right one. The signal tells whoever works for it; `ended` tells the gateway.
  */
-import type { Clock } from '../io/clock.ts';
+import type { Clock, Timer } from '../io/clock.ts';
 import type { ServeContext } from './handlers.ts';
 
 /** `moved`: ask again, somewhere else. `closed`: this node shuts down. */
@@ -19,38 +19,33 @@ export interface ScopeOptions {
   readonly isStillRight: () => boolean;
 }
 
+/** The signal of a call that serves several callers, so that none of them can cancel it. */
+export const NEVER = new AbortController().signal;
+
 export class CallScope implements ServeContext {
-  readonly ended: Promise<ScopeEnd>;
   /** Made for those who look at it: it costs more than the rest of a send's bookkeeping. */
   #controller: AbortController | null = null;
   readonly #options: ScopeOptions;
-  readonly #dispose: () => void;
-  #resolve: (end: ScopeEnd) => void = () => {};
+  readonly #timer: Timer;
+  readonly #onAbort = (): void => this.end('gone');
+  #onEnd: ((end: ScopeEnd) => void) | null = null;
   #isOver = false;
-  /** Over before there was an answer. */
-  #wasCut = false;
+  /** Why it was over before there was an answer. */
+  #end: ScopeEnd | null = null;
 
   constructor(options: ScopeOptions) {
     this.#options = options;
-    this.ended = new Promise((resolve) => {
-      this.#resolve = resolve;
-    });
     const { clock, callerSignal, remainingMs } = options;
-    const timer = clock.setTimer(Math.max(0, remainingMs), () => this.end('timedOut'));
-    const onAbort = () => this.end('gone');
-    callerSignal.addEventListener('abort', onAbort, { once: true });
-    this.#dispose = () => {
-      timer.cancel();
-      callerSignal.removeEventListener('abort', onAbort);
-      options.onDispose();
-    };
+    this.#timer = clock.setTimer(Math.max(0, remainingMs), () => this.end('timedOut'));
+    if (callerSignal === NEVER) return;
+    callerSignal.addEventListener('abort', this.#onAbort, { once: true });
     if (callerSignal.aborted) this.end('gone');
   }
 
   get signal(): AbortSignal {
     if (this.#controller === null) {
       this.#controller = new AbortController();
-      if (this.#wasCut) this.#controller.abort();
+      if (this.#end !== null) this.#controller.abort();
     }
     return this.#controller.signal;
   }
@@ -63,9 +58,17 @@ export class CallScope implements ServeContext {
     return this.#options.isRetry;
   }
 
+  /** A scope has one waiter: call this or `race`, once. */
+  ended(): Promise<ScopeEnd> {
+    return new Promise((resolve) => this.#whenEnded(resolve));
+  }
+
   /** The result of the work, or why the scope ended first. */
   race<T extends object>(work: Promise<T>): Promise<T | ScopeEnd> {
-    return Promise.race([work, this.ended]);
+    return new Promise((resolve, reject) => {
+      work.then(resolve, reject);
+      this.#whenEnded(resolve);
+    });
   }
 
   get isOver(): boolean {
@@ -75,9 +78,9 @@ export class CallScope implements ServeContext {
   end(end: ScopeEnd): void {
     if (this.#isOver) return;
     this.#isOver = true;
-    this.#wasCut = true;
+    this.#end = end;
     this.#dispose();
-    this.#resolve(end);
+    this.#onEnd?.(end);
     this.#controller?.abort();
   }
 
@@ -90,5 +93,18 @@ export class CallScope implements ServeContext {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#dispose();
+  }
+
+  /** The listener runs in a microtask, so that work which has settled before wins the race. */
+  #whenEnded(listener: (end: ScopeEnd) => void): void {
+    this.#onEnd = (end) => void Promise.resolve(end).then(listener); // the listener only resolves a promise
+    if (this.#end !== null) this.#onEnd(this.#end);
+  }
+
+  #dispose(): void {
+    const { callerSignal, onDispose } = this.#options;
+    this.#timer.cancel();
+    if (callerSignal !== NEVER) callerSignal.removeEventListener('abort', this.#onAbort);
+    onDispose();
   }
 }

@@ -366,7 +366,7 @@ class GroupGateway implements Gateway {
     const scope = this.#openScope(attempt, () => false);
     const timer = pauseMsMax === null ? null : clock.setTimer(pauseMsMax, () => scope.end('moved'));
     try {
-      const end = await scope.ended;
+      const end = await scope.ended();
       if (end === 'moved') return;
       if (end === 'timedOut' && replica.leader() === null) throw noLeader();
       this.#onScopeEnd(attempt, end);

@@ -3,7 +3,6 @@
  * to the leader and its wait for the log. Each keeps its own outcome. A call that comes alone goes on as it is.
  */
 
-import { setMaxListeners } from 'node:events';
 import { InFlightMap } from '../base/in-flight-map.ts';
 import {
   type AckRequest,
@@ -13,6 +12,7 @@ import {
   type CallContext,
   type SendRequest,
 } from './broker-api.ts';
+import { NEVER } from './call-scope.ts';
 import { bodySizeOf } from './held-bodies.ts';
 import { JOINT_CALLS as LIMITS } from './limits.ts';
 
@@ -149,7 +149,3 @@ export class JointCalls<Request extends BrokerRequest> {
     this.#options.call(request, context).then(resolve, reject);
   }
 }
-
-/** One caller cannot cancel a call that serves several. Each joint call in progress listens to it. */
-export const NEVER = new AbortController().signal;
-setMaxListeners(0, NEVER);

@@ -106,8 +106,9 @@ export class Proposals {
     const stale = this.#openByIndex.get(index);
     // Our own log has replaced the old one; whether it was committed is not for us to guess.
     if (stale) assert(stale.term < term, 'a place is given twice in different terms only');
-    const open = { index, term, ...batch };
-    this.#openByTag.set(batch.tag, open);
+    const { tag, proposals, payloadSizeBytes } = batch;
+    const open = { index, term, tag, proposals, payloadSizeBytes };
+    this.#openByTag.set(tag, open);
     this.#openByIndex.set(index, open);
   }
 

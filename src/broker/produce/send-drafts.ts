@@ -104,7 +104,7 @@ export class SendDrafts {
     const receipts = declinedReceipts(layouts.length);
     const receiptsView = viewOf(receipts);
     try {
-      const appends: Promise<void>[] = [];
+      const appends: Promise<Error | null>[] = [];
       for (const [topic, { config, plain }] of topics) {
         if (config === null) continue;
         const claimed = this.#claimNew(topic, view, plain, claim);
@@ -113,8 +113,9 @@ export class SendDrafts {
         }
       }
       // All are settled before the caller hears of a lost leadership, and asks again.
-      const lost = (await Promise.allSettled(appends)).find((each) => each.status === 'rejected');
-      if (lost !== undefined) throw lost.reason;
+      let failure: Error | null = null;
+      for (const append of appends) failure = (await append) ?? failure;
+      if (failure !== null) throw failure;
       return receipts;
     } finally {
       this.#claims.releaseDrafts(claim.idHashes);
@@ -203,12 +204,13 @@ export class SendDrafts {
     return queues;
   }
 
+  /** @returns the error that the caller must throw */
   async #append(
     { term, topic, queueId }: { term: Term; topic: string; queueId: number },
     view: DataView,
     { layouts, numbers, sizeBytes }: QueueDrafts,
     receipts: DataView,
-  ): Promise<void> {
+  ): Promise<Error | null> {
     const { appender, counters } = this.#options;
     const drafts = { view, layouts, storeHost: this.#storeHost };
     try {
@@ -222,9 +224,11 @@ export class SendDrafts {
         writeU64(receipts, at + DRAFT_RECEIPT.physicalOffsetAt, physicalOffset);
       }
       counters.sent += stored.length;
+      return null;
     } catch (error) {
-      // The drafts stay declined, and the general path gives the reason.
-      if (!(error instanceof BrokerError)) throw error;
+      if (!(error instanceof Error)) throw error;
+      // After a refusal the drafts stay declined, and the general path gives the reason.
+      return error instanceof BrokerError ? null : error;
     }
   }
 }

@@ -31,7 +31,7 @@ import type { FrameConnection } from '../../protocol/remoting/frame-connection.t
 import { PlainReceiptWriter } from '../../protocol/remoting/plain-receipt.ts';
 import { PlainSendReader } from '../../protocol/remoting/plain-send.ts';
 import { ask, BrokerError } from '../broker-api.ts';
-import { NEVER } from '../joint-calls.ts';
+import { NEVER } from '../call-scope.ts';
 import { JOINT_CALLS, NAME_LIMITS } from '../limits.ts';
 import { REGION, REGION_PROPERTY } from '../message-contents.ts';
 import { senderOf } from '../produce/message-identity.ts';
