@@ -28,3 +28,17 @@ export function isBinaryAt(bytes: Uint8Array, from: number, to: number, binary: 
   }
   return true;
 }
+
+/** From this length on, a call of native code is faster than a loop. */
+const SHORT_TEXT_LENGTH_MAX = 48;
+
+/** Writes UTF-8 where there is room for it. @returns its size in bytes */
+export function writeText(target: Buffer, at: number, text: string): number {
+  if (text.length > SHORT_TEXT_LENGTH_MAX) return target.write(text, at);
+  for (let i = 0; i < text.length; i++) {
+    const code = text.charCodeAt(i);
+    if (code > 0x7f) return target.write(text, at);
+    target[at + i] = code;
+  }
+  return text.length;
+}

@@ -8,7 +8,9 @@ import { brokerOptionsOf } from './broker-options.ts';
 import { runBroker } from './broker-process.ts';
 import { exitWith } from './exit.ts';
 import { settledOrEnd } from './server-settings.ts';
+import { keepTickShape } from './tick-shape.ts';
 
+keepTickShape();
 const { values, notes } = settledOrEnd(BROKER_SETTINGS, (settled) =>
   brokerProblems(settled.values),
 );

@@ -150,30 +150,39 @@ export function isOrderedType(messageType: string | undefined): boolean {
 /** What its producer has sent. */
 export function contentsOf(message: StoredMessage): MessageContents {
   const { properties } = message;
-  const userProperties = [...properties].filter(([name]) => !RESERVED_PROPERTIES.has(name));
-  const isOrdered = properties.get(MESSAGE_PROPERTY.messageType) === FIFO_TYPE;
-  const deliverAtMs = properties.get(MESSAGE_PROPERTY.deliverAtMs);
-  const producerGroup = properties.get(MESSAGE_PROPERTY.producerGroup);
-  const priority = properties.get(MESSAGE_PROPERTY.priority);
-  const liteTopic = properties.get(MESSAGE_PROPERTY.liteTopic);
-  return {
+  const userProperties: [string, string][] = [];
+  for (const property of properties) {
+    if (!RESERVED_PROPERTIES.has(property[0])) userProperties.push(property);
+  }
+  const { body, bodyEncoding } = bodyForRocketMq5(message);
+  // No spreads: each consumed message comes by here, and V8 builds such a literal through its runtime.
+  const contents: Writable<MessageContents> = {
     topic: message.topic,
     messageId: messageIdOf(message) ?? '',
-    ...bodyForRocketMq5(message),
+    body,
+    bodyEncoding,
     tag: tagOf(message),
     keys: keysOf(message),
-    userProperties: Object.fromEntries(userProperties),
+    userProperties: userProperties.length === 0 ? {} : Object.fromEntries(userProperties),
     bornTimestampMs: message.bornTimestampMs,
     bornHost: message.bornHost,
     traceContext: properties.get(MESSAGE_PROPERTY.traceContext) ?? null,
-    ...(isOrdered && { messageGroup: properties.get(MESSAGE_GROUP_PROPERTY) ?? '' }),
-    ...(deliverAtMs !== undefined && { deliverAtMs: Number(deliverAtMs) }),
-    ...(properties.get(MESSAGE_PROPERTY.transactional) === 'true' && { isTransactional: true }),
-    ...(producerGroup !== undefined && { producerGroup }),
-    ...(priority !== undefined && { priority: Number(priority) }),
-    ...(liteTopic !== undefined && { liteTopic }),
   };
+  if (properties.get(MESSAGE_PROPERTY.messageType) === FIFO_TYPE)
+    contents.messageGroup = properties.get(MESSAGE_GROUP_PROPERTY) ?? '';
+  const deliverAtMs = properties.get(MESSAGE_PROPERTY.deliverAtMs);
+  if (deliverAtMs !== undefined) contents.deliverAtMs = Number(deliverAtMs);
+  if (properties.get(MESSAGE_PROPERTY.transactional) === 'true') contents.isTransactional = true;
+  const producerGroup = properties.get(MESSAGE_PROPERTY.producerGroup);
+  if (producerGroup !== undefined) contents.producerGroup = producerGroup;
+  const priority = properties.get(MESSAGE_PROPERTY.priority);
+  if (priority !== undefined) contents.priority = Number(priority);
+  const liteTopic = properties.get(MESSAGE_PROPERTY.liteTopic);
+  if (liteTopic !== undefined) contents.liteTopic = liteTopic;
+  return contents;
 }
+
+type Writable<T> = { -readonly [Key in keyof T]: T[Key] };
 
 export interface DeliveryOfMessage {
   readonly attempt: number;

@@ -47,7 +47,7 @@ export function knownHostAddress(text: string): HostAddress | null {
 }
 
 export function formatHostAddress({ ip, port }: HostAddress): string {
-  if (ip.length === IPV4_SIZE_BYTES) return `${ip.join('.')}:${port}`;
+  if (ip.length === IPV4_SIZE_BYTES) return `${ip[0]}.${ip[1]}.${ip[2]}.${ip[3]}:${port}`;
   assert(ip.length === IPV6_SIZE_BYTES, 'an address has 4 or 16 bytes');
   return `[${formatIpv6(ip)}]:${port}`;
 }

@@ -13,6 +13,7 @@ import { ByteBuilder, copyShort } from '../base/byte-builder.ts';
 import { tryReadU64, viewOf, writeU64 } from '../base/bytes.ts';
 import { crc32 } from '../base/crc32.ts';
 import { CorruptionError } from '../base/errors.ts';
+import { RepeatedText } from '../base/repeated-text.ts';
 import { MIB } from '../base/sizes.ts';
 import { PhysicalOffset, QueueOffset } from '../base/units.ts';
 import {
@@ -259,6 +260,8 @@ export interface MessageLayout {
   readonly propertiesSizeBytes: number;
 }
 
+const topicText = new RepeatedText();
+
 /**
  * Verifies magic, lengths and body checksum.
  * @throws CorruptionError when the bytes at `at` are not a message record.
@@ -273,7 +276,7 @@ export function decodeMessageRecord(bytes: Uint8Array, at = 0): StoredMessage {
   );
   if (properties === null) throw new CorruptionError('Message record: properties without a name');
   return {
-    topic: utf8(bytes, layout.topicAt, layout.topicAt + layout.topicSizeBytes),
+    topic: topicText.read(view, layout.topicAt, layout.topicAt + layout.topicSizeBytes),
     queueId: view.getUint32(at + QUEUE_ID_AT),
     queueOffset: QueueOffset(u64(view, at + QUEUE_OFFSET_AT)),
     physicalOffset: PhysicalOffset(u64(view, at + PHYSICAL_OFFSET_AT)),

@@ -5,8 +5,9 @@
  */
 import { assert } from '../../base/assert.ts';
 import { ByteBuilder } from '../../base/byte-builder.ts';
-import { readU64, tryReadU64, viewOf } from '../../base/bytes.ts';
-import { crc32 } from '../../base/crc32.ts';
+import { tryReadU64, viewOf } from '../../base/bytes.ts';
+import { crc32OfRange } from '../../base/crc32.ts';
+import { RepeatedText } from '../../base/repeated-text.ts';
 import { QueueOffset } from '../../base/units.ts';
 
 export interface ReceiptHandle {
@@ -27,6 +28,10 @@ const ENCODED_LENGTH_MAX = 1024;
 const TEXT_SIZE_BYTES_MAX = 0xff;
 
 const encoded = new ByteBuilder();
+const decoded = Buffer.alloc(ENCODED_LENGTH_MAX);
+const decodedView = viewOf(decoded);
+const groupText = new RepeatedText();
+const topicText = new RepeatedText();
 
 export function encodeReceiptHandle(handle: ReceiptHandle): string {
   encoded.clear().u8(VERSION).u32(handle.queueId).u64(handle.queueOffset);
@@ -36,39 +41,31 @@ export function encodeReceiptHandle(handle: ReceiptHandle): string {
     assert(sizeBytes <= TEXT_SIZE_BYTES_MAX, 'a name in a handle fits its length');
     encoded.bytes[lengthAt] = sizeBytes;
   }
-  encoded.u32(crc32(encoded.bytes.subarray(0, encoded.length)));
+  encoded.u32(crc32OfRange(encoded.bytes, 0, encoded.length));
   return encoded.bytes.toString('base64url', 0, encoded.length);
 }
 
 /** @returns null for anything that `encodeReceiptHandle` did not make. */
 export function decodeReceiptHandle(text: string): ReceiptHandle | null {
   if (text.length > ENCODED_LENGTH_MAX) return null;
-  const bytes = Buffer.from(text, 'base64url');
+  const sizeBytes = decoded.write(text, 'base64url');
   // The decoder skips what it does not know.
-  if (bytes.toString('base64url') !== text) return null;
-  const crcAt = bytes.length - CRC_SIZE_BYTES;
-  if (crcAt < TEXTS_AT || bytes.readUInt32BE(crcAt) !== crc32(bytes.subarray(0, crcAt)))
-    return null;
-  if (bytes.readUInt8(VERSION_AT) !== VERSION) return null;
-  const view = viewOf(bytes);
-  if (tryReadU64(view, QUEUE_OFFSET_AT) === null) return null;
-  const texts: string[] = [];
-  let at = TEXTS_AT;
-  while (at < crcAt) {
-    const end = at + 1 + bytes.readUInt8(at);
-    if (end > crcAt) return null;
-    texts.push(bytes.toString('utf8', at + 1, end));
-    at = end;
-  }
-  const [group, topic, deliveryId] = texts;
-  if (texts.length !== 3 || group === undefined || topic === undefined) return null;
-  if (deliveryId === undefined) return null;
+  if (decoded.toString('base64url', 0, sizeBytes) !== text) return null;
+  const view = decodedView;
+  const crcAt = sizeBytes - CRC_SIZE_BYTES;
+  if (crcAt < TEXTS_AT || view.getUint32(crcAt) !== crc32OfRange(decoded, 0, crcAt)) return null;
+  const queueOffset = tryReadU64(view, QUEUE_OFFSET_AT);
+  if (view.getUint8(VERSION_AT) !== VERSION || queueOffset === null) return null;
+  // Three lengths of one byte cannot lead beyond the buffer.
+  const topicAt = TEXTS_AT + 1 + view.getUint8(TEXTS_AT);
+  const deliveryIdAt = topicAt + 1 + view.getUint8(topicAt);
+  if (deliveryIdAt + 1 + view.getUint8(deliveryIdAt) !== crcAt) return null;
   return {
-    group,
-    topic,
-    queueId: bytes.readUInt32BE(QUEUE_ID_AT),
-    queueOffset: QueueOffset(readU64(view, QUEUE_OFFSET_AT)),
-    deliveryId,
+    group: groupText.read(view, TEXTS_AT + 1, topicAt),
+    topic: topicText.read(view, topicAt + 1, deliveryIdAt),
+    queueId: view.getUint32(QUEUE_ID_AT),
+    queueOffset: QueueOffset(queueOffset),
+    deliveryId: decoded.toString('utf8', deliveryIdAt + 1, crcAt),
   };
 }
 
@@ -80,7 +77,7 @@ export function handleOfAttempt(place: Omit<ReceiptHandle, 'deliveryId'>, attemp
 }
 
 export function isAttempt(deliveryId: string, attempt: number): boolean {
-  return deliveryId === `${OF_ATTEMPT}${attempt}`;
+  return deliveryId.startsWith(OF_ATTEMPT) && deliveryId === `${OF_ATTEMPT}${attempt}`;
 }
 
 /**

@@ -53,7 +53,12 @@ export function u32Key(value: number): string {
 }
 
 export function u64Key(value: number): string {
-  return u32Key(Math.floor(value / TWO_TO_32)) + u32Key(value >>> 0);
+  const high = Math.floor(value / TWO_TO_32);
+  // biome-ignore format: two words
+  return String.fromCharCode(
+    high >>> 24, (high >>> 16) & 0xff, (high >>> 8) & 0xff, high & 0xff,
+    value >>> 24, (value >>> 16) & 0xff, (value >>> 8) & 0xff, value & 0xff,
+  );
 }
 
 export function textKey(text: string): string {

@@ -18,7 +18,9 @@ export class LruCache<K extends number | string, V> {
 
   get(key: K): V | undefined {
     const value = this.#entries.get(key);
-    if (value === undefined || key === this.#newest) return value;
+    // A cache that is less than half full is far from evicting, so it does not pay for the order.
+    const isRoomy = 2 * this.#entries.size < this.#sizeMax;
+    if (value === undefined || isRoomy || key === this.#newest) return value;
     this.#newest = key;
     this.#entries.delete(key);
     this.#entries.set(key, value);

@@ -3,6 +3,7 @@
  * handing a value to the database costs more per memory block than per byte.
  */
 import { assert } from '../../base/assert.ts';
+import { writeText } from '../../base/binary-string.ts';
 import { byteAt, u32At, u64At, viewOf, writeU64 } from '../../base/bytes.ts';
 import { ROW_BLOCK_SIZE_BYTES } from './limits.ts';
 
@@ -51,7 +52,7 @@ export class RowWriter {
   }
 
   text(text: string): this {
-    const sizeBytes = this.#block.write(text, this.#at + 2);
+    const sizeBytes = writeText(this.#block, this.#at + 2, text);
     assert(sizeBytes <= TEXT_SIZE_BYTES_MAX, 'a text in a row fits its length');
     this.#view.setUint16(this.#at, sizeBytes);
     this.#at += 2 + sizeBytes;

@@ -33,7 +33,10 @@ export class SortedList<T> {
       this.#chunks.push([member]);
       return;
     }
-    chunk.splice(this.#placeIn(chunk, member), 0, member);
+    // Most members come in order, and `splice` costs many times more than `push`.
+    if (this.#compare(chunk[chunk.length - 1]!, member) < 0)
+      chunk.push(member); // no chunk is empty
+    else chunk.splice(this.#placeIn(chunk, member), 0, member);
     if (chunk.length <= CHUNK_LENGTH_MAX) return;
     this.#chunks.splice(number + 1, 0, chunk.splice(CHUNK_LENGTH_MAX / 2));
   }
@@ -44,7 +47,8 @@ export class SortedList<T> {
     const chunk = this.#chunks[number];
     const place = chunk === undefined ? 0 : this.#placeIn(chunk, member);
     if (chunk?.[place] === undefined || this.#compare(chunk[place], member) !== 0) return;
-    chunk.splice(place, 1);
+    if (place === 0) chunk.shift();
+    else chunk.splice(place, 1);
     this.#length -= 1;
     if (chunk.length === 0) this.#chunks.splice(number, 1);
   }

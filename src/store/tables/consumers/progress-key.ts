@@ -12,15 +12,19 @@ export const QUEUE_ID_SIZE_BYTES = 4;
 /** Behind the topic number and the length of the group. */
 const GROUP_AT = 4 + 2;
 
-/** Acknowledgements come in runs for one queue, and each new string would have to be hashed again. */
-let last: (ProgressKey & { readonly suffix: string }) | null = null;
+const RECENT_COUNT = 16;
+/** By queue id. Acknowledgements take turns among a few queues, and each new string would have to be hashed again. */
+const recent = new Array<(ProgressKey & { readonly suffix: string }) | null>(RECENT_COUNT).fill(
+  null,
+);
 
 export function suffixOf({ group, topicNumber, queueId }: ProgressKey): string {
-  if (last?.queueId !== queueId || last.topicNumber !== topicNumber || last.group !== group) {
-    const suffix = u32Key(topicNumber) + textKey(group) + u32Key(queueId);
-    last = { group, topicNumber, queueId, suffix };
-  }
-  return last.suffix;
+  const known = recent[queueId % RECENT_COUNT];
+  if (known?.queueId === queueId && known.topicNumber === topicNumber && known.group === group)
+    return known.suffix;
+  const suffix = u32Key(topicNumber) + textKey(group) + u32Key(queueId);
+  recent[queueId % RECENT_COUNT] = { group, topicNumber, queueId, suffix };
+  return suffix;
 }
 
 export function keyOf(suffix: string): ProgressKey {
