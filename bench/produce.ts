@@ -4,6 +4,7 @@ import { TestCluster, waitFor } from '../test/interop/test-cluster.ts';
 import { switchProfiles } from './broker-profiles.ts';
 import { ClassicSender } from './classic-sender.ts';
 import { type LoadPlan, type LoadResult, runLoad } from './load.ts';
+import { medianBy } from './median.ts';
 import {
   cpuSecondsOf,
   mainThreadCpuSecondsOf,
@@ -12,6 +13,7 @@ import {
 } from './process-stats.ts';
 import { BENCH_TOPIC, RawSender } from './raw-sender.ts';
 
+const START_COUNT = 5;
 const MIB = 1024 * 1024;
 export const BENCH_SEGMENT_SIZE_BYTES = 64 * MIB;
 /** Timers alone can make a heap grow, and that takes a while to show. */
@@ -29,7 +31,7 @@ export interface ProduceResult extends LoadResult {
 }
 
 export interface ProduceReport {
-  /** Name server and three brokers, from the first spawn to a leader that serves. */
+  /** Name server and three brokers, from the first spawn to a leader that serves; the median of several starts. */
   readonly startToReadyMs: number;
   /** Of the three brokers. */
   readonly idleResidentMib: number;
@@ -55,10 +57,9 @@ export async function measureProduce(
   bodySizeBytes: number,
   profile = false,
 ): Promise<ProduceReport> {
-  const startMs = performance.now();
+  const startToReadyMs = await medianStartMs();
   const cluster = await startBenchCluster();
   try {
-    const startToReadyMs = performance.now() - startMs;
     await delay(IDLE_MS);
     const idleResidentMib = residentMib(cluster);
     const nameServerResidentMib = residentBytesOf(cluster.pidOf('namesrv')) / MIB;
@@ -81,6 +82,17 @@ export async function measureProduce(
   } finally {
     await cluster.close();
   }
+}
+
+async function medianStartMs(): Promise<number> {
+  const timesMs: number[] = [];
+  while (timesMs.length < START_COUNT) {
+    const startMs = performance.now();
+    const cluster = await startBenchCluster();
+    timesMs.push(performance.now() - startMs);
+    await cluster.close();
+  }
+  return medianBy(timesMs, Number);
 }
 
 export function startBenchCluster(): Promise<TestCluster> {

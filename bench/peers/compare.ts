@@ -7,12 +7,13 @@ import { BENCH_TOPIC } from '../raw-sender.ts';
 import { type JavaLoad, startJavaLoad } from './java-load.ts';
 import { startKafka } from './kafka.ts';
 import { withNats } from './nats.ts';
-import { type ConsumingWay, measureSending, type Sender, type Sending } from './peer.ts';
+import { type ConsumingWay, IN_FLIGHT, measureSending, type Sender, type Sending } from './peer.ts';
 import { startRocketMqGroup } from './rocketmq.ts';
 
-const SYSTEM_TIMEOUT_MS = 900_000;
-/** RocketMQ's proxy takes minutes for them. */
+const SYSTEM_TIMEOUT_MS = 1_200_000;
+/** The same for each system, because a consumer gets faster as its compilers work. RocketMQ's proxy takes minutes for them. */
 const CONSUMED_COUNT = 100_000;
+const FILL_SECONDS = 5;
 
 export interface PeerPlan {
   readonly seconds: number;
@@ -91,11 +92,10 @@ async function rocketMq(owner: Owner, { bodySizeBytes, seconds }: PeerPlan): Pro
   const { address, pids, startProxy } = await startRocketMqGroup(owner);
   const load = await startJavaLoad(owner, 'RemotingClient', { address, bodySizeBytes });
   const sending = await measureSending(load, pids, seconds);
-  const classic = await consumed(load, sending, ['push', 'pull']);
+  await fill(load, sending);
+  const classic = await consumed(load, ['push', 'pull']);
   const proxy = { address: await startProxy(), bodySizeBytes };
-  const simple = await consumed(await startJavaLoad(owner, 'GrpcClient', proxy), sending, [
-    'simple',
-  ]);
+  const simple = await consumed(await startJavaLoad(owner, 'GrpcClient', proxy), ['simple']);
   return { sending, consuming: { ...classic, ...simple } };
 }
 
@@ -104,12 +104,11 @@ async function ownClassic(owner: Owner, { bodySizeBytes, seconds }: PeerPlan): P
   const target = { address: cluster.nameServer, bodySizeBytes };
   const load = await startJavaLoad(owner, 'RemotingClient', target);
   const sending = await measureSending(load, pids, seconds);
-  const classic = await consumed(load, sending, ['push', 'pull']);
+  await fill(load, sending);
+  const classic = await consumed(load, ['push', 'pull']);
   // As at RocketMQ, neither this client nor the gRPC port is warm.
   const port = { address: cluster.nodes.map(({ grpc }) => grpc).join(';'), bodySizeBytes };
-  const simple = await consumed(await startJavaLoad(owner, 'GrpcClient', port), sending, [
-    'simple',
-  ]);
+  const simple = await consumed(await startJavaLoad(owner, 'GrpcClient', port), ['simple']);
   return { sending, consuming: { ...classic, ...simple } };
 }
 
@@ -139,10 +138,14 @@ async function startOwn(owner: Owner) {
   return { cluster, pids: cluster.nodes.map(({ nodeId }) => cluster.pidOf(nodeId)) };
 }
 
-async function consumed(load: JavaLoad, { storedCount }: Sending, ways: readonly ConsumingWay[]) {
-  const rates: Partial<Record<ConsumingWay, number>> = {};
-  for (const way of ways) {
-    rates[way] = await load.consume(way, Math.min(storedCount, CONSUMED_COUNT));
+async function fill(load: JavaLoad, { storedCount }: Sending): Promise<void> {
+  for (let count = storedCount; count < CONSUMED_COUNT; ) {
+    count += (await load.send(IN_FLIGHT, FILL_SECONDS)).messages;
   }
+}
+
+async function consumed(load: JavaLoad, ways: readonly ConsumingWay[]) {
+  const rates: Partial<Record<ConsumingWay, number>> = {};
+  for (const way of ways) rates[way] = await load.consume(way, CONSUMED_COUNT);
   return rates;
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { ByteBuilder } from './byte-builder.ts';
+import { ByteBuilder, copyShort } from './byte-builder.ts';
 import { viewOf } from './bytes.ts';
 
 test('a reused builder holds the concatenation of its parts', () => {
@@ -31,5 +31,17 @@ test('a reused builder holds the concatenation of its parts', () => {
         uses.map((parts) => Buffer.concat(parts.map(bytesOf))),
       );
     }),
+  );
+});
+
+test('copyShort keeps every bit, also of a NaN or a zero, and writes nothing beside its range', () => {
+  const aByte = fc.constantFrom(0x00, 0x01, 0x7f, 0x80, 0xf0, 0xf4, 0xf8, 0xff);
+  fc.assert(
+    fc.property(fc.array(aByte, { maxLength: 40, size: 'max' }), fc.nat(7), (list, at) => {
+      const target = new Uint8Array(at + list.length + 1).fill(9);
+      copyShort(viewOf(Uint8Array.of(5, ...list, 5)), 1, viewOf(target), at, list.length);
+      assert.deepEqual([...target], [...Array(at).fill(9), ...list, 9]);
+    }),
+    { numRuns: 20_000 },
   );
 });

@@ -19,7 +19,7 @@ import java.util.function.Consumer;
 public final class Load {
   static final String TOPIC = "bench";
   private static final long FIRST_SEND_SECONDS_MAX = 90;
-  private static final long WAIT_SECONDS_MAX = 180;
+  private static final long WAIT_SECONDS_MAX = 600;
   private static final long RETRY_PAUSE_MS = 200;
   private static final long NS_PER_SECOND = 1_000_000_000L;
 

@@ -22,7 +22,8 @@ import type { KvStore } from './kv-store.ts';
 import { DERIVED_FORMAT_VERSION } from './limits.ts';
 import { LmdbKvStore } from './lmdb-kv-store.ts';
 import { decodeMeta, FRESH_META, type Meta } from './meta-row.ts';
-import { type RoomWait, StateMachine } from './state-machine.ts';
+import type { RoomWait } from './room-wait.ts';
+import { StateMachine } from './state-machine.ts';
 
 export type SetAsideReason =
   /** LMDB or our own rows do not make sense. */

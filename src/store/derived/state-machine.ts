@@ -18,8 +18,6 @@ import {
   type QueueOffset,
   type Term,
 } from '../../base/units.ts';
-import type { Clock } from '../../io/clock.ts';
-import { isOutOfSpace } from '../../io/disk.ts';
 import { messageIndexFieldsAt } from '../../protocol/message-index-fields.ts';
 import { FIRST_LEVEL } from '../../protocol/record-fields.ts';
 import { isMessageAt, newerRecordAt, recordPlaceAt } from '../../protocol/records.ts';
@@ -54,19 +52,13 @@ import type {
   TopicConfig,
 } from './derived-state.ts';
 import { binaryOf, indexedKey, TABLE } from './key-codec.ts';
-import type { KvChanges, KvStore, KvView } from './kv-store.ts';
-import { AUTO_FLUSH_CHANGES, DERIVED_FORMAT_VERSION, NO_ROOM_RETRY_MS } from './limits.ts';
+import type { KvStore, KvView } from './kv-store.ts';
+import { AUTO_FLUSH_CHANGES, DERIVED_FORMAT_VERSION } from './limits.ts';
 import type { LogStart } from './log-start.ts';
 import { encodeMeta, type Meta } from './meta-row.ts';
 import { type ChangeListener, Overlay } from './overlay.ts';
+import { commitWithRoom, type RoomWait } from './room-wait.ts';
 import { RowWriter } from './row-codec.ts';
-
-/** How a commit waits that finds no room on the disk (H10). */
-export interface RoomWait {
-  readonly clock: Clock;
-  /** Aborted when this process stops: the next one replays what is not committed. */
-  readonly stopping: AbortSignal;
-}
 
 export interface StateMachineOptions {
   readonly store: KvStore;
@@ -407,7 +399,7 @@ export class StateMachine implements DerivedState {
     });
     this.#overlay.put(TABLE.meta, meta);
     try {
-      const isCommitted = await this.#commitWithRoom(this.#overlay.freeze());
+      const isCommitted = await commitWithRoom(this.#options, this.#overlay.freeze());
       if (!isCommitted) {
         this.#hasGivenUp = true;
         this.#commit = null;
@@ -432,21 +424,6 @@ export class StateMachine implements DerivedState {
     if (this.#flushAgain) this.flush();
   }
 
-  /** @returns false when it had to wait for room and this process stops */
-  async #commitWithRoom(changes: KvChanges): Promise<boolean> {
-    const { roomWait, onCommitWaits } = this.#options;
-    for (let attempt = 1; ; attempt++) {
-      try {
-        await this.#store.commit(changes);
-        return true;
-      } catch (error) {
-        if (roomWait === null || !isOutOfSpace(error)) throw error;
-        if (attempt === 1) onCommitWaits();
-        if (!(await pauseUnlessStopping(roomWait))) return false;
-      }
-    }
-  }
-
   #failViews(waiting: readonly ViewWaiter[], cause: Error): void {
     const failed = [...waiting, ...this.#takeViewWaiters()];
     for (const { reject } of failed) reject(failureOf(cause));
@@ -468,19 +445,4 @@ export class StateMachine implements DerivedState {
 
 function failureOf(cause: Error): FatalError {
   return new FatalError('diskFailed', 'The database of derived state cannot be written', { cause });
-}
-
-/** @returns whether the pause came to its end */
-function pauseUnlessStopping({ clock, stopping }: RoomWait): Promise<boolean> {
-  return new Promise((resolve) => {
-    const end = (isOver: boolean): void => {
-      timer.cancel();
-      stopping.removeEventListener('abort', onAbort);
-      resolve(isOver);
-    };
-    const onAbort = (): void => end(false);
-    const timer = clock.setTimer(NO_ROOM_RETRY_MS, () => end(true));
-    stopping.addEventListener('abort', onAbort, { once: true });
-    if (stopping.aborted) onAbort();
-  });
 }

@@ -11,7 +11,7 @@ import { RowWriter } from '../../derived/row-codec.ts';
 import { DedupWindow } from './dedup-window.ts';
 import { HashIndex } from './hash-index.ts';
 import { liveEntriesSum, type RunShape, termHash } from './hash-runs.ts';
-import { IndexTerms, idTermOf } from './index-terms.ts';
+import { IndexTerms, idHashOf, idTermOf } from './index-terms.ts';
 import { MessageCatalog } from './message-catalog.ts';
 import { RecentIds } from './recent-ids.ts';
 
@@ -160,6 +160,13 @@ test('an id leads to exactly its messages in the window, while the table grows a
         }
         if (restarts) await replica.restart();
         const head = Math.max(0, sent.length - WINDOW.countMax);
+        const all = [...new Set([...sent, 'none'])];
+        const hashes = all.map((id) => idHashOf(idTermOf(id)));
+        const inWindow = new Set(sent.slice(head).map((id) => idHashOf(idTermOf(id))));
+        deepEqual(
+          replica.tables.ids.maybeKnown(TOPIC_NUMBER, hashes).toSorted((a, b) => a - b),
+          [...all.keys()].filter((at) => inWindow.has(hashes[at]!)),
+        );
         for (const id of new Set([
           'm0',
           'none',
