@@ -6,6 +6,7 @@
 import { CorruptionError } from '../../base/errors.ts';
 import { advance, LogIndex } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
+import { pause } from '../../io/pause.ts';
 import type {
   NodeStanding,
   VerifiedLog,
@@ -19,7 +20,6 @@ import { type Rederived, type RederiveFrom, rederive } from '../../store/derived
 import { EntriesGone } from '../../store/log/commit-log.ts';
 import { SCRUB_READ_SIZE_BYTES } from '../../store/scrub/limits.ts';
 import { damageText, type LogDamage } from '../../store/scrub/log-on-disk.ts';
-import { pause } from '../../store/scrub/pause.ts';
 import type { SnapshotFiles } from '../../store/snapshot/snapshot-files.ts';
 import type { Standing } from '../consistency-check/divergence.ts';
 import type { Replica } from '../replica.ts';

@@ -8,6 +8,7 @@ import {
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import type { LogIndex } from '../../base/units.ts';
+import { pause } from '../../io/pause.ts';
 import {
   type Boxed,
   type NodeStanding,
@@ -16,7 +17,6 @@ import {
   verifyMethods,
 } from '../../protocol/verify-codec.ts';
 import type { LogDamage } from '../../store/scrub/log-on-disk.ts';
-import { pause } from '../../store/scrub/pause.ts';
 import { VERDICT_DELIVERY_MS } from './limits.ts';
 import { type VerifyParts, VerifyStopped, verifyReplica } from './verify-run.ts';
 

@@ -1,6 +1,7 @@
 /** Repeats a commit of derived state until the disk has room for it (H10). */
 import type { Clock } from '../../io/clock.ts';
 import { isOutOfSpace } from '../../io/disk.ts';
+import { pause } from '../../io/pause.ts';
 import type { KvChanges, KvStore } from './kv-store.ts';
 import { NO_ROOM_RETRY_MS } from './limits.ts';
 
@@ -26,22 +27,7 @@ export async function commitWithRoom(options: CommitOptions, changes: KvChanges)
     } catch (error) {
       if (roomWait === null || !isOutOfSpace(error)) throw error;
       if (attempt === 1) onCommitWaits();
-      if (!(await pauseUnlessStopping(roomWait))) return false;
+      if (!(await pause(roomWait.clock, NO_ROOM_RETRY_MS, roomWait.stopping))) return false;
     }
   }
-}
-
-/** @returns whether the pause came to its end */
-function pauseUnlessStopping({ clock, stopping }: RoomWait): Promise<boolean> {
-  return new Promise((resolve) => {
-    const end = (isOver: boolean): void => {
-      timer.cancel();
-      stopping.removeEventListener('abort', onAbort);
-      resolve(isOver);
-    };
-    const onAbort = (): void => end(false);
-    const timer = clock.setTimer(NO_ROOM_RETRY_MS, () => end(true));
-    stopping.addEventListener('abort', onAbort, { once: true });
-    if (stopping.aborted) onAbort();
-  });
 }

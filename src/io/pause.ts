@@ -1,5 +1,5 @@
 /** A pause that ends early when its owner stops. */
-import type { Clock } from '../../io/clock.ts';
+import type { Clock } from './clock.ts';
 
 /** @returns whether it came to its end */
 export function pause(clock: Clock, delayMs: number, signal: AbortSignal): Promise<boolean> {
