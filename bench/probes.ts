@@ -1,11 +1,11 @@
 /** What one step costs on this machine: a small durable write, and a byte to another process and back. */
-import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { closeSync, fdatasyncSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { medianBy } from './median.ts';
+import { withServer } from './server-process.ts';
 
 const PAGE_SIZE_BYTES = 4096;
 const PAGE_COUNT = 4096;
@@ -39,30 +39,16 @@ function fdatasyncP50Ms(): number {
   }
 }
 
-async function loopbackP50Ms(): Promise<number> {
-  const script = fileURLToPath(new URL('./echo-server.js', import.meta.url));
-  const child = spawn(process.execPath, [script], { stdio: ['pipe', 'pipe', 'inherit'] });
-  const exited = new Promise<void>((resolve) => child.once('exit', () => resolve()));
-  try {
-    const port = await new Promise<number>((resolve, reject) => {
-      child.stdout.once('data', (text) => resolve(Number(text)));
-      child.once('error', reject);
-      child.once('exit', () => reject(new Error('The echo server did not start')));
-    });
+function loopbackP50Ms(): Promise<number> {
+  return withServer('echo-server', [], async (port) => {
     const socket = connect(port, '127.0.0.1');
-    await new Promise<void>((resolve, reject) => {
-      socket.once('connect', resolve);
-      socket.once('error', reject);
-    });
+    await once(socket, 'connect');
     socket.setNoDelay(true);
     const samplesMs: number[] = [];
     for (let i = 0; i < SAMPLE_COUNT; i++) samplesMs.push(await roundTripMs(socket));
     socket.destroy();
     return medianBy(samplesMs, Number);
-  } finally {
-    child.stdin.end();
-    await exited;
-  }
+  });
 }
 
 function roundTripMs(socket: Socket): Promise<number> {

@@ -1,11 +1,11 @@
 /** Drives yardstick-server.ts: what this machine can do at all with durable 1 KiB frames. */
-import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { type LoadPlan, type LoadResult, runLoad } from './load.ts';
+import { withServer } from './server-process.ts';
 
 /** Answered requests are dropped from the front of the queue in batches of this many. */
 const WAITING_TRIM_COUNT = 65_536;
@@ -15,23 +15,14 @@ export async function measureYardstick(
   frameSizeBytes: number,
 ): Promise<readonly LoadResult[]> {
   const directory = mkdtempSync(join(tmpdir(), 'mq-raft-yardstick-'));
-  const script = fileURLToPath(new URL('./yardstick-server.js', import.meta.url));
-  const child = spawn(process.execPath, [script, join(directory, 'file'), String(frameSizeBytes)], {
-    stdio: ['pipe', 'pipe', 'inherit'],
-  });
-  const exited = new Promise<void>((resolve) => child.once('exit', () => resolve()));
+  const args = [join(directory, 'file'), String(frameSizeBytes)];
   try {
-    const port = await new Promise<number>((resolve, reject) => {
-      child.stdout.once('data', (text) => resolve(Number(text)));
-      child.once('error', reject);
-      child.once('exit', () => reject(new Error('The yardstick server did not start')));
+    return await withServer('yardstick-server', args, async (port) => {
+      const results: LoadResult[] = [];
+      for (const plan of plans) results.push(await measure(port, plan, frameSizeBytes));
+      return results;
     });
-    const results: LoadResult[] = [];
-    for (const plan of plans) results.push(await measure(port, plan, frameSizeBytes));
-    return results;
   } finally {
-    child.stdin.end();
-    await exited;
     rmSync(directory, { recursive: true, force: true });
   }
 }
@@ -39,10 +30,7 @@ export async function measureYardstick(
 async function measure(port: number, plan: LoadPlan, frameSizeBytes: number): Promise<LoadResult> {
   const socket = connect(port, '127.0.0.1');
   socket.setNoDelay(true);
-  await new Promise<void>((resolve, reject) => {
-    socket.once('connect', resolve);
-    socket.once('error', reject);
-  });
+  await once(socket, 'connect');
   const frame = Buffer.alloc(frameSizeBytes, 7);
   const waiting: (() => void)[] = [];
   let oldest = 0;
