@@ -54,7 +54,9 @@ function aimsOf(comparison: Comparison): readonly string[] {
     return aimLine(ratio >= aim, `${way} consumer: ${rates}, ${ratio.toFixed(2)} x; aim ${aim}`);
   });
   const single = `one in flight: p50 ${ownMs.toFixed(2)} ms; aim RocketMQ's ${peerMs.toFixed(2)} ms`;
-  return ['', aimLine(ownMs <= peerMs, single), ...consuming];
+  const [limit, proxy] = [own.simpleLimit!, peer.consuming!.simple!]; // measured with the consumers
+  const canned = `limit  simple consumer of a server that does no work: ${limit.toFixed(0)}/s, ${(limit / proxy).toFixed(2)} x`;
+  return ['', aimLine(ownMs <= peerMs, single), ...consuming, canned];
 }
 
 function measuredOf(comparison: Comparison, name: SystemName) {
