@@ -60,6 +60,11 @@ export interface PreallocateOptions {
   readonly beforeStep?: (filledBytes: number) => Promise<void>;
 }
 
+export interface RemoveOptions {
+  /** For a large file, so that syncs need not wait for all of it. A reader that still has it open sees it get shorter. */
+  readonly freesInSteps?: boolean;
+}
+
 /** All methods reject with {@link DiskError}. */
 export interface Disk {
   /** Names in a directory, sorted; empty when there is no such directory. */
@@ -109,7 +114,7 @@ export interface Disk {
   /** Makes durable which names the directory has; what an earlier process created included (H8). */
   syncDirectory(directory: string): Promise<void>;
   /** Durable when it resolves. Removing what is not there is no error. */
-  remove(path: string): Promise<void>;
+  remove(path: string, options?: RemoveOptions): Promise<void>;
   /** With the files in it, one after the other: a crash leaves some of them. Durable when it resolves. */
   removeDirectory(path: string): Promise<void>;
   /**

@@ -27,6 +27,7 @@ import {
   type LogWriter,
   type LogWriterEvents,
   type PreallocateOptions,
+  type RemoveOptions,
 } from '../disk.ts';
 import { alignedMemory, O_DIRECT } from './aligned-memory.ts';
 import type { BlockReserver } from './block-reserver.ts';
@@ -36,6 +37,7 @@ import { lockDirectory } from './disk-lock.ts';
 import type { LockGuard } from './disk-lock-guard.ts';
 import { type LogWriterOptions, NodeLogWriter } from './disk-log-writer.ts';
 import { RoomReader } from './disk-room.ts';
+import { removeInSteps } from './remove-in-steps.ts';
 
 /** Files kept open for reading; the one not used for longest goes first. */
 const READ_HANDLES_MAX = 64;
@@ -187,7 +189,8 @@ export class NodeDisk implements Disk {
     return syncDirectory(directory);
   }
 
-  async remove(path: string): Promise<void> {
+  async remove(path: string, { freesInSteps = false }: RemoveOptions = {}): Promise<void> {
+    if (freesInSteps) return removeInSteps(path, () => this.remove(path));
     await this.#forgetReadHandle(path);
     await attempting('remove', path, () => rm(path, { force: true }));
     await syncDirectory(dirname(path));

@@ -207,7 +207,7 @@ export class LogCompaction {
   #unlink(segments: SegmentSet, start: PhysicalOffset): Promise<boolean> {
     const { disk, segmentSizeBytes } = this.#parts;
     segments.forgetBefore(advance(start, segmentSizeBytes));
-    return this.#attempt(() => disk.remove(segments.paths.segment(start)));
+    return this.#attempt(() => disk.remove(segments.paths.segment(start), { freesInSteps: true }));
   }
 
   async #installNow(installation: Installation): Promise<void> {

@@ -226,7 +226,7 @@ export class SnapshotFiles {
     for (const { appliedIndex } of old) {
       if (this.#held.has(appliedIndex)) continue;
       this.#known = this.#known.filter((info) => info.appliedIndex !== appliedIndex);
-      await this.#disk.remove(this.#pathOf(appliedIndex));
+      await this.#disk.remove(this.#pathOf(appliedIndex), { freesInSteps: true });
     }
     if (kept.length < SNAPSHOTS_KEPT) return;
     for (const name of await this.#disk.list(this.#directory)) {
