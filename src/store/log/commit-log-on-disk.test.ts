@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -22,6 +23,7 @@ import { MIB } from '../../base/sizes.ts';
 import { LogIndex, PhysicalOffset, Term } from '../../base/units.ts';
 import { BlockReserver } from '../../io/node/block-reserver.ts';
 import { NodeDisk } from '../../io/node/node-disk.ts';
+import { FREE_STEP_SIZE_BYTES } from '../../io/node/remove-in-steps.ts';
 import { EntriesGone } from './commit-log.ts';
 import { segmentFileName } from './segment.ts';
 
@@ -118,6 +120,26 @@ test('a log is compacted, and another one takes its place, in real files', async
     entries.map(({ desc }) => desc),
   );
   await again.close();
+  await disk.close();
+});
+
+test('compaction frees a segment in steps, and a read beside it is whole or gone', async () => {
+  const directory = join(root, 'steps');
+  const disk = new NodeDisk();
+  const segmentSizeBytes = 2 * FREE_STEP_SIZE_BYTES;
+  const identity = { ...TEST_IDENTITY, segmentSizeBytes };
+  const log = await openTestLog(disk, { directory, identity, tailCacheSizeBytes: 1024 });
+  const chain = chainOfSegments(segmentSizeBytes, 2);
+  await persisted(log, { hardState: term(1), entries: chain.entries.slice() });
+  log.noteCommitIndex(LogIndex(chain.entries.length));
+  const { desc } = baseAt(chain, segmentSizeBytes);
+  await using segment = await open(join(directory, 'data', '00000000000000000000.seg'), 'r');
+  const readUntilGone = async () => {
+    for (const { index } = desc!.last; ; ) await log.readEntries(LogIndex(index - 1), index, 1);
+  };
+  await Promise.all([assert.rejects(readUntilGone, EntriesGone), log.compact(desc!)]);
+  assert.equal((await segment.stat()).size, FREE_STEP_SIZE_BYTES);
+  await log.close();
   await disk.close();
 });
 
