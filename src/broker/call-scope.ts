@@ -20,7 +20,7 @@ export interface ScopeOptions {
 }
 
 /** The signal of a call that serves several callers, so that none of them can cancel it. */
-export const NEVER = new AbortController().signal;
+export const NEVER: AbortSignal = new AbortController().signal;
 
 export class CallScope implements ServeContext {
   /** Made for those who look at it: it costs more than the rest of a send's bookkeeping. */
