@@ -1,5 +1,5 @@
-/** Downloads and builds the clients and the released program of `npm test` ahead of it, so that this does not count against a test's time limit. */
-import { releasedProgram, whyNoReleasedProgram } from '../upgrade/released-program.ts';
+/** Downloads and builds the clients and the released programs of `npm test` ahead of it, so that this does not count against a test's time limit. */
+import { buildReleasedPrograms } from '../upgrade/released-program.ts';
 import { classicJavaProgram, javaProgram, pythonProgram, rustProgram } from './foreign-programs.ts';
 
 for (const prepare of [
@@ -14,4 +14,4 @@ for (const prepare of [
     typeof program === 'string' ? `skipped: ${program}\n` : `ready: ${program.name}\n`,
   );
 }
-if (whyNoReleasedProgram() === false) releasedProgram();
+buildReleasedPrograms();

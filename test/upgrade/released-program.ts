@@ -1,14 +1,12 @@
 /**
- * The program of the released commit, built from git history with the dependencies of its own lock file. It is
+ * The program of a release, built from git history with the dependencies of its own lock file. It is
  * built once and kept below node_modules/.cache.
  */
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-
-/** docs/compatibility.md promises that everything of this commit goes on working. */
-export const RELEASED_COMMIT = 'c32f520';
+import { FIRST_RELEASE, RELEASES, type Release } from '../compat/releases.ts';
 
 const BUILD_TIMEOUT_MS = 240_000;
 const root = fileURLToPath(new URL('../../../', import.meta.url));
@@ -20,34 +18,41 @@ export interface ReleasedProgram {
 }
 
 /** @returns why a test has to be skipped, or false: a clone without history has no released commit */
-export function whyNoReleasedProgram(): string | false {
+export function whyNoReleasedProgram({ commit }: Release = FIRST_RELEASE): string | false {
   try {
-    execFileSync('git', ['cat-file', '-e', `${RELEASED_COMMIT}^{commit}`], {
+    execFileSync('git', ['cat-file', '-e', `${commit}^{commit}`], {
       cwd: root,
       stdio: 'pipe',
     });
     return false;
   } catch (error) {
     if (!(error instanceof Error)) throw error;
-    return `git history without ${RELEASED_COMMIT}: ${error.message.split('\n')[0]}`;
+    return `git history without ${commit}: ${error.message.split('\n')[0]}`;
   }
 }
 
-export function releasedProgram(): ReleasedProgram {
-  const checkout = join(cache, RELEASED_COMMIT);
-  if (!existsSync(checkout)) build(checkout);
+export function releasedProgram({ commit }: Release = FIRST_RELEASE): ReleasedProgram {
+  const checkout = join(cache, commit);
+  if (!existsSync(checkout)) build(commit, checkout);
   return { binFolder: join(checkout, 'dist', 'src', 'bin') };
 }
 
+/** Ahead of the tests, so that building does not count against their time limits. */
+export function buildReleasedPrograms(): void {
+  for (const release of RELEASES) {
+    if (whyNoReleasedProgram(release) === false) releasedProgram(release);
+  }
+}
+
 /** In a folder of its own until it is whole: an interrupted build leaves nothing that looks ready. */
-function build(checkout: string): void {
+function build(commit: string, checkout: string): void {
   mkdirSync(cache, { recursive: true });
   const folder = mkdtempSync(join(cache, 'building-'));
   const run = (file: string, ...args: readonly string[]): Buffer =>
     execFileSync(file, args, { cwd: folder, timeout: BUILD_TIMEOUT_MS, stdio: 'pipe' });
   try {
     const archive = join(folder, 'source.tar');
-    execFileSync('git', ['archive', '-o', archive, RELEASED_COMMIT], { cwd: root, stdio: 'pipe' });
+    execFileSync('git', ['archive', '-o', archive, commit], { cwd: root, stdio: 'pipe' });
     run('tar', '-xf', archive);
     run('npm', 'ci', '--no-audit', '--no-fund');
     run('npm', 'run', 'build');

@@ -73,7 +73,7 @@ goes back.
 
 Examples:
   mq-raft features
-  mq-raft features --finalize 2 --dry-run`,
+  mq-raft features --finalize 3 --dry-run`,
   build: (command, run) =>
     void addChangeOptions(command)
       .option('--stale', 'show the local view of one node; needs no leader')

@@ -19,6 +19,7 @@ export const FEATURE_LEVELS: readonly [FeatureLevel, ...FeatureLevel[]] = [
     brings:
       'messages in order, at a given time, in transactions, with a priority and in lite topics; policies of groups; users and what they may do',
   },
+  { level: 3, version: '0.3.0', brings: 'no commands or tables of its own yet' },
 ];
 
 /** What this program supports. */

@@ -1,0 +1,17 @@
+/** The releases with which every build stays compatible (docs/compatibility.md). */
+
+export interface Release {
+  readonly version: string;
+  /** Also names its folder of fixtures. */
+  readonly commit: string;
+  /** The highest feature level that it supports. */
+  readonly level: number;
+}
+
+export const FIRST_RELEASE: Release = { version: '0.1.0', commit: 'c32f520', level: 1 };
+
+/** Oldest first. */
+export const RELEASES: readonly Release[] = [
+  FIRST_RELEASE,
+  { version: '0.2.0', commit: 'd51b0a7', level: 2 },
+];
