@@ -8,7 +8,8 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { FIRST_RELEASE, RELEASES, type Release } from '../compat/releases.ts';
 
-const BUILD_TIMEOUT_MS = 240_000;
+/** A build takes about a minute of CPU, and may share its cores with other tests. */
+const BUILD_TIMEOUT_MS = 900_000;
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const cache = join(root, 'node_modules', '.cache', 'mq-raft');
 
