@@ -253,7 +253,8 @@ function serve(node: StackNode, running: Incarnation, watched: Watched): void {
     retention: world.bugs.wrapLimits({ ageMsMax: null, sizeBytesMax: world.retentionSizeBytes }),
     retentionBounds: () => {
       watch.onLook(Term(inner.status().term));
-      return world.bugs.wrapExtent(inner.logExtent(false), inner);
+      const extent = world.bugs.wrapExtent(inner.logExtent(false), inner);
+      return world.isRetentionHeld ? { ...extent, removableBefore: LogIndex(0) } : extent;
     },
     retentionPeriodMs: RETENTION_PERIOD_MS,
   });

@@ -63,6 +63,8 @@ export class StackWorld {
   readonly refusals = new Map<RefusalCode, number>();
   /** Whose producers are connected to each node; null: nobody sends in transactions. */
   transactions: Transactions | null = null;
+  /** The first consumer is still to come: by size goes what no group has begun to consume. */
+  isRetentionHeld = false;
   #round = 0;
 
   constructor(seed: number, options: WorldOptions = {}) {

@@ -40,6 +40,8 @@ export class Transactions {
   readonly #decidedAtMs = new Map<string, number>();
   readonly #seenAt = new Map<string, string>();
   #count = 0;
+  /** A send that is under way when the storm ends may still begin a transaction. */
+  #producingCount = PRODUCER_COUNT;
   #hasGroup = false;
   stopping = false;
 
@@ -87,6 +89,7 @@ export class Transactions {
       if (transactionId === null || this.#random.chance(1, 3)) continue;
       await this.#decide(messageId, transactionId, this.#random.below(4));
     }
+    this.#producingCount--;
   }
 
   /** null: whether there is a transaction is unknown. */
@@ -117,7 +120,7 @@ export class Transactions {
 
   async #consume(): Promise<void> {
     const { observer } = this.#world;
-    while (!this.stopping || this.missing.length > 0) {
+    while (this.#producingCount > 0 || this.missing.length > 0) {
       await this.#world.sleep(50);
       const result = await this.#ask({
         ...{ kind: 'receive', group: GROUP, topic: TOPIC, filter: { tags: [] }, batchSize: 32 },

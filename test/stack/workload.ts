@@ -98,6 +98,7 @@ export class Workload {
 
   start(producers: number, consumers: number): void {
     const { seed } = this.#world;
+    this.#world.isRetentionHeld = consumers > 0;
     for (let i = 0; i < producers; i++) {
       const name = `p${i}`;
       this.#run(() => this.#produce(clientOf(seed, name)));
@@ -267,6 +268,7 @@ export class Workload {
       this.#expectKnownFailure(result);
       if (result.kind !== 'answer' || result.response.kind !== 'received') continue;
       this.#hasGroup = true;
+      this.#world.isRetentionHeld = false;
       this.answeredCount++;
       await this.#handle(client, result.response.messages, startedAtMs);
     }
