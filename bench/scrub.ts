@@ -31,7 +31,7 @@ const logSizeBytes = Number(values.mib) * MIB;
 if (!(logSizeBytes > 0 && logSizeBytes <= 64 * GIB)) throw new Error(`--mib ${values.mib}`);
 
 const directory = mkdtempSync(join(values.dir, 'mq-raft-scrub-'));
-const disk = new NodeDisk();
+const disk = new NodeDisk({ keepsFilesOpen: true });
 try {
   for (const entrySizeBytes of [2 * KIB, 64 * KIB, MIB]) {
     const own = join(directory, String(entrySizeBytes));

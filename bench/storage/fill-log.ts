@@ -60,7 +60,7 @@ export async function fillLog(
   atMs = Date.now(),
   shape = LARGE_ENTRIES,
 ): Promise<FilledLog> {
-  const disk = new NodeDisk({ reserver: new BlockReserver(console.error) });
+  const disk = new NodeDisk({ keepsFilesOpen: true, reserver: new BlockReserver(console.error) });
   let failure: Error | null = null;
   const log = await openCommitLog(disk, {
     directory,

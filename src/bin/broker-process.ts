@@ -238,7 +238,7 @@ async function startServing(
       await integrity.stop();
       await replica.close();
       await http.close();
-      care.close();
+      await care.close();
       tls.close();
     },
   };
@@ -343,7 +343,7 @@ async function startReplicaOf(
   care: DiskCare,
 ): Promise<RunningReplica> {
   const { clusterId, groupId, nodeId, directory } = options;
-  const disk = new NodeDisk();
+  const disk = care.stateDisk;
   const { base, entries } = log.recovered;
   const stateOptions: OpenDerivedStateOptions = {
     ...{ directory, disk },

@@ -47,6 +47,8 @@ export function startDiskCare(options: BrokerOptions, clock: Clock, logger: Logg
 export class DiskCare {
   /** For the log: its calls are watched. */
   readonly logDisk: NodeDisk;
+  /** For derived state and snapshots. Removing a snapshot in steps waits for the reads of a file that is kept open. */
+  readonly stateDisk = new NodeDisk({ keepsFilesOpen: true });
   readonly #stopping = new AbortController();
   readonly #watchdog: ProcessWatchdog;
   readonly #directory: string;
@@ -60,6 +62,7 @@ export class DiskCare {
     this.#clock = clock;
     this.#logger = logger;
     this.logDisk = new NodeDisk({
+      keepsFilesOpen: true,
       watch: watchdog.memory,
       cachesAllWrites: options.cachesAllWrites,
       reserver: new BlockReserver((why) =>
@@ -100,8 +103,9 @@ export class DiskCare {
     this.#guard?.close();
   }
 
-  close(): void {
+  async close(): Promise<void> {
     this.stopWaiting();
+    await Promise.all([this.logDisk.close(), this.stateDisk.close()]);
     this.#watchdog.close();
   }
 }

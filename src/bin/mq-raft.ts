@@ -173,9 +173,12 @@ function onEnter(listener: () => void): (() => void) | null {
   };
 }
 
-function environmentOf(first: AbortController, second: AbortController): CliEnvironment {
+function environmentOf(
+  disk: NodeDisk,
+  first: AbortController,
+  second: AbortController,
+): CliEnvironment {
   const version = { mqRaft: VERSION, node: process.version };
-  const disk = new NodeDisk();
   const [stdout, stderr] = [outputOf(process.stdout), outputOf(process.stderr)];
   const program = startedAs(process.argv[1] ?? '', process.cwd(), process.env);
   const common = { stdout, stderr, clock, version, program, variables: process.env };
@@ -262,7 +265,9 @@ async function main(): Promise<void> {
   };
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, onSignal);
   onOrphaned(() => first.abort(new Interrupted()));
-  process.exitCode = await runCli(process.argv.slice(2), environmentOf(first, second));
+  const disk = new NodeDisk({ keepsFilesOpen: true });
+  process.exitCode = await runCli(process.argv.slice(2), environmentOf(disk, first, second));
+  await disk.close();
   // Output to a pipe is written asynchronously: wait for it, then end whatever still listens.
   await Promise.all([drained(process.stdout), drained(process.stderr)]);
   saveCodeCache();

@@ -19,7 +19,7 @@ import {
 import { NodeDisk } from './node/node-disk.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'mq-raft-disk-'));
-const nodeDisk = new NodeDisk();
+const nodeDisk = new NodeDisk({ keepsFilesOpen: true });
 after(async () => {
   await nodeDisk.close();
   rmSync(root, { recursive: true });
@@ -27,7 +27,8 @@ after(async () => {
 
 const disks: readonly { name: string; disk: Disk; root: string }[] = [
   { name: 'memory disk', disk: new MemoryDisk(), root: '/root' },
-  { name: 'node disk', disk: nodeDisk, root },
+  { name: 'node disk', disk: new NodeDisk(), root },
+  { name: 'node disk that keeps files open', disk: nodeDisk, root },
 ];
 const never = new AbortController().signal;
 let directoryCount = 0;

@@ -108,7 +108,7 @@ async function contentOf({ nodeId, directory }: ReplicaDirectory, claim: Claim):
     const { index, physicalOffset, sizeBytes } = entry.header.desc;
     if (index === claim.lastIndex) end = physicalOffset + sizeBytes;
   };
-  const disk = new NodeDisk();
+  const disk = new NodeDisk({ keepsFilesOpen: true });
   try {
     await dumpLog({
       ...{ disk, directory, from: 1 as LogIndex, isLive: false },
@@ -190,7 +190,7 @@ interface Segments {
 }
 
 async function segmentsOf({ nodeId, directory }: ReplicaDirectory): Promise<Segments> {
-  const disk = new NodeDisk();
+  const disk = new NodeDisk({ keepsFilesOpen: true });
   try {
     const { segments } = await viewStore(disk, directory);
     return { nodeId, paths: new Map(segments.map((each) => [each.startOffset, each.path])) };

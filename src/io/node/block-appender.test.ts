@@ -146,7 +146,7 @@ test('small appends seldom reach a block that was never written, and large ones 
 
 test('the device and the page cache hold what was written, in any mix of cached and uncached appends', async () => {
   // Where the system cannot reserve, both files are filled.
-  const disk = new NodeDisk({ reserver: new BlockReserver(() => {}) });
+  const disk = new NodeDisk({ keepsFilesOpen: true, reserver: new BlockReserver(() => {}) });
   let [fileCount, syncCount] = [0, 0];
   const writer = disk.openLogWriter({ onFail: assert.fail, onSync: () => syncCount++ });
   const law = fc.asyncProperty(aLife, async (life) => {
@@ -226,7 +226,7 @@ test('a file system without O_DIRECT takes uncached appends all the same', {
 }, async () => {
   const folder = mkdtempSync(join(root, 'ramfs-'));
   execFileSync('mount', ['-t', 'ramfs', 'none', folder]);
-  const disk = new NodeDisk();
+  const disk = new NodeDisk({ keepsFilesOpen: true });
   const writer = disk.openLogWriter({ onFail: assert.fail, onSync: () => {} });
   try {
     const path = join(folder, 'segment');

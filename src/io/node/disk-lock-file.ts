@@ -120,8 +120,11 @@ export class LockFile implements LockPlace {
   async remove(): Promise<void> {
     const { path } = this.guard;
     await attempting('release', path, async () => {
-      if (await this.isOurs()) await unlessGone(() => unlink(path));
-      await this.close();
+      try {
+        if (await this.isOurs()) await unlessGone(() => unlink(path));
+      } finally {
+        await this.close();
+      }
     });
   }
 

@@ -41,14 +41,16 @@ export async function takeKernelLock(
   mode: 'exclusive' | 'shared',
 ): Promise<KernelLock> {
   const handle = await attempting('open', directory, () => open(directory, 'r'));
-  let outcome = await flock(handle, mode);
-  for (let attempts = 1; outcome === 'busy' && attempts < ATTEMPTS_MAX; attempts++) {
-    await delay(ATTEMPT_PAUSE_MS);
-    outcome = await flock(handle, mode);
+  let outcome: KernelLock['kind'] = 'busy';
+  try {
+    for (let attempts = 0; outcome === 'busy' && attempts < ATTEMPTS_MAX; attempts++) {
+      if (attempts > 0) await delay(ATTEMPT_PAUSE_MS);
+      outcome = await flock(handle, mode);
+    }
+    return outcome === 'held' ? { kind: 'held', handle } : { kind: outcome };
+  } finally {
+    if (outcome !== 'held') await handle.close();
   }
-  if (outcome === 'held') return { kind: 'held', handle };
-  await handle.close();
-  return { kind: outcome };
 }
 
 /** Whether no other machine can use the directory. */

@@ -1,12 +1,24 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { after, test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { openCountOf } from '../../../test/open-files.ts';
 import { FatalError } from '../../base/errors.ts';
+import { collectGarbage } from './collect-garbage.ts';
 import { lockDirectory } from './disk-lock.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'mq-raft-lock-'));
@@ -116,6 +128,29 @@ test('what killed processes left is cleared away', async () => {
   assert.deepEqual(readdirSync(directory), ['LOCK']);
   await lock.release();
   assert.deepEqual(readdirSync(directory), []);
+});
+
+test('a lock that its caller has dropped is held all the same', async () => {
+  const directory = newDirectory();
+  const dropped = new WeakRef(await lockDirectory(directory));
+  await setImmediate();
+  // The collection itself does not keep the process alive.
+  const alive = setInterval(() => {}, 10);
+  await new Promise<void>(collectGarbage);
+  clearInterval(alive);
+  assert.equal(openCountOf(directory), 1);
+  await dropped.deref()?.release();
+  assert.equal(openCountOf(directory), 0);
+});
+
+test('a release that fails still closes its files', async () => {
+  const directory = newDirectory();
+  const lock = await lockDirectory(directory);
+  const [path, moved] = [join(directory, 'LOCK'), join(directory, 'moved')];
+  renameSync(path, moved);
+  symlinkSync(path, path);
+  await assert.rejects(lock.release(), { code: 'ELOOP' });
+  assert.deepEqual([directory, moved].map(openCountOf), [0, 0]);
 });
 
 test('nothing is acknowledged once another process has put its LOCK there', async () => {

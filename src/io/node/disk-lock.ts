@@ -37,7 +37,7 @@ export async function lockDirectory(directory: string): Promise<GuardedLock> {
   try {
     if (process.platform === 'linux') socket = await bindLockSocket(directory);
     const file = await takeLockFile(directory, kernel);
-    return guardedLock(directory, file, giveBack);
+    return new HeldLock(directory, file, giveBack);
   } catch (error) {
     await giveBack();
     throw error;
@@ -92,47 +92,33 @@ async function takeLockFile(directory: string, kernel: KernelLock): Promise<Lock
   }
 }
 
-function guardedLock(
-  directory: string,
-  file: LockFile,
-  giveBack: () => Promise<void>,
-): GuardedLock {
-  const sign = new SignOfLife(directory, file);
-  const release = async (): Promise<void> => {
-    await sign.end();
-    await file.remove().finally(giveBack);
-  };
-  let releasing: Promise<void> | null = null;
-  return {
-    guard: file.guard,
-    release: () => {
-      releasing ??= release();
-      return releasing;
-    },
-  };
-}
-
 /**
  * Touches LOCK, and looks whether it is still ours: an owner that writes nothing learns it here. Nobody handles
  * the loss of a directory: the rejection ends the process.
+ *
+ * Its timer keeps it from the garbage collector, and so the kernel's lock too, even if the caller drops it.
  */
-class SignOfLife {
+class HeldLock implements GuardedLock {
+  readonly guard: LockGuard;
   readonly #directory: string;
   readonly #file: LockFile;
+  readonly #giveBack: () => Promise<void>;
   #timer: NodeJS.Timeout;
   #beating: Promise<void> = Promise.resolve();
-  #isOver = false;
+  #releasing: Promise<void> | null = null;
 
-  constructor(directory: string, file: LockFile) {
+  constructor(directory: string, file: LockFile, giveBack: () => Promise<void>) {
+    this.guard = file.guard;
     this.#directory = directory;
     this.#file = file;
+    this.#giveBack = giveBack;
     this.#timer = this.#next();
   }
 
-  async end(): Promise<void> {
-    this.#isOver = true;
+  release(): Promise<void> {
     clearTimeout(this.#timer);
-    await this.#beating;
+    this.#releasing ??= this.#beating.finally(() => this.#file.remove()).finally(this.#giveBack);
+    return this.#releasing;
   }
 
   #next(): NodeJS.Timeout {
@@ -144,7 +130,7 @@ class SignOfLife {
 
   async #beat(): Promise<void> {
     if (await this.#isLost()) throw await lostError(this.#directory);
-    if (!this.#isOver) this.#timer = this.#next();
+    if (this.#releasing === null) this.#timer = this.#next();
   }
 
   async #isLost(): Promise<boolean> {

@@ -17,10 +17,15 @@ export class LineFile {
   static open(path: string): Promise<LineFile> {
     return attempting('open', path, async () => {
       const handle = await open(path, 'a', 0o600);
-      const bytes = await readFile(path);
-      const sizeBytes = bytes.lastIndexOf('\n') + 1;
-      await handle.truncate(sizeBytes);
-      return new LineFile(path, handle, sizeBytes);
+      try {
+        const bytes = await readFile(path);
+        const sizeBytes = bytes.lastIndexOf('\n') + 1;
+        await handle.truncate(sizeBytes);
+        return new LineFile(path, handle, sizeBytes);
+      } catch (error) {
+        await handle.close();
+        throw error;
+      }
     });
   }
 

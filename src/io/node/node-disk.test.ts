@@ -3,11 +3,12 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { openCountOf } from '../../../test/open-files.ts';
 import { KIB } from '../../base/sizes.ts';
 import { NodeDisk } from './node-disk.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'mq-raft-node-disk-'));
-const disk = new NodeDisk();
+const disk = new NodeDisk({ keepsFilesOpen: true });
 after(async () => {
   await disk.close();
   rmSync(root, { recursive: true });
@@ -27,6 +28,17 @@ test('more files are read than are kept open', async () => {
       assert.deepEqual([...(await disk.read(path, 0, 1))], [i]);
     }
   }
+});
+
+test('a file stays open after a read only if the disk was asked to keep it, and then until close', async () => {
+  const path = join(root, 'kept');
+  await disk.writeFile(path, new Uint8Array(1));
+  await new NodeDisk().read(path, 0, 1);
+  assert.equal(openCountOf(path), 0);
+  await disk.read(path, 0, 1);
+  assert.equal(openCountOf(path), 1);
+  await disk.close();
+  assert.equal(openCountOf(path), 0);
 });
 
 test('a log writer that is closed at once ends its thread', async () => {
@@ -65,7 +77,6 @@ test('a read past the cache has the same bytes at any place and of any size', as
     assert.ok(Buffer.from(bytes).equals(expected), `${sizeBytes} bytes at ${position}`);
   }
   await assert.rejects(disk.readPastCache(join(root, 'none'), 0, 1), { code: 'ENOENT' });
-  await disk.close();
 });
 
 test('a read past the cache has the same bytes with memory to reuse, whatever its size', async () => {

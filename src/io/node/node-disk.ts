@@ -53,6 +53,11 @@ export interface NodeDiskOptions
   extends Partial<Pick<LogWriterOptions, 'watch' | 'cachesAllWrites'>> {
   /** Without it, a prepared file is always filled with zeros. */
   readonly reserver?: BlockReserver;
+  /**
+   * Saves opening a file for each read. Whoever sets it must keep the disk until its `close`: Node 26 ends a process
+   * that leaves an open file to the garbage collector.
+   */
+  readonly keepsFilesOpen?: boolean;
 }
 
 export class NodeDisk implements Disk {
@@ -61,6 +66,7 @@ export class NodeDisk implements Disk {
   readonly #direct = new DirectReader();
   readonly #watch: SharedArrayBuffer | null;
   readonly #cachesAllWrites: boolean;
+  readonly #keepsFilesOpen: boolean;
   readonly #reserver: BlockReserver | undefined;
   /** Made when first needed, and never written. */
   #zeros: Uint8Array | null = null;
@@ -68,10 +74,11 @@ export class NodeDisk implements Disk {
   /** Of the directories that are locked through this disk. */
   readonly #guards = new Set<LockGuard>();
 
-  constructor({ watch = null, cachesAllWrites = false, reserver }: NodeDiskOptions = {}) {
-    this.#reserver = reserver;
-    this.#watch = watch;
-    this.#cachesAllWrites = cachesAllWrites;
+  constructor(options: NodeDiskOptions = {}) {
+    this.#reserver = options.reserver;
+    this.#watch = options.watch ?? null;
+    this.#cachesAllWrites = options.cachesAllWrites ?? false;
+    this.#keepsFilesOpen = options.keepsFilesOpen ?? false;
   }
 
   async list(directory: string): Promise<readonly string[]> {
@@ -105,14 +112,9 @@ export class NodeDisk implements Disk {
   async read(path: string, position: number, sizeBytes: number): Promise<Uint8Array> {
     const bytes = uninitialized(sizeBytes);
     return attempting('read', path, async () => {
-      const handle = await this.#readHandle(path);
-      let at = 0;
-      while (at < sizeBytes) {
-        const { bytesRead } = await handle.read(bytes, at, sizeBytes - at, position + at);
-        if (bytesRead === 0) break;
-        at += bytesRead;
-      }
-      return bytes.subarray(0, at);
+      if (this.#keepsFilesOpen) return readAll(await this.#readHandle(path), bytes, position);
+      await using handle = await open(path, 'r');
+      return await readAll(handle, bytes, position);
     });
   }
 
@@ -205,12 +207,12 @@ export class NodeDisk implements Disk {
   }
 
   async lock(directory: string): Promise<DirectoryLock> {
-    const { guard, release } = await lockDirectory(directory);
-    this.#guards.add(guard);
+    const lock = await lockDirectory(directory);
+    this.#guards.add(lock.guard);
     return {
       release: () => {
-        this.#guards.delete(guard);
-        return release();
+        this.#guards.delete(lock.guard);
+        return lock.release();
       },
     };
   }
@@ -224,7 +226,7 @@ export class NodeDisk implements Disk {
     return this.#watched;
   }
 
-  /** Closes the files kept open for reading. The disk stays usable. */
+  /** Closes what `keepsFilesOpen` has kept. The disk stays usable. */
   async close(): Promise<void> {
     const paths = [...this.#readHandles.keys()];
     await Promise.all(paths.map((path) => this.#forgetReadHandle(path)));
@@ -244,7 +246,10 @@ export class NodeDisk implements Disk {
     this.#readHandles.set(path, handle);
     if (known === undefined) {
       // A file that could not be opened is not remembered: it may be there next time.
-      handle.catch(() => this.#readHandles.delete(path));
+      handle.catch(() => {
+        // A later read may have opened it meanwhile.
+        if (this.#readHandles.get(path) === handle) this.#readHandles.delete(path);
+      });
       const [oldest] = this.#readHandles.keys();
       assert(oldest !== undefined, 'at least the new handle is there');
       // Closing waits for reads under way; an error in closing a file we only read means nothing.
@@ -328,6 +333,21 @@ async function fillWithZeros(
   }
   await handle.datasync();
   return true;
+}
+
+/** @returns the filled part, which is shorter only at the end of the file */
+async function readAll(
+  handle: FileHandle,
+  bytes: Uint8Array,
+  position: number,
+): Promise<Uint8Array> {
+  let at = 0;
+  while (at < bytes.length) {
+    const { bytesRead } = await handle.read(bytes, at, bytes.length - at, position + at);
+    if (bytesRead === 0) break;
+    at += bytesRead;
+  }
+  return bytes.subarray(0, at);
 }
 
 async function writeAll(handle: FileHandle, bytes: Uint8Array, position: number): Promise<void> {

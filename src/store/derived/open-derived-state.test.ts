@@ -16,7 +16,7 @@ import { LmdbKvStore } from './lmdb-kv-store.ts';
 import { MemoryKvStore } from './memory-kv-store.ts';
 import { type DerivedEvent, openDerivedState } from './open-derived-state.ts';
 
-const DISK = new NodeDisk();
+const DISK = new NodeDisk({ keepsFilesOpen: true });
 after(() => DISK.close());
 
 class Home {

@@ -21,7 +21,7 @@ import { type OpenDerivedStateOptions, openDerivedState } from './open-derived-s
 import { stageDatabase } from './stage-database.ts';
 import { SwitchableState } from './switchable-state.ts';
 
-const DISK = new NodeDisk();
+const DISK = new NodeDisk({ keepsFilesOpen: true });
 after(() => DISK.close());
 const KEPT_FROM = 60;
 

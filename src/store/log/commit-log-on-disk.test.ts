@@ -61,7 +61,7 @@ test('a killed process loses nothing it has called durable', async () => {
   if (child.exitCode === null && child.signalCode === null) await once(child, 'exit');
   assert.equal(child.signalCode, 'SIGKILL');
 
-  const disk = new NodeDisk();
+  const disk = new NodeDisk({ keepsFilesOpen: true });
   const log = await openTestLog(disk, { directory });
   const { entries, bootCount, hardState } = log.recovered;
   assert.ok(entries.length >= said, `${entries.length} entries, ${said} were called durable`);
@@ -79,7 +79,7 @@ test('a killed process loses nothing it has called durable', async () => {
 
 test('a log is compacted, and another one takes its place, in real files', async () => {
   const directory = join(root, 'base');
-  const disk = new NodeDisk();
+  const disk = new NodeDisk({ keepsFilesOpen: true });
   const segmentSizeBytes = 8192;
   const identity = { ...TEST_IDENTITY, segmentSizeBytes };
   const log = await openTestLog(disk, { directory, identity, tailCacheSizeBytes: 1024 });
@@ -125,7 +125,7 @@ test('a log is compacted, and another one takes its place, in real files', async
 
 test('compaction frees a segment in steps, and a read beside it is whole or gone', async () => {
   const directory = join(root, 'steps');
-  const disk = new NodeDisk();
+  const disk = new NodeDisk({ keepsFilesOpen: true });
   const segmentSizeBytes = 2 * FREE_STEP_SIZE_BYTES;
   const identity = { ...TEST_IDENTITY, segmentSizeBytes };
   const log = await openTestLog(disk, { directory, identity, tailCacheSizeBytes: 1024 });
@@ -145,7 +145,7 @@ test('compaction frees a segment in steps, and a read beside it is whole or gone
 
 test('the next segment grows with the log: it is ready in time, and closing does not wait for it', async () => {
   const directory = join(root, 'paced');
-  const disk = new NodeDisk();
+  const disk = new NodeDisk({ keepsFilesOpen: true });
   const segmentSizeBytes = 8 * MIB;
   // This clock stands still, so only the growth of the log ends a pause.
   const clock = new ManualClock();
@@ -179,7 +179,7 @@ test('an idle log fills its next segment, and one that is written to reserves it
       return super.reserve(fd, sizeBytes);
     }
   })(assert.fail);
-  const disk = new NodeDisk({ reserver });
+  const disk = new NodeDisk({ keepsFilesOpen: true, reserver });
   const { segmentSizeBytes } = TEST_IDENTITY;
   const log = await openTestLog(disk, { directory });
   const second = segmentFileName(PhysicalOffset(segmentSizeBytes));

@@ -96,7 +96,7 @@ function noteDecision(command: Command): void {
   decided = { index: command.firstIndex, physicalOffset: command.physicalOffset };
 }
 
-const disk = new NodeDisk();
+const disk = new NodeDisk({ keepsFilesOpen: true });
 await dumpLog({
   ...{ disk, directory, from: LogIndex(1), isLive: false, onEntry },
   onDamage: ({ kind, index, path, position }) => {

@@ -18,7 +18,7 @@ export interface LogFiles {
 
 /** Of the generation that the base names: another one is about to go, or not yet in force. */
 export async function logFilesOf(directory: string): Promise<LogFiles> {
-  const disk = new NodeDisk();
+  const disk = new NodeDisk({ keepsFilesOpen: true });
   try {
     const { segments, begin } = await viewStore(disk, directory);
     return { segments, begin: begin.end, end: endOf(segments) ?? begin.end };
