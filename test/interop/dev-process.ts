@@ -51,6 +51,11 @@ const DIRECTLY: Launcher = [process.execPath, program];
 /** As npx does where its shell stays between npm and the program. */
 export const BELOW_NPM: Launcher = ['sh', '-c', '"$0" "$@"; exit', process.execPath, program];
 
+/** What test/handle-guard.ts has added to NODE_OPTIONS, for a program that gets none of our variables. */
+export function handleGuardOption(): string {
+  return /--import=\S*handle-guard\S*/.exec(process.env['NODE_OPTIONS'] ?? '')?.[0] ?? '';
+}
+
 /** One run of `mq-raft`, killed when it lasts too long or outlives its owner. */
 export class CommandProcess {
   stdout = '';
@@ -65,10 +70,10 @@ export class CommandProcess {
     args: readonly string[],
     [file, ...before]: Launcher = DIRECTLY,
   ) {
-    const { PATH } = process.env;
+    const env = { PATH: process.env['PATH'], NODE_OPTIONS: handleGuardOption() };
     this.#child = spawn(file, [...before, ...args], {
       cwd,
-      env: file === DIRECTLY[0] ? { PATH } : { PATH, npm_execpath: 'npm' },
+      env: file === DIRECTLY[0] ? env : { ...env, npm_execpath: 'npm' },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     this.#child.stdout?.setEncoding('utf8').on('data', (text: string) => {

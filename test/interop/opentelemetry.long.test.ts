@@ -10,7 +10,9 @@ const TRACEPARENT = `00-${TRACE_ID}-${'cd'.repeat(8)}-01`;
 
 test("a broker with a preloaded SDK adds its spans to the producer's trace", () =>
   owning(async (owner) => {
-    process.env['NODE_OPTIONS'] = `--import ${new URL('./span-printer.js', import.meta.url)}`;
+    const { NODE_OPTIONS: options = '' } = process.env;
+    process.env['NODE_OPTIONS'] =
+      `${options} --import ${new URL('./span-printer.js', import.meta.url)}`;
     const cluster = await TestCluster.start({ nodeCount: 1 });
     owner.after(() => cluster.close());
     const { grpc } = cluster.node('n1');
