@@ -8,9 +8,7 @@ import { cpus, loadavg, totalmem } from 'node:os';
 import { dirname } from 'node:path';
 import { parseArgs } from 'node:util';
 import { compareWithNats } from './beside-nats.ts';
-import { compareWithRelease } from './beside-release.ts';
 import { prepareProfiles } from './broker-profiles.ts';
-import { measureOneInFlight } from './one-in-flight.ts';
 import { compare, SYSTEM_NAMES } from './peers/compare.ts';
 import { measureProduce, nameOf, type ProducePlan } from './produce.ts';
 import { type BenchRun, tablesOf } from './report.ts';
@@ -27,7 +25,7 @@ const { values } = parseArgs({
     only: { type: 'string' },
     /** CPU profiles of the brokers go into this folder; use it with --only. */
     profile: { type: 'string' },
-    /** Leaves out what needs Java: the table of peers and the comparison with 0.1.0. They take twenty minutes. */
+    /** Leaves out the table of peers, which needs Java and takes most of the time. */
     'no-peers': { type: 'boolean', default: false },
     'dry-run': { type: 'boolean', default: false },
   },
@@ -73,9 +71,7 @@ const nats =
   values.profile !== undefined
     ? null
     : await compareWithNats(yardstickPlans.at(-1)!, BODY_SIZE_BYTES);
-const oneInFlight = isPartial ? [] : await measureOneInFlight(BODY_SIZE_BYTES);
 const hasPeers = !isPartial && !values['no-peers'];
-const release = hasPeers ? await compareWithRelease(seconds, BODY_SIZE_BYTES) : null;
 const peers = await compare(hasPeers ? SYSTEM_NAMES : [], {
   seconds,
   bodySizeBytes: BODY_SIZE_BYTES,
@@ -93,8 +89,6 @@ const run: BenchRun = {
   /** The run itself keeps the load of a small machine near its number of cores. */
   loadAverage: { atStart: loadAtStart, atEnd: loadavg() },
   bodySizeBytes: BODY_SIZE_BYTES,
-  oneInFlight,
-  release,
   nats,
   peers,
   yardstick: yardstickPlans.map((plan, i) => ({ ...plan, ...yardstick[i]! })),

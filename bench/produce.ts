@@ -15,7 +15,7 @@ import { BENCH_TOPIC, RawSender } from './raw-sender.ts';
 
 const START_COUNT = 5;
 const MIB = 1024 * 1024;
-export const BENCH_SEGMENT_SIZE_BYTES = 64 * MIB;
+const BENCH_SEGMENT_SIZE_BYTES = 64 * MIB;
 /** Timers alone can make a heap grow, and that takes a while to show. */
 const IDLE_MS = 60_000;
 /** Compilers and caches of all processes settle before the first measurement. */

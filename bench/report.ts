@@ -1,29 +1,11 @@
-/** What a run found, as tables: every measurement beside the machine's limit, then the aims. */
+/** What a run found, as tables: every measurement beside the machine's limit, then memory and start time. */
 
-import { aimLine } from './aim-line.ts';
-import type { NatsComparison } from './beside-nats.ts';
-import type { ReleaseComparison } from './beside-release.ts';
+import type { NatsComparison, Round } from './beside-nats.ts';
 import type { LoadPlan, LoadResult } from './load.ts';
 import { medianBy } from './median.ts';
-import type { SingleRound } from './one-in-flight.ts';
 import type { Comparison } from './peers/compare.ts';
 import { comparisonTable } from './peers/table.ts';
 import { nameOf, type ProducePlan, type ProduceReport, type ProduceResult } from './produce.ts';
-
-/** Aims for a group of three on one two-core machine, load generator included. */
-const AIM = {
-  ratioOfLimit: 0.25,
-  ratioOfNats: 1.5,
-  ratioOfRelease: 3,
-  /** One in flight: p50 below so many times (two syncs and one loopback round trip). */
-  stepsOfOneInFlight: 3,
-  /** For single sends of classic clients with 256 in flight. */
-  cpuMicros: 60,
-  leaderMainThreadMicros: 20,
-  idleMib: 250,
-  loadedMib: 600,
-  startToReadyMs: 2_000,
-} as const;
 
 export interface BenchRun {
   readonly atIso: string;
@@ -34,8 +16,6 @@ export interface BenchRun {
   readonly memoryGib: number;
   readonly loadAverage: { readonly atStart: readonly number[]; readonly atEnd: readonly number[] };
   readonly bodySizeBytes: number;
-  readonly oneInFlight: readonly SingleRound[];
-  readonly release: ReleaseComparison | null;
   readonly nats: NatsComparison | null;
   readonly peers: Comparison;
   readonly yardstick: readonly (LoadPlan & LoadResult)[];
@@ -52,7 +32,7 @@ function limitOf(run: BenchRun): number {
 
 export function tablesOf(run: BenchRun): string {
   const peers = Object.keys(run.peers).length === 0 ? [] : [comparisonTable(run.peers)];
-  return [...peers, measurements(run), aims(run)].join('\n\n');
+  return [...peers, measurements(run), summary(run)].join('\n\n');
 }
 
 function measurements(run: BenchRun): string {
@@ -97,99 +77,25 @@ function measurements(run: BenchRun): string {
   ].join('\n');
 }
 
-function aims(run: BenchRun): string {
-  const { produce } = run;
-  const limit = limitOf(run);
-  const fastest = produce.results.reduce((a, b) =>
-    b.messagesPerSecond > a.messagesPerSecond ? b : a,
-  );
-  const ratio = fastest.messagesPerSecond / limit;
+function summary({ nats, produce, loadAverage }: BenchRun): string {
+  const averages = (loads: readonly number[]) => loads.map((load) => load.toFixed(2)).join(' ');
   return [
-    aimLine(
-      ratio >= AIM.ratioOfLimit,
-      `produce: ${ratio.toFixed(3)} of the limit of ${Math.round(limit)}/s at ${nameOf(fastest)}; aim ${AIM.ratioOfLimit}`,
-    ),
-    besideNats(run.nats),
-    classicCpu(run),
-    run.release === null ? undefined : besideRelease(run.release),
-    run.oneInFlight.length === 0 ? undefined : oneInFlight(run.oneInFlight),
-    aimLine(
-      produce.idleResidentMib < AIM.idleMib,
-      `idle memory: ${Math.round(produce.idleResidentMib)} MiB of three brokers, ${Math.round(produce.nameServerResidentMib)} of the name server; aim ${AIM.idleMib}`,
-    ),
-    aimLine(
-      produce.loadedResidentMib < AIM.loadedMib,
-      `memory after the load: ${Math.round(produce.loadedResidentMib)} MiB, ${Math.round(produce.loadedOwnMib)} without mapped files; aim ${AIM.loadedMib}`,
-    ),
-    aimLine(
-      produce.startToReadyMs < AIM.startToReadyMs,
-      `start to ready: ${Math.round(produce.startToReadyMs)} ms; aim ${AIM.startToReadyMs}`,
-    ),
-    `load average ${run.loadAverage.atStart.map((x) => x.toFixed(2)).join(' ')} before, ${run.loadAverage.atEnd.map((x) => x.toFixed(2)).join(' ')} after`,
-  ]
-    .filter((text) => text !== undefined)
-    .join('\n');
+    besideNats(nats),
+    `idle memory: ${Math.round(produce.idleResidentMib)} MiB of three brokers, ${Math.round(produce.nameServerResidentMib)} of the name server`,
+    `memory after the load: ${Math.round(produce.loadedResidentMib)} MiB, ${Math.round(produce.loadedOwnMib)} without mapped files`,
+    `start to ready: ${Math.round(produce.startToReadyMs)} ms`,
+    `load average ${averages(loadAverage.atStart)} before, ${averages(loadAverage.atEnd)} after`,
+  ].join('\n');
 }
 
-interface Rated {
-  readonly ratio: number;
-}
-
-function medianOf<Round extends Rated>(rounds: readonly Round[]): Round {
+function medianOf(rounds: readonly Round[]): Round {
   return medianBy(rounds, ({ ratio }) => ratio);
-}
-
-function spreadOf(rounds: readonly Rated[]): string {
-  const ratios = rounds.map(({ ratio }) => ratio);
-  return `median of ${ratios.length} rounds, ${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`;
-}
-
-/** The rounds beside NATS count if there are any: the row of the same load is one sample, with the compiler still at work. */
-function classicCpu({ nats, produce }: BenchRun): string | undefined {
-  const rounds: readonly ProduceResult[] =
-    nats?.rounds.map(({ own }) => own) ??
-    produce.results.filter((each) => nameOf(each) === 'classic-leader-256x1');
-  if (rounds.length === 0) return undefined;
-  const allMicros = medianBy(
-    rounds.map((each) => each.brokerCpuMicrosPerMessage),
-    Number,
-  );
-  const mainMicros = medianBy(
-    rounds.map((each) => each.leaderMainThreadMicrosPerMessage),
-    Number,
-  );
-  const source = nats === null ? 'one row' : `median of ${rounds.length} rounds`;
-  return aimLine(
-    allMicros <= AIM.cpuMicros && mainMicros <= AIM.leaderMainThreadMicros,
-    `CPU of a classic send: ${allMicros.toFixed(1)} us, ${mainMicros.toFixed(1)} on the leader's main thread (${source}); aims ${AIM.cpuMicros} and ${AIM.leaderMainThreadMicros}`,
-  );
-}
-
-function oneInFlight(rounds: readonly SingleRound[]): string {
-  const { p50Ms, ratio, fdatasyncP50Ms, loopbackP50Ms } = medianOf(rounds);
-  const steps = `two syncs of ${fdatasyncP50Ms.toFixed(3)} and a round trip of ${loopbackP50Ms.toFixed(3)}`;
-  return aimLine(
-    ratio < AIM.stepsOfOneInFlight,
-    `one in flight: p50 ${p50Ms.toFixed(2)} ms, ${ratio.toFixed(2)} x ${steps} (${spreadOf(rounds)}); aim below ${AIM.stepsOfOneInFlight}`,
-  );
-}
-
-function besideRelease(rounds: ReleaseComparison): string {
-  if (typeof rounds === 'string') return `not compared with 0.1.0: ${rounds}`;
-  const { own, released, ratio } = medianOf(rounds);
-  const rates = `${own.messagesPerSecond.toFixed(0)}/s, ${ratio.toFixed(2)} x the ${released.messagesPerSecond.toFixed(0)}/s of 0.1.0`;
-  return aimLine(
-    ratio >= AIM.ratioOfRelease,
-    `gRPC sends from Java: ${rates} (${spreadOf(rounds)}); aim ${AIM.ratioOfRelease}`,
-  );
 }
 
 function besideNats(nats: NatsComparison | null): string {
   if (nats === null)
     return 'not compared with NATS: that needs nats-server on the PATH, and no --profile';
-  const { ratio } = medianOf(nats.rounds);
-  return aimLine(
-    ratio >= AIM.ratioOfNats,
-    `classic sends: ${ratio.toFixed(2)} x ${nats.version} (${spreadOf(nats.rounds)}); aim ${AIM.ratioOfNats}`,
-  );
+  const ratios = nats.rounds.map(({ ratio }) => ratio);
+  const spread = `median of ${ratios.length} rounds, ${Math.min(...ratios).toFixed(2)} to ${Math.max(...ratios).toFixed(2)}`;
+  return `classic sends of the generator: ${medianOf(nats.rounds).ratio.toFixed(2)} x ${nats.version} (${spread})`;
 }

@@ -4,7 +4,6 @@ import { type Owner, owning } from '../../test/interop/owner.ts';
 import { ClassicSender } from '../classic-sender.ts';
 import { startBenchCluster } from '../produce.ts';
 import { BENCH_TOPIC } from '../raw-sender.ts';
-import { withServer } from '../server-process.ts';
 import { type JavaLoad, startJavaLoad } from './java-load.ts';
 import { startKafka } from './kafka.ts';
 import { withNats } from './nats.ts';
@@ -25,8 +24,6 @@ interface Measured {
   readonly sending: Sending;
   /** Messages per second. */
   readonly consuming?: Partial<Record<ConsumingWay, number>>;
-  /** Messages per second of a simple consumer whose server does no work. */
-  readonly simpleLimit?: number;
 }
 
 interface System {
@@ -112,16 +109,7 @@ async function ownClassic(owner: Owner, { bodySizeBytes, seconds }: PeerPlan): P
   // As at RocketMQ, neither this client nor the gRPC port is warm.
   const port = { address: cluster.nodes.map(({ grpc }) => grpc).join(';'), bodySizeBytes };
   const simple = await consumed(await startJavaLoad(owner, 'GrpcClient', port), ['simple']);
-  const simpleLimit = await consumeCanned(owner, bodySizeBytes);
-  return { sending, consuming: { ...classic, ...simple }, simpleLimit };
-}
-
-function consumeCanned(owner: Owner, bodySizeBytes: number): Promise<number> {
-  return withServer('canned-grpc-server', [String(bodySizeBytes)], async (port) => {
-    const target = { address: `127.0.0.1:${port}`, bodySizeBytes };
-    const load = await startJavaLoad(owner, 'GrpcClient', target);
-    return load.consume('simple', CONSUMED_COUNT);
-  });
+  return { sending, consuming: { ...classic, ...simple } };
 }
 
 async function ownGrpc(owner: Owner, { bodySizeBytes, seconds }: PeerPlan): Promise<Measured> {

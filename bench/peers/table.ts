@@ -1,13 +1,8 @@
-/** The comparison as a table, and the aims that refer to RocketMQ. */
-import { aimLine } from '../aim-line.ts';
+/** The comparison as two tables: sends of all systems, and consumers beside RocketMQ's. */
 import { type Comparison, SYSTEM_NAMES, SYSTEMS, type SystemName } from './compare.ts';
 import { type ConsumingWay, IN_FLIGHT } from './peer.ts';
 
-const CONSUMING_AIMS: readonly (readonly [ConsumingWay, number])[] = [
-  ['push', 1],
-  ['pull', 1],
-  ['simple', 5],
-];
+const CONSUMING_WAYS: readonly ConsumingWay[] = ['push', 'pull', 'simple'];
 const HEADS = [
   'disks',
   'msg/s',
@@ -40,23 +35,19 @@ export function comparisonTable(comparison: Comparison): string {
       sending.oneInFlightP50Ms.toFixed(2),
     ]);
   });
-  return [rowOf(`${IN_FLIGHT} in flight`, HEADS), ...rows, ...aimsOf(comparison)].join('\n');
+  return [rowOf(`${IN_FLIGHT} in flight`, HEADS), ...rows, ...consumerRows(comparison)].join('\n');
 }
 
-function aimsOf(comparison: Comparison): readonly string[] {
-  const [own, peer] = [measuredOf(comparison, 'ownClassic'), measuredOf(comparison, 'rocketMq')];
-  if (own === null || peer === null) return [];
-  const [ownMs, peerMs] = [own.sending.oneInFlightP50Ms, peer.sending.oneInFlightP50Ms];
-  const consuming = CONSUMING_AIMS.map(([way, aim]) => {
-    const [rate, peerRate] = [own.consuming![way]!, peer.consuming![way]!]; // both systems measure all ways
-    const rates = `${rate.toFixed(0)}/s, RocketMQ ${peerRate.toFixed(0)}/s`;
-    const ratio = rate / peerRate;
-    return aimLine(ratio >= aim, `${way} consumer: ${rates}, ${ratio.toFixed(2)} x; aim ${aim}`);
+function consumerRows(comparison: Comparison): readonly string[] {
+  const own = measuredOf(comparison, 'ownClassic')?.consuming;
+  const peer = measuredOf(comparison, 'rocketMq')?.consuming;
+  if (own === undefined || peer === undefined) return [];
+  const rows = CONSUMING_WAYS.map((way) => {
+    const [rate, peerRate] = [own[way]!, peer[way]!]; // both systems measure all ways
+    const ratio = (rate / peerRate).toFixed(2);
+    return rowOf(`${way} consumer`, [rate.toFixed(0), peerRate.toFixed(0), ratio]);
   });
-  const single = `one in flight: p50 ${ownMs.toFixed(2)} ms; aim RocketMQ's ${peerMs.toFixed(2)} ms`;
-  const [limit, proxy] = [own.simpleLimit!, peer.consuming!.simple!]; // measured with the consumers
-  const canned = `limit  simple consumer of a server that does no work: ${limit.toFixed(0)}/s, ${(limit / proxy).toFixed(2)} x`;
-  return ['', aimLine(ownMs <= peerMs, single), ...consuming, canned];
+  return ['', rowOf('consumed msg/s', ['mq-raft', 'RocketMQ', 'ratio']), ...rows];
 }
 
 function measuredOf(comparison: Comparison, name: SystemName) {

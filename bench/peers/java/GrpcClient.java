@@ -18,8 +18,6 @@ public final class GrpcClient implements Load.Client {
   private static final Duration INVISIBLE_TIME = Duration.ofMinutes(5);
   /** A cold proxy needs more than the default of three seconds. */
   private static final Duration REQUEST_TIME = Duration.ofSeconds(10);
-  /** Version 0.1.0 of mq-raft ends the telemetry stream of this client at once, which fails many of its starts. */
-  private static final int START_ATTEMPTS_MAX = 30;
 
   private final ClientServiceProvider provider = ClientServiceProvider.loadService();
   private final ClientConfiguration configuration;
@@ -27,17 +25,7 @@ public final class GrpcClient implements Load.Client {
 
   public GrpcClient(String endpoints) throws ClientException {
     configuration = ClientConfiguration.newBuilder().setEndpoints(endpoints).enableSsl(false).setRequestTimeout(REQUEST_TIME).build();
-    producer = startProducer();
-  }
-
-  private Producer startProducer() throws ClientException {
-    for (int attempt = 1; ; attempt++) {
-      try {
-        return provider.newProducerBuilder().setClientConfiguration(configuration).setTopics(Load.TOPIC).build();
-      } catch (IllegalStateException failedStart) {
-        if (attempt == START_ATTEMPTS_MAX) throw failedStart;
-      }
-    }
+    producer = provider.newProducerBuilder().setClientConfiguration(configuration).setTopics(Load.TOPIC).build();
   }
 
   @Override

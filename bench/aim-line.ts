@@ -1,3 +1,0 @@
-export function aimLine(isMet: boolean, text: string): string {
-  return `${isMet ? 'met   ' : 'missed'} ${text}`;
-}
