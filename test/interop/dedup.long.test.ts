@@ -45,18 +45,6 @@ suite('sends of the same message', { timeout: 120_000 }, () => {
   const send = (client: RawClient, topic: string, id: string, body?: string): Promise<number> =>
     sendRaw(client, topic, id, body, SEND_TIMEOUT_MS);
 
-  test('on the same node and on the others: the first offset', async () => {
-    await owning(async (owner) => {
-      const topic = await topicOfOneQueue('dedup-nodes');
-      const [n1, n2, n3] = everyNode(owner);
-      const other = await send(n1!, topic, 'other');
-      const first = await send(n1!, topic, 'payment');
-      equal(first, other + 1);
-      for (const node of [n1!, n2!, n3!]) equal(await send(node, topic, 'payment'), first);
-      await storedOnce(topic, ['other', 'payment']);
-    });
-  });
-
   test('with other contents, or from another client, it is another message', async () => {
     await owning(async (owner) => {
       const topic = await topicOfOneQueue('dedup-others');

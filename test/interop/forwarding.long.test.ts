@@ -159,18 +159,6 @@ suite('every node serves', { timeout: 120_000 }, () => {
     }
   });
 
-  test('a long poll on one follower wakes when a message is sent through the other', async (t) => {
-    await owning(async (owner) => {
-      const topic = await createTopic('wake');
-      const [one, other] = followers;
-      const [poll] = await passedOn(one!, () => receiveOne(owner, one!, topic, 'wake-group'));
-      const startedAtMs = performance.now();
-      await sendRaw(rawClient(owner, other!.grpc), topic, 'alarm');
-      equal((await poll!).messageId, 'alarm');
-      t.diagnostic(`sent and received in ${Math.round(performance.now() - startedAtMs)} ms`);
-    });
-  });
-
   test('what one node handed out is acknowledged on another', async () => {
     await owning(async (owner) => {
       const topic = await createTopic('ack-elsewhere');

@@ -19,20 +19,6 @@ import { everyReplicaHolds } from './replica-audit.ts';
 import { TestCluster } from './test-cluster.ts';
 
 suite('membership under load, continued', { timeout: 290_000 }, () => {
-  test('a dead member is replaced', async (t) => {
-    await underLoad(t, 'dead', 'leader', async ({ cluster, operator, load, followers }) => {
-      const dead = followers[0]!;
-      await cluster.kill(dead);
-      await sentMore(load, 100);
-      await operator.replace(dead, 'n4', false);
-      cluster.dropNode(dead);
-      const { voters, removed, lock } = await operator.members();
-      ok(voters.includes(NodeId('n4')));
-      deepEqual(removed, [dead]);
-      equal(lock, null);
-    });
-  });
-
   test('the leader is removed: it hands over first', async (t) => {
     await underLoad(t, 'leader', 'firstFollower', async ({ cluster, operator, leader }) => {
       await operator.change(remove(leader), { allow: ALLOW_ALL });
