@@ -1,5 +1,6 @@
 /** One flipped bit, in one replica and in another place of each, while clients send (H4). */
-import { deepEqual, ok } from 'node:assert/strict';
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
@@ -26,10 +27,14 @@ function entryPlacesIn(bytes: Uint8Array): readonly number[] {
   return places;
 }
 
+function firstSegmentPath(directory: string): string {
+  const data = join(directory, 'data');
+  return join(data, readdirSync(data).sort()[0]!);
+}
+
 /** @param share of the way through the entries of the first segment; the byte differs with it */
 function flipOneBit(directory: string, share: number): string {
-  const data = join(directory, 'data');
-  const path = join(data, readdirSync(data).sort()[0]!);
+  const path = firstSegmentPath(directory);
   const bytes = readFileSync(path);
   const places = entryPlacesIn(bytes);
   const at = places[Math.floor(share * places.length)]! + Math.floor(share * 64);
@@ -52,8 +57,10 @@ suite('rot under load', { timeout: 170_000 }, () => {
       for (const share of [0.1, 0.45, 0.8]) {
         await cluster.kill(follower);
         const where = flipOneBit(cluster.node(follower).directory, share);
+        const repairCount = repairsOf(cluster, follower);
         await cluster.startNode(follower);
-        await repaired(cluster, follower, where);
+        await repaired(cluster, follower, repairCount, where);
+        equal(firstSegmentOf(cluster, follower), firstSegmentOf(cluster, leader), where);
         await sentMore(load, 50);
       }
       deepEqual(load.failures, [], 'a majority was there all the time');
@@ -71,6 +78,7 @@ suite('rot under load', { timeout: 170_000 }, () => {
         ok(repairsOf(cluster, nodeId) > before[i]!, `${nodeId} has repaired itself`);
       }
       await cluster.converged();
+      equal(new Set(NODE_IDS.map((nodeId) => firstSegmentOf(cluster, nodeId))).size, 1);
       t.diagnostic(`${load.sent.length} acknowledged, ${load.failures.length} sends failed`);
       await allReceived(owner, load, cluster, cluster.node(leader).grpc, 'rot');
       await everyReplicaHolds(cluster, 'rot', load.sent);
@@ -82,11 +90,21 @@ function repairsOf(cluster: TestCluster, nodeId: string): number {
   return cluster.logOf(nodeId).split('"event":"repair.done"').length - 1;
 }
 
-async function repaired(cluster: TestCluster, nodeId: string, where: string): Promise<void> {
-  const before = repairsOf(cluster, nodeId);
-  await waitFor(`${nodeId} to take part again after ${where}`, async () => {
+function firstSegmentOf(cluster: TestCluster, nodeId: string): string {
+  return createHash('sha256')
+    .update(readFileSync(firstSegmentPath(cluster.node(nodeId).directory)))
+    .digest('hex');
+}
+
+async function repaired(
+  cluster: TestCluster,
+  nodeId: string,
+  repairCountBefore: number,
+  where: string,
+): Promise<void> {
+  await waitFor(`${nodeId} to repair ${where} and take part again`, async () => {
     const metrics = await cluster.metrics(nodeId);
-    return metrics?.get('mqraft_raft_applied_index') !== undefined ? true : null;
+    const isBack = metrics?.get('mqraft_raft_applied_index') !== undefined;
+    return isBack && repairsOf(cluster, nodeId) > repairCountBefore ? true : null;
   });
-  ok(repairsOf(cluster, nodeId) >= before && before > 0, `${nodeId} has repaired ${where}`);
 }
