@@ -10,6 +10,9 @@ export const CONTAINER: readonly string[] = [
 export function whyNoContainers(): string | null {
   if (process.platform !== 'linux') return 'needs Linux';
   if (process.getuid?.() !== 0) return 'needs root';
+  for (const tool of ['unshare', 'ip']) {
+    if (spawnSync('sh', ['-c', `command -v ${tool}`]).status !== 0) return `needs ${tool}`;
+  }
   const trial = spawnSync('unshare', [...CONTAINER, 'ip', 'link', 'set', 'lo', 'up']);
-  return trial.status === 0 ? null : 'needs unshare, ip, and leave to make namespaces';
+  return trial.status === 0 ? null : 'needs the right to make namespaces';
 }

@@ -7,7 +7,7 @@
 const STEP_TIMEOUT_MS = 60_000;
 /** From the end of the last owner on: a reader or a timer that is on its way out gets so much. */
 const LEFTOVER_MS_MAX = 30_000;
-/** A little more than the runner gives a file (tools/run-tests.mjs): for when the runner itself was killed. */
+/** A little more than the runner gives a file (tools/test-runner/run-job.ts): for when the runner itself was killed. */
 const PROCESS_MS_MAX = 930_000;
 
 export async function inTime<T>(

@@ -197,6 +197,7 @@ export function pythonProgram(): Promise<Prepared> {
 /** Only the wheels of this package contain the C++ library, and they exist for x86-64 only. */
 export function classicCppProgram(): Promise<Prepared> {
   return prepared(async () => {
+    if (process.arch !== 'x64') throw new Missing('needs x86-64');
     const command = [
       await pythonWith('rocketmq', '0.4.4'),
       join(sources, 'python/classic_client.py'),

@@ -197,14 +197,16 @@ async function cachedBytesAfter(disk: NodeDisk, append: 'cached' | 'uncached') {
 }
 
 const CACHING_TYPES = /^(ext2\/ext3|xfs)$/m;
-const canTell =
-  process.platform === 'linux' &&
-  CACHING_TYPES.test(
-    `${execFileSync('sh', ['-c', 'command -v fincore && stat -fc %T "$0"; :', root])}`,
-  );
+
+function whyCacheIsUnknown(): string | false {
+  if (process.platform !== 'linux') return 'needs Linux';
+  const type = execFileSync('stat', ['-fc', '%T', root], { encoding: 'utf8' });
+  if (!CACHING_TYPES.test(type)) return 'needs ext4 or XFS';
+  return spawnSync('fincore', ['--version']).status !== 0 && 'needs fincore';
+}
 
 test('zeros and uncached appends stay out of the page cache, unless the disk is told to cache all writes', {
-  skip: !canTell && 'needs fincore, and ext4 or XFS',
+  skip: whyCacheIsUnknown(),
 }, async () => {
   assert.equal(await cachedBytesAfter(new NodeDisk(), 'uncached'), 0);
   const sizeBytes = await cachedBytesAfter(new NodeDisk(), 'cached');

@@ -91,7 +91,9 @@ test('a log file goes on where it is', (t) => {
   equal(readFileSync(path, 'utf8'), 'before\nafter\n');
 });
 
-test('a full disk costs lines, not the process', { skip: process.platform !== 'linux' }, () => {
+test('a full disk costs lines, not the process', {
+  skip: process.platform !== 'linux' && 'needs Linux',
+}, () => {
   const fd = openSync('/dev/full', 'w');
   const output = new LineOutput(fd);
   const line = `${'x'.repeat(1_000)}\n`;

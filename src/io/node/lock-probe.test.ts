@@ -24,7 +24,7 @@ test('a locked directory has a holder until the lock is released', async () => {
 });
 
 const withoutSockets =
-  process.platform === 'linux' ? false : 'only Linux has sockets in the abstract namespace';
+  process.platform === 'linux' ? false : 'the abstract socket namespace needs Linux';
 
 test('a holder whose LOCK was removed is found all the same', {
   skip: withoutSockets,

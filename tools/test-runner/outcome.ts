@@ -1,0 +1,52 @@
+/** What became of each job, and the verdict of a run. */
+import type { Tally } from './tally-reporter.ts';
+
+export type Outcome = Ran | { readonly kind: 'leftOut'; readonly names: readonly string[] };
+
+interface Ran extends Tally {
+  readonly kind: 'ran';
+  readonly name: string;
+  readonly isPassed: boolean;
+  /** Failed first, and passed when it ran alone. */
+  readonly isUnsteady: boolean;
+}
+
+/** Reasons to skip that no installation removes. In CI, any other reason fails the run. */
+const MACHINE_LIMITS: readonly RegExp[] = [
+  /needs (Linux|root|x86-64|ext4 or XFS)$/,
+  /needs the right to /,
+  /the kernel offers no |cannot mount an image here/,
+  /^Node \d+ cannot /,
+];
+
+export interface Verdict {
+  readonly isPassed: boolean;
+  readonly closingLines: readonly string[];
+}
+
+/** @param toolsAre `required`: a test that is skipped for a missing tool fails the run */
+export function verdictOf(
+  outcomes: readonly Outcome[],
+  toolsAre: 'required' | 'optional',
+): Verdict {
+  const ran = outcomes.filter((outcome) => outcome.kind === 'ran');
+  const leftOut = outcomes.flatMap((outcome) => (outcome.kind === 'leftOut' ? outcome.names : []));
+  const skips = ran.flatMap((outcome) => outcome.skips);
+  const wrongSkips = skips.filter(
+    ({ reason }) => toolsAre === 'required' && !MACHINE_LIMITS.some((limit) => limit.test(reason)),
+  );
+  const allowedSkips = skips.filter((skip) => !wrongSkips.includes(skip));
+  const passedCount = ran.reduce((sum, outcome) => sum + outcome.passedCount, 0);
+  const failedCount = ran.reduce((sum, outcome) => sum + outcome.failedCount, wrongSkips.length);
+  return {
+    isPassed: wrongSkips.length === 0 && ran.every((outcome) => outcome.isPassed),
+    closingLines: [
+      ...allowedSkips.map(({ test, reason }) => `skipped: ${test} (${reason})`),
+      ...leftOut.map((name) => `left out for lack of time: ${name}`),
+      ...ran.filter((job) => job.isUnsteady).map(({ name }) => `unsteady: ${name}`),
+      ...wrongSkips.map(({ test, reason }) => `FAILED for a missing tool: ${test} (${reason})`),
+      ...ran.filter((job) => !job.isPassed).map(({ name }) => `FAILED: ${name}`),
+      `${passedCount} passed, ${failedCount} failed, ${allowedSkips.length} skipped`,
+    ],
+  };
+}
