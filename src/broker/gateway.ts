@@ -132,8 +132,8 @@ class GroupGateway implements Gateway {
           grpcAddress: ownAddresses.grpc,
           isLeaving: this.local.isLeaving(),
         },
-        ...replica.status().peers.flatMap(({ nodeId, connected, addresses }) => {
-          if (!connected || addresses === null || nodeId === this.#nodeId) return [];
+        ...replica.status().peers.flatMap(({ nodeId, isReachable, addresses }) => {
+          if (!isReachable || addresses === null || nodeId === this.#nodeId) return [];
           const isLeaving = replica.state.admin.drained.includes(nodeId);
           return [{ nodeId, grpcAddress: addresses.grpc, isLeaving }];
         }),

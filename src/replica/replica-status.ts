@@ -67,11 +67,12 @@ export function logExtentOf(
 }
 
 function peerStatus(nodeId: NodeId, core: CoreStatus, link: PeerLink): PeerStatus {
-  const { connected, bootId, addresses } = link;
+  const { connected, isReachable, bootId, addresses } = link;
   const progress = core.peers.find((peer) => peer.nodeId === nodeId);
   return {
     nodeId,
     connected,
+    isReachable,
     bootId,
     addresses,
     matchIndex: progress?.matchIndex ?? null,

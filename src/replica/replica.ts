@@ -75,6 +75,8 @@ export interface PeerStatus {
   readonly nodeId: NodeId;
   /** Some stream to or from the peer is up. */
   readonly connected: boolean;
+  /** Our stream to the peer is up. A peer that only calls us hears no leader, and cannot serve clients. */
+  readonly isReachable: boolean;
   /** Which start of the peer is connected; null: none. */
   readonly bootId: string | null;
   /** null before the first handshake. */

@@ -203,6 +203,7 @@ export class MemoryReplica implements Replica {
       peers: [...this.addresses].map(([nodeId, addresses]) => ({
         nodeId,
         connected: this.connected.has(nodeId),
+        isReachable: this.connected.has(nodeId),
         bootId: this.connected.has(nodeId) ? (this.bootIds.get(nodeId) ?? null) : null,
         addresses,
         matchIndex: null,

@@ -229,8 +229,9 @@ export async function drain(
   const deadlineAtMs = performance.now() + timeoutMs;
   const missing = new Set(wanted);
   const received: Received[] = [];
+  const failedPolls: string[] = [];
   while (performance.now() < deadlineAtMs) {
-    const views = await receiveOnce(consumer);
+    const views = await receiveOnce(consumer, failedPolls);
     if (views !== null && views.length === 0 && missing.size === 0) return received;
     for (const view of views ?? []) {
       received.push({ view, body: view.body.toString() });
@@ -240,16 +241,23 @@ export async function drain(
     await inTime('acknowledgements', acks, CALL_TIMEOUT_MS);
   }
   if (missing.size > 0) {
-    throw new Error(`${missing.size} of ${wanted.size} messages not received in ${timeoutMs} ms`);
+    throw new Error(
+      `${missing.size} of ${wanted.size} messages not received in ${timeoutMs} ms; ` +
+        `${failedPolls.length} polls failed, the last with: ${failedPolls.at(-1)}`,
+    );
   }
   return received;
 }
 
-async function receiveOnce(consumer: SimpleConsumer): Promise<MessageView[] | null> {
+async function receiveOnce(
+  consumer: SimpleConsumer,
+  failedPolls: string[],
+): Promise<MessageView[] | null> {
   try {
     return await inTime('a poll', consumer.receive(32, INVISIBLE_MS), CALL_TIMEOUT_MS);
   } catch (error) {
     if (!(error instanceof Error)) throw error;
+    failedPolls.push(error.message);
     await delay(RETRY_PAUSE_MS);
     return null;
   }

@@ -97,6 +97,7 @@ function openSender(log: MemoryCommitLog) {
       dismiss: () => {},
       linkOf: () => ({
         connected: true,
+        isReachable: true,
         bootId: null,
         addresses: null,
         storeUuid: null,

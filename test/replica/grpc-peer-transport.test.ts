@@ -168,6 +168,7 @@ test('two nodes on loopback meet, learn addresses and exchange messages in order
     bootId: '0000000000000001',
     refusal: null,
     connected: true,
+    isReachable: true,
     addresses: { raft: b.address, grpc: 'n2:8081', http: '' },
   });
   for (let i = 1; i <= 100; i++) {

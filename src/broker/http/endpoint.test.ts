@@ -44,6 +44,7 @@ const HEALTHY: ReplicaStatus = {
     {
       nodeId: NodeId('n2'),
       connected: true,
+      isReachable: true,
       bootId: null,
       addresses: null,
       matchIndex: null,
@@ -53,6 +54,7 @@ const HEALTHY: ReplicaStatus = {
     {
       nodeId: NodeId('n3'),
       connected: false,
+      isReachable: false,
       bootId: null,
       addresses: null,
       matchIndex: null,

@@ -33,6 +33,7 @@ function openPins() {
     ...{ self: n(1), storeUuid: 'store-n1' },
     linkOf: (peer) => ({
       connected: met.has(peer),
+      isReachable: met.has(peer),
       ...{ bootId: null, addresses: null, storeUuid: `store-${peer}`, refusal: null },
     }),
     change: (steps, index) => {

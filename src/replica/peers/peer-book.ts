@@ -77,9 +77,11 @@ export class PeerBook<Link extends BookedLink> {
   linkOf(peer: NodeId): PeerLink {
     const link = this.link(peer);
     const seen = this.roster.seen(peer);
-    const connected = link?.connected === true || this.#admitted.has(peer);
+    const isReachable = link?.connected === true;
+    const connected = isReachable || this.#admitted.has(peer);
     return {
       connected,
+      isReachable,
       bootId: connected ? this.#bootIdOf(peer) : null,
       addresses: seen?.addresses ?? null,
       storeUuid: seen?.storeUuid ?? null,

@@ -49,7 +49,14 @@ test('it is said at once, and ends the node when it lasts, unless somebody welco
     linkOf: (peer) => {
       const code = refusals.get(peer);
       const refusal = code === undefined ? null : { code, sentence: `no, says ${peer}` };
-      return { connected: false, bootId: null, addresses: null, storeUuid: null, refusal };
+      return {
+        connected: false,
+        isReachable: false,
+        bootId: null,
+        addresses: null,
+        storeUuid: null,
+        refusal,
+      };
     },
     nowMs: () => nowMs,
     onRefused: (refusedBy) => told.push(refusedBy.map(({ nodeId }) => nodeId).join()),

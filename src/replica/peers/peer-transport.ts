@@ -44,7 +44,10 @@ export interface PeerReceiver {
 }
 
 export interface PeerLink {
+  /** A stream in either direction is open. */
   readonly connected: boolean;
+  /** The peer has welcomed our stream, at the address that the membership gives it. */
+  readonly isReachable: boolean;
   /** Which start of the peer is connected; null: none. */
   readonly bootId: string | null;
   readonly addresses: NodeAddresses | null;
