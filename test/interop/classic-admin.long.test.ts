@@ -50,10 +50,15 @@ testWith(await mqadmin('5.5.0'), 'mqadmin shows and changes topics, groups and o
     match(await run(`deleteSubGroup -c test -g ${TOPIC}-push`), /has consumers: \S+\. Stop them/);
 
     await load.stopSending();
-    const all = load.sent.size;
+    const hasAllSince = (count: number): boolean => {
+      const ids = new Set(load.received.slice(count).map(({ messageId }) => messageId));
+      return [...load.sent.keys()].every((id) => ids.has(id));
+    };
+    await load.until('everything', () => hasAllSince(0), CLIENT_TIMEOUT_MS);
+    const countBeforeReset = load.received.length;
     const back = await run(`resetOffsetByTime -g ${TOPIC}-push -t ${TOPIC} -s 0`);
     match(back, /broker-a +3 +0/);
-    await load.until('everything again', () => load.received.length >= 2 * all, CLIENT_TIMEOUT_MS);
+    await load.until('everything again', () => hasAllSince(countBeforeReset), CLIENT_TIMEOUT_MS);
     await load.ended();
     await run(`resetOffsetByTime -g ${TOPIC}-push -t ${TOPIC} -s now`);
     match(await run(`consumerProgress -g ${TOPIC}-push`), /Consume Diff Total: 0$/m);

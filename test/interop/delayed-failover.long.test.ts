@@ -46,7 +46,7 @@ suite('messages for a given time', { timeout: 120_000 }, () => {
       const stored = await readWholeTopic(cluster, TOPIC);
       deepEqual(anomaliesOf(stored), []);
       deepEqual(new Set(stored.map(({ messageId }) => messageId)), want);
-      const lateMs = stored.map((each) => each.storeTimestampMs - (each.deliverAtMs ?? 0));
+      const lateMs = stored.map((each) => each.storeTimestampMs - (each.deliverAtMs ?? Infinity));
       ok(Math.min(...lateMs) >= 0, 'none is early');
       t.diagnostic(`${stored.length} delivered, at most ${Math.max(...lateMs)} ms late`);
     });

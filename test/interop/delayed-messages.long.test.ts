@@ -59,7 +59,11 @@ async function comeInTime(program: ForeignProgram, recalledCount: number): Promi
     const stored = await readWholeTopic(cluster, TOPIC);
     deepEqual(anomaliesOf(stored), []);
     deepEqual(new Set(stored.map(({ messageId }) => messageId)), new Set(client.sent.keys()));
-    ok(stored.every(({ storeTimestampMs, deliverAtMs = 0 }) => storeTimestampMs >= deliverAtMs));
+    ok(
+      stored.every(
+        ({ storeTimestampMs, deliverAtMs = Infinity }) => storeTimestampMs >= deliverAtMs,
+      ),
+    );
   });
 }
 
