@@ -1,12 +1,27 @@
-/** Downloads and builds the clients and the released programs of `npm test` ahead of it, so that this does not count against a test's time limit. */
+/** Downloads and builds the clients, servers and released programs of the tests, so that this does not count against a test's time limit. */
 import { buildReleasedPrograms } from '../upgrade/released-program.ts';
-import { classicJavaProgram, javaProgram, pythonProgram, rustProgram } from './foreign-programs.ts';
+import {
+  classicCppProgram,
+  classicGoProgram,
+  classicJavaProgram,
+  javaProgram,
+  mqadmin,
+  pythonProgram,
+  rocketMqServer,
+  rustProgram,
+} from './foreign-programs.ts';
 
 for (const prepare of [
   () => javaProgram('5.2.2'),
   () => classicJavaProgram('4.9.8'),
   () => classicJavaProgram('5.5.0'),
+  () => javaProgram('5.0.5'),
+  () => mqadmin('5.5.0'),
+  () => aRocketMq('4.9.7'),
+  () => aRocketMq('5.5.0'),
   pythonProgram,
+  classicCppProgram,
+  classicGoProgram,
   rustProgram,
 ]) {
   const program = await prepare();
@@ -15,3 +30,8 @@ for (const prepare of [
   );
 }
 buildReleasedPrograms();
+
+async function aRocketMq(version: string): Promise<{ readonly name: string } | string> {
+  const server = await rocketMqServer(version);
+  return typeof server === 'string' ? server : { name: `RocketMQ ${version}` };
+}
