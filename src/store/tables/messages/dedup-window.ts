@@ -6,7 +6,7 @@
  * are not old when they come.
  *
  * The window is the end of the journal, so leaving it costs nothing but moving its start. It
- * may reach back beyond the start of the log: what was sent is not sent again only because it is gone.
+ * may reach back beyond the start of the log; a message that is gone from the log is stored again.
  */
 import { TABLE } from '../../derived/key-codec.ts';
 import {
