@@ -256,7 +256,7 @@ export function oneOf<V extends Readonly<Record<string, Variant<Fields>>>>(
     return found;
   };
   const names = Object.entries<Variant<Fields>>(variants).map(
-    ([kind, { number, fields }]) => `${number} ${kind} ${nameOf(fields)}`,
+    ([kind, { number, fields, since }]) => `${number} ${kind} ${nameOf(fields)}${sinceOf(since)}`,
   );
   const type: FieldType<VariantOf<V>> = {
     ...{ name: `one of ${names.join(', ')}`, wireType: SIZED, absent: undefined },
@@ -281,9 +281,13 @@ export function oneOf<V extends Readonly<Record<string, Variant<Fields>>>>(
 
 function nameOf(fields: Fields): string {
   const names = Object.entries(fields).map(([name, { number, type, since }]) => {
-    return `${number} ${name} ${type.name}${since > FIRST_LEVEL ? ` (since ${since})` : ''}`;
+    return `${number} ${name} ${type.name}${sinceOf(since)}`;
   });
   return `(${names.join(', ')})`;
+}
+
+function sinceOf(level: number): string {
+  return level > FIRST_LEVEL ? ` (since ${level})` : '';
 }
 
 interface Slot extends Field<unknown> {

@@ -1,67 +1,106 @@
 /**
- * Makes the fixtures of test/compat/c32f520/ with the program of that commit. They are never made anew:
- * what that program wrote is what every later one must read. Kept to show where the bytes come from, and
- * as a model for the fixtures of a later release.
+ * Makes the fixtures of a release with the program of that release. They are never made anew: what that program
+ * wrote is what every later one must read. This script fits the modules of d51b0a7; its version in d51b0a7 made
+ * the fixtures of c32f520.
  *
- *   git archive c32f520 | tar -x -C /tmp/old && (cd /tmp/old && npm ci && npm run build)
- *   npm run build
- *   node test/compat/make-fixtures.mjs /tmp/old/dist test/compat/c32f520
+ *   npm run test:prepare
+ *   node test/compat/make-fixtures.mjs node_modules/.cache/mq-raft/d51b0a7/dist d51b0a7
  */
 import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
+import { declaredFields } from '../../dist/test/compat/declared-fields.js';
+import { hex, payloadText, samplesOf } from '../../dist/test/compat/fixtures.js';
+import { frozenForms } from '../../dist/test/compat/frozen-forms.js';
+import { valuesOf } from '../../dist/test/compat/sample-values.js';
 
-const [dist, target] = process.argv.slice(2).map((path) => resolve(path));
+const [dist, commit] = [resolve(process.argv[2]), process.argv[3]];
+const target = new URL(`${commit}/`, import.meta.url).pathname;
 const load = (path) => import(join(dist, path));
-const { COMMANDS, ENTRIES } = await import('../../dist/test/compat/sample-commands.js');
-const samples = await import('../../dist/test/compat/sample-requests.js');
+const { COMMANDS } = await load('src/store/tables/commands.js');
+const { BROKER_CALLS } = await load('src/protocol/requests/broker-requests.js');
+const { ADMIN_CALLS } = await load('src/protocol/admin.js');
 mkdirSync(target, { recursive: true });
 
-const hex = (bytes) => Buffer.from(bytes).toString('hex');
+/** Client ids and audit records name the machine. */
+const NEUTRAL_HOST = [
+  '--import',
+  `data:text/javascript,import os from 'node:os'; import module from 'node:module';
+  os.hostname = () => 'golden'; module.syncBuiltinESMExports();`,
+];
+
 const rowsOf = (store) =>
   [...store.range('\x01', '\xff')].map(({ key, value }) => [hex(Buffer.from(key, 'latin1')), hex(value)]);
 
 function write(name, value) {
-  writeFileSync(join(target, name), gzipSync(JSON.stringify(value), { level: 9 }));
+  const text = JSON.stringify(value, (_, item) => (item instanceof Uint8Array ? { $bytes: hex(item) } : item));
+  writeFileSync(join(target, name), gzipSync(text, { level: 9 }));
 }
 
-/** Each kind of command, as a record. */
-async function makeCommands() {
-  const { encodeCommandRecord } = await load('src/protocol/command-record.js');
-  write('commands.json.gz', COMMANDS.map((command) => hex(encodeCommandRecord(command))));
+async function makeForms() {
+  const { TABLE_FORMS } = await load('src/store/tables/table-forms.js');
+  const declarations = {
+    ...{ commands: COMMANDS.all.map(({ format }) => format), tables: TABLE_FORMS },
+    ...{ brokerRequests: BROKER_CALLS.requests, adminRequests: ADMIN_CALLS.requests },
+  };
+  write('forms.json.gz', frozenForms(declarations, COMMANDS.levelMax));
 }
 
-/** Each kind of request and answer between nodes, and of the command line. */
-async function makeRequests() {
-  const { encodeBrokerCall } = await load('src/protocol/verb-codec.js');
-  const { encodeBrokerReply } = await load('src/protocol/verb-reply-codec.js');
-  const { encodeAdminCall, encodeAdminReply } = await load('src/protocol/admin-codec.js');
-  write('requests.json.gz', {
-    brokerCalls: samples.BROKER_CALL_SAMPLES.map((call) => hex(encodeBrokerCall(call))),
-    brokerReplies: samples.BROKER_REPLY_SAMPLES.map((reply) => hex(encodeBrokerReply(reply))),
-    adminCalls: samples.ADMIN_CALL_SAMPLES.map((call) => hex(encodeAdminCall(call))),
-    adminReplies: samples.ADMIN_REPLY_SAMPLES.map((reply) => hex(encodeAdminReply(reply))),
-  });
+const sampleOf = ({ kind, fields }) => ({ kind, ...valuesOf(declaredFields(fields)) });
+
+/** Some answers keep their fields in one property, whose name only their codec knows. */
+function replyOf(form) {
+  const { kind, ...fields } = sampleOf(form);
+  let name = null;
+  const get = (_, asked) => {
+    name = asked;
+    return fields;
+  };
+  if (String(form.levelOf).includes('[name]')) form.levelOf(new Proxy({}, { get }));
+  return { kind: 'answer', response: name === null ? { kind, ...fields } : { kind, [name]: fields } };
 }
 
-/** A small log with all that can happen, and the rows, digests and snapshot that it comes to. */
+/** Each kind of command, request and answer, with a value in every field. */
+function makeRecords() {
+  const values = { commands: COMMANDS.all.map(({ format }) => sampleOf(format)) };
+  const requests = {};
+  for (const [service, codec, envelope] of [
+    ['broker', BROKER_CALLS, { leaderTerm: 7, retried: true, group: 'broker-b' }],
+    ['admin', ADMIN_CALLS, { stale: true, options: samplesOf({ commit: 'c32f520' }).values().adminCalls[1].options }],
+  ]) {
+    const calls = codec.requests.map((form) => ({ remainingMs: 2_000, hops: 1, ...envelope, request: sampleOf(form) }));
+    const answers = new Set(codec.requests.flatMap((form) => form.answers));
+    const replies = [...answers].map((form) => replyOf(form));
+    Object.assign(values, { [`${service}Calls`]: calls, [`${service}Replies`]: replies });
+    requests[`${service}Calls`] = calls.map((call) => hex(codec.encodeCall(call)));
+    requests[`${service}Replies`] = replies.map((reply) => hex(codec.encodeReply(reply)));
+  }
+  write('values.json.gz', values);
+  write('commands.json.gz', values.commands.map((command) => hex(COMMANDS.encode(command))));
+  write('requests.json.gz', requests);
+}
+
+/** A log with all that can happen, and the rows, digests and snapshot that it comes to. */
 async function makeState() {
-  const { TestLog } = await load('src/store/derived/test-log.js');
+  const { TestLog } = await load('test/store/command-log.js');
+  const { bytesOf } = await load('test/store/rows.js');
   const { openDerivedState } = await load('src/store/derived/open-derived-state.js');
   const { MemoryKvStore } = await load('src/store/derived/memory-kv-store.js');
-  const { bytesOf } = await load('src/store/derived/test-rows.js');
+  const samples = samplesOf({ commit });
   const log = new TestLog();
   const kv = new MemoryKvStore();
-  const state = await openDerivedState({ kv, durableIndexMax: 0, onEvent: console.error });
+  const state = await openDerivedState({ kv, durableIndexMax: 0, onEvent: console.error, ...samples.stateOptions });
   const entries = [];
-  for (const recordsOf of ENTRIES) {
+  for (const recordsOf of samples.entries) {
     const entry = log.append(...recordsOf(log));
-    const results = state.apply(entry);
-    const { payloadOffset, payload } = entry;
-    entries.push({ payloadOffset, payload: hex(payload), results, digest: state.digest() });
+    const applied = state.apply(entry);
+    const payload = payloadText(entry.payload);
+    const results = payload.startsWith('sha256:') ? null : applied;
+    entries.push({ payloadOffset: entry.payloadOffset, payload, results, digest: state.digest() });
   }
   const snapshot = await bytesOf(await state.takeSnapshot());
   await state.close();
@@ -73,29 +112,50 @@ async function makeDirectory() {
   const home = mkdtempSync(join(tmpdir(), 'mq-raft-fixtures-'));
   const [directory, backup] = [join(home, 'n1'), join(home, 'backup')];
   const raft = '127.0.0.1:28912';
+  const keyFile = join(home, 'access.key');
+  writeFileSync(keyFile, '00112233445566778899aabbccddeeff'.repeat(2), { mode: 0o600 });
   const flags = {
     ...{ 'node-id': 'n1', 'cluster-id': 'golden', 'group-id': 'g1', members: `n1=${raft}` },
     ...{ dir: directory, grpc: '127.0.0.1:28081', raft, http: '127.0.0.1:28910' },
     ...{ 'segment-size-bytes': 65_536, 'retention-bytes': 100_000, 'stop-grace-seconds': 0 },
+    ...{ remoting: 'off', 'access-mode': 'observe', 'access-key-file': keyFile },
   };
   const given = Object.entries(flags).flatMap(([name, value]) => [`--${name}`, `${value}`]);
-  const broker = spawn('node', [join(dist, 'src/bin/broker.js'), ...given], { stdio: 'ignore' });
+  const broker = spawn('node', [...NEUTRAL_HOST, join(dist, 'src/bin/broker.js'), ...given], {
+    stdio: ['ignore', 'pipe', 'ignore'],
+  });
   const ended = new Promise((resolve) => broker.once('exit', resolve));
   const run = (...words) =>
-    execFileSync('node', [join(dist, 'src/bin/mq-raft.js'), '--endpoints', raft, ...words]);
+    execFileSync('node', [...NEUTRAL_HOST, join(dist, 'src/bin/mq-raft.js'), '--endpoints', raft, '--timeout', '60s', ...words]);
   try {
-    await pause(3_000);
+    await once(broker.stdout, 'data');
+    // A new group raises its feature level in its first moments.
+    await pause(5_000);
     run('topic', 'create', 'orders', '--queues', '2');
     run('topic', 'create', 'gone');
     run('send', 'gone', 'bye', '--count', '2');
+    run('topic', 'create', 'reminders', '--queues', '1', '--type', 'delay');
+    run('group', 'create', 'billing', '--attempts', '5', '--backoff', '10s..10m');
+    run('user', 'add', 'app');
+    run('acl', 'allow', '--user', 'app', '--topic', 'orders', '--action', 'pub,sub');
+    run('quota', 'set', '--topic', 'reminders', '--send-messages', '500');
     run('send', 'orders', '--count', '300', '--size', '1000');
     run('consume', 'orders', '--group', 'g', '--until-empty');
     run('send', 'orders', 'late', '--key', 'K', '--tag', 'T', '--count', '3');
     run('consume', 'orders', '--group', 'g', '--max', '1');
-    // Retention looks every ten seconds.
-    await pause(12_000);
+    // Retention looks every ten seconds. By size it deletes no message that waits, so the delayed ones come later.
+    await pause(25_000);
     run('send', 'orders', 'last', '--key', 'K', '--count', '3');
+    run('send', 'reminders', 'call back', '--deliver', '30d', '--count', '30');
+    run('topic', 'create', 'accounts', '--queues', '1', '--type', 'fifo');
+    run('send', 'accounts', 'step', '--message-group', 'alice', '--count', '3');
+    run('consume', 'accounts', '--group', 'billing', '--max', '1');
+    run('topic', 'create', 'alarms', '--queues', '1');
+    run('send', 'alarms', 'fire', '--priority', '9');
     run('backup', backup);
+    // The backup took a snapshot. These rows can only be derived from the log.
+    run('send', 'reminders', 'call again', '--deliver', '31d', '--count', '30');
+    run('consume', 'accounts', '--group', 'billing', '--max', '1');
   } finally {
     broker.kill('SIGTERM');
     await ended;
@@ -105,17 +165,18 @@ async function makeDirectory() {
   rmSync(home, { recursive: true });
 }
 
+/** Without the locks, and without the key and the certificate that a node makes for itself. */
 function filesIn(directory) {
   const files = readdirSync(directory, { recursive: true, withFileTypes: true });
   return Object.fromEntries(
     files
-      .filter((file) => file.isFile() && !['LOCK', 'lock.mdb'].includes(file.name))
+      .filter((file) => file.isFile() && !['LOCK', 'lock.mdb', 'key.pem', 'cert.pem'].includes(file.name))
       .map((file) => join(file.parentPath, file.name))
       .map((path) => [path.slice(directory.length + 1), readFileSync(path).toString('base64')]),
   );
 }
 
-await makeCommands();
-await makeRequests();
+await makeForms();
+makeRecords();
 await makeState();
 await makeDirectory();

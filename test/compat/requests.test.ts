@@ -1,19 +1,10 @@
-/** Requests and answers have the bytes that they had in c32f520, and mean the same. */
+/** Requests and answers have the bytes that they had in each release, and mean the same. */
 import { deepEqual, equal } from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { test } from 'node:test';
-import { gunzipSync } from 'node:zlib';
+import { suite, test } from 'node:test';
 import { ADMIN_CALLS } from '../../src/protocol/admin.ts';
 import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
-import {
-  ADMIN_CALL_SAMPLES,
-  ADMIN_REPLY_SAMPLES,
-  BROKER_CALL_SAMPLES,
-  BROKER_REPLY_SAMPLES,
-} from './sample-requests.ts';
-
-const stored = gunzipSync(readFileSync('test/compat/c32f520/requests.json.gz')).toString();
-const bytesOf = JSON.parse(stored) as Readonly<Record<string, readonly string[]>>;
+import { fixture, hex, knownPart, samplesOf } from './fixtures.ts';
+import { RELEASES } from './releases.ts';
 
 /** The samples have plain numbers where the codecs want units. */
 interface PlainCodec {
@@ -23,37 +14,40 @@ interface PlainCodec {
   decodeReply(bytes: Uint8Array): object;
 }
 
-/** Bodies come back as Buffer, and properties that are left out as undefined. */
-function plain(value: unknown): unknown {
-  return JSON.parse(JSON.stringify(value), (_key, item: unknown) => {
-    const isBuffer = typeof item === 'object' && item !== null && 'data' in item;
-    return isBuffer ? { ...(item.data as readonly number[]) } : item;
-  });
-}
-
 const SERVICES = [
-  ['broker', BROKER_CALLS as PlainCodec, BROKER_CALL_SAMPLES, BROKER_REPLY_SAMPLES],
-  ['admin', ADMIN_CALLS as PlainCodec, ADMIN_CALL_SAMPLES, ADMIN_REPLY_SAMPLES],
+  ['broker', BROKER_CALLS as PlainCodec],
+  ['admin', ADMIN_CALLS as PlainCodec],
 ] as const;
 
-for (const [service, codec, calls, replies] of SERVICES) {
-  test(`each call of the ${service} service has the bytes that it had`, () => {
-    const bytes = bytesOf[`${service}Calls`]!;
-    equal(calls.length, bytes.length);
-    for (const [i, call] of calls.entries()) {
-      const what = JSON.stringify(call.request);
-      equal(codec.encodeCall(call).toString('hex'), bytes[i], what);
-      const read = codec.decodeCall(Buffer.from(bytes[i]!, 'hex'));
-      deepEqual(plain(read), plain({ ...call, remainingMs: 2_000 }), what);
-    }
-  });
+for (const release of RELEASES) {
+  suite(`requests of ${release.version}`, () => {
+    const values = samplesOf(release).values();
+    const bytesOf = fixture<Readonly<Record<string, readonly string[]>>>(release, 'requests');
 
-  test(`each reply of the ${service} service has the bytes that it had`, () => {
-    const bytes = bytesOf[`${service}Replies`]!;
-    equal(replies.length, bytes.length);
-    for (const [i, reply] of replies.entries()) {
-      equal(codec.encodeReply(reply).toString('hex'), bytes[i], JSON.stringify(reply));
-      deepEqual(plain(codec.decodeReply(Buffer.from(bytes[i]!, 'hex'))), plain(reply));
+    for (const [service, codec] of SERVICES) {
+      test(`each call of the ${service} service has the bytes that it had`, () => {
+        const [calls, bytes] = [values[`${service}Calls`], bytesOf[`${service}Calls`]!];
+        equal(calls.length, bytes.length);
+        for (const [i, call] of calls.entries()) {
+          const read = codec.decodeCall(Buffer.from(bytes[i]!, 'hex'));
+          deepEqual(knownPart(read, call), { ...call, remainingMs: 2_000 });
+          equal(
+            hex(codec.encodeCall({ ...read, remainingMs: 2_000.7 })),
+            bytes[i],
+            JSON.stringify(call),
+          );
+        }
+      });
+
+      test(`each reply of the ${service} service has the bytes that it had`, () => {
+        const [replies, bytes] = [values[`${service}Replies`], bytesOf[`${service}Replies`]!];
+        equal(replies.length, bytes.length);
+        for (const [i, reply] of replies.entries()) {
+          const read = codec.decodeReply(Buffer.from(bytes[i]!, 'hex'));
+          deepEqual(knownPart(read, reply), reply);
+          equal(hex(codec.encodeReply(read)), bytes[i], JSON.stringify(reply));
+        }
+      });
     }
   });
 }

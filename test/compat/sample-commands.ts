@@ -11,7 +11,7 @@ const line = {
   ...{ planHash: 'ab12', configIndex: 7, details: 'ünï' },
 };
 const tokenHash = new Uint8Array(32).fill(0xa5);
-const admin = (deed: Plain): Plain => ({ kind: 'admin', line, deed });
+export const admin = (deed: Plain): Plain => ({ kind: 'admin', line, deed });
 const NO_LINE = {
   atMs: 0,
   actor: '',
@@ -22,13 +22,13 @@ const NO_LINE = {
   details: '',
 };
 
-const topicPut = (topic: string, queueCount = 2): Plain => ({
+export const topicPut = (topic: string, queueCount = 2): Plain => ({
   ...{ kind: 'topicPut', topic, queueCount, permission: 6, messageTypes: [1], atMs: 1_000 },
 });
 const groupPut = (group: string, fifo: boolean): Plain => ({
   ...{ kind: 'groupPut', group, maxAttempts: 16, fifo, atMs: 5 },
 });
-const deliver = (topic: string, offsets: readonly number[], more: Plain = {}): Plain => ({
+export const deliver = (topic: string, offsets: readonly number[], more: Plain = {}): Plain => ({
   ...{ kind: 'deliver', group: 'g', topic, clientId: 'c1', autoRenew: false, attemptId: 'a' },
   ...{ atMs: 2_000, invisibleUntilMs: 32_000, relay: '' },
   queues: [
@@ -44,7 +44,7 @@ const deliver = (topic: string, offsets: readonly number[], more: Plain = {}): P
   ],
   ...more,
 });
-const acknowledge = (topic: string, ...offsets: readonly number[]): Plain => ({
+export const acknowledge = (topic: string, ...offsets: readonly number[]): Plain => ({
   ...{ kind: 'acknowledge', atMs: undefined, group: 'g', topic },
   deliveries: offsets.map((queueOffset) => ({
     queueId: 0,
@@ -104,7 +104,11 @@ const samples: readonly Plain[] = [
 ];
 export const COMMANDS = samples as readonly Command[];
 
-const message = (topic: string, queueOffset: number, more: Partial<TestMessage> = {}): Plain => ({
+export const message = (
+  topic: string,
+  queueOffset: number,
+  more: Partial<TestMessage> = {},
+): Plain => ({
   ...{ topic, queueId: 0, queueOffset, messageId: `${topic}${queueOffset}` },
   ...{ storeTimestampMs: 1_000 + queueOffset, ...more },
 });

@@ -1,0 +1,97 @@
+/** The files that the program of a release wrote, and the input from which it wrote them. */
+import { createHash } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { gunzipSync } from 'node:zlib';
+import type { Command } from '../../src/store/tables/commands.ts';
+import type { DedupWindowBounds } from '../../src/store/tables/messages/dedup-window.ts';
+import type { Release } from './releases.ts';
+import { COMMANDS, ENTRIES } from './sample-commands.ts';
+import { LEVEL_2_ENTRIES, SMALL_WINDOW } from './sample-log.ts';
+import * as requests from './sample-requests.ts';
+
+export interface StateFixture {
+  readonly entries: readonly {
+    readonly payloadOffset: number;
+    readonly payload: string;
+    /** null: the payload is given by its digest. */
+    readonly results: readonly object[] | null;
+    readonly digest: string;
+  }[];
+  readonly rows: readonly (readonly [string, string])[];
+  readonly snapshot: readonly string[];
+}
+
+/** Values whose bytes are in `commands` and `requests`. */
+export interface SampleValues {
+  readonly commands: readonly Command[];
+  readonly brokerCalls: readonly object[];
+  readonly brokerReplies: readonly object[];
+  readonly adminCalls: readonly object[];
+  readonly adminReplies: readonly object[];
+}
+
+export interface Samples {
+  readonly values: () => SampleValues;
+  /** The log behind `state`. */
+  readonly entries: typeof ENTRIES;
+  readonly stateOptions: { readonly windowBounds?: DedupWindowBounds };
+  /** In `directory`. */
+  readonly topics: readonly string[];
+  readonly auditedRequests: readonly string[];
+}
+
+const SAMPLES: Readonly<Record<string, Samples>> = {
+  c32f520: {
+    values: () => ({
+      commands: COMMANDS,
+      ...{ brokerCalls: requests.BROKER_CALL_SAMPLES, adminCalls: requests.ADMIN_CALL_SAMPLES },
+      brokerReplies: requests.BROKER_REPLY_SAMPLES,
+      adminReplies: requests.ADMIN_REPLY_SAMPLES,
+    }),
+    ...{ entries: ENTRIES, stateOptions: {}, topics: ['gone', 'orders'], auditedRequests: [] },
+  },
+  d51b0a7: {
+    values: () => fixture({ commit: 'd51b0a7' }, 'values'),
+    ...{ entries: LEVEL_2_ENTRIES, stateOptions: { windowBounds: SMALL_WINDOW } },
+    topics: ['accounts', 'alarms', 'gone', 'orders', 'reminders'],
+    auditedRequests: ['userChange', 'accessPut', 'quotaPut'],
+  },
+};
+
+export function samplesOf({ commit }: Pick<Release, 'commit'>): Samples {
+  const samples = SAMPLES[commit];
+  if (samples === undefined) throw new Error(`Release ${commit} has no samples`);
+  return samples;
+}
+
+/** `{ "$bytes": "00ff" }` stands for bytes. */
+export function fixture<T>({ commit }: Pick<Release, 'commit'>, name: string): T {
+  const text = gunzipSync(readFileSync(`test/compat/${commit}/${name}.json.gz`)).toString();
+  return JSON.parse(text, (_, value) =>
+    typeof value?.$bytes === 'string' ? Uint8Array.from(Buffer.from(value.$bytes, 'hex')) : value,
+  ) as T;
+}
+
+export const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
+
+const SHOWN_SIZE_BYTES_MAX = 8_192;
+
+/** A long payload is given by its digest, so that the fixtures stay small. */
+export function payloadText(payload: Uint8Array): string {
+  if (payload.length <= SHOWN_SIZE_BYTES_MAX) return hex(payload);
+  return `sha256:${createHash('sha256').update(payload).digest('hex')}`;
+}
+
+/** `read` without the properties that `sample` lacks: later programs add fields, and read them as absent. */
+export function knownPart(read: unknown, sample: unknown): unknown {
+  if (read instanceof Uint8Array) return Uint8Array.from(read);
+  if (!isObject(read) || !isObject(sample)) return read;
+  if (Array.isArray(read)) return read.map((item, i) => knownPart(item, sample[i]));
+  return Object.fromEntries(
+    Object.keys(sample).map((name) => [name, knownPart(read[name], sample[name])]),
+  );
+}
+
+function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null;
+}
