@@ -7,6 +7,8 @@
  */
 import { SECTOR_SIZE_BYTES } from '../../src/io/disk.ts';
 
+const ZEROS = new Uint8Array(64 * 1024);
+
 export class MemoryFile {
   #seen: Uint8Array;
   #durable: Uint8Array;
@@ -33,6 +35,16 @@ export class MemoryFile {
 
   read(position: number, sizeBytes: number): Uint8Array {
     return this.#seen.slice(position, position + sizeBytes);
+  }
+
+  /** Whether such a read would see only zeros; nothing is copied. */
+  isZeroAt(position: number, sizeBytes: number): boolean {
+    const end = Math.min(position + sizeBytes, this.#seen.length);
+    for (let at = position; at < end; at += ZEROS.length) {
+      const part = this.#seen.subarray(at, Math.min(end, at + ZEROS.length));
+      if (Buffer.compare(part, ZEROS.subarray(0, part.length)) !== 0) return false;
+    }
+    return true;
   }
 
   /**
@@ -95,7 +107,7 @@ export class MemoryFile {
   afterPowerCut(keepSector: (sector: number) => boolean): MemoryFile {
     const survivor = new MemoryFile(this.#seen, this.#durable.slice());
     survivor.#makeDurable(this.dirtySectors.filter((sector) => keepSector(sector)));
-    return MemoryFile.durable(survivor.#durable);
+    return new MemoryFile(survivor.#durable.slice(), survivor.#durable);
   }
 
   #forgetDirty(): void {

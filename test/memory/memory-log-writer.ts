@@ -17,7 +17,6 @@ import {
 } from '../../src/io/disk.ts';
 import { blockEndOf } from '../../src/io/node/aligned-memory.ts';
 import { ZEROS_AHEAD_SIZE_BYTES } from '../../src/io/node/block-appender.ts';
-import { isZero } from '../../src/store/log/scan-remains.ts';
 import type { MemoryFile } from './memory-file.ts';
 
 /** The disk, as its log writer sees it. */
@@ -137,8 +136,8 @@ export class MemoryLogWriter implements LogWriter {
   #pad(write: DiskWrite): void {
     const file = this.#disk.fileAt(write.file.path);
     const end = write.position + sizeOfWrite(write);
-    const rest = file.read(end, blockEndOf(end) + ZEROS_AHEAD_SIZE_BYTES - end);
-    if (!isZero(rest)) file.write(end, new Uint8Array(rest.length));
+    const sizeBytes = Math.min(blockEndOf(end) + ZEROS_AHEAD_SIZE_BYTES, file.sizeBytes) - end;
+    if (!file.isZeroAt(end, sizeBytes)) file.write(end, new Uint8Array(sizeBytes));
   }
 
   #sync(path: string): void {
