@@ -6,8 +6,9 @@
  *     node dist/test/stack/main.js --file F.json                            a kept script
  *     node dist/test/stack/main.js --canary ID                              hunts, shrinks and keeps
  *
- * A failing seed is shrunk, kept under test/stack/regressions/, and printed as the line that replays
- * it; exit code 1.
+ * A failure is printed at once, with the line that replays it; exit code 1. A search stops there, or
+ * goes on with --keep-going. Only --seed then shrinks the script, which takes minutes, and keeps it
+ * under test/stack/regressions/; --no-shrink leaves that out.
  */
 import { parseArgs } from 'node:util';
 import { hunt, type StackCanary, stackCanaryNamed } from './canaries.ts';
@@ -30,6 +31,8 @@ const { values: options } = parseArgs({
     profile: { type: 'string' },
     canary: { type: 'string' },
     file: { type: 'string' },
+    'keep-going': { type: 'boolean', default: false },
+    'no-shrink': { type: 'boolean', default: false },
   },
 });
 
@@ -51,7 +54,12 @@ async function runOne(seed: number, profiles: readonly StackProfile[]): Promise<
     const result = await runSeed(seed, profile);
     tally.add(result, performance.now() - startMs);
     console.log(`${profile.name} seed ${seed}: digest ${result.digest}`);
-    if (result.violation !== null) return fail(result, profile);
+    if (result.violation === null) continue;
+    console.log(`${describe(result)}\n${failureLine(result)}`);
+    if (options['no-shrink']) return 1;
+    console.log('shrinking, which takes minutes');
+    await keep(result, profile, { options: {}, canary: null });
+    return 1;
   }
   console.log(tally.table());
   return 0;
@@ -64,6 +72,7 @@ async function runMany(profiles: readonly StackProfile[], budgetMs: number): Pro
   const tally = new StackTally();
   const startMs = performance.now();
   let shownMs = startMs;
+  const failures: string[] = [];
   for (let seed = firstSeed; ; seed++) {
     for (const profile of profiles) {
       const beforeMs = performance.now();
@@ -71,12 +80,12 @@ async function runMany(profiles: readonly StackProfile[], budgetMs: number): Pro
       const afterMs = performance.now();
       tally.add(result, afterMs - beforeMs);
       if (result.violation !== null) {
-        console.log(tally.table());
-        return fail(result, profile);
+        console.log(`${describe(result)}\n${failureLine(result)}`);
+        failures.push(failureLine(result));
       }
-      if (afterMs - startMs >= budgetMs) {
-        console.log(`seeds ${firstSeed} to ${seed}\n${tally.table()}`);
-        return 0;
+      if (afterMs - startMs >= budgetMs || (failures.length > 0 && !options['keep-going'])) {
+        console.log([`seeds ${firstSeed} to ${seed}`, tally.table(), ...failures].join('\n'));
+        return failures.length === 0 ? 0 : 1;
       }
       if (afterMs - shownMs < PROGRESS_EVERY_MS) continue;
       shownMs = afterMs;
@@ -93,13 +102,8 @@ async function replay(file: string): Promise<number> {
   return result.violation === null ? 0 : 1;
 }
 
-async function fail(result: RunResult, profile: StackProfile): Promise<number> {
-  const { seed, violation } = result;
-  if (violation === null) return 0;
-  console.log(describe(result));
-  await keep(result, profile, { options: {}, canary: null });
-  console.log(`FAILED ${violation.check}: ${replayLine(seed, profile.name)}`);
-  return 1;
+function failureLine({ seed, profile, violation }: RunResult): string {
+  return `FAILED ${violation?.check}: ${replayLine(seed, profile)}`;
 }
 
 async function keepCanary(canary: StackCanary): Promise<number> {
