@@ -58,6 +58,11 @@ export class Chats {
       .map(([liteTopic, count]) => `${liteTopic} ${count}`);
   }
 
+  /** Nothing is missing, and nothing more will be sent. */
+  get isOver(): boolean {
+    return this.#producing === 0 && this.missing.length === 0;
+  }
+
   /** The next one when the one before is stored. */
   async #produce(liteTopic: string): Promise<void> {
     for (let number = 1; !this.stopping; number++) {
@@ -79,7 +84,7 @@ export class Chats {
   }
 
   async #consume(clientId: string): Promise<void> {
-    while (!this.stopping || this.#producing > 0 || this.missing.length > 0) {
+    while (!this.isOver) {
       if (this.#world.observer.isBroken) return;
       await this.#world.sleep(20 + this.#random.below(80));
       // As clients do it, in full and again and again.

@@ -202,7 +202,7 @@ function checkMessages(
     const { queueId, queueOffset, physicalOffset } = receipt;
     observer.checkCount += 2;
     if (physicalOffset < state.logStart.offset) {
-      if (!workload.unconsumed.includes(messageId)) continue;
+      if (!workload.unconsumed.has(messageId)) continue;
       observer.violation('A1', `${messageId} was taken by retention before it was consumed`);
     }
     if (physicalOffset < (messages[0]?.physicalOffset ?? 0)) continue;

@@ -29,6 +29,8 @@ export class Reminders {
   readonly #recalled = new Set<string>();
   readonly #seenAt = new Map<string, string>();
   #count = 0;
+  /** A send that is under way when the storm ends may still be stored. */
+  #producingCount = PRODUCER_COUNT;
   stopping = false;
 
   constructor(world: StackWorld) {
@@ -44,6 +46,11 @@ export class Reminders {
   /** Neither seen nor known to be recalled. */
   get missing(): readonly string[] {
     return [...this.#stored].filter((id) => !this.#seenAt.has(id) && !this.#recalled.has(id));
+  }
+
+  /** Nothing is missing, and nothing more will be sent. */
+  get isOver(): boolean {
+    return this.#producingCount === 0 && this.missing.length === 0;
   }
 
   async #produce(): Promise<void> {
@@ -66,6 +73,7 @@ export class Reminders {
       if (handle === undefined || !this.#random.chance(1, 3)) continue;
       void this.#recall(messageId, handle, this.#random.below(aheadMs + PAUSE_MS_MAX));
     }
+    this.#producingCount--;
   }
 
   /** Until it is known whether that was in time: the outcome of a lost answer is said again. */
@@ -85,7 +93,7 @@ export class Reminders {
 
   async #consume(): Promise<void> {
     const { observer, clock } = this.#world;
-    while (!this.stopping || this.missing.length > 0) {
+    while (!this.isOver) {
       await this.#world.sleep(20);
       const result = await this.#ask({
         ...{ kind: 'receive', group: GROUP, topic: TOPIC, filter: { tags: [] }, batchSize: 32 },

@@ -192,7 +192,7 @@ class Run {
     const core = group === null ? await this.#healCore() : await this.#healGroupCore(group);
     observer.note('core', ...core.map(({ nodeId }) => nodeId));
     const unseen = () => this.#beside.flatMap(({ missing }) => missing);
-    const hasAll = () => this.#workload.isOver && unseen().length === 0;
+    const hasAll = () => this.#workload.isOver && this.#beside.every((each) => each.isOver);
     const isOver = () => hasAll() || observer.isBroken;
     if (await this.#world.until(isOver, CALM_TIMEOUT_MS)) return;
     const missing = [...this.#workload.unconsumed, ...unseen()];

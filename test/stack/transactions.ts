@@ -62,6 +62,11 @@ export class Transactions {
     });
   }
 
+  /** Nothing is missing, and nothing more will be sent. */
+  get isOver(): boolean {
+    return this.#producingCount === 0 && this.missing.length === 0;
+  }
+
   /** The telemetry stream of a producer at some node. */
   check({ message, transactionId }: TransactionCheckRequest): boolean {
     const { clock, observer } = this.#world;
@@ -120,7 +125,7 @@ export class Transactions {
 
   async #consume(): Promise<void> {
     const { observer } = this.#world;
-    while (this.#producingCount > 0 || this.missing.length > 0) {
+    while (!this.isOver) {
       await this.#world.sleep(50);
       const result = await this.#ask({
         ...{ kind: 'receive', group: GROUP, topic: TOPIC, filter: { tags: [] }, batchSize: 32 },

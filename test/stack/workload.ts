@@ -46,6 +46,9 @@ export class Workload {
   readonly #world: StackWorld;
   /** Of each message that was acknowledged to a producer, the first receipt. */
   readonly receipts = new Map<string, SendReceipt>();
+  /** The keys of `receipts`, to pick from. */
+  readonly #receiptIds: string[] = [];
+  readonly #unconsumed = new Set<string>();
   readonly bodies = new Map<string, Uint8Array>();
   /** Of each message whose acknowledgement was answered, when. */
   readonly doneAtMs = new Map<string, number>();
@@ -61,6 +64,8 @@ export class Workload {
   >();
   readonly #clients: Promise<void>[] = [];
   #running = 0;
+  /** Producers, and second tries that nobody waits for: each may still bring a receipt. */
+  #sendingCount = 0;
   /** Somebody has begun to consume. */
   #hasGroup = false;
   stopping = false;
@@ -101,7 +106,7 @@ export class Workload {
     this.#world.isRetentionHeld = consumers > 0;
     for (let i = 0; i < producers; i++) {
       const name = `p${i}`;
-      this.#run(() => this.#produce(clientOf(seed, name)));
+      this.#run(() => this.#whileSending(this.#produce(clientOf(seed, name))));
     }
     for (let i = 0; i < consumers; i++) {
       const name = `consumer-${i}`;
@@ -124,13 +129,34 @@ export class Workload {
   }
 
   get isOver(): boolean {
-    return this.#running === 0;
+    return this.#running === 0 && this.#isDrained;
   }
 
   /** Acknowledged to a producer, and neither consumed nor possibly consumed. */
-  get unconsumed(): readonly string[] {
-    const isOpen = (id: string) => !this.doneAtMs.has(id) && !this.#askedFor.has(id);
-    return [...this.receipts.keys()].filter(isOpen);
+  get unconsumed(): ReadonlySet<string> {
+    return this.#unconsumed;
+  }
+
+  /** Nothing is left to consume, and nothing more will come. */
+  get #isDrained(): boolean {
+    if (this.#isGone) return true;
+    return this.stopping && this.#sendingCount === 0 && this.#unconsumed.size === 0;
+  }
+
+  /** After every change of what is known about the message. */
+  #review(id: string): void {
+    const isOpen = this.receipts.has(id) && !this.doneAtMs.has(id) && !this.#askedFor.has(id);
+    if (isOpen) this.#unconsumed.add(id);
+    else this.#unconsumed.delete(id);
+  }
+
+  async #whileSending(sending: Promise<unknown>): Promise<void> {
+    this.#sendingCount++;
+    try {
+      await sending;
+    } finally {
+      this.#sendingCount--;
+    }
   }
 
   #run(client: () => Promise<void>): void {
@@ -156,7 +182,7 @@ export class Workload {
         this.#expectKnownFailure(result);
         return result.kind === 'answer' ? result.response : null;
       },
-      isOver: () => this.#isGone || (this.stopping && this.unconsumed.length === 0),
+      isOver: () => this.#isDrained,
     });
   }
 
@@ -167,7 +193,7 @@ export class Workload {
       // By size goes what every group has consumed; before the first group that is everything.
       const isRetained = this.#world.retentionSizeBytes !== null;
       if (isRetained && this.receipts.size > 0 && !this.#hasGroup) continue;
-      const known = [...this.receipts.keys()];
+      const known = this.#receiptIds;
       if (known.length > 0 && random.chance(1, 12)) {
         const id = random.pick(known);
         await this.#send(client, [this.#message(id)]);
@@ -190,7 +216,9 @@ export class Workload {
     const { random } = client;
     for (let tries = 0; tries < triesMax && !this.#isGone; tries++) {
       // An impatient client asks twice at once.
-      if (random.chance(1, 10)) void this.#sendAt(random.pick(this.#world.nodes), messages, random);
+      if (random.chance(1, 10)) {
+        void this.#whileSending(this.#sendAt(random.pick(this.#world.nodes), messages, random));
+      }
       const result = await this.#atSomeNode(client, (node) => this.#sendAt(node, messages, random));
       if (result.kind === 'answer') return;
       const givesUp = isSureFailure(result) && random.chance(1, 2);
@@ -231,6 +259,8 @@ export class Workload {
       const first = this.receipts.get(messageId);
       if (first === undefined) {
         this.receipts.set(messageId, receipt);
+        this.#receiptIds.push(messageId);
+        this.#review(messageId);
         this.#order.sent(this.#messageGroups?.get(messageId) ?? '', receipt);
         continue;
       }
@@ -250,7 +280,7 @@ export class Workload {
 
   async #consume(client: Client): Promise<void> {
     const { random, name: clientId } = client;
-    while (!this.#isGone && (!this.stopping || this.unconsumed.length > 0)) {
+    while (!this.#isDrained) {
       await this.#world.sleep(10 + random.below(80));
       const startedAtMs = this.#world.clock.monotonicMs();
       const result = await this.#ask(
@@ -306,6 +336,7 @@ export class Workload {
     const handles = done.map(({ handle }) => handle);
     for (const { messageId } of done) {
       this.#askedFor.add(messageId);
+      this.#review(messageId);
       this.#order.acknowledging(messageId);
     }
     const request = { kind: 'ack', group: GROUP, topic: TOPIC, handles } as const;
@@ -319,6 +350,7 @@ export class Workload {
       if (outcome === 'ok' && !this.doneAtMs.has(id)) this.doneAtMs.set(id, nowMs);
       // Somebody else holds it now, and may forget it.
       if (outcome === 'staleHandle') this.#askedFor.delete(id);
+      this.#review(id);
       if (outcome !== 'invalidHandle') continue;
       observer.violation('A3', `the handle of ${id} is not known`);
     }
