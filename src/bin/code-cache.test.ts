@@ -1,6 +1,7 @@
-import { deepEqual, equal, notDeepEqual } from 'node:assert/strict';
+import { deepEqual, equal, notDeepEqual, ok } from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import {
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -10,7 +11,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { WRITE_CACHE_VARIABLE } from './code-cache.ts';
@@ -72,5 +73,8 @@ test('the broker accepts the cache that the build wrote', () => {
   const check = `const read = (suffix) => fs.readFileSync(process.argv[1] + suffix);
     new vm.Script(String(read('')), { cachedData: read('${SUFFIX}').subarray(4) }).cachedDataRejected`;
   const bundle = fileURLToPath(new URL('../bundles/broker.js', import.meta.url));
+  ok(readdirSync(dirname(bundle)).some((name) => /^broker\.js\..*\.cache$/.test(name)));
+  // Another version of Node has made the build: repeat its last step with this one.
+  if (!existsSync(bundle + SUFFIX)) execFileSync(process.execPath, ['tools/warm-programs.mjs']);
   equal(String(execFileSync(process.execPath, ['-p', check, bundle], { env: {} })), 'false\n');
 });
