@@ -1,9 +1,11 @@
 /** `import { connect } from 'mq-raft'`: a small client with producer, consumers and transactions. */
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
-import { credentials } from '@grpc/grpc-js';
+import { createSecureContext } from 'node:tls';
+import { type ChannelCredentials, credentials } from '@grpc/grpc-js';
 import { MessagingClient } from '../client/messaging/messaging-client.ts';
 import { NodeClock } from '../io/node/node-clock.ts';
+import { tlsChannelCredentials } from '../io/node/tls-channel.ts';
 
 export type { Consumer, Handler } from '../client/messaging/consumer.ts';
 export type { MessageContent, NewMessage, Receipt } from '../client/messaging/messages.ts';
@@ -34,7 +36,7 @@ export function connect(endpoints: string, options: ConnectOptions = {}): Messag
   const newId = (): string => `01${randomBytes(16).toString('hex').toUpperCase()}`;
   return new MessagingClient({
     ...{ seeds, timeoutMs, newId, clock: new NodeClock() },
-    credentials: ca === undefined ? credentials.createInsecure() : credentials.createSsl(ca),
+    credentials: ca === undefined ? credentials.createInsecure() : trusting(ca),
     onHandlerError: (error, { id, topic }) => {
       warn(`Message ${id} of ${topic} failed and comes again: ${textOf(error)}`);
     },
@@ -45,6 +47,12 @@ export function connect(endpoints: string, options: ConnectOptions = {}): Messag
     },
     clientId: `${hostname()}@${process.pid}@${newId()}`,
   });
+}
+
+/** The TLS credentials of grpc-js cannot reach a node by its IP address on Node 26. */
+function trusting(ca: Buffer): ChannelCredentials {
+  const context = createSecureContext({ ca });
+  return tlsChannelCredentials({ context: () => context, onPlainText: null });
 }
 
 function warn(text: string): void {

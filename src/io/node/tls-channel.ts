@@ -1,7 +1,7 @@
 /**
  * Connections to other nodes with TLS. Of the credentials of grpc-js they differ in three things: a changed file
- * of authorities counts from the next connection on, addresses are checked without the warning that Node prints
- * for a server name that is an address, and whoever does not take TLS yet can be spoken to in plain text.
+ * of authorities counts from the next connection on, an IP address is checked without being sent as the server
+ * name, which Node 26 refuses, and whoever does not take TLS yet can be spoken to in plain text.
  */
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { connect as connectTls, type SecureContext } from 'node:tls';

@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { connect as connectTcp, type Socket } from 'node:net';
 import { after, test } from 'node:test';
-import { connect as connectTls } from 'node:tls';
+import { connect as connectTls, createSecureContext } from 'node:tls';
 import {
   Client,
   credentials,
@@ -17,6 +17,7 @@ import {
 import fc from 'fast-check';
 import { createGrpcServer } from '../grpc-server.ts';
 import { type CertificatePair, createSelfSigned } from '../x509.ts';
+import { tlsChannelCredentials } from './tls-channel.ts';
 import { createTlsDoor, TLS_ONLY, type TlsDoorOptions } from './tls-door.ts';
 
 const ECHO_PATH = '/test.Echo/Echo';
@@ -80,8 +81,14 @@ async function aServer(
   return { server, port, certificate };
 }
 
+/** On Node 26, the credentials of grpc-js work only with a host name. */
+function trusting(ca: string, host: string) {
+  if (host === 'localhost') return credentials.createSsl(Buffer.from(ca));
+  return tlsChannelCredentials({ context: () => createSecureContext({ ca }), onPlainText: null });
+}
+
 function aClient(port: number, trusted: string | null, host = 'localhost'): Client {
-  const secured = trusted === null ? null : credentials.createSsl(Buffer.from(trusted));
+  const secured = trusted === null ? null : trusting(trusted, host);
   const client = new Client(`${host}:${port}`, secured ?? credentials.createInsecure(), {
     'grpc.use_local_subchannel_pool': 1,
   });
