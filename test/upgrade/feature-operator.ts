@@ -1,8 +1,15 @@
-/** Looks at the feature level of a group and raises it, by the command line. */
+/** What an operator does during an upgrade, by the command line: drains nodes and raises the feature level. */
 import { deepEqual, equal } from 'node:assert/strict';
-import { type CommandEnd, jsonLines, mqRaft } from '../interop/dev-process.ts';
+import { join } from 'node:path';
+import { CLI_EXIT } from '../../src/cli/exit-codes.ts';
+import { FIRST_RELEASE, type Release } from '../compat/releases.ts';
+import { type CommandEnd, CommandProcess, jsonLines } from '../interop/dev-process.ts';
 import type { Owner } from '../interop/owner.ts';
-import type { TestCluster } from '../interop/test-cluster.ts';
+import { type TestCluster, waitFor } from '../interop/test-cluster.ts';
+import { THIS_BUILD } from './released-program.ts';
+
+/** `drain` may take a minute. */
+const COMMAND_TIMEOUT_MS = 90_000;
 
 interface FeaturesLine {
   readonly level: number;
@@ -13,29 +20,65 @@ export class FeatureOperator {
   readonly #owner: Owner;
   readonly #cluster: TestCluster;
   readonly #cwd: string;
+  readonly #program: string;
 
-  constructor(owner: Owner, cluster: TestCluster, cwd: string) {
+  /** @param binFolder whose command line it uses */
+  constructor(owner: Owner, cluster: TestCluster, cwd: string, binFolder = THIS_BUILD) {
     this.#owner = owner;
     this.#cluster = cluster;
     this.#cwd = cwd;
+    this.#program = join(binFolder, 'mq-raft.js');
+  }
+
+  /** For a command that may fail. */
+  attempt(...words: readonly string[]): Promise<CommandEnd> {
+    const endpoints = this.#cluster.nodes.map(({ raft }) => raft).join(',');
+    const timeout = words[0] === 'drain' ? '80s' : '30s';
+    const asked = [...words, '--endpoints', endpoints, '--timeout', timeout, '-o', 'json'];
+    const launcher = [process.execPath, this.#program] as const;
+    return new CommandProcess(this.#owner, this.#cwd, asked, launcher).end(COMMAND_TIMEOUT_MS);
   }
 
   async run(...words: readonly string[]): Promise<CommandEnd> {
-    const endpoints = this.#cluster.nodes.map(({ raft }) => raft).join(',');
-    const asked = [...words, '--endpoints', endpoints, '--timeout', '30s', '-o', 'json'];
-    const end = await mqRaft(this.#owner, this.#cwd, ...asked);
+    const end = await this.attempt(...words);
     equal(end.code, 0, `${words.join(' ')}: ${end.stderr}`);
     return end;
   }
 
+  async lines<Line>(...words: readonly string[]): Promise<readonly Line[]> {
+    return jsonLines<Line>((await this.run(...words)).stdout);
+  }
+
+  /** The command may find its plan changed while the node hands over leadership. It is then run once more. */
+  async drain(nodeId: string): Promise<void> {
+    const { code, stderr } = await this.attempt('drain', nodeId);
+    if (code === CLI_EXIT.conflict) await this.run('drain', nodeId);
+    else equal(code, 0, stderr);
+  }
+
+  /** A new group raises its level in its first moments, but only as long as it has no message. */
+  async awaitLevelOf({ level }: Release): Promise<void> {
+    if (level === FIRST_RELEASE.level) return;
+    await waitFor(`feature level ${level}`, async () => {
+      const [shown] = await this.lines<FeaturesLine>('cluster', 'features');
+      return shown?.level === level || null;
+    });
+  }
+
   /** @param level in force @param levelMax that all nodes support */
   async shows(level: number, levelMax: number): Promise<void> {
-    const { stdout } = await this.run('cluster', 'features');
-    const [shown] = jsonLines<FeaturesLine>(stdout);
+    const [shown] = await this.lines<FeaturesLine>('cluster', 'features');
     deepEqual([shown?.level, shown?.levelMax], [level, levelMax]);
   }
 
   async finalize(level: number): Promise<void> {
     await this.run('cluster', 'features', '--finalize', String(level), '--yes');
+  }
+
+  /** From the level that is still in force to one that all nodes support. */
+  async raise(from: number, to: number): Promise<void> {
+    await this.shows(from, to);
+    await this.finalize(to);
+    await this.shows(to, to);
   }
 }

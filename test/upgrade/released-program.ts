@@ -13,6 +13,9 @@ const BUILD_TIMEOUT_MS = 900_000;
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const cache = join(root, 'node_modules', '.cache', 'mq-raft');
 
+/** The programs to which a release is upgraded. */
+export const THIS_BUILD = fileURLToPath(new URL('../../src/bin/', import.meta.url));
+
 export interface ReleasedProgram {
   /** Holds broker.js, namesrv.js and mq-raft.js. */
   readonly binFolder: string;

@@ -4,19 +4,18 @@ import { suite, test } from 'node:test';
 import { owning } from '../interop/owner.ts';
 import { pollOnce, pollRequest, rawClient, sendRaw } from '../interop/raw-calls.ts';
 import { TestCluster } from '../interop/test-cluster.ts';
-import { releasedProgram, whyNoReleasedProgram } from './released-program.ts';
+import { releasedProgram, THIS_BUILD, whyNoReleasedProgram } from './released-program.ts';
 
 const TOPIC = 'filtered';
 const GROUP = 'large';
 const CODE_NOT_IMPLEMENTED = 50100;
-const thisBuild = new URL('../../src/bin/', import.meta.url).pathname;
 
 suite('SQL and the released program', { timeout: 290_000, skip: whyNoReleasedProgram() }, () => {
   test('the receive is refused, names the node to upgrade and consumes nothing', async () => {
     const { binFolder } = releasedProgram();
     await owning(async (owner) => {
       const cluster = await TestCluster.plan({
-        binFolderOf: (name) => (name === 'n3' ? thisBuild : binFolder),
+        binFolderOf: (name) => (name === 'n3' ? THIS_BUILD : binFolder),
       });
       owner.after(() => cluster.close());
       await cluster.startNameServer();

@@ -1,12 +1,13 @@
 /**
- * What the released program stored opens whole: a data directory whose log has lost its beginning, and a backup.
- * What this build has added to the directory opens under the released program again.
+ * What each release stored opens whole: a data directory whose log has lost its beginning, and a backup.
+ * What this build has added to the directory opens under the release again, until the feature level rises.
  */
 import { deepEqual, equal, ok } from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import type { DeliveredMessage } from '../../src/protocol/broker-api.ts';
+import { FEATURE_LEVEL_MAX } from '../../src/store/tables/feature-levels.ts';
+import { RELEASES } from '../compat/releases.ts';
 import { readWholeTopic } from '../interop/audit.ts';
 import { aWorkingDirectory, jsonLines, mqRaft } from '../interop/dev-process.ts';
 import {
@@ -21,7 +22,8 @@ import {
 import { type Owner, owning } from '../interop/owner.ts';
 import { KEEPS_LITTLE, metricOf, PATIENCE_MS } from '../interop/small-log.ts';
 import { TestCluster, waitFor } from '../interop/test-cluster.ts';
-import { releasedProgram, whyNoReleasedProgram } from './released-program.ts';
+import { FeatureOperator } from './feature-operator.ts';
+import { releasedProgram, THIS_BUILD, whyNoReleasedProgram } from './released-program.ts';
 
 const TOPIC = 'kept';
 const GROUP = 'half-way';
@@ -29,51 +31,61 @@ const LANES = 8;
 /** More than the log keeps. After these, the test only waits for retention. */
 const FILL_COUNT = 800;
 const DRAIN_TIMEOUT_MS = 60_000;
-const thisBuild = new URL('../../src/bin/', import.meta.url).pathname;
 
-suite('data of the released program', { timeout: 290_000, skip: whyNoReleasedProgram() }, () => {
-  test('directory and backup open whole, and the directory opens under the released program again', async (t) => {
-    const released = releasedProgram().binFolder;
-    await owning(async (owner) => {
-      let binFolder = released;
-      const cluster = await TestCluster.start({
-        ...{ ...KEEPS_LITTLE, nodeCount: 1, binFolderOf: () => binFolder },
+for (const release of RELEASES) {
+  const options = { timeout: 290_000, skip: whyNoReleasedProgram(release) };
+  suite(`data of ${release.version}`, options, () => {
+    test('directory and backup open whole, and the directory opens under the release again', async (t) => {
+      const released = releasedProgram(release).binFolder;
+      await owning(async (owner) => {
+        let binFolder = released;
+        const cluster = await TestCluster.start({
+          ...{ ...KEEPS_LITTLE, nodeCount: 1, binFolderOf: () => binFolder },
+        });
+        owner.after(() => cluster.close());
+        const cwd = aWorkingDirectory(owner);
+        const releasedOperator = new FeatureOperator(owner, cluster, cwd, released);
+        await releasedOperator.awaitLevelOf(release);
+        const consumed = await fillUntilCut(owner, cluster);
+        const before = await readWholeTopic(cluster, TOPIC);
+        ok(before.length > 0);
+        t.diagnostic(`${before.length} messages kept`);
+
+        const backup = join(cwd, 'backup');
+        await releasedOperator.run('backup', backup);
+
+        binFolder = THIS_BUILD;
+        await restart(cluster);
+        deepEqual(contentOf(await readWholeTopic(cluster, TOPIC)), contentOf(before));
+        await groupGoesOn(owner, cluster, before, consumed);
+
+        const restored = await restore(owner, cwd, backup);
+        deepEqual(contentOf(await readWholeTopic(restored, TOPIC)), contentOf(before));
+
+        const producer = await startProducer(owner, cluster.nodes[0]!.grpc, TOPIC);
+        const added = new LoadProducer(owner, producer, TOPIC, LANES);
+        await sentMore(added, 100);
+        await added.stop();
+        const withNew = await readWholeTopic(cluster, TOPIC);
+        equal(withNew.length, before.length + added.sent.length);
+        await closeClients(owner);
+        binFolder = released;
+        await restart(cluster);
+        deepEqual(contentOf(await readWholeTopic(cluster, TOPIC)), contentOf(withNew));
+
+        binFolder = THIS_BUILD;
+        await restart(cluster);
+        await new FeatureOperator(owner, cluster, cwd).raise(release.level, FEATURE_LEVEL_MAX);
+        deepEqual(contentOf(await readWholeTopic(cluster, TOPIC)), contentOf(withNew));
+        const log = cluster.logOf(cluster.nodes[0]!.nodeId);
+        ok(
+          !log.includes('setAside') && !log.includes('damaged'),
+          'each program took what it found',
+        );
       });
-      owner.after(() => cluster.close());
-      const consumed = await fillUntilCut(owner, cluster);
-      const before = await readWholeTopic(cluster, TOPIC);
-      ok(before.length > 0);
-      t.diagnostic(`${before.length} messages kept`);
-
-      const cwd = aWorkingDirectory(owner);
-      const backup = join(cwd, 'backup');
-      const endpoint = cluster.nodes[0]!.raft;
-      const args = [join(released, 'mq-raft.js'), 'backup', backup, '--endpoints', endpoint];
-      execFileSync(process.execPath, args, { cwd, stdio: 'pipe' });
-
-      binFolder = thisBuild;
-      await restart(cluster);
-      deepEqual(contentOf(await readWholeTopic(cluster, TOPIC)), contentOf(before));
-      await groupGoesOn(owner, cluster, before, consumed);
-
-      const restored = await restore(owner, cwd, backup);
-      deepEqual(contentOf(await readWholeTopic(restored, TOPIC)), contentOf(before));
-
-      const producer = await startProducer(owner, cluster.nodes[0]!.grpc, TOPIC);
-      const added = new LoadProducer(owner, producer, TOPIC, LANES);
-      await sentMore(added, 100);
-      await added.stop();
-      const withNew = await readWholeTopic(cluster, TOPIC);
-      equal(withNew.length, before.length + added.sent.length);
-      await closeClients(owner);
-      binFolder = released;
-      await restart(cluster);
-      deepEqual(contentOf(await readWholeTopic(cluster, TOPIC)), contentOf(withNew));
-      const log = cluster.logOf(cluster.nodes[0]!.nodeId);
-      ok(!log.includes('setAside') && !log.includes('damaged'), 'each program took what it found');
     });
   });
-});
+}
 
 /** Sends until the group has removed the beginning of its log. @returns ids that the group has consumed */
 async function fillUntilCut(owner: Owner, cluster: TestCluster): Promise<ReadonlySet<string>> {

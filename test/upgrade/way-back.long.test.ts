@@ -8,14 +8,13 @@ import { owning } from '../interop/owner.ts';
 import { TestCluster } from '../interop/test-cluster.ts';
 import { FeatureOperator } from './feature-operator.ts';
 import { NEXT_LEVEL, nextProgram } from './next-program.ts';
-
-const thisBuild = new URL('../../src/bin/', import.meta.url).pathname;
+import { THIS_BUILD } from './released-program.ts';
 
 suite('the way back from the next release', { timeout: 120_000 }, () => {
   test('is open before its feature level is in force, and then closed with exit code 84', async () => {
     await owning(async (owner) => {
       const next = nextProgram(owner);
-      let binFolder = thisBuild;
+      let binFolder = THIS_BUILD;
       const cluster = await TestCluster.start({ nodeCount: 1, binFolderOf: () => binFolder });
       owner.after(() => cluster.close());
       const restart = async (program: string): Promise<void> => {
@@ -30,12 +29,12 @@ suite('the way back from the next release', { timeout: 120_000 }, () => {
       await operator.shows(FEATURE_LEVEL_MAX, FEATURE_LEVEL_MAX);
       await restart(next);
       await operator.shows(FEATURE_LEVEL_MAX, NEXT_LEVEL);
-      await restart(thisBuild);
+      await restart(THIS_BUILD);
       await restart(next);
 
       await operator.finalize(NEXT_LEVEL);
       await operator.shows(NEXT_LEVEL, NEXT_LEVEL);
-      await rejects(restart(thisBuild), new RegExp(`exited with ${EXIT_CODE.programTooOld}`));
+      await rejects(restart(THIS_BUILD), new RegExp(`exited with ${EXIT_CODE.programTooOld}`));
       match(
         cluster.logOf('n1'),
         /does not know the feature level of the group: it takes an mq-raft of feature level \d+\. Nothing is damaged/,

@@ -1,0 +1,143 @@
+/**
+ * A group of a release becomes a group of this build, node by node, while official clients send and
+ * receive; one node goes back to the release and forward again. No send fails, nothing is lost or doubled.
+ * At the end the feature level rises, and the way back is closed.
+ */
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { suite, test } from 'node:test';
+import { ConsumeResult } from 'rocketmq-client-nodejs';
+import { EXIT_CODE } from '../../src/base/errors.ts';
+import { FEATURE_LEVEL_MAX } from '../../src/store/tables/feature-levels.ts';
+import { FIRST_RELEASE, type Release } from '../compat/releases.ts';
+import { extent } from '../extent.ts';
+import { aWorkingDirectory } from '../interop/dev-process.ts';
+import {
+  allReceived,
+  closeClients,
+  LoadProducer,
+  sentMore,
+  startProducer,
+  startPushConsumer,
+} from '../interop/official-client.ts';
+import { LONG_BODY_TIMEOUT_MS, type Owner, owning } from '../interop/owner.ts';
+import { everyReplicaHolds } from '../interop/replica-audit.ts';
+import { TestCluster, waitFor } from '../interop/test-cluster.ts';
+import { FeatureOperator } from './feature-operator.ts';
+import { releasedProgram, THIS_BUILD, whyNoReleasedProgram } from './released-program.ts';
+
+const TOPIC = 'upgraded';
+const LANES = 4;
+/** The official Node.js client goes elsewhere within it. */
+const GRACE_SECONDS = 5;
+/** An answer that a stopping node has lost is delivered again after a minute. */
+const REDELIVERED_MS_MAX = 100_000;
+/** Each restart changes the program of a node. The short run leaves out the way back and the push consumer. */
+const RESTARTS = extent(['n1', 'n2', 'n3'], ['n1', 'n2', 'n2', 'n2', 'n3']);
+
+export function testRollingUpgrades(releases: readonly Release[]): void {
+  suite('a rolling upgrade', () => {
+    for (const release of releases) {
+      const options = { timeout: 600_000, skip: whyNoReleasedProgram(release) };
+      test(`from ${release.version} to this build: no send fails`, options, async (t) => {
+        const { binFolder } = releasedProgram(release);
+        await owning(async (owner) => {
+          const group = await startGroup(owner, release, binFolder);
+          const load = await upgradeUnderLoad(owner, group);
+          const gapMs = Math.round(load.longestGapMs());
+          t.diagnostic(`${load.sent.length} sends, longest gap ${gapMs} ms`);
+          await closeWayBack(group);
+          await everyReplicaHolds(group.cluster, TOPIC, load.sent);
+        }, LONG_BODY_TIMEOUT_MS);
+      });
+    }
+  });
+}
+
+interface Group {
+  readonly release: Release;
+  readonly cluster: TestCluster;
+  readonly operator: FeatureOperator;
+  /** The nodes that run the release from their next start on. The name server always does. */
+  readonly released: Set<string>;
+}
+
+async function startGroup(owner: Owner, release: Release, binFolder: string): Promise<Group> {
+  const released = new Set(['n1', 'n2', 'n3']);
+  const cluster = await TestCluster.start({
+    brokerArgs: ['--stop-grace-seconds', String(GRACE_SECONDS)],
+    binFolderOf: (name) => (name === 'namesrv' || released.has(name) ? binFolder : THIS_BUILD),
+  });
+  owner.after(() => cluster.close());
+  const operator = new FeatureOperator(owner, cluster, aWorkingDirectory(owner));
+  await operator.awaitLevelOf(release);
+  return { release, cluster, operator, released };
+}
+
+async function upgradeUnderLoad(owner: Owner, group: Group): Promise<LoadProducer> {
+  const { cluster } = group;
+  const producer = await startProducer(owner, cluster.nodes[0]!.grpc, TOPIC);
+  const load = new LoadProducer(owner, producer, TOPIC, LANES);
+  const pushed = extent(false, true) ? await startPushing(owner, cluster) : null;
+  await sentMore(load, 100);
+  load.slow();
+  for (const nodeId of RESTARTS) await changeProgram(group, nodeId, load);
+  equal(group.released.size, 0);
+  await load.stop();
+  deepEqual(
+    load.failures.map(({ message }) => message),
+    [],
+  );
+  ok(load.sent.length >= 100 + 40 * RESTARTS.length);
+  if (pushed !== null) {
+    const hasAll = async () => load.sent.every(({ messageId }) => pushed.has(messageId)) || null;
+    await waitFor('the consumer', hasAll, REDELIVERED_MS_MAX);
+  }
+  await cluster.converged();
+  await allReceived(owner, load, cluster, cluster.nodes[0]!.grpc, TOPIC);
+  await closeClients(owner);
+  return load;
+}
+
+/** By a plain SIGTERM, except that the last node of 0.1.0 is drained first, as docs/compatibility.md advises. */
+async function changeProgram(group: Group, nodeId: string, load: LoadProducer): Promise<void> {
+  const { release, cluster, operator, released } = group;
+  if (!released.delete(nodeId)) released.add(nodeId);
+  const needsDrain = release === FIRST_RELEASE && released.size === 0;
+  if (needsDrain) await operator.drain(nodeId);
+  await cluster.kill(nodeId, 'SIGTERM');
+  await sentMore(load, 20);
+  await cluster.startNode(nodeId);
+  await cluster.leader();
+  if (needsDrain) await operator.run('undrain', nodeId);
+  await sentMore(load, 20);
+}
+
+/** At the higher level the release stops by itself, and leaves a directory with which this build goes on. */
+async function closeWayBack({ release, cluster, operator, released }: Group): Promise<void> {
+  await operator.raise(release.level, FEATURE_LEVEL_MAX);
+  await cluster.kill('n3', 'SIGTERM');
+  // Writes a command that the first release does not know.
+  await operator.run('consume', TOPIC, '--group', 'later', '--max', '1');
+  released.add('n3');
+  // It may end before it is ready.
+  await Promise.allSettled([cluster.startNode('n3')]);
+  // The first release knows no levels: what it cannot read is damage to it.
+  const [code, sentence] =
+    release === FIRST_RELEASE
+      ? [EXIT_CODE.logDamaged, /Command record: body checksum/]
+      : [EXIT_CODE.programTooOld, /it takes an mq-raft of feature level/];
+  equal(await cluster.exitOf('n3'), code);
+  await waitFor(`${sentence} in its log`, async () => sentence.test(cluster.logOf('n3')) || null);
+  released.delete('n3');
+  await cluster.startNode('n3');
+  await cluster.converged();
+}
+
+async function startPushing(owner: Owner, cluster: TestCluster): Promise<ReadonlySet<string>> {
+  const pushed = new Set<string>();
+  await startPushConsumer(owner, cluster.nodes[1]!.grpc, TOPIC, 'pushed', ({ messageId }) => {
+    pushed.add(messageId);
+    return ConsumeResult.SUCCESS;
+  });
+  return pushed;
+}
