@@ -6,6 +6,9 @@
  * Node around both is a WASI program that exits: with `returnOnExit: false` that is the C library's exit.
  * Should it ever be missing, the process kills itself, and only the exit code is lost.
  *
+ * That exit frees Node's globals under the other threads. One that is just loading its modules may then end the
+ * process with SIGSEGV, which also loses only the exit code.
+ *
  * Even that exit may hang: it waits for Node's thread pool, where a call may hang in the same disk. Then
  * the watchdog (process-watchdog.ts), to which the end was announced, ends the process by SIGKILL.
  */

@@ -43,8 +43,12 @@ test('a process is ended with the code from its main thread while a worker hangs
   const script = `
     import { Worker } from 'node:worker_threads';
     import { endProcess } from ${ending};
-    const hang = 'Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0)';
-    new Worker(hang, { eval: true }).once('online', () => endProcess(74));
+    const word = new Int32Array(new SharedArrayBuffer(4));
+    const hang = \`const { workerData } = process.getBuiltinModule('node:worker_threads');
+      for (;;) Atomics.wait(workerData, 0, 0);\`;
+    new Worker(hang, { eval: true, workerData: word });
+    // At 'online' a worker is still loading. It hangs once there is a waiter to wake.
+    setInterval(() => Atomics.notify(word, 0) === 1 && endProcess(74), 1);
     console.log('up');`;
   const { ended } = await start(t, script);
   equal((await ended).code, 74);
