@@ -14,7 +14,13 @@ import { type Job, jobsOf, sourceOf } from './jobs.ts';
 import { verdictOf } from './outcome.ts';
 import { rotationOf, SHARE_COUNT } from './rotation.ts';
 import { runJobs } from './schedule.ts';
-import { findTestFiles, isLongOnly, isLongTest, type TestFile } from './test-files.ts';
+import {
+  findTestFiles,
+  isLongOnly,
+  isLongTest,
+  isOnSimulatedTime,
+  type TestFile,
+} from './test-files.ts';
 
 /** CI is cut after 90 minutes. The files that run then need time to end. */
 const CI_START_MS_MAX = 60 * 60_000;
@@ -60,8 +66,8 @@ function landingJobs(nodePath: string): readonly Job[] {
   const commitCount = Number(outputOf('git', 'rev-list', '--count', 'HEAD'));
   const { always, shareIndex, share } = rotationOf(files.filter(isLongTest), commitCount);
   const otherNode = { path: nodePath, version: outputOf(nodePath, '--version') };
-  // The simulators use nothing of the runtime that the other tests do not.
-  const onOtherNode = files.filter((file) => !isLongOnly(file) && file.kind !== 'simulator');
+  // Tests on simulated time cost the most, and depend least on the runtime.
+  const onOtherNode = files.filter((file) => !isLongOnly(file) && !isOnSimulatedTime(file));
   list('Long tests of every landing', always);
   list(`Share ${shareIndex + 1} of ${SHARE_COUNT} of the others (${commitCount} commits)`, share);
   console.log(`On Node ${otherNode.version}: ${onOtherNode.length} files of npm test\n`);

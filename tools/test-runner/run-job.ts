@@ -8,10 +8,11 @@ import { pathToFileURL } from 'node:url';
 import { CI_RECORD_VARIABLE } from './ci-record.ts';
 import { type Job, nameOf } from './jobs.ts';
 import type { Tally } from './tally-reporter.ts';
+import { isOnSimulatedTime } from './test-files.ts';
 
 /** A job that runs longer has hung. This allows for a first download of foreign clients. */
 const JOB_MS_MAX = 900_000;
-/** A background job gets no core while the foreground is busy. */
+/** A job on simulated time gets no core while the foreground is busy. */
 const BACKGROUND_JOB_MS_MAX = 3_600_000;
 /** Node's runner gets this long to report a timeout before it is killed. */
 const REPORT_MS_MAX = 30_000;
@@ -24,10 +25,6 @@ const NO_TALLY: Tally = { passedCount: 0, failedCount: 0, skips: [] };
 
 export interface JobResult extends Tally {
   readonly isPassed: boolean;
-}
-
-export function isBackground({ kind }: Job): boolean {
-  return kind === 'simulator' || kind === 'model';
 }
 
 export async function runJob(job: Job): Promise<JobResult> {
@@ -65,7 +62,7 @@ async function runNode(
   entry: string,
   { outputPath, tallyPath }: { readonly outputPath: string; readonly tallyPath: string },
 ): Promise<number | string> {
-  const jobMsMax = isBackground(job) ? BACKGROUND_JOB_MS_MAX : JOB_MS_MAX;
+  const jobMsMax = isOnSimulatedTime(job) ? BACKGROUND_JOB_MS_MAX : JOB_MS_MAX;
   const args = [
     ...['--enable-source-maps', `--import=${HANDLE_GUARD}`, '--test', `--test-timeout=${jobMsMax}`],
     ...['--test-reporter=spec', '--test-reporter-destination=stdout'],
@@ -81,7 +78,7 @@ async function runNode(
       timeout: jobMsMax + REPORT_MS_MAX,
       killSignal: 'SIGKILL',
     });
-    if (isBackground(job) && child.pid !== undefined)
+    if (isOnSimulatedTime(job) && child.pid !== undefined)
       setPriority(child.pid, constants.priority.PRIORITY_LOW);
     const [code, signal] = await once(child, 'exit');
     return signal ?? code;

@@ -5,8 +5,8 @@
 import { availableParallelism } from 'node:os';
 import { type Job, nameOf, sourceOf } from './jobs.ts';
 import type { Outcome } from './outcome.ts';
-import { isBackground, type JobResult, runJob } from './run-job.ts';
-import { mayRunAgain, type TestKind } from './test-files.ts';
+import { type JobResult, runJob } from './run-job.ts';
+import { isOnSimulatedTime, mayRunAgain, type TestKind } from './test-files.ts';
 
 /** One after the other. */
 const FOREGROUND: readonly { readonly kind: TestKind; readonly laneCount: number }[] = [
@@ -41,7 +41,10 @@ export async function runJobs(
       await inLanes(ofKind, laneCount);
     }
   };
-  await Promise.all([inLanes(jobs.filter(isBackground), availableParallelism()), foreground()]);
+  await Promise.all([
+    inLanes(jobs.filter(isOnSimulatedTime), availableParallelism()),
+    foreground(),
+  ]);
 
   const failed = jobs.filter((job) => results.get(job)?.isPassed === false);
   if (hasSecondTry) {

@@ -42,6 +42,10 @@ export function findTestFiles(): readonly TestFile[] {
   );
 }
 
+export function isOnSimulatedTime({ kind }: { readonly kind: TestKind }): boolean {
+  return kind === 'simulator' || kind === 'model';
+}
+
 export function isLongOnly({ path }: TestFile): boolean {
   return path.endsWith('.long.test.js');
 }
