@@ -117,6 +117,31 @@ export async function startMessagingEndpoint(
       ? await listenAt(server, listen.host, options.listenAddress)
       : await takeOver(server, inherited);
 
+  const environment = environmentOf(options, address, connections);
+  const { counters, clientDrain, clients } = environment;
+  // In the turn in which the port opened: no call can have arrived yet.
+  addService(server, directMethods, environment);
+
+  let closed: Promise<void> | null = null;
+  return {
+    address,
+    counts: counters,
+    departure: () => clientDrain.departure(),
+    clients: () => ({ clientCount: clients.clientCount, streamCount: clients.streamCount }),
+    close: () => {
+      inherited?.close();
+      closed ??= closeAll(server, environment);
+      return closed;
+    },
+  };
+}
+
+/** Also tells the broker where it finds the clients of this endpoint. */
+export function environmentOf(
+  options: MessagingEndpointOptions,
+  address: string,
+  connections: OpenConnections,
+): Environment {
   const counters = new EndpointCounters();
   const background = new BackgroundCalls(options.gateway, options.clock, counters);
   const clients = new ClientRegistry(options.clock, background);
@@ -127,7 +152,7 @@ export async function startMessagingEndpoint(
   const closing = new Closing();
   const { isLeaving } = options.gateway.local;
   const clientDrain = new ClientDrain({ clock: options.clock, clients, isLeaving });
-  const environment: Environment = {
+  return {
     gateway: options.gateway,
     access: options.access ?? openGate(),
     quotas: options.quotas,
@@ -146,21 +171,6 @@ export async function startMessagingEndpoint(
     advertisedAddress: options.advertisedAddress ?? address,
     routeMode: options.routeMode ?? 'perNode',
     autoCreateTopics: options.autoCreateTopics,
-  };
-  // In the turn in which the port opened: no call can have arrived yet.
-  addService(server, directMethods, environment);
-
-  let closed: Promise<void> | null = null;
-  return {
-    address,
-    counts: counters,
-    departure: () => clientDrain.departure(),
-    clients: () => ({ clientCount: clients.clientCount, streamCount: clients.streamCount }),
-    close: () => {
-      inherited?.close();
-      closed ??= closeAll(server, environment);
-      return closed;
-    },
   };
 }
 
@@ -186,7 +196,8 @@ function addService(
   }
 }
 
-function implementation(environment: Environment) {
+/** The handler of each method. */
+export function implementation(environment: Environment) {
   const e = environment;
   const unaryCalls = {
     queryRoute: unary(e, 'QueryRoute', queryRoute, usesTopic),

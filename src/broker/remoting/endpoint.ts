@@ -89,20 +89,8 @@ export async function startRemotingEndpoint(
     const what = `The remoting address is not of the form host:port: "${options.listenAddress}"`;
     throw new FatalError('badConfiguration', what);
   }
-  const { clock, gateway, bootId } = options;
-  const members = new LocalMembers({ gateway, clock, bootId });
-  const traffic = new TrafficMeter(clock, options.counters);
-  const access = options.access ?? openGate();
-  const environment = { ...options, access, members, traffic };
-  const clients = new Clients(environment, options.connectionCountMax ?? LIMITS.connectionCountMax);
-  options.replyTakers.add((reply) => {
-    const peer = members.named(reply.clientId);
-    if (peer !== null) pushReply(peer, reply, options.storeHost);
-    return peer !== null;
-  });
-  options.consumers.add(classicConsumers(members));
-  options.producers.add(new ClassicProducers(members, options.storeHost));
-  const admit = (connection: Duplex): void => clients.admit(connection);
+  const service = openRemotingService(options);
+  const { admit } = service;
   const door = options.door?.open(admit) ?? null;
   const serve = async (at: typeof listen): Promise<Server> => {
     const server = createServer({ noDelay: true }, (socket) => {
@@ -124,18 +112,42 @@ export async function startRemotingEndpoint(
   return {
     address: addressText({ ...listen, port }),
     get clientCount() {
-      return members.clientCount;
+      return service.clientCount();
     },
     close: () => {
       closed ??= new Promise((resolve) => {
         second?.close();
         server.close(() => resolve());
         door?.close();
-        members.close();
-        traffic.close();
-        void clients.close();
+        service.close();
       });
       return closed;
+    },
+  };
+}
+
+/** The endpoint without its ports: it serves the connections that it is given. */
+export function openRemotingService(options: RemotingEndpointOptions) {
+  const { clock, gateway, bootId } = options;
+  const members = new LocalMembers({ gateway, clock, bootId });
+  const traffic = new TrafficMeter(clock, options.counters);
+  const access = options.access ?? openGate();
+  const environment = { ...options, access, members, traffic };
+  const clients = new Clients(environment, options.connectionCountMax ?? LIMITS.connectionCountMax);
+  options.replyTakers.add((reply) => {
+    const peer = members.named(reply.clientId);
+    if (peer !== null) pushReply(peer, reply, options.storeHost);
+    return peer !== null;
+  });
+  options.consumers.add(classicConsumers(members));
+  options.producers.add(new ClassicProducers(members, options.storeHost));
+  return {
+    admit: (connection: Duplex): void => clients.admit(connection),
+    clientCount: (): number => members.clientCount,
+    close: (): void => {
+      members.close();
+      traffic.close();
+      void clients.close();
     },
   };
 }
