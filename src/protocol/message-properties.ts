@@ -70,6 +70,8 @@ export const FIFO_TYPE = 'FIFO';
 export const LITE_TYPE = 'LITE';
 /** Consumers see it: the id that the producer got for its transaction. */
 export const TRANSACTION_ID_PROPERTY = '__transactionId__';
+/** Which check it is, from 1. A user property of the check and of the message committed after it, as in RocketMQ. */
+export const CHECK_TIMES_PROPERTY = 'TRANSACTION_CHECK_TIMES';
 
 const KEY_SEPARATOR = ' ';
 const VERBATIM_KEYS_LENGTH_MAX = 16_384;

@@ -443,6 +443,7 @@ test('a message in a transaction waits for its producer, who is asked when it sa
   while (question === null) await clock.advanceSettling(1_000);
   const [message] = messagesIn(question);
   equal(message?.properties.get('UNIQ_KEY'), 'open');
+  equal(message?.properties.get('TRANSACTION_CHECK_TIMES'), '1');
   equal((await decide(question, 8, heir)).code, CODE.success);
   deepEqual(
     (await receive({ group: 'others' })).map(({ messageId }) => messageId),

@@ -136,6 +136,22 @@ test('a producer is asked after 6 s, then every 30 s, and not after the decision
   equal(asked.length, 2);
 });
 
+test('checks are numbered, and so is a message that is committed after one', async () => {
+  const broker = await openBroker();
+  const asked = connectProducer(broker);
+  await decide(broker, await begin(broker, { messageId: 'unchecked' }), 'commit');
+  const id = await begin(broker, { messageId: 'checked' });
+  await broker.clock.advanceSettling(40 * SECOND_MS);
+  const timesOf = ({ userProperties }: OutgoingMessage) =>
+    userProperties['TRANSACTION_CHECK_TIMES'];
+  deepEqual(
+    asked.map(({ message }) => timesOf(message)),
+    ['1', '2'],
+  );
+  await decide(broker, id, 'commit');
+  deepEqual((await broker.receive()).map(timesOf), [undefined, '2']);
+});
+
 test('a message brings the time of its first check', async () => {
   const broker = await openBroker();
   const asked = connectProducer(broker);

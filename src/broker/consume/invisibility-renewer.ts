@@ -59,6 +59,8 @@ export class InvisibilityRenewer {
   #knownBoots: ReadonlySet<string> = new Set();
   /** Deliveries whose answer may have been lost with a node; see `#noteLostNodes`. */
   #doubtfulIds: ReadonlySet<string> = new Set();
+  /** Deliveries that an earlier sweep of this round tried to move; those that stay must not keep others waiting. */
+  #triedIds: ReadonlySet<string> = new Set();
 
   constructor(options: InvisibilityRenewerOptions) {
     this.#options = options;
@@ -84,6 +86,7 @@ export class InvisibilityRenewer {
     const boots = this.#liveBoots();
     this.#noteLostNodes(boots);
     const renewals: ChangeInvisibleCommand[] = [];
+    const triedIds = new Set<string>();
     let deadLetters = 0;
     for (const held of this.#messagesDue(nowMs, nowMs + AUTO_RENEW.renewBelowMs)) {
       const { group, topic, inFlight } = held;
@@ -95,14 +98,20 @@ export class InvisibilityRenewer {
       }
       // A dead letter has nowhere left to go.
       if (topic.topic === deadLetterTopicOf(group)) continue;
+      if (this.#triedIds.has(inFlight.deliveryId)) {
+        triedIds.add(inFlight.deliveryId);
+        continue;
+      }
       if (deadLetters >= DEAD_LETTERS_PER_SWEEP_MAX) continue;
       const conditions = isExhausted(inFlight, group, false)
         ? undefined
         : this.#ifUnwanted(held, nowMs);
       if (conditions === null) continue;
       deadLetters++;
+      triedIds.add(inFlight.deliveryId);
       this.#options.deadLetterMover.moveInBackground(held, conditions);
     }
+    this.#triedIds = deadLetters < DEAD_LETTERS_PER_SWEEP_MAX ? new Set() : triedIds;
     this.#renew(renewals);
   }
 

@@ -112,7 +112,11 @@ export class RetryHandOver {
     for (; at < end && copies.length < LIMITS.countMax; at = advance(at, 1)) {
       const copy = await this.#read(queue, at);
       if (copy === null) continue;
-      if (replica.state.pulling.queues(group, copy.origin).size > 0) break;
+      if (replica.state.pulling.queues(group, copy.origin).size > 0) {
+        // Nobody may ever poll that topic again, and this copy would hold up those of all others.
+        this.#options.turns.giveBackIfSilent(group, copy.origin);
+        break;
+      }
       copies.push(copy);
     }
     if (at === this.#firstOf(queue)) return false;

@@ -44,27 +44,39 @@ export class DueDeliverer {
     this.#options = options;
   }
 
-  /** Some of what is due in each topic. */
+  /** Some of what is due in each topic. It has failed if no topic got on: one that is stuck slows no other. */
   async deliver(): Promise<'done' | 'failed'> {
     const { replica, time } = this.#options;
-    let outcome: 'done' | 'failed' = 'done';
+    let outcome: 'done' | 'failed' = 'failed';
     for (const topic of replica.state.holds.topicsDue(HOLD_KIND.delivery, time.nowMs())) {
       try {
-        if (!(await this.#deliverOf(topic))) outcome = 'failed';
+        if (await this.#deliverFirst(topic)) outcome = 'done';
       } catch (error) {
         if (!isExpected(error)) throw error;
-        outcome = 'failed';
       }
     }
     return outcome;
   }
 
-  /** @returns false when nothing could be delivered */
-  async #deliverOf(topic: string): Promise<boolean> {
-    const { locks, proposer, replica, time } = this.#options;
-    const term = proposer.requireTerm();
+  /** The first batch of which anything can be delivered. @returns false when there is none */
+  async #deliverFirst(topic: string): Promise<boolean> {
+    const { replica, time } = this.#options;
     const nowMs = time.nowMs();
-    const due = replica.state.holds.due(topic, HOLD_KIND.delivery, nowMs, HOLDS.batchCountMax);
+    // Ends: each batch lies behind the last one.
+    for (let after: Hold | null = null; ; ) {
+      const due = firstEntryOf(
+        replica.state.holds.due(topic, HOLD_KIND.delivery, nowMs, HOLDS.batchCountMax, after),
+      );
+      after = due.at(-1) ?? null;
+      if (after === null) return false;
+      if (await this.#deliverOf(topic, due)) return true;
+    }
+  }
+
+  /** @returns false when nothing could be delivered */
+  async #deliverOf(topic: string, due: readonly Hold[]): Promise<boolean> {
+    const { locks, proposer, replica } = this.#options;
+    const term = proposer.requireTerm();
     const releases: ReleaseLock[] = [];
     try {
       const ours = due.filter(({ holdId }) => {
@@ -102,13 +114,8 @@ export class DueDeliverer {
     counters.deliveryLateMs = time.nowMs() - earliestMs;
   }
 
-  /** In the order of their times, as many as fit in one entry. */
-  async #read(holds: readonly Hold[]): Promise<readonly DueMessage[]> {
-    let sizeBytes = 0;
-    const batch = holds.filter((hold, at) => {
-      sizeBytes += hold.sizeBytes;
-      return at === 0 || sizeBytes <= HOLDS.batchSizeBytesMax;
-    });
+  /** In the order of their times. */
+  async #read(batch: readonly Hold[]): Promise<readonly DueMessage[]> {
     const { log } = this.#options.replica;
     // In the order of the log, which then needs few reads.
     const places = [...batch].sort((a, b) => a.physicalOffset - b.physicalOffset);
@@ -119,6 +126,15 @@ export class DueDeliverer {
       return record === null ? [] : [{ hold, record }];
     });
   }
+}
+
+/** As many as fit in one entry. */
+function firstEntryOf(holds: readonly Hold[]): readonly Hold[] {
+  let sizeBytes = 0;
+  return holds.filter((hold, at) => {
+    sizeBytes += hold.sizeBytes;
+    return at === 0 || sizeBytes <= HOLDS.batchSizeBytesMax;
+  });
 }
 
 /** @returns null when it cannot be read here, or the topic was deleted meanwhile and its messages are gone */

@@ -5,7 +5,10 @@
  */
 import { assert } from '../../base/assert.ts';
 import type { PhysicalOffset } from '../../base/units.ts';
-import { TRANSACTION_ID_PROPERTY } from '../../protocol/message-properties.ts';
+import {
+  CHECK_TIMES_PROPERTY,
+  TRANSACTION_ID_PROPERTY,
+} from '../../protocol/message-properties.ts';
 import type { StoredMessage } from '../../protocol/message-record.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { TopicConfig } from '../../store/derived/derived-state.ts';
@@ -80,7 +83,7 @@ export class EndTransaction {
   /** @returns null when this decision counts, else the one before it */
   async #decide(
     config: TopicConfig,
-    { holdId, physicalOffset, sizeBytes }: Hold,
+    { holdId, physicalOffset, rounds, sizeBytes }: Hold,
     { decision, transactionId }: TransactionEndRequest,
   ): Promise<string | null> {
     const { appender, counters, gate, proposer, storeHost } = this.#options;
@@ -99,7 +102,9 @@ export class EndTransaction {
     const queueId = plainQueueOf(config, this.#nextQueue++);
     const { others } = await appender.append(config.topic, queueId, {
       ...{ term, sizeBytes, commands: [commandRecord(end)] },
-      messages: [(place) => committed(deliveredAt(message, place, storeHost), transactionId)],
+      messages: [
+        (place) => committed(deliveredAt(message, place, storeHost), transactionId, rounds),
+      ],
     });
     const [result] = others;
     assert(result?.kind === 'holdsEnded', 'the end of a hold has its own result');
@@ -115,9 +120,14 @@ export class EndTransaction {
   }
 }
 
-function committed(message: StoredMessage, transactionId: string): StoredMessage {
+function committed(
+  message: StoredMessage,
+  transactionId: string,
+  checkCount: number,
+): StoredMessage {
   const properties = new Map(message.properties);
   properties.set(TRANSACTION_ID_PROPERTY, transactionId);
+  if (checkCount > 0) properties.set(CHECK_TIMES_PROPERTY, String(checkCount));
   return { ...message, properties };
 }
 

@@ -4,12 +4,14 @@
  *
  * - A check is in the log before anybody is asked, so none begins after a decision, or under a leader of the past.
  * - Without a live producer nothing is counted: a transaction outlives an outage of its application.
+ * - Transactions that nobody can be asked about hold up no others (check-order.ts).
  * - When the checks are used up, the message is parked: it stays, and an operator or a late producer decides.
  */
 import { assert } from '../../base/assert.ts';
 import { CorruptionError } from '../../base/errors.ts';
 import type { NodeId } from '../../base/units.ts';
 import type { Clock, Timer } from '../../io/clock.ts';
+import { CHECK_TIMES_PROPERTY } from '../../protocol/message-properties.ts';
 import { messageIdOf } from '../../protocol/message-record.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { HOLD_KIND, type Hold } from '../../store/tables/holds/hold-table.ts';
@@ -24,6 +26,7 @@ import { holdKey } from '../holds/hold-key.ts';
 import type { LeaderTime } from '../leader-time.ts';
 import { deliveredMessageOf } from '../message-contents.ts';
 import type { Proposer } from '../proposer.ts';
+import { CheckOrder } from './check-order.ts';
 import type { GroupNodes } from './group-nodes.ts';
 import type { ProducerStreams } from './producer-streams.ts';
 import { TRANSACTIONS, type TransactionSettings } from './transaction-limits.ts';
@@ -67,11 +70,11 @@ export class TransactionChecker {
   readonly #options: TransactionCheckerOptions;
   #timer: Timer | null = null;
   #isChecking = false;
-  /** Of topics without a producer. */
-  readonly #pausedUntilMs = new Map<string, number>();
+  readonly #order: CheckOrder;
 
   constructor(options: TransactionCheckerOptions) {
     this.#options = options;
+    this.#order = new CheckOrder(options.replica.state, options.clock);
   }
 
   /** While this node leads. */
@@ -86,48 +89,63 @@ export class TransactionChecker {
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;
-    this.#pausedUntilMs.clear();
+    this.#order.clear();
   }
 
   scan(): void {
     const { background, replica, time } = this.#options;
+    if (this.#isChecking) return;
     const nowMs = time.nowMs();
-    const earliestMs = replica.state.holds.earliestMs(HOLD_KIND.transaction);
-    if (this.#isChecking || earliestMs === null || earliestMs > nowMs) return;
-    const topics = replica.state.holds
-      .topicsDue(HOLD_KIND.transaction, nowMs)
-      .filter((topic) => (this.#pausedUntilMs.get(topic) ?? 0) <= nowMs);
-    if (topics.length === 0) return;
+    const topics = replica.state.holds.topicsDue(HOLD_KIND.transaction, nowMs);
+    this.#order.keepOnly(topics, nowMs);
+    const batches = topics
+      .map((topic) => {
+        const again = this.#order.takeAgain(topic);
+        return { topic, holds: [...this.#order.takeNew(topic, nowMs), ...again] };
+      })
+      .filter(({ holds }) => holds.length > 0);
+    if (batches.length === 0) return;
     this.#isChecking = true;
     background.run(async () => {
       try {
-        await this.#check(topics, nowMs);
+        const found = await this.#findProducers(batches.map(({ topic }) => topic));
+        for (const { topic, holds } of batches) await this.#checkTopic(topic, holds, found);
       } finally {
         this.#isChecking = false;
       }
     });
   }
 
-  async #check(topics: readonly string[], nowMs: number): Promise<void> {
-    const { replica, transactions } = this.#options;
-    const found = await this.#findProducers(topics);
-    for (const topic of topics) {
-      const due = replica.state.holds
-        .due(topic, HOLD_KIND.transaction, nowMs, TRANSACTIONS.checksPerScanMax)
-        .map((hold) => ({ topic, ...hold }));
-      const isOver = ({ rounds }: Hold): boolean => rounds >= transactions.checksMax;
-      for (const hold of due.filter(isOver)) await this.#park(hold);
-      const open = due.filter((hold) => !isOver(hold));
-      let hasProducer = false;
-      const mayAsk = found.ofTopic.has(topic) || found.ofGroup.size > 0;
-      for (let at = 0; mayAsk && at < open.length; at += TRANSACTIONS.checksOpenMax) {
-        const part = open.slice(at, at + TRANSACTIONS.checksOpenMax);
-        const asked = await Promise.all(part.map((hold) => this.#checkOne(hold, found)));
-        hasProducer ||= asked.includes(true);
-      }
-      if (hasProducer) this.#pausedUntilMs.delete(topic);
-      else this.#pausedUntilMs.set(topic, nowMs + TRANSACTIONS.noProducerPauseMs);
+  /** Goes on past those without a producer, until it has enough checks for one look. */
+  async #checkTopic(topic: string, first: readonly Hold[], found: FoundProducers): Promise<void> {
+    let [askedCount, passedCount] = [0, 0];
+    for (let holds = first; holds.length > 0; ) {
+      const count = await this.#checkAll(
+        holds.map((hold) => ({ topic, ...hold })),
+        found,
+      );
+      askedCount += count;
+      passedCount += holds.length - count;
+      if (askedCount >= TRANSACTIONS.checksPerScanMax) return;
+      if (passedCount >= TRANSACTIONS.passedPerScanMax) return;
+      holds = this.#order.takeNew(topic, this.#options.time.nowMs());
     }
+  }
+
+  /** @returns how many had a producer */
+  async #checkAll(due: readonly HoldOfTopic[], found: FoundProducers): Promise<number> {
+    const isOver = ({ rounds }: Hold): boolean => rounds >= this.#options.transactions.checksMax;
+    for (const hold of due.filter(isOver)) await this.#park(hold);
+    const open = due.filter(
+      (hold) => !isOver(hold) && (found.ofTopic.has(hold.topic) || found.ofGroup.size > 0),
+    );
+    let count = 0;
+    for (let at = 0; at < open.length; at += TRANSACTIONS.checksOpenMax) {
+      const part = open.slice(at, at + TRANSACTIONS.checksOpenMax);
+      const asked = await Promise.all(part.map((hold) => this.#checkOne(hold, found)));
+      count += asked.filter((isAsked) => isAsked).length;
+    }
+    return count;
   }
 
   async #findProducers(topics: readonly string[]): Promise<FoundProducers> {
@@ -156,7 +174,7 @@ export class TransactionChecker {
     const { counters, replica } = this.#options;
     const { topic, holdId } = due;
     const message = await this.#read(due);
-    if (message === null) return true;
+    if (message === null) return false;
     const { messageId, producerGroup } = message;
     const places = producerGroup === undefined ? ofTopic.get(topic) : ofGroup.get(producerGroup);
     if (places === undefined) return false;
@@ -169,7 +187,11 @@ export class TransactionChecker {
     const first = Math.floor(round / 2);
     const transactionId = encodeHoldHandle({ topic, holdId, messageId });
     const onlyProven = proven.length > 0;
-    const request = { kind: 'transactionCheck', transactionId, message, onlyProven } as const;
+    const userProperties = { ...message.userProperties, [CHECK_TIMES_PROPERTY]: String(round) };
+    const request: TransactionCheckRequest = {
+      ...{ kind: 'transactionCheck', transactionId, onlyProven },
+      message: { ...message, userProperties },
+    };
     for (const [at] of among.entries()) {
       const place = among[(first + at) % among.length]?.place ?? null;
       if (!(await this.#tell(place, request))) continue;

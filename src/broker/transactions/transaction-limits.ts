@@ -22,6 +22,8 @@ export const TRANSACTIONS = {
   noProducerPauseMs: 5_000,
   /** Of one topic, in one look. */
   checksPerScanMax: 256,
+  /** Of one topic, in one look: those without a producer cost a read, and no entry. */
+  passedPerScanMax: 4_096,
   /** On their way to producers at the same time: each holds its message. */
   checksOpenMax: 16,
   /** For the answer of another node. */

@@ -9,7 +9,7 @@
  * - Outside `apply` the rows of counts are right: an entry that changes a thousand holds writes them once.
  */
 import { assert } from '../../../base/assert.ts';
-import type { PhysicalOffset } from '../../../base/units.ts';
+import { advance, type PhysicalOffset } from '../../../base/units.ts';
 import type { Overlay } from '../../derived/overlay.ts';
 import type { RowWriter } from '../../derived/row-codec.ts';
 import { DueOrder } from '../due-order.ts';
@@ -36,6 +36,9 @@ export type HoldKind = (typeof HOLD_KIND)[keyof typeof HOLD_KIND];
  * waits; then it is a word of its service.
  */
 export type Hold = Omit<HeldRow, 'topicNumber'>;
+
+/** Where a hold is in the order of time. */
+export type DuePlace = Pick<Hold, 'dueMs' | 'holdId'>;
 
 interface CountChange {
   readonly topicNumber: number;
@@ -144,10 +147,18 @@ export class HoldTable {
     });
   }
 
-  /** The earliest first. */
-  due(topicNumber: number, holdKind: HoldKind, atMs: number, countMax: number): readonly Hold[] {
+  /** The earliest first; with `after`, those behind that place. */
+  due(
+    topicNumber: number,
+    holdKind: HoldKind,
+    atMs: number,
+    countMax: number,
+    after: DuePlace | null = null,
+  ): readonly Hold[] {
     const ids: PhysicalOffset[] = [];
-    for (const { dueMs, holdId } of this.#byTime.rows({ topicNumber, holdKind })) {
+    const first = { topicNumber, holdKind };
+    const from = after && { ...first, dueMs: after.dueMs, holdId: advance(after.holdId, 1) };
+    for (const { dueMs, holdId } of this.#byTime.rows(first, from ?? undefined)) {
       if (dueMs > atMs || ids.length === countMax) break;
       ids.push(holdId);
     }

@@ -1,7 +1,7 @@
 /** Held messages as services read them, by the names of topics. Valid until the next entry is applied. */
 import type { PhysicalOffset } from '../../../base/units.ts';
 import type { Tables } from '../tables.ts';
-import type { Hold, HoldKind } from './hold-table.ts';
+import type { DuePlace, Hold, HoldKind } from './hold-table.ts';
 
 export interface HoldOfTopic extends Hold {
   readonly topic: string;
@@ -56,11 +56,17 @@ export class HoldsView {
     return numbers.flatMap((number) => this.#topicOf(number) ?? []);
   }
 
-  /** The earliest first. */
-  due(topic: string, kind: HoldKind, atMs: number, countMax: number): readonly Hold[] {
+  /** The earliest first; with `after`, those behind that place. */
+  due(
+    topic: string,
+    kind: HoldKind,
+    atMs: number,
+    countMax: number,
+    after: DuePlace | null = null,
+  ): readonly Hold[] {
     const { topics, holds } = this.#tables;
     const number = topics.get(topic)?.number;
-    return number === undefined ? [] : holds.due(number, kind, atMs, countMax);
+    return number === undefined ? [] : holds.due(number, kind, atMs, countMax, after);
   }
 
   /** Those that still need their message, which lies before the offset: the log must not begin there. */
