@@ -82,6 +82,7 @@ export interface AskedOptions {
   readonly tls: TlsOptions;
   readonly access: AccessOptions;
   readonly autoCreateTopics: boolean;
+  readonly bodySizeBytesMax: number;
   readonly supervised: boolean;
   readonly logLevel: string;
 }
@@ -132,6 +133,7 @@ export function brokerOptionsOf(values: BrokerValues): AskedOptions {
       keyPath: values['access-key-file'],
       adminFrom: values['admin-from'],
     },
+    bodySizeBytesMax: values['body-size-bytes-max'],
     autoCreateTopics: values['auto-create-topics'],
     supervised: values.supervised,
     logLevel: values['log-level'],

@@ -264,13 +264,13 @@ function registerAt(
 }
 
 function messagingNames(options: BrokerOptions, addresses: NodeAddresses, logger: Logger) {
-  const { autoCreateTopics, clusterId: clusterName, groupId, nodeId } = options;
+  const { autoCreateTopics, bodySizeBytesMax, clusterId: clusterName, groupId, nodeId } = options;
   const fd = inheritedFd(process.env, process.pid);
   if (fd !== null) logger.info({ event: 'grpc.inherited', fd }, 'Serves an inherited socket');
   const inherited = fd === null ? null : inheritSocket(fd);
   const advertisedAddress = addresses.grpc;
   const names = { clusterName, groupId, nodeId, advertisedAddress };
-  return { autoCreateTopics, ...names, listenAddress: options.grpc, inherited };
+  return { autoCreateTopics, bodySizeBytesMax, ...names, listenAddress: options.grpc, inherited };
 }
 
 function graceMsOf({ stopGraceSeconds }: BrokerOptions): number {
@@ -285,9 +285,9 @@ function brokerLogging(logger: Logger) {
 }
 
 function brokerSettings(options: BrokerOptions, storeHost: string) {
-  const { autoCreateTopics, transactions } = options;
+  const { autoCreateTopics, bodySizeBytesMax, transactions } = options;
   const [retention, delays] = [retentionOf(options), delaysOf(options)];
-  return { autoCreateTopics, storeHost, retention, delays, transactions };
+  return { autoCreateTopics, bodySizeBytesMax, storeHost, retention, delays, transactions };
 }
 
 async function openLog(

@@ -44,6 +44,7 @@ export async function openRemotingPort(
       ...{ counters: broker.counters, producers: broker.producers, consumers: broker.consumers },
       replyTakers: broker.replyTakers,
       quotas: broker.quotas,
+      bodySizeBytesMax: options.bodySizeBytesMax,
     });
   } catch (error) {
     if (isAsked || !(error instanceof FatalError) || error.reason !== 'addressInUse') throw error;

@@ -47,7 +47,7 @@ import { Holding } from './holds/holding.ts';
 import { importHandlers } from './imports/handlers.ts';
 import { LeaderTime } from './leader-time.ts';
 import { LeadershipLost } from './leadership-lost.ts';
-import { RETENTION } from './limits.ts';
+import { MESSAGE_LIMITS, RETENTION } from './limits.ts';
 import { LiteLosses } from './lite/lite-losses.ts';
 import { LiteTopics } from './lite/lite-topics.ts';
 import { traceHandlers } from './message-trace/message-tracer.ts';
@@ -95,6 +95,8 @@ export interface BrokerOptions {
   readonly retentionBounds?: RetentionBounds;
   /** How often the leader looks. */
   readonly retentionPeriodMs?: number;
+  /** Left out: the default. */
+  readonly bodySizeBytesMax?: number;
   /** Left out: the defaults. */
   readonly delays?: DelayLimits;
   /** Left out: the defaults. */
@@ -191,6 +193,7 @@ class LocalBroker implements Broker {
     const shared = {
       ...{ replica, state, clock, time, proposer, appender, metadata, gate, storeHost },
       ...{ locks: new MessageLocks(), meters: this.quotas.meters },
+      bodySizeBytesMax: options.bodySizeBytesMax ?? MESSAGE_LIMITS.bodySizeBytesMax,
       delays: options.delays ?? DELAY_LIMITS,
       transactions: options.transactions ?? TRANSACTION_SETTINGS,
       ...{ clients: new ClientTable(clock), background: new Background() },
@@ -233,7 +236,7 @@ class LocalBroker implements Broker {
       ...{ ...findHandlers(shared), ...traceHandlers(shared) },
       ...importHandlers({ ...shared, offsets: new GroupOffsets(consuming) }),
       ...accessHandlers(shared, options.access ?? openGate(), replica.status().clusterId),
-      ...replyHandlers({ replyTakers: this.replyTakers, nodes: this.#nodes }),
+      ...replyHandlers({ ...shared, replyTakers: this.replyTakers, nodes: this.#nodes }),
       ...metadataHandlers(shared),
       ...purger.handlers(),
       status: decided(() => statusOf(replica, room(), options.integrity?.() ?? UNKNOWN_INTEGRITY)),

@@ -1,6 +1,7 @@
 /** The bodies of calls in progress on this node, which must not take all of its memory. */
 import { BrokerError, type BrokerRequest, type SendRequest } from './broker-api.ts';
 import { GATEWAY_LIMITS } from './limits.ts';
+import { textsLengthOf } from './record-batch.ts';
 
 export class HeldBodies {
   #sizeBytes = 0;
@@ -32,8 +33,9 @@ function bodyBytesOf(request: BrokerRequest): number {
   return sizeBytes;
 }
 
+/** Properties count too: those of a small message can have 28 KiB. */
 export function bodySizeOf({ messages }: Pick<SendRequest, 'messages'>): number {
   let sizeBytes = 0;
-  for (const { body } of messages) sizeBytes += body.length;
+  for (const message of messages) sizeBytes += message.body.length + textsLengthOf(message);
   return sizeBytes;
 }

@@ -3,23 +3,26 @@ import { KIB, MIB } from '../base/sizes.ts';
 
 /** What a client may say. The numbers without a reason are RocketMQ's. */
 export const MESSAGE_LIMITS = {
-  /** With its envelope a delivery stays below 4 MiB, the most that several official clients read. */
+  /** Unless set otherwise. With its envelope a delivery stays below 4 MiB, the most that several official clients read. */
   bodySizeBytesMax: 4 * MIB - 64 * KIB,
-  messagesPerSendMax: 1024,
-  /** One proposal, with room for the records' headers. */
+  /** A batch is stored in one turn, and must not outlast an election timeout. RocketMQ's batch example sends 13,500. */
+  messagesPerSendMax: 16_384,
+  /** One proposal, with room for the records' headers. Also the largest body that can be set. */
   sendSizeBytesMax: 6 * MIB,
   messageIdLengthMax: 128,
   messageGroupSizeBytesMax: 63,
-  propertyCountMax: 128,
-  /**
-   * All texts of the producer, with the blanks between keys. The broker adds up to 3.7 KiB; a record holds 32. Only a
-   * message with a reply address or producer group can exceed it within the other limits.
-   */
+  /** All texts of the producer, with their separators. The broker adds up to 3.7 KiB; a record holds 32. */
   separatedSizeBytesMax: 28_800,
   /** All properties of a record that no producer sent. Retries and dead letters add some, up to the format's 32 KiB. */
   storedPropertiesSizeBytesMax: 30 * KIB,
   /** A producer group, or a part of a reply address. */
   clientTextSizeBytesMax: 256,
+} as const;
+
+/** Narrower limits for gRPC producers, as in RocketMQ's proxy. */
+export const GRPC_MESSAGE_LIMITS = {
+  messagesPerSendMax: 1024,
+  propertyCountMax: 128,
   /** Keys, values, tag and message keys together, in UTF-8. */
   propertiesSizeBytesMax: 16 * KIB,
   traceContextSizeBytesMax: 4 * KIB,

@@ -16,14 +16,20 @@ import type { DeliveredMessage, MessageContents, OutgoingMessage } from './broke
 import { type DeathInGroup, formatDeath } from './consume/death.ts';
 import type { QueuePlace } from './produce/queue-appender.ts';
 
+/** Reserved names that classic producers may set and classic consumers see. They mean nothing to the broker. */
+export const CLASSIC_PROPERTIES: ReadonlySet<string> = new Set([
+  ...['BUYER_ID', 'INSTANCE_ID', 'TRANSFER_FLAG', 'CORRECTION_FLAG', 'MQ2_FLAG'],
+  ...[MESSAGE_PROPERTY.replyToClient, MESSAGE_PROPERTY.correlationId, MESSAGE_PROPERTY.replyTtlMs],
+]);
+
 /** Property names that mean something to RocketMQ; a user may neither set nor see them. */
 export const RESERVED_PROPERTIES: ReadonlySet<string> = new Set([
   ...Object.values(MESSAGE_PROPERTY),
   ...['WAIT', 'DELAY', 'REAL_TOPIC', 'REAL_QID', 'TRAN_MSG'],
-  ...['MIN_OFFSET', 'MAX_OFFSET', 'BUYER_ID', 'TRANSFER_FLAG'],
-  ...['CORRECTION_FLAG', 'MQ2_FLAG', 'RECONSUME_TIME', 'MAX_RECONSUME_TIMES'],
+  ...CLASSIC_PROPERTIES,
+  ...['MIN_OFFSET', 'MAX_OFFSET', 'RECONSUME_TIME', 'MAX_RECONSUME_TIMES'],
   ...['CONSUME_START_TIME', 'POP_CK', 'POP_CK_OFFSET', '1ST_POP_TIME'],
-  ...['TRAN_PREPARED_QUEUE_OFFSET', 'INSTANCE_ID'],
+  ...['TRAN_PREPARED_QUEUE_OFFSET'],
   ...['ARRIVE_TIME', 'PUSH_REPLY_TIME', 'MSG_REGION'],
   ...['TRACE_ON', 'INNER_MULTI_QUEUE_OFFSET', 'TIMER_DELAY_SEC'],
   ...['TIMER_DELIVER_MS', 'TIMER_ENQUEUE_MS', 'TIMER_DEQUEUE_MS', 'TIMER_ROLL_TIMES'],
@@ -74,6 +80,10 @@ export function propertiesOf(message: OutgoingMessage, sender: string | null): M
   const properties = new Map<string, string>();
   const { userProperties } = message;
   for (const key of Object.keys(userProperties)) properties.set(key, userProperties[key] ?? '');
+  if (message.classicProperties !== undefined) {
+    for (const [key, value] of Object.entries(message.classicProperties))
+      properties.set(key, value);
+  }
   properties.set(MESSAGE_PROPERTY.uniqueKey, message.messageId);
   if (message.tag !== null) properties.set(MESSAGE_PROPERTY.tags, message.tag);
   if (message.keys.length > 0) properties.set(MESSAGE_PROPERTY.keys, joinKeys(message.keys));
@@ -151,8 +161,10 @@ export function isOrderedType(messageType: string | undefined): boolean {
 export function contentsOf(message: StoredMessage): MessageContents {
   const { properties } = message;
   const userProperties: [string, string][] = [];
+  const classicProperties: [string, string][] = [];
   for (const property of properties) {
     if (!RESERVED_PROPERTIES.has(property[0])) userProperties.push(property);
+    else if (CLASSIC_PROPERTIES.has(property[0])) classicProperties.push(property);
   }
   const { body, bodyEncoding } = bodyForRocketMq5(message);
   // No spreads: each consumed message comes by here, and V8 builds such a literal through its runtime.
@@ -179,6 +191,9 @@ export function contentsOf(message: StoredMessage): MessageContents {
   if (priority !== undefined) contents.priority = Number(priority);
   const liteTopic = properties.get(MESSAGE_PROPERTY.liteTopic);
   if (liteTopic !== undefined) contents.liteTopic = liteTopic;
+  if (classicProperties.length > 0)
+    contents.classicProperties = Object.fromEntries(classicProperties);
+  if (message.flag !== 0) contents.userFlag = message.flag >>> 0;
   return contents;
 }
 

@@ -11,17 +11,37 @@ import {
   writeMessageRecord,
 } from '../protocol/message-record.ts';
 import type { RecordsProposal } from '../replica/replica.ts';
+import type { OutgoingMessage } from './broker-api.ts';
 
-/** Properties of most messages fit in. */
+/** For those that the broker adds. */
 const PROPERTIES_ROUGH_SIZE_BYTES = 256;
 
 /** A proposal is dropped when its entry is applied, or when the leadership ends. */
 const slab = new Slab(128 * KIB);
 
 /** Good enough to bound what waits, and to make room for it. */
-export function roughSizeOf(message: Pick<StoredMessage, 'body' | 'topic'>): number {
+export function roughSizeOf(message: OutgoingMessage | StoredMessage): number {
   const { body, topic } = message;
-  return MESSAGE_OVERHEAD_BYTES + body.length + topic.length + PROPERTIES_ROUGH_SIZE_BYTES;
+  const sizeBytes =
+    MESSAGE_OVERHEAD_BYTES + body.length + topic.length + PROPERTIES_ROUGH_SIZE_BYTES;
+  if (!('properties' in message)) return sizeBytes + textsLengthOf(message);
+  let length = 0;
+  for (const [name, value] of message.properties) length += name.length + value.length + 2;
+  return sizeBytes + length;
+}
+
+/** Of tag, keys, properties and trace context with their separators, in UTF-16 units. They can outweigh the body by far. */
+export function textsLengthOf(message: OutgoingMessage): number {
+  const { classicProperties, keys, tag, traceContext, userProperties } = message;
+  let length = (tag?.length ?? 0) + (traceContext?.length ?? 0) + lengthOf(userProperties);
+  for (const key of keys) length += key.length + 1;
+  return classicProperties === undefined ? length : length + lengthOf(classicProperties);
+}
+
+function lengthOf(properties: Readonly<Record<string, string>>): number {
+  let length = 0;
+  for (const name in properties) length += name.length + (properties[name]?.length ?? 0) + 2;
+  return length;
 }
 
 export interface EncodedRecord {

@@ -78,6 +78,11 @@ export function recordProblemOf({
   if (topic === '' || topic.length > NAME_SIZE_BYTES_MAX) return 'no valid topic';
   if (knownHostAddress(bornHost) === null) return 'no valid born host';
   if (body.length > MESSAGE_LIMITS.sendSizeBytesMax) return `a body of ${body.length} bytes`;
+  return propertiesProblemOf(properties);
+}
+
+/** @returns why they leave no room for those of a retry or a dead letter; null: they do */
+export function propertiesProblemOf(properties: ReadonlyMap<string, string>): string | null {
   let sizeBytes = 0;
   for (const [name, value] of properties) {
     if (name === '' || !isPropertyText(name + value)) return 'a malformed property';

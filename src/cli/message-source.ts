@@ -9,8 +9,8 @@ import { usageError } from './cli-error.ts';
 import type { UserInput } from './environment.ts';
 import { JsonObjects, type Piece } from './json-objects.ts';
 
-/** RocketMQ's limit of a message. */
-export const BODY_SIZE_BYTES_MAX = 4 * 1024 * 1024;
+/** The most that `body-size-bytes-max` of a broker can be. */
+export const BODY_SIZE_BYTES_MAX = 6 * 1024 * 1024;
 
 /** What one message has of its own; the options of the command say the rest. */
 export type SourceMessage = Pick<OutgoingMessage, 'body'> &

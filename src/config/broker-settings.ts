@@ -16,6 +16,7 @@ import {
 } from './common-settings.ts';
 import { delaySettings } from './delay-settings.ts';
 import { diskSettings } from './disk-settings.ts';
+import { messageSettings } from './message-settings.ts';
 import { type Problem, problem } from './problem.ts';
 import { REMOTING_PORT, remotingSettings } from './remoting-settings.ts';
 import { flagOf, type ServerSettings, setting, type ValuesOf } from './setting.ts';
@@ -248,6 +249,7 @@ const table = {
     example: '107374182400',
   }),
   ...remotingSettings,
+  ...messageSettings,
   ...delaySettings,
   ...transactionSettings,
   'member-grace-seconds': setting({

@@ -72,6 +72,8 @@ export const LITE_TYPE = 'LITE';
 export const TRANSACTION_ID_PROPERTY = '__transactionId__';
 /** Which check it is, from 1. A user property of the check and of the message committed after it, as in RocketMQ. */
 export const CHECK_TIMES_PROPERTY = 'TRANSACTION_CHECK_TIMES';
+/** Names the light message queues of RocketMQ that are to get the message too. */
+export const LMQ_PROPERTY = 'INNER_MULTI_DISPATCH';
 
 const KEY_SEPARATOR = ' ';
 const VERBATIM_KEYS_LENGTH_MAX = 16_384;

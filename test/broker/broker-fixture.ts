@@ -57,6 +57,7 @@ export async function openBroker(
     readonly onSubscriptionEvent?: (event: SubscriptionEvent) => void;
     readonly onTransactionParked?: (parked: TransactionParked) => void;
     readonly windowBounds?: DedupWindowBounds;
+    readonly bodySizeBytesMax?: number;
     readonly delays?: DelayLimits;
     /** Left out: everybody may do everything. */
     readonly accessMode?: AccessMode;

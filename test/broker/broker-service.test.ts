@@ -67,7 +67,7 @@ test('a call over gRPC is answered, refused, or sent on its way', async (t) => {
     4_000_000,
   );
   const refused = await client.call(
-    callOf({ kind: 'send', messages: [outgoing({ tag: ' ' })] }),
+    callOf({ kind: 'send', messages: [outgoing({ tag: ' ' })], isGrpc: true }),
     noSignal(),
   );
   equal(refused.kind === 'failure' && refused.code, 'illegalTag');

@@ -52,7 +52,7 @@ const CASES = [
     REQUEST.sendMessage,
     { ...send, topic: `%RETRY%${GROUP}`, properties: `own\x01${LONG}` },
     'b',
-    /70003 bytes/,
+    /need 70\d\d\d bytes/,
   ],
   [
     REQUEST.sendReply,

@@ -193,10 +193,12 @@ const REFUSED: readonly [string, Partial<OutgoingMessage>, BrokerErrorCode][] = 
 ];
 
 for (const [what, message, code] of REFUSED) {
-  test(`a send with ${what} is refused and stores nothing`, async () => {
-    const { send, replica } = await openBroker();
+  test(`a gRPC send with ${what} is refused and stores nothing`, async () => {
+    const { serve, replica } = await openBroker();
     const before = replica.state.appliedIndex;
-    await rejects(send(message), { code });
+    await rejects(serve({ kind: 'send', messages: [outgoing(message)], isGrpc: true }, 'sent'), {
+      code,
+    });
     equal(replica.state.appliedIndex, before);
   });
 }

@@ -19,8 +19,9 @@ import {
   type TopicDescription,
   type TopicRoute,
 } from '../../src/broker/broker-api.ts';
+import { MESSAGE_LIMITS } from '../../src/broker/limits.ts';
 import { checkTopicName } from '../../src/broker/metadata/names.ts';
-import { checkSend } from '../../src/broker/produce/send-validation.ts';
+import { checkBodySizes, checkSend } from '../../src/broker/produce/send-validation.ts';
 import type { Clock } from '../../src/io/clock.ts';
 import type { GroupConfig } from '../../src/store/derived/derived-state.ts';
 
@@ -104,6 +105,7 @@ export class MemoryGateway implements BrokerGateway {
     if (refusal !== undefined) throw refusal;
     switch (request.kind) {
       case 'send':
+        checkBodySizes(request, MESSAGE_LIMITS.bodySizeBytesMax);
         checkSend(request);
         return { kind: 'sent', receipts: request.messages.map((each) => this.#store(each)) };
       case 'receive':

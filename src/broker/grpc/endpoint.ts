@@ -74,6 +74,8 @@ export interface MessagingEndpointOptions {
   readonly routeMode?: RouteMode;
   /** The first route query of an unknown topic creates it. */
   readonly autoCreateTopics: boolean;
+  /** What clients are told; the leader enforces its own. Left out: the default. */
+  readonly bodySizeBytesMax?: number;
   /** Left out: everybody may do everything. */
   readonly access?: AccessGate;
   /** Left out: no quotas on users or connections. */
@@ -171,6 +173,7 @@ export function environmentOf(
     advertisedAddress: options.advertisedAddress ?? address,
     routeMode: options.routeMode ?? 'perNode',
     autoCreateTopics: options.autoCreateTopics,
+    bodySizeBytesMax: options.bodySizeBytesMax,
   };
 }
 

@@ -41,4 +41,5 @@ export interface Environment {
   readonly routeMode: RouteMode;
   /** The first route query of an unknown topic creates it. */
   readonly autoCreateTopics: boolean;
+  readonly bodySizeBytesMax: number | undefined;
 }

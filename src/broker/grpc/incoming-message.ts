@@ -9,6 +9,7 @@ import { NANOS_PER_MS, wireTimeToMs } from '../../protocol/grpc-v2-time.ts';
 import type { Digest, SystemProperties, WireMessage } from '../../protocol/grpc-v2-types.ts';
 import type { OutgoingMessage } from '../broker-api.ts';
 import { MESSAGE_LIMITS } from '../limits.ts';
+import { hasControlCharacter } from '../metadata/names.ts';
 import { bornHostOf } from './addresses.ts';
 import type { Caller } from './caller.ts';
 import { storageName } from './resource-names.ts';
@@ -104,7 +105,7 @@ function refuseUnlessGroupIsLegal({ messageGroup, messageType }: SystemPropertie
   }
   const sizeBytes = Buffer.byteLength(messageGroup);
   const sizeBytesMax = MESSAGE_LIMITS.messageGroupSizeBytesMax;
-  if (messageGroup.trim() === '' || sizeBytes > sizeBytesMax || hasControl(messageGroup)) {
+  if (messageGroup.trim() === '' || sizeBytes > sizeBytesMax || hasControlCharacter(messageGroup)) {
     throw new StatusError(
       CODE.illegalMessageGroup,
       `The message group has ${sizeBytes} bytes; 1 to ${sizeBytesMax} without control characters are possible`,
@@ -171,8 +172,4 @@ function digestsOf(type: number, body: Uint8Array): readonly string[] {
     default:
       return [];
   }
-}
-
-function hasControl(text: string): boolean {
-  return /\p{Cc}/u.test(text);
 }

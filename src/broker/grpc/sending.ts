@@ -42,7 +42,7 @@ export async function sendMessage(
   const messages = request.messages.map((message) => toOutgoingMessage(message, caller, nowMs));
   const response = await ask(
     gateway,
-    { kind: 'send', clientId: clients.senderOf(caller), messages },
+    { kind: 'send', clientId: clients.senderOf(caller), messages, isGrpc: true },
     context,
   );
   assert(response.receipts.length === messages.length, 'each message has a receipt');

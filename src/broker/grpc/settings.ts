@@ -43,10 +43,15 @@ const CONSUMER_DELAYS_MS = [
 const NODE_CONSUMER_BACKOFF = { firstMs: SECOND_MS, lastMs: 2 * HOUR_MS };
 
 /** @returns null when the settings belong to neither a producer nor a consumer */
-export function answerSettings(settings: Settings, group: GroupTraits): Settings | null {
+export function answerSettings(
+  settings: Settings,
+  group: GroupTraits,
+  maxBodySize: number = MESSAGE_LIMITS.bodySizeBytesMax,
+): Settings | null {
   const base = { ...settings, metric: { on: false } };
   if (settings.publishing !== null) {
-    return { ...base, backoffPolicy: producerBackoff(), publishing: filled(settings.publishing) };
+    const publishing = filled(settings.publishing, maxBodySize);
+    return { ...base, backoffPolicy: producerBackoff(), publishing };
   }
   if (settings.subscription === null) return null;
   return {
@@ -62,8 +67,7 @@ export function languageOf(settings: Settings): number {
 }
 
 /** Clients that check the type of a message say that the topic is of another type; our refusals say what helps. */
-function filled(publishing: Publishing): Publishing {
-  const maxBodySize = MESSAGE_LIMITS.bodySizeBytesMax;
+function filled(publishing: Publishing, maxBodySize: number): Publishing {
   return { ...publishing, maxBodySize, validateMessageType: false };
 }
 

@@ -180,7 +180,7 @@ class TelemetryStream implements ClientStream {
       this.#environment.access.require(this.#asker, needs, TELEMETRY);
       checkFilters(settings);
       const traits = this.#traitsFor(settings);
-      const answer = answerSettings(settings, traits);
+      const answer = answerSettings(settings, traits, this.#environment.bodySizeBytesMax);
       if (answer === null) {
         this.#refuse({
           code: CODE.badRequest,
@@ -217,7 +217,7 @@ class TelemetryStream implements ClientStream {
     const { settings, traits: before } = this.#answered;
     const traits = this.#traitsFor(settings);
     if (isSame(traits, before)) return false;
-    const answer = answerSettings(settings, traits);
+    const answer = answerSettings(settings, traits, this.#environment.bodySizeBytesMax);
     assert(answer !== null, 'settings that were answered have an answer');
     this.#answered = { settings, traits };
     this.#lastReply = { status: OK, settings: answer };

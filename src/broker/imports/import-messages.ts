@@ -19,7 +19,7 @@ import { EVEN, importProgress } from '../../store/tables/imports/import-progress
 import { BrokerError, type ImportMessagesRequest, type ImportProgress } from '../broker-api.ts';
 import { queueOf } from '../consume/group-offsets.ts';
 import type { MessageLocks } from '../consume/message-locks.ts';
-import { IMPORT_LIMITS, MESSAGE_LIMITS } from '../limits.ts';
+import { IMPORT_LIMITS } from '../limits.ts';
 import type { Metadata } from '../metadata/metadata.ts';
 import { groupOfRetryTopic } from '../metadata/names.ts';
 import type { QueueAppender } from '../produce/queue-appender.ts';
@@ -35,6 +35,7 @@ export interface ImportMessagesOptions {
   readonly gate: RoomGate;
   readonly locks: MessageLocks;
   readonly storeHost: string;
+  readonly bodySizeBytesMax: number;
 }
 
 /** @returns whether they are stored; not when the progress is elsewhere than the request expects */
@@ -48,7 +49,7 @@ export function importMessages(
 }
 
 async function store(
-  { state, proposer, appender, metadata, gate, storeHost }: ImportMessagesOptions,
+  { state, proposer, appender, metadata, gate, storeHost, bodySizeBytesMax }: ImportMessagesOptions,
   request: ImportMessagesRequest,
 ): Promise<boolean> {
   const { topic, queueId, source, sourceQueueId, expected, sourceNext } = request;
@@ -61,7 +62,7 @@ async function store(
   const { messageTypes } = queueOf(state, request);
   const isOrdered = messageTypes.length === 1 && messageTypes[0] === MESSAGE_TYPES.fifo;
   const messages = messagesOf(request.records).map((each) => importedOf(each, topic, isOrdered));
-  for (const message of messages) checkStorable(message);
+  for (const message of messages) checkStorable(message, bodySizeBytesMax);
   if (isOrdered) await metadata.beginOrder(topic);
   const term = proposer.requireTerm();
   const known = progressOf(state, topic).find(
@@ -118,9 +119,8 @@ function messagesOf(records: Uint8Array): readonly StoredMessage[] {
 }
 
 /** @throws BrokerError bodyTooLarge, which tells the importer that it may leave this message out */
-function checkStorable(message: StoredMessage): void {
+function checkStorable(message: StoredMessage, sizeBytesMax: number): void {
   const { body, queueOffset, topic } = message;
-  const sizeBytesMax = MESSAGE_LIMITS.bodySizeBytesMax;
   const problem =
     body.length > sizeBytesMax
       ? `a body of ${body.length} bytes, the most is ${sizeBytesMax}`

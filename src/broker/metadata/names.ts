@@ -11,12 +11,13 @@ const NAME_PATTERN = /^[%|a-zA-Z0-9_-]+$/;
 const DEAD_LETTER_PREFIX = '%DLQ%';
 const RETRY_PREFIX = '%RETRY%';
 const LITE_PREFIX = '%LITE%';
+/** Of RocketMQ's light message queues, which do not exist here. */
+export const LMQ_PREFIX = '%LMQ%';
 const SYSTEM_TOPIC_PREFIX = 'rmq_sys_';
 const SYSTEM_GROUP_PREFIX = 'CID_RMQ_SYS_';
 const SYSTEM_TOPICS: ReadonlySet<string> = new Set([
   'TBW102',
   'SCHEDULE_TOPIC_XXXX',
-  'BenchmarkTest',
   'RMQ_SYS_TRANS_HALF_TOPIC',
   'RMQ_SYS_TRANS_OP_HALF_TOPIC',
   'TRANS_CHECK_MAX_TIME_TOPIC',
@@ -131,6 +132,10 @@ function checkName(
 /** Without its namespace. */
 function bareName(name: string): string {
   return name.slice(name.lastIndexOf('%') + 1);
+}
+
+export function hasControlCharacter(text: string): boolean {
+  return /\p{Cc}/u.test(text);
 }
 
 const QUOTED_LENGTH_MAX = 64;

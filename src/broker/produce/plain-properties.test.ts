@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { ByteBuilder } from '../../base/byte-builder.ts';
 import { MESSAGE_PROPERTY } from '../../protocol/message-properties.ts';
-import { MESSAGE_LIMITS } from '../limits.ts';
 import { REGION, REGION_PROPERTY } from '../message-contents.ts';
 import { senderOf } from './message-identity.ts';
 import { plainIdIn, plainIdOfClient } from './plain-properties.ts';
@@ -32,10 +31,8 @@ test('the port finds plain what a leader would find plain with sender and region
   );
 });
 
-test('both checks have the same limits of size and count', () => {
+test('both checks have the same limit of size', () => {
   const around = (limit: number, own: (n: number) => string) =>
     new Set(Array.from({ length: 120 }, (_, n) => bothChecksAgree(own(limit - n))));
   ok(around(4_096, (size) => `${ID}n\x01${'v'.repeat(size)}\x02`).size === 2);
-  const many = (count: number) => Array.from({ length: count }, (_, n) => `n${n}\x01\x02`).join('');
-  ok(around(MESSAGE_LIMITS.propertyCountMax, (count) => ID + many(count)).size === 2);
 });

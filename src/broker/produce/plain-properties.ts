@@ -11,6 +11,7 @@ import { KIB } from '../../base/sizes.ts';
 import type { ByteSpan } from '../../protocol/message-index-fields.ts';
 import {
   joinKeys,
+  LMQ_PROPERTY,
   MESSAGE_PROPERTY,
   NAME_END_BYTE,
   splitKeys,
@@ -20,7 +21,7 @@ import { MESSAGE_LIMITS } from '../limits.ts';
 import { REGION, REGION_PROPERTY, RESERVED_PROPERTIES } from '../message-contents.ts';
 import { SENDER_LENGTH } from './message-identity.ts';
 
-const SIZE_BYTES_MAX = Math.min(4 * KIB, MESSAGE_LIMITS.propertiesSizeBytesMax);
+const SIZE_BYTES_MAX = 4 * KIB;
 const BLANK = 0x20;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
@@ -44,33 +45,27 @@ const ADDED_SIZE_BYTES =
 
 /** @returns the id of the message; null if the properties are not plain */
 export function plainIdIn(view: DataView, from: number, to: number): ByteSpan | null {
-  return to - from > SIZE_BYTES_MAX ? null : idIn(view, from, to, 0, 0);
+  return to - from > SIZE_BYTES_MAX ? null : idIn(view, from, to, 0);
 }
 
 /** The same for a client's own properties: they stay plain when the broker adds sender and region. */
 export function plainIdOfClient({ view, length }: ByteBuilder): ByteSpan | null {
   if (length + ADDED_SIZE_BYTES > SIZE_BYTES_MAX) return null;
-  return idIn(view, 0, length, HAS.sender | HAS.region, 2);
+  return idIn(view, 0, length, HAS.sender | HAS.region);
 }
 
 /** @param addedKinds bits of the properties that will be added */
-function idIn(
-  view: DataView,
-  from: number,
-  to: number,
-  addedKinds: number,
-  addedCount: number,
-): ByteSpan | null {
+function idIn(view: DataView, from: number, to: number, addedKinds: number): ByteSpan | null {
   let id: ByteSpan | null = null;
   let seen = addedKinds;
   let userNames: Set<string> | null = null;
-  for (let at = from, count = addedCount; at < to; count++) {
+  for (let at = from; at < to; ) {
     const nameEnd = printableEnd(view, at, to);
     const firstEnd = tokenEnd(view, nameEnd + 1, to);
     const end = printableEnd(view, firstEnd, to);
     const isWhole =
       end < to && view.getUint8(nameEnd) === NAME_END_BYTE && view.getUint8(end) === VALUE_END_BYTE;
-    if (!isWhole || count === MESSAGE_LIMITS.propertyCountMax) return null;
+    if (!isWhole) return null;
     const kind = kindOf(view, at, nameEnd);
     const isToken = firstEnd === end && end > nameEnd + 1;
     if ((seen & kind) !== 0 || !isPlainValue(kind, view, nameEnd + 1, end, isToken)) return null;
@@ -78,7 +73,7 @@ function idIn(
     if (kind === OTHER) {
       const name = asciiAt(view, at, nameEnd);
       userNames ??= new Set();
-      if (name === '' || name.startsWith(' ')) return null;
+      if (name === '' || name.startsWith(' ') || name === LMQ_PROPERTY) return null;
       if (RESERVED_PROPERTIES.has(name) || userNames.has(name)) return null;
       userNames.add(name);
     }

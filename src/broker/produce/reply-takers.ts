@@ -24,11 +24,12 @@ export class ReplyTakers {
 export function replyHandlers(options: {
   readonly replyTakers: ReplyTakers;
   readonly nodes: GroupNodes;
+  readonly bodySizeBytesMax: number;
 }): Handlers<'reply'> {
   const { nodes, replyTakers } = options;
   return {
     reply: decided(async (request) => {
-      checkSize(request);
+      checkSize(request, options.bodySizeBytesMax);
       if (replyTakers.take(request)) return { kind: 'replied', isTaken: true };
       if (request.isLast) return { kind: 'replied', isTaken: false };
       const asked = nodes.others().map((node) => nodes.ask(node, { ...request, isLast: true }));
@@ -39,8 +40,11 @@ export function replyHandlers(options: {
 }
 
 /** A reply is not stored, but it must fit in a frame. */
-function checkSize({ body, properties, producerGroup, bornHost }: ReplyRequest): void {
-  const { bodySizeBytesMax, storedPropertiesSizeBytesMax } = MESSAGE_LIMITS;
+function checkSize(
+  { body, properties, producerGroup, bornHost }: ReplyRequest,
+  bodySizeBytesMax: number,
+): void {
+  const { storedPropertiesSizeBytesMax } = MESSAGE_LIMITS;
   const sizeBytes = Buffer.byteLength(properties + producerGroup + bornHost);
   if (body.length <= bodySizeBytesMax && sizeBytes <= storedPropertiesSizeBytesMax) return;
   throw new BrokerError(

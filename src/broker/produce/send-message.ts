@@ -42,7 +42,7 @@ import { checkType, messageTypeOf } from './message-type.ts';
 import type { QueueAppender } from './queue-appender.ts';
 import { chosenQueueOf, plainQueueOf, queueOfPriority } from './queue-choice.ts';
 import { Attempt, type MessagePlace, RecentSends } from './recent-sends.ts';
-import { checkSend } from './send-validation.ts';
+import { checkBodySizes, checkSend } from './send-validation.ts';
 
 export interface SendMessageOptions {
   readonly replica: Replica;
@@ -53,6 +53,7 @@ export interface SendMessageOptions {
   readonly counters: BrokerCounters;
   readonly storeHost: string;
   readonly time: LeaderTime;
+  readonly bodySizeBytesMax: number;
   readonly delays: DelayLimits;
   readonly transactions: TransactionSettings;
   readonly lite: Pick<LiteTopics, 'send'>;
@@ -77,7 +78,9 @@ export class SendMessage {
   }
 
   send(request: Send): Promise<readonly SendReceipt[]> {
-    const { lite } = this.#options;
+    const { bodySizeBytesMax, lite } = this.#options;
+    // Drafts and joined sends are below the smallest value of the setting.
+    checkBodySizes(request, bodySizeBytesMax);
     return lite.send(request, (placed) => this.#send(placed));
   }
 

@@ -1,24 +1,31 @@
 /**
- * What a send may contain, checked before anything else happens. The order and the classes of error
- * are those of RocketMQ's proxy; each sentence names the value, the limit and the way out.
+ * What a send may contain, checked before anything else happens: what a record can hold, and still holds as a retry or a
+ * dead letter. The classes of error are those of RocketMQ's proxy; each sentence names the value, the limit and the way out.
  */
 
 import { knownHostAddress } from '../../protocol/host-address.ts';
-import { BrokerError, type OutgoingMessage, type Send } from '../broker-api.ts';
+import { isPropertyText, joinKeys, splitKeys } from '../../protocol/message-properties.ts';
+import {
+  BrokerError,
+  type BrokerErrorCode,
+  type OutgoingMessage,
+  type Send,
+} from '../broker-api.ts';
 import { isDelayed } from '../holds/delivery-time.ts';
-import { MESSAGE_LIMITS as LIMITS } from '../limits.ts';
-import { RESERVED_PROPERTIES } from '../message-contents.ts';
+import { GRPC_MESSAGE_LIMITS, MESSAGE_LIMITS as LIMITS } from '../limits.ts';
+import { CLASSIC_PROPERTIES, propertiesOf, RESERVED_PROPERTIES } from '../message-contents.ts';
 import {
   checkLiteTopic,
   checkTopicName,
+  hasControlCharacter,
   isLiteHome,
   isOfLiteTopics,
   quoted,
 } from '../metadata/names.ts';
+import { textsLengthOf } from '../record-batch.ts';
+import { propertiesProblemOf } from '../request-bounds.ts';
 import { TRANSACTIONS } from '../transactions/transaction-limits.ts';
-
-// biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what it looks for
-const CONTROL_CHARACTER = /[\u0000-\u001f\u007f-\u009f]/;
+import { checkGrpcRules } from './grpc-rules.ts';
 
 /** What a decoder puts where bytes were no text. */
 const REPLACEMENT_CHARACTER = '\ufffd';
@@ -37,10 +44,12 @@ export function checkSend(request: Send): string {
   if (first === undefined) {
     throw new BrokerError('messageCorrupted', 'The send holds no message. Send at least one.');
   }
-  if (request.messages.length > LIMITS.messagesPerSendMax) {
+  const { isGrpc = false } = request;
+  const { messagesPerSendMax } = isGrpc ? GRPC_MESSAGE_LIMITS : LIMITS;
+  if (request.messages.length > messagesPerSendMax) {
     throw new BrokerError(
       'messageCorrupted',
-      `The send holds ${request.messages.length} messages, the most is ${LIMITS.messagesPerSendMax}. Send them in parts.`,
+      `The send holds ${request.messages.length} messages, the most is ${messagesPerSendMax}. Send them in parts.`,
     );
   }
   if (request.messages.length > 1) checkOneQueue(request, first);
@@ -48,7 +57,9 @@ export function checkSend(request: Send): string {
   else checkTopic(first.topic);
   let sizeBytes = 0;
   for (const message of request.messages) {
-    checkMessage(message);
+    if (isGrpc) checkGrpcRules(message);
+    checkContents(message);
+    checkSeparatedSize(message);
     sizeBytes += message.body.length;
   }
   if (sizeBytes > LIMITS.sendSizeBytesMax) {
@@ -99,9 +110,31 @@ function checkOneQueue(request: Send, first: OutgoingMessage): void {
   }
 }
 
+/** The limit that the operator has chosen. @throws BrokerError bodyTooLarge */
+export function checkBodySizes({ messages }: Send, sizeBytesMax: number): void {
+  for (const { body } of messages) {
+    if (body.length <= sizeBytesMax) continue;
+    throw new BrokerError(
+      'bodyTooLarge',
+      `The body has ${body.length} bytes, the most is ${sizeBytesMax} (setting body-size-bytes-max). Store large contents elsewhere and send a reference.`,
+    );
+  }
+}
+
+/**
+ * A consumer's copy of a message that it has received. It may be larger than a send: the broker has added to it.
+ * @throws BrokerError
+ */
 export function checkMessage(message: OutgoingMessage): void {
+  checkContents(message);
+  const problem = propertiesProblemOf(propertiesOf(message, null));
+  if (problem !== null) throw new BrokerError('propertiesTooLarge', `The message has ${problem}.`);
+}
+
+function checkContents(message: OutgoingMessage): void {
   checkBody(message.body);
-  checkProperties(message.userProperties);
+  checkClientTexts(message);
+  checkProperties(message);
   checkTag(message.tag);
   checkMessageGroup(message.messageGroup);
   if (message.messageGroup !== undefined && isDelayed(message)) {
@@ -113,12 +146,9 @@ export function checkMessage(message: OutgoingMessage): void {
   checkPriority(message);
   checkLiteMessage(message);
   for (const key of message.keys) checkKey(key);
-  checkSizes(message);
   checkMessageId(message.messageId);
   checkOrigin(message);
   checkTransaction(message);
-  checkClientTexts(message);
-  checkSeparatedSize(message);
 }
 
 function checkClientTexts({ producerGroup, replyTo }: OutgoingMessage): void {
@@ -130,7 +160,7 @@ function checkClientTexts({ producerGroup, replyTo }: OutgoingMessage): void {
     replyTo?.clusterName,
   ]) {
     if (text === undefined) continue;
-    if (Buffer.byteLength(text) <= LIMITS.clientTextSizeBytesMax && !CONTROL_CHARACTER.test(text))
+    if (Buffer.byteLength(text) <= LIMITS.clientTextSizeBytesMax && !hasControlCharacter(text))
       continue;
     throw new BrokerError(
       'badRequest',
@@ -140,10 +170,10 @@ function checkClientTexts({ producerGroup, replyTo }: OutgoingMessage): void {
 }
 
 function checkBody(body: Uint8Array): void {
-  if (body.length > LIMITS.bodySizeBytesMax) {
+  if (body.length > LIMITS.sendSizeBytesMax) {
     throw new BrokerError(
       'bodyTooLarge',
-      `The body has ${body.length} bytes, the most is ${LIMITS.bodySizeBytesMax}. Store large contents elsewhere and send a reference.`,
+      `The body has ${body.length} bytes, the most is ${LIMITS.sendSizeBytesMax}. Store large contents elsewhere and send a reference.`,
     );
   }
   if (body.length === 0) {
@@ -151,109 +181,78 @@ function checkBody(body: Uint8Array): void {
   }
 }
 
-function checkProperties(properties: Readonly<Record<string, string>>): void {
-  const keys = Object.keys(properties);
-  if (keys.length > LIMITS.propertyCountMax) {
+function checkProperties({ classicProperties, userProperties }: OutgoingMessage): void {
+  for (const key of Object.keys(userProperties))
+    checkProperty(key, userProperties[key] ?? '', !RESERVED_PROPERTIES.has(key));
+  if (classicProperties === undefined) return;
+  for (const [key, value] of Object.entries(classicProperties))
+    checkProperty(key, value, CLASSIC_PROPERTIES.has(key));
+}
+
+function checkProperty(key: string, value: string, isFree: boolean): void {
+  if (key === '') {
+    throw new BrokerError('illegalPropertyKey', 'A user property has an empty key. Name it.');
+  }
+  if (!isFree) {
     throw new BrokerError(
-      'propertiesTooLarge',
-      `The message has ${keys.length} user properties, the most is ${LIMITS.propertyCountMax}. Move some into the body.`,
+      'illegalPropertyKey',
+      `The user property key "${quoted(key)}" is reserved for the system. Choose another key.`,
     );
   }
-  for (const key of keys) {
-    const value = properties[key] ?? '';
-    if (key.trim() === '') {
-      throw new BrokerError('illegalPropertyKey', 'A user property has a blank key. Name it.');
-    }
-    if (RESERVED_PROPERTIES.has(key)) {
-      throw new BrokerError(
-        'illegalPropertyKey',
-        `The user property key "${key}" is reserved for the system. Choose another key.`,
-      );
-    }
-    if (CONTROL_CHARACTER.test(key) || CONTROL_CHARACTER.test(value)) {
-      throw new BrokerError(
-        'illegalPropertyKey',
-        `The user property "${quoted(key)}" holds control characters. Encode its value, for example as base64.`,
-      );
-    }
-  }
+  if (!isPropertyText(key) || !isPropertyText(value))
+    throw holdsSeparator('illegalPropertyKey', `user property "${quoted(key)}"`);
 }
 
 function checkTag(tag: string | null): void {
   if (tag === null) return;
-  if (tag.trim() === '') {
-    throw new BrokerError('illegalTag', 'The tag is blank. Leave it out, or give it a name.');
+  if (tag === '') {
+    throw new BrokerError('illegalTag', 'The tag is empty. Leave it out, or give it a name.');
   }
-  if (tag.includes('|') || CONTROL_CHARACTER.test(tag)) {
+  if (!isPropertyText(tag)) throw holdsSeparator('illegalTag', `tag "${quoted(tag)}"`);
+}
+
+function checkKey(key: string): void {
+  if (splitKeys(key).length === 0) {
     throw new BrokerError(
-      'illegalTag',
-      `The tag "${quoted(tag)}" holds "|" or control characters, which filters cannot express. Rename it.`,
+      'illegalKey',
+      'A message key is blank. Leave it out, or give it a value.',
     );
   }
+  if (!isPropertyText(key)) throw holdsSeparator('illegalKey', `message key "${quoted(key)}"`);
+}
+
+function holdsSeparator(code: BrokerErrorCode, what: string): BrokerError {
+  return new BrokerError(
+    code,
+    `The ${what} holds U+0001 or U+0002, which separate properties. Encode it, for example as base64.`,
+  );
+}
+
+function checkSeparatedSize(message: OutgoingMessage): void {
+  const { classicProperties, keys, producerGroup, replyTo, tag, traceContext } = message;
+  const sizeBytesMax = LIMITS.separatedSizeBytesMax;
+  // Client texts are bounded, and fit in the other half.
+  if (UTF8_BYTES_PER_UNIT_MAX * textsLengthOf(message) <= sizeBytesMax / 2) return;
+  const properties = Object.entries({ ...message.userProperties, ...classicProperties });
+  const texts = [tag, joinKeys(keys), traceContext, producerGroup, ...Object.values(replyTo ?? {})];
+  const sizeBytes = Buffer.byteLength(
+    [...texts, ...properties.map(([name, value]) => `${name} ${value} `)].join(''),
+  );
+  if (sizeBytes <= sizeBytesMax) return;
+  throw new BrokerError(
+    'propertiesTooLarge',
+    `Properties, tag and keys have ${sizeBytes} bytes with their separators, the most is ${sizeBytesMax}. Move some into the body.`,
+  );
 }
 
 function checkMessageGroup(messageGroup: string | undefined): void {
   if (messageGroup === undefined) return;
   const sizeBytes = Buffer.byteLength(messageGroup);
   const isTooLong = sizeBytes > LIMITS.messageGroupSizeBytesMax;
-  if (messageGroup.trim() !== '' && !isTooLong && !CONTROL_CHARACTER.test(messageGroup)) return;
+  if (messageGroup.trim() !== '' && !isTooLong && !hasControlCharacter(messageGroup)) return;
   throw new BrokerError(
     'badRequest',
     `The message group "${quoted(messageGroup)}" has ${sizeBytes} bytes; 1 to ${LIMITS.messageGroupSizeBytesMax} without control characters are possible. Shorten it, or use a hash of it.`,
-  );
-}
-
-function checkKey(key: string): void {
-  if (key.trim() === '') {
-    throw new BrokerError(
-      'illegalKey',
-      'A message key is blank. Leave it out, or give it a value.',
-    );
-  }
-  if (CONTROL_CHARACTER.test(key)) {
-    throw new BrokerError(
-      'illegalKey',
-      `The message key "${quoted(key)}" holds control characters. Remove them.`,
-    );
-  }
-}
-
-function textsSizeOf(
-  { tag, keys, userProperties }: OutgoingMessage,
-  sizeOf: (text: string) => number,
-): number {
-  let sizeBytes = sizeOf(tag ?? '');
-  for (const key of keys) sizeBytes += sizeOf(key);
-  for (const name of Object.keys(userProperties))
-    sizeBytes += sizeOf(name) + sizeOf(userProperties[name] ?? '');
-  return sizeBytes;
-}
-
-function sizeBytesMaxOf(text: string): number {
-  return UTF8_BYTES_PER_UNIT_MAX * text.length;
-}
-
-function checkSizes(message: OutgoingMessage): void {
-  if (textsSizeOf(message, sizeBytesMaxOf) <= LIMITS.propertiesSizeBytesMax) return;
-  const sizeBytes = textsSizeOf(message, Buffer.byteLength);
-  if (sizeBytes > LIMITS.propertiesSizeBytesMax) {
-    throw new BrokerError(
-      'propertiesTooLarge',
-      `User properties, tag and keys have ${sizeBytes} bytes together, the most is ${LIMITS.propertiesSizeBytesMax}. Move some into the body.`,
-    );
-  }
-}
-
-function checkSeparatedSize(message: OutgoingMessage): void {
-  const { keys, producerGroup, replyTo, traceContext } = message;
-  if (keys.length < 2 || (producerGroup === undefined && replyTo === undefined)) return;
-  const others = [traceContext, producerGroup, ...Object.values(replyTo ?? {})].join('');
-  const sizeBytes = textsSizeOf(message, Buffer.byteLength) + Buffer.byteLength(others);
-  const keyCountMax = LIMITS.separatedSizeBytesMax - sizeBytes;
-  if (keys.length <= keyCountMax) return;
-  throw new BrokerError(
-    'propertiesTooLarge',
-    `The message has ${keys.length} keys; its record has room to separate ${keyCountMax}. Use fewer.`,
   );
 }
 
@@ -270,7 +269,7 @@ function checkMessageId(messageId: string): void {
       `The message id "${quoted(messageId)}" is not valid UTF-8: ids that differ could look the same. Use letters and digits.`,
     );
   }
-  if (messageId.length > LIMITS.messageIdLengthMax || CONTROL_CHARACTER.test(messageId)) {
+  if (messageId.length > LIMITS.messageIdLengthMax || hasControlCharacter(messageId)) {
     throw new BrokerError(
       'illegalMessageId',
       `The message id "${quoted(messageId)}" has ${messageId.length} characters or holds control characters; the most is ${LIMITS.messageIdLengthMax}. Shorten it.`,
@@ -332,13 +331,6 @@ function checkOrigin(message: OutgoingMessage): void {
       `The born timestamp ${message.bornTimestampMs} is not a number of milliseconds since 1970.`,
     );
   }
-  const { traceContext } = message;
-  if (traceContext === null) return;
-  const sizeBytes = Buffer.byteLength(traceContext);
-  if (sizeBytes > LIMITS.traceContextSizeBytesMax || CONTROL_CHARACTER.test(traceContext)) {
-    throw new BrokerError(
-      'badRequest',
-      `The trace context has ${sizeBytes} bytes or holds control characters; the most is ${LIMITS.traceContextSizeBytesMax} bytes.`,
-    );
-  }
+  if (!isPropertyText(message.traceContext ?? ''))
+    throw holdsSeparator('badRequest', 'trace context');
 }

@@ -63,6 +63,8 @@ export interface RemotingEndpointOptions {
   readonly consumers: ConnectedConsumers;
   readonly replyTakers: ReplyTakers;
   readonly counters: BrokerCounters;
+  /** What clients are told; the leader enforces its own. Left out: the default. */
+  readonly bodySizeBytesMax?: number;
   /** Left out: the limit of this port. */
   readonly connectionCountMax?: number;
   /** Version of mq-raft. */

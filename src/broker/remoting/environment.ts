@@ -28,6 +28,7 @@ export interface Environment {
   /** Version of mq-raft. */
   readonly version: string;
   readonly counters: BrokerCounters;
+  readonly bodySizeBytesMax?: number;
   readonly traffic: TrafficMeter;
 }
 

@@ -1,17 +1,23 @@
 /** A message as a client of RocketMQ 4 sends it: what is not its body is in one text of properties. */
 
 import { randomUUID } from 'node:crypto';
-import { MESSAGE_PROPERTY, parseProperties, splitKeys } from '../../protocol/message-properties.ts';
+import {
+  LMQ_PROPERTY,
+  MESSAGE_PROPERTY,
+  parseProperties,
+  splitKeys,
+} from '../../protocol/message-properties.ts';
 import { RESPONSE_CODE as CODE } from '../../protocol/remoting/codes.ts';
 import { SEND_FLAG, type SendHeader, TRANSACTION } from '../../protocol/remoting/requests.ts';
 import { compressionFlagsOf } from '../body-compression.ts';
 import type { OutgoingMessage } from '../broker-api.ts';
-import { RESERVED_PROPERTIES } from '../message-contents.ts';
-import { quoted } from '../metadata/names.ts';
+import { CLASSIC_PROPERTIES, RESERVED_PROPERTIES } from '../message-contents.ts';
+import { groupOfRetryTopic, LMQ_PREFIX, quoted } from '../metadata/names.ts';
 import { Refusal } from './answer.ts';
 
 const INT_MAX = 2 ** 31 - 1;
 const SECOND_MS = 1_000;
+const FIRST_CHECK_PROPERTY = 'CHECK_IMMUNITY_TIME_IN_SECONDS';
 
 export interface SentMessage {
   readonly flag: number;
@@ -53,7 +59,7 @@ export function incomingMessage(
   const message: OutgoingMessage = {
     topic,
     // Old clients leave it to the broker.
-    messageId: properties.get(MESSAGE_PROPERTY.uniqueKey) ?? randomUUID(),
+    messageId: properties.get(MESSAGE_PROPERTY.uniqueKey) || randomUUID(),
     body,
     bodyEncoding: isCompressed(sysFlag, body) ? 'gzip' : 'identity',
     tag: properties.get(MESSAGE_PROPERTY.tags) || null,
@@ -65,6 +71,9 @@ export function incomingMessage(
     isTraced: true,
   };
   if (isUsual) return message;
+  // A consumer must be able to give back whatever it has received.
+  if (groupOfRetryTopic(topic) === null) refuseLightQueues(properties);
+  const classic = [...properties].filter(([name]) => CLASSIC_PROPERTIES.has(name));
   const priority = numberIn(properties, MESSAGE_PROPERTY.priority, INT_MAX);
   return Object.assign(message, {
     // A number with a sign, which the log has too.
@@ -73,7 +82,16 @@ export function incomingMessage(
     ...transactionOf(sysFlag, properties),
     ...replyToOf(properties, clusterName),
     ...(priority !== null && { priority }),
+    ...(classic.length > 0 && { classicProperties: Object.fromEntries(classic) }),
   });
+}
+
+function refuseLightQueues(properties: ReadonlyMap<string, string>): void {
+  if (properties.get(LMQ_PROPERTY)?.includes(LMQ_PREFIX) !== true) return;
+  throw new Refusal(
+    CODE.messageIllegal,
+    `There are no light message queues (LMQ), so those in "${LMQ_PROPERTY}" would get nothing. Use tags or lite topics.`,
+  );
 }
 
 function replyToOf(
@@ -92,7 +110,9 @@ function transactionOf(
   properties: ReadonlyMap<string, string>,
 ): Pick<OutgoingMessage, 'firstCheckAfterMs' | 'isTransactional' | 'producerGroup'> {
   if ((sysFlag & SEND_FLAG.transaction) !== TRANSACTION.prepared) return {};
-  const firstCheckSeconds = numberIn(properties, 'CHECK_IMMUNITY_TIME_IN_SECONDS', INT_MAX);
+  // RocketMQ takes -1, and whatever is no number, for its default.
+  const isChosen = /^\+?\d+$/.test(properties.get(FIRST_CHECK_PROPERTY) ?? '');
+  const firstCheckSeconds = isChosen ? numberIn(properties, FIRST_CHECK_PROPERTY, INT_MAX) : null;
   return {
     ...{ isTransactional: true, producerGroup: properties.get('PGROUP') ?? '' },
     ...(firstCheckSeconds !== null && { firstCheckAfterMs: firstCheckSeconds * SECOND_MS }),
@@ -113,6 +133,7 @@ function delayOf(
   return deliverAtMs === null ? {} : { deliverAtMs };
 }
 
+/** A negative one counts as 0: no level, and a time that is over. */
 function numberIn(
   properties: ReadonlyMap<string, string>,
   name: string,
@@ -121,7 +142,7 @@ function numberIn(
   const text = properties.get(name);
   if (text === undefined) return null;
   const value = Number(text);
-  if (/^\d+$/.test(text) && value <= max) return value;
+  if (/^[+-]?\d+$/.test(text) && value <= max) return Math.max(0, value);
   throw new Refusal(
     CODE.messageIllegal,
     `The property "${name}" is no number from 0 to ${max}: "${quoted(text)}".`,

@@ -22,7 +22,7 @@ export const getBrokerConfig: Handler = async (_, peer, environment) => {
     brokerRole: status.role === 'leader' ? 'SYNC_MASTER' : 'SLAVE',
     dLegerSelfId: status.nodeId,
     flushDiskType: 'SYNC_FLUSH',
-    maxMessageSize: MESSAGE_LIMITS.bodySizeBytesMax,
+    maxMessageSize: environment.bodySizeBytesMax ?? MESSAGE_LIMITS.bodySizeBytesMax,
     messageDelayLevel: DELAY_LEVELS_MS.map((ms) => `${ms / SECOND_MS}s`).join(' '),
     autoCreateSubscriptionGroup: true,
     enablePropertyFilter: true,

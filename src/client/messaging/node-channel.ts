@@ -7,12 +7,15 @@ import {
   makeGenericClientConstructor,
   type ServiceError,
 } from '@grpc/grpc-js';
+import { MIB } from '../../base/sizes.ts';
 import type { Status } from '../../protocol/grpc-v2-types.ts';
 import { serviceDefinition } from '../../protocol/schema.ts';
 
 const SERVICE = 'apache.rocketmq.v2.MessagingService';
 const DEFINITION = serviceDefinition(SERVICE);
 const ServiceClient = makeGenericClientConstructor(DEFINITION, 'MessagingService');
+/** Above the largest body that a broker can be set to; the default of gRPC is 4 MiB. */
+const ANSWER_SIZE_BYTES_MAX = 16 * MIB;
 
 export interface Answer {
   readonly status: Status | null;
@@ -28,7 +31,9 @@ export class NodeChannel {
   readonly #metadata = new Metadata();
 
   constructor(address: string, clientId: string, credentials: ChannelCredentials) {
-    this.#client = new ServiceClient(address, credentials);
+    this.#client = new ServiceClient(address, credentials, {
+      'grpc.max_receive_message_length': ANSWER_SIZE_BYTES_MAX,
+    });
     this.#metadata.set('x-mq-client-id', clientId);
   }
 

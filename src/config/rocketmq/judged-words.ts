@@ -21,7 +21,7 @@ export const JUDGED_WORDS: Readonly<Record<string, (value: string) => Judged>> =
   maxMessageSize: (value) =>
     warnedIf(
       Number(value) > MESSAGE_SIZE_BYTES_MAX,
-      'a message has at most 4 MiB, its properties included; a larger one is refused',
+      'a body has at most 4 MiB - 64 KiB; `body-size-bytes-max` allows up to 6 MiB',
     ),
   messageDelayLevel: (value) =>
     value.split(/\s+/).join(' ') === DELAY_LEVELS

@@ -47,6 +47,8 @@ export const contents = {
   liteTopic: field(32, optional(text), { since: 2 }),
   /** Consumers of RocketMQ 4 may leave a trace of it. */
   isTraced: field(36, optional(flag)),
+  /** Properties with reserved names, such as the buyer id, that only clients of RocketMQ 4 set and see. */
+  classicProperties: field(45, optional(properties)),
 };
 
 export type MessageContents = ValueOf<typeof contents>;

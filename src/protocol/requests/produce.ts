@@ -34,6 +34,8 @@ const sendFields = {
   queueId: field(10, optional(u32), { since: 2 }),
   /** The user whose quotas apply. Set by the node that authenticated the caller. */
   quotaUser: field(15, optional(text)),
+  /** It came over gRPC, which has narrower rules. */
+  isGrpc: field(16, optional(flag)),
 };
 
 function publishes(messages: readonly { readonly topic: string }[]): Needs {
