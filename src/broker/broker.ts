@@ -226,6 +226,7 @@ class LocalBroker implements Broker {
       ...consumeHandlers({
         ...consuming,
         receiving: this.#receive,
+        sendingBack: this.#pulling.sendingBack,
         acknowledging: new AckMessage(shared),
         hiding: new ChangeInvisible(consuming),
         deadLetters: new DeadLetters({ ...consuming, send }),

@@ -109,8 +109,8 @@ export const QUEUE_LOCKS = {
 export const RETRY_HAND_OVER = {
   /** Copies that are settled together. */
   countMax: 64,
-  /** Messages with the same id that are compared. */
-  sameIdMax: 32,
+  /** Messages with the same id that are compared to find the original of a copy that does not name it. */
+  sameIdMax: 64,
 } as const;
 
 /** Limits for messages that a pulling consumer failed to consume. */
@@ -121,6 +121,10 @@ export const SEND_BACK = {
   retriesMaxOfClients: 16,
   /** Copies with the same id that are looked at for one that was made before. */
   comparedMax: 32,
+  /** A client repeats a request within this time: it waits 5 s for an answer, and 5 s more before it consumes again. */
+  repeatMsMax: 60_000,
+  /** Groups whose last reset the leader remembers. */
+  resetsMax: 10_000,
 } as const;
 
 /** Filters that the leader holds ready. */
@@ -264,8 +268,6 @@ export const DEAD_LETTERS = {
   perReplayMax: 64,
   /** Replayed letters counted per topic for its description; more are not counted. */
   countedReplaysMax: 10_000,
-  /** Messages with the same id that are compared to find the original of a letter that version 0.1.0 wrote: it has no offset. */
-  sameIdMax: 64,
 } as const;
 
 /** Dead letters that one sweep moves; the next one takes the rest. */

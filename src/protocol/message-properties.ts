@@ -47,6 +47,8 @@ export const MESSAGE_PROPERTY = {
   /** On a copy in a retry topic: topic and id of the original message. */
   retryTopic: 'RETRY_TOPIC',
   originMessageId: 'ORIGIN_MESSAGE_ID',
+  /** Which record was copied (broker/consume/retry-copy.ts). Like `death`, a name of RocketMQ with a meaning of ours. */
+  descent: 'TRANSFER_FLAG',
   deadLetterOriginTopic: 'DLQ_ORIGIN_TOPIC',
   deadLetterOriginMessageId: 'DLQ_ORIGIN_MESSAGE_ID',
   /**

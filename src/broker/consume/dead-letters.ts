@@ -35,8 +35,9 @@ import { commandRecord, type Proposer } from '../proposer.ts';
 import type { RoomGate } from '../room-gate.ts';
 import { type DeathInGroup, parseDeath } from './death.ts';
 import { type MessageLocks, messageKey } from './message-locks.ts';
-import { readMessage, readMessageAt } from './message-reader.ts';
+import { readMessage } from './message-reader.ts';
 import type { PullTurns } from './pull-turns.ts';
+import { consumedTopicOf, formatDescent, originalOf } from './retry-copy.ts';
 
 export interface DeadLettersOptions {
   readonly replica: Replica;
@@ -161,13 +162,14 @@ export class DeadLetters {
     note: ReplayNote,
   ): Promise<ReplayOutcome> {
     const { proposer, replica, wake } = this.#options;
-    if (replica.state.pulling.queues(group, originTopicOf(letter.message)).size > 0) {
-      await this.#sendAgain(term, letter.message, group, note);
+    const topic = topicOfDeath(letter);
+    const original = await this.#originalOf(letter, group, topic);
+    if (replica.state.pulling.queues(group, topic).size > 0) {
+      await this.#sendAgain(term, replayedOf(letter.message, topic, original), group, note);
       return 'replayed';
     }
-    const original = await this.#originalOf(letter);
     if (original === null) return 'originalGone';
-    const { topic, queueId, queueOffset, physicalOffset } = original;
+    const { queueId, queueOffset, physicalOffset } = original;
     const place = { group, topic, queueId, queueOffset, physicalOffset };
     const result = await proposer.proposeCommand(term, {
       ...{ kind: 'redeliver', ...note, ...place },
@@ -190,30 +192,26 @@ export class DeadLetters {
     const { topic } = await metadata.retryTopic(group);
     await appender.append(topic, 0, {
       term,
-      messages: [(place) => ({ ...replayedOf(message), ...place, topic, storeHost })],
+      messages: [(place) => ({ ...message, ...place, topic, storeHost })],
       commands: [commandRecord({ kind: 'deadLetterCopied', ...note })],
       sizeBytes: message.body.length,
     });
   }
 
   /** The message that died, if it is still in the log; not another one in the place of it. */
-  async #originalOf({ message, death }: Letter): Promise<StoredMessage | null> {
-    const { log, state } = this.#options.replica;
-    const candidates: StoredMessage[] = [];
-    const topic = originTopicOf(message);
-    // A copy in the retry topic is not what the group has to get again.
+  async #originalOf(
+    { message, death }: Letter,
+    group: string,
+    topic: string,
+  ): Promise<StoredMessage | null> {
+    const { replica } = this.#options;
     if (death?.topic === topic) {
-      const unit = state.queueUnit(death.topic, death.queueId, death.queueOffset);
-      const found = unit === null ? null : await readMessage(log, unit);
-      if (found !== null) candidates.push(found);
-    } else {
-      const id = messageIdOf(message) ?? '';
-      for (const offset of state.findByKey(topic, id, DEAD_LETTERS.sameIdMax)) {
-        const found = await readMessageAt(log, offset);
-        if (found !== null) candidates.push(found);
-      }
+      const unit = replica.state.queueUnit(topic, death.queueId, death.queueOffset);
+      const found = unit === null ? null : await readMessage(replica.log, unit);
+      if (found !== null && isOriginal(found, message)) return found;
     }
-    return candidates.find((found) => isOriginal(found, message)) ?? null;
+    // What died was a copy, which is not what the group has to get again.
+    return originalOf(replica, { group, topic }, message);
   }
 
   /** null: nothing is there, or it is no dead letter of the group. */
@@ -276,10 +274,22 @@ function originTopicOf({ properties }: StoredMessage): string {
   return properties.get(MESSAGE_PROPERTY.deadLetterOriginTopic) ?? '';
 }
 
-/** In the retry topic; it was never tried. */
-function replayedOf(message: StoredMessage): StoredMessage {
+/** Which the group consumed: not the producer's, if it consumes the dead letters of another group. */
+function topicOfDeath({ death, message }: Letter): string {
+  if (death === null) return originTopicOf(message);
+  return consumedTopicOf(death.group, { ...message, topic: death.topic });
+}
+
+/** For the retry topic; it was never tried. */
+function replayedOf(
+  message: StoredMessage,
+  topic: string,
+  original: StoredMessage | null,
+): StoredMessage {
   const properties = new Map(message.properties);
-  properties.set(MESSAGE_PROPERTY.retryTopic, originTopicOf(message));
+  properties.set(MESSAGE_PROPERTY.retryTopic, topic);
+  const descent = formatDescent({ source: message.physicalOffset, original });
+  properties.set(MESSAGE_PROPERTY.descent, descent);
   properties.set(MESSAGE_PROPERTY.originMessageId, messageIdOf(message) ?? '');
   const { deadLetterOriginTopic, deadLetterOriginMessageId, death, messageType } = MESSAGE_PROPERTY;
   for (const name of [deadLetterOriginTopic, deadLetterOriginMessageId, death]) {

@@ -31,6 +31,7 @@ type Kind =
 export class Pulling {
   readonly turns: PullTurns;
   readonly retries: RetryHandOver;
+  readonly sendingBack: SendBack;
   readonly #options: PullingOptions;
   readonly #pulls: PullMessages;
   readonly #members: GroupMemberTable;
@@ -45,6 +46,7 @@ export class Pulling {
       },
     });
     this.retries = new RetryHandOver({ ...options, turns: this.turns });
+    this.sendingBack = new SendBack(options);
     this.#pulls = new PullMessages({ ...options, turns: this.turns });
     this.#members = new GroupMemberTable(options);
   }
@@ -61,7 +63,6 @@ export class Pulling {
   handlers(): Handlers<Kind> {
     const { state } = this.#options;
     const offsets = new GroupOffsets({ ...this.#options, turns: this.turns });
-    const sendingBack = new SendBack(this.#options);
     return {
       // Messages are committed and need no confirmation. A former leader may not know the end of the queue, so a
       // majority has to confirm `moved`.
@@ -84,7 +85,7 @@ export class Pulling {
       })),
       sendBack: decided(async (request) => ({
         kind: 'sentBack',
-        isDead: await sendingBack.sendBack(request),
+        isDead: await this.sendingBack.sendBack(request),
       })),
       popMode: read(async (request) => ({
         kind: 'popMode',

@@ -17,11 +17,13 @@ import { traceTime } from '../message-trace/trace-time.ts';
 import { groupNotFound, topicNotFound } from '../metadata/metadata.ts';
 import { checkGroupName, checkTopicName } from '../metadata/names.ts';
 import { commandRecord, type Proposer } from '../proposer.ts';
+import type { SendBack } from './send-back.ts';
 
 export interface ResetOffsetOptions {
   readonly state: DerivedState;
   readonly proposer: Proposer;
   readonly time: LeaderTime;
+  readonly sendingBack: SendBack;
   readonly wake: (group: string, topic: string) => void;
   /** Members that pull from the topic, and wait. */
   readonly wakePulls: (topic: string) => void;
@@ -32,7 +34,7 @@ export interface ResetOffsetOptions {
  * @throws BrokerError groupNotFound, topicNotFound, badRequest
  */
 export async function resetOffset(
-  { state, proposer, time, wake, wakePulls }: ResetOffsetOptions,
+  { state, proposer, sendingBack, time, wake, wakePulls }: ResetOffsetOptions,
   { group, topic: name, queueId, to, dryRun }: ResetOffsetRequest,
 ): Promise<readonly QueueReset[]> {
   checkGroupName(group);
@@ -45,6 +47,7 @@ export async function resetOffset(
     return { queueId: each, from, to: offsetOf(state, name, each, to) };
   });
   if (dryRun) return resets;
+  sendingBack.noteReset(group);
   const when = traceTime(state, time);
   // Deliveries are below the next offset: where that stays nothing is forgotten.
   const commands = resets

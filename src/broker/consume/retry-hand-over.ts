@@ -9,14 +9,11 @@
  */
 import { assert } from '../../base/assert.ts';
 import { advance, QueueOffset } from '../../base/units.ts';
-import { MESSAGE_PROPERTY } from '../../protocol/message-properties.ts';
-import { messageIdOf, type StoredMessage } from '../../protocol/message-record.ts';
+import type { StoredMessage } from '../../protocol/message-record.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { replays } from '../../store/tables/dead-letters/replay-table.ts';
 import type { Background } from '../background.ts';
-import { plainBodyOf } from '../body-compression.ts';
 import type { BrokerCounters } from '../counters.ts';
-import { isHeld } from '../holds/hold-records.ts';
 import type { LeaderTime } from '../leader-time.ts';
 import { RETRY_HAND_OVER as LIMITS } from '../limits.ts';
 import { deadLetterOf } from '../message-contents.ts';
@@ -24,8 +21,9 @@ import type { Metadata } from '../metadata/metadata.ts';
 import { deadLetterTopicOf, retryTopicOf } from '../metadata/names.ts';
 import type { QueueAppender } from '../produce/queue-appender.ts';
 import { commandRecord, type Proposer } from '../proposer.ts';
-import { readMessage, readMessageAt } from './message-reader.ts';
+import { readMessage } from './message-reader.ts';
 import type { GroupQueue, PullTurns } from './pull-turns.ts';
+import { consumedTopicOf, descentOf, originalOf } from './retry-copy.ts';
 
 export interface RetryHandOverOptions {
   readonly replica: Replica;
@@ -45,7 +43,7 @@ interface Copy {
   readonly group: string;
   readonly queueOffset: QueueOffset;
   readonly message: StoredMessage;
-  /** Which the producer chose. */
+  /** From which the group first got it; the retry topic if the copy names none. */
   readonly origin: string;
 }
 
@@ -85,7 +83,7 @@ export class RetryHandOver {
   #next(group: string): GroupQueue | null {
     const { state } = this.#options.replica;
     const topic = retryTopicOf(group);
-    if (state.pulling.queues(group, topic).size > 0) return null;
+    if (state.group(group) === null || state.pulling.queues(group, topic).size > 0) return null;
     for (let queueId = 0; queueId < (state.topic(topic)?.queueCount ?? 0); queueId++) {
       const queue = { group, topic, queueId };
       if (this.#firstOf(queue) < state.queueRange(topic, queueId).next) return queue;
@@ -120,19 +118,22 @@ export class RetryHandOver {
       copies.push(copy);
     }
     if (at === this.#firstOf(queue)) return false;
-    await Promise.all(copies.map((copy) => this.#settle(copy)));
+    await Promise.all(copies.filter(namesOriginal).map((copy) => this.#settle(copy)));
+    // One after the other, or copies of equal messages would all choose the same original.
+    for (const copy of copies) if (!namesOriginal(copy)) await this.#settle(copy);
     await proposer.proposeCommand(term, { kind: 'offsetSave', ...queue, queueOffset: at });
     return true;
   }
 
-  /** null: retention has taken it, or its topic is gone. */
+  /** null: retention has taken it, or its topic was deleted. */
   async #read({ group, topic, queueId }: GroupQueue, queueOffset: QueueOffset) {
     const { log, state } = this.#options.replica;
     const unit = state.queueUnit(topic, queueId, queueOffset);
     const message = unit === null ? null : await readMessage(log, unit);
-    const origin = message?.properties.get(MESSAGE_PROPERTY.retryTopic) ?? '';
-    if (message === null || state.topic(origin) === null) return null;
-    return { group, queueOffset, message, origin };
+    if (message === null) return null;
+    const copy = { group, queueOffset, message, origin: consumedTopicOf(group, message) };
+    // A member sends a copy of its own to any broker group, also to one that never had the topic.
+    return namesOriginal(copy) && state.topic(copy.origin) === null ? null : copy;
   }
 
   async #settle(copy: Copy): Promise<void> {
@@ -147,7 +148,8 @@ export class RetryHandOver {
       ...{ deadLetterTopic: message.topic, letterQueueId, letterOffset },
       ...{ atMs: time.nowMs(), runId: RUN_ID },
     };
-    const original = await this.#originalOf(copy);
+    const original =
+      topic === message.topic ? null : await originalOf(replica, { group, topic }, message);
     if (original !== null) {
       const { physicalOffset, queueId, queueOffset } = original;
       const result = await proposer.proposeCommand(proposer.requireTerm(), {
@@ -161,24 +163,7 @@ export class RetryHandOver {
     await this.#bury(copy, commandRecord({ kind: 'deadLetterCopied', ...note }));
   }
 
-  /** Rather one that the group has done with: some are in the log twice. */
-  async #originalOf({ group, message, origin }: Copy): Promise<StoredMessage | null> {
-    const { log, state } = this.#options.replica;
-    const found: StoredMessage[] = [];
-    for (const at of state.findByKey(origin, messageIdOf(message) ?? '', LIMITS.sameIdMax)) {
-      const candidate = await readMessageAt(log, at);
-      if (candidate === null || isHeld(candidate)) continue;
-      // A copy that the member made itself has another time and may be compressed in another way.
-      if (Buffer.compare(plainBodyOf(candidate), plainBodyOf(message)) === 0) found.push(candidate);
-    }
-    const isDone = ({ queueId, queueOffset }: StoredMessage): boolean => {
-      const { deliveries, nextOffset } = state.heldOf(group, origin, queueId);
-      return queueOffset < nextOffset && deliveries.at(queueOffset) === null;
-    };
-    return found.find(isDone) ?? found[0] ?? null;
-  }
-
-  /** Retention has taken the message, and its copy is in a topic that nobody reads any more. */
+  /** The original is not in this log, and its copy is in a topic that nobody reads any more. */
   async #bury(
     { group, message, origin }: Copy,
     note: ReturnType<typeof commandRecord>,
@@ -201,4 +186,8 @@ export class RetryHandOver {
     });
     counters.deadLettered++;
   }
+}
+
+function namesOriginal({ message }: Copy): boolean {
+  return (descentOf(message)?.original ?? null) !== null;
 }

@@ -1,13 +1,18 @@
 /**
  * A member that pulls could not consume a message. As in RocketMQ, the group gets a copy later, in a topic of its own that
  * all its members read, and the member goes on behind the message; after the last attempt the copy is a dead letter.
+ *
+ * A request is a repetition only if the same group gave back the same record before, and that copy is still what the answer
+ * promised: a retry that waits for its time, or a recent dead letter. In doubt there are two copies.
  */
 
-import { PhysicalOffset } from '../../base/units.ts';
+import { type LogIndex, PhysicalOffset } from '../../base/units.ts';
 import { MESSAGE_PROPERTY } from '../../protocol/message-properties.ts';
 import { messageIdOf, type StoredMessage } from '../../protocol/message-record.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { GroupConfig } from '../../store/derived/derived-state.ts';
+import { LruCache } from '../../store/derived/lru-cache.ts';
+import { replays } from '../../store/tables/dead-letters/replay-table.ts';
 import { HOLD_KIND } from '../../store/tables/holds/hold-table.ts';
 import { BrokerError, type DeathReason, type SendBackRequest } from '../broker-api.ts';
 import type { BrokerCounters } from '../counters.ts';
@@ -17,13 +22,20 @@ import type { LeaderTime } from '../leader-time.ts';
 import { SEND_BACK } from '../limits.ts';
 import { deadLetterOf, isOrderedType, storedMessageOf } from '../message-contents.ts';
 import type { Metadata } from '../metadata/metadata.ts';
-import { checkGroupName, checkTopicName, deadLetterTopicOf } from '../metadata/names.ts';
+import {
+  checkGroupName,
+  checkTopicName,
+  deadLetterTopicOf,
+  retryTopicOf,
+} from '../metadata/names.ts';
 import type { QueueAppender } from '../produce/queue-appender.ts';
 import { checkMessage } from '../produce/send-validation.ts';
 import type { Proposer } from '../proposer.ts';
 import type { RoomGate } from '../room-gate.ts';
+import { parseDeath } from './death.ts';
 import type { MessageLocks } from './message-locks.ts';
 import { findMessageAt, readMessageAt } from './message-reader.ts';
+import { consumedTopicOf, descentOf, formatDescent } from './retry-copy.ts';
 
 /** A record keeps the count as a signed 32-bit number. */
 const RECONSUME_TIMES_MAX = 2 ** 30;
@@ -42,9 +54,16 @@ export interface SendBackOptions {
 
 export class SendBack {
   readonly #options: SendBackOptions;
+  /** By group: the applied index at its last reset. */
+  readonly #resets = new LruCache<string, LogIndex>(SEND_BACK.resetsMax);
 
   constructor(options: SendBackOptions) {
     this.#options = options;
+  }
+
+  /** What fails from here on is a new death, also if the message has a dead letter already. */
+  noteReset(group: string): void {
+    this.#resets.set(group, this.#options.replica.state.appliedIndex);
   }
 
   /** @returns whether it is a dead letter now */
@@ -58,15 +77,15 @@ export class SendBack {
     gate.requireRoom();
     const group = await metadata.groupForReceive(request.group);
     const message = await this.#messageOf(request);
-    const isDead = request.isGivenUp || message.reconsumeTimes >= retriesMaxOf(group, request);
+    const isDead = request.isGivenUp || message.reconsumeTimes >= this.#retriesMax(group, request);
     const { topic } = isDead
       ? await metadata.deadLetterTopic(deadLetterTopicOf(group))
       : await metadata.retryTopic(group.group);
     await locks.withLock(`${topic} ${messageIdOf(message)}`, async () => {
       // A copy made by the member has no id to detect a repeated request by: it may be stored twice, but is never lost.
-      if (request.copy === null && (await this.#isThere(topic, message))) return;
+      if (request.copy === null && (await this.#isRepeated(topic, message, group.group))) return;
       if (isDead) await this.#bury(topic, message, request);
-      else await this.#hold(topic, message, delayMsOf(group, message, request));
+      else await this.#hold(topic, copyOf(message, request), delayMsOf(group, message, request));
     });
     return isDead;
   }
@@ -91,32 +110,71 @@ export class SendBack {
     );
   }
 
-  /** The copy of this attempt, from a request whose answer was lost. */
-  async #isThere(topic: string, message: StoredMessage): Promise<boolean> {
+  /**
+   * Clients send their default number of retries if none was configured. It does not override the policy of the group,
+   * except for an orderly member: that one has made all its attempts, and a retry would come behind later messages.
+   */
+  #retriesMax({ maxAttempts }: GroupConfig, request: SendBackRequest): number {
+    const { retriesMax } = request;
+    if (retriesMax === undefined) return maxAttempts - 1;
+    const isAsked = retriesMax !== SEND_BACK.retriesMaxOfClients || this.#isOrderly(request);
+    return isAsked ? retriesMax : maxAttempts - 1;
+  }
+
+  #isOrderly({ copy, group }: SendBackRequest): boolean {
+    if (copy === null) return false;
+    const { replica, time } = this.#options;
+    const locks = replica.state.pulling.locks(group, copy.topic);
+    return [...locks.values()].some(({ untilMs }) => untilMs > time.nowMs());
+  }
+
+  async #isRepeated(topic: string, message: StoredMessage, group: string): Promise<boolean> {
     const { log, state } = this.#options.replica;
     const places = state.findByKey(topic, messageIdOf(message) ?? '', SEND_BACK.comparedMax);
     for (const place of places) {
       const copy = await readMessageAt(log, place);
-      if (copy !== null && isCopyOf(copy, message)) return true;
+      if (copy === null || descentOf(copy)?.source !== message.physicalOffset) continue;
+      const isOpen =
+        topic === retryTopicOf(group)
+          ? state.holds.nameOf(topic, place) !== null
+          : this.#isRecentLetter(copy, group);
+      if (isOpen) return true;
     }
     return false;
   }
 
-  async #hold(topic: string, message: StoredMessage, delayMs: number): Promise<void> {
-    const { proposer, storeHost, time } = this.#options;
-    const term = proposer.requireTerm();
-    const nowMs = time.nowMs();
-    const copy = { ...copyOf(message), ...unqueuedAt(nowMs), topic, storeHost };
-    await proposer.propose(term, holdRecordsOf(copy, HOLD_KIND.delivery, nowMs + delayMs));
+  /** A new leader knows no resets. At worst a message that died twice within a minute then has one dead letter. */
+  #isRecentLetter(letter: StoredMessage, group: string): boolean {
+    const { replica, time } = this.#options;
+    const { log, state } = replica;
+    const { topic, queueId, queueOffset } = letter;
+    const place = { topicNumber: state.topicNumber(topic), queueId, queueOffset };
+    return (
+      parseDeath(letter.properties.get(MESSAGE_PROPERTY.death))?.group === group &&
+      Math.abs(time.nowMs() - letter.storeTimestampMs) <= SEND_BACK.repeatMsMax &&
+      (log.entryAt(letter.physicalOffset) ?? 0) > (this.#resets.get(group) ?? 0) &&
+      queueOffset >= state.queueRange(topic, queueId).min &&
+      state.rows(replays).get(place) === null
+    );
   }
 
-  async #bury(
-    topic: string,
-    message: StoredMessage,
-    { group, isGivenUp }: SendBackRequest,
-  ): Promise<void> {
+  async #hold(topic: string, copy: StoredMessage, delayMs: number): Promise<void> {
+    const { appender, proposer, storeHost, time } = this.#options;
+    const nowMs = time.nowMs();
+    const held = { ...copy, ...unqueuedAt(nowMs), topic, storeHost };
+    // By way of the appender: a hold that follows the deletion of its topic would stop every replica.
+    await appender.append(topic, 0, {
+      term: proposer.requireTerm(),
+      messages: [],
+      commands: holdRecordsOf(held, HOLD_KIND.delivery, nowMs + delayMs),
+      sizeBytes: copy.body.length,
+    });
+  }
+
+  async #bury(topic: string, message: StoredMessage, request: SendBackRequest): Promise<void> {
     const { appender, counters, proposer, storeHost } = this.#options;
-    const copy = { ...copyOf(message), topic: originOf(message) };
+    const { group, isGivenUp } = request;
+    const copy = { ...copyOf(message, request), topic: consumedTopicOf(group, message) };
     const { queueId, queueOffset } = message;
     const reason: DeathReason = isGivenUp ? 'givenUp' : 'failed';
     const death = {
@@ -133,12 +191,6 @@ export class SendBack {
   }
 }
 
-/** Clients send their default number of retries if none was configured. It does not override the policy of the group. */
-function retriesMaxOf({ maxAttempts }: GroupConfig, { retriesMax }: SendBackRequest): number {
-  const isAsked = retriesMax !== undefined && retriesMax !== SEND_BACK.retriesMaxOfClients;
-  return isAsked ? retriesMax : maxAttempts - 1;
-}
-
 /** The delay level of the request, else the policy of the group, else RocketMQ's delays. */
 function delayMsOf(
   { retry }: GroupConfig,
@@ -152,18 +204,19 @@ function delayMsOf(
   return DELAY_LEVELS_MS[Math.min(level, DELAY_LEVELS_MS.length) - 1] ?? 0;
 }
 
-/** The topic that the producer chose, also of a copy. */
-function originOf({ properties, topic }: StoredMessage): string {
-  return properties.get(MESSAGE_PROPERTY.retryTopic) ?? topic;
-}
-
 /** The copy waits only for its delivery time. It has no message group any more, only the property. */
-function copyOf(message: StoredMessage): StoredMessage {
+function copyOf(message: StoredMessage, { copy, group }: SendBackRequest): StoredMessage {
   const properties = new Map(message.properties);
   if (isOrderedType(properties.get(MESSAGE_PROPERTY.messageType))) {
     properties.delete(MESSAGE_PROPERTY.messageType);
   }
-  properties.set(MESSAGE_PROPERTY.retryTopic, originOf(message));
+  properties.set(MESSAGE_PROPERTY.retryTopic, consumedTopicOf(group, message));
+  if (copy === null) {
+    const isRetry = message.topic === retryTopicOf(group);
+    const original = isRetry ? (descentOf(message)?.original ?? null) : message;
+    const descent = formatDescent({ source: message.physicalOffset, original });
+    properties.set(MESSAGE_PROPERTY.descent, descent);
+  }
   if (!properties.has(MESSAGE_PROPERTY.originMessageId)) {
     properties.set(MESSAGE_PROPERTY.originMessageId, messageIdOf(message) ?? '');
   }
@@ -172,13 +225,4 @@ function copyOf(message: StoredMessage): StoredMessage {
     ...{ ...message, properties, physicalOffset: PhysicalOffset(0) },
     reconsumeTimes: Math.min(reconsumeTimes, RECONSUME_TIMES_MAX) + 1,
   };
-}
-
-function isCopyOf(copy: StoredMessage, message: StoredMessage): boolean {
-  return (
-    copy.reconsumeTimes === message.reconsumeTimes + 1 &&
-    copy.bornHost === message.bornHost &&
-    copy.bornTimestampMs === message.bornTimestampMs &&
-    Buffer.compare(copy.body, message.body) === 0
-  );
 }

@@ -136,7 +136,7 @@ const COMPRESSION = SEND_FLAG.compressed | SEND_FLAG.compressionType;
 /** RocketMQ has these names and we give them a meaning of our own; the others are about a delay that is over. */
 const DROPPED = [
   ...[MESSAGE_PROPERTY.sender, MESSAGE_PROPERTY.death, MESSAGE_PROPERTY.delayLevel],
-  ...[MESSAGE_PROPERTY.delayMs, MESSAGE_PROPERTY.deliverAtMs],
+  ...[MESSAGE_PROPERTY.delayMs, MESSAGE_PROPERTY.deliverAtMs, MESSAGE_PROPERTY.descent],
 ];
 
 function importedOf(message: StoredMessage, topic: string, isOrdered: boolean): StoredMessage {

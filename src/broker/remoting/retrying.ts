@@ -8,6 +8,7 @@ import { RESPONSE_CODE as CODE } from '../../protocol/remoting/codes.ts';
 import { readExt } from '../../protocol/remoting/ext-fields.ts';
 import { SEND_BACK, type SendHeader } from '../../protocol/remoting/requests.ts';
 import { ask, type OutgoingMessage, type SendBackRequest } from '../broker-api.ts';
+import { SEND_BACK as RETRIES } from '../limits.ts';
 import { type Answer, OK, Refusal } from './answer.ts';
 import { type Environment, type Handler, type Peer, within } from './environment.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
@@ -40,18 +41,27 @@ export async function sendCopyBack(
   if (copy === undefined || messages.length > 1) {
     throw new Refusal(CODE.messageIllegal, 'A batch cannot be sent to a topic for retries.');
   }
-  const origin = parseProperties(header.properties)?.get(MESSAGE_PROPERTY.retryTopic);
+  const properties = parseProperties(header.properties);
+  const origin = properties?.get(MESSAGE_PROPERTY.retryTopic);
   const { delayLevel = 0, delayMs: _, deliverAtMs: __, ...contents } = copy;
   const request: SendBackRequest = {
     ...{ kind: 'sendBack', group: header.topic.slice(RETRY_PREFIX.length) },
     ...{ physicalOffset: PhysicalOffset(0), copy: { ...contents, topic: origin ?? copy.topic } },
-    // The client has counted the attempt already.
-    reconsumeTimes: Math.max(0, header.reconsumeTimes - 1),
+    reconsumeTimes: failuresBefore(header, Number(properties?.get(MESSAGE_PROPERTY.delayLevel))),
     ...policyOf(delayLevel, header.retriesMax),
   };
   await ask(environment.gateway, request, within(environment, peer, LIMITS.sendMs));
   const place = { msgId: '0', queueId: 0, queueOffset: 0, transactionId: copy.messageId };
   return { ...OK, fields: place };
+}
+
+/**
+ * Clients count the attempt that has just failed, except the orderly consumer of 4.9 (ConsumeMessageOrderlyService). Its
+ * delay level gives it away: in all clients that is the first level plus the failures before.
+ */
+function failuresBefore({ reconsumeTimes }: SendHeader, delayLevel: number): number {
+  const isCounted = delayLevel !== RETRIES.firstDelayLevel + reconsumeTimes;
+  return Math.max(0, isCounted ? reconsumeTimes - 1 : reconsumeTimes);
 }
 
 function policyOf(
