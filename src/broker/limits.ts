@@ -113,6 +113,13 @@ export const RETRY_HAND_OVER = {
   sameIdMax: 64,
 } as const;
 
+export const RESET = {
+  /** A time this recent means "now": mqadmin reads its own clock, and then looks for the brokers. */
+  nowMsMax: 5_000,
+  /** Retries that one entry skips. */
+  batchCountMax: 256,
+} as const;
+
 /** Limits for messages that a pulling consumer failed to consume. */
 export const SEND_BACK = {
   /** RocketMQ's: 10 s after the first attempt, then one level more with each. */

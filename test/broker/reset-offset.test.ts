@@ -3,7 +3,9 @@ import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
 import type { QueueReset, ResetTarget } from '../../src/broker/broker-api.ts';
-import { type Fixture, GROUP, openBroker, TOPIC } from './broker-fixture.ts';
+import { messageIdOf } from '../../src/protocol/message-record.ts';
+import { type Fixture, GROUP, ids, openBroker, outgoing, TOPIC } from './broker-fixture.ts';
+import { PullingMember, RETRY_MS } from './pulling-member.ts';
 
 /** Three messages in one queue, a second apart; the first two were received, the first is acknowledged. */
 async function consumed(): Promise<Fixture> {
@@ -21,7 +23,7 @@ async function consumed(): Promise<Fixture> {
 async function reset(
   { serve }: Fixture,
   to: ResetTarget,
-  more: { queueId?: number; dryRun?: boolean; group?: string } = {},
+  more: { queueId?: number; dryRun?: boolean; group?: string; topic?: string } = {},
 ): Promise<readonly QueueReset[]> {
   const request = { kind: 'resetOffset', group: GROUP, topic: TOPIC, to } as const;
   const response = await serve(
@@ -71,12 +73,102 @@ test('each place is found: the end, an offset within the queue, the first messag
     deepEqual(await reset(fixture, place, { dryRun: true }), one(2, offset), JSON.stringify(place));
   }
   deepEqual(await reset(fixture, { kind: 'latest' }), one(2, 3));
-  deepEqual(await fixture.receive(), [], 'what it holds stays its own until its time is over');
   fixture.clock.advance(60_000);
-  deepEqual(
-    (await fixture.receive()).map(({ messageId }) => messageId),
-    ['m1'],
-  );
+  deepEqual(await fixture.receive(), [], 'what was in flight is skipped too');
+});
+
+test('a group that has caught up loses what is in flight by a reset to now, and by no other', async () => {
+  const fixture = await consumed();
+  const { clock, receive } = fixture;
+  await receive();
+  clock.advance(60_000);
+  await reset(fixture, { kind: 'time', atMs: clock.wallMs() - 30_000 });
+  await reset(fixture, { kind: 'offset', offset: 2 });
+  const [held, ...others] = await receive();
+  deepEqual(ids([held!, ...others]), ['m1', 'm2']);
+  await reset(fixture, { kind: 'time', atMs: clock.wallMs() - 1_000 });
+  deepEqual(await fixture.ack(held!.handle), ['ok']);
+  clock.advance(60_000);
+  deepEqual(await receive(), []);
+});
+
+const OTHER = 'refunds';
+
+/** A member that pulls has failed two messages of each topic: the retries of the first are queued, the others held. */
+async function failed(featureLevel?: number) {
+  const fixture = await openBroker(featureLevel === undefined ? {} : { featureLevel });
+  const member = new PullingMember(fixture);
+  for (const topic of [TOPIC, OTHER]) {
+    await fixture.serve({ kind: 'topicPut', topic, queueCount: 1 }, 'topicPut');
+  }
+  await fixture.serve({ kind: 'topicPut', topic: member.retryTopic, queueCount: 1 }, 'topicPut');
+  await member.take(member.retryTopic);
+  for (const round of [0, 1]) {
+    await fixture.clock.advanceSettling(RETRY_MS);
+    for (const topic of [OTHER, TOPIC]) {
+      await fixture.send({ topic, messageId: `${topic}${round}` });
+      await member.fail(await member.takeOne(topic));
+    }
+  }
+  const retried = async () => {
+    await fixture.clock.advanceSettling(RETRY_MS);
+    return (await member.take(member.retryTopic)).map(messageIdOf).sort();
+  };
+  return { ...fixture, member, retried };
+}
+
+for (const level of [2, 3]) {
+  test(`a reset to now skips the retries of its topic, and of no other (level ${level})`, async () => {
+    const fixture = await failed(level);
+    const { member } = fixture;
+    await fixture.send({ messageId: 'copied' });
+    const copied = await member.takeOne(TOPIC);
+    for (const messageId of ['copied', 'of another broker group']) {
+      await member.fail(copied, { copy: outgoing({ messageId }) });
+    }
+    await reset(fixture, { kind: 'latest' });
+    await fixture.send({ messageId: 'new' });
+    await member.fail(await member.takeOne(TOPIC));
+    deepEqual(await fixture.retried(), ['new', 'refunds0', 'refunds1']);
+  });
+}
+
+test('a dry run and a reset that goes back skip no retry', async () => {
+  const fixture = await failed();
+  await reset(fixture, { kind: 'latest' }, { dryRun: true });
+  await reset(fixture, { kind: 'offset', offset: 1 });
+  deepEqual(await fixture.retried(), ['payments0', 'payments1', 'refunds0', 'refunds1']);
+});
+
+test('a reset forward skips only the retries of messages before its offset', async () => {
+  const fixture = await failed();
+  await reset(fixture, { kind: 'earliest' });
+  await reset(fixture, { kind: 'offset', offset: 1 });
+  deepEqual(await fixture.retried(), ['payments1', 'refunds0', 'refunds1']);
+});
+
+test('skipped retries are no lag, and one that a member had in its hands is not retried', async () => {
+  const fixture = await failed();
+  const { member, replica, serve } = fixture;
+  const queue = { group: GROUP, topic: member.retryTopic, queueId: 0 };
+  const [copy] = await member.take(member.retryTopic);
+  await serve({ kind: 'offsetPut', ...queue, queueOffset: QueueOffset(0) }, 'offsetKept');
+  for (const topic of [TOPIC, OTHER]) await reset(fixture, { kind: 'latest' }, { topic });
+  equal(replica.state.progress(GROUP, member.retryTopic, 0).consumerOffset, 2);
+  await member.fail(copy!, { retriesMax: 5 });
+  deepEqual(await fixture.retried(), []);
+});
+
+test('skipped retries are not handed over to members that receive', async () => {
+  const fixture = await failed();
+  await reset(fixture, { kind: 'latest' });
+  await fixture.clock.advanceSettling(4 * 60_000);
+  const received: string[] = [];
+  for (const topic of [TOPIC, OTHER, TOPIC, OTHER, TOPIC]) {
+    received.push(...ids(await fixture.receive({ topic })));
+    await fixture.clock.advanceSettling(100);
+  }
+  deepEqual(received, ['refunds0', 'refunds1']);
 });
 
 test('a poll that waits hears of it at once', async () => {

@@ -9,6 +9,7 @@ import { NO_ORDER } from '../../protocol/message-group.ts';
 import type { DerivedState, HeldMessages, QueueUnit } from '../../store/derived/derived-state.ts';
 import { CONSUME_LIMITS } from '../limits.ts';
 import type { GroupQueue } from './pull-turns.ts';
+import { isSkippedRetry } from './skipped-retries.ts';
 
 export interface FoundUnit {
   readonly unit: QueueUnit;
@@ -49,7 +50,7 @@ export function scanQueue(options: PullScanOptions): PullScan {
       const delivery = held.deliveries.at(at);
       const heldUntilMs = delivery?.invisibleUntilMs ?? 0;
       if (heldUntilMs > nowMs) return { units, nextOffset: at, heldUntilMs };
-      if (mayMatch(unit)) {
+      if (mayMatch(unit) && !isSkippedRetry(state, group, { topic, queueId, queueOffset: at })) {
         const isFull =
           units.length > 0 && sizeBytes + unit.sizeBytes > CONSUME_LIMITS.batchSizeBytesMax;
         if (units.length >= countMax || isFull) break;

@@ -1,6 +1,7 @@
 /**
  * Where a group goes on in a topic, set by an operator. From there on everything is as if it had never been
- * delivered; deliveries below stay in flight until they are acknowledged or come again.
+ * delivered. A reset that moves forward, or to the present, skips all earlier messages, with their deliveries in flight
+ * and their retries. One that goes back leaves those alone: the operator asks for more messages, not for fewer.
  */
 import { assert, unreachable } from '../../base/assert.ts';
 import { QueueOffset } from '../../base/units.ts';
@@ -12,31 +13,50 @@ import {
   type ResetOffsetRequest,
   type ResetTarget,
 } from '../broker-api.ts';
-import type { LeaderTime } from '../leader-time.ts';
+import { RESET } from '../limits.ts';
 import { traceTime } from '../message-trace/trace-time.ts';
 import { groupNotFound, topicNotFound } from '../metadata/metadata.ts';
-import { checkGroupName, checkTopicName } from '../metadata/names.ts';
-import { commandRecord, type Proposer } from '../proposer.ts';
+import { checkGroupName, checkTopicName, retryTopicOf } from '../metadata/names.ts';
+import { commandRecord } from '../proposer.ts';
 import type { SendBack } from './send-back.ts';
+import { type Skip, type SkipRetriesOptions, skipRetries } from './skipped-retries.ts';
 
-export interface ResetOffsetOptions {
+export interface ResetOffsetOptions extends SkipRetriesOptions {
   readonly state: DerivedState;
-  readonly proposer: Proposer;
-  readonly time: LeaderTime;
   readonly sendingBack: SendBack;
   readonly wake: (group: string, topic: string) => void;
   /** Members that pull from the topic, and wait. */
   readonly wakePulls: (topic: string) => void;
 }
 
+interface Plan extends Skip {
+  readonly resets: readonly QueueReset[];
+}
+
 /**
- * All queues at once, or none.
+ * The offsets of all queues move at once, or none.
  * @throws BrokerError groupNotFound, topicNotFound, badRequest
  */
 export async function resetOffset(
-  { state, proposer, sendingBack, time, wake, wakePulls }: ResetOffsetOptions,
-  { group, topic: name, queueId, to, dryRun }: ResetOffsetRequest,
+  options: ResetOffsetOptions,
+  request: ResetOffsetRequest,
 ): Promise<readonly QueueReset[]> {
+  const first = planOf(options, request);
+  if (request.dryRun) return first.resets;
+  // Before the move: once the offsets have moved, a repeated request could not tell that it skips.
+  const hasRetries = options.state.topic(retryTopicOf(request.group)) !== null;
+  if (hasRetries) await skipRetries(options, first);
+  const plan = hasRetries ? planOf(options, request) : first;
+  await move(options, plan);
+  // What members gave back meanwhile.
+  await skipRetries(options, plan);
+  return plan.resets;
+}
+
+function planOf(
+  { state, time }: ResetOffsetOptions,
+  { group, topic: name, queueId, to }: ResetOffsetRequest,
+): Plan {
   checkGroupName(group);
   checkTopicName(name);
   if (state.group(group) === null) throw groupNotFound(group);
@@ -46,15 +66,32 @@ export async function resetOffset(
     const { nextOffset: from } = state.heldOf(group, name, each);
     return { queueId: each, from, to: offsetOf(state, name, each, to) };
   });
-  if (dryRun) return resets;
+  const nowMs = time.nowMs();
+  const isNow = to.kind === 'latest' || (to.kind === 'time' && to.atMs >= nowMs - RESET.nowMsMax);
+  const skipping = resets.filter((each) => {
+    const isEnd = to.kind === 'offset' && each.to === state.queueRange(name, each.queueId).next;
+    return isNow || isEnd || each.to > each.from;
+  });
+  const ends = new Map(skipping.map((each) => [each.queueId, each.to]));
+  const allUntilMs = isNow && ends.size === topic.queueCount ? nowMs : null;
+  return { group, topic: name, resets, ends, allUntilMs };
+}
+
+async function move(
+  { state, proposer, sendingBack, time, wake, wakePulls }: ResetOffsetOptions,
+  { group, topic: name, resets, ends }: Plan,
+): Promise<void> {
   sendingBack.noteReset(group);
   const when = traceTime(state, time);
-  // Deliveries are below the next offset: where that stays nothing is forgotten.
-  const commands = resets
-    .filter(({ from, to: queueOffset }) => from !== queueOffset)
-    .map(({ queueId: each, to: queueOffset }): Command => {
-      return { kind: 'offsetSave', group, topic: name, queueId: each, queueOffset, ...when };
-    });
+  const commands = resets.flatMap(({ queueId, from, to }): readonly Command[] => {
+    const save = { kind: 'offsetSave', group, topic: name, queueId, ...when } as const;
+    const { consumerOffset } = state.progress(group, name, queueId);
+    // A save forgets the deliveries at or above its offset, also those that are still on their way into the log.
+    if (ends.has(queueId) && consumerOffset < to) {
+      return [consumerOffset, to].map((queueOffset) => ({ ...save, queueOffset }));
+    }
+    return from === to ? [] : [{ ...save, queueOffset: to }];
+  });
   const pulled = state.pulling.queues(group, name);
   const queues = resets
     .filter((each) => pulled.has(each.queueId))
@@ -62,7 +99,7 @@ export async function resetOffset(
   if (queues.length > 0) {
     commands.push({ kind: 'queueReset', group, topic: name, queues, isDone: false });
   }
-  if (commands.length === 0) return resets;
+  if (commands.length === 0) return;
   const results = await proposer.propose(proposer.requireTerm(), commands.map(commandRecord));
   assert(
     results.every(({ kind }) => kind === 'offsetSaved' || kind === 'queueReset'),
@@ -70,7 +107,6 @@ export async function resetOffset(
   );
   wake(group, name);
   if (queues.length > 0) wakePulls(name);
-  return resets;
 }
 
 function queuesOf(

@@ -36,6 +36,7 @@ import { parseDeath } from './death.ts';
 import type { MessageLocks } from './message-locks.ts';
 import { findMessageAt, readMessageAt } from './message-reader.ts';
 import { consumedTopicOf, descentOf, formatDescent } from './retry-copy.ts';
+import { isSkippedRetry } from './skipped-retries.ts';
 
 /** A record keeps the count as a signed 32-bit number. */
 const RECONSUME_TIMES_MAX = 2 ** 30;
@@ -68,7 +69,7 @@ export class SendBack {
 
   /** @returns whether it is a dead letter now */
   async sendBack(request: SendBackRequest): Promise<boolean> {
-    const { gate, locks, metadata } = this.#options;
+    const { gate, locks, metadata, replica } = this.#options;
     checkGroupName(request.group);
     if (request.copy !== null) {
       checkTopicName(request.copy.topic);
@@ -77,6 +78,8 @@ export class SendBack {
     gate.requireRoom();
     const group = await metadata.groupForReceive(request.group);
     const message = await this.#messageOf(request);
+    // The member had it in its hands during the reset.
+    if (request.copy === null && isSkippedRetry(replica.state, group.group, message)) return false;
     const isDead = request.isGivenUp || message.reconsumeTimes >= this.#retriesMax(group, request);
     const { topic } = isDead
       ? await metadata.deadLetterTopic(deadLetterTopicOf(group))

@@ -5,6 +5,7 @@ import type { DerivedState } from '../../store/derived/derived-state.ts';
 import type { Command } from '../../store/tables/commands.ts';
 import type { DeliverCommand } from '../../store/tables/consumers/commands.ts';
 import type { TraceCursor, TraceEvent } from '../broker-api.ts';
+import { SKIPPED_BY_RESET } from '../consume/skipped-retries.ts';
 import { isHeld } from '../holds/hold-records.ts';
 import { HOLDS } from '../limits.ts';
 
@@ -18,6 +19,7 @@ const HOLD_ENDS: Readonly<Record<string, TraceEvent['event']>> = {
   'rolled back': 'rolledBack',
   recalled: 'recalled',
   purged: 'purged',
+  [SKIPPED_BY_RESET]: 'purged',
 };
 /** Tracks the queue's first offset like a group. No group has an empty name. */
 const QUEUE_START = '';
@@ -103,7 +105,9 @@ export class CommandEvents {
         return { event: 'replayed', group: command.group };
       case 'deadLetterCopied': {
         const letter = { queueId: command.letterQueueId, queueOffset: command.letterOffset };
-        return isAt(copy, letter) ? { event: 'replayed', detail: 'copy' } : null;
+        if (!isAt(copy, letter)) return null;
+        const isSkipped = command.runId === SKIPPED_BY_RESET;
+        return isSkipped ? { event: 'purged' } : { event: 'replayed', detail: 'copy' };
       }
       case 'topicPurge':
         if (command.beforeOffset <= copy.physicalOffset) return null;

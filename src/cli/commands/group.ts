@@ -288,8 +288,8 @@ async function deleteGroup(
 
 const HELP = `
 Messages from there on are delivered as if for the first time, also those that
-were acknowledged. Deliveries before that position stay in flight until their
-invisible time ends.
+were acknowledged. A reset forward, or to latest, also skips earlier messages
+that are in flight or wait for a retry. A reset back leaves them alone.
 
 Examples:
   mq-raft group reset-offset billing --topic orders --to earliest --dry-run
