@@ -202,7 +202,7 @@ async function startServing(
   // Peers may ask before clients can come.
   let departure = (): Departure => ({ state: 'serving', userCount: 0 });
   const admin = startAdmin(options, {
-    ...{ replica, clock, diskRoom, integrity, broker },
+    ...{ replica, clock, diskRoom, integrity, broker, logger },
     departure: () => departure(),
   });
   const services = peerServices(replica, integrity.verify, clock, logger);

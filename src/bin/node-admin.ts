@@ -17,6 +17,7 @@ import type { RoomReport } from '../protocol/broker-api.ts';
 import type { RunningReplica } from '../replica/replica-options.ts';
 import type { BrokerOptions } from './broker-options.ts';
 import type { Integrity } from './integrity.ts';
+import type { Logger } from './logger.ts';
 import { exposureOf } from './node-access.ts';
 import { VERSION } from './version.ts';
 
@@ -31,12 +32,13 @@ export interface NodeAdminOptions {
   readonly diskRoom: () => RoomReport;
   readonly integrity: Pick<Integrity, 'report' | 'scrubNow'>;
   readonly departure: () => Departure;
-  readonly broker: Pick<Broker, 'mixedSubscriptions'>;
+  readonly broker: Pick<Broker, 'mixedSubscriptions' | 'time'>;
+  readonly logger: Logger;
 }
 
 export function startAdmin(
   options: BrokerOptions,
-  { replica, clock, diskRoom, integrity, departure, broker }: NodeAdminOptions,
+  { replica, clock, diskRoom, integrity, departure, broker, logger }: NodeAdminOptions,
 ): Admin {
   const { members, zone, featureLevelMax } = options;
   const exposure = exposureOf(options);
@@ -59,6 +61,8 @@ export function startAdmin(
   const admin = createAdmin({
     ...{ replica, clock, diskRoom, facts, randomBytes, featureLevelMax },
     transport: createGrpcAdminTransport(),
+    time: broker.time,
+    onClockOff: (aheadMs) => logClock(logger, aheadMs),
     founders: members,
     adminFrom: options.access.adminFrom,
     tasks: nodeTasks(replica, integrity),
@@ -73,6 +77,16 @@ export function startAdmin(
       admin.close();
     },
   };
+}
+
+function logClock(logger: Logger, aheadMs: number): void {
+  if (aheadMs === 0) logger.info({ event: 'clock.trusted' }, 'Goes by its own clock again');
+  else {
+    logger.warn(
+      { event: 'clock.distrusted', aheadMs },
+      'The clock has jumped, or is far from those of the other members: timers do not go by it',
+    );
+  }
 }
 
 /** Of this process. null where the system does not tell. */

@@ -121,6 +121,8 @@ export interface Broker {
    */
   serve(request: BrokerRequest, context: ServeContext): Promise<BrokerResponse>;
   readonly counters: BrokerCounters;
+  /** For administration, which compares it with the clocks of the other members. */
+  readonly time: LeaderTime;
   /** How far the consumer groups are. */
   readonly lags: LagWatch;
   /** For endpoints to say which producers are connected. */
@@ -158,6 +160,7 @@ class LocalBroker implements Broker {
   readonly consumers = new ConnectedConsumers();
   readonly replyTakers = new ReplyTakers();
   readonly liteLosses = new LiteLosses();
+  readonly time: LeaderTime;
   readonly lags: LagWatch;
   readonly quotas: QuotaGate;
   readonly #replica: Replica;
@@ -179,11 +182,12 @@ class LocalBroker implements Broker {
     const { replica, clock, autoCreateTopics, storeHost, diskRoom } = options;
     this.#replica = replica;
     this.#clock = clock;
+    this.time = new LeaderTime(clock);
     const room = diskRoom ?? (() => null);
     const { state } = replica;
     this.lags = new LagWatch({ state, clock });
     this.quotas = new QuotaGate(new Meters(state), clock);
-    const time = new LeaderTime(clock);
+    const { time } = this;
     const proposer = new Proposer(replica);
     const appender = new QueueAppender(state, proposer, time);
     const gate = new RoomGate(room);
@@ -287,6 +291,9 @@ class LocalBroker implements Broker {
     const handler: AnyHandler = this.#handlers[request.kind];
     const { answeredBy } = BROKER_CALLS.formOf(request);
     if (answeredBy === 'askedNode') return handler.answer(request, context);
+    if (!this.time.isKnown && this.#replica.leadership() !== null) {
+      await new Promise<void>((resolve) => this.time.whenKnown(resolve));
+    }
     if (this.#closed || this.#replica.leadership() === null) throw new LeadershipLost();
     return freshAnswer(
       this.#replica,
@@ -315,11 +322,7 @@ class LocalBroker implements Broker {
     this.#subscriptions.reset();
     this.#pulling.reset();
     if (leadership !== null) {
-      this.#keeper.start();
-      this.#retention.start();
-      this.#holding.start();
-      this.#checker.start();
-      this.#lite.start();
+      this.time.whenKnown(() => this.#startTimers(leadership));
       return;
     }
     this.#keeper.stop();
@@ -330,6 +333,15 @@ class LocalBroker implements Broker {
     // The gateway takes them to the next leader.
     this.#receive.failAll(new LeadershipLost());
     this.#pulling.failAll(new LeadershipLost());
+  }
+
+  #startTimers({ term }: Leadership): void {
+    if (this.#closed || this.#replica.leadership()?.term !== term) return;
+    this.#keeper.start();
+    this.#retention.start();
+    this.#holding.start();
+    this.#checker.start();
+    this.#lite.start();
   }
 
   #onApplied(_entry: CommittedEntry, results: readonly RecordResult[]): void {

@@ -105,6 +105,21 @@ export const QUEUE_LOCKS = {
   renewBelowMs: 35_000,
 } as const;
 
+/** Which clock the leader goes by (leader-time.ts). */
+export const CLOCKS = {
+  /** Clocks that are closer agree: far more than NTP leaves, and than the error of a comparison. */
+  apartMsMax: 2_000,
+  /** The time waits for a clock that is behind it by no more than this, instead of going back. */
+  standStillMsMax: 5_000,
+  /** A jump that has lasted so long is a correction. */
+  jumpLastsMsMin: 60_000,
+  /** How often a node looks at its own clock, and at those of the others while its own is off. */
+  lookPeriodMs: 1_000,
+  comparePeriodMs: 10_000,
+  /** So long a leader that has never compared its clock holds requests and timers back: two tries. */
+  firstComparisonMsMax: 2_500,
+} as const;
+
 /** For copies of messages that pulling members gave back, when only members that receive are left. */
 export const RETRY_HAND_OVER = {
   /** Copies that are settled together. */

@@ -129,6 +129,8 @@ export const nodeHealth = {
   departure: field(26, orNull(message(departure))),
   /** As in the status of a node. */
   exposure: field(27, optional(text)),
+  /** Its wall clock without a jump that it does not believe yet; absent: its program does not tell. */
+  steadyMs: field(28, optional(u64)),
 };
 
 const memberHealth = {

@@ -4,7 +4,9 @@ import { NodeId } from '../../src/base/units.ts';
 import { type Admin, createAdmin } from '../../src/broker/admin/admin.ts';
 import type { AdminTransport, NodeFacts, NodeTasks } from '../../src/broker/admin/admin-ports.ts';
 import type { MixedSubscription } from '../../src/broker/consume/subscriptions.ts';
+import { LeaderTime } from '../../src/broker/leader-time.ts';
 import { BrokerCallFailure } from '../../src/client/broker-call-client.ts';
+import type { Clock } from '../../src/io/clock.ts';
 import {
   ADMIN_CALLS,
   type AdminCall,
@@ -20,6 +22,7 @@ import type { Check } from '../../src/protocol/admin-plan.ts';
 import type { Departure } from '../../src/protocol/admin-report.ts';
 import type { RoomReport } from '../../src/protocol/broker-api.ts';
 import type { Replica } from '../../src/replica/replica.ts';
+import { SettableClock } from '../memory/settable-clock.ts';
 import { type GroupOptions, ReplicaGroup, type RunningNode } from '../replica/replica-group.ts';
 
 export const n = (number: number) => NodeId(`n${number}`);
@@ -53,13 +56,23 @@ export class AdminGroup {
   readonly facts = new Map<NodeId, Partial<NodeFacts>>();
   readonly freeBytes = new Map<NodeId, number>();
   mixedSubscriptions: readonly MixedSubscription[] = [];
+  /** Of each wall clock; a change is a jump. */
+  readonly clockAheadMs = new Map<NodeId, number>();
+  /** Raft goes on meanwhile. */
+  areCallsLost = false;
+  /** For a test that puts a broker on each node. */
+  timeOf = (_node: RunningNode, clock: Clock): LeaderTime => new LeaderTime(clock);
 
   private constructor(group: ReplicaGroup) {
     this.group = group;
   }
 
-  static async started(options: GroupOptions = {}): Promise<AdminGroup> {
+  static async started(
+    options: GroupOptions = {},
+    prepare: (admins: AdminGroup) => void = () => {},
+  ): Promise<AdminGroup> {
     const admins = new AdminGroup(await ReplicaGroup.started(options));
+    prepare(admins);
     for (const node of admins.group.running.values()) admins.attach(node);
     await admins.group.createTopic();
     await admins.group.pinned();
@@ -72,10 +85,11 @@ export class AdminGroup {
       const freeBytes = this.freeBytes.get(nodeId) ?? 100 * GIB;
       return { level: 'ok', totalBytes: 200 * GIB, freeBytes, reserveBytes: GIB };
     };
+    const clock = new SettableClock(this.group.clock, () => this.clockAheadMs.get(nodeId) ?? 0);
     let drawn = 0;
     const admin = createAdmin({
       replica,
-      clock: this.group.clock,
+      ...{ clock, time: this.timeOf(node, clock) },
       transport: this.#transportOf(nodeId),
       founders: this.group.nodeIds.map((id) => ({ nodeId: id, raftAddress: addressOf(id) })),
       facts: () => ({ ...FACTS, departure: departureOf(replica), ...this.facts.get(nodeId) }),
@@ -191,7 +205,7 @@ export class AdminGroup {
         const to = [...this.admins.keys()].find((nodeId) => addressOf(nodeId) === address);
         const admin = to === undefined ? undefined : this.admins.get(to);
         const isCut = to !== undefined && this.group.network.isCut(from, to);
-        if (admin === undefined || isCut) {
+        if (admin === undefined || isCut || this.areCallsLost) {
           throw new BrokerCallFailure('unreachable', `${address} did not answer: nobody is there`);
         }
         const asked = ADMIN_CALLS.decodeCall(ADMIN_CALLS.encodeCall(call));

@@ -8,6 +8,7 @@ import type { Departure } from '../../protocol/admin-report.ts';
 import type { RoomReport } from '../../protocol/broker-api.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { MixedSubscription } from '../consume/subscriptions.ts';
+import type { LeaderTime } from '../leader-time.ts';
 
 /** The way to the admin service of another node. */
 export interface AdminTransport {
@@ -43,6 +44,10 @@ export interface NodeTasks {
 export interface AdminOptions {
   readonly replica: Replica;
   readonly clock: Clock;
+  /** The broker's, which is then compared with the clocks of the other members. Left out: nothing is compared. */
+  readonly time?: LeaderTime;
+  /** As in ClockKeeperOptions. Left out: nobody listens. */
+  readonly onClockOff?: (aheadMs: number) => void;
   readonly transport: AdminTransport;
   /** With whom the group was founded: told to those who join. */
   readonly founders: readonly { readonly nodeId: NodeId; readonly raftAddress: string }[];

@@ -26,6 +26,7 @@ import { AdminLog } from './admin-log.ts';
 import type { AdminOptions } from './admin-ports.ts';
 import { CatchupMeter } from './catchup-meter.ts';
 import { ChangeRunner } from './change-runner.ts';
+import { ClockKeeper } from './clock-keeper.ts';
 import { DrainKeeper } from './drain-keeper.ts';
 import { FeatureKeeper } from './feature-keeper.ts';
 import { JoinDesk } from './join-desk.ts';
@@ -67,6 +68,7 @@ class GroupAdmin implements Admin {
   readonly #questions: QuestionHandlers;
   readonly #keeper: DrainKeeper;
   readonly #features: FeatureKeeper;
+  readonly #clocks: ClockKeeper | null;
   #openCount = 0;
   #isClosed = false;
 
@@ -78,14 +80,17 @@ class GroupAdmin implements Admin {
     this.#situation = new Situation({ replica, clock, transport, ownHealth });
     const situation = this.#situation;
     const proposer = new Proposer(replica);
-    const log = new AdminLog({ replica, proposer, time: new LeaderTime(clock), randomBytes });
+    const { time = new LeaderTime(clock), onClockOff = () => undefined } = options;
+    const watched = { replica, clock, transport, ownHealth, time, onClockOff };
+    this.#clocks = options.time === undefined ? null : new ClockKeeper(watched);
+    const log = new AdminLog({ replica, proposer, time, randomBytes });
     const meter = new CatchupMeter(clock);
     this.#work = new NodeWork({ replica, clock, transport, tasks });
     const { adminFrom = [] } = options;
     const members = new MembershipRunner({ replica, situation, log, meter, adminFrom });
     this.#runner = new ChangeRunner({ replica, situation, log, members, work: this.#work });
     const desk = new JoinDesk({ replica, founders, situation, log });
-    this.#questions = questionHandlers(options, { situation, meter, desk });
+    this.#questions = questionHandlers(options, { situation, meter, desk, time });
     this.#keeper = new DrainKeeper(replica, clock, situation);
     this.#features = new FeatureKeeper({
       ...{ replica, clock, situation, levelMax: options.featureLevelMax ?? null },
@@ -118,6 +123,7 @@ class GroupAdmin implements Admin {
     this.#isClosed = true;
     this.#keeper.close();
     this.#features.close();
+    this.#clocks?.close();
     this.#options.transport.close();
   }
 

@@ -1,5 +1,6 @@
 /** Looks over the whole group: what is red must be mended, what is yellow an operator should know. */
 import { sizeText } from '../../base/size-text.ts';
+import type { NodeId } from '../../base/units.ts';
 import type { Check } from '../../protocol/admin-plan.ts';
 import type { CheckReport, MemberHealth, NodeHealth } from '../../protocol/admin-report.ts';
 import type { MixedSubscription } from '../consume/subscriptions.ts';
@@ -28,10 +29,17 @@ export interface ClientTrouble {
   readonly parkedCount: number;
 }
 
+export interface LeaderClock {
+  readonly nodeId: NodeId;
+  readonly nowMs: number;
+  /** 0 while the leader goes by its own wall clock. */
+  readonly wallAheadMs: number;
+}
+
 export function examine(
   view: GroupView,
   answers: Answers,
-  nowMs: number,
+  leader: LeaderClock,
   { mixed, parkedCount }: ClientTrouble,
 ): CheckReport {
   const members = view.membership.members.flatMap(({ nodeId }) => answers.get(nodeId) ?? []);
@@ -52,8 +60,8 @@ export function examine(
       answersCheck(members),
       lockCheck(view),
       versionCheck(view, healths),
-      ...healths.flatMap((health) => nodeChecks(health, nowMs)),
-      ...members.flatMap(skewCheck),
+      ...healths.flatMap((health) => nodeChecks(health, leader.nowMs)),
+      ...members.flatMap((member) => skewCheck(member, leader)),
     ],
   };
 }
@@ -193,14 +201,19 @@ function scrubCheck({ nodeId, scrubFinishedAtMs }: NodeHealth, nowMs: number): C
   });
 }
 
-function skewCheck({ nodeId, clockSkewMs }: MemberHealth): readonly Check[] {
+/** Against the time that the leader goes by, so that its own wrong clock is not blamed on the others. */
+function skewCheck({ nodeId, clockSkewMs }: MemberHealth, leader: LeaderClock): readonly Check[] {
   if (clockSkewMs === null) return [];
+  const skewMs = clockSkewMs + leader.wallAheadMs;
+  const observed = `${skewMs.toFixed(0)} ms from the group's time`;
+  const isOverruled = nodeId === leader.nodeId && leader.wallAheadMs !== 0;
+  const verdict = Math.abs(skewMs) <= CLOCK_SKEW_MS_MAX ? 'ok' : 'warning';
   return [
-    checkOf('clockSkew', Math.abs(clockSkewMs) <= CLOCK_SKEW_MS_MAX ? 'ok' : 'warning', {
+    checkOf('clockSkew', isOverruled ? 'failed' : verdict, {
       subject: nodeId,
-      observed: `${clockSkewMs.toFixed(0)} ms from the leader's`,
+      observed: isOverruled ? `${observed}: it leads, and does not go by its own clock` : observed,
       limit: `${CLOCK_SKEW_MS_MAX} ms`,
-      remedy: 'let NTP set its clock: store times and retention follow it when it leads',
+      remedy: 'let NTP set its clock (docs/failure-modes.md)',
     }),
   ];
 }

@@ -3,16 +3,19 @@ import type { Clock } from '../../io/clock.ts';
 import type { NodeHealth } from '../../protocol/admin-report.ts';
 import type { RoomReport } from '../../protocol/broker-api.ts';
 import type { Replica, ReplicaStatus } from '../../replica/replica.ts';
+import type { LeaderTime } from '../leader-time.ts';
 import type { NodeFacts } from './admin-ports.ts';
 
 export interface LocalHealthOptions {
   readonly replica: Replica;
   readonly clock: Clock;
+  readonly time?: LeaderTime;
   readonly facts: () => NodeFacts;
   readonly diskRoom: () => RoomReport | null;
 }
 
-export function localHealth({ replica, clock, facts, diskRoom }: LocalHealthOptions): NodeHealth {
+export function localHealth(options: LocalHealthOptions): NodeHealth {
+  const { replica, clock, time, facts, diskRoom } = options;
   const status = replica.status();
   const { diskStats } = replica.log;
   const room = diskRoom();
@@ -48,6 +51,7 @@ export function localHealth({ replica, clock, facts, diskRoom }: LocalHealthOpti
     bootCount: replica.log.recovered.bootCount,
     departure: told.departure,
     ...(told.exposure !== undefined && { exposure: told.exposure }),
+    ...(time !== undefined && { steadyMs: time.steadyMs() }),
   };
 }
 

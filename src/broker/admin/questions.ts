@@ -13,6 +13,7 @@ import {
 } from '../../protocol/admin.ts';
 import type { AnswerOf, RequestOf } from '../../protocol/requests/define-request.ts';
 import { freshAnswer } from '../fresh-answer.ts';
+import type { LeaderTime } from '../leader-time.ts';
 import type { AdminOptions } from './admin-ports.ts';
 import type { CatchupMeter } from './catchup-meter.ts';
 import { examine } from './doctor.ts';
@@ -41,13 +42,14 @@ export interface QuestionParts {
   readonly situation: Situation;
   readonly meter: CatchupMeter;
   readonly desk: JoinDesk;
+  readonly time: LeaderTime;
 }
 
 export function questionHandlers(
   options: AdminOptions,
-  { situation, meter, desk }: QuestionParts,
+  { situation, meter, desk, time }: QuestionParts,
 ): QuestionHandlers {
-  const { replica, clock, facts, mixedSubscriptions } = options;
+  const { replica, facts, mixedSubscriptions } = options;
   const { nodeId: self } = replica.status();
   const fresh = <A>(answer: () => A): Promise<A> => freshAnswer(replica, answer, () => true);
   const features = async () =>
@@ -76,7 +78,8 @@ export function questionHandlers(
         const view = situation.viewWith(answers);
         const { parkedCount } = transactionCounts(replica);
         const trouble = { mixed: mixedSubscriptions(), parkedCount };
-        const report = examine(view, answers, clock.wallMs(), trouble);
+        const own = { nodeId: self, nowMs: time.nowMs(), wallAheadMs: time.wallAheadMs() };
+        const report = examine(view, answers, own, trouble);
         return fresh(() => ({ kind: 'check', report }));
       },
     },

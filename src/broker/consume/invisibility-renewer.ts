@@ -3,7 +3,8 @@
  * - renews those under auto-renew while their client lives, for the first time only if it must have them;
  * - moves those that expired out of attempts to the dead-letter topic, also when nobody polls;
  * - and those that came back and that the group does not ask for any more (`subscriptions.ts`);
- * - and, when a client says goodbye, gives back what it held under auto-renew.
+ * - when a client says goodbye, gives back what it held under auto-renew;
+ * - and, when the time is set back, sets all deadlines back with it.
  *
  * Timers only propose; what happens is in the log.
  */
@@ -64,10 +65,13 @@ export class InvisibilityRenewer {
 
   constructor(options: InvisibilityRenewerOptions) {
     this.#options = options;
+    options.time.onSetBack((byMs) => this.#bringForward(byMs));
   }
 
   /** While this node leads. */
   start(): void {
+    // A correction from before this leadership is noticed now, while it changes no deadline: the last leader did that.
+    this.#options.time.nowMs();
     this.#knownBoots = this.#liveBoots();
     this.#timer?.cancel();
     this.#timer = this.#options.clock.setTimer(AUTO_RENEW.scanPeriodMs, () => {
@@ -124,6 +128,19 @@ export class InvisibilityRenewer {
       if (!inFlight.autoRenew || inFlight.clientId !== clientId) continue;
       if (inFlight.invisibleUntilMs > untilMs) changes.push(changeOf(held, untilMs));
     }
+    this.#shorten(changes);
+  }
+
+  /** Else each delivery, and every message in order behind it, would wait longer by so much. */
+  #bringForward(byMs: number): void {
+    if (this.#timer === null) return;
+    const free = [...this.#heldMessages()].filter((held) => !this.#isLocked(held));
+    this.#shorten(
+      free.map((held) => changeOf(held, Math.max(0, held.inFlight.invisibleUntilMs - byMs))),
+    );
+  }
+
+  #shorten(changes: readonly ChangeInvisibleCommand[]): void {
     this.#options.background.run(async () => {
       await this.#change(changes);
       for (const { group, topic } of changes) this.#options.wake(group, topic);

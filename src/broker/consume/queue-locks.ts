@@ -3,10 +3,10 @@ import { assert } from '../../base/assert.ts';
 import type { DerivedState } from '../../store/derived/derived-state.ts';
 import { BrokerError, type QueueLockRequest } from '../broker-api.ts';
 import type { LeaderTime } from '../leader-time.ts';
-import { QUEUE_LOCKS as LIMITS, NAME_LIMITS } from '../limits.ts';
+import { CLOCKS, QUEUE_LOCKS as LIMITS, NAME_LIMITS } from '../limits.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { checkGroupName } from '../metadata/names.ts';
-import type { Proposer } from '../proposer.ts';
+import { commandRecord, type Proposer } from '../proposer.ts';
 
 export interface QueueLocksOptions {
   readonly state: DerivedState;
@@ -28,6 +28,7 @@ export async function lockQueues(
   }
   if (state.topic(topic) === null) throw topicNotFound(topic);
   const term = proposer.requireTerm();
+  await shortenLocks({ group, topic }, { proposer, state, time });
   const atMs = time.nowMs();
   const locks = state.pulling.locks(group, topic);
   const free = [...new Set(queueIds)].filter((queueId) => {
@@ -47,4 +48,27 @@ export async function lockQueues(
   assert(result.kind === 'queueLocked', 'a lock has its own result');
   const refused = changing.filter((queueId) => !result.queueIds.includes(queueId));
   return free.filter((queueId) => !refused.includes(queueId));
+}
+
+/** Locks that were given before the time was set back: their holders keep them, for the usual time from now. */
+async function shortenLocks(
+  { group, topic }: Pick<QueueLockRequest, 'group' | 'topic'>,
+  { proposer, state, time }: QueueLocksOptions,
+): Promise<void> {
+  const atMs = time.nowMs();
+  const untilMs = atMs + LIMITS.lockMs;
+  const records = [...state.pulling.locks(group, topic)]
+    .filter(([, lock]) => lock.untilMs > untilMs + CLOCKS.standStillMsMax)
+    .map(([queueId, { clientId }]) =>
+      commandRecord({
+        kind: 'queueLock',
+        group,
+        topic,
+        queueIds: [queueId],
+        clientId,
+        atMs,
+        untilMs,
+      }),
+    );
+  if (records.length > 0) await proposer.propose(proposer.requireTerm(), records);
 }

@@ -124,7 +124,7 @@ export function memberHealthJson(member: MemberHealth): object {
 
 function healthJson(health: NodeHealth): object {
   const text = (value: number | null): string | null => (value === null ? null : String(value));
-  const { scrubFinishedAtMs, wallMs, ...rest } = health;
+  const { scrubFinishedAtMs, wallMs, steadyMs: _, ...rest } = health;
   return {
     ...rest,
     wallTime: new Date(wallMs).toISOString(),
