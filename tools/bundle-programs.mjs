@@ -8,8 +8,12 @@ const manifestOf = (folder) => JSON.parse(readFileSync(join(folder, 'package.jso
 const { bin, dependencies } = manifestOf('.');
 const common = { bundle: true, platform: 'node', target: 'node20.19', logLevel: 'warning' };
 
-/** Every broker starts these threads, and Node starts one sooner from a single CommonJS file. */
-const THREADS = ['src/io/node/disk-worker', 'src/io/node/process-watchdog-thread'];
+/** Brokers start these threads, and Node starts one sooner from a single CommonJS file. */
+const THREADS = [
+  'src/io/node/disk-worker',
+  'src/io/node/process-watchdog-thread',
+  'src/bin/expander-thread',
+];
 
 /** Node defines these globals as getters, which V8 calls at each use. */
 const GLOBALS = 'const{Buffer,process}=globalThis;';

@@ -53,6 +53,7 @@ import { diagnosticFiles } from './diagnostics.ts';
 import { type DiskCare, startDiskCare } from './disk-care.ts';
 import { requireNoDivergence } from './divergence-note.ts';
 import { endWith, exitOnUncaught, exitWith } from './exit.ts';
+import { threadExpander } from './expander.ts';
 import { useFastCrc32WhenBusy } from './fast-crc32.ts';
 import { settleFounding } from './founding.ts';
 import { openHttpPort } from './http-port.ts';
@@ -190,12 +191,12 @@ async function startServing(
   let metrics = async (): Promise<string> => '';
   const broker = createBroker({
     ...{ replica, clock, diskRoom, integrity: report, transport: forwards, access },
-    liveNodes: () => gateway.local.liveNodes(),
+    ...{ expander: threadExpander(logger), liveNodes: () => gateway.local.liveNodes() },
     diagnostics: async () => diagnosticFiles(options.settings, await metrics()),
     ...{ ...brokerSettings(options, await storeHostOf(options)), ...brokerLogging(logger) },
     retentionBounds: () => replica.logExtent(guard.room.level !== 'ok'),
   });
-  const { consumers, counters, liteLosses, producers, quotas } = broker;
+  const { bodies, consumers, counters, liteLosses, producers, quotas } = broker;
   const { gateway, ...ways } = await openGateway(options, {
     ...{ replica, clock, broker, transport: forwards, ownAddresses: addresses, access, peerLinks },
   });
@@ -210,13 +211,13 @@ async function startServing(
   const raftServer = await listenForPeers(options.raft, peerLinks, gateway, services, peers);
   const named = { consumers, liteLosses, producers, ...messagingNames(options, addresses, logger) };
   const clients = { ...doors, gateway: tracedGateway(gateway, clock, logger) };
-  const messaging = await startMessagingEndpoint({ quotas, ...clients, ...named });
+  const messaging = await startMessagingEndpoint({ bodies, quotas, ...clients, ...named });
   const remoting = await openRemotingPort(options, { broker, replica, ...clients });
   departure = () => messaging.departure();
   let isStopping = false;
   broker.lags.record();
   const http = await openHttpPort(options, {
-    ...{ ...ways, admin, addresses, replica, ...doors },
+    ...{ ...ways, admin, addresses, bodies, replica, ...doors },
     sources: { counters, quotas, lags: broker.lags, messaging, diskRoom, integrity: report },
     isDraining: () => isStopping,
   });

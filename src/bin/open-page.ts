@@ -3,6 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { Admin } from '../broker/admin/admin.ts';
+import type { ReadableBodies } from '../broker/bodies/readable-bodies.ts';
 import { parseHostPort } from '../broker/grpc/addresses.ts';
 import type { AdminCallOptions, PageFile, PageSources } from '../broker/http/api/page-sources.ts';
 import type { WholeCluster } from '../broker/routing/whole-cluster.ts';
@@ -39,6 +40,7 @@ export interface PageTools {
   /** Finds all nodes by the name servers. */
   readonly client: MqClient;
   readonly clock: Clock;
+  readonly bodies: ReadableBodies;
   readonly addresses: NodeAddresses;
 }
 
@@ -47,11 +49,11 @@ export interface OpenPage extends PageSources {
 }
 
 export function openPage(options: BrokerOptions, tools: PageTools): OpenPage {
-  const { admin, addresses, clock, cluster } = tools;
+  const { admin, addresses, bodies, clock, cluster } = tools;
   const { clusterId, groupId, nodeId } = options;
   const nodes = new OtherNodes(groupId, tools);
   return {
-    ...{ clock, cluster, files: pageFiles() },
+    ...{ bodies, clock, cluster, files: pageFiles() },
     identity: { nodeId, groupId, clusterId, version: VERSION },
     token: randomBytes(TOKEN_BYTES).toString('base64url'),
     hostNames: Object.values(addresses).flatMap((address) => parseHostPort(address)?.host ?? []),

@@ -23,7 +23,10 @@ export interface RemotingPortTools {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly door: ConnectionDoor | null;
-  readonly broker: Pick<Broker, 'consumers' | 'counters' | 'producers' | 'quotas' | 'replyTakers'>;
+  readonly broker: Pick<
+    Broker,
+    'bodies' | 'consumers' | 'counters' | 'producers' | 'quotas' | 'replyTakers'
+  >;
   readonly replica: Pick<Replica, 'status'>;
 }
 
@@ -45,6 +48,7 @@ export async function openRemotingPort(
       replyTakers: broker.replyTakers,
       quotas: broker.quotas,
       bodySizeBytesMax: options.bodySizeBytesMax,
+      bodies: broker.bodies,
     });
   } catch (error) {
     if (isAsked || !(error instanceof FatalError) || error.reason !== 'addressInUse') throw error;

@@ -17,6 +17,8 @@ import { ConnectedConsumers } from './activity/connected-consumers.ts';
 import { type ActivityOptions, activityHandlers } from './activity/handlers.ts';
 import { type IntegrityReport, nodeReport } from './admin/node-report.ts';
 import { Background } from './background.ts';
+import { withListedBodies } from './bodies/listed-bodies.ts';
+import { type Expander, ReadableBodies } from './bodies/readable-bodies.ts';
 import type { BrokerRequest, BrokerResponse, LiveNode, RoomReport } from './broker-api.ts';
 import { AckMessage } from './consume/ack-message.ts';
 import { ChangeInvisible } from './consume/change-invisible.ts';
@@ -103,6 +105,8 @@ export interface BrokerOptions {
   readonly transactions?: TransactionSettings;
   /** To producers at other nodes, about their transactions. Left out: those at this node are asked. */
   readonly transport?: ForwardTransport;
+  /** Left out: bodies are expanded on this thread. */
+  readonly expander?: Expander;
   /** Files for a support bundle. Left out: none. */
   readonly diagnostics?: ActivityOptions['diagnostics'];
   /** Where clients can go in this group. Left out: nowhere. */
@@ -135,6 +139,8 @@ export interface Broker {
   readonly liteLosses: LiteLosses;
   /** For endpoints to put in front of each client's requests. */
   readonly quotas: QuotaGate;
+  /** For endpoints to expand what their clients cannot. */
+  readonly bodies: ReadableBodies;
   /** Long polls that wait here. */
   readonly pollCount: number;
   /** While this node leads: groups whose members have different filters, and skip messages. */
@@ -163,6 +169,7 @@ class LocalBroker implements Broker {
   readonly time: LeaderTime;
   readonly lags: LagWatch;
   readonly quotas: QuotaGate;
+  readonly bodies: ReadableBodies;
   readonly #replica: Replica;
   readonly #clock: Clock;
   readonly #clients: ClientTable;
@@ -180,13 +187,13 @@ class LocalBroker implements Broker {
 
   constructor(options: BrokerOptions) {
     const { replica, clock, autoCreateTopics, storeHost, diskRoom } = options;
-    this.#replica = replica;
-    this.#clock = clock;
+    [this.#replica, this.#clock] = [replica, clock];
     this.time = new LeaderTime(clock);
     const room = diskRoom ?? (() => null);
     const { state } = replica;
     this.lags = new LagWatch({ state, clock });
     this.quotas = new QuotaGate(new Meters(state), clock);
+    this.bodies = new ReadableBodies(options.expander);
     const { time } = this;
     const proposer = new Proposer(replica);
     const appender = new QueueAppender(state, proposer, time);
@@ -196,10 +203,8 @@ class LocalBroker implements Broker {
     this.#subscriptions = new Subscriptions({ clock, counters: this.counters, onEvent });
     const shared = {
       ...{ replica, state, clock, time, proposer, appender, metadata, gate, storeHost },
-      ...{ locks: new MessageLocks(), meters: this.quotas.meters },
-      bodySizeBytesMax: options.bodySizeBytesMax ?? MESSAGE_LIMITS.bodySizeBytesMax,
-      delays: options.delays ?? DELAY_LIMITS,
-      transactions: options.transactions ?? TRANSACTION_SETTINGS,
+      ...{ locks: new MessageLocks(), meters: this.quotas.meters, bodies: this.bodies },
+      ...settingsOf(options),
       ...{ clients: new ClientTable(clock), background: new Background() },
       liveNodes: options.liveNodes ?? (() => []),
       ...{ counters: this.counters, subscriptions: this.#subscriptions },
@@ -223,7 +228,7 @@ class LocalBroker implements Broker {
     this.#retention = new Retention({ ...shared, carrier, purger, ...retentionOf(options) });
     const claims = new Claims();
     const send = new SendMessage(consuming, claims);
-    this.#handlers = withQuotas(shared, {
+    const handlers = withQuotas(shared, {
       ...produceHandlers(send, new SendDrafts(consuming, claims), this.#lite),
       ...holdHandlers(shared),
       ...transactionHandlers({ ...shared, producers: this.producers }),
@@ -246,6 +251,7 @@ class LocalBroker implements Broker {
       ...purger.handlers(),
       status: decided(() => statusOf(replica, room(), options.integrity?.() ?? UNKNOWN_INTEGRITY)),
     });
+    this.#handlers = withListedBodies(this.bodies, handlers);
     replica.onLeadership((leadership) => this.#onLeadership(leadership));
     replica.onApplied((entry, results) => this.#onApplied(entry, results));
     this.#onLeadership(replica.leadership());
@@ -353,6 +359,14 @@ class LocalBroker implements Broker {
     }
     this.#holding.onApplied(results);
   }
+}
+
+function settingsOf({ bodySizeBytesMax, delays, transactions }: BrokerOptions) {
+  return {
+    bodySizeBytesMax: bodySizeBytesMax ?? MESSAGE_LIMITS.bodySizeBytesMax,
+    delays: delays ?? DELAY_LIMITS,
+    transactions: transactions ?? TRANSACTION_SETTINGS,
+  };
 }
 
 function retentionOf({ retention, retentionBounds, retentionPeriodMs }: BrokerOptions) {

@@ -10,8 +10,14 @@ import {
   MESSAGE_GROUP_PROPERTY,
   MESSAGE_PROPERTY,
 } from '../protocol/message-properties.ts';
-import { keysOf, messageIdOf, type StoredMessage, tagOf } from '../protocol/message-record.ts';
-import { bodyForRocketMq5, compressionFlagsOf } from './body-compression.ts';
+import {
+  isBodyCompressed,
+  keysOf,
+  messageIdOf,
+  type StoredMessage,
+  tagOf,
+} from '../protocol/message-record.ts';
+import { compressionFlagsOf } from './body-compression.ts';
 import type { DeliveredMessage, MessageContents, OutgoingMessage } from './broker-api.ts';
 import { type DeathInGroup, formatDeath } from './consume/death.ts';
 import type { QueuePlace } from './produce/queue-appender.ts';
@@ -157,7 +163,7 @@ export function isOrderedType(messageType: string | undefined): boolean {
   return messageType === FIFO_TYPE || messageType === LITE_TYPE;
 }
 
-/** What its producer has sent. */
+/** What its producer has sent; a compressed body stays so (bodies/readable-bodies.ts). */
 export function contentsOf(message: StoredMessage): MessageContents {
   const { properties } = message;
   const userProperties: [string, string][] = [];
@@ -166,13 +172,12 @@ export function contentsOf(message: StoredMessage): MessageContents {
     if (!RESERVED_PROPERTIES.has(property[0])) userProperties.push(property);
     else if (CLASSIC_PROPERTIES.has(property[0])) classicProperties.push(property);
   }
-  const { body, bodyEncoding } = bodyForRocketMq5(message);
   // No spreads: each consumed message comes by here, and V8 builds such a literal through its runtime.
   const contents: Writable<MessageContents> = {
     topic: message.topic,
     messageId: messageIdOf(message) ?? '',
-    body,
-    bodyEncoding,
+    body: message.body,
+    bodyEncoding: isBodyCompressed(message) ? 'gzip' : 'identity',
     tag: tagOf(message),
     keys: keysOf(message),
     userProperties: userProperties.length === 0 ? {} : Object.fromEntries(userProperties),

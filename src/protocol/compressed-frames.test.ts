@@ -1,16 +1,18 @@
 /** LZ4 and Zstandard frames as their own tools write them. */
 import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
+import { deflateSync, gzipSync } from 'node:zlib';
 import fc from 'fast-check';
 import { CorruptionError } from '../base/errors.ts';
 import { KIB, MIB } from '../base/sizes.ts';
-import { expandLz4Frame } from './lz4-frame.ts';
-import { expandZstdFrame } from './zstd-frame.ts';
+import { compressionOf, expandBody } from './compressed-body.ts';
+import { expandLz4Frames } from './lz4-frame.ts';
+import { expandZstdFrames } from './zstd-frame.ts';
 
 const TEXT = 'hello hello hello hello hello hello hello hello, money';
 const FORMS = [
-  { expand: expandLz4Frame, frame: 'BCJNGGRApxIAAABvaGVsbG8gBgAWcCwgbW9uZXkAAAAAmmsTZQ==' },
-  { expand: expandZstdFrame, frame: 'KLUv/SQ2nQAAaGhlbGxvICwgbW9uZXkBAAKVIurBGSA=' },
+  { expand: expandLz4Frames, frame: 'BCJNGGRApxIAAABvaGVsbG8gBgAWcCwgbW9uZXkAAAAAmmsTZQ==' },
+  { expand: expandZstdFrames, frame: 'KLUv/SQ2nQAAaGhlbGxvICwgbW9uZXkBAAKVIurBGSA=' },
 ].map(({ expand, frame }) => ({ expand, frame: Buffer.from(frame, 'base64') }));
 
 for (const { expand, frame } of FORMS) {
@@ -73,7 +75,7 @@ test('a block of LZ4 is expanded as a simple reader does it', () => {
         0,
         0,
       ]);
-      deepEqual([...expandLz4Frame(frame, MIB)], plain);
+      deepEqual([...expandLz4Frames(frame, MIB)], plain);
     }),
   );
 });
@@ -89,5 +91,29 @@ test('a Zstandard frame that would take its reader long is refused at once', () 
   const blocks = Buffer.alloc(300_003);
   blocks[300_000] = 1;
   const frame = Buffer.concat([Buffer.from([0x28, 0xb5, 0x2f, 0xfd, 0, 13 << 3]), blocks]);
-  throws(() => expandZstdFrame(frame, MIB), /too much memory or time/);
+  throws(() => expandZstdFrames(frame, MIB), /too much memory or time/);
 });
+
+const textOf = (parts: readonly Uint8Array[], sizeBytesMax = KIB): string | null => {
+  const plain = expandBody(Buffer.concat(parts), sizeBytesMax);
+  return plain === null ? null : Buffer.from(plain).toString();
+};
+
+for (const frame of [...FORMS.map((form) => form.frame), gzipSync(TEXT), deflateSync(TEXT)]) {
+  test(`all frames of a body in ${compressionOf(frame)} are expanded, within one limit`, () => {
+    equal(textOf([frame, frame, frame]), TEXT.repeat(3));
+    equal(textOf([frame, frame], 2 * TEXT.length), TEXT.repeat(2));
+    equal(textOf([frame, frame], 2 * TEXT.length - 1), null);
+    equal(textOf([frame, frame.subarray(0, -1)]), null);
+  });
+}
+
+for (const { frame } of FORMS) {
+  test(`${compressionOf(frame)} has skippable frames anywhere, and nothing else between its frames`, () => {
+    const skippable = Buffer.from([0x5a, 0x2a, 0x4d, 0x18, 2, 0, 0, 0, 7, 7]);
+    equal(textOf([skippable, frame, skippable, skippable, frame, skippable]), TEXT.repeat(2));
+    equal(textOf([frame, skippable.subarray(0, -1)]), null);
+    equal(textOf([frame, Buffer.from('junk')]), null);
+    equal(textOf(new Array(1_025).fill(frame), MIB), null);
+  });
+}

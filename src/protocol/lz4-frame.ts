@@ -4,10 +4,16 @@
  */
 import { viewOf } from '../base/bytes.ts';
 import { CorruptionError } from '../base/errors.ts';
+import { forEachFrame } from './frame-sequence.ts';
 
 export const LZ4_MAGIC = [0x04, 0x22, 0x4d, 0x18] as const;
 
-const FLAGS = { hasBlockChecksum: 0x10, hasContentSize: 0x08, hasDictionary: 0x01 } as const;
+const FLAGS = {
+  hasBlockChecksum: 0x10,
+  hasContentSize: 0x08,
+  hasContentChecksum: 0x04,
+  hasDictionary: 0x01,
+} as const;
 const FLAGS_AT = 4; // then one byte: size of blocks
 const CONTENT_SIZE_AT = 6;
 const CHECKSUM_SIZE_BYTES = 4;
@@ -19,14 +25,25 @@ const MATCH_SIZE_BYTES_MIN = 4;
 const RATIO_MAX = 255;
 
 /** @throws CorruptionError also when it grows beyond `sizeBytesMax` */
-export function expandLz4Frame(frame: Uint8Array, sizeBytesMax: number): Uint8Array {
+export function expandLz4Frames(body: Uint8Array, sizeBytesMax: number): Uint8Array {
+  const out = Buffer.allocUnsafe(Math.min(sizeBytesMax, body.length * RATIO_MAX));
+  let size = 0;
+  forEachFrame(body, LZ4_MAGIC, (bytes) => {
+    const { frameSizeBytes, plainSizeBytes } = expandFrame(bytes, out.subarray(size));
+    size += plainSizeBytes;
+    return frameSizeBytes;
+  });
+  // The rest of the memory is given back.
+  return new Uint8Array(out.subarray(0, size));
+}
+
+function expandFrame(frame: Uint8Array, out: Uint8Array) {
   if (frame.length <= CONTENT_SIZE_AT) throw broken('it is too short');
   const view = viewOf(frame);
   const flags = view.getUint8(FLAGS_AT);
   if ((flags & FLAGS.hasDictionary) !== 0) throw broken('it needs a dictionary');
   // Behind it: one byte of checksum.
   let at = CONTENT_SIZE_AT + ((flags & FLAGS.hasContentSize) === 0 ? 0 : 8) + 1;
-  const out = Buffer.allocUnsafe(Math.min(sizeBytesMax, frame.length * RATIO_MAX));
   let size = 0;
   for (;;) {
     if (at + 4 > frame.length) throw broken('its end is missing');
@@ -39,8 +56,8 @@ export function expandLz4Frame(frame: Uint8Array, sizeBytesMax: number): Uint8Ar
     size = (blockSize & IS_PLAIN) === 0 ? expandBlock(block, out, size) : copy(block, out, size);
     at = end + ((flags & FLAGS.hasBlockChecksum) === 0 ? 0 : CHECKSUM_SIZE_BYTES);
   }
-  // The rest of the memory is given back.
-  return new Uint8Array(out.subarray(0, size));
+  const checksumBytes = (flags & FLAGS.hasContentChecksum) === 0 ? 0 : CHECKSUM_SIZE_BYTES;
+  return { frameSizeBytes: at + checksumBytes, plainSizeBytes: size };
 }
 
 /** Literals and a match in turn; the last match is left out. @returns where `out` goes on */

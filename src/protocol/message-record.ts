@@ -292,6 +292,16 @@ export function decodeMessageRecord(bytes: Uint8Array, at = 0): StoredMessage {
   };
 }
 
+/** @throws CorruptionError unless the bytes are message records, one after the other */
+export function decodeMessageRecords(bytes: Uint8Array): readonly StoredMessage[] {
+  const view = viewOf(bytes);
+  const messages: StoredMessage[] = [];
+  for (let at = 0; at < bytes.length; at += view.getUint32(at + TOTAL_SIZE_AT)) {
+    messages.push(decodeMessageRecord(bytes, at));
+  }
+  return messages;
+}
+
 /** @throws CorruptionError unless magic and lengths describe a record inside the bytes. */
 export function messageLayoutAt(view: DataView, at: number): MessageLayout {
   const roomBytes = view.byteLength - at;

@@ -6,6 +6,8 @@ import { Decompress } from 'fzstd';
 import { concatBytes, viewOf } from '../base/bytes.ts';
 import { CorruptionError } from '../base/errors.ts';
 import { GIB, MIB } from '../base/sizes.ts';
+import { withinTime } from '../base/within-time.ts';
+import { forEachFrame } from './frame-sequence.ts';
 
 export const ZSTD_MAGIC = [0x28, 0xb5, 0x2f, 0xfd] as const;
 
@@ -13,25 +15,45 @@ export const ZSTD_MAGIC = [0x28, 0xb5, 0x2f, 0xfd] as const;
 const WINDOW_BYTES_MAX = 8 * MIB;
 /** A body of 8 MiB with such a window takes half of it. */
 const MOVED_BYTES_MAX = GIB;
+/** Ten times what the largest body needs, and less than the 3 s that clients wait for an answer. */
+export const ZSTD_TIMEOUT_MS = 2_000;
 const DESCRIPTOR_AT = 4;
 const BLOCK_HEADER_SIZE_BYTES = 3;
 const REPEATED_BYTE = 1;
 
 /** @throws CorruptionError also when it grows beyond `sizeBytesMax` */
-export function expandZstdFrame(frame: Uint8Array, sizeBytesMax: number): Uint8Array {
-  const { blockCount, windowBytes } = measured(frame);
-  if (windowBytes > WINDOW_BYTES_MAX || blockCount * windowBytes > MOVED_BYTES_MAX) {
-    throw broken('it takes too much memory or time');
-  }
+export function expandZstdFrames(
+  body: Uint8Array,
+  sizeBytesMax: number,
+  timeoutMs = ZSTD_TIMEOUT_MS,
+): Uint8Array {
+  const frames: Uint8Array[] = [];
+  let movedBytes = 0;
+  forEachFrame(body, ZSTD_MAGIC, (bytes) => {
+    const { blockCount, sizeBytes, windowBytes } = measured(bytes);
+    movedBytes += blockCount * windowBytes;
+    if (windowBytes > WINDOW_BYTES_MAX || movedBytes > MOVED_BYTES_MAX) {
+      throw broken('it takes too much memory or time');
+    }
+    frames.push(bytes.subarray(0, sizeBytes));
+    return sizeBytes;
+  });
+  // fzstd does not check that a block stays within its size: one of 12 bytes can keep it copying for many seconds.
+  const plain = withinTime(timeoutMs, () => expandAll(frames, sizeBytesMax));
+  if (plain === null) throw broken('it takes too much time');
+  return plain;
+}
+
+function expandAll(frames: readonly Uint8Array[], sizeBytesMax: number): Uint8Array {
   const parts: Uint8Array[] = [];
   let size = 0;
-  const expander = new Decompress((part) => {
+  const take = (part: Uint8Array): void => {
     size += part.length;
     if (size > sizeBytesMax) throw broken('it grows too large');
     parts.push(part);
-  });
+  };
   try {
-    expander.push(frame, true);
+    for (const frame of frames) new Decompress(take).push(frame, true);
   } catch (error) {
     if (!(error instanceof Error) || error instanceof CorruptionError) throw error;
     throw broken(error.message);
@@ -42,6 +64,7 @@ export function expandZstdFrame(frame: Uint8Array, sizeBytesMax: number): Uint8A
 interface Measures {
   readonly blockCount: number;
   readonly windowBytes: number;
+  readonly sizeBytes: number;
 }
 
 function measured(frame: Uint8Array): Measures {
@@ -58,8 +81,7 @@ function measured(frame: Uint8Array): Measures {
       : windowOf(view.getUint8(DESCRIPTOR_AT + 1));
     const { blockCount, end } = blocksFrom(view, sizeAt + sizeLength);
     const checksumBytes = (descriptor & 4) === 0 ? 0 : 4;
-    if (end + checksumBytes !== frame.length) throw broken('something is behind it');
-    return { windowBytes, blockCount };
+    return { windowBytes, blockCount, sizeBytes: end + checksumBytes };
   } catch (error) {
     // A read beyond the end.
     if (error instanceof RangeError) throw broken('its end is missing');

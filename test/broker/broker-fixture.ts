@@ -4,6 +4,7 @@ import {
   AccessGate,
   type AccessGateOptions,
 } from '../../src/broker/access/access-gate.ts';
+import type { Expander } from '../../src/broker/bodies/readable-bodies.ts';
 import { type Broker, createBroker } from '../../src/broker/broker.ts';
 import type {
   AccessMode,
@@ -59,6 +60,7 @@ export async function openBroker(
     readonly windowBounds?: DedupWindowBounds;
     readonly bodySizeBytesMax?: number;
     readonly delays?: DelayLimits;
+    readonly expander?: Expander;
     /** Left out: everybody may do everything. */
     readonly accessMode?: AccessMode;
     readonly gate?: Partial<AccessGateOptions>;

@@ -4,6 +4,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
+import { deflateSync } from 'node:zlib';
+import { MIB } from '../../src/base/sizes.ts';
 import { BrokerError } from '../../src/broker/broker-api.ts';
 import { TOKEN_HEADER } from '../../src/broker/http/api/callers.ts';
 import { PageApi } from '../../src/broker/http/api/page-api.ts';
@@ -61,6 +63,7 @@ async function openPage(t: TestContext): Promise<Page> {
       status: async () => ({ groups: [], nameServers: [] }),
       administer: () => Promise.reject(new AdminError('timeout', 'No node leads.')),
       files: new Map(),
+      bodies: broker.broker.bodies,
       audit: async () => ({ records: [], hasOlder: false, problems: [] }),
     },
     broker.access,
@@ -176,4 +179,21 @@ test('what is no question or no change gets a sentence that says why', async (t)
     equal(told.status, status, `${path}: ${told.answer.error}`);
     match(told.answer.error, error);
   }
+});
+
+test('large dead letters are all shown, and compressed ones expanded', async (t) => {
+  const { ask, broker } = await openPage(t);
+  const plain = Buffer.alloc(MIB, 'x');
+  for (let count = 0; count < 5; count++) {
+    await broker.send({ body: plain }, { body: deflateSync(plain), bodyEncoding: 'gzip' });
+  }
+  const limit = { kind: 'groupChange', group: GROUP, mayCreate: true, maxAttempts: 1 } as const;
+  await broker.serve(limit, 'groupChanged');
+  while ((await broker.receive({ isClassic: true })).length > 0);
+  await broker.clock.advanceSettling(60_000);
+  const { letters } = await ask('letters', { group: GROUP });
+  deepEqual(
+    letters.map(({ body }) => [body.sizeBytes, body.text?.[0]]),
+    new Array(10).fill([MIB, 'x']),
+  );
 });

@@ -15,6 +15,7 @@ import { messageIdOf, type StoredMessage } from '../../protocol/message-record.t
 import type { Replica } from '../../replica/replica.ts';
 import type { GroupConfig, QueueUnit } from '../../store/derived/derived-state.ts';
 import { replays } from '../../store/tables/dead-letters/replay-table.ts';
+import type { ReadableBodies } from '../bodies/readable-bodies.ts';
 import {
   type AnswerTo,
   BrokerError,
@@ -41,6 +42,7 @@ import { consumedTopicOf, formatDescent, originalOf } from './retry-copy.ts';
 
 export interface DeadLettersOptions {
   readonly replica: Replica;
+  readonly bodies: ReadableBodies;
   readonly proposer: Proposer;
   readonly time: LeaderTime;
   readonly locks: MessageLocks;
@@ -211,7 +213,7 @@ export class DeadLetters {
       if (found !== null && isOriginal(found, message)) return found;
     }
     // What died was a copy, which is not what the group has to get again.
-    return originalOf(replica, { group, topic }, message);
+    return originalOf(this.#options, { group, topic }, message);
   }
 
   /** null: nothing is there, or it is no dead letter of the group. */

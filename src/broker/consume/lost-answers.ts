@@ -10,6 +10,7 @@ import type { Term } from '../../base/units.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { InFlight, TopicConfig } from '../../store/derived/derived-state.ts';
 import { LruCache } from '../../store/derived/lru-cache.ts';
+import { isForeign, type ReadableBodies } from '../bodies/readable-bodies.ts';
 import type { DeliveredMessage, ReceiveRequest } from '../broker-api.ts';
 import { freshAnswer } from '../fresh-answer.ts';
 import type { LeaderTime } from '../leader-time.ts';
@@ -20,6 +21,7 @@ import { allInFlight, type DeliveryName, deliveryOf } from './in-flight.ts';
 import type { Matcher } from './matcher.ts';
 import { type MessageLocks, messageKey } from './message-locks.ts';
 import { readMessage } from './message-reader.ts';
+import { readerOf } from './poll.ts';
 import { encodeReceiptHandle, isFirstOfDelivery, successorOf } from './receipt-handle.ts';
 
 export interface LostAnswersOptions {
@@ -27,6 +29,7 @@ export interface LostAnswersOptions {
   readonly time: LeaderTime;
   readonly proposer: Proposer;
   readonly locks: MessageLocks;
+  readonly bodies: ReadableBodies;
   /** Messages of the group and topic have become visible. */
   readonly wake: (group: string, topic: string) => void;
 }
@@ -128,14 +131,16 @@ export class LostAnswers {
     matcher: Matcher,
     name: DeliveryName,
   ): Promise<DeliveredMessage | null> {
-    const { replica, time, locks } = this.#options;
+    const { bodies, replica, time, locks } = this.#options;
     const { group, topic, queueId, queueOffset } = name;
     return locks.withLock(messageKey(group, topic, queueId, queueOffset), async () => {
       const held = deliveryOf(replica.state, name);
       const unit = replica.state.queueUnit(topic, queueId, queueOffset);
       if (typeof held === 'string' || unit === null) return null;
-      const message = await readMessage(replica.log, unit);
-      if (message === null) return null;
+      const stored = await readMessage(replica.log, unit);
+      if (stored === null) return null;
+      const reader = readerOf(request);
+      const message = isForeign(stored, reader) ? await bodies.one(stored, reader) : stored;
       const leftMs = held.invisibleUntilMs - time.nowMs();
       if (!matcher.matches(message)) {
         if (leftMs > 0) await this.#change(name, 0);

@@ -7,6 +7,8 @@
  */
 import type { QueueOffset } from '../../base/units.ts';
 import type { Clock, Timer } from '../../io/clock.ts';
+import type { StoredMessage } from '../../protocol/message-record.ts';
+import type { Reader } from '../bodies/readable-bodies.ts';
 import type { DeliveredMessage, ReceiveRequest } from '../broker-api.ts';
 import type { Matcher } from './matcher.ts';
 import type { Taker } from './turn-order.ts';
@@ -25,6 +27,10 @@ export interface PollOptions {
   readonly onSettled: (poll: Poll) => void;
 }
 
+export function readerOf({ isClassic }: ReceiveRequest): Reader {
+  return isClassic === true ? 'classic' : 'grpc';
+}
+
 export class Poll implements Taker {
   readonly request: ReceiveRequest;
   readonly matcher: Matcher;
@@ -34,6 +40,8 @@ export class Poll implements Taker {
   readonly #onAbort = () => this.deliver([]);
   /** Messages that came back and are not for this poll, which only reading them could tell. */
   readonly #passedOver = new Set<string>();
+  #countMax: number;
+  #fitting: readonly StoredMessage[] = [];
   #settled = false;
   /** The last look found nothing, and no later one is under way. */
   #isEmptyHanded = false;
@@ -43,6 +51,7 @@ export class Poll implements Taker {
     this.request = options.request;
     this.matcher = options.matcher;
     this.#options = options;
+    this.#countMax = options.request.batchSize;
     this.#isWaitOver = options.waitMs <= 0;
     this.#timer = this.#isWaitOver
       ? null
@@ -56,6 +65,25 @@ export class Poll implements Taker {
   /** Nobody reads the answer any more. */
   get isGone(): boolean {
     return this.#settled || this.#options.signal.aborted;
+  }
+
+  /** Of the messages that are planned for it. */
+  get countMax(): number {
+    return this.#countMax;
+  }
+
+  /** Once expanded, only these of its messages fit in an answer: the next plan has `countMax` at most. */
+  shrink(countMax: number, fitting: readonly StoredMessage[]): void {
+    this.#countMax = countMax;
+    this.#fitting = fitting;
+  }
+
+  /** The expanded messages of the last `shrink`, if they are these. */
+  expandedBefore(messages: readonly StoredMessage[]): readonly StoredMessage[] | null {
+    const isSame =
+      messages.length === this.#fitting.length &&
+      messages.every((each, at) => each.physicalOffset === this.#fitting[at]?.physicalOffset);
+    return isSame ? this.#fitting : null;
   }
 
   passOver(queueId: number, queueOffset: QueueOffset): void {

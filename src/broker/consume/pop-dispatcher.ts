@@ -20,6 +20,8 @@ import {
   RELAY_LEVEL,
 } from '../../store/tables/consumers/commands.ts';
 import { type Background, isExpected } from '../background.ts';
+import { EXPANDING } from '../bodies/limits.ts';
+import { isForeign, type ReadableBodies } from '../bodies/readable-bodies.ts';
 import type { DeliveredMessage } from '../broker-api.ts';
 import type { BrokerCounters } from '../counters.ts';
 import type { LeaderTime } from '../leader-time.ts';
@@ -42,7 +44,7 @@ import type { DeliveryName } from './in-flight.ts';
 import { type LostAnswers, nameOf } from './lost-answers.ts';
 import { type MessageLocks, messageKey, type ReleaseLock } from './message-locks.ts';
 import { readMessage } from './message-reader.ts';
-import type { Poll } from './poll.ts';
+import { type Poll, readerOf } from './poll.ts';
 import { encodeReceiptHandle } from './receipt-handle.ts';
 import { RecordScan, type UnreadMessage } from './record-scan.ts';
 
@@ -60,6 +62,7 @@ export interface PopDispatcherOptions {
   readonly deadLetterMover: DeadLetterMover;
   readonly lostAnswers: LostAnswers;
   readonly lite: Pick<LiteTopics, 'orderKeysFor'>;
+  readonly bodies: ReadableBodies;
   readonly background: Background;
   readonly counters: BrokerCounters;
   readonly nextDeliveryId: (term: Term) => string;
@@ -226,7 +229,7 @@ export class PopDispatcher {
         priorityQueues: replica.state.topic(this.#options.topic)?.priorityQueues ?? [],
         matcher,
         lookAhead: this.#scan.lookAhead,
-        countMax: poll.request.batchSize,
+        countMax: poll.countMax,
         taker: poll,
         isInQueueOrder: poll.request.isInQueueOrder === true,
         only: this.#options.lite.orderKeysFor(poll.request),
@@ -255,11 +258,21 @@ export class PopDispatcher {
     return releases;
   }
 
-  async #deliver(term: Term, planned: readonly PlannedPoll[]): Promise<void> {
-    for (const each of planned) {
+  async #deliver(term: Term, all: readonly PlannedPoll[]): Promise<void> {
+    const { clock, replica } = this.#options;
+    const lateAtMs = clock.monotonicMs() + EXPANDING.answerMsMax;
+    const planned: PlannedPoll[] = [];
+    for (const each of all) {
       each.messages = await this.#read(term, each);
-      each.queues = queuesOf(each, this.#options.replica.state.featureLevel >= ORDER_LEVEL);
+      const reader = readerOf(each.poll.request);
+      const hasForeign = each.messages.some(({ message }) => isForeign(message, reader));
+      if (hasForeign && !(await this.#expand(each))) break;
+      each.queues = queuesOf(each, replica.state.featureLevel >= ORDER_LEVEL);
+      planned.push(each);
+      if (hasForeign && clock.monotonicMs() >= lateAtMs) break;
     }
+    // The next turn plans for the other polls, from the same queue on.
+    this.#startQueue -= all.length - planned.length;
     // Later plans build on the offsets of earlier ones: when one falls, all are made again.
     if (planned.some(({ poll }) => poll.isGone)) return;
     const { proposer, time } = this.#options;
@@ -290,6 +303,22 @@ export class PopDispatcher {
       messages.push({ pick, message, deliveryId: this.#options.nextDeliveryId(term) });
     }
     return messages;
+  }
+
+  /** @returns false when they do not fit in one answer: the poll needs a smaller plan */
+  async #expand(each: PlannedPoll): Promise<boolean> {
+    const { messages, plan, poll } = each;
+    const stored = messages.map(({ message }) => message);
+    const fitting =
+      poll.expandedBefore(stored) ??
+      (await this.#options.bodies.fit(stored, readerOf(poll.request)));
+    const firstLeft = messages[fitting.length];
+    if (firstLeft !== undefined) {
+      poll.shrink(plan.picks.indexOf(firstLeft.pick), fitting);
+      return false;
+    }
+    each.messages = messages.map((planned, at) => ({ ...planned, message: fitting[at]! })); // all fit
+    return true;
   }
 
   #record({ poll, queues }: PlannedPoll, atMs: number): EncodedRecord {

@@ -9,6 +9,7 @@ import type { Replica } from '../../replica/replica.ts';
 import type { TopicConfig } from '../../store/derived/derived-state.ts';
 import { RecentPollers } from '../activity/recent-pollers.ts';
 import type { Background } from '../background.ts';
+import type { ReadableBodies } from '../bodies/readable-bodies.ts';
 import { BrokerError, type DeliveredMessage, type ReceiveRequest } from '../broker-api.ts';
 import type { BrokerCounters } from '../counters.ts';
 import type { LeaderTime } from '../leader-time.ts';
@@ -46,6 +47,7 @@ export interface ReceiveMessageOptions {
   readonly retries: RetryHandOver;
   readonly lite: LiteTopics;
   readonly deadLetterMover: DeadLetterMover;
+  readonly bodies: ReadableBodies;
   readonly background: Background;
   readonly counters: BrokerCounters;
 }

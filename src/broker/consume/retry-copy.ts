@@ -6,13 +6,18 @@ import { PhysicalOffset, QueueOffset } from '../../base/units.ts';
 import { MESSAGE_PROPERTY } from '../../protocol/message-properties.ts';
 import { messageIdOf, type StoredMessage } from '../../protocol/message-record.ts';
 import type { Replica } from '../../replica/replica.ts';
-import { plainBodyOf } from '../body-compression.ts';
+import type { ReadableBodies } from '../bodies/readable-bodies.ts';
 import { isHeld } from '../holds/hold-records.ts';
 import { RETRY_HAND_OVER as LIMITS } from '../limits.ts';
 import { retryTopicOf } from '../metadata/names.ts';
 import { readMessage, readMessageAt } from './message-reader.ts';
 
 export type OriginalPlace = Pick<StoredMessage, 'queueId' | 'queueOffset' | 'physicalOffset'>;
+
+interface Sources {
+  readonly replica: Pick<Replica, 'log' | 'state'>;
+  readonly bodies: ReadableBodies;
+}
 
 export interface Descent {
   /** The record that was copied: the original, an earlier retry or a dead letter. */
@@ -52,7 +57,7 @@ export function consumedTopicOf(
 
 /** The messages of the topic from which the copy may come: one at most if it names its original. */
 export async function originalsOf(
-  { log, state }: Pick<Replica, 'log' | 'state'>,
+  { bodies, replica: { log, state } }: Sources,
   topic: string,
   copy: StoredMessage,
 ): Promise<readonly StoredMessage[]> {
@@ -63,12 +68,13 @@ export async function originalsOf(
     const original = isThere ? await readMessage(log, unit) : null;
     return original === null ? [] : [original];
   }
+  const body = await bodies.plain(copy);
   const found: StoredMessage[] = [];
   for (const at of state.findByKey(topic, messageIdOf(copy) ?? '', LIMITS.sameIdMax)) {
     const candidate = await readMessageAt(log, at);
     if (candidate === null || isHeld(candidate)) continue;
     // A copy that the member made itself has another time and may be compressed in another way.
-    if (Buffer.compare(plainBodyOf(candidate), plainBodyOf(copy)) === 0) found.push(candidate);
+    if (Buffer.compare(await bodies.plain(candidate), body) === 0) found.push(candidate);
   }
   const bornAlike = found.filter(({ bornTimestampMs }) => bornTimestampMs === copy.bornTimestampMs);
   return bornAlike.length > 0 ? bornAlike : found;
@@ -76,13 +82,13 @@ export async function originalsOf(
 
 /** Of equal messages, rather one that the group has done with: a retry merges with one that it still has. */
 export async function originalOf(
-  replica: Pick<Replica, 'log' | 'state'>,
+  sources: Sources,
   { group, topic }: { readonly group: string; readonly topic: string },
   copy: StoredMessage,
 ): Promise<StoredMessage | null> {
-  const found = await originalsOf(replica, topic, copy);
+  const found = await originalsOf(sources, topic, copy);
   const isDone = ({ queueId, queueOffset }: StoredMessage): boolean => {
-    const { deliveries, nextOffset } = replica.state.heldOf(group, topic, queueId);
+    const { deliveries, nextOffset } = sources.replica.state.heldOf(group, topic, queueId);
     return queueOffset < nextOffset && deliveries.at(queueOffset) === null;
   };
   return found.find(isDone) ?? found[0] ?? null;

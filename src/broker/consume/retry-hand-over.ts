@@ -13,6 +13,7 @@ import type { StoredMessage } from '../../protocol/message-record.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { replays } from '../../store/tables/dead-letters/replay-table.ts';
 import type { Background } from '../background.ts';
+import type { ReadableBodies } from '../bodies/readable-bodies.ts';
 import type { BrokerCounters } from '../counters.ts';
 import type { LeaderTime } from '../leader-time.ts';
 import { RETRY_HAND_OVER as LIMITS } from '../limits.ts';
@@ -27,6 +28,7 @@ import { consumedTopicOf, descentOf, originalOf } from './retry-copy.ts';
 
 export interface RetryHandOverOptions {
   readonly replica: Replica;
+  readonly bodies: ReadableBodies;
   readonly time: LeaderTime;
   readonly proposer: Proposer;
   readonly appender: QueueAppender;
@@ -149,7 +151,7 @@ export class RetryHandOver {
       ...{ atMs: time.nowMs(), runId: RUN_ID },
     };
     const original =
-      topic === message.topic ? null : await originalOf(replica, { group, topic }, message);
+      topic === message.topic ? null : await originalOf(this.#options, { group, topic }, message);
     if (original !== null) {
       const { physicalOffset, queueId, queueOffset } = original;
       const result = await proposer.proposeCommand(proposer.requireTerm(), {

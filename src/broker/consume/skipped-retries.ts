@@ -11,6 +11,7 @@ import type { Command } from '../../store/tables/commands.ts';
 import { replays } from '../../store/tables/dead-letters/replay-table.ts';
 import { holdsByTime } from '../../store/tables/holds/hold-forms.ts';
 import { HOLD_KIND } from '../../store/tables/holds/hold-table.ts';
+import type { ReadableBodies } from '../bodies/readable-bodies.ts';
 import { holdKey } from '../holds/hold-key.ts';
 import type { LeaderTime } from '../leader-time.ts';
 import { RESET as LIMITS } from '../limits.ts';
@@ -22,6 +23,7 @@ import { consumedTopicOf, originalsOf } from './retry-copy.ts';
 
 export interface SkipRetriesOptions {
   readonly replica: Replica;
+  readonly bodies: ReadableBodies;
   readonly proposer: Proposer;
   readonly time: LeaderTime;
   readonly locks: MessageLocks;
@@ -82,7 +84,7 @@ async function skipHeld(options: SkipRetriesOptions, skip: Skip, topic: string):
     for (const holdId of holdIds) {
       const hold = state.holds.get(topic, holdId);
       const copy = hold === null ? null : await readMessageAt(log, hold.physicalOffset);
-      if (copy !== null && (await isSkipped(options.replica, skip, copy))) skipped.push(holdId);
+      if (copy !== null && (await isSkipped(options, skip, copy))) skipped.push(holdId);
     }
     await endHolds(options, topic, skipped);
   }
@@ -110,10 +112,11 @@ async function endHolds(
 
 /** One batch. The offset of the group moves over skipped copies that no other one precedes, so that they are no lag. */
 async function skipQueued(
-  { proposer, replica, time }: SkipRetriesOptions,
+  options: SkipRetriesOptions,
   skip: Skip,
   { topic, queueId, queueOffset: first }: Place,
 ): Promise<void> {
+  const { proposer, replica, time } = options;
   const { log, state } = replica;
   const { group } = skip;
   const term = proposer.requireTerm();
@@ -124,7 +127,7 @@ async function skipQueued(
   for (let at = first; at < end; at = advance(at, 1)) {
     const unit = isNoted(at) ? null : state.queueUnit(topic, queueId, at);
     const copy = unit === null ? null : await readMessage(log, unit);
-    if (copy !== null && (await isSkipped(replica, skip, copy))) skipped.add(at);
+    if (copy !== null && (await isSkipped(options, skip, copy))) skipped.add(at);
   }
   const note = { deadLetterTopic: topic, letterQueueId: queueId, runId: SKIPPED_BY_RESET };
   const commands = [...skipped].map((letterOffset): Command => {
@@ -142,10 +145,14 @@ async function skipQueued(
 }
 
 /** Where the copy may come from several messages, all of them must be skipped. */
-async function isSkipped(replica: Replica, skip: Skip, copy: StoredMessage): Promise<boolean> {
+async function isSkipped(
+  options: SkipRetriesOptions,
+  skip: Skip,
+  copy: StoredMessage,
+): Promise<boolean> {
   const { allUntilMs, ends, group, topic } = skip;
   if (consumedTopicOf(group, copy) !== topic) return false;
-  const originals = await originalsOf(replica, topic, copy);
+  const originals = await originalsOf(options, topic, copy);
   if (originals.length === 0) return allUntilMs !== null && copy.storeTimestampMs <= allUntilMs;
   return originals.every(({ queueId, queueOffset }) => queueOffset < (ends.get(queueId) ?? 0));
 }

@@ -18,6 +18,7 @@ import type { Departure } from '../../protocol/admin-report.ts';
 import { serviceDefinition } from '../../protocol/schema.ts';
 import { type AccessGate, openGate } from '../access/access-gate.ts';
 import type { ConnectedConsumers } from '../activity/connected-consumers.ts';
+import { ReadableBodies } from '../bodies/readable-bodies.ts';
 import type { BrokerGateway } from '../broker-api.ts';
 import type { LiteLosses } from '../lite/lite-losses.ts';
 import type { QuotaGate } from '../quotas/quota-gate.ts';
@@ -80,6 +81,8 @@ export interface MessagingEndpointOptions {
   readonly access?: AccessGate;
   /** Left out: no quotas on users or connections. */
   readonly quotas?: QuotaGate;
+  /** Left out: they are expanded on this thread. */
+  readonly bodies?: ReadableBodies;
   /** Where the broker finds producers. Left out: nobody asks them. */
   readonly producers?: ProducerStreams;
   readonly consumers?: ConnectedConsumers;
@@ -158,6 +161,7 @@ export function environmentOf(
     gateway: options.gateway,
     access: options.access ?? openGate(),
     quotas: options.quotas,
+    bodies: options.bodies ?? new ReadableBodies(),
     connections,
     clock: options.clock,
     logger: options.logger ?? SILENT_LOGGER,

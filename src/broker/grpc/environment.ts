@@ -2,6 +2,7 @@
 import type { NodeId } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { AccessGate } from '../access/access-gate.ts';
+import type { ReadableBodies } from '../bodies/readable-bodies.ts';
 import type { BrokerGateway } from '../broker-api.ts';
 import type { QuotaGate } from '../quotas/quota-gate.ts';
 import type { BackgroundCalls } from './background-calls.ts';
@@ -25,6 +26,7 @@ export interface Environment {
   readonly access: AccessGate;
   readonly quotas?: QuotaGate | undefined;
   readonly connections: OpenConnections;
+  readonly bodies: ReadableBodies;
   readonly clock: Clock;
   readonly logger: EndpointLogger;
   readonly counters: EndpointCounters;

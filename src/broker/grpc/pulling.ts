@@ -3,7 +3,6 @@
  * The same services as for members of a group that pull by the classic protocol.
  */
 
-import { viewOf } from '../../base/bytes.ts';
 import { QueueOffset } from '../../base/units.ts';
 import type { StreamingCall } from '../../io/grpc-direct-call.ts';
 import { QUERY_OFFSET_POLICY } from '../../protocol/grpc-v2-enums.ts';
@@ -18,7 +17,7 @@ import type {
   UpdateOffsetRequest,
   WireMessage,
 } from '../../protocol/grpc-v2-types.ts';
-import { decodeMessageRecord, messageLayoutAt } from '../../protocol/message-record.ts';
+import { decodeMessageRecords, type StoredMessage } from '../../protocol/message-record.ts';
 import {
   type AnswerTo,
   ask,
@@ -75,8 +74,12 @@ async function answerPull(environment: Environment, call: PullCall): Promise<voi
     const own = admitted(environment, 'PullMessage', call);
     const pulled = await pull(own, call, caller, abort.signal);
     const topic = call.request.messageQueue?.topic ?? null;
-    const messages = messagesIn(pulled.records, topic, caller.namespace);
-    rest = [...messages.map((message) => ({ message })), { nextOffset: pulled.nextOffset }];
+    const stored = decodeMessageRecords(pulled.records);
+    const fitting = await environment.bodies.fit(stored, 'grpc');
+    rest = [
+      ...fitting.map((each) => ({ message: pulledMessageOf(each, topic, caller.namespace) })),
+      { nextOffset: stored[fitting.length]?.queueOffset ?? pulled.nextOffset },
+    ];
     return { status: STATUS_OF[pulled.outcome] };
   });
   forget();
@@ -109,21 +112,15 @@ function pull(
 }
 
 /** Nobody acknowledges them one by one, so they have no receipt handle. */
-function messagesIn(
-  records: Uint8Array,
+function pulledMessageOf(
+  stored: StoredMessage,
   topic: Resource | null,
   namespace: string,
-): readonly WireMessage[] {
-  const view = viewOf(records);
-  const messages: WireMessage[] = [];
-  for (let at = 0; at < records.length; at += messageLayoutAt(view, at).sizeBytes) {
-    const stored = decodeMessageRecord(records, at);
-    const delivery = { attempt: stored.reconsumeTimes + 1, handle: '', invisibleMs: 0 };
-    const message = toWireMessage(deliveredMessageOf(stored, delivery), topic, namespace);
-    const systemProperties = { ...message.systemProperties, receiptHandle: null };
-    messages.push({ ...message, systemProperties } as WireMessage);
-  }
-  return messages;
+): WireMessage {
+  const delivery = { attempt: stored.reconsumeTimes + 1, handle: '', invisibleMs: 0 };
+  const message = toWireMessage(deliveredMessageOf(stored, delivery), topic, namespace);
+  const systemProperties = { ...message.systemProperties, receiptHandle: null };
+  return { ...message, systemProperties } as WireMessage;
 }
 
 export async function updateOffset(

@@ -22,6 +22,7 @@ import { FRAME_LIMITS } from '../../protocol/remoting/limits.ts';
 import { ObjectFields } from '../../protocol/remoting/object-fields.ts';
 import { type AccessGate, openGate } from '../access/access-gate.ts';
 import type { ConnectedConsumers } from '../activity/connected-consumers.ts';
+import { ReadableBodies } from '../bodies/readable-bodies.ts';
 import type { BrokerGateway } from '../broker-api.ts';
 import type { BrokerCounters } from '../counters.ts';
 import { normalizedPeer, parseHostPort } from '../grpc/addresses.ts';
@@ -46,6 +47,8 @@ export interface RemotingEndpointOptions {
   readonly access?: AccessGate;
   /** Left out: no quotas on users or connections. */
   readonly quotas?: QuotaGate;
+  /** Left out: they are expanded on this thread. */
+  readonly bodies?: ReadableBodies;
   readonly clock: Clock;
   readonly logger: EndpointLogger;
   /** `host:port` to listen on; port 0 picks one. */
@@ -134,7 +137,8 @@ export function openRemotingService(options: RemotingEndpointOptions) {
   const members = new LocalMembers({ gateway, clock, bootId });
   const traffic = new TrafficMeter(clock, options.counters);
   const access = options.access ?? openGate();
-  const environment = { ...options, access, members, traffic };
+  const bodies = options.bodies ?? new ReadableBodies();
+  const environment = { ...options, access, bodies, members, traffic };
   const clients = new Clients(environment, options.connectionCountMax ?? LIMITS.connectionCountMax);
   options.replyTakers.add((reply) => {
     const peer = members.named(reply.clientId);

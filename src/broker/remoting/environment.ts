@@ -3,6 +3,7 @@ import type { CertificateIdentity } from '../../io/certificate-identity.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Frame } from '../../protocol/remoting/frame.ts';
 import type { AccessGate } from '../access/access-gate.ts';
+import type { ReadableBodies } from '../bodies/readable-bodies.ts';
 import type { BrokerGateway, CallContext } from '../broker-api.ts';
 import type { BrokerCounters } from '../counters.ts';
 import type { EndpointLogger } from '../grpc/logger.ts';
@@ -17,6 +18,7 @@ export interface Environment {
   readonly gateway: BrokerGateway;
   readonly access: AccessGate;
   readonly quotas?: QuotaGate | undefined;
+  readonly bodies: ReadableBodies;
   readonly clock: Clock;
   readonly logger: EndpointLogger;
   readonly members: LocalMembers;

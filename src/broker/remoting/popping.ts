@@ -18,11 +18,11 @@ import { CONSUME_LIMITS } from '../limits.ts';
 import { storedMessageOf } from '../message-contents.ts';
 import { checkNameSizes } from '../request-bounds.ts';
 import { type Answer, OK, Refusal } from './answer.ts';
+import { withCluster } from './cluster-property.ts';
 import { type Environment, type Handler, type Peer, within } from './environment.ts';
 import { filterOf } from './heartbeat-body.ts';
 import { numberIn, objects, parsed, text } from './json-body.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
-import { readableRecords } from './readable-records.ts';
 
 /** The message is in the topic itself, not in one for retries. */
 const IS_NO_RETRY = 0;
@@ -51,7 +51,7 @@ export const popMessages: Handler = async ({ fields }, peer, environment) => {
   const waitMs = Math.max(0, Math.min(header.waitMs, LIMITS.pullWaitMsMax));
   const request: ReceiveRequest = {
     ...{ kind: 'receive', group, topic, batchSize, invisibleMs, autoRenew: false, waitMs },
-    ...{ filter: filterOf(header.expression, header.expressionType), attemptId },
+    ...{ filter: filterOf(header.expression, header.expressionType), attemptId, isClassic: true },
     clientId: peer.heartbeat?.clientId ?? peer.address,
     ...(header.isInOrder && { isInQueueOrder: true }),
   };
@@ -62,25 +62,27 @@ export const popMessages: Handler = async ({ fields }, peer, environment) => {
   return answerOf(messages, invisibleMs, environment);
 };
 
-function answerOf(
+async function answerOf(
   messages: readonly DeliveredMessage[],
   invisibleTime: number,
-  { brokerName, clock }: Environment,
-): Answer {
+  { bodies, brokerName, clock, clusterName }: Environment,
+): Promise<Answer> {
   const popTime = clock.wallMs();
-  const records = messages.map((message) => {
+  const named = messages.map((message) => {
     const { attempt, queueId, queueOffset, storeHost, storeTimestampMs } = message;
     const place = { queueId, queueOffset, storeTimestampMs };
     const stored = storedMessageOf({ ...message, isTraced: true }, null, place, storeHost);
     const name = [queueOffset, popTime, invisibleTime, attempt, IS_NO_RETRY, brokerName, queueId];
     const properties = new Map(stored.properties).set(PROPERTY, [...name, queueOffset].join(' '));
-    return encodeMessageRecord({ ...stored, properties, reconsumeTimes: attempt - 1 });
+    return { ...stored, properties, reconsumeTimes: attempt - 1 };
   });
-  const infos = queueInfosOf(messages);
+  // A leader of version 0.2.0 leaves gzip as it is. What does not fit then comes again after its invisible time.
+  const fitting = await bodies.fit(named, 'classic');
+  const infos = queueInfosOf(messages.slice(0, fitting.length));
   return {
     ...OK,
     fields: { popTime, invisibleTime, reviveQid: 0, restNum: 0, ...infos },
-    body: readableRecords(Buffer.concat(records)),
+    body: withCluster(Buffer.concat(fitting.map(encodeMessageRecord)), clusterName),
   };
 }
 

@@ -16,7 +16,7 @@ import { type Environment, type Handler, type Peer, within } from './environment
 import { filterOf } from './heartbeat-body.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 import { putOffset } from './offsets.ts';
-import { readableRecords } from './readable-records.ts';
+import { pulledRecords } from './readable-records.ts';
 
 type PullHeader = ExtValues<typeof PULL>;
 
@@ -52,7 +52,9 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
       ...within(environment, peer, waitMs + LIMITS.pullSlackMs),
       signal: peer.polling,
     };
-    return answerOf(await ask(environment.gateway, request, context));
+    const pulled = await ask(environment.gateway, request, context);
+    const { records, restOffset } = await pulledRecords(pulled.records, environment);
+    return answerOf({ ...pulled, records, nextOffset: restOffset ?? pulled.nextOffset });
   } catch (error) {
     // There is no leader for a while. An error would keep the client away for seconds more.
     if (!(error instanceof BrokerError) || error.code !== 'timeout') throw error;
@@ -78,7 +80,7 @@ function answerOf(pulled: AnswerTo<PullRequest>): Answer {
       minOffset: pulled.queueMin,
       maxOffset: pulled.queueEnd,
     },
-    body: readableRecords(pulled.records),
+    body: pulled.records,
   };
 }
 

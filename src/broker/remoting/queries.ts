@@ -7,7 +7,7 @@ import { ask, type FindByKeyRequest } from '../broker-api.ts';
 import { OK, Refusal } from './answer.ts';
 import { type Environment, type Handler, type Peer, within } from './environment.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
-import { readableRecords } from './readable-records.ts';
+import { foundRecords } from './readable-records.ts';
 
 export const queryMessage: Handler = async ({ fields }, peer, environment) => {
   const header = readExt(QUERY_MESSAGE, fields);
@@ -25,7 +25,7 @@ export const queryMessage: Handler = async ({ fields }, peer, environment) => {
     throw new Refusal(CODE.queryNotFound, remark);
   }
   const fieldsOfIndex = { indexLastUpdateTimestamp: 0, indexLastUpdatePhyoffset: 0 };
-  return { ...OK, fields: fieldsOfIndex, body: readableRecords(records) };
+  return { ...OK, fields: fieldsOfIndex, body: await foundRecords(records, environment) };
 };
 
 export const viewMessageById: Handler = async ({ fields }, peer, environment) => {
@@ -45,6 +45,6 @@ export async function recordAt(
     { kind: 'findByPlace', physicalOffset },
     context,
   );
-  if (records.length > 0) return readableRecords(records);
+  if (records.length > 0) return foundRecords(records, environment);
   throw new Refusal(CODE.systemError, `No message is at ${physicalOffset} in the log.`);
 }

@@ -1,36 +1,61 @@
-/** Records of the log as clients of RocketMQ 4 read them: the same bytes, but for bodies that are gzip. */
-import { viewOf } from '../../base/bytes.ts';
+/** Records of the log as clients of RocketMQ 4 get them: with a body that they can read, and with the name of the cluster. */
+import { concatBytes, viewOf } from '../../base/bytes.ts';
+import type { QueueOffset } from '../../base/units.ts';
 import {
-  decodeMessageRecord,
+  decodeMessageRecords,
   encodePlacedRecord,
   messageLayoutAt,
-  SYS_FLAG,
   SYS_FLAG_AT,
 } from '../../protocol/message-record.ts';
-import { compressionOf, expanded } from '../body-compression.ts';
+import { isForeign } from '../bodies/readable-bodies.ts';
+import { FOUND } from '../limits.ts';
+import { withCluster } from './cluster-property.ts';
+import type { Environment } from './environment.ts';
 
-export function readableRecords(records: Uint8Array): Uint8Array {
-  const view = viewOf(records);
-  const parts: Uint8Array[] = [];
-  let unchangedAt = 0;
-  for (let at = 0; at < records.length; ) {
-    const { bodyAt, sizeBytes } = messageLayoutAt(view, at);
-    const isCompressed = (view.getInt32(at + SYS_FLAG_AT) & SYS_FLAG.bodyCompressed) !== 0;
-    const isGzip = isCompressed && compressionOf(records.subarray(bodyAt)) === 'gzip';
-    const plain = isGzip ? gunzipped(records.subarray(at, at + sizeBytes)) : null;
-    if (plain !== null) {
-      parts.push(records.subarray(unchangedAt, at), plain);
-      unchangedAt = at + sizeBytes;
-    }
-    at += sizeBytes;
-  }
-  return parts.length === 0 ? records : Buffer.concat([...parts, records.subarray(unchangedAt)]);
+type Tools = Pick<Environment, 'bodies' | 'clusterName'>;
+
+export interface PulledRecords {
+  readonly records: Uint8Array;
+  /** Of the first record that the answer has no room for; null: it has all. */
+  readonly restOffset: QueueOffset | null;
 }
 
-function gunzipped(record: Uint8Array): Uint8Array | null {
-  const message = decodeMessageRecord(record);
-  const body = expanded('gzip', message.body);
-  if (body === null) return null;
-  const sysFlag = message.sysFlag & ~SYS_FLAG.bodyCompressed;
-  return encodePlacedRecord({ ...message, body, sysFlag });
+export async function pulledRecords(records: Uint8Array, tools: Tools): Promise<PulledRecords> {
+  const { bodies, clusterName } = tools;
+  if (!hasForeignBody(records)) {
+    return { records: withCluster(records, clusterName), restOffset: null };
+  }
+  const messages = decodeMessageRecords(records);
+  const fitting = await bodies.fit(messages, 'classic');
+  return {
+    records: withCluster(concatBytes(fitting.map(encodePlacedRecord)), clusterName),
+    restOffset: messages[fitting.length]?.queueOffset ?? null,
+  };
+}
+
+/** A search cannot be continued, so nothing but its size ends the answer. */
+export async function foundRecords(records: Uint8Array, tools: Tools): Promise<Uint8Array> {
+  const parts: Uint8Array[] = [];
+  let sizeBytes = 0;
+  for (const message of decodeMessageRecords(records)) {
+    if (sizeBytes > FOUND.sizeBytesMax) break;
+    const readable = await tools.bodies.one(message, 'classic');
+    parts.push(encodePlacedRecord(readable));
+    sizeBytes += readable.body.length;
+  }
+  return withCluster(concatBytes(parts), tools.clusterName);
+}
+
+/** Without decoding them: every pull comes by here. */
+function hasForeignBody(records: Uint8Array): boolean {
+  const view = viewOf(records);
+  for (let at = 0; at < records.length; ) {
+    const { bodyAt, bodySizeBytes, sizeBytes } = messageLayoutAt(view, at);
+    const sysFlag = view.getInt32(at + SYS_FLAG_AT);
+    at += sizeBytes;
+    if (sysFlag === 0) continue;
+    const body = records.subarray(bodyAt, bodyAt + bodySizeBytes);
+    if (isForeign({ body, sysFlag }, 'classic')) return true;
+  }
+  return false;
 }

@@ -7,6 +7,7 @@ import type { HoldOfTopic } from '../../store/tables/holds/holds-view.ts';
 import type { AnswerTo, OpenTransaction, TransactionListRequest } from '../broker-api.ts';
 import { readMessageAt } from '../consume/message-reader.ts';
 import { decodeHoldHandle, encodeHoldHandle } from '../holds/hold-handle.ts';
+import { FOUND } from '../limits.ts';
 import { deliveredMessageOf } from '../message-contents.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { TRANSACTIONS } from './transaction-limits.ts';
@@ -35,7 +36,7 @@ export async function openTransactions(
   const parkedCount = state.holds.total(HOLD_KIND.parked);
   return {
     kind: 'transactions',
-    transactions: transactions.flatMap((each) => each ?? []),
+    transactions: withinOneAnswer(transactions.flatMap((each) => each ?? [])),
     openCount: parkedCount + state.holds.total(HOLD_KIND.transaction),
     parkedCount,
   };
@@ -78,6 +79,17 @@ export async function openTransactions(
       return null;
     }
   }
+}
+
+/** Many may have one key: those behind the first few are listed without their bodies. */
+function withinOneAnswer(transactions: readonly OpenTransaction[]): readonly OpenTransaction[] {
+  let sizeBytes = 0;
+  return transactions.map((each) => {
+    if (sizeBytes > FOUND.sizeBytesMax)
+      return { ...each, message: { ...each.message, body: NO_BODY } };
+    sizeBytes += each.message.body.length;
+    return each;
+  });
 }
 
 function isOf(kind: HoldKind): (hold: Hold) => boolean {

@@ -1,7 +1,8 @@
 /** The records of an entry's payload as text and as JSON: messages by their fields, commands generically. */
-import { gunzipSync } from 'node:zlib';
+import { isUtf8 } from 'node:buffer';
 import { CorruptionError } from '../../base/errors.ts';
 import { advance, type PhysicalOffset } from '../../base/units.ts';
+import { expandBody } from '../../protocol/compressed-body.ts';
 import {
   isBodyCompressed,
   keysOf,
@@ -117,16 +118,10 @@ function hexLines(body: Uint8Array): readonly string[] {
 
 /** @returns null when the body, decompressed if need be, is not UTF-8. */
 function bodyText(message: StoredMessage): string | null {
-  try {
-    const maxOutputLength = MESSAGE_RECORD_LIMITS.bodySizeBytesMax;
-    const { body } = message;
-    const plain = isBodyCompressed(message) ? gunzipSync(body, { maxOutputLength }) : body;
-    return new TextDecoder('utf-8', { fatal: true }).decode(plain);
-  } catch (error) {
-    // TypeError: not UTF-8. An Error with a code: not gzip, or beyond the limit.
-    if (error instanceof TypeError || (error instanceof Error && 'code' in error)) return null;
-    throw error;
-  }
+  const { body } = message;
+  const { bodySizeBytesMax } = MESSAGE_RECORD_LIMITS;
+  const plain = isBodyCompressed(message) ? expandBody(body, bodySizeBytesMax) : body;
+  return plain !== null && isUtf8(plain) ? new TextDecoder().decode(plain) : null;
 }
 
 function commandLines(

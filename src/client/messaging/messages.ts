@@ -1,4 +1,5 @@
 /** Messages as applications write and read them, and their form on the wire. */
+import { EXPANDED_SIZE_BYTES_MAX, expandBody } from '../../protocol/compressed-body.ts';
 import { ENCODING, MESSAGE_TYPE } from '../../protocol/grpc-v2-enums.ts';
 import { msToWireTime, wireTimeToMs } from '../../protocol/grpc-v2-time.ts';
 import type { WireMessage } from '../../protocol/grpc-v2-types.ts';
@@ -67,8 +68,11 @@ function typeOf({ messageGroup, deliverAt, priority }: Omit<NewMessage, 'topic' 
   return priority === undefined ? MESSAGE_TYPE.normal : MESSAGE_TYPE.priority;
 }
 
-export function contentOf({ topic, body, userProperties, ...rest }: WireMessage): MessageContent {
+export function contentOf({ topic, userProperties, ...rest }: WireMessage): MessageContent {
   const system = rest.systemProperties;
+  const isCompressed = system?.bodyEncoding === ENCODING.gzip;
+  // What cannot be expanded is handed on as it came.
+  const body = (isCompressed ? expandBody(rest.body, EXPANDED_SIZE_BYTES_MAX) : null) ?? rest.body;
   const born = system?.bornTimestamp ?? null;
   return {
     id: system?.messageId ?? '',

@@ -85,6 +85,8 @@ export const receive = defineRequest('receive', 11, {
     isLite: field(12, optional(flag)),
     /** At most one message of each queue, and none while another of that queue is in flight. */
     isInQueueOrder: field(13, optional(flag), { since: 2 }),
+    /** The consumer expands zlib, LZ4 and Zstandard itself. Absent: it expands gzip. */
+    isClassic: field(14, optional(flag)),
     /** The user whose quotas apply. Set by the node that authenticated the caller. */
     quotaUser: field(15, optional(text)),
   },

@@ -15,6 +15,7 @@ export const contents = {
   /** Given by the producer's library. Producers that are started alike give equal ids to different messages. */
   messageId: field(2, text),
   body: field(3, body),
+  /** `gzip`: compressed in any way; the first bytes of the body say in which. */
   bodyEncoding: field(4, isGzip),
   tag: field(5, orNull(text)),
   keys: field(6, listOf(text)),

@@ -4,14 +4,13 @@ import { QueueOffset } from '../../../base/units.ts';
 import { readTrace } from '../../../client/read-trace.ts';
 import type {
   BodyView,
-  FoundView,
   LetterPage,
   LetterView,
   MessagePage,
   MessageView,
   TopicRow,
 } from '../../../page/api.ts';
-import { expanded } from '../../body-compression.ts';
+import { SYS_FLAG } from '../../../protocol/message-record.ts';
 import {
   BrokerError,
   type DeadLetter,
@@ -42,10 +41,7 @@ export function messageQuestions(
         countMax: messagesMax,
       } as const;
       const { answer, silent } = await cluster.askAll(request, callMs);
-      const messages = answer.messages
-        .slice(0, messagesMax)
-        .map(({ message, ...found }): FoundView => ({ ...found, message: messageView(message) }));
-      return { messages, silent };
+      return { messages: await withViews(sources, answer.messages.slice(0, messagesMax)), silent };
     },
     trace: ({
       bornAtMs,
@@ -85,9 +81,10 @@ export function messageQuestions(
         })
         .sort((a, b) => (a.nextMs ?? 0) - (b.nextMs ?? 0));
       const { openCount, parkedCount } = open.answer;
-      const transactions = open.answer.transactions
-        .slice(0, transactionsMax)
-        .map(({ message, ...rest }) => ({ ...rest, message: messageView(message) }));
+      const transactions = await withViews(
+        sources,
+        open.answer.transactions.slice(0, transactionsMax),
+      );
       return {
         ...{ delayed: delayed.slice(0, rowsMax), delayedTopicCount: delayed.length },
         ...{ transactions, openCount, parkedCount, silent },
@@ -114,10 +111,11 @@ interface Place {
 
 /** From a time on, or the latest; the newest first. */
 async function browse(
-  { cluster }: PageSources,
+  sources: PageSources,
   topic: string,
   atMs: number | null,
 ): Promise<MessagePage> {
+  const { cluster } = sources;
   const { answer, silent } = await cluster.askAll({ kind: 'topicDescribe', topic }, callMs);
   const inGroup = (queue: object): string =>
     'brokerGroup' in queue ? String(queue.brokerGroup) : (cluster.groups[0] ?? '');
@@ -151,50 +149,65 @@ async function browse(
     .flat()
     .sort((a, b) => a.message.storeTimestampMs - b.message.storeTimestampMs);
   const shown = atMs === null ? byTime.slice(-messagesMax).reverse() : byTime.slice(0, messagesMax);
-  const messages = shown.map(({ brokerGroup, message }): FoundView => {
-    return { brokerGroup, message: messageView(message), heldUntilMs: null, groups: [] };
-  });
-  return { messages, silent };
+  const found = shown.map((each) => ({ ...each, heldUntilMs: null, groups: [] }));
+  return { messages: await withViews(sources, found), silent };
 }
 
 /** The newest first. Between them may lie many of other groups: a page may have few. */
 async function letters(
-  { cluster }: PageSources,
+  sources: PageSources,
   group: string,
   brokerGroup: string,
   before: number | null,
 ): Promise<LetterPage> {
+  const { cluster } = sources;
   const ask = (from: number, countMax: number) => {
     const request = { group, from: QueueOffset(from), countMax } as const;
     return cluster.ask(brokerGroup, { kind: 'deadLetterList', ...request }, callMs);
   };
   const to = before ?? (await ask(0, 1)).end;
   const from = Math.max(0, to - lettersMax);
-  const page = await ask(from, lettersMax);
-  const found = page.letters.filter(({ letterOffset }) => letterOffset < to);
+  const found: LetterView[] = [];
+  // An answer ends early when its letters are large.
+  for (let at = from; at < to; ) {
+    const page = await ask(at, to - at);
+    for (const letter of page.letters.filter(({ letterOffset }) => letterOffset < to)) {
+      found.push(await letterView(sources, letter));
+    }
+    at = page.next < page.end ? page.next : to;
+  }
   return {
     ...{ brokerGroup, brokerGroups: cluster.groups },
-    letters: found.map(letterView).reverse(),
+    letters: found.toReversed(),
     before: from === 0 || found.length === 0 ? null : from,
   };
 }
 
-function letterView(letter: DeadLetter): LetterView {
+async function letterView(sources: PageSources, letter: DeadLetter): Promise<LetterView> {
   const { death, diedAtMs, keys, letterOffset, messageId, replayedAtMs, tag, topic } = letter;
   const facts = { death, diedAtMs, keys, letterOffset, messageId, replayedAtMs, tag, topic };
-  return { ...facts, body: bodyView(letter) };
+  return { ...facts, body: await bodyView(sources, letter) };
 }
 
-function messageView(message: DeliveredMessage): MessageView {
-  const { body: _body, bodyEncoding: _encoding, handle: _handle, ...shown } = message;
-  return { ...shown, body: bodyView(message) };
+/** One after the other, so that only one body is held expanded. */
+async function withViews<Row extends { readonly message: DeliveredMessage }>(
+  sources: PageSources,
+  rows: readonly Row[],
+): Promise<(Omit<Row, 'message'> & { readonly message: MessageView })[]> {
+  const views = [];
+  for (const { message, ...row } of rows) {
+    const { body: _body, bodyEncoding: _encoding, handle: _handle, ...shown } = message;
+    views.push({ ...row, message: { ...shown, body: await bodyView(sources, message) } });
+  }
+  return views;
 }
 
-export function bodyView({
-  body,
-  bodyEncoding,
-}: Pick<MessageContents, 'body' | 'bodyEncoding'>): BodyView {
-  const plain = bodyEncoding === 'gzip' ? (expanded('gzip', body) ?? body) : body;
+async function bodyView(
+  { bodies }: PageSources,
+  { body, bodyEncoding }: MessageContents,
+): Promise<BodyView> {
+  const sysFlag = bodyEncoding === 'gzip' ? SYS_FLAG.bodyCompressed : 0;
+  const plain = await bodies.plain({ body, sysFlag });
   const { shownBodyBytesMax, shownHexBytesMax } = API_LIMITS;
   const text = textOf(plain.subarray(0, shownBodyBytesMax), plain.length > shownBodyBytesMax);
   const hex =

@@ -4,6 +4,7 @@ import type { ClusterStatus } from '../../../client/cluster-status.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { AdminRequest, AdminResponse, ChangeOptions } from '../../../protocol/admin.ts';
 import type { AuditQuery } from '../../../protocol/requests/audit.ts';
+import type { ReadableBodies } from '../../bodies/readable-bodies.ts';
 import type { WholeCluster } from '../../routing/whole-cluster.ts';
 import type { Door } from './callers.ts';
 
@@ -21,6 +22,7 @@ export interface AdminCallOptions {
 
 export interface PageSources extends Omit<Door, 'isGuarded'> {
   readonly clock: Clock;
+  readonly bodies: ReadableBodies;
   readonly identity: {
     readonly nodeId: string;
     readonly groupId: string;
