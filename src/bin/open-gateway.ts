@@ -43,7 +43,8 @@ export async function openGateway(
   const directory = new NodeDirectory({ nameServers: servers, endpoints: [], clock });
   const timeoutMs = OTHER_GROUPS.routeCallMs;
   const client = new MqClient({ directory, connect: createBrokerCallClient, clock, timeoutMs });
-  const others = new OtherGroups({ clusterId, groupId, client, clock });
+  const hasNameServers = servers.length > 0;
+  const others = new OtherGroups({ clusterId, groupId, client, hasNameServers, clock });
   await others.start();
   access.recogniseBrokers(
     new BrokerMachines({

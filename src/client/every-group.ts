@@ -109,6 +109,7 @@ function joinedTopic(a: TopicDescription, b: TopicDescription): TopicDescription
     queues: [...a.queues, ...b.queues],
     delayedCount: (a.delayedCount ?? 0) + (b.delayedCount ?? 0),
     ...(nextMs !== Infinity && { nextDeliveryAtMs: nextMs }),
+    ...(b.hasOrder === true && { hasOrder: true }),
     ...Object.fromEntries(
       SUMMED.flatMap((name) => (a[name] === undefined ? [] : [[name, a[name] + (b[name] ?? 0)]])),
     ),

@@ -249,7 +249,11 @@ export function describeTopic(state: DerivedState, config: TopicConfig): TopicDe
     ...(liteExpiryMs !== undefined && { liteExpiryMs }),
     ...(maxRetentionMs !== undefined && { maxRetentionMs }),
   };
-  return { ...config, messageTypes: acceptedTypes(config), queues, ...waiting, ...expiry };
+  const hasOrder =
+    state.orderedQueueCount(config.topic) !== null ||
+    state.topic(liteHomeOf(config.topic)) !== null;
+  const more = { ...waiting, ...expiry, ...(hasOrder && { hasOrder }) };
+  return { ...config, messageTypes: acceptedTypes(config), queues, ...more };
 }
 
 function maxRetentionOf(state: DerivedState, topic: string): number | undefined {

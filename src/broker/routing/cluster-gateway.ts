@@ -3,8 +3,8 @@
  * most requests are for the group of the node that is asked. The others are passed on:
  *
  * - what names a handle, to the group that gave it;
- * - a message with a message group or a lite topic, and whoever consumes lite topics, to the first group by name that
- *   has the topic: order holds in one group only;
+ * - a message with a message group or a lite topic, and whoever consumes lite topics, to the group in which the first
+ *   such message of the topic was stored: order holds in one group only. While that is unknown they are refused;
  * - what is about a topic that only other groups have, to one of them; a new topic is made in one group;
  * - a poll that is the only one of its client looks into all groups in turn.
  *
@@ -23,13 +23,16 @@ import {
 } from '../broker-api.ts';
 import type { Gateway } from '../gateway.ts';
 import { GATEWAY_LIMITS } from '../limits.ts';
-import { type AskOwn, GroupChoice } from './group-choice.ts';
+import { type AskOwn, GroupChoice, homeUnknown, orderedTopicOf } from './group-choice.ts';
 import type { OtherGroups } from './other-groups.ts';
 
 export interface ClusterGatewayOptions {
   readonly own: Gateway;
   readonly groupId: string;
-  readonly others: Pick<OtherGroups, 'names' | 'ask' | 'routes' | 'forget' | 'close'>;
+  readonly others: Pick<
+    OtherGroups,
+    'names' | 'ask' | 'routes' | 'forget' | 'close' | 'isKnown' | 'refresh'
+  >;
   readonly clock: Clock;
 }
 
@@ -63,14 +66,32 @@ export class ClusterGateway implements Gateway {
   }
 
   call(request: BrokerRequest, context: CallContext): Promise<BrokerResponse> {
-    return this.#isAlone
+    return this.#isAlone && !this.#mayBeElsewhere(request)
       ? this.#options.own.call(request, context)
       : this.#choose(request, context);
   }
 
   async #choose(request: BrokerRequest, context: CallContext): Promise<BrokerResponse> {
     const { own } = this.#options;
-    return this.#choice((...asked) => own.call(...asked)).answer(request, context);
+    return this.#route((...asked) => own.call(...asked), request, context);
+  }
+
+  async #route(
+    askOwn: AskOwn,
+    request: BrokerRequest,
+    context: CallContext,
+  ): Promise<BrokerResponse> {
+    if (this.#mayBeElsewhere(request)) await this.#options.others.refresh();
+    if (this.#mayBeElsewhere(request)) {
+      throw homeUnknown(orderedTopicOf(request) ?? '', 'a name server answers');
+    }
+    return this.#isAlone ? askOwn(request, context) : this.#choice(askOwn).answer(request, context);
+  }
+
+  /** A node that has heard no name server yet must not begin an order that a group unknown to it may have. */
+  #mayBeElsewhere(request: BrokerRequest): boolean {
+    const topic = this.#options.others.isKnown ? null : orderedTopicOf(request);
+    return topic !== null && this.local.topic(topic)?.hasOrder !== true;
   }
 
   makeTopic(topic: string, queueCount: number, context: CallContext): Promise<void> {
@@ -81,7 +102,8 @@ export class ClusterGateway implements Gateway {
 
   async answer(call: BrokerCall, signal: AbortSignal): Promise<BrokerReply> {
     const { own, clock } = this.#options;
-    if (this.#isAlone || call.hops > 0 || call.group !== undefined) return own.answer(call, signal);
+    const isOwn = this.#isAlone && !this.#mayBeElsewhere(call.request);
+    if (isOwn || call.hops > 0 || call.group !== undefined) return own.answer(call, signal);
     const askOwn: AskOwn = async (request, context) => {
       const remainingMs = context.deadlineAtMonotonicMs - clock.monotonicMs();
       const reply = await own.answer({ ...call, request, remainingMs }, context.signal);
@@ -93,7 +115,7 @@ export class ClusterGateway implements Gateway {
     const deadlineAtMonotonicMs = clock.monotonicMs() + budgetMs;
     const context = { deadlineAtMonotonicMs, signal };
     try {
-      const response = await this.#choice(askOwn).answer(call.request, context);
+      const response = await this.#route(askOwn, call.request, context);
       return { kind: 'answer', response };
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;

@@ -13,9 +13,9 @@ import {
   type BrokerResponse,
   type CallContext,
   isAnswerTo,
-  type LiteSyncRequest,
   type ReceiveRequest,
   type SendRequest,
+  type TopicDescription,
   type TopicRoute,
 } from '../broker-api.ts';
 import { OTHER_GROUPS } from '../limits.ts';
@@ -43,13 +43,13 @@ export class GroupChoice {
   }
 
   answer(request: BrokerRequest, context: CallContext): Promise<BrokerResponse> {
+    const orderedTopic = orderedTopicOf(request);
+    if (orderedTopic !== null) return this.#askHome(orderedTopic, request, context);
     switch (request.kind) {
       case 'send':
         return this.#send(request, context);
       case 'receive':
         return this.#receive(request, context);
-      case 'liteSync':
-        return this.#askFirst(request, context);
       case 'ack':
         return this.#acknowledge(request, context);
       case 'changeInvisible':
@@ -79,19 +79,13 @@ export class GroupChoice {
   }
 
   async #send(request: SendRequest, context: CallContext): Promise<BrokerResponse> {
-    const { groupId, local, others } = this.#options;
+    const { local, others } = this.#options;
     const topic = request.messages[0]?.topic ?? '';
-    const isHere = local.topic(topic) !== null;
-    const isOrdered = request.messages.some(({ messageGroup, liteTopic }) => {
-      return messageGroup !== undefined || liteTopic !== undefined;
-    });
-    if (isHere && !isOrdered) return this.#ask(null, request, context);
+    if (local.topic(topic) !== null) return this.#ask(null, request, context);
     const routes = await others.routes(topic);
     const holders = routes.filter(hasTopic);
-    const able = isOrdered ? [] : holders.filter(({ hasLeader }) => hasLeader);
-    const groups = (able.length > 0 ? able : holders).map(({ group }) => group);
-    if (isHere) groups.push(groupId);
-    const [first] = groups.sort();
+    const able = holders.filter(({ hasLeader }) => hasLeader);
+    const [first] = (able.length > 0 ? able : holders).map(({ group }) => group).sort();
     return this.#ask(first ?? this.#homeOfNew(topic, routes), request, context);
   }
 
@@ -101,7 +95,6 @@ export class GroupChoice {
    */
   async #receive(request: ReceiveRequest, context: CallContext): Promise<BrokerResponse> {
     const { clock, groupId, local, others, nextTurn } = this.#options;
-    if (request.isLite === true) return this.#askFirst(request, context);
     const isHere = local.topic(request.topic) !== null;
     if (isHere && request.autoRenew) return this.#ask(null, request, context);
     const holders = (await others.routes(request.topic)).filter(hasTopic);
@@ -130,16 +123,38 @@ export class GroupChoice {
     }
   }
 
-  /** Where the ordered messages of the topic are: in the first group by name that has it. */
-  async #askFirst(
-    request: ReceiveRequest | LiteSyncRequest,
+  /** Where the ordered messages of the topic are. That never changes, so whatever node has heard of it is right. */
+  async #askHome(
+    topic: string,
+    request: BrokerRequest,
     context: CallContext,
   ): Promise<BrokerResponse> {
     const { groupId, local, others } = this.#options;
-    const holders = (await others.routes(request.topic)).filter(hasTopic);
-    const groups = holders.map(({ group }) => group);
-    if (local.topic(request.topic) !== null) groups.push(groupId);
-    return this.#ask(groups.sort()[0] ?? null, request, context);
+    const known = [...(await others.routes(topic)), { group: groupId, topic: local.topic(topic) }];
+    const home = firstOf(known.filter(hasOrder)) ?? (await this.#findHome(topic, context));
+    return this.#ask(home, request, context);
+  }
+
+  /** Routes may be old, and a silent group may be the home: the leader of every group has to answer. */
+  async #findHome(topic: string, context: CallContext): Promise<string> {
+    const { groupId, others } = this.#options;
+    const groups = [groupId, ...others.names];
+    const all = await Promise.all(groups.map((group) => this.#holding(group, topic, context)));
+    others.forget(topic);
+    const home = firstOf(all.filter(hasOrder)) ?? firstOf(all.filter(hasTopic));
+    return home ?? bestFor(topic, groups) ?? groupId;
+  }
+
+  async #holding(group: string, topic: string, context: CallContext): Promise<Holding> {
+    const request = { kind: 'topicDescribe', topic } as const;
+    try {
+      return { group, topic: answerTo(request, await this.#ask(group, request, context)).topic };
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error;
+      if (error.code === 'topicNotFound') return { group, topic: null };
+      if (error.code !== 'timeout') throw error;
+      throw homeUnknown(topic, `broker group ${group} answers`);
+    }
   }
 
   /** @returns the error where another group may have messages all the same */
@@ -196,16 +211,49 @@ export class GroupChoice {
     const { groupId, local } = this.#options;
     const able = routes.filter(({ hasLeader }) => hasLeader).map(({ group }) => group);
     if (local.hasLeader()) able.push(groupId);
-    const rankOf = (group: string): number => crc32(Buffer.from(`${group} ${topic}`));
-    return able.sort((a, b) => rankOf(b) - rankOf(a))[0] ?? null;
+    return bestFor(topic, able);
   }
+}
+
+type Holding = { readonly group: string; readonly topic: TopicDescription | null };
+
+/** The topic of a request that only the group with its ordered messages can serve; null: it is another request. */
+export function orderedTopicOf(request: BrokerRequest): string | null {
+  if (request.kind === 'liteSync') return request.topic;
+  if (request.kind === 'receive') return request.isLite === true ? request.topic : null;
+  if (request.kind !== 'send') return null;
+  const ordered = request.messages.find(({ messageGroup, liteTopic }) => {
+    return messageGroup !== undefined || liteTopic !== undefined;
+  });
+  return ordered?.topic ?? null;
+}
+
+export function homeUnknown(topic: string, condition: string): BrokerError {
+  return new BrokerError(
+    'timeout',
+    `It is unknown which broker group has the ordered messages of topic "${topic}". Nothing was stored. Try again when ${condition}.`,
+  );
+}
+
+function bestFor(topic: string, groups: readonly string[]): string | null {
+  const rankOf = (group: string): number => crc32(Buffer.from(`${group} ${topic}`));
+  return groups.toSorted((a, b) => rankOf(b) - rankOf(a))[0] ?? null;
+}
+
+/** By name. Where version 0.2.0 has moved the ordered messages, two groups have some, and the first has the later ones. */
+function firstOf(holdings: readonly Holding[]): string | null {
+  return holdings.map(({ group }) => group).sort()[0] ?? null;
 }
 
 /** Another moment cures these, or the group has lost the topic meanwhile. */
 const PASSING: readonly BrokerErrorCode[] = ['timeout', 'busy', 'quotaExceeded', 'topicNotFound'];
 
-function hasTopic({ topic }: TopicRoute): boolean {
+function hasTopic({ topic }: Holding): boolean {
   return topic !== null;
+}
+
+function hasOrder({ topic }: Holding): boolean {
+  return topic?.hasOrder === true;
 }
 
 function answerTo<R extends BrokerRequest>(request: R, response: BrokerResponse): AnswerTo<R> {

@@ -9,7 +9,7 @@ import { OtherGroups } from './other-groups.ts';
 
 const TOPIC = 'orders';
 
-async function aView() {
+async function aView(isNameServerUp = true) {
   const clock = new ManualClock();
   const route: TopicRoute = { group: 'b', topic: null, nodes: [], hasLeader: true };
   const cluster = new MemoryCluster(() => {
@@ -25,7 +25,9 @@ async function aView() {
     connect: (address) => cluster.connect(address),
     ...{ clock, timeoutMs: 1_000 },
   });
-  const others = new OtherGroups({ clusterId: 'dev', groupId: 'a', client, clock });
+  const own = { clusterId: 'dev', groupId: 'a', hasNameServers: true };
+  nameServer.isUp = isNameServerUp;
+  const others = new OtherGroups({ ...own, client, clock });
   await others.start();
   return { clock, cluster, nameServer, others };
 }
@@ -38,6 +40,15 @@ test('the other groups of the cluster are known, and stay so while the name serv
   deepEqual(others.names, ['b']);
   others.close();
   equal(clock.timerCount, 0);
+});
+
+test('the groups are unknown until a name server has answered', async () => {
+  const { nameServer, others } = await aView(false);
+  equal(others.isKnown, false);
+  nameServer.isUp = true;
+  await others.refresh();
+  deepEqual([others.isKnown, others.names], [true, ['b']]);
+  others.close();
 });
 
 test('a group is asked about a topic once in a while, and after a change', async () => {

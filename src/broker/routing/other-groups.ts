@@ -23,6 +23,7 @@ export interface OtherGroupsOptions {
   readonly client: Pick<MqClient, 'askGroup' | 'close'> & {
     readonly directory: Pick<MqClient['directory'], 'groups' | 'forget'>;
   };
+  readonly hasNameServers: boolean;
   readonly clock: Clock;
 }
 
@@ -39,10 +40,12 @@ export class OtherGroups {
   readonly #routes = new Map<string, KnownRoute>();
   readonly #bodies = new HeldBodies();
   #timer: Timer | null = null;
+  #isKnown: boolean;
   #isClosed = false;
 
   constructor(options: OtherGroupsOptions) {
     this.#options = options;
+    this.#isKnown = !options.hasNameServers;
   }
 
   /** Resolves when the name servers were asked for the first time. */
@@ -57,9 +60,19 @@ export class OtherGroups {
     return this.#names;
   }
 
+  /** false: no name server has listed any group yet, so `names` may lack some. */
+  get isKnown(): boolean {
+    return this.#isKnown;
+  }
+
+  /** Asks the name servers again. */
+  async refresh(): Promise<void> {
+    if (!this.#isClosed) await this.#look();
+  }
+
   /** Asks the name servers again for the nodes of these groups. */
   async raftAddresses(): Promise<readonly string[]> {
-    if (!this.#isClosed) await this.#look();
+    await this.refresh();
     return [...this.#raftAddresses.values()].flat();
   }
 
@@ -135,6 +148,7 @@ export class OtherGroups {
     let found: readonly KnownGroup[] = [];
     try {
       found = await client.directory.groups();
+      this.#isKnown = true;
     } catch (error) {
       if (!(error instanceof NoNodesKnown)) throw error;
     }

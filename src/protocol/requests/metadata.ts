@@ -50,6 +50,8 @@ export const topic = {
   storedBytesPerMinute: field(26, optional(u64)),
   deliveredPerMinute: field(27, optional(u64)),
   deliveredBytesPerMinute: field(28, optional(u64)),
+  /** Its message groups or lite topics have begun in this broker group; absent if not, and from version 0.2.0. */
+  hasOrder: field(115, optional(flag)),
 };
 
 const deadLetterCounts = {
