@@ -186,30 +186,17 @@ class LocalBroker implements Broker {
   #closed = false;
 
   constructor(options: BrokerOptions) {
-    const { replica, clock, autoCreateTopics, storeHost, diskRoom } = options;
+    const { replica, clock } = options;
     [this.#replica, this.#clock] = [replica, clock];
     this.time = new LeaderTime(clock);
-    const room = diskRoom ?? (() => null);
+    const room = options.diskRoom ?? (() => null);
     const { state } = replica;
     this.lags = new LagWatch({ state, clock });
     this.quotas = new QuotaGate(new Meters(state), clock);
     this.bodies = new ReadableBodies(options.expander);
-    const { time } = this;
-    const proposer = new Proposer(replica);
-    const appender = new QueueAppender(state, proposer, time);
-    const gate = new RoomGate(room);
-    const metadata = new Metadata({ state, proposer, time, gate, autoCreateTopics });
     const onEvent = options.onSubscriptionEvent ?? (() => undefined);
     this.#subscriptions = new Subscriptions({ clock, counters: this.counters, onEvent });
-    const shared = {
-      ...{ replica, state, clock, time, proposer, appender, metadata, gate, storeHost },
-      ...{ locks: new MessageLocks(), meters: this.quotas.meters, bodies: this.bodies },
-      ...settingsOf(options),
-      ...{ clients: new ClientTable(clock), background: new Background() },
-      liveNodes: options.liveNodes ?? (() => []),
-      ...{ counters: this.counters, subscriptions: this.#subscriptions },
-      ...this.#consumerHooks(),
-    };
+    const shared = this.#sharedParts(options, new RoomGate(room));
     this.#clients = shared.clients;
     this.#holding = new Holding(shared);
     this.#nodes = new GroupNodes(replica, options.transport ?? null);
@@ -255,6 +242,26 @@ class LocalBroker implements Broker {
     replica.onLeadership((leadership) => this.#onLeadership(leadership));
     replica.onApplied((entry, results) => this.#onApplied(entry, results));
     this.#onLeadership(replica.leadership());
+  }
+
+  /** What the services of one broker have in common. */
+  #sharedParts(options: BrokerOptions, gate: RoomGate) {
+    const { replica, clock, autoCreateTopics, storeHost } = options;
+    const { state } = replica;
+    const { time } = this;
+    const proposer = new Proposer(replica);
+    const appender = new QueueAppender(state, proposer, time);
+    const metadata = new Metadata({ state, proposer, time, gate, autoCreateTopics });
+    const locks = new MessageLocks();
+    return {
+      ...{ replica, state, clock, time, proposer, appender, metadata, gate, storeHost },
+      ...{ locks, meters: this.quotas.meters, bodies: this.bodies },
+      ...settingsOf(options),
+      ...{ clients: new ClientTable(clock), background: new Background() },
+      liveNodes: options.liveNodes ?? (() => []),
+      ...{ counters: this.counters, subscriptions: this.#subscriptions },
+      ...this.#consumerHooks(),
+    };
   }
 
   #monitoringHandlers({ replica, clock, diagnostics = async () => [] }: BrokerOptions) {
