@@ -88,6 +88,7 @@ async function main(): Promise<void> {
   const server = await startNameServer({
     listenAddress: listen,
     door: tls.door,
+    hasRelay: values['classic-relay'],
     proofs: proofsOf(values, logger),
     clock,
     onEvent: (event) => logEvent(logger, event),

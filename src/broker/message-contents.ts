@@ -24,7 +24,7 @@ import type { QueuePlace } from './produce/queue-appender.ts';
 
 /** Reserved names that classic producers may set and classic consumers see. They mean nothing to the broker. */
 export const CLASSIC_PROPERTIES: ReadonlySet<string> = new Set([
-  ...['BUYER_ID', 'INSTANCE_ID', 'TRANSFER_FLAG', 'CORRECTION_FLAG', 'MQ2_FLAG'],
+  ...['BUYER_ID', 'INSTANCE_ID'],
   ...[MESSAGE_PROPERTY.replyToClient, MESSAGE_PROPERTY.correlationId, MESSAGE_PROPERTY.replyTtlMs],
 ]);
 
@@ -33,6 +33,7 @@ export const RESERVED_PROPERTIES: ReadonlySet<string> = new Set([
   ...Object.values(MESSAGE_PROPERTY),
   ...['WAIT', 'DELAY', 'REAL_TOPIC', 'REAL_QID', 'TRAN_MSG'],
   ...CLASSIC_PROPERTIES,
+  ...['CORRECTION_FLAG', 'MQ2_FLAG'],
   ...['MIN_OFFSET', 'MAX_OFFSET', 'RECONSUME_TIME', 'MAX_RECONSUME_TIMES'],
   ...['CONSUME_START_TIME', 'POP_CK', 'POP_CK_OFFSET', '1ST_POP_TIME'],
   ...['TRAN_PREPARED_QUEUE_OFFSET'],

@@ -1,4 +1,5 @@
 /** The settings of a name server. */
+import * as z from 'zod';
 import { filePath, logLevel, peerAddress, supervised, tlsSettings } from './common-settings.ts';
 import { type ServerSettings, setting, type ValuesOf } from './setting.ts';
 
@@ -22,6 +23,15 @@ const table = {
     help: 'accept registrations only from brokers that have this cluster key',
     more: 'Give the key to the brokers first. Route lookups stay open to all clients.',
     example: '/etc/mq-raft/access.key',
+  }),
+  'classic-relay': setting({
+    form: 'switch',
+    value: 'true|false',
+    schema: z.boolean('must be true or false'),
+    standard: true,
+    help: 'give RocketMQ 4 producers a second broker name to retry at',
+    more: 'With it, sends survive the death of the leader, but producers see each queue twice. With `false` they see each queue once, and their sends fail after such a death until they ask for the route again, by default within 30 s. Set it equally on all name servers.',
+    example: 'false',
   }),
   supervised,
   'log-level': logLevel,

@@ -14,6 +14,7 @@ import { CLUSTER, KV_ENTRY, KV_KEY, ROUTE } from '../protocol/remoting/requests.
 import {
   clusterInfo,
   orderEntries,
+  type RouteOptions,
   systemTopics,
   topicList,
   topicRoute,
@@ -51,9 +52,11 @@ export function isClassic(firstByte: number): boolean {
 export class ClassicPort {
   readonly #said: (nowMs: number) => readonly GroupSaid[];
   readonly #clock: Clock;
+  readonly #routes: RouteOptions;
   readonly #budget = new ReadBudget(FRAME_LIMITS.unfinishedBytesMax);
 
-  constructor(said: (nowMs: number) => readonly GroupSaid[], clock: Clock) {
+  constructor(said: (nowMs: number) => readonly GroupSaid[], clock: Clock, routes: RouteOptions) {
+    this.#routes = routes;
     this.#said = said;
     this.#clock = clock;
   }
@@ -73,9 +76,9 @@ export class ClassicPort {
       const said = this.#said(this.#clock.monotonicMs());
       switch (code) {
         case REQUEST_CODE.getRouteByTopic:
-          return routeAnswer(said, readExt(ROUTE, fields).topic);
+          return routeAnswer(said, readExt(ROUTE, fields).topic, this.#routes);
         case REQUEST_CODE.getClusterInfo:
-          return found(clusterInfo(said));
+          return found(clusterInfo(said, this.#routes));
         case REQUEST_CODE.getTopicList:
           return found({ topicList: topicList(said, null) });
         case REQUEST_CODE.getTopicsByCluster:
@@ -144,8 +147,12 @@ function orderAnswer(
   };
 }
 
-function routeAnswer(said: readonly GroupSaid[], topic: string): FrameAnswer {
-  const route = topicRoute(said, topic);
+function routeAnswer(
+  said: readonly GroupSaid[],
+  topic: string,
+  options: RouteOptions,
+): FrameAnswer {
+  const route = topicRoute(said, topic, options);
   if (route !== null) return found(route);
   const todo = `Create it with: mq-raft topic create ${topic}`;
   return refused(CODE.topicNotExist, `No broker has the topic "${topic}". ${todo}`);

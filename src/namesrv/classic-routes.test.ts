@@ -64,6 +64,15 @@ test('the master has id 0, and sends that fail find another node under a second 
   );
 });
 
+test('without the relay a producer sees each queue once, under the name that consumers know', () => {
+  const said = routesOf(registration('n1', 3), registration('n2', 3, { claimsLeadership: true }));
+  const { brokerDatas, queueDatas } = topicRoute(said, 'pay', { hasRelay: false }) as Route;
+  const names = [...brokerDatas, ...queueDatas].map(({ brokerName }) => brokerName);
+  deepEqual(names, ['broker-a', 'broker-a']);
+  deepEqual(brokerDatas[0]?.brokerAddrs, { 0: 'n2:10911', 1: 'n1:10911' });
+  equal(JSON.stringify(clusterInfo(said, { hasRelay: false })).includes('relay'), false);
+});
+
 test('without a leader the route stays, with nodes that pass requests on', () => {
   const said = routesOf(registration('n1', 3), registration('n3', 4));
   equal(route(said, 'pay').brokerDatas[0]?.brokerAddrs[0], 'n3:10911');

@@ -5,6 +5,9 @@
  * is one. So a group has two names: its own, under which its master is, and one for sends alone, under which another of its
  * nodes passes them on. Consumers know the first one only. Both names always have the same queues, so a
  * producer that chooses a queue by a key always comes to the same.
+ *
+ * A client retries within the same list of queues that it shows to the application, so with the second name that list has
+ * each queue twice. The operator can choose true lists instead.
  */
 import type { Registration } from '../protocol/namesrv-codec.ts';
 import type { GroupSaid } from './route-table.ts';
@@ -24,6 +27,11 @@ const RETRY_PREFIX = '%RETRY%';
 const REPLY_SUFFIX = '_REPLY_TOPIC';
 const ONE_QUEUE: TopicShape = { queueCount: 1, permission: PERMISSION.read | PERMISSION.write };
 
+export interface RouteOptions {
+  /** Whether a group has its second name. Default: true. */
+  readonly hasRelay?: boolean;
+}
+
 interface TopicShape {
   readonly queueCount: number;
   readonly permission: number;
@@ -40,20 +48,24 @@ interface ClassicGroup {
 type ClassicNode = Registration & Required<Pick<Registration, 'classic'>>;
 
 /** null: no group has the topic. */
-export function topicRoute(said: readonly GroupSaid[], topic: string): object | null {
+export function topicRoute(
+  said: readonly GroupSaid[],
+  topic: string,
+  { hasRelay = true }: RouteOptions = {},
+): object | null {
   const groups = said.flatMap(classicGroups).flatMap((group) => {
     const shape = shapeOf(group.newest, topic);
     return shape === null ? [] : [{ ...group, ...shape }];
   });
   if (groups.length === 0) return null;
   return {
-    brokerDatas: groups.flatMap(brokersOf),
+    brokerDatas: groups.flatMap((group) => brokersOf(group, { hasRelay })),
     filterServerTable: {},
     queueDatas: groups.flatMap((group) => {
       const own = queueData(group.name, group);
       const permission = group.permission & PERMISSION.write;
       const relay = queueData(group.name + RELAY_SUFFIX, { ...group, permission });
-      return group.nodes.length === 1 ? [own] : [own, relay];
+      return hasRelay && group.nodes.length > 1 ? [own, relay] : [own];
     }),
   };
 }
@@ -82,7 +94,10 @@ export function systemTopics(said: readonly GroupSaid[]): readonly string[] {
 }
 
 /** Tools look a broker up here that they have found in a route, and list those of the second table. */
-export function clusterInfo(said: readonly GroupSaid[]): object {
+export function clusterInfo(
+  said: readonly GroupSaid[],
+  { hasRelay = true }: RouteOptions = {},
+): object {
   const groups = said.flatMap(classicGroups);
   const clusters = new Map<string, string[]>();
   for (const { cluster, name } of groups) {
@@ -90,7 +105,9 @@ export function clusterInfo(said: readonly GroupSaid[]): object {
   }
   return {
     brokerAddrTable: Object.fromEntries(
-      groups.flatMap(brokersOf).map((broker) => [broker.brokerName, broker]),
+      groups
+        .flatMap((group) => brokersOf(group, { hasRelay }))
+        .map((broker) => [broker.brokerName, broker]),
     ),
     clusterAddrTable: Object.fromEntries(clusters),
   };
@@ -124,8 +141,11 @@ function shapeOf({ cluster, topics, classic }: ClassicNode, topic: string): Topi
 }
 
 /** The group under both of its names. */
-function brokersOf(group: ClassicGroup): readonly BrokerData[] {
-  const [, relay] = group.nodes;
+function brokersOf(
+  group: ClassicGroup,
+  { hasRelay }: Required<RouteOptions>,
+): readonly BrokerData[] {
+  const relay = hasRelay ? group.nodes[1] : undefined;
   const own = brokerData(group, group.name, group.nodes);
   return relay === undefined ? [own] : [own, brokerData(group, group.name + RELAY_SUFFIX, [relay])];
 }

@@ -34,6 +34,7 @@ import {
 } from '../protocol/namesrv-codec.ts';
 import { CodecError } from '../protocol/schema.ts';
 import { ClassicPort, isClassic } from './classic-port.ts';
+import type { RouteOptions } from './classic-routes.ts';
 import {
   CLOSE_GRACE_MS,
   KEEPALIVE_TIME_MS,
@@ -46,7 +47,7 @@ import {
 import { type MemberProofs, missingProof } from './member-check.ts';
 import { type GroupSaid, RouteTable } from './route-table.ts';
 
-export interface NameServerOptions {
+export interface NameServerOptions extends RouteOptions {
   /** `host:port`; port 0 takes a free one. */
   readonly listenAddress: string;
   /** Default: plain text only. */
@@ -92,7 +93,7 @@ export interface RunningNameServer {
 /** @throws FatalError when the address cannot be listened on. */
 export async function startNameServer(options: NameServerOptions): Promise<RunningNameServer> {
   const service = new NameServerService(options);
-  const classic = new ClassicPort((nowMs) => service.said(nowMs), options.clock);
+  const classic = new ClassicPort((nowMs) => service.said(nowMs), options.clock, options);
   const door = createSortingDoor({
     door: options.door ?? null,
     isOther: isClassic,

@@ -7,6 +7,7 @@ import { QueueOffset } from '../../src/base/units.ts';
 import { answerSettings, DEFAULT_GROUP_TRAITS } from '../../src/broker/grpc/settings.ts';
 import { MESSAGE_LIMITS } from '../../src/broker/limits.ts';
 import type { Settings } from '../../src/protocol/grpc-v2-types.ts';
+import { MESSAGE_PROPERTY } from '../../src/protocol/message-properties.ts';
 import { decodeMessageRecord, type StoredMessage } from '../../src/protocol/message-record.ts';
 import {
   RESPONSE_CODE as CODE,
@@ -137,6 +138,12 @@ test('a negative level or time means no delay, and the flag reaches a member tha
     const popped = only(await pop(client, GROUP));
     deepEqual([popped.properties.get('UNIQ_KEY'), popped.flag | 0], [name, -7]);
   }
+});
+
+test('a message that is sent on does not keep the mark of a retry', async (t) => {
+  const { client } = await start(t);
+  await send(client, { [MESSAGE_PROPERTY.descent]: '1' });
+  equal(only(await classicPull(client)).properties.has(MESSAGE_PROPERTY.descent), false);
 });
 
 test('an empty id, a first check of -1 and the topic BenchmarkTest are accepted', async (t) => {

@@ -4,6 +4,7 @@
  *
  * The copy cannot be refused by apply, so the message is locked and looked at again before the move.
  */
+
 import { assert } from '../../base/assert.ts';
 import type { Term } from '../../base/units.ts';
 import type { StoredMessage } from '../../protocol/message-record.ts';
@@ -23,6 +24,7 @@ import type { Metadata } from '../metadata/metadata.ts';
 import { deadLetterTopicOf } from '../metadata/names.ts';
 import type { QueueAppender } from '../produce/queue-appender.ts';
 import { commandRecord, type Proposer } from '../proposer.ts';
+import { roughSizeOf } from '../record-batch.ts';
 import { type DeliveryName, deliveryOf, hasSuccessor } from './in-flight.ts';
 import { type MessageLocks, messageKey } from './message-locks.ts';
 import { readMessage } from './message-reader.ts';
@@ -130,7 +132,7 @@ export class DeadLetterMover {
           deliveries: [{ queueId, queueOffset, deliveryId }],
         }),
       ],
-      sizeBytes: message.body.length,
+      sizeBytes: roughSizeOf(message),
     });
     const [result] = others;
     assert(result?.kind === 'acknowledged', 'an acknowledgement has its own result');

@@ -8,6 +8,7 @@
  *
  * The note that a dead letter was replayed is applied with the replay, so a run that broke off goes on with the rest.
  */
+
 import { assert } from '../../base/assert.ts';
 import { PhysicalOffset, QueueOffset, type Term } from '../../base/units.ts';
 import { MESSAGE_PROPERTY } from '../../protocol/message-properties.ts';
@@ -33,6 +34,7 @@ import { checkGroupName, deadLetterTopicOf } from '../metadata/names.ts';
 import type { QueueAppender } from '../produce/queue-appender.ts';
 import type { SendMessage } from '../produce/send-message.ts';
 import { commandRecord, type Proposer } from '../proposer.ts';
+import { roughSizeOf } from '../record-batch.ts';
 import type { RoomGate } from '../room-gate.ts';
 import { type DeathInGroup, parseDeath } from './death.ts';
 import { type MessageLocks, messageKey } from './message-locks.ts';
@@ -196,7 +198,7 @@ export class DeadLetters {
       term,
       messages: [(place) => ({ ...message, ...place, topic, storeHost })],
       commands: [commandRecord({ kind: 'deadLetterCopied', ...note })],
-      sizeBytes: message.body.length,
+      sizeBytes: roughSizeOf(message),
     });
   }
 

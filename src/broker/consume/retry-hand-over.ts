@@ -7,6 +7,7 @@
  * - A copy is settled once: the note about it is applied with what becomes of it.
  * - Nobody begins to pull meanwhile (PullTurns.whileReceiving).
  */
+
 import { assert } from '../../base/assert.ts';
 import { advance, QueueOffset } from '../../base/units.ts';
 import type { StoredMessage } from '../../protocol/message-record.ts';
@@ -22,6 +23,7 @@ import type { Metadata } from '../metadata/metadata.ts';
 import { deadLetterTopicOf, retryTopicOf } from '../metadata/names.ts';
 import type { QueueAppender } from '../produce/queue-appender.ts';
 import { commandRecord, type Proposer } from '../proposer.ts';
+import { roughSizeOf } from '../record-batch.ts';
 import { readMessage } from './message-reader.ts';
 import type { GroupQueue, PullTurns } from './pull-turns.ts';
 import { consumedTopicOf, descentOf, originalOf } from './retry-copy.ts';
@@ -184,7 +186,7 @@ export class RetryHandOver {
       term: proposer.requireTerm(),
       messages: [(place) => deadLetterOf(letter, death, topic, place, storeHost)],
       commands: [note],
-      sizeBytes: message.body.length,
+      sizeBytes: roughSizeOf(message),
     });
     counters.deadLettered++;
   }

@@ -31,6 +31,7 @@ import {
 import type { QueueAppender } from '../produce/queue-appender.ts';
 import { checkMessage } from '../produce/send-validation.ts';
 import type { Proposer } from '../proposer.ts';
+import { roughSizeOf } from '../record-batch.ts';
 import type { RoomGate } from '../room-gate.ts';
 import { parseDeath } from './death.ts';
 import type { MessageLocks } from './message-locks.ts';
@@ -188,7 +189,7 @@ export class SendBack {
       term: proposer.requireTerm(),
       messages: [(place) => deadLetterOf(copy, death, topic, place, storeHost)],
       commands: [],
-      sizeBytes: message.body.length,
+      sizeBytes: roughSizeOf(message),
     });
     counters.deadLettered++;
   }

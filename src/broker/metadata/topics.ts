@@ -11,7 +11,7 @@ import { BrokerError, type TopicChangeRequest, type TopicDescription } from '../
 import type { MessageLocks } from '../consume/message-locks.ts';
 import type { BrokerCounters } from '../counters.ts';
 import { DEFAULT_QUEUE_COUNT, LITE_LIMITS, METADATA_LIMITS } from '../limits.ts';
-import { acceptedTypes, chosenTypes } from '../produce/message-type.ts';
+import { acceptedTypes, chosenTypes, isClassicExempt } from '../produce/message-type.ts';
 import type { QueueAppender } from '../produce/queue-appender.ts';
 import { commandRecord, type Proposer } from '../proposer.ts';
 import type { RoomGate } from '../room-gate.ts';
@@ -80,6 +80,7 @@ export class Topics {
     const {
       liteExpiryMs: expiryNowMs,
       maxRetentionMs: maxNowMs,
+      isClassicExempt: isExemptNow = false,
       ...now
     } = this.describe(change.topic);
     const { permission = now.permission, minRetentionMs = now.minRetentionMs } = change;
@@ -90,6 +91,7 @@ export class Topics {
       ...{ ...now, permission, minRetentionMs },
       queueCount: commands.find((each) => each.kind === 'topicPut')?.queueCount ?? now.queueCount,
       messageTypes: acceptedTypes({ messageTypes: chosen }),
+      ...(isExemptNow && change.messageTypes.length === 0 && { isClassicExempt: true }),
       ...(liteExpiryMs > 0 && { liteExpiryMs }),
       ...(maxRetentionMs > 0 && { maxRetentionMs }),
     };
@@ -128,9 +130,12 @@ export class Topics {
     }
     if (messageTypes.length === 0) return commands;
     const chosen = chosenTypes(messageTypes);
-    if (chosen.join() !== (before?.messageTypes ?? []).join()) {
-      commands.push({ kind: 'topicTypesPut', topic, messageTypes: chosen });
-    }
+    const isSame = chosen.join() === (before?.messageTypes ?? []).join();
+    const types: Command = { kind: 'topicTypesPut', topic, messageTypes: chosen };
+    if (change.isClassicExempt === true) {
+      // A tool that sends back what it has read does not loosen the operator's choice.
+      if (!isSame) commands.push({ ...types, isClassicExempt: true });
+    } else if (!isSame || isClassicExempt(this.#options.state, topic)) commands.push(types);
     return commands;
   }
 
@@ -253,7 +258,9 @@ export function describeTopic(state: DerivedState, config: TopicConfig): TopicDe
     state.orderedQueueCount(config.topic) !== null ||
     state.topic(liteHomeOf(config.topic)) !== null;
   const more = { ...waiting, ...expiry, ...(hasOrder && { hasOrder }) };
-  return { ...config, messageTypes: acceptedTypes(config), queues, ...more };
+  const isExempt = config.messageTypes.length > 0 && isClassicExempt(state, config.topic);
+  const types = { messageTypes: acceptedTypes(config), ...(isExempt && { isClassicExempt: true }) };
+  return { ...config, ...types, queues, ...more };
 }
 
 function maxRetentionOf(state: DerivedState, topic: string): number | undefined {

@@ -8,7 +8,8 @@ import {
   MESSAGE_TYPES,
   messageTypeName,
 } from '../../protocol/message-types.ts';
-import type { TopicConfig } from '../../store/derived/derived-state.ts';
+import type { DerivedState, TopicConfig } from '../../store/derived/derived-state.ts';
+import { CLASSIC_EXEMPTION, topicTypes } from '../../store/tables/topics/topic-types.ts';
 import { BrokerError, type OutgoingMessage } from '../broker-api.ts';
 import { isDelayed } from '../holds/delivery-time.ts';
 
@@ -38,6 +39,28 @@ export function chosenTypes(types: readonly number[]): readonly number[] {
     throw new BrokerError('badRequest', `There is no type ${unknown} of messages.`);
   }
   return types.includes(ANY_TYPE) ? [] : [...new Set(types)].sort((a, b) => a - b);
+}
+
+export function isClassicExempt(state: DerivedState, topic: string): boolean {
+  const key = { topicNumber: state.topicNumber(topic), messageType: CLASSIC_EXEMPTION };
+  return state.rows(topicTypes).get(key) !== null;
+}
+
+/** @throws BrokerError typeNotAccepted */
+export function checkTypeOf(
+  state: DerivedState,
+  config: TopicConfig,
+  message: OutgoingMessage,
+): void {
+  // Only the classic port marks its messages as traced.
+  if (message.isTraced === true) checkClassicType(state, config, messageTypeOf(message));
+  else checkType(config, messageTypeOf(message));
+}
+
+/** @throws BrokerError typeNotAccepted */
+export function checkClassicType(state: DerivedState, config: TopicConfig, type: number): void {
+  if (acceptedTypes(config).includes(type) || isClassicExempt(state, config.topic)) return;
+  checkType(config, type);
 }
 
 /** @throws BrokerError typeNotAccepted */

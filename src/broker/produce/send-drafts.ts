@@ -35,7 +35,7 @@ import { IndexTerms, idHashOf } from '../../store/tables/messages/index-terms.ts
 import { BrokerError, type SendDraftsRequest } from '../broker-api.ts';
 import { JOINT_CALLS as LIMITS } from '../limits.ts';
 import type { Claims } from './claims.ts';
-import { checkType } from './message-type.ts';
+import { checkClassicType } from './message-type.ts';
 import { plainIdIn } from './plain-properties.ts';
 import { chosenQueueOf, plainQueueOf } from './queue-choice.ts';
 import { checkWritable, type SendMessageOptions } from './send-message.ts';
@@ -130,7 +130,7 @@ export class SendDrafts {
     try {
       checkPlainTopic(topic);
       checkWritable(config);
-      checkType(config, MESSAGE_TYPES.normal);
+      checkClassicType(replica.state, config, MESSAGE_TYPES.normal);
       gate.requireRoom();
       return config;
     } catch (error) {

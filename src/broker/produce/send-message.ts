@@ -38,7 +38,7 @@ import type { TransactionSettings } from '../transactions/transaction-limits.ts'
 import type { Claims } from './claims.ts';
 import { type JointAppend, JointAppends } from './joint-appends.ts';
 import { isSameMessage, senderOf } from './message-identity.ts';
-import { checkType, messageTypeOf } from './message-type.ts';
+import { checkTypeOf, messageTypeOf } from './message-type.ts';
 import type { QueueAppender } from './queue-appender.ts';
 import { chosenQueueOf, plainQueueOf, queueOfPriority } from './queue-choice.ts';
 import { Attempt, type MessagePlace, RecentSends } from './recent-sends.ts';
@@ -99,7 +99,7 @@ export class SendMessage {
     const config = replica.state.topic(topic);
     if (config === null) throw topicNotFound(topic);
     checkWritable(config);
-    for (const message of request.messages) checkType(config, messageTypeOf(message));
+    for (const message of request.messages) checkTypeOf(replica.state, config, message);
     const twins = twinsOf(attempts);
     const fresh = attempts.filter((attempt) => attempt.first === null && !twins.has(attempt));
     const places = new Map<Attempt, MessagePlace>();
@@ -172,7 +172,7 @@ export class SendMessage {
     const claim = this.#claims.get(attempt);
     if (claim !== undefined || this.#recent.find(attempt) !== null) return false;
     checkWritable(config);
-    checkType(config, type);
+    checkTypeOf(replica.state, config, message);
     gate.requireRoom();
     if (attempt.isIdKnown || this.#claims.hasId(attempt)) counters.sentWithTakenId++;
     this.#claims.add(attempt, joint.settled);
@@ -220,7 +220,7 @@ export class SendMessage {
     const config = replica.state.topic(message.topic);
     if (config === null) throw topicNotFound(message.topic);
     checkWritable(config);
-    checkType(config, messageTypeOf(message));
+    checkTypeOf(replica.state, config, message);
     gate.requireRoom();
     const attempts = [new Attempt(message, null)];
     await this.#store(term, config, attempts, undefined, [commandRecord(note)]);

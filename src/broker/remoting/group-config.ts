@@ -4,6 +4,7 @@ import { readExt } from '../../protocol/remoting/ext-fields.ts';
 import { DELETE_GROUP, GROUP } from '../../protocol/remoting/requests.ts';
 import { ask, type GroupChangeRequest, type GroupDescription } from '../broker-api.ts';
 import { jsonAnswer, OK, Refusal } from './answer.ts';
+import { attributeListIn, groupChangeOf } from './attributes.ts';
 import { type Handler, within } from './environment.ts';
 import { type Json, numberIn, objectIn, parsed, text } from './json-body.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
@@ -44,7 +45,7 @@ export const getGroupConfig: Handler = async ({ fields }, peer, environment) => 
   return jsonAnswer(configOf(answer.group));
 };
 
-/** Creates the group, or sets its retry policy. */
+/** Creates the group, or sets its retry policy and attributes. */
 export const putGroup: Handler = async ({ body }, peer, environment) => {
   const wanted = parsed(body);
   if (wanted['consumeEnable'] === false) {
@@ -53,11 +54,18 @@ export const putGroup: Handler = async ({ body }, peer, environment) => {
       'A group cannot be forbidden to consume: stop its consumers.',
     );
   }
+  if (wanted['retryQueueNums'] !== undefined && numberIn(wanted, 'retryQueueNums') <= 0) {
+    throw new Refusal(
+      CODE.invalidParameter,
+      'A group cannot drop the messages that it fails. With 0 retries (-r 0) they become dead letters at once.',
+    );
+  }
   const hasRetries = wanted['retryMaxTimes'] !== undefined;
   const request: GroupChangeRequest = {
     ...{ kind: 'groupChange', group: text(wanted, 'groupName'), mayCreate: true },
     ...(hasRetries && { maxAttempts: Math.max(0, numberIn(wanted, 'retryMaxTimes') + 1) }),
     ...delaysOf(objectIn(wanted, 'groupRetryPolicy')),
+    ...groupChangeOf(attributeListIn(wanted)),
   };
   await ask(environment.gateway, request, within(environment, peer, LIMITS.callMs));
   return OK;

@@ -4,7 +4,9 @@ import { RESPONSE_CODE as CODE } from '../../protocol/remoting/codes.ts';
 import { readExt } from '../../protocol/remoting/ext-fields.ts';
 import { PUT_TOPIC, TOPIC } from '../../protocol/remoting/requests.ts';
 import { ask, type TopicDescription } from '../broker-api.ts';
+import { LMQ_PREFIX } from '../metadata/names.ts';
 import { jsonAnswer, OK, Refusal } from './answer.ts';
+import { topicChangeOf } from './attributes.ts';
 import { type Handler, within } from './environment.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 import { queueKeyedJson } from './object-keys.ts';
@@ -40,9 +42,21 @@ export const getAllTopicConfig: Handler = async (_, peer, environment) => {
 /** Marks a template for new topics in RocketMQ, and has no effect here. */
 const INHERIT_BIT = 1;
 
-/** Creates the topic, or sets its permission and gives it more queues. */
+/** Creates the topic, or sets its permission and attributes and gives it more queues. */
 export const putTopic: Handler = async ({ fields }, peer, environment) => {
-  const { permission, readQueueCount, topic, writeQueueCount } = readExt(PUT_TOPIC, fields);
+  const { attributes, permission, readQueueCount, sysFlag, topic, writeQueueCount } = readExt(
+    PUT_TOPIC,
+    fields,
+  );
+  if (topic.startsWith(LMQ_PREFIX)) {
+    throw new Refusal(
+      CODE.invalidParameter,
+      'There are no light message queues (LMQ). Use tags or lite topics.',
+    );
+  }
+  if (sysFlag !== 0) {
+    throw new Refusal(CODE.invalidParameter, 'There are no unit topics: leave -u and -s out.');
+  }
   if (readQueueCount !== writeQueueCount) {
     throw new Refusal(
       CODE.invalidParameter,
@@ -56,6 +70,7 @@ export const putTopic: Handler = async ({ fields }, peer, environment) => {
     topic,
     mayCreate: true,
     messageTypes: [],
+    ...topicChangeOf(attributes),
     ...(!isSameCount && { queueCount: Math.max(0, writeQueueCount) }),
     permission: (permission & ~INHERIT_BIT) >>> 0,
   } as const;

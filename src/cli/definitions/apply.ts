@@ -47,7 +47,7 @@ async function check({ client, signal }: Invocation, step: Step): Promise<void> 
   const ask = <R extends BrokerRequest>(request: R) =>
     client().askGroup(step.brokerGroup, request, { signal });
   if (step.section === 'topics' && step.after !== null)
-    await ask({ ...topicRequest(step.after), isDryRun: true });
+    await ask({ ...topicRequest(step.after, step.before), isDryRun: true });
   if (step.section === 'quotas') await ask({ ...quotaRequest(step), isDryRun: true });
   if (step.section !== 'groups') return;
   if (step.after !== null) {
@@ -127,7 +127,9 @@ function requestsOf(step: Step, secrets: ReadonlyMap<string, string>): readonly 
   switch (step.section) {
     case 'topics':
       return [
-        step.after === null ? { kind: 'topicDelete', topic: step.name } : topicRequest(step.after),
+        step.after === null
+          ? { kind: 'topicDelete', topic: step.name }
+          : topicRequest(step.after, step.before),
       ];
     case 'groups':
       if (step.after !== null) return [groupRequest(step.after)];
@@ -143,8 +145,10 @@ function quotaRequest({ after, name }: StepIn<'quotas'>): QuotaPutRequest {
   return { kind: 'quotaPut', quotas: quotasOf(after ?? { name, ...NO_LIMITS }), isDryRun: false };
 }
 
-function topicRequest(entry: Entry<'topics'>): TopicChangeRequest {
-  const { liteExpiry, maxRetention, minRetention, name, permission, queues, types = '' } = entry;
+function topicRequest(entry: Entry<'topics'>, before: Entry<'topics'> | null): TopicChangeRequest {
+  const { liteExpiry, maxRetention, minRetention, name, permission, queues } = entry;
+  // Setting the same types again would make them bind classic producers.
+  const types = entry.types === before?.types ? '' : (entry.types ?? '');
   const named = EVERY_TYPE.filter((type) => types.split(',').includes(messageTypeName(type)));
   return {
     kind: 'topicChange',

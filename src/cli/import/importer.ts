@@ -6,6 +6,7 @@
  * which must be here, and behind which the group must be for good. So the retries of a group follow when it has stopped
  * there.
  */
+
 import { delay } from '../../client/delay.ts';
 import type { MqClient } from '../../client/mq-client.ts';
 import { SourceTrouble } from '../../client/rocketmq/classic-connection.ts';
@@ -21,6 +22,7 @@ import {
   type BrokerRequest,
   type ImportProgress,
 } from '../../protocol/broker-api.ts';
+import { ANY_TYPE } from '../../protocol/message-types.ts';
 import type { GroupState, MigrationState } from './advice.ts';
 import type { ImportPlan, PlannedQueue, PlannedTopic } from './plan.ts';
 
@@ -189,7 +191,18 @@ export class Importer {
     if (before >= queueCount) return;
     const chosen = before === 0 ? messageTypes : [];
     const change = { topic, queueCount, mayCreate: true, messageTypes: chosen };
-    await this.#ask({ kind: 'topicChange', ...change });
+    // RocketMQ's broker does not hold classic producers to the type. Below feature level 3 this cannot be stored.
+    const isTyped = chosen.some((type) => type !== ANY_TYPE);
+    try {
+      await this.#ask({
+        kind: 'topicChange',
+        ...change,
+        ...(isTyped && { isClassicExempt: true }),
+      });
+    } catch (error) {
+      if (!(error instanceof BrokerError) || error.code !== 'unsupported') throw error;
+      await this.#ask({ kind: 'topicChange', ...change });
+    }
   }
 
   /** Notes where the import of the queue begins, before any message comes: groups are counted from there. */

@@ -91,9 +91,10 @@ function waitingText({ delayedCount = 0, nextDeliveryAtMs }: TopicDescription): 
 }
 
 /** `every type`, or `fifo, delay`. */
-export function typesText({ messageTypes }: TopicDescription): string {
+export function typesText({ isClassicExempt, messageTypes }: TopicDescription): string {
   const isEvery = EVERY_TYPE.every((type) => messageTypes.includes(type));
-  return isEvery ? 'every type' : messageTypes.map(messageTypeName).join(', ');
+  const exemption = isClassicExempt === true ? ' (every type from classic producers)' : '';
+  return isEvery ? 'every type' : messageTypes.map(messageTypeName).join(', ') + exemption;
 }
 
 const MS_PER_HOUR = 3_600_000;

@@ -148,6 +148,8 @@ export const PUT_TOPIC = {
   readQueueCount: extInt('readQueueNums'),
   writeQueueCount: extInt('writeQueueNums'),
   permission: extInt('perm'),
+  sysFlag: extInt('topicSysFlag', 0),
+  attributes: extText('attributes', ''),
 };
 export const DELETE_GROUP = {
   group: extText('groupName'),

@@ -52,6 +52,8 @@ export const topic = {
   deliveredBytesPerMinute: field(28, optional(u64)),
   /** Its message groups or lite topics have begun in this broker group; absent if not, and from version 0.2.0. */
   hasOrder: field(115, optional(flag)),
+  /** Classic producers may send every type, whatever `messageTypes` says. */
+  isClassicExempt: field(40, optional(flag)),
 };
 
 const deadLetterCounts = {
@@ -153,6 +155,8 @@ export const topicChange = defineRequest('topicChange', 42, {
     maxRetentionMs: field(8, optional(u64)),
     /** Validates the change to an existing topic, and answers with the topic as it would be. */
     isDryRun: field(9, optional(flag)),
+    /** The types, if they change, do not bind classic producers. */
+    isClassicExempt: field(15, optional(flag), { since: 3 }),
   },
   answer: answer('topicChanged', 42, {
     created: field(1, flag),

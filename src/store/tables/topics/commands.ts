@@ -1,5 +1,6 @@
 /** Topics come, change and go. */
-import { field, text, u32, u32List, u64 } from '../../../protocol/record-fields.ts';
+import { field, flag, text, u32, u32List, u64 } from '../../../protocol/record-fields.ts';
+import { optional } from '../../../protocol/requests/call-fields.ts';
 import { type CommandOf, commandFormat, defineCommand } from '../define-command.ts';
 
 const topicPutFormat = commandFormat('topicPut', 1, {
@@ -78,6 +79,8 @@ const topicTypesPutFormat = commandFormat(
     topic: field(1, text),
     /** By the protocol's numbers; empty: every type. */
     messageTypes: field(2, u32List),
+    /** Classic producers may send every type all the same. */
+    isClassicExempt: field(3, optional(flag), { since: 3 }),
   },
   { since: 2 },
 );

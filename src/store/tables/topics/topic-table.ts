@@ -19,7 +19,7 @@ import type {
   TopicTypesPutCommand,
 } from './commands.ts';
 import { priorityQueues } from './priority-queues.ts';
-import { topicTypes } from './topic-types.ts';
+import { CLASSIC_EXEMPTION, topicTypes } from './topic-types.ts';
 
 export interface Topic {
   readonly number: number;
@@ -122,13 +122,14 @@ export class TopicTable {
   }
 
   /** @returns whether the topic is there */
-  putTypes({ topic: name, messageTypes }: TopicTypesPutCommand): boolean {
+  putTypes({ topic: name, messageTypes, isClassicExempt }: TopicTypesPutCommand): boolean {
     const topic = this.get(name);
     if (topic === null) return false;
     const { number: topicNumber } = topic;
-    for (const messageType of topic.config.messageTypes) {
+    for (const { messageType } of [...this.#types.rows({ topicNumber })]) {
       this.#types.delete({ topicNumber, messageType });
     }
+    if (isClassicExempt === true) this.#types.put({ topicNumber, messageType: CLASSIC_EXEMPTION });
     for (const messageType of messageTypes) this.#types.put({ topicNumber, messageType });
     const config = { ...topic.config, messageTypes: this.#typesOf(topicNumber) };
     this.#remember({ ...topic, config });
@@ -177,7 +178,8 @@ export class TopicTable {
 
   /** Ascending, each once. */
   #typesOf(topicNumber: number): readonly number[] {
-    return [...this.#types.rows({ topicNumber })].map(({ messageType }) => messageType);
+    const types = [...this.#types.rows({ topicNumber })].map(({ messageType }) => messageType);
+    return types.filter((type) => type !== CLASSIC_EXEMPTION);
   }
 
   #prioritiesOf(topicNumber: number): readonly PriorityQueue[] {

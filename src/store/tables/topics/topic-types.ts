@@ -6,3 +6,9 @@ export const topicTypes = defineTable({
   keyColumns: { topicNumber: u32Column, messageType: u32Column },
   valueColumns: {},
 });
+
+/**
+ * No type, but a row beside them, from feature level 3 on: they do not bind classic producers. In RocketMQ only the proxy
+ * checks a type.
+ */
+export const CLASSIC_EXEMPTION = 0xffff_ffff;
