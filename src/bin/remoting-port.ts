@@ -25,7 +25,7 @@ export interface RemotingPortTools {
   readonly door: ConnectionDoor | null;
   readonly broker: Pick<
     Broker,
-    'bodies' | 'consumers' | 'counters' | 'producers' | 'quotas' | 'replyTakers'
+    'bodies' | 'consumers' | 'counters' | 'producers' | 'quotas' | 'replyTakers' | 'told'
   >;
   readonly replica: Pick<Replica, 'status'>;
 }
@@ -45,7 +45,7 @@ export async function openRemotingPort(
       secondPort: portOf(listenAddress) === REMOTING_PORT ? SECOND_PORT : null,
       ...{ brokerName: groupId, clusterName: clusterId, bootId: replica.status().bootId },
       ...{ counters: broker.counters, producers: broker.producers, consumers: broker.consumers },
-      replyTakers: broker.replyTakers,
+      ...{ replyTakers: broker.replyTakers, told: broker.told },
       quotas: broker.quotas,
       bodySizeBytesMax: options.bodySizeBytesMax,
       bodies: broker.bodies,

@@ -61,6 +61,7 @@ import { QueueAppender } from './produce/queue-appender.ts';
 import { ReplyTakers, replyHandlers } from './produce/reply-takers.ts';
 import { SendDrafts } from './produce/send-drafts.ts';
 import { SendMessage } from './produce/send-message.ts';
+import { ToldReceipts } from './produce/told-receipts.ts';
 import { Proposer } from './proposer.ts';
 import { withQuotas } from './quotas/handlers.ts';
 import { Meters } from './quotas/meters.ts';
@@ -135,6 +136,8 @@ export interface Broker {
   readonly consumers: ConnectedConsumers;
   /** For endpoints to say which clients wait for replies. */
   readonly replyTakers: ReplyTakers;
+  /** For the classic port to say which receipts it has given. */
+  readonly told: ToldReceipts;
   /** For endpoints to say which consumers of lite topics are connected. */
   readonly liteLosses: LiteLosses;
   /** For endpoints to put in front of each client's requests. */
@@ -170,6 +173,7 @@ class LocalBroker implements Broker {
   readonly lags: LagWatch;
   readonly quotas: QuotaGate;
   readonly bodies: ReadableBodies;
+  readonly told: ToldReceipts;
   readonly #replica: Replica;
   readonly #clock: Clock;
   readonly #clients: ClientTable;
@@ -200,6 +204,7 @@ class LocalBroker implements Broker {
     this.#clients = shared.clients;
     this.#holding = new Holding(shared);
     this.#nodes = new GroupNodes(replica, options.transport ?? null);
+    this.told = new ToldReceipts(this.#nodes, clock);
     this.#checker = new TransactionChecker({
       ...{ ...shared, producers: this.producers, nodes: this.#nodes },
       onTransactionParked: options.onTransactionParked ?? (() => undefined),
@@ -217,7 +222,7 @@ class LocalBroker implements Broker {
     const send = new SendMessage(consuming, claims);
     const handlers = withQuotas(shared, {
       ...produceHandlers(send, new SendDrafts(consuming, claims), this.#lite),
-      ...holdHandlers(shared),
+      ...{ ...this.told.handlers(), ...holdHandlers(shared) },
       ...transactionHandlers({ ...shared, producers: this.producers }),
       ...consumeHandlers({
         ...consuming,
@@ -228,14 +233,12 @@ class LocalBroker implements Broker {
         deadLetters: new DeadLetters({ ...consuming, send }),
         renewer: this.#keeper,
       }),
-      ...this.#pulling.handlers(),
-      ...this.#monitoringHandlers(options),
+      ...{ ...this.#pulling.handlers(), ...this.#monitoringHandlers(options) },
       ...{ ...findHandlers(shared), ...traceHandlers(shared) },
       ...importHandlers({ ...shared, offsets: new GroupOffsets(consuming) }),
       ...accessHandlers(shared, options.access ?? openGate(), replica.status().clusterId),
       ...replyHandlers({ ...shared, replyTakers: this.replyTakers, nodes: this.#nodes }),
-      ...metadataHandlers(shared),
-      ...purger.handlers(),
+      ...{ ...metadataHandlers(shared), ...purger.handlers() },
       status: decided(() => statusOf(replica, room(), options.integrity?.() ?? UNKNOWN_INTEGRITY)),
     });
     this.#handlers = withListedBodies(this.bodies, handlers);

@@ -280,6 +280,23 @@ export const RECENT_SENDS = {
   sendersMax: 4_096,
 } as const;
 
+/** How the classic port tells a retry from a message that is sent again on purpose. */
+export const CLASSIC_REPEATS = {
+  /** Clients wait 3 s for an answer. */
+  patienceMs: 2_700,
+  /** An application may repeat a failed send once its route is new, which takes up to 30 s. */
+  retryMs: 60_000,
+  /** Libraries choose another queue for a retry. Go's tries each queue of a silent node for 3 s. */
+  otherQueueRetryMs: 15_000,
+  /** For a sign of life on a connection. The node that asks waits 1 s. */
+  probeMs: 800,
+  /** Receipts that a node remembers: the de-duplication window has a million. 32 bytes each, as they come. */
+  toldMax: 2 ** 20,
+  keptMs: 120_000,
+  /** Receipts that a second send has asked for. */
+  contestedMax: 65_536,
+} as const;
+
 /** Limits for requests about dead letters. */
 export const DEAD_LETTERS = {
   perPageMax: 256,

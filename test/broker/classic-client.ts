@@ -7,8 +7,11 @@ import type { TestContext } from 'node:test';
 import type { BrokerGateway, TopicRoute } from '../../src/broker/broker-api.ts';
 import { createGateway } from '../../src/broker/gateway.ts';
 import { SILENT_LOGGER } from '../../src/broker/grpc/logger.ts';
-import { startRemotingEndpoint } from '../../src/broker/remoting/endpoint.ts';
-import type { REQUEST_CODE } from '../../src/protocol/remoting/codes.ts';
+import {
+  type RemotingEndpointOptions,
+  startRemotingEndpoint,
+} from '../../src/broker/remoting/endpoint.ts';
+import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
 import { encodeFrames, type Frame, FrameReader } from '../../src/protocol/remoting/frame.ts';
 import { withOverrides } from '../stack/planted/with-overrides.ts';
 import { type Fixture, openBroker } from './broker-fixture.ts';
@@ -17,6 +20,8 @@ type Fields = Readonly<Record<string, string | number | boolean>>;
 
 export interface ClassicFixture extends Fixture {
   readonly gateway: BrokerGateway;
+  /** For a second port in front of the same broker. */
+  readonly portOptions: RemotingEndpointOptions;
   /** Left out: to the first port. */
   connect(port?: number): Promise<ClassicClient>;
 }
@@ -42,18 +47,19 @@ export async function openClassic(
   });
   const gateway = withOverrides(alone, { elsewhere: async () => options.elsewhere ?? [] });
   const served = options.around?.(gateway) ?? gateway;
-  const endpoint = await startRemotingEndpoint({
+  const portOptions: RemotingEndpointOptions = {
     ...{ access, gateway: served, clock, door: null, bootId: replica.bootId },
     ...{ producers: broker.producers, consumers: broker.consumers, counters: broker.counters },
     ...{ brokerName: 'broker-a', clusterName: 'test', version: '1.2.3' },
-    replyTakers: broker.replyTakers,
+    ...{ replyTakers: broker.replyTakers, told: broker.told },
     quotas: broker.quotas,
     listenAddress: '127.0.0.1:0',
     secondPort: options.secondPort ?? null,
     connectionCountMax: options.connectionCountMax ?? 100,
     storeHost: '10.0.0.9:10911',
     logger: SILENT_LOGGER,
-  });
+  };
+  const endpoint = await startRemotingEndpoint(portOptions);
   const clients: ClassicClient[] = [];
   t.after(async () => {
     for (const client of clients) client.close();
@@ -65,6 +71,7 @@ export async function openClassic(
   const classic: ClassicFixture = {
     ...fixture,
     gateway: served,
+    portOptions,
     connect: async (port = Number(endpoint.address.split(':')[1])) => {
       const client = await ClassicClient.connect(port);
       clients.push(client);
@@ -80,6 +87,8 @@ export class ClassicClient {
   language: Frame['language'] = 'JAVA';
   /** Header form of the next requests. */
   form: Frame['form'] = 'json';
+  /** As behind a network that drops packets: the broker gets no sign of life. */
+  isDeaf = false;
   readonly #socket: Socket;
   readonly #reader = new FrameReader();
   readonly #open = new Map<number, (frame: Frame | null) => void>();
@@ -160,6 +169,13 @@ export class ClassicClient {
     await closed;
   }
 
+  /** Resolves when the broker has closed its end too. */
+  async hangUp(): Promise<void> {
+    const closed = new Promise((resolve) => this.#socket.once('close', resolve));
+    this.#socket.end();
+    await closed;
+  }
+
   close(): void {
     this.#socket.destroy();
   }
@@ -189,11 +205,18 @@ export class ClassicClient {
     if (frame.isResponse) {
       this.#open.get(frame.opaque)?.(frame);
       this.#open.delete(frame.opaque);
+    } else if (isProbe(frame)) {
+      if (!this.isDeaf) this.respond(frame, RESPONSE_CODE.systemError, '');
     } else {
       this.asked.push(frame);
       this.#wake();
     }
   }
+}
+
+/** The broker wants a sign of life, and asks about a consumer that no client has. */
+function isProbe({ code, fields }: Frame): boolean {
+  return code === REQUEST_CODE.getConsumerRunningInfo && fields.get('clientId') === '-';
 }
 
 /** Of an answer: the field as a number. */

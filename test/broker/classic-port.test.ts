@@ -126,12 +126,14 @@ test('the answer to a send names queue, offset and place; a one-way send has non
   equal(first.fields.get('msgId')?.endsWith(place), true);
 });
 
-test('a message that is sent again is stored once', async (t) => {
+test('a message that is sent again after its connection broke is stored once', async (t) => {
   const { client, connect } = await start(t);
   const first = await sent(client, 'a');
-  const again = await sent(await connect(), 'a');
+  await client.hangUp();
+  const other = await connect();
+  const again = await sent(other, 'a');
   equal(again.fields.get('msgId'), first.fields.get('msgId'));
-  deepEqual(bodiesIn(await pull(client, 0)), ['a']);
+  deepEqual(bodiesIn(await pull(other, 0)), ['a']);
 });
 
 test('the ends of a queue: nothing new, moved back, passed over', async (t) => {

@@ -45,12 +45,16 @@ async function openPort(t: TestContext, before = (_kind: string): void => {}) {
       },
     });
   const fixture = await openClassic(t, { around });
-  const client = await fixture.connect();
+  let client = await fixture.connect();
+  const breakConnection = async () => {
+    await client.hangUp();
+    client = await fixture.connect();
+  };
   const send = ({ topic = TOPIC, queueId = 0, properties: i, body = 'x' }: Sent) =>
     client.ask(REQUEST_CODE.sendMessageV2, { a: 'g', b: topic, e: queueId, f: 0, g: 17, i }, body);
   await send({ properties: 'UNIQ_KEY\x01creates the topic' });
   path.kinds.length = 0;
-  return { ...fixture, path, send };
+  return { ...fixture, path, send, breakConnection };
 }
 
 type Port = Awaited<ReturnType<typeof openPort>>;
@@ -75,6 +79,7 @@ const aValue = fc.oneof(
     'é',
     '\t',
     '\x01',
+    'MAX_OFFSET',
     'v'.repeat(129),
     'v'.repeat(17_000),
   ),
@@ -98,15 +103,16 @@ const aSend = fc.record({
   body: fc.constantFrom('x', 'x', 'y', ''),
   others: fc.array(fc.tuple(aName, aValue), { maxLength: 3 }),
   end: fc.constantFrom('', '\x02'),
-  id: fc.nat(400),
 });
 
 test('each send has the same answer and record on both paths, and its retry on the other path is recognised', async (t) => {
   const [short, general] = [await openPort(t), await openPort(t)];
-  let shortCount = 0;
+  let [runCount, shortCount] = [0, 0];
   await fc.assert(
-    fc.asyncProperty(aSend, async ({ others, end, id, ...rest }) => {
-      const pairs = [['UNIQ_KEY', `id${id}`], ...others].map((pair) => pair.join('\x01'));
+    fc.asyncProperty(aSend, async ({ others, end, ...rest }) => {
+      // A message with a known id and other contents is declined by the short path.
+      const id = ['UNIQ_KEY', `id${runCount % 400}`];
+      const pairs = [id, ['run', runCount++], ...others].map((pair) => pair.join('\x01'));
       const sent = { ...rest, properties: pairs.join('\x02') + end };
       [short.path.isShort, general.path.isShort] = [true, false];
       short.path.kinds.length = 0;
@@ -114,15 +120,17 @@ test('each send has the same answer and record on both paths, and its retry on t
       deepEqual(await outcomeOf(short, await short.send(sent)), want);
       if (short.path.kinds.join() === 'sendDrafts') shortCount++;
       [short.path.isShort, general.path.isShort] = [false, true];
-      for (const port of [short, general])
+      for (const port of [short, general]) {
+        await port.breakConnection();
         deepEqual(await outcomeOf(port, await port.send(sent)), want);
+      }
     }),
     { numRuns: 600 },
   );
   ok(shortCount > 60, `${shortCount} sends took only the short path`);
 });
 
-test('sends that arrive together share a request, and repeats among them are stored once', async (t) => {
+test('sends that arrive together share a request, and equal ones among them are all stored', async (t) => {
   const port = await openPort(t);
   const ids = Array.from({ length: 300 }, (_, at) => `id${at % 100}`);
   const answers = await Promise.all(
@@ -133,12 +141,8 @@ test('sends that arrive together share a request, and repeats among them are sto
     answers.map(({ fields }) => fields.get('transactionId')),
     ids,
   );
-  deepEqual(
-    places,
-    places.map((_, at) => places[at % 100]),
-  );
-  equal(new Set(places).size, 100);
-  equal(port.broker.counters.sent, 101);
+  equal(new Set(places).size, 300);
+  equal(port.broker.counters.sent, 301);
   ok(port.path.kinds.filter((kind) => kind === 'sendDrafts').length < 100);
 });
 

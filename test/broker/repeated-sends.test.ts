@@ -31,6 +31,7 @@ const OTHERS: readonly [string, string | null, Partial<OutgoingMessage>][] = [
   ['body', 'a', { body: bodyOf('pay 7 to bob') }],
   ['end of a long body', 'a', { body: new Uint8Array(5_000).fill(1, 4_999) }],
   ['encoding', 'a', { bodyEncoding: 'gzip' }],
+  ['flag', 'a', { userFlag: 7 }],
   ['tag', 'a', { tag: 'other' }],
   ['key', 'a', { keys: ['other'] }],
   ['property', 'a', { userProperties: { other: '1' } }],
@@ -66,7 +67,9 @@ test('born time, born host and trace of a client may be new with each attempt', 
   const send = senderTo(await openBroker());
   const [first] = await send('a', X);
   const attempt = { ...X, bornTimestampMs: 5, bornHost: '10.0.0.2:1', traceContext: 'second' };
-  deepEqual(await send('a', attempt), [{ ...first, duplicate: true }]);
+  deepEqual(await send('a', attempt), [
+    { ...first, duplicate: true, firstBornTimestampMs: outgoing().bornTimestampMs },
+  ]);
 });
 
 test('without a client id, born host with port and born time decide', async () => {
@@ -86,22 +89,22 @@ test('without a client id, born host with port and born time decide', async () =
   }
 });
 
-test('two messages with one id in one send are both stored, and each is known again', async () => {
+test('messages with one id in one send are all stored, and each is known again', async () => {
   const fixture = await openBroker();
   const send = senderTo(fixture);
   const batch = [X, { ...X, tag: 'b' }, X];
   const [a, b, again] = await send('a', ...batch);
-  deepEqual([a?.queueOffset, b?.queueOffset, again?.queueOffset], [0, 1, 0]);
-  deepEqual([a?.duplicate, b?.duplicate, again?.duplicate], [false, false, true]);
+  deepEqual([a?.queueOffset, b?.queueOffset, again?.queueOffset], [0, 1, 2]);
+  deepEqual([a?.duplicate, b?.duplicate, again?.duplicate], [false, false, false]);
   deepEqual(
     (await send('a', ...batch)).map(({ queueOffset, duplicate }) => [queueOffset, duplicate]),
     [
       [0, true],
       [1, true],
-      [0, true],
+      [2, true],
     ],
   );
-  equal(fixture.broker.counters.sentWithTakenId, 1);
+  equal(fixture.broker.counters.sentWithTakenId, 2);
 });
 
 test('other messages with the id do not wait for the one that is being stored', async () => {
@@ -272,3 +275,45 @@ test('every message is stored, and once as long as the window has it, whatever i
     { numRuns: 300 },
   );
 });
+
+const KINDS: Readonly<Record<string, Partial<OutgoingMessage>>> = {
+  plain: {},
+  delayed: { delayLevel: 1 },
+  half: { isTransactional: true },
+};
+const FATES: Readonly<Record<string, readonly string[]>> = {
+  plain: ['purged'],
+  delayed: ['recalled', 'purged', 'delivered and purged'],
+  half: ['rolled back', 'committed and purged'],
+};
+
+for (const [kind, fate] of Object.entries(FATES).flatMap(([kind, fates]) =>
+  fates.map((fate) => [kind, fate] as const),
+)) {
+  test(`a ${kind} message that was ${fate} is stored again, and that copy once`, async (t) => {
+    const fixture = await openBroker();
+    const { broker, clock, receive, serve } = fixture;
+    t.after(() => broker.close());
+    const send = async () => (await senderTo(fixture)('a', { ...X, ...KINDS[kind] }))[0]!;
+    const decide = ({ recallHandle = '' }: SendReceipt, decision: 'commit' | 'rollback') => {
+      const end = { topic: TOPIC, transactionId: recallHandle, decision };
+      return serve({ kind: 'transactionEnd', ...end }, 'transactionEnded');
+    };
+    const first = await send();
+    const handle = first.recallHandle ?? '';
+    if (fate === 'recalled') await serve({ kind: 'recall', topic: TOPIC, handle }, 'recalled');
+    if (fate.startsWith('delivered')) await clock.advanceSettling(1_000);
+    if (kind === 'half') await decide(first, fate === 'rolled back' ? 'rollback' : 'commit');
+    if (fate.endsWith('purged')) {
+      const { plans } = await serve({ kind: 'topicPurgePlan', topic: TOPIC }, 'topicPurgePlanned');
+      const purge = { topic: TOPIC, beforeOffset: plans[0]!.beforeOffset, withDelayed: true };
+      await serve({ kind: 'topicPurge', ...purge }, 'topicPurged');
+    }
+    const second = await send();
+    equal(second.duplicate, false);
+    deepEqual(await send(), { ...second, duplicate: true });
+    if (kind === 'half') await decide(second, 'commit');
+    await clock.advanceSettling(1_000);
+    equal((await receive()).length, 1);
+  });
+}

@@ -36,12 +36,13 @@ test('a repeated send gets the first outcome and stores nothing', async () => {
   deepEqual([broker.counters.sent, broker.counters.sentDuplicates], [2, 1]);
 });
 
-test('an id twice in one send is stored once', async () => {
+test('a message that is twice in one send is stored twice: its sender has missed no answer', async () => {
   const { send } = await openBroker();
-  const [first, second, third] = await send({ messageId: 'x' }, { messageId: 'x' }, {});
-  equal(first?.duplicate, false);
-  deepEqual(second, { ...first, duplicate: true });
-  equal(third?.queueOffset, 1);
+  const receipts = await send({ messageId: 'x' }, { messageId: 'x' }, {});
+  deepEqual(
+    receipts.map(({ queueOffset }) => queueOffset),
+    [0, 1, 2],
+  );
 });
 
 test('a second send of an id that is still being stored shares the outcome', async () => {

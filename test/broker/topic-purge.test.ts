@@ -54,7 +54,6 @@ test('a purge removes what its plan counted, also in flight, and a repeat remove
   const index = replica.state.appliedIndex;
   await run();
   equal(replica.state.appliedIndex, index);
-  equal((await send({ messageId: 'c' }))[0]?.duplicate, true, 'a retry does not bring it back');
   await pass(60_000);
   deepEqual(ids(await receive()), ['later']);
   deepEqual(await ack(held!.handle), ['ok']);

@@ -99,7 +99,9 @@ test('the context of a gRPC producer reaches pulling consumers, also as a retry 
 test('a retry under a new span is still a duplicate', async (t) => {
   const { classic, fixture } = await open(t);
   await classicSend(classic, { UNIQ_KEY: 'A', traceparent });
-  await classicSend(classic, { UNIQ_KEY: 'A', traceparent: traceparent.replace('cd', 'ef') });
+  await classic.hangUp();
+  const retry = { UNIQ_KEY: 'A', traceparent: traceparent.replace('cd', 'ef') };
+  await classicSend(await fixture.connect(), retry);
   equal(fixture.replica.state.queueRange(TOPIC, 0).next, 1);
   deepEqual(
     exporter.getFinishedSpans().map(({ attributes }) => attributes['mqraft.duplicate']),

@@ -172,6 +172,7 @@ export class MemoryGateway implements BrokerGateway {
       case 'messageBrowse':
       case 'liteSync':
       case 'liteLost':
+      case 'receiptHeard':
       case 'importMessages':
       case 'importOffsets':
       case 'groupLags':

@@ -79,7 +79,7 @@ suite('sends of the same message', { timeout: 120_000 }, () => {
     });
   });
 
-  test('twice in one send it is stored once, and both entries name that place', async () => {
+  test('twice in one send it is stored twice', async () => {
     await owning(async (owner) => {
       const topic = await topicOfOneQueue('dedup-batch');
       const [node] = everyNode(owner);
@@ -94,10 +94,14 @@ suite('sends of the same message', { timeout: 120_000 }, () => {
         [
           ['twin', 0],
           ['single', 1],
-          ['twin', 0],
+          ['twin', 2],
         ],
       );
-      await storedOnce(topic, ['twin', 'single']);
+      const stored = await readWholeTopic(cluster, topic);
+      deepEqual(
+        stored.map(({ messageId }) => messageId),
+        ['twin', 'single', 'twin'],
+      );
     });
   });
 

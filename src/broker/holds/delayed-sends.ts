@@ -10,7 +10,7 @@ import { storedMessageOf } from '../message-contents.ts';
 import type { Attempt, MessagePlace } from '../produce/recent-sends.ts';
 import type { TransactionSettings } from '../transactions/transaction-limits.ts';
 import { type DelayLimits, deliveryTimeOf, isDelayed } from './delivery-time.ts';
-import { type HoldRecords, heldPlaceOf, holdRecordsOf, unqueuedAt } from './hold-records.ts';
+import { type HoldRecords, heldAt, heldPlaceOf, holdRecordsOf } from './hold-records.ts';
 
 export type DelayedSends = ReadonlyMap<Attempt, HoldRecords>;
 
@@ -22,6 +22,8 @@ export interface DelayedSendsOptions {
   readonly limits: DelayLimits;
   readonly transactions: TransactionSettings;
   readonly storeHost: string;
+  /** null: the producer has left the queue to the broker. */
+  readonly chosenQueueId: number | null;
 }
 
 /** @throws BrokerError illegalDeliveryTime, busy */
@@ -29,14 +31,14 @@ export function delayedOf(
   attempts: readonly Attempt[],
   options: DelayedSendsOptions,
 ): DelayedSends {
-  const { state, nowMs, limits, storeHost } = options;
+  const { state, nowMs, limits, storeHost, chosenQueueId } = options;
   if (!attempts.some(({ message }) => message.isTransactional || isDelayed(message))) return NONE;
   const delayed = new Map<Attempt, HoldRecords>();
   for (const attempt of attempts) {
     const { message, sender } = attempt;
     const wait = waitOf(message, options);
     if (wait === null) continue;
-    const stored = storedMessageOf(message, sender, unqueuedAt(nowMs), storeHost);
+    const stored = storedMessageOf(message, sender, heldAt(nowMs, chosenQueueId), storeHost);
     delayed.set(attempt, holdRecordsOf(stored, wait.kind, wait.dueMs));
   }
   if (attempts.some(({ message }) => isDelayed(message))) {
@@ -65,15 +67,16 @@ function waitOf(
 
 /** @param results of the records of {@link delayedOf}, in their order */
 export function placesOfDelayed(
-  state: DerivedState,
   delayed: DelayedSends,
   results: readonly RecordResult[],
+  chosenQueueId: number | null,
 ): ReadonlyMap<Attempt, MessagePlace> {
   const places = new Map<Attempt, MessagePlace>();
   const stored = results.filter((result) => result.kind === 'messageHeld');
   assert(stored.length === delayed.size, 'each message that waits is stored');
   for (const [at, attempt] of [...delayed.keys()].entries()) {
-    places.set(attempt, heldPlaceOf(state, stored[at]!)); // one for each
+    const { topic, messageId, physicalOffset: holdId } = stored[at]!; // one for each
+    places.set(attempt, heldPlaceOf({ topic, messageId, holdId }, chosenQueueId ?? 0));
   }
   return places;
 }

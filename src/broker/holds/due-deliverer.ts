@@ -4,10 +4,16 @@
  *
  * A message that cannot be read here, because a sector rots, holds up no other one: it is tried again later.
  */
-import { viewOf } from '../../base/bytes.ts';
+import { readU64, viewOf } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
 import type { Term } from '../../base/units.ts';
-import { messageLayoutAt, queuedRecordOf, verifyBody } from '../../protocol/message-record.ts';
+import {
+  messageLayoutAt,
+  QUEUE_ID_AT,
+  QUEUE_OFFSET_AT,
+  queuedRecordOf,
+  verifyBody,
+} from '../../protocol/message-record.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { TopicConfig } from '../../store/derived/derived-state.ts';
 import { type CommitLog, EntriesGone } from '../../store/log/commit-log.ts';
@@ -21,6 +27,7 @@ import type { QueueAppender } from '../produce/queue-appender.ts';
 import { plainQueueOf } from '../produce/queue-choice.ts';
 import { commandRecord, type Proposer } from '../proposer.ts';
 import { holdKey } from './hold-key.ts';
+import { queueOfHeld } from './hold-records.ts';
 
 export interface DueDelivererOptions {
   readonly replica: Replica;
@@ -94,12 +101,40 @@ export class DueDeliverer {
     }
   }
 
+  /** Each in the queue that its producer chose; the others together in any. */
   async #append(term: Term, config: TopicConfig, due: readonly DueMessage[]): Promise<void> {
+    const anyQueueId = plainQueueOf(config, this.#nextQueue++);
+    const byQueue = new Map<number, DueMessage[]>();
+    for (const message of due) {
+      const view = viewOf(message.record);
+      const place = {
+        queueId: view.getUint32(QUEUE_ID_AT),
+        queueOffset: readU64(view, QUEUE_OFFSET_AT),
+      };
+      const queueId = queueOfHeld(config, place) ?? anyQueueId;
+      const messages = byQueue.get(queueId) ?? [];
+      messages.push(message);
+      byQueue.set(queueId, messages);
+    }
+    const appends = [...byQueue].map(([queueId, each]) =>
+      this.#appendTo(term, config, queueId, each),
+    );
+    // The holds stay locked until every outcome is known.
+    await Promise.allSettled(appends);
+    await Promise.all(appends);
+  }
+
+  async #appendTo(
+    term: Term,
+    config: TopicConfig,
+    queueId: number,
+    due: readonly DueMessage[],
+  ): Promise<void> {
     const { appender, counters, time } = this.#options;
     const { topic } = config;
     const holds = due.map(({ hold: { holdId } }) => ({ holdId }));
     const end = { kind: 'holdEnd', topic, holds, outcome: 'delivered', knownUntilMs: 0 } as const;
-    await appender.append(topic, plainQueueOf(config, this.#nextQueue++), {
+    await appender.append(topic, queueId, {
       term,
       messages: due.map(
         ({ record }) =>

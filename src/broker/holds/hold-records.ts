@@ -5,9 +5,10 @@ import {
   type StoredMessage,
   SYS_FLAG,
 } from '../../protocol/message-record.ts';
-import type { DerivedState } from '../../store/derived/derived-state.ts';
+import type { TopicConfig } from '../../store/derived/derived-state.ts';
 import type { HoldKind } from '../../store/tables/holds/hold-table.ts';
 import type { QueuePlace } from '../produce/queue-appender.ts';
+import { chosenQueueOf } from '../produce/queue-choice.ts';
 import type { MessagePlace } from '../produce/recent-sends.ts';
 import { commandRecord, type EncodedRecord } from '../proposer.ts';
 import { encodeHoldHandle, type HoldName } from './hold-handle.ts';
@@ -18,6 +19,23 @@ export type HoldRecords = readonly [EncodedRecord, EncodedRecord];
 /** It has no place in a queue. */
 export function unqueuedAt(storeTimestampMs: number): QueuePlace {
   return { queueId: 0, queueOffset: QueueOffset(0), storeTimestampMs };
+}
+
+/** In a held record, which has no offset: its queue is the one that the producer chose. 0.2.0 wrote 0 in both fields. */
+const QUEUE_IS_CHOSEN = QueueOffset(1);
+
+/** @param chosenQueueId null: any queue will do */
+export function heldAt(storeTimestampMs: number, chosenQueueId: number | null): QueuePlace {
+  if (chosenQueueId === null) return unqueuedAt(storeTimestampMs);
+  return { queueId: chosenQueueId, queueOffset: QUEUE_IS_CHOSEN, storeTimestampMs };
+}
+
+/** The queue in which a held message is to be delivered; null: any. */
+export function queueOfHeld(
+  config: TopicConfig,
+  { queueId, queueOffset }: { readonly queueId: number; readonly queueOffset: number },
+): number | null {
+  return queueOffset === QUEUE_IS_CHOSEN ? chosenQueueOf(config, queueId) : null;
 }
 
 /** @param dueMs when the leader has to do something about it */
@@ -34,16 +52,9 @@ export function holdRecordsOf(
 }
 
 /** What its sender hears of a message that is held, also when it sends it again. */
-export function heldPlaceOf(
-  state: DerivedState,
-  message: Pick<HoldName, 'topic' | 'messageId'> & Pick<MessagePlace, 'physicalOffset'>,
-): MessagePlace {
-  const { topic, messageId, physicalOffset } = message;
-  // What was carried forward has the name of its first place.
-  const holdId = state.holds.nameOf(topic, physicalOffset) ?? physicalOffset;
-  const { queueId, queueOffset } = unqueuedAt(0);
-  const recallHandle = encodeHoldHandle({ topic, holdId, messageId });
-  return { queueId, queueOffset, physicalOffset, recallHandle };
+export function heldPlaceOf(name: HoldName, queueId: number): MessagePlace {
+  const recallHandle = encodeHoldHandle(name);
+  return { queueId, queueOffset: QueueOffset(0), physicalOffset: name.holdId, recallHandle };
 }
 
 export function isHeld({ sysFlag }: StoredMessage): boolean {

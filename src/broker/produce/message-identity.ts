@@ -41,6 +41,7 @@ export interface MessageIdentity {
   /** Born host and time. */
   readonly origin: string;
   readonly isCompressed: boolean;
+  readonly userFlag: number;
   readonly body: Uint8Array;
   readonly properties: ReadonlyMap<string, string>;
 }
@@ -57,6 +58,7 @@ export function identityOf(message: OutgoingMessage, sender: string | null): Mes
     sender,
     origin: originOf(message),
     isCompressed: message.bodyEncoding === 'gzip',
+    userFlag: message.userFlag ?? 0,
     body: message.body,
     properties: propertiesOf(message, sender),
   };
@@ -73,6 +75,7 @@ export function identityOfStored(message: StoredMessage): MessageIdentity | null
     sender: properties.get(MESSAGE_PROPERTY.sender) ?? null,
     origin: originOf(message),
     isCompressed: isBodyCompressed(message),
+    userFlag: message.flag >>> 0,
     body: message.body,
     properties,
   };
@@ -86,6 +89,7 @@ export function isSameMessage(a: MessageIdentity, b: MessageIdentity): boolean {
     a.messageId === b.messageId &&
     a.topic === b.topic &&
     a.isCompressed === b.isCompressed &&
+    a.userFlag === b.userFlag &&
     Buffer.compare(a.body, b.body) === 0 &&
     hasSameContents(a.properties, b.properties)
   );

@@ -8,18 +8,17 @@
  */
 import { CorruptionError } from '../../base/errors.ts';
 import type { PhysicalOffset } from '../../base/units.ts';
-import { messageIdOf, type StoredMessage } from '../../protocol/message-record.ts';
+import type { StoredMessage } from '../../protocol/message-record.ts';
 import type { Replica } from '../../replica/replica.ts';
-import type {
-  DerivedState,
-  MessagePlace as QueuedPlace,
-} from '../../store/derived/derived-state.ts';
+import type { MessagePlace as QueuedPlace } from '../../store/derived/derived-state.ts';
 import { LruCache } from '../../store/derived/lru-cache.ts';
 import { idTermOf } from '../../store/tables/messages/index-terms.ts';
 import type { OutgoingMessage } from '../broker-api.ts';
 import { readMessageAt } from '../consume/message-reader.ts';
-import { heldPlaceOf, isHeld } from '../holds/hold-records.ts';
+import type { LeaderTime } from '../leader-time.ts';
 import { RECENT_SENDS as LIMITS } from '../limits.ts';
+import type { TransactionSettings } from '../transactions/transaction-limits.ts';
+import { firstOutcomesOf } from './first-outcome.ts';
 import {
   identityOf,
   identityOfStored,
@@ -34,6 +33,8 @@ import { PlaceIndex } from './place-index.ts';
 export interface MessagePlace extends QueuedPlace {
   /** Of a message that is held: it is in no queue. */
   readonly recallHandle?: string;
+  /** Of a message from an earlier send that had another born time or host. */
+  readonly firstBornTimestampMs?: number;
 }
 
 /** A message of a send on its way. */
@@ -48,10 +49,17 @@ export class Attempt {
   first: MessagePlace | null = null;
   /** There are other messages here. */
   others: Set<PhysicalOffset> | null = null;
+  /** The earlier copies that messages of its send repeat: a message that is twice in a send has two. */
+  readonly taken: Set<PhysicalOffset> | null;
   #print: number | null = null;
   #identity: MessageIdentity | null = null;
 
-  constructor(message: OutgoingMessage, sender: string | null) {
+  constructor(
+    message: OutgoingMessage,
+    sender: string | null,
+    taken: Set<PhysicalOffset> | null = null,
+  ) {
+    this.taken = taken;
     this.message = message;
     this.sender = sender;
     this.who = sender ?? originOf(message);
@@ -73,7 +81,14 @@ export class Attempt {
   }
 }
 
+export interface RecentSendsOptions {
+  readonly replica: Replica;
+  readonly time: LeaderTime;
+  readonly transactions: TransactionSettings;
+}
+
 export class RecentSends {
+  readonly #options: RecentSendsOptions;
   readonly #replica: Replica;
   readonly #places = new PlaceIndex(LIMITS.indexedMax);
   /** By id: its newest message that is in the index, or the reading of more. */
@@ -81,8 +96,9 @@ export class RecentSends {
   /** Messages that are in the index, although they lie after that newest one. */
   readonly #added = new Set<PhysicalOffset>();
 
-  constructor(replica: Replica) {
-    this.#replica = replica;
+  constructor(options: RecentSendsOptions) {
+    this.#options = options;
+    this.#replica = options.replica;
   }
 
   /** @returns null: `first` holds in this turn; else what to wait for, and to ask again after */
@@ -128,17 +144,20 @@ export class RecentSends {
   }
 
   async #compare(attempt: Attempt, places: readonly PhysicalOffset[]): Promise<void> {
-    const { state } = this.#replica;
+    const copies: StoredMessage[] = [];
     for (const place of places) {
       const stored = await this.#read(place);
       const identity = stored === null ? null : identityOfStored(stored);
-      if (stored !== null && identity !== null && isSameMessage(attempt.identity, identity)) {
-        attempt.first = placeOf(state, stored);
-        if (attempt.first !== null) return;
-      }
-      attempt.others ??= new Set();
-      attempt.others.add(place);
+      if (stored !== null && identity !== null && isSameMessage(attempt.identity, identity))
+        copies.push(stored);
     }
+    const { taken } = attempt;
+    const { time, transactions } = this.#options;
+    const judge = { state: this.#replica.state, nowMs: time.nowMs(), transactions };
+    const outcomes = firstOutcomesOf(attempt.message, copies, judge);
+    attempt.first = outcomes.find(({ physicalOffset }) => !taken?.has(physicalOffset)) ?? null;
+    if (attempt.first !== null) taken?.add(attempt.first.physicalOffset);
+    attempt.others = new Set([...(attempt.others ?? []), ...places]);
   }
 
   /** Indexes the messages with the id that lie after the offset. @returns null: none had to be read */
@@ -176,18 +195,4 @@ export class RecentSends {
       return null;
     }
   }
-}
-
-/** null: the topic was deleted and created again since. */
-function placeOf(state: DerivedState, message: StoredMessage): MessagePlace | null {
-  const { topic, queueId, queueOffset, physicalOffset } = message;
-  if (!isHeld(message)) {
-    const unit = state.queueUnit(topic, queueId, queueOffset);
-    if (unit?.physicalOffset === physicalOffset) return { queueId, queueOffset, physicalOffset };
-  }
-  const messageId = messageIdOf(message) ?? '';
-  if (!state.findByKey(topic, messageId, LIMITS.sameIdMax).includes(physicalOffset)) return null;
-  // Purged, but perhaps consumed before: a second copy would be a duplicate.
-  if (!isHeld(message)) return { queueId, queueOffset, physicalOffset };
-  return heldPlaceOf(state, { topic, messageId, physicalOffset });
 }

@@ -1,14 +1,14 @@
 /**
  * Send: store messages together or not at all, and each of them once, however often it is sent.
  *
- * Invariant: within the window, a message of one producer is stored once per
- * topic, and no message is dropped because another one has its id (message-identity.ts). Three places
+ * Invariant: within the window, a message of one producer is stored once per topic, as long as that copy
+ * is what its receipt promised (first-outcome.ts), and no message is dropped because another one has its id (message-identity.ts). Three places
  * can know a message: the log, this request, and requests that are being proposed; the check of all
  * three and the claim happen in one turn.
  */
 
 import { assert } from '../../base/assert.ts';
-import type { Term } from '../../base/units.ts';
+import type { PhysicalOffset, Term } from '../../base/units.ts';
 import { queueOfGroup } from '../../protocol/message-group.ts';
 import { MESSAGE_TYPES } from '../../protocol/message-types.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -37,7 +37,7 @@ import type { RoomGate } from '../room-gate.ts';
 import type { TransactionSettings } from '../transactions/transaction-limits.ts';
 import type { Claims } from './claims.ts';
 import { type JointAppend, JointAppends } from './joint-appends.ts';
-import { isSameMessage, senderOf } from './message-identity.ts';
+import { senderOf } from './message-identity.ts';
 import { checkTypeOf, messageTypeOf } from './message-type.ts';
 import type { QueueAppender } from './queue-appender.ts';
 import { chosenQueueOf, plainQueueOf, queueOfPriority } from './queue-choice.ts';
@@ -74,7 +74,7 @@ export class SendMessage {
   constructor(options: SendMessageOptions, claims: Claims) {
     this.#claims = claims;
     this.#options = options;
-    this.#recent = new RecentSends(options.replica);
+    this.#recent = new RecentSends(options);
   }
 
   send(request: Send): Promise<readonly SendReceipt[]> {
@@ -89,7 +89,8 @@ export class SendMessage {
     const topic = checkSend(request);
     await metadata.topicForSend(topic);
     const sender = this.#senderOf(request);
-    const attempts = request.messages.map((message) => new Attempt(message, sender));
+    const taken = request.messages.length > 1 ? new Set<PhysicalOffset>() : null;
+    const attempts = request.messages.map((message) => new Attempt(message, sender, taken));
     let look = this.#look(attempts);
     while (look.waits.length > 0) {
       await Promise.all(look.waits);
@@ -100,8 +101,7 @@ export class SendMessage {
     if (config === null) throw topicNotFound(topic);
     checkWritable(config);
     for (const message of request.messages) checkTypeOf(replica.state, config, message);
-    const twins = twinsOf(attempts);
-    const fresh = attempts.filter((attempt) => attempt.first === null && !twins.has(attempt));
+    const fresh = attempts.filter((attempt) => attempt.first === null);
     const places = new Map<Attempt, MessagePlace>();
     if (fresh.length > 0) {
       // What was stored before is told also when there is no room for more.
@@ -115,8 +115,8 @@ export class SendMessage {
     counters.sentDuplicates += attempts.length - fresh.length;
     return attempts.map((attempt) => {
       const own = places.get(attempt);
-      const place = own ?? attempt.first ?? places.get(twins.get(attempt) ?? attempt);
-      assert(place !== undefined, 'each message of a send has a place');
+      const place = own ?? attempt.first;
+      assert(place !== null, 'each message of a send has a place');
       return receiptOf(attempt.message.messageId, place, own === undefined);
     });
   }
@@ -274,10 +274,11 @@ export class SendMessage {
   ): Promise<readonly MessagePlace[]> {
     const { appender, delays: limits, replica, storeHost, time, transactions } = this.#options;
     const { state } = replica;
-    const waiting = { nowMs: time.nowMs(), limits, transactions, storeHost };
+    const queueId = this.#queueFor(config, attempts[0]?.message, chosenQueue);
+    const chosenQueueId = chosenQueue === undefined ? null : queueId;
+    const waiting = { nowMs: time.nowMs(), limits, transactions, storeHost, chosenQueueId };
     const delayed = delayedOf(attempts, { state, ...waiting });
     const queued = delayed.size === 0 ? attempts : attempts.filter((each) => !delayed.has(each));
-    const queueId = this.#queueFor(config, attempts[0]?.message, chosenQueue);
     const appending = appender.append(config.topic, queueId, {
       term,
       messages: queued.map(
@@ -299,7 +300,7 @@ export class SendMessage {
       const places =
         delayed.size === 0
           ? stored
-          : placesOf(attempts, stored, placesOfDelayed(state, delayed, others));
+          : placesOf(attempts, stored, placesOfDelayed(delayed, others, chosenQueueId));
       for (const [at, attempt] of attempts.entries()) this.#recent.add(attempt, places[at]!); // one for each
       return places;
     } finally {
@@ -351,9 +352,10 @@ function liteOrderKeyOf(state: DerivedState, { topic, liteTopic }: OutgoingMessa
 }
 
 function receiptOf(messageId: string, place: MessagePlace, duplicate: boolean): SendReceipt {
-  const { queueId, queueOffset, physicalOffset, recallHandle } = place;
+  const { queueId, queueOffset, physicalOffset, recallHandle, firstBornTimestampMs } = place;
   const receipt = { messageId, queueId, queueOffset, physicalOffset, duplicate };
-  return recallHandle === undefined ? receipt : { ...receipt, recallHandle };
+  const named = recallHandle === undefined ? receipt : { ...receipt, recallHandle };
+  return firstBornTimestampMs === undefined ? named : { ...named, firstBornTimestampMs };
 }
 
 /** In the order of the attempts: some wait for their time, the others are in their queue. */
@@ -364,20 +366,6 @@ function placesOf(
 ): readonly MessagePlace[] {
   let next = 0;
   return attempts.map((attempt) => delayed.get(attempt) ?? queued[next++]!); // one for each
-}
-
-/** Messages that are twice in one send, each with its first appearance. */
-function twinsOf(attempts: readonly Attempt[]): ReadonlyMap<Attempt, Attempt> {
-  const twins = new Map<Attempt, Attempt>();
-  if (attempts.length < 2) return twins;
-  const byPrint = new Map<number, Attempt[]>();
-  for (const attempt of attempts) {
-    const alike = byPrint.get(attempt.print) ?? [];
-    const first = alike.find(({ identity }) => isSameMessage(identity, attempt.identity));
-    if (first !== undefined) twins.set(attempt, first);
-    else byPrint.set(attempt.print, [...alike, attempt]);
-  }
-  return twins;
 }
 
 export function checkWritable(config: TopicConfig): void {

@@ -11,7 +11,7 @@ import { FatalError } from '../../base/errors.ts';
 import { verifiedIdentityOf } from '../../io/certificate-identity.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { ConnectionDoor } from '../../io/grpc-server.ts';
-import { RESPONSE_CODE as CODE } from '../../protocol/remoting/codes.ts';
+import { RESPONSE_CODE as CODE, REQUEST_CODE } from '../../protocol/remoting/codes.ts';
 import type { Frame } from '../../protocol/remoting/frame.ts';
 import {
   type FrameAnswer,
@@ -28,6 +28,7 @@ import type { BrokerCounters } from '../counters.ts';
 import { normalizedPeer, parseHostPort } from '../grpc/addresses.ts';
 import type { EndpointLogger } from '../grpc/logger.ts';
 import type { ReplyTakers } from '../produce/reply-takers.ts';
+import type { ToldReceipts } from '../produce/told-receipts.ts';
 import type { QuotaGate } from '../quotas/quota-gate.ts';
 import type { ProducerStreams } from '../transactions/producer-streams.ts';
 import { type Answer, answerOfError, NoAnswer } from './answer.ts';
@@ -37,6 +38,7 @@ import type { Environment, Peer } from './environment.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 import { LocalMembers } from './local-members.ts';
 import { PlainSends, Producer } from './plain-sends.ts';
+import { ProducerConnection } from './repeated-sends.ts';
 import { pushReply } from './replying.ts';
 import { TrafficMeter } from './traffic-meter.ts';
 import { ClassicProducers } from './transactions.ts';
@@ -65,6 +67,7 @@ export interface RemotingEndpointOptions {
   readonly producers: ProducerStreams;
   readonly consumers: ConnectedConsumers;
   readonly replyTakers: ReplyTakers;
+  readonly told: ToldReceipts;
   readonly counters: BrokerCounters;
   /** What clients are told; the leader enforces its own. Left out: the default. */
   readonly bodySizeBytesMax?: number;
@@ -217,7 +220,11 @@ class Clients {
     const [gone, polling] = [new AbortController(), new AbortController()];
     // Each call in progress has one: openCallsMax bounds them.
     setMaxListeners(0, gone.signal, polling.signal);
+    const recipient = new ProducerConnection(this.#environment.clock, (...asked) =>
+      peer.request(...asked),
+    );
     const peer: Peer = {
+      recipient,
       address: addressOf(stream),
       certificate: verifiedIdentityOf(stream),
       heartbeat: null,
@@ -232,7 +239,11 @@ class Clients {
     const connection: FrameConnection = new FrameConnection(stream, {
       answer: (request, failure) => {
         if (failure !== null) return this.#answerOfError(failure, request, peer);
-        if (isSend(request)) this.#plainSends.makeWayFor(connection);
+        if (request.code === REQUEST_CODE.unregisterClient) recipient.onUnregister();
+        if (isSend(request)) {
+          recipient.onSend();
+          this.#plainSends.makeWayFor(connection);
+        }
         return this.#answer(request, peer);
       },
       take: (frame, view) => this.#plainSends.take(frame, view, producer),
@@ -240,12 +251,13 @@ class Clients {
       budget: this.#budget,
       onClose: () => {
         this.#open.delete(connection);
+        recipient.onClose();
         gone.abort();
         polling.abort();
         void this.#environment.members.left(peer);
       },
     });
-    const producer = new Producer(connection, peer.address);
+    const producer = new Producer(connection, peer.address, recipient);
     this.#open.set(connection, polling);
     // TLS connections are sockets too.
     if (stream instanceof Socket) stream.setTimeout(LIMITS.silenceMsMax, () => stream.destroy());

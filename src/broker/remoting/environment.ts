@@ -7,6 +7,7 @@ import type { ReadableBodies } from '../bodies/readable-bodies.ts';
 import type { BrokerGateway, CallContext } from '../broker-api.ts';
 import type { BrokerCounters } from '../counters.ts';
 import type { EndpointLogger } from '../grpc/logger.ts';
+import type { Recipient, ToldReceipts } from '../produce/told-receipts.ts';
 import type { QuotaGate } from '../quotas/quota-gate.ts';
 import type { Answer } from './answer.ts';
 import type { Heartbeat } from './heartbeat-body.ts';
@@ -32,6 +33,9 @@ export interface Environment {
   readonly counters: BrokerCounters;
   readonly bodySizeBytesMax?: number;
   readonly traffic: TrafficMeter;
+  readonly told: ToldReceipts;
+  /** Changes with each start of the process. */
+  readonly bootId: string;
 }
 
 /** One client at the other end. */
@@ -43,6 +47,8 @@ export interface Peer {
   heartbeat: Heartbeat | null;
   /** Language and version in the last heartbeat. */
   program: Pick<Frame, 'language' | 'version'>;
+  /** The connection, as far as receipts go. */
+  readonly recipient: Recipient;
   /** Aborted when the connection is gone. */
   readonly signal: AbortSignal;
   /** The same, and when this node stops: long polls end then. */

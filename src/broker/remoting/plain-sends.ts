@@ -11,6 +11,7 @@ import { indexOfByte, KnownText } from '../../base/byte-scan.ts';
 import { readU64, viewOf } from '../../base/bytes.ts';
 import type { FrameSpan } from '../../base/frame-splitter.ts';
 import { RepeatedText } from '../../base/repeated-text.ts';
+import { PhysicalOffset } from '../../base/units.ts';
 import { knownHostAddress } from '../../protocol/host-address.ts';
 import {
   ANY_QUEUE,
@@ -36,9 +37,11 @@ import { JOINT_CALLS, NAME_LIMITS } from '../limits.ts';
 import { REGION, REGION_PROPERTY } from '../message-contents.ts';
 import { senderOf } from '../produce/message-identity.ts';
 import { plainIdOfClient } from '../produce/plain-properties.ts';
+import type { Recipient } from '../produce/told-receipts.ts';
 import type { Environment } from './environment.ts';
 import { REMOTING_LIMITS } from './limits.ts';
 import { hostDigitsOf } from './place-id.ts';
+import { NO_LISTENER, type ProducerConnection } from './repeated-sends.ts';
 import { isRetryTopic } from './retrying.ts';
 import { clientIdOf } from './sending.ts';
 
@@ -48,13 +51,15 @@ const WAIT_PROPERTY = new KnownText('WAIT\x01');
 /** What the drafts of one connection share. */
 export class Producer {
   readonly connection: FrameConnection;
+  readonly recipient: ProducerConnection;
   readonly #address: string;
   #head: Uint8Array | null = null;
   #group: string | null = null;
   #added: Uint8Array = new Uint8Array(0);
 
-  constructor(connection: FrameConnection, address: string) {
+  constructor(connection: FrameConnection, address: string, recipient: ProducerConnection) {
     this.connection = connection;
+    this.recipient = recipient;
     this.#address = address;
   }
 
@@ -82,6 +87,8 @@ interface PlainSend {
   readonly frame: FrameSpan;
   /** null: nobody waits for an answer. */
   readonly opaque: number | null;
+  readonly recipient: Recipient;
+  readonly bornTimestampMs: number;
 }
 
 interface Batch {
@@ -143,7 +150,8 @@ export class PlainSends {
       topic,
       properties,
     };
-    this.#add(frame, producer.connection, parts, id);
+    producer.recipient.onSend();
+    this.#add(frame, producer, parts, id);
     return true;
   }
 
@@ -165,7 +173,8 @@ export class PlainSends {
   }
 
   /** @param id in the properties */
-  #add(frame: FrameSpan, connection: FrameConnection, parts: DraftParts, id: ByteSpan): void {
+  #add(frame: FrameSpan, producer: Producer, parts: DraftParts, id: ByteSpan): void {
+    const { connection } = producer;
     const sizeBytes = draftSizeOf(parts);
     const batch = this.#batchFor(sizeBytes, connection);
     this.#lastConnection = connection;
@@ -176,11 +185,12 @@ export class PlainSends {
     const propertiesAt = batch.to - batch.from - parts.properties.length;
     batch.ids.push({ from: propertiesAt + id.from, to: propertiesAt + id.to });
     const opaque = this.#reader.isOneway ? null : this.#reader.opaque;
-    const { topic } = parts;
+    const recipient = opaque === null ? NO_LISTENER : producer.recipient;
+    const { topic, bornTimestampMs } = parts;
     const before = batch.sends.at(-1);
     if (before?.connection !== connection) batch.connections.add(connection);
     if (before?.topic !== topic) batch.topics.add(topic);
-    batch.sends.push({ connection, topic, frame, opaque });
+    batch.sends.push({ connection, topic, frame, opaque, recipient, bornTimestampMs });
   }
 
   #batchFor(sizeBytes: number, connection: FrameConnection): Batch {
@@ -246,16 +256,23 @@ export class PlainSends {
 
   #answer({ block, from, sends, ids }: Batch, receipts: DataView): void {
     const answers = this.#answers.clear();
+    const { clock, told } = this.#environment;
+    const nowMs = clock.monotonicMs();
     let settledCount = 0;
     for (let number = 0; number < sends.length; number++) {
-      const { connection, frame, opaque } = sends[number]!; // below the length
+      const { connection, frame, opaque, recipient, bornTimestampMs } = sends[number]!; // below the length
       const at = number * DRAFT_RECEIPT.sizeBytes;
       const queueId = receipts.getUint32(at);
-      if (queueId === DECLINED) connection.handBack(frame, null);
-      else settledCount++;
-      if (queueId !== DECLINED && opaque !== null) {
+      const physicalOffset =
+        queueId === DECLINED
+          ? null
+          : PhysicalOffset(readU64(receipts, at + DRAFT_RECEIPT.physicalOffsetAt));
+      const isTold =
+        physicalOffset !== null && told.tryTell(physicalOffset, bornTimestampMs, recipient, nowMs);
+      if (isTold) settledCount++;
+      else connection.handBack(frame, null);
+      if (isTold && opaque !== null) {
         const queueOffset = readU64(receipts, at + DRAFT_RECEIPT.queueOffsetAt);
-        const physicalOffset = readU64(receipts, at + DRAFT_RECEIPT.physicalOffsetAt);
         const id = ids[number]!; // one for each
         const idFrom = from + id.from;
         const idTo = from + id.to;

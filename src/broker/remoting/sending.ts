@@ -1,4 +1,5 @@
 /** Producers send a message, or several in one body. */
+import { MESSAGE_PROPERTY, parseProperties } from '../../protocol/message-properties.ts';
 import { decodeBatchBody } from '../../protocol/remoting/batch-body.ts';
 import { REQUEST_CODE } from '../../protocol/remoting/codes.ts';
 import type { Frame } from '../../protocol/remoting/frame.ts';
@@ -9,14 +10,17 @@ import {
   type SendHeader,
 } from '../../protocol/remoting/requests.ts';
 import { ask, type OutgoingMessage, type SendReceipt, type SendRequest } from '../broker-api.ts';
+import { NEVER } from '../call-scope.ts';
 import { MESSAGE_LIMITS } from '../limits.ts';
 import { REGION } from '../message-contents.ts';
+import { senderOf } from '../produce/message-identity.ts';
 import { type Answer, OK } from './answer.ts';
 import { type Handler, within } from './environment.ts';
 import { incomingMessage, type Origin } from './incoming-message.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 import { placeId } from './place-id.ts';
 import { classicRecallHandle } from './recalling.ts';
+import { NO_LISTENER, receiptsToTell } from './repeated-sends.ts';
 import { isRetryTopic, sendCopyBack } from './retrying.ts';
 import { transactionIdOf } from './transactions.ts';
 
@@ -29,18 +33,23 @@ export const sendMessage: Handler = (frame, peer, environment) => {
   const messages = messagesIn(frame, header, origin);
   const { topic } = header;
   if (isRetryTopic(topic)) return sendCopyBack(header, messages, peer, environment);
-  const clientId = clientIdOf(header.producerGroup, peer.address);
+  const clientId = clientIdOf(header.producerGroup, peer.address) + occasionOf(header, messages);
   const queueId = header.queueId >= 0 ? header.queueId : undefined;
   const request: SendRequest = { kind: 'send', messages, clientId, queueId };
-  const context = within(environment, peer, LIMITS.sendMs);
+  const call = within(environment, peer, LIMITS.sendMs);
+  // The sender of a one-way message may leave at once.
+  const context = frame.isOneway ? { ...call, signal: NEVER } : call;
+  const send = { request, context, recipient: frame.isOneway ? NO_LISTENER : peer.recipient };
   // Not `await`: it would keep every local variable alive, and the collector copies whatever is in flight.
-  return ask(environment.gateway, request, context).then(({ receipts }) => {
-    const answer = answerOf(topic, receipts, environment.storeHost);
-    const handle = receipts[0]?.recallHandle;
-    if (handle === undefined || messages[0]?.isTransactional === true) return answer;
-    const recallHandle = classicRecallHandle(topic, environment.brokerName, handle);
-    return { ...answer, fields: { ...answer.fields, recallHandle } };
-  });
+  return ask(environment.gateway, request, context)
+    .then(({ receipts }) => receiptsToTell(send, receipts, environment))
+    .then((receipts) => {
+      const answer = answerOf(topic, receipts, environment.storeHost);
+      const handle = receipts[0]?.recallHandle;
+      if (handle === undefined || messages[0]?.isTransactional === true) return answer;
+      const recallHandle = classicRecallHandle(topic, environment.brokerName, handle);
+      return { ...answer, fields: { ...answer.fields, recallHandle } };
+    });
 };
 
 function messagesIn(
@@ -53,6 +62,18 @@ function messagesIn(
     return [incomingMessage(header, { flag, properties, body }, origin)];
   const batch = decodeBatchBody(body, MESSAGE_LIMITS.messagesPerSendMax);
   return batch.map((sent) => incomingMessage(header, sent, origin));
+}
+
+/** A message that was received has them. They are not stored again, and each hop or delivery has other values. */
+const MARKS_OF_DELIVERY = [MESSAGE_PROPERTY.sender, 'CONSUME_START_TIME', 'MAX_OFFSET', 'POP_CK'];
+
+/** What a retry shares with its first attempt besides the message: the rest of its batch, or the delivery that it passes on. */
+function occasionOf({ properties }: SendHeader, messages: readonly OutgoingMessage[]): string {
+  if (messages.length > 1) return ` ${senderOf(messages.map(({ messageId }) => messageId).join())}`;
+  if (!MARKS_OF_DELIVERY.some((name) => properties.includes(name))) return '';
+  const parsed = parseProperties(properties);
+  const marks = MARKS_OF_DELIVERY.flatMap((name) => parsed?.get(name) ?? []);
+  return marks.length === 0 ? '' : ` ${senderOf(marks.join())}`;
 }
 
 /** Sends come in runs from one producer, and the leader finds a string that it has seen before much sooner. */

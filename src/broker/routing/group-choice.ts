@@ -79,14 +79,21 @@ export class GroupChoice {
   }
 
   async #send(request: SendRequest, context: CallContext): Promise<BrokerResponse> {
-    const { local, others } = this.#options;
+    const { groupId, local, others } = this.#options;
     const topic = request.messages[0]?.topic ?? '';
     if (local.topic(topic) !== null) return this.#ask(null, request, context);
     const routes = await others.routes(topic);
     const holders = routes.filter(hasTopic);
     const able = holders.filter(({ hasLeader }) => hasLeader);
     const [first] = (able.length > 0 ? able : holders).map(({ group }) => group).sort();
-    return this.#ask(first ?? this.#homeOfNew(topic, routes), request, context);
+    const home = first ?? this.#homeOfNew(topic, routes) ?? groupId;
+    // Only the nodes of this group will know whether a classic sender has heard the answer (produce/told-receipts.ts).
+    const isPassedOn =
+      home !== groupId && request.queueId !== undefined && request.clientId !== undefined;
+    const passed = isPassedOn
+      ? { ...request, clientId: `${request.clientId} ${groupId}` }
+      : request;
+    return this.#ask(home, passed, context);
   }
 
   /**

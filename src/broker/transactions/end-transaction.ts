@@ -19,7 +19,7 @@ import { readMessageAt } from '../consume/message-reader.ts';
 import type { BrokerCounters } from '../counters.ts';
 import { decodeHoldHandle } from '../holds/hold-handle.ts';
 import { holdKey } from '../holds/hold-key.ts';
-import { deliveredAt } from '../holds/hold-records.ts';
+import { deliveredAt, queueOfHeld } from '../holds/hold-records.ts';
 import type { LeaderTime } from '../leader-time.ts';
 import { HOLDS } from '../limits.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
@@ -29,7 +29,7 @@ import { commandRecord, type Proposer } from '../proposer.ts';
 import type { RoomGate } from '../room-gate.ts';
 
 /** In the log: for ever. */
-const OUTCOMES: Readonly<Record<Decision, string>> = {
+export const OUTCOMES: Readonly<Record<Decision, string>> = {
   commit: 'committed',
   rollback: 'rolled back',
 };
@@ -99,7 +99,7 @@ export class EndTransaction {
     gate.requireRoom();
     const message = await readMessageAt(this.#options.replica.log, physicalOffset);
     assert(message !== null, 'the log does not lose a message that is held');
-    const queueId = plainQueueOf(config, this.#nextQueue++);
+    const queueId = queueOfHeld(config, message) ?? plainQueueOf(config, this.#nextQueue++);
     const { others } = await appender.append(config.topic, queueId, {
       ...{ term, sizeBytes, commands: [commandRecord(end)] },
       messages: [

@@ -52,7 +52,7 @@ import {
   topicPut,
   topicSet,
 } from './metadata.ts';
-import { recall, send, sendDrafts, sendEach } from './produce.ts';
+import { recall, receiptHeard, send, sendDrafts, sendEach } from './produce.ts';
 import {
   membersReport,
   offsetAtTime,
@@ -78,6 +78,7 @@ const REQUESTS = [
   send,
   sendEach,
   sendDrafts,
+  receiptHeard,
   receive,
   ack,
   changeInvisible,

@@ -9,6 +9,7 @@ import {
   queueOffset,
   text,
   u32,
+  u64,
   type ValueOf,
 } from '../record-fields.ts';
 import { body, listOf, optional, word } from './call-fields.ts';
@@ -24,6 +25,8 @@ const receipt = {
   duplicate: field(5, flag),
   /** Names a message that waits: to take it back before its time, or to decide about its transaction. */
   recallHandle: field(6, optional(text)),
+  /** Of a duplicate: when its first send was made. Left out: at the same time and on the same connection. */
+  firstBornTimestampMs: field(7, optional(u64)),
 };
 
 const sendFields = {
@@ -81,6 +84,20 @@ export const sendDrafts = defineRequest('sendDrafts', 27, {
   since: 2,
   fields: { topics: field(1, listOf(text)), drafts: field(2, body) },
   answer: answer('draftsSent', 27, { receipts: field(1, body) }),
+});
+
+/** Between nodes: whether a classic producer has heard the receipt of the message at this place. */
+export const receiptHeard = defineRequest('receiptHeard', 28, {
+  needs: 'operator',
+  ...{ since: 3, answeredBy: 'askedNode' },
+  fields: {
+    physicalOffset: field(1, physicalOffset),
+    /** Of the send that would get the receipt too. */
+    bornTimestampMs: field(2, u64),
+    /** The asking node knows that it was heard, and the asked one shall remember that. */
+    isKnownHeard: field(3, flag),
+  },
+  answer: answer('receiptFate', 28, { isHeard: field(1, flag) }),
 });
 
 /** Takes back a message that waits for its time. */

@@ -66,13 +66,16 @@ export function classicCalls(address: string): BrokerCallClient {
   };
   return {
     call: async ({ remainingMs, request }) => {
-      let hasConnected = false;
+      let used: ClassicClient | null = null;
       const answer = connected().then((found) => {
-        hasConnected = true;
+        used = found;
         return replyOf(found, request);
       });
-      const isLate = () => (hasConnected ? 'No answer' : NEVER_CONNECTED);
-      return inTime(answer, remainingMs, () => new BrokerCallFailure('timedOut', isLate()));
+      return inTime(answer, remainingMs, () => {
+        // As the Java client does after a send that timed out.
+        if (request.kind === 'send') used?.close();
+        return new BrokerCallFailure('timedOut', used === null ? NEVER_CONNECTED : 'No answer');
+      });
     },
     close: () => void client?.then((found) => found.close()).catch(() => undefined),
   };
@@ -110,9 +113,10 @@ async function ask(client: ClassicClient, ...asked: Parameters<ClassicClient['re
 async function sent(client: ClassicClient, { messages }: SendRequest): Promise<BrokerResponse> {
   const [message] = messages;
   if (message === undefined || messages.length > 1) throw new Error('One message at a time');
-  const { bornTimestampMs: g, messageId, topic: b } = message;
+  const { messageId, topic: b } = message;
   const i = formatProperties(new Map([[MESSAGE_PROPERTY.uniqueKey, messageId]]));
-  const fields = { a: 'producers', b, c: 'TBW102', d: 4, e: -1, f: 0, g, h: 0, i };
+  // Each attempt has a born time of its own.
+  const fields = { a: 'producers', b, c: 'TBW102', d: 4, e: -1, f: 0, g: Date.now(), h: 0, i };
   const frame = await ask(client, REQUEST.sendMessageV2, fields, message.body);
   if (frame.code !== CODE.success) throw new Refused(frame);
   const placeId = frame.fields.get('msgId') ?? '';

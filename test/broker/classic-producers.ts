@@ -1,0 +1,91 @@
+/** Two nodes with a classic port in front of one leader, and sends as the Java client makes them. */
+import { equal } from 'node:assert/strict';
+import type { TestContext } from 'node:test';
+import { NodeId, QueueOffset } from '../../src/base/units.ts';
+import type { AnswerTo, BrokerRequest } from '../../src/broker/broker-api.ts';
+import { readMessageAt } from '../../src/broker/consume/message-reader.ts';
+import { ToldReceipts } from '../../src/broker/produce/told-receipts.ts';
+import { startRemotingEndpoint } from '../../src/broker/remoting/endpoint.ts';
+import { formatProperties } from '../../src/protocol/message-properties.ts';
+import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
+import type { Frame } from '../../src/protocol/remoting/frame.ts';
+import { TOPIC } from './broker-fixture.ts';
+import { type ClassicClient, openClassic } from './classic-client.ts';
+
+export const QUEUE_IDS = [0, 1, 2, 3];
+const HALF = 4;
+
+export type Properties = Readonly<Record<string, string>>;
+
+export async function openTwoNodes(
+  t: TestContext,
+  options: Parameters<typeof openClassic>[1] = {},
+) {
+  const fixture = await openClassic(t, options);
+  const { clock, replica } = fixture;
+  await fixture.serve({ kind: 'topicPut', topic: TOPIC, queueCount: QUEUE_IDS.length }, 'topicPut');
+  const living = new Map<NodeId, ToldReceipts>();
+  const openNode = async (id: NodeId) => {
+    const ask = async <R extends BrokerRequest>(node: NodeId, request: R) => {
+      if (request.kind !== 'receiptHeard') throw new Error(`${request.kind} is not expected`);
+      const context = { remainingMs: 1_000, signal: new AbortController().signal, isRetry: false };
+      const answer = await living.get(node)?.handlers().receiptHeard.answer(request, context);
+      return (answer ?? null) as AnswerTo<R> | null;
+    };
+    const others = () => [...living.keys()].filter((node) => node !== id);
+    const told = new ToldReceipts({ ask, others }, clock);
+    living.set(id, told);
+    const port = await startRemotingEndpoint({ ...fixture.portOptions, told });
+    t.after(() => port.close());
+    const connect = () => fixture.connect(Number(port.address.split(':')[1]));
+    return { connect, client: await connect(), die: () => living.delete(id) };
+  };
+  const fieldsOf = (queueId: number, properties: Properties) => {
+    const f = properties['TRAN_MSG'] === 'true' ? HALF : 0;
+    const i = formatProperties(new Map(Object.entries({ UNIQ_KEY: 'm', ...properties })));
+    return { a: 'producers', b: TOPIC, e: queueId, f, g: clock.wallMs(), i };
+  };
+  const accepted = (answer: Frame): Frame => {
+    equal(answer.code, RESPONSE_CODE.success, answer.remark ?? '');
+    return answer;
+  };
+  return {
+    ...fixture,
+    ...{ a: await openNode(NodeId('a')), b: await openNode(NodeId('b')), fieldsOf },
+    send: async (client: ClassicClient, queueId = 0, properties: Properties = {}) =>
+      accepted(await client.ask(REQUEST_CODE.sendMessageV2, fieldsOf(queueId, properties), 'pay')),
+    /** The body of each message is its id. */
+    sendBatch: async (client: ClassicClient, ids: readonly string[], bodies = ids) => {
+      const body = Buffer.concat(ids.map((id, at) => batchedOf(id, bodies[at] ?? '')));
+      return accepted(await client.ask(REQUEST_CODE.sendBatchMessage, fieldsOf(0, {}), body));
+    },
+    decide: async (client: ClassicClient, half: Frame, decision: 'commit' | 'rollback') => {
+      const transactionId = half.fields.get('transactionId') ?? '';
+      const commitOrRollback = decision === 'commit' ? 8 : 12;
+      const fields = { producerGroup: 'producers', transactionId, commitOrRollback };
+      return accepted(await client.ask(REQUEST_CODE.endTransaction, fields));
+    },
+    counts: () => QUEUE_IDS.map((queueId) => replica.state.queueRange(TOPIC, queueId).next),
+    bodiesOf: async (queueId: number) => {
+      const bodies: string[] = [];
+      for (let at = 0; at < replica.state.queueRange(TOPIC, queueId).next; at++) {
+        const unit = replica.state.queueUnit(TOPIC, queueId, QueueOffset(at));
+        const message = unit && (await readMessageAt(replica.log, unit.physicalOffset));
+        bodies.push(Buffer.from(message?.body ?? []).toString());
+      }
+      return bodies;
+    },
+  };
+}
+
+/** Size, magic, checksum, flag, body and properties. */
+function batchedOf(id: string, body: string): Buffer {
+  const properties = Buffer.from(`UNIQ_KEY\x01${id}\x02`);
+  const record = Buffer.alloc(22 + body.length + properties.length);
+  record.writeUInt32BE(record.length, 0);
+  record.writeUInt32BE(body.length, 16);
+  record.write(body, 20);
+  record.writeUInt16BE(properties.length, 20 + body.length);
+  properties.copy(record, 22 + body.length);
+  return record;
+}
