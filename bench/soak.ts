@@ -2,9 +2,11 @@
  * `node dist/bench/soak.js [--minutes N] [--random-keys]`: classic sends at full speed while retention deletes old segments, as in a
  * group that has run for days. Prints the rate, the slow syncs and the memory of the three brokers for each period.
  */
+
 import { parseArgs } from 'node:util';
 import { MIB } from '../src/base/sizes.ts';
 import { owning } from '../test/interop/owner.ts';
+import { skipAllOf } from '../test/interop/skipping-group.ts';
 import { TestCluster } from '../test/interop/test-cluster.ts';
 import { ClassicSender } from './classic-sender.ts';
 import { cpuSecondsOf, ownBytesOf, residentBytesOf } from './process-stats.ts';
@@ -59,6 +61,7 @@ await owning(
     owner.after(async () => sender.close());
     sender.hasRandomKeys = values['random-keys'];
     await sender.untilStored();
+    skipAllOf(owner, cluster, BENCH_TOPIC);
     let peakBytes = 0;
     const sampler = setInterval(() => {
       peakBytes = Math.max(peakBytes, sumOf(residentBytesOf));

@@ -5,6 +5,7 @@
  * Invariant: nothing of one leadership reaches into the next. Claims, lanes and locks empty themselves
  * as their proposals end; what remains is reset here.
  */
+
 import { FatalError } from '../base/errors.ts';
 import type { Clock } from '../io/clock.ts';
 import { parseHostAddress } from '../protocol/host-address.ts';
@@ -33,6 +34,7 @@ import { LagWatch } from './consume/lag-watch.ts';
 import { MessageLocks } from './consume/message-locks.ts';
 import { Pulling } from './consume/pulling.ts';
 import { ReceiveMessage } from './consume/receive-message.ts';
+import { Subscribers } from './consume/subscribers.ts';
 import {
   type MixedSubscription,
   type SubscriptionEvent,
@@ -259,6 +261,7 @@ class LocalBroker implements Broker {
     return {
       ...{ replica, state, clock, time, proposer, appender, metadata, gate, storeHost },
       ...{ locks, meters: this.quotas.meters, bodies: this.bodies },
+      subscribers: new Subscribers({ state, clock, proposer, metadata, locks }),
       ...settingsOf(options),
       ...{ clients: new ClientTable(clock), background: new Background() },
       liveNodes: options.liveNodes ?? (() => []),

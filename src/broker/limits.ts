@@ -78,6 +78,8 @@ export const PULL_LIMITS = {
   countMax: 1_024,
   /** Pairs of group and topic for which the leader remembers the last pull. */
   rememberedMax: 10_000,
+  /** Queues of broadcasting members, each counted, for which retention by size waits. */
+  broadcastQueuesMax: 50_000,
   /** Longer than a long poll and the pause of a client after a failed one. Then members that receive have the queues. */
   silenceMsMax: 60_000,
   /** Pause before a pull looks again at a message that another consumer has in flight. */
@@ -222,6 +224,10 @@ export const RETENTION = {
   checkPeriodMs: 10_000,
   /** Topics whose expired messages are purged in one entry; bounds the time that applying it takes. */
   purgesPerEntryMax: 64,
+  /** Held messages are carried forward for size only if they are at most this share of what goes: else it would never end. */
+  carriedShareMax: 0.5,
+  /** Held messages whose sizes are added up for that; more are estimated from these. */
+  weighedHoldsMax: 4_096,
 } as const;
 
 /** Lite topics of one topic, and who subscribes to them. */

@@ -1,4 +1,5 @@
 /** A broker that leads a group of one, on a clock that the test moves. */
+
 import {
   type AccessEvent,
   AccessGate,
@@ -18,6 +19,8 @@ import type {
 } from '../../src/broker/broker-api.ts';
 import type { SubscriptionEvent } from '../../src/broker/consume/subscriptions.ts';
 import type { DelayLimits } from '../../src/broker/holds/delivery-time.ts';
+import type { RetentionBounds } from '../../src/broker/retention/retention.ts';
+import type { RetentionLimits } from '../../src/broker/retention/retention-decision.ts';
 import type { TransactionParked } from '../../src/broker/transactions/transaction-checker.ts';
 import { clusterKeysOf } from '../../src/protocol/signature.ts';
 import type { DedupWindowBounds } from '../../src/store/tables/messages/dedup-window.ts';
@@ -61,6 +64,8 @@ export async function openBroker(
     readonly bodySizeBytesMax?: number;
     readonly delays?: DelayLimits;
     readonly expander?: Expander;
+    readonly retention?: RetentionLimits;
+    readonly retentionBounds?: RetentionBounds;
     /** Left out: everybody may do everything. */
     readonly accessMode?: AccessMode;
     readonly gate?: Partial<AccessGateOptions>;

@@ -156,6 +156,7 @@ export class MemoryGateway implements BrokerGateway {
       case 'topicRoute':
       case 'status':
       case 'pull':
+      case 'subscribe':
       case 'offsetGet':
       case 'offsetPut':
       case 'offsetAtTime':

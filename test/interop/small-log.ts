@@ -1,4 +1,5 @@
 /** Groups that keep little of their log, and how one of their nodes comes to need what is gone. */
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { readWholeTopic } from './audit.ts';
 import {
@@ -11,6 +12,7 @@ import {
 import type { Owner } from './owner.ts';
 import { everyReplicaHolds } from './replica-audit.ts';
 import { lostOf, unexpiredOf } from './retention-audit.ts';
+import { skipAllOf } from './skipping-group.ts';
 import { TestCluster, type TestClusterOptions, waitFor } from './test-cluster.ts';
 
 const SEGMENT_SIZE_BYTES = 256 * 1024;
@@ -51,6 +53,7 @@ export async function startSmallLog(
   const followers = cluster.nodes.map(({ nodeId }) => nodeId).filter((id) => id !== leader);
   const producer = await startProducer(owner, cluster.node(leader).grpc, topic);
   const load = new LoadProducer(owner, producer, topic, LANES, PADDING);
+  skipAllOf(owner, cluster, topic);
   return { cluster, topic, leader, followers, load };
 }
 

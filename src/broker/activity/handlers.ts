@@ -7,6 +7,7 @@ import type { Replica } from '../../replica/replica.ts';
 import type { LagWatch } from '../consume/lag-watch.ts';
 import type { BrokerCounters } from '../counters.ts';
 import { decided, type Handlers, read } from '../handlers.ts';
+import { topicsConsumedBy } from '../metadata/group-topics.ts';
 import { checkGroupName } from '../metadata/names.ts';
 import { forEachInSlices } from '../slices.ts';
 import type { Traffic } from '../traffic.ts';
@@ -69,7 +70,7 @@ async function detailsOf(options: ActivityOptions, group: string) {
   const { answers, silentNodes } = await askAllNodes(options, group);
   const heads: QueueHead[] = [];
   const inFlightCounts = new Map<string, number>();
-  await forEachInSlices(clock, state.topicsOf(group), (topic) => {
+  await forEachInSlices(clock, topicsConsumedBy(state, group), (topic) => {
     const queueCount = state.topic(topic)?.queueCount ?? 0;
     for (let queueId = 0; queueId < queueCount; queueId++) {
       const { consumerOffset, inFlight } = state.progress(group, topic, queueId);

@@ -1,4 +1,5 @@
 /** Looks messages up for people and their tools. What waits for its time or its producer is in no queue, and not shown. */
+
 import { concatBytes } from '../../base/bytes.ts';
 import { advance, QueueOffset } from '../../base/units.ts';
 import { encodePlacedRecord, type StoredMessage } from '../../protocol/message-record.ts';
@@ -9,6 +10,7 @@ import { type Handlers, read } from '../handlers.ts';
 import { isHeld } from '../holds/hold-records.ts';
 import type { LeaderTime } from '../leader-time.ts';
 import { FOUND } from '../limits.ts';
+import { topicsBroadcastTo, topicsConsumedBy } from '../metadata/group-topics.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { isPurged } from '../retention/topic-purger.ts';
 import { findMessageAt, readMessageAt } from './message-reader.ts';
@@ -46,7 +48,9 @@ export function findHandlers({
       const groups = state.groups().map(({ group }) => group);
       return {
         kind: 'groupsOfTopic',
-        groups: groups.filter((group) => state.topicsOf(group).includes(topic)),
+        groups: groups.filter((group) =>
+          [...topicsConsumedBy(state, group), ...topicsBroadcastTo(state, group)].includes(topic),
+        ),
       };
     }),
     queueProgress: read(({ group, topic }) => ({
@@ -83,14 +87,17 @@ function queuesOf(
 ): readonly QueueStats[] {
   const config = state.topic(topic);
   if (config === null) throw topicNotFound(topic);
+  // Such a group has no offset, and tools would show the whole queue as its lag.
+  const isBroadcasting = group !== null && state.pulling.isBroadcasting(group, topic) === true;
   return Array.from({ length: config.queueCount }, (_, queueId) => {
     const { min: minOffset, next: nextOffset } = state.queueRange(topic, queueId);
     const storedBefore = (offset: QueueOffset): number =>
       offset > minOffset
         ? (state.queueUnit(topic, queueId, advance(offset, -1))?.storeTimestampMs ?? 0)
         : 0;
-    const consumerOffset =
+    const saved =
       group === null ? QueueOffset(0) : state.progress(group, topic, queueId).consumerOffset;
+    const consumerOffset = isBroadcasting ? nextOffset : saved;
     return {
       ...{ queueId, minOffset, nextOffset, consumerOffset },
       lastStoredMs: storedBefore(nextOffset),

@@ -11,7 +11,7 @@ import { traceTime } from '../message-trace/trace-time.ts';
 import { groupNotFound, topicNotFound } from '../metadata/metadata.ts';
 import { checkGroupName, checkTopicName } from '../metadata/names.ts';
 import { commandRecord, type Proposer } from '../proposer.ts';
-import { firstLeftOf } from './pull-scan.ts';
+import { firstLeftOf, resetOf } from './pull-scan.ts';
 import type { GroupQueue, PullTurns } from './pull-turns.ts';
 
 export interface GroupOffsetsOptions {
@@ -33,7 +33,7 @@ export class GroupOffsets {
     const { state, turns } = this.#options;
     checkGroupName(queue.group);
     queueOf(state, queue);
-    if (!turns.isKnown(queue)) return null;
+    if (!turns.isKnown(queue)) return resetOf(state, queue);
     return state.progress(queue.group, queue.topic, queue.queueId).consumerOffset;
   }
 
@@ -43,8 +43,8 @@ export class GroupOffsets {
     checkGroupName(request.group);
     queueOf(state, request);
     if (state.group(request.group) === null) throw groupNotFound(request.group);
-    // Saved by a member that has not seen the reset yet.
-    if ((state.pulling.reset(request) ?? request.queueOffset) !== request.queueOffset) return;
+    // Saved by a member that has not seen the reset yet, or that the topic was deleted and created again.
+    if ((resetOf(state, request) ?? request.queueOffset) !== request.queueOffset) return;
     const commands = commandsOf(state, request);
     if (commands.length === 0) return;
     const when = traceTime(state, this.#options.time);

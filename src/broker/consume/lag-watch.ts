@@ -2,12 +2,14 @@
  * How far all consumer groups are behind, for overviews. Derived state is read in slices, so that messages do not wait
  * for it, and the more there is to read, the less often that happens. Every node can tell, also without a leader.
  */
+
 import type { Clock, Timer } from '../../io/clock.ts';
 import type { GroupLag } from '../../protocol/requests/lag.ts';
 import type { DerivedState, GroupConfig } from '../../store/derived/derived-state.ts';
 import { decided, type Handlers } from '../handlers.ts';
 import { LAG_WATCH as LIMITS } from '../limits.ts';
 import { describeQueues } from '../metadata/group-description.ts';
+import { topicsConsumedBy } from '../metadata/group-topics.ts';
 
 export interface LagWatchOptions {
   readonly state: DerivedState;
@@ -135,7 +137,7 @@ export class LagWatch {
 
 function topicLagsOf(state: DerivedState, config: GroupConfig): readonly TopicLag[] {
   const { group } = config;
-  return state.topicsOf(group).map((topic) => {
+  return topicsConsumedBy(state, group).map((topic) => {
     const queues = describeQueues(state, config, topic);
     const lag = queues.reduce((sum, queue) => sum + queue.lag, 0);
     const inFlightCount = queues.reduce((sum, queue) => sum + queue.inFlightCount, 0);

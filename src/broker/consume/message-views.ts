@@ -1,4 +1,5 @@
 /** Shows messages to operators, and where each group stands with them. Nothing is consumed, and nothing is written. */
+
 import { type PhysicalOffset, QueueOffset } from '../../base/units.ts';
 import { keysOf, messageIdOf, type StoredMessage } from '../../protocol/message-record.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -15,6 +16,7 @@ import { type Handlers, read } from '../handlers.ts';
 import { isHeld } from '../holds/hold-records.ts';
 import { FOUND } from '../limits.ts';
 import { deliveredMessageOf } from '../message-contents.ts';
+import { topicsConsumedBy } from '../metadata/group-topics.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { isPurged } from '../retention/topic-purger.ts';
 import { queueOf } from './group-offsets.ts';
@@ -128,7 +130,9 @@ function heldUntil(
 export function groupsOf(state: DerivedState, message: StoredMessage): readonly MessageInGroup[] {
   const { queueId, queueOffset, topic } = message;
   const orderKey = state.queueUnit(topic, queueId, queueOffset)?.orderKey ?? 0;
-  const ofTopic = state.groups().filter(({ group }) => state.topicsOf(group).includes(topic));
+  const ofTopic = state
+    .groups()
+    .filter(({ group }) => topicsConsumedBy(state, group).includes(topic));
   return ofTopic.map(({ group }) => {
     const { deliveries, nextOffset, order } = state.heldOf(group, topic, queueId);
     const delivery = deliveries.at(queueOffset);

@@ -2,6 +2,7 @@
  * Pull: reads a queue for a member that keeps its own offset, and waits at its end for a message. Nothing is written but the
  * first time (pull-turns.ts): how far the group is, its members save themselves (group-offsets.ts).
  */
+
 import { assert } from '../../base/assert.ts';
 import { joinBytes } from '../../base/bytes.ts';
 import type { QueueOffset } from '../../base/units.ts';
@@ -19,8 +20,9 @@ import { checkGroupName } from '../metadata/names.ts';
 import { queueOf } from './group-offsets.ts';
 import { type Matcher, Matchers } from './matcher.ts';
 import { readRecordsUnlessGone } from './message-reader.ts';
-import { type FoundUnit, scanQueue } from './pull-scan.ts';
+import { type FoundUnit, resetOf, scanQueue } from './pull-scan.ts';
 import type { PullTurns } from './pull-turns.ts';
+import { type Subscribers, TOOLS_GROUP } from './subscribers.ts';
 
 export interface PullMessagesOptions {
   readonly replica: Replica;
@@ -28,13 +30,11 @@ export interface PullMessagesOptions {
   readonly time: LeaderTime;
   readonly metadata: Metadata;
   readonly turns: PullTurns;
+  readonly subscribers: Subscribers;
   readonly counters: BrokerCounters;
 }
 
 type Pulled = AnswerTo<PullRequest>;
-
-/** mqadmin and the dashboard browse queues as this group. An offset for it would show as lag and hold back retention. */
-const TOOLS_GROUP = 'TOOLS_CONSUMER';
 
 export class PullMessages {
   readonly #options: PullMessagesOptions;
@@ -52,11 +52,10 @@ export class PullMessages {
   }
 
   async pull(request: PullRequest, context: ServeContext): Promise<Pulled> {
-    const { clock, metadata, replica, turns } = this.#options;
+    const { clock, metadata, replica } = this.#options;
     const matcher = this.#matchers.of(request);
     checkGroupName(request.group);
-    const isBrowsing = request.group === TOOLS_GROUP;
-    if (!isBrowsing) await metadata.groupForReceive(request.group);
+    if (request.group !== TOOLS_GROUP) await metadata.groupForReceive(request.group);
     const waitMs = Math.min(request.waitMs, context.remainingMs - CONSUME_LIMITS.answerMarginMs);
     const untilMs = clock.monotonicMs() + waitMs;
     let from = request.queueOffset;
@@ -65,21 +64,14 @@ export class PullMessages {
       if ((permission & PERMISSION.read) === 0) {
         throw topicNotReadable(request.topic);
       }
-      const { min, next } = replica.state.queueRange(request.topic, request.queueId);
-      if (from < min) return this.#answer(request, 'moved', min);
-      if (from > next) return this.#answer(request, 'moved', next);
-      const reset = replica.state.pulling.reset(request);
-      if (reset !== null && reset !== from) return this.#answer(request, 'moved', reset);
-      turns.note(request);
-      if (reset !== null) await turns.arrived(request, reset);
-      const back = isBrowsing ? null : await turns.begin(request, from);
-      if (back !== null) return this.#answer(request, 'moved', back);
+      const elsewhere = await this.#redirect(request, from);
+      if (elsewhere !== null) return elsewhere;
       const { nextOffset, records, heldUntilMs } = await this.#look(request, matcher, from);
       if (records.length > 0) return this.#answer(request, 'found', nextOffset, records);
       from = nextOffset;
       // No await between this read and the wait below, so no new message is missed.
       const end = replica.state.queueRange(request.topic, request.queueId).next;
-      const sentTo = replica.state.pulling.reset(request);
+      const sentTo = resetOf(replica.state, request);
       if (sentTo !== null && sentTo !== from) return this.#answer(request, 'moved', sentTo);
       const leftMs = untilMs - clock.monotonicMs();
       if (leftMs <= 0 || context.signal.aborted) {
@@ -109,6 +101,31 @@ export class PullMessages {
     }
   }
 
+  /** @returns the answer that sends the member to another offset; null: it may read at this one */
+  async #redirect(request: PullRequest, from: QueueOffset): Promise<Pulled | null> {
+    const { replica, subscribers, turns } = this.#options;
+    const { state } = replica;
+    const { broadcaster, topic, topicNumber } = request;
+    const { min, next } = state.queueRange(topic, request.queueId);
+    if (broadcaster !== undefined) {
+      const isOfFormerTopic =
+        from > next ||
+        (from > min && (topicNumber ?? state.topicNumber(topic)) !== state.topicNumber(topic));
+      // Not `moved`: after that the Java client reads the old offset from its file again.
+      if (isOfFormerTopic) return this.#answer(request, 'passed', min);
+      await subscribers.broadcast(broadcaster, request, from);
+    }
+    const [reset, sentTo] = [state.pulling.reset(request), resetOf(state, request)];
+    if (sentTo === null && from < min) return this.#answer(request, 'moved', min);
+    if (sentTo === null && from > next) return this.#answer(request, 'moved', next);
+    turns.note(request);
+    // Also for a member that is sent elsewhere: members that receive would move that offset on.
+    const back = request.group === TOOLS_GROUP ? null : await turns.begin(request, sentTo ?? from);
+    const to = back ?? sentTo ?? from;
+    if (reset !== null && sentTo === from) await turns.arrived(request, reset);
+    return to === from ? null : this.#answer(request, 'moved', to);
+  }
+
   async #look(request: PullRequest, matcher: Matcher, from: QueueOffset) {
     const { replica, time } = this.#options;
     const scan = scanQueue({
@@ -133,7 +150,7 @@ export class PullMessages {
   }
 
   #answer(
-    { group, topic, queueId }: PullRequest,
+    { broadcaster, group, topic, queueId }: PullRequest,
     outcome: PullOutcome,
     nextOffset: QueueOffset,
     records: readonly Uint8Array[] = [],
@@ -146,7 +163,8 @@ export class PullMessages {
       counters.traffic.deliver(group, topic, records.length, bytes.length, clock.monotonicMs());
     }
     const range = { queueMin: min, queueEnd: next };
-    return { kind: 'pulled', outcome, nextOffset, ...range, records: bytes };
+    const numbered = broadcaster !== undefined && { topicNumber: replica.state.topicNumber(topic) };
+    return { kind: 'pulled', outcome, nextOffset, ...range, ...numbered, records: bytes };
   }
 
   /** Resolves on a new message in the queue, on timeout, or if the client has gone. */

@@ -4,7 +4,7 @@
  * Members that received message by message may have left something: what they have acknowledged is passed over, and what
  * one of them still holds is waited for.
  */
-import { advance, type QueueOffset } from '../../base/units.ts';
+import { advance, QueueOffset } from '../../base/units.ts';
 import { NO_ORDER } from '../../protocol/message-group.ts';
 import type { DerivedState, HeldMessages, QueueUnit } from '../../store/derived/derived-state.ts';
 import { CONSUME_LIMITS } from '../limits.ts';
@@ -61,6 +61,14 @@ export function scanQueue(options: PullScanOptions): PullScan {
     at = advance(at, 1);
   }
   return { units, nextOffset: at, heldUntilMs: null };
+}
+
+/** Where members have to go on, within the queue; null: where they are. */
+export function resetOf(state: DerivedState, queue: GroupQueue): QueueOffset | null {
+  const reset = state.pulling.reset(queue);
+  if (reset === null) return null;
+  const { min } = state.queueRange(queue.topic, queue.queueId);
+  return QueueOffset(Math.max(reset, min));
 }
 
 /** From here on up to the offset of the group only some messages are left; infinite: nothing is. */

@@ -20,6 +20,7 @@ export type PullingOptions = GroupMembersOptions &
 
 type Kind =
   | 'pull'
+  | 'subscribe'
   | 'offsetGet'
   | 'offsetPut'
   | 'offsetAtTime'
@@ -61,7 +62,7 @@ export class Pulling {
   }
 
   handlers(): Handlers<Kind> {
-    const { state } = this.#options;
+    const { state, subscribers } = this.#options;
     const offsets = new GroupOffsets({ ...this.#options, turns: this.turns });
     return {
       // Messages are committed and need no confirmation. A former leader may not know the end of the queue, so a
@@ -70,9 +71,14 @@ export class Pulling {
         answer: (request, context) => this.#pulls.pull(request, context),
         isOnlyRead: ({ outcome }) => outcome === 'moved',
       },
+      subscribe: decided(async ({ group, topics }) => {
+        await subscribers.announce(group, topics);
+        return { kind: 'subscribed' };
+      }),
       offsetGet: read((request) => ({ kind: 'offsetOfGroup', queueOffset: offsets.get(request) })),
       offsetPut: read(async (request) => {
         await offsets.put(request);
+        await subscribers.savesOffset(request);
         return { kind: 'offsetKept' };
       }),
       offsetAtTime: read(({ topic, queueId, atMs }) => {

@@ -3,6 +3,7 @@
  * finds its lane; the lanes do the work and sleep until something happens: a message, the end of an
  * invisible time, a change of leadership.
  */
+
 import type { Term } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -32,6 +33,7 @@ import { Poll } from './poll.ts';
 import { PopDispatcher } from './pop-dispatcher.ts';
 import type { PullTurns } from './pull-turns.ts';
 import type { RetryHandOver } from './retry-hand-over.ts';
+import type { Subscribers } from './subscribers.ts';
 import type { Subscriptions } from './subscriptions.ts';
 
 export interface ReceiveMessageOptions {
@@ -42,6 +44,7 @@ export interface ReceiveMessageOptions {
   readonly locks: MessageLocks;
   readonly metadata: Metadata;
   readonly clients: ClientTable;
+  readonly subscribers: Subscribers;
   readonly subscriptions: Subscriptions;
   readonly turns: PullTurns;
   readonly retries: RetryHandOver;
@@ -90,6 +93,7 @@ export class ReceiveMessage {
     const topic = replica.state.topic(request.topic);
     if (topic === null) throw topicNotFound(request.topic);
     await metadata.groupForReceive(request.group);
+    await this.#options.subscribers.share(request.group, request.topic);
     turns.giveBackIfSilent(request.group, request.topic);
     retries.begin(request.group);
     subscriptions.polled(request, matcher.condition);

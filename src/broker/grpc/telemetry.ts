@@ -5,10 +5,11 @@
  *
  * Commands are handled one at a time: reading pauses meanwhile, so a client cannot queue work.
  */
+
 import { status as GRPC_STATUS, Metadata, type ServerDuplexStream } from '@grpc/grpc-js';
 import { assert } from '../../base/assert.ts';
 import type { Timer } from '../../io/clock.ts';
-import { type Needs, onGroup, onTopic } from '../../protocol/access.ts';
+import { consumes, type Needs, onGroup, onTopic } from '../../protocol/access.ts';
 import { FILTER_TYPE, LANGUAGE } from '../../protocol/grpc-v2-enums.ts';
 import type {
   Settings,
@@ -24,6 +25,7 @@ import { type Caller, callerOf } from './caller.ts';
 import type { ClientStream } from './client-registry.ts';
 import type { Environment } from './environment.ts';
 import { SETTINGS_REPEAT_MS } from './limits.ts';
+import { isLiteClient } from './lite.ts';
 import { storageName } from './resource-names.ts';
 import { answerSettings, DEFAULT_GROUP_TRAITS, type GroupTraits, languageOf } from './settings.ts';
 import { CODE, isRequestFault, OK, statusOf } from './status-codes.ts';
@@ -189,6 +191,7 @@ class TelemetryStream implements ClientStream {
         return;
       }
       this.#environment.clients.settingsChanged(this.#caller.clientId, settings);
+      this.#announce(settings);
       this.#answered = { settings, traits };
       await this.#reply(settings, { status: OK, settings: answer });
     } catch (error) {
@@ -196,6 +199,27 @@ class TelemetryStream implements ClientStream {
       if (refusal === null) throw error;
       this.#refuse(refusal);
     }
+  }
+
+  /** The group has a lag in its topics from now on, also if this consumer never polls. */
+  #announce(settings: Settings): void {
+    const { access, background } = this.#environment;
+    const { namespace } = this.#caller;
+    const { group: resource = null, subscriptions = [] } = settings.subscription ?? {};
+    if (resource === null || isLiteClient(settings) === true) return;
+    const group = storageName(resource, namespace);
+    const mayConsume = (topic: string): boolean =>
+      access.mode !== 'enforce' ||
+      access.objectionTo(this.#asker, consumes({ group, topic })) === null;
+    const topics = subscriptions
+      .map(({ topic }) => storageName(topic, namespace))
+      .filter(mayConsume);
+    if (topics.length === 0) return;
+    background.submit(`subscriptions ${group} ${topics.join(' ')}`, {
+      kind: 'subscribe',
+      group,
+      topics,
+    });
   }
 
   async #reply(settings: Settings, reply: TelemetryReply): Promise<void> {

@@ -5,6 +5,7 @@
  *
  * Subscriptions are stored in the log, so they survive a leader change.
  */
+
 import { assert } from '../../base/assert.ts';
 import type { QueueOffset } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -30,6 +31,7 @@ import {
   type SendReceipt,
 } from '../broker-api.ts';
 import type { ClientTable } from '../consume/clients.ts';
+import type { Subscribers } from '../consume/subscribers.ts';
 import type { LeaderTime } from '../leader-time.ts';
 import { LITE_LIMITS as LIMITS } from '../limits.ts';
 import type { Metadata } from '../metadata/metadata.ts';
@@ -61,6 +63,7 @@ export interface LiteTopicsOptions {
   readonly time: LeaderTime;
   readonly metadata: Metadata;
   readonly clients: ClientTable;
+  readonly subscribers: Subscribers;
   readonly wake: (group: string, topic: string) => void;
   /** The group has looked at every message of the topic when it settles. */
   readonly passAll: (group: string, home: string) => Promise<void>;
@@ -159,6 +162,7 @@ export class LiteTopics {
     checkType(await metadata.topicForSend(topic), MESSAGE_TYPES.lite);
     await metadata.groupForReceive(group);
     const home = await metadata.liteHome(topic);
+    await this.#options.subscribers.share(group, home);
     return this.#uses.use(home, request.liteTopics, () => this.#change(home, request));
   }
 

@@ -1,4 +1,5 @@
 /** Consumer groups by command: put, change, delete and describe. */
+
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { DerivedState, GroupConfig } from '../../store/derived/derived-state.ts';
@@ -16,6 +17,7 @@ import { commandRecord, type Proposer } from '../proposer.ts';
 import type { RoomGate } from '../room-gate.ts';
 import { forEachInSlices } from '../slices.ts';
 import { describeGroup, describeQueues } from './group-description.ts';
+import { topicsConsumedBy } from './group-topics.ts';
 import { groupNotFound, type Metadata } from './metadata.ts';
 import { checkGroupName, checkTopicName, deadLetterTopicOf, retryTopicOf } from './names.ts';
 import type { Topics } from './topics.ts';
@@ -143,7 +145,7 @@ export class Groups {
 
   #checkDeadLetterTopic(group: string, topic: string): void {
     checkTopicName(topic);
-    if (!this.#options.state.topicsOf(group).includes(topic)) return;
+    if (!topicsConsumedBy(this.#options.state, group).includes(topic)) return;
     throw new BrokerError(
       'badRequest',
       `Group "${group}" consumes topic "${topic}": its dead letters would come back to it. Choose another topic for them.`,
@@ -157,7 +159,7 @@ export class Groups {
     const config = state.group(group);
     if (config === null) throw groupNotFound(group);
     const queues: GroupDescription['queues'][] = [];
-    await forEachInSlices(clock, state.topicsOf(group), (topic) => {
+    await forEachInSlices(clock, topicsConsumedBy(state, group), (topic) => {
       queues.push(describeQueues(state, config, topic));
     });
     return { ...describeGroup(state, config), queues: queues.flat() };

@@ -1,9 +1,11 @@
 /** Topics by command: put, delete, describe, list. */
+
 import { assert } from '../../base/assert.ts';
 import { QueueOffset } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { DerivedState, TopicConfig } from '../../store/derived/derived-state.ts';
 import type { Command } from '../../store/tables/commands.ts';
+import { FORMER_QUEUES_LEVEL } from '../../store/tables/consumers/former-queues.ts';
 import { HOLD_KIND } from '../../store/tables/holds/hold-table.ts';
 import { liteExpiries } from '../../store/tables/lite/lite-choices.ts';
 import { maxRetentions } from '../../store/tables/topics/topic-start.ts';
@@ -175,13 +177,15 @@ export class Topics {
 
   /** With its lite topics. @returns whether it existed */
   async delete(topic: string): Promise<boolean> {
-    const { state, proposer, appender } = this.#options;
+    const { state, proposer, appender, wakePulls } = this.#options;
     if (state.topic(liteHomeOf(topic)) !== null) await this.delete(liteHomeOf(topic));
     if (state.topic(topic) === null) return false;
     return appender.exclusively(topic, async () => {
-      const command = { kind: 'topicDelete', topic } as const;
+      const keeps = state.featureLevel >= FORMER_QUEUES_LEVEL && { keepsFormerQueues: true };
+      const command = { kind: 'topicDelete', topic, ...keeps } as const;
       const result = await proposer.proposeCommand(proposer.requireTerm(), command);
       assert(result.kind === 'topicDeleted', 'a deletion has its own result');
+      wakePulls(topic);
       return result.existed;
     });
   }

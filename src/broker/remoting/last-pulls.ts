@@ -1,6 +1,8 @@
-/** When each connection last pulled each queue: the only sign of how classic consumers have divided the queues. */
+/** When each connection last pulled each queue: the only sign of how classic consumers have divided the queues. And in which topic of its name. */
+
 import type { Clock } from '../../io/clock.ts';
 import type { ConnectedConsumer } from '../../protocol/requests/activity.ts';
+import type { AnswerTo, PullRequest } from '../broker-api.ts';
 import type { GroupQueue } from '../consume/pull-turns.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 
@@ -10,6 +12,7 @@ const QUEUE_ID_MAX = 0xffff;
 
 export class LastPulls {
   readonly #clock: Clock;
+  readonly #topicNumbers = new WeakMap<object, Map<string, number>>();
   readonly #pulledAtMs = new WeakMap<object, Map<string, number>>();
 
   constructor(clock: Clock) {
@@ -22,6 +25,22 @@ export class LastPulls {
     const queues = this.#pulledAtMs.get(connection) ?? new Map<string, number>();
     if (queues.size >= LIMITS.commitsRememberedMax) queues.clear();
     this.#pulledAtMs.set(connection, queues.set(key, this.#clock.monotonicMs()));
+  }
+
+  /** Of the topic to which the offset of a broadcasting member belongs. */
+  topicNumberOf(connection: object, { group, topic, queueId }: GroupQueue): number | undefined {
+    return this.#topicNumbers.get(connection)?.get(`${queueId} ${group} ${topic}`);
+  }
+
+  /** An offset belongs to a new topic of the same name only once the member has pulled from its beginning. */
+  answered(connection: object, request: PullRequest, pulled: AnswerTo<PullRequest>): void {
+    const { group, topic, queueId, queueOffset } = request;
+    if (pulled.topicNumber === undefined) return;
+    if (request.topicNumber !== undefined && queueOffset > pulled.queueMin) return;
+    const numbers = this.#topicNumbers.get(connection) ?? new Map<string, number>();
+    if (numbers.size >= LIMITS.commitsRememberedMax) numbers.clear();
+    numbers.set(`${queueId} ${group} ${topic}`, pulled.topicNumber);
+    this.#topicNumbers.set(connection, numbers);
   }
 
   queuesOf(connection: object, wanted: string): ConnectedConsumer['queues'] {

@@ -6,7 +6,7 @@ import type { Clock, Timer } from '../../io/clock.ts';
 import { REQUEST_CODE } from '../../protocol/remoting/codes.ts';
 import { ask, BrokerError, type BrokerGateway, type GroupMembers } from '../broker-api.ts';
 import type { Peer } from './environment.ts';
-import type { Heartbeat, Subscription } from './heartbeat-body.ts';
+import type { ConsumerGroup, Heartbeat, Subscription } from './heartbeat-body.ts';
 import { LastPulls } from './last-pulls.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 
@@ -69,6 +69,13 @@ export class LocalMembers {
   named(clientId: string): Peer | null {
     for (const peer of this.#peers) if (peer.heartbeat?.clientId === clientId) return peer;
     return null;
+  }
+
+  /** What the client says of its group. Before its first heartbeat on the connection: what another member says. */
+  groupOf(peer: Peer, group: string): ConsumerGroup | null {
+    const [other] = this.consumersOf(group);
+    const own = peer.heartbeat?.consumerGroups.get(group);
+    return own ?? other?.heartbeat?.consumerGroups.get(group) ?? null;
   }
 
   /** What members of the group read, as the youngest of them says. */

@@ -3,16 +3,36 @@
 import { RESPONSE_CODE as CODE } from '../../protocol/remoting/codes.ts';
 import { readExt } from '../../protocol/remoting/ext-fields.ts';
 import { CONSUMER_LIST, UNREGISTER } from '../../protocol/remoting/requests.ts';
+import { ask, BrokerError } from '../broker-api.ts';
+import { retryTopicOf } from '../metadata/names.ts';
 import { jsonAnswer, OK, Refusal } from './answer.ts';
-import type { Environment, Handler, Peer } from './environment.ts';
-import { decodeHeartbeat } from './heartbeat-body.ts';
+import { type Environment, type Handler, type Peer, within } from './environment.ts';
+import { decodeHeartbeat, type Heartbeat } from './heartbeat-body.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 
-export const heartbeat: Handler = async ({ body, language, version }, peer, { members }) => {
+export const heartbeat: Handler = async ({ body, language, version }, peer, environment) => {
   peer.program = { language, version };
-  await members.heard(peer, decodeHeartbeat(body));
+  const said = decodeHeartbeat(body);
+  await environment.members.heard(peer, said);
+  // Not awaited: a heartbeat does not wait for a leader.
+  void announce(said, peer, environment);
   return { ...OK, fields: { IS_SUPPORT_HEART_BEAT_V2: false, IS_SUB_CHANGE: true } };
 };
+
+/** A consumer may wait a minute for the route of a new topic, or for a queue of its own. Its lag begins now. */
+async function announce(said: Heartbeat, peer: Peer, environment: Environment): Promise<void> {
+  const context = within(environment, peer, LIMITS.callMs);
+  for (const [group, { isClustering, subscriptions }] of said.consumerGroups) {
+    const topics = [...subscriptions.keys()].filter((topic) => topic !== retryTopicOf(group));
+    if (!isClustering || topics.length === 0) continue;
+    try {
+      await ask(environment.gateway, { kind: 'subscribe', group, topics }, context);
+    } catch (error) {
+      // The next heartbeat says it again.
+      if (!(error instanceof BrokerError)) throw error;
+    }
+  }
+}
 
 /** Removes the client from one group; it may remain in others. */
 export const unregisterClient: Handler = async ({ fields }, peer, { members }) => {

@@ -1,4 +1,5 @@
 /** Where a group is, and where queues begin and end. */
+
 import { QueueOffset } from '../../base/units.ts';
 import { RESPONSE_CODE as CODE } from '../../protocol/remoting/codes.ts';
 import { extFlag, readExt } from '../../protocol/remoting/ext-fields.ts';
@@ -9,6 +10,7 @@ import {
   QUEUE_AT_TIME,
 } from '../../protocol/remoting/requests.ts';
 import { ask, BrokerError, type TopicDescription } from '../broker-api.ts';
+import { retryTopicOf } from '../metadata/names.ts';
 import { type Answer, NoAnswer, OK } from './answer.ts';
 import { type Environment, type Handler, type Peer, within } from './environment.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
@@ -26,6 +28,7 @@ export const queryConsumerOffset: Handler = async ({ fields }, peer, environment
   try {
     const { queueOffset } = await ask(gateway, { kind: 'offsetGet', ...queue }, context);
     if (queueOffset !== null) return offsetAnswer(queueOffset);
+    if (startsAtTime(queue, peer, environment)) return NOT_FOUND;
     // As in RocketMQ, a new group reads a queue from its start if nothing was deleted yet.
     const mayBeZero =
       fields.get('setZeroIfNotFound') === undefined || extFlag('setZeroIfNotFound')(fields);
@@ -37,6 +40,16 @@ export const queryConsumerOffset: Handler = async ({ fields }, peer, environment
     throw new NoAnswer(error.message, { cause: error });
   }
 };
+
+/** The client looks its time up only when the group has no offset. In its retry topic it would skip to the end. */
+function startsAtTime(
+  { group, topic }: { readonly group: string; readonly topic: string },
+  peer: Peer,
+  { members }: Environment,
+): boolean {
+  const said = members.groupOf(peer, group)?.said;
+  return said?.['consumeFromWhere'] === 'CONSUME_FROM_TIMESTAMP' && topic !== retryTopicOf(group);
+}
 
 export const updateConsumerOffset: Handler = async ({ fields }, peer, environment) => {
   const { offset, ...queue } = readExt(COMMIT_OFFSET, fields);

@@ -46,6 +46,7 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
     queueOffset,
     waitMs,
     countMax: Math.min(countMax, 0xffff),
+    ...broadcastFields(header, peer, environment),
   };
   try {
     const context = {
@@ -54,7 +55,9 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
     };
     const pulled = await ask(environment.gateway, request, context);
     const { records, restOffset } = await pulledRecords(pulled.records, environment);
-    return answerOf({ ...pulled, records, nextOffset: restOffset ?? pulled.nextOffset });
+    const sent = { ...pulled, records, nextOffset: restOffset ?? pulled.nextOffset };
+    environment.members.pulls.answered(peer, request, sent);
+    return answerOf(sent);
   } catch (error) {
     // There is no leader for a while. An error would keep the client away for seconds more.
     if (!(error instanceof BrokerError) || error.code !== 'timeout') throw error;
@@ -82,6 +85,13 @@ function answerOf(pulled: AnswerTo<PullRequest>): Answer {
     },
     body: pulled.records,
   };
+}
+
+function broadcastFields(header: PullHeader, peer: Peer, { members }: Environment) {
+  if (members.groupOf(peer, header.group)?.isClustering !== false) return {};
+  const topicNumber = members.pulls.topicNumberOf(peer, header);
+  const broadcaster = peer.heartbeat?.clientId ?? peer.address;
+  return { broadcaster, ...(topicNumber !== undefined && { topicNumber }) };
 }
 
 /** With the pull, or from the last heartbeat of the group. */

@@ -2,8 +2,8 @@
  * Where the log may begin: a pure decision over the applied state and what the replica says of its log.
  * Whole segments go, oldest first, as far as all of this holds:
  * - everything that goes is older than the age limit; or what stays is at least the size limit, and
- *   no group has anything of it left to consume, and no message there waits for its time: such data goes by age
- *   alone, and what waits is written again first (holds/hold-carrier.ts);
+ *   everything that goes is consumed (unconsumed.ts);
+ * - held messages there are written again first (holds/hold-carrier.ts); by size, only if that gains room;
  * - no topic with a minimum of its own loses a message that is younger;
  * - the replica needs nothing of it any more: neither for itself nor for its peers (H17).
  *
@@ -14,7 +14,10 @@
 import { advance, type PhysicalOffset, QueueOffset } from '../../base/units.ts';
 import type { LogExtent, SegmentExtent } from '../../replica/replica.ts';
 import type { DerivedState, TopicConfig } from '../../store/derived/derived-state.ts';
+import { HOLD_KIND } from '../../store/tables/holds/hold-table.ts';
+import { RETENTION } from '../limits.ts';
 import { topicOfLiteHome } from '../metadata/names.ts';
+import { firstUnconsumedOffset } from './unconsumed.ts';
 
 export interface RetentionLimits {
   /** null: by age nothing goes. */
@@ -36,6 +39,8 @@ export interface DecisionOptions {
   readonly extent: LogExtent;
   readonly limits: RetentionLimits;
   readonly nowMs: number;
+  /** Physical offset from which running broadcasting consumers have still to read. Left out: there are none. */
+  readonly broadcastFrom?: number;
 }
 
 /** @returns null when the log stays as it is */
@@ -71,7 +76,7 @@ function isOldBefore(
 
 function lastBySize(
   starts: readonly SegmentStart[],
-  { state, extent, limits }: DecisionOptions,
+  { state, extent, limits, broadcastFrom = Number.POSITIVE_INFINITY }: DecisionOptions,
 ): SegmentStart | undefined {
   const { sizeBytesMax } = limits;
   if (sizeBytesMax === null) return undefined;
@@ -79,8 +84,24 @@ function lastBySize(
     ({ physicalOffset }) => extent.endOffset - physicalOffset >= sizeBytesMax,
   );
   if (roomy.length === 0) return undefined;
-  const unconsumedFrom = firstUnconsumedOffset(state);
-  return roomy.findLast(({ physicalOffset }) => physicalOffset <= unconsumedFrom);
+  const unconsumedFrom = Math.min(firstUnconsumedOffset(state), broadcastFrom);
+  const consumed = roomy.filter(({ physicalOffset }) => physicalOffset <= unconsumedFrom);
+  const last = consumed.at(-1);
+  if (last === undefined) return undefined;
+  const goneBytes = last.physicalOffset - state.logStart.offset;
+  if (heldBytesBefore(state, last) <= goneBytes * RETENTION.carriedShareMax) return last;
+  const heldFrom = state.holds.firstOffset() ?? Number.POSITIVE_INFINITY;
+  return consumed.findLast(({ physicalOffset }) => physicalOffset <= heldFrom);
+}
+
+/** Where there are too many to look at, as if all held messages lay there. */
+function heldBytesBefore({ holds }: DerivedState, { physicalOffset }: SegmentStart): number {
+  const found = holds.before(physicalOffset, RETENTION.weighedHoldsMax);
+  const sizeBytes = found.reduce((sum, hold) => sum + hold.sizeBytes, 0);
+  if (found.length < RETENTION.weighedHoldsMax) return sizeBytes;
+  const { delivery, transaction, parked } = HOLD_KIND;
+  const count = holds.total(delivery) + holds.total(transaction) + holds.total(parked);
+  return (sizeBytes / found.length) * count;
 }
 
 /** Of the oldest message that its topic's own minimum still protects; infinite when none is. */
@@ -116,20 +137,4 @@ function firstYoungerThan(
     else low = advance(middle, 1);
   }
   return state.queueUnit(topic, queueId, low)?.physicalOffset ?? null;
-}
-
-/** Of the oldest message that waits, or that some group, having begun with its queue, has not consumed. */
-function firstUnconsumedOffset(state: DerivedState): number {
-  let first: number = state.holds.firstOffset() ?? Number.POSITIVE_INFINITY;
-  for (const { group } of state.groups()) {
-    for (const topic of state.topicsOf(group)) {
-      const queueCount = state.topic(topic)?.queueCount ?? 0;
-      for (let queueId = 0; queueId < queueCount; queueId++) {
-        const { consumerOffset } = state.progress(group, topic, queueId);
-        const unit = state.queueUnit(topic, queueId, consumerOffset);
-        first = Math.min(first, unit?.physicalOffset ?? Number.POSITIVE_INFINITY);
-      }
-    }
-  }
-  return first;
 }

@@ -5,11 +5,13 @@
  * Age is measured with a clock that does not jump: the wall clock at the begin of the leadership and the
  * time since then, or the wall clock if that is earlier. Setting the clock a week ahead deletes nothing.
  */
+
 import { assert } from '../../base/assert.ts';
 import { LogIndex, PhysicalOffset } from '../../base/units.ts';
 import type { Clock, Timer } from '../../io/clock.ts';
 import type { DerivedState } from '../../store/derived/derived-state.ts';
 import type { Background } from '../background.ts';
+import type { Subscribers } from '../consume/subscribers.ts';
 import type { BrokerCounters } from '../counters.ts';
 import type { HoldCarrier } from '../holds/hold-carrier.ts';
 import type { LeaderTime } from '../leader-time.ts';
@@ -36,6 +38,7 @@ export interface RetentionOptions {
   readonly counters: BrokerCounters;
   readonly carrier: HoldCarrier;
   readonly purger: TopicPurger;
+  readonly subscribers: Subscribers;
   readonly limits: RetentionLimits;
   readonly bounds: RetentionBounds;
   readonly periodMs: number;
@@ -70,14 +73,24 @@ export class Retention {
     if (this.#proposing) return;
     const nowMs = Math.min(time.nowMs(), Math.floor(this.#wallAheadMs + clock.monotonicMs()));
     this.#expire(nowMs);
-    const decision = decideLogStart({ state, extent: bounds(), limits, nowMs });
+    const extent = bounds();
+    const decide = () => {
+      const broadcastFrom = this.#options.subscribers.firstUnpulledOffset();
+      return decideLogStart({ state, extent, limits, nowMs, broadcastFrom });
+    };
+    const decision = decide();
     if (decision === null) return;
     this.#proposing = true;
     background.run(async () => {
       try {
         const { start, reason } = decision;
+        const { appliedIndex } = state;
         // The rest of what waits there follows in the next rounds; then the log begins later.
         if (!(await carrier.carryFrom(start.physicalOffset))) return;
+        // While they were carried, a group may have come or been reset.
+        const allowed =
+          reason === 'size' && state.appliedIndex > appliedIndex ? decide() : decision;
+        if (allowed === null || allowed.start.physicalOffset < start.physicalOffset) return;
         await this.#advance(start.firstIndex, start.physicalOffset, reason, nowMs);
       } finally {
         this.#proposing = false;

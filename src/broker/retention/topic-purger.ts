@@ -2,6 +2,7 @@
  * Removes the oldest messages of one topic, on request or by its maximum retention. Queue offsets keep counting, and
  * the topic's lite topics are purged with it. Open transactions stay: their producers still decide them.
  */
+
 import { assert } from '../../base/assert.ts';
 import { advance, PhysicalOffset, type QueueOffset } from '../../base/units.ts';
 import type { StoredMessage } from '../../protocol/message-record.ts';
@@ -25,6 +26,7 @@ import { holdKey } from '../holds/hold-key.ts';
 import { isHeld } from '../holds/hold-records.ts';
 import type { LeaderTime } from '../leader-time.ts';
 import { HOLDS, RETENTION } from '../limits.ts';
+import { topicsConsumedBy } from '../metadata/group-topics.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { checkTopicName, liteHomeOf } from '../metadata/names.ts';
 import { commandRecord, type Proposer } from '../proposer.ts';
@@ -225,7 +227,7 @@ function cutsOf(state: DerivedState, { topic: parent, beforeOffset }: Cut): read
 /** An upper bound where only some of the messages that wait for their message group are purged. */
 function lossesOf(state: DerivedState, prefixes: readonly QueuePrefix[]): PurgePlan['groups'] {
   return state.groups().flatMap(({ group }) => {
-    const topics = state.topicsOf(group);
+    const topics = topicsConsumedBy(state, group);
     const loss = { group, unconsumedCount: 0, inFlightCount: 0 };
     for (const { topic, queueId, end } of prefixes) {
       if (!topics.includes(topic)) continue;

@@ -69,6 +69,7 @@ const request = fc.oneof(
     clientId: word,
     attemptId: word,
   }),
+  kinded('subscribe', { group: word, topics: fc.array(word, { maxLength: 3 }) }),
   kinded('popMode', { group: word, topic: word, wanted: maybe(flag) }),
   kinded('ack', { group: word, topic: word, handles: fc.array(word, { maxLength: 3 }) }),
   kinded('changeInvisible', { group: word, topic: word, handle: word, invisibleMs: big }),

@@ -62,6 +62,7 @@ import {
   pull,
   queueLock,
   sendBack,
+  subscribe,
 } from './pull.ts';
 import { quotaList, quotaPut } from './quotas.ts';
 import { reply } from './replies.ts';
@@ -106,6 +107,7 @@ const REQUESTS = [
   groupDelete,
   groupList,
   ...[pull, offsetGet, offsetPut, offsetAtTime, membersReport, sendBack, queueLock, popMode],
+  subscribe,
   ...[findByKey, findByPlace, queueProgress, groupsOfTopic],
   reply,
   topicRoute,

@@ -36,6 +36,10 @@ export const pull = defineRequest('pull', 60, {
     countMax: field(6, u32),
     /** How long to wait for the first message. */
     waitMs: field(7, u32),
+    /** Client id of a member that broadcasts: it reads every queue, and saves no offset. */
+    broadcaster: field(8, optional(text)),
+    /** With `broadcaster`: the topic in which it came by its offset, as an earlier answer has numbered it. */
+    topicNumber: field(9, optional(u32)),
     /** The user whose quotas apply. Set by the node that authenticated the caller. */
     quotaUser: field(15, optional(text)),
   },
@@ -48,7 +52,20 @@ export const pull = defineRequest('pull', 60, {
     queueEnd: field(4, queueOffset),
     /** Message records as they are in the log, one after the other. */
     records: field(5, body),
+    /** For a `broadcaster`. A topic that is deleted and created again has another number. */
+    topicNumber: field(7, optional(u32)),
   }),
+});
+
+/** The members of the group share the messages of these topics: it has a lag there before it has had any. */
+export const subscribe = defineRequest('subscribe', 83, {
+  needs: ({ group, topics }) => [
+    onGroup(group, 'sub'),
+    ...topics.map((topic) => onTopic(topic, 'sub')),
+  ],
+  since: 3,
+  fields: { group: field(1, text), topics: field(2, listOf(text)) },
+  answer: answer('subscribed', 83, {}),
 });
 
 /** Where the group goes on in a queue; none: it has never been there, and a member may choose. */

@@ -225,6 +225,15 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
   ),
   fc.record(
     {
+      kind: fc.constant('subscriptionPut' as const),
+      group: aName,
+      topic: aName,
+      isBroadcasting: fc.boolean(),
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
       ...{ kind: fc.constant('popModePut' as const), group: aName, topic: aName },
       ...{ isPop: fc.boolean(), atMs: aTimeMs },
     },

@@ -1,4 +1,5 @@
 /** All commands of the log. A new one gets a line here; the rest of it is in the folder of its feature. */
+
 import {
   accessRulePut,
   accessRuleTake,
@@ -14,6 +15,7 @@ import { popModePut } from './consumers/pop-modes.ts';
 import { pullSwitch } from './consumers/pulled-queues.ts';
 import { queueLock } from './consumers/queue-locks.ts';
 import { queueReset } from './consumers/queue-resets.ts';
+import { subscriptionPut } from './consumers/subscribed-topics.ts';
 import { deadLetterCopied, redeliver } from './dead-letters/commands.ts';
 import type { CommandDeclaration } from './define-command.ts';
 import { FEATURE_LEVEL_MAX } from './feature-levels.ts';
@@ -50,6 +52,7 @@ const DECLARATIONS = [
   queueLock,
   queueReset,
   popModePut,
+  subscriptionPut,
   groupPolicyPut,
   groupDelete,
   redeliver,

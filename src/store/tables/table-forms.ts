@@ -2,13 +2,16 @@
  * All tables of derived state, in the order in which snapshots carry them. A new one gets a line at the end, with
  * its declaration in the folder of its feature; those of the first release have rows of their own making.
  */
+
 import { assert } from '../../base/assert.ts';
 import { TABLE } from '../derived/key-codec.ts';
 import { accessRules, users } from './access/access-forms.ts';
+import { formerQueues } from './consumers/former-queues.ts';
 import { popModes } from './consumers/pop-modes.ts';
 import { pulledQueues } from './consumers/pulled-queues.ts';
 import { queueLocks } from './consumers/queue-locks.ts';
 import { queueResets } from './consumers/queue-resets.ts';
+import { subscribedTopics } from './consumers/subscribed-topics.ts';
 import { waitingMessages } from './consumers/waiting-messages.ts';
 import { replays } from './dead-letters/replay-table.ts';
 import type { TableForm } from './define-table.ts';
@@ -175,6 +178,7 @@ export const TABLE_FORMS: readonly TableForm[] = [
   ...[users, accessRules],
   ...[liteGroups, liteOwners, exclusiveGroups, liteExpiries],
   ...[hashedFrom, hashRuns],
+  ...[formerQueues, subscribedTopics],
 ];
 
 export class TableSet {

@@ -6,5 +6,8 @@ export * from '../../../src/broker/retention/retention-decision.ts';
 
 export const decideLogStart: typeof decide = (options) => {
   if (process.env['MQ_RAFT_CANARY'] !== 'expired-unread') return decide(options);
-  return decide({ ...options, state: withOverrides(options.state, { groups: () => [] }) });
+  return decide({
+    ...options,
+    state: withOverrides(options.state, { groups: () => [], topics: () => [] }),
+  });
 };

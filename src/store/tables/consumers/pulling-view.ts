@@ -5,10 +5,12 @@ import type { QueueOfGroup } from '../../derived/derived-state.ts';
 import { PROGRESS_CACHE_MAX, PULLED_CACHE_MAX } from '../../derived/limits.ts';
 import { LruCache } from '../../derived/lru-cache.ts';
 import type { Tables } from '../tables.ts';
+import { formerQueues } from './former-queues.ts';
 import { suffixOf } from './progress-key.ts';
 import { pulledQueues } from './pulled-queues.ts';
 import { queueLocks } from './queue-locks.ts';
 import { queueResets } from './queue-resets.ts';
+import { subscribedTopics } from './subscribed-topics.ts';
 
 export interface QueueLock {
   readonly clientId: string;
@@ -18,16 +20,20 @@ export interface QueueLock {
 interface QueueState {
   readonly isPulled: boolean;
   readonly reset: QueueOffset | null;
+  readonly isFormer: boolean;
 }
 
+type PullingTables = Pick<Tables, 'of' | 'topics' | 'queues' | 'progress'>;
+
 export class PullingView {
-  readonly #tables: Pick<Tables, 'of' | 'topics'>;
+  readonly #tables: PullingTables;
   // Every pull and poll asks for these rows, which rarely change.
   readonly #queueStates = new LruCache<string, QueueState>(PROGRESS_CACHE_MAX);
   readonly #pulledByGroup = new LruCache<string, ReadonlySet<number>>(PULLED_CACHE_MAX);
+  readonly #subscriptions = new LruCache<string, boolean | null>(PULLED_CACHE_MAX);
   #cachedVersion = 0;
 
-  constructor(tables: Pick<Tables, 'of' | 'topics'>) {
+  constructor(tables: PullingTables) {
     this.#tables = tables;
   }
 
@@ -45,6 +51,13 @@ export class PullingView {
     return this.#stateOf(queue).isPulled;
   }
 
+  /** null: the group has not subscribed to the topic. */
+  isBroadcasting(group: string, topic: string): boolean | null {
+    return this.#cached(this.#subscriptions, `${group} ${topic}`, () => {
+      return this.#tables.of(subscribedTopics).get({ group, topic })?.isBroadcasting ?? null;
+    });
+  }
+
   /** Queues that a member has for itself, by id; the time of some is over. */
   locks(group: string, topic: string): ReadonlyMap<number, QueueLock> {
     const topicNumber = this.#numberOf(topic);
@@ -55,30 +68,43 @@ export class PullingView {
     );
   }
 
-  /** Where members have to go on; null: where they are. */
+  /** Where members have to go on; null: where they are. The queue may begin later by now. */
   reset(queue: QueueOfGroup): QueueOffset | null {
-    return this.#stateOf(queue).reset;
+    const { reset, isFormer } = this.#stateOf(queue);
+    if (reset !== null || !isFormer) return reset;
+    const { progress, queues } = this.#tables;
+    const { group, queueId } = queue;
+    const topicNumber = this.#numberOf(queue.topic) ?? 0;
+    const { min } = queues.range(topicNumber, queueId);
+    return progress.progress({ group, topicNumber, queueId }, min).consumerOffset;
   }
 
   #stateOf({ group, topic, queueId }: QueueOfGroup): QueueState {
     const topicNumber = this.#numberOf(topic);
-    if (topicNumber === null) return { isPulled: false, reset: null };
+    if (topicNumber === null) return { isPulled: false, reset: null, isFormer: false };
     const key = { topicNumber, group, queueId };
     return this.#cached(this.#queueStates, suffixOf(key), () => {
       const reset = this.#tables.of(queueResets).get(key);
       return {
         isPulled: this.#tables.of(pulledQueues).get(key) !== null,
         reset: reset === null ? null : QueueOffset(reset.queueOffset),
+        isFormer: this.#tables.of(formerQueues).get({ group, topic, queueId }) !== null,
       };
     });
   }
 
   #cached<T>(cache: LruCache<string, T>, key: string, read: () => T): T {
-    const version = this.#tables.of(pulledQueues).version + this.#tables.of(queueResets).version;
+    const tables = this.#tables;
+    const version =
+      tables.of(pulledQueues).version +
+      tables.of(queueResets).version +
+      tables.of(formerQueues).version +
+      tables.of(subscribedTopics).version;
     if (version !== this.#cachedVersion) {
       this.#cachedVersion = version;
       this.#queueStates.clear();
       this.#pulledByGroup.clear();
+      this.#subscriptions.clear();
     }
     const known = cache.get(key);
     if (known !== undefined) return known;

@@ -2,9 +2,11 @@
  * Offset resets for pulling consumers. They track their own offsets and would overwrite a reset, so the broker keeps it here
  * until a consumer pulls from the new offset.
  */
+
 import { field, flag, list, queueOffset, text, u32 } from '../../../protocol/record-fields.ts';
 import { commandFormat, defineCommand } from '../define-command.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../define-table.ts';
+import { formerQueues } from './former-queues.ts';
 
 export const queueResets = defineTable({
   ...{ letter: 'r', name: 'queue resets', since: 2, topicAt: 'first' },
@@ -34,11 +36,14 @@ export const queueReset = defineCommand(queueResetFormat, {
   apply: (tables, { group, isDone, queues, topic: name }): QueueResetResult => {
     const topic = tables.topics.get(name);
     const rows = tables.of(queueResets);
+    const formerRows = tables.of(formerQueues);
     for (const { queueId, queueOffset } of queues) {
       if (topic === null || queueId >= topic.config.queueCount) continue;
       const key = { topicNumber: topic.number, group, queueId };
       if (!isDone) rows.put({ ...key, queueOffset });
       else if (rows.get(key)?.queueOffset === queueOffset) rows.delete(key);
+      const former = { group, topic: name, queueId };
+      if (isDone && formerRows.get(former) !== null) formerRows.delete(former);
     }
     return { kind: 'queueReset' };
   },

@@ -1,9 +1,12 @@
 /** Settings of consumer groups. */
+
 import { field, flag, text, u32, u64 } from '../../../protocol/record-fields.ts';
+import { formerQueues } from '../consumers/former-queues.ts';
 import { popModes } from '../consumers/pop-modes.ts';
 import { pulledQueues } from '../consumers/pulled-queues.ts';
 import { queueLocks } from '../consumers/queue-locks.ts';
 import { queueResets } from '../consumers/queue-resets.ts';
+import { subscribedTopics } from '../consumers/subscribed-topics.ts';
 import { type CommandOf, commandFormat, defineCommand } from '../define-command.ts';
 import { exclusiveGroups } from '../lite/lite-choices.ts';
 
@@ -78,6 +81,8 @@ export const groupDelete = defineCommand(groupDeleteFormat, {
   apply: (tables, { group, withOffsets }): GroupDeletedResult => {
     const existed = tables.groups.delete(group);
     tables.of(exclusiveGroups).delete({ group });
+    tables.of(subscribedTopics).clear({ group });
+    if (withOffsets) tables.of(formerQueues).clear({ group });
     for (const topicNumber of withOffsets ? tables.progress.topicNumbersOf(group) : []) {
       tables.progress.forgetGroup(group, topicNumber);
       tables.of(pulledQueues).clear({ topicNumber, group });

@@ -1,6 +1,8 @@
 /** Topics come, change and go. */
 import { field, flag, text, u32, u32List, u64 } from '../../../protocol/record-fields.ts';
 import { optional } from '../../../protocol/requests/call-fields.ts';
+import { FORMER_QUEUES_LEVEL, keepFormerQueues } from '../consumers/former-queues.ts';
+import { forgetSubscribers } from '../consumers/subscribed-topics.ts';
 import { type CommandOf, commandFormat, defineCommand } from '../define-command.ts';
 
 const topicPutFormat = commandFormat('topicPut', 1, {
@@ -27,7 +29,11 @@ export const topicPut = defineCommand(topicPutFormat, {
   digest: (words, { created }) => words.u32(created ? 3 : 2),
 });
 
-const topicDeleteFormat = commandFormat('topicDelete', 2, { topic: field(1, text) });
+const topicDeleteFormat = commandFormat('topicDelete', 2, {
+  topic: field(1, text),
+  /** Members that pull the topic are kept from using their offsets in the next one of its name. */
+  keepsFormerQueues: field(2, optional(flag), { since: FORMER_QUEUES_LEVEL }),
+});
 
 export interface TopicDeletedResult {
   readonly kind: 'topicDeleted';
@@ -43,6 +49,8 @@ export const topicDelete = defineCommand(topicDeleteFormat, {
   apply: (tables, command, { offset }): TopicDeletedResult => {
     const topic = tables.topics.get(command.topic);
     if (topic === null) return { kind: 'topicDeleted', existed: false };
+    if (command.keepsFormerQueues === true) keepFormerQueues(tables, topic);
+    forgetSubscribers(tables, command.topic);
     tables.topics.delete(topic, offset);
     tables.queues.drop(topic.number);
     tables.holds.drop(topic.number);

@@ -1,0 +1,151 @@
+/** Members that pull keep their offsets in memory while the topic is deleted and created again, or loses its beginning. */
+import { deepEqual, equal } from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { QueueOffset } from '../../src/base/units.ts';
+import { formerQueues } from '../../src/store/tables/consumers/former-queues.ts';
+import { GROUP, TOPIC } from './broker-fixture.ts';
+import { openClassic } from './classic-client.ts';
+import { ClassicMember, type MemberOptions } from './classic-member.ts';
+
+const FIVE = ['new0', 'new1', 'new2', 'new3', 'new4'];
+
+async function open(t: TestContext, options: Parameters<typeof openClassic>[1] = {}) {
+  const fixture = await openClassic(t, options);
+  const { serve } = fixture;
+  const create = (queueCount = 1) =>
+    serve({ kind: 'topicPut', topic: TOPIC, queueCount }, 'topicPut');
+  await create();
+  return {
+    ...{ ...fixture, create },
+    remove: () => serve({ kind: 'topicDelete', topic: TOPIC }, 'topicDeleted'),
+    sendMany: async (prefix: string, count: number) => {
+      for (let i = 0; i < count; i++) await fixture.send({ messageId: `${prefix}${i}` });
+    },
+    join: async (member: MemberOptions = {}) => {
+      const joined = new ClassicMember(await fixture.connect(), member);
+      await joined.heartbeat();
+      return joined;
+    },
+    lag: async () => {
+      const { group } = await serve({ kind: 'groupDescribe', group: GROUP }, 'group');
+      return group.queues.reduce((sum, { lag }) => sum + lag, 0);
+    },
+  };
+}
+
+for (const messageModel of ['CLUSTERING', 'BROADCASTING'] as const) {
+  for (const oldCount of [0, 1, 5, 9]) {
+    for (const order of ['sends first', 'pull first']) {
+      test(`${messageModel}, ${oldCount} old messages, ${order}: all 5 new ones arrive`, async (t) => {
+        const { create, join, lag, remove, sendMany } = await open(t);
+        await sendMany('old', oldCount);
+        const member = await join({ messageModel });
+        equal((await member.consume()).length, oldCount);
+        await remove();
+        deepEqual(await member.consume(), []);
+        await create();
+        if (order === 'pull first') deepEqual(await member.consume(), []);
+        await sendMany('new', 5);
+        await member.save();
+        deepEqual(await member.consume(), FIVE);
+        deepEqual(await member.consume(), []);
+        equal(await lag(), 0);
+      });
+    }
+  }
+}
+
+test('each broadcasting member begins the new topic at its first message', async (t) => {
+  const { create, join, remove, sendMany } = await open(t);
+  await sendMany('old', 2);
+  const members = [
+    await join({ clientId: 'a', messageModel: 'BROADCASTING' }),
+    await join({ clientId: 'b', messageModel: 'BROADCASTING' }),
+  ];
+  for (const member of members) await member.consume();
+  await remove();
+  await create();
+  await sendMany('new', 5);
+  for (const member of members) deepEqual(await member.consume(), FIVE);
+});
+
+test('an old offset is not saved, under a new leader and on a new connection', async (t) => {
+  const { connect, create, join, lag, remove, replica, sendMany } = await open(t);
+  await sendMany('old', 3);
+  const member = await join();
+  await member.consume();
+  for (let round = 0; round < 2; round++) {
+    await remove();
+    await create();
+  }
+  await sendMany('new', 5);
+  replica.loseLeadership(null);
+  replica.lead();
+  member.client = await connect();
+  await member.save();
+  equal(await lag(), 5);
+  // It is restarted before its next pull.
+  deepEqual(await (await join({ consumeFromWhere: 'CONSUME_FROM_TIMESTAMP' })).consume(), FIVE);
+  deepEqual([...replica.state.rows(formerQueues).rows()], []);
+});
+
+test('a queue that the new topic gets later is read from its beginning', async (t) => {
+  const { create, join, remove, replica, sendMany } = await open(t);
+  await create(2);
+  await sendMany('old', 4);
+  const [first, second] = [await join(), await join({ queueId: 1 })];
+  equal((await first.consume()).length + (await second.consume()).length, 4);
+  await remove();
+  await create(1);
+  await first.consume();
+  await create(2);
+  await sendMany('new', 10);
+  equal(replica.state.queueRange(TOPIC, 1).next, 5);
+  equal((await second.consume()).length, 5);
+});
+
+test('a gRPC pull at an old offset is sent to the first message, until the group is deleted', async (t) => {
+  const { create, remove, sendMany, serve } = await open(t);
+  const pull = async (from: number) => {
+    const queue = { group: GROUP, topic: TOPIC, queueId: 0, queueOffset: QueueOffset(from) };
+    const limits = { filter: { tags: [] }, countMax: 32, waitMs: 0 };
+    const { outcome, nextOffset } = await serve({ kind: 'pull', ...queue, ...limits }, 'pulled');
+    return [outcome, nextOffset];
+  };
+  await sendMany('old', 2);
+  await pull(0);
+  await remove();
+  await create();
+  await sendMany('new', 5);
+  deepEqual(await pull(2), ['moved', 0]);
+  const everything = { withOffsets: true, withTopics: true };
+  await serve({ kind: 'groupDelete', group: GROUP, ...everything }, 'groupDeleted');
+  deepEqual(await pull(2), ['found', 5]);
+});
+
+test('a member goes on after a purge, also one that takes the offset of its reset', async (t) => {
+  const { join, lag, sendMany, serve } = await open(t);
+  await sendMany('old', 3);
+  const member = await join();
+  await member.consume();
+  const reset = { group: GROUP, topic: TOPIC, queueId: null, dryRun: false };
+  await serve({ kind: 'resetOffset', ...reset, to: { kind: 'earliest' } }, 'offsetReset');
+  const { plans } = await serve({ kind: 'topicPurgePlan', topic: TOPIC }, 'topicPurgePlanned');
+  const { beforeOffset } = plans[0]!;
+  await serve(
+    { kind: 'topicPurge', topic: TOPIC, beforeOffset, withDelayed: false },
+    'topicPurged',
+  );
+  await sendMany('new', 5);
+  deepEqual(await member.consume(), FIVE);
+  equal(await lag(), 0);
+});
+
+test('a group of level 2 deletes a topic, and writes nothing of level 3', async (t) => {
+  const { join, remove, replica, sendMany } = await open(t, { featureLevel: 2 });
+  await sendMany('old', 3);
+  await (await join()).consume();
+  await (await join({ group: 'caches', messageModel: 'BROADCASTING' })).consume();
+  equal((await remove()).existed, true);
+  deepEqual([...replica.state.rows(formerQueues).rows()], []);
+});
