@@ -365,8 +365,11 @@ class LocalBroker implements Broker {
 
   #onApplied(_entry: CommittedEntry, results: readonly RecordResult[]): void {
     const nowMs = this.#clock.monotonicMs();
+    const { traffic } = this.counters;
+    const isLeading = this.#replica.leadership() !== null;
     for (const [topic, { messageCount, sizeBytes }] of storedVolumes(results)) {
-      this.counters.traffic.store(topic, messageCount, sizeBytes, nowMs);
+      traffic.store(topic, messageCount, sizeBytes, nowMs);
+      if (isLeading) traffic.recent.add({ kind: 'stored', topic }, messageCount, sizeBytes, nowMs);
       this.#receive.wakeTopic(topic);
       this.#pulling.onStored(topic);
     }

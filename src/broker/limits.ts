@@ -374,6 +374,8 @@ export const IMPORT_LIMITS = {
 export const TRAFFIC = {
   /** Topics; and as many pairs of a consumer group with a topic. */
   countedMax: 20_000,
+  /** Those together, for the last day. A busy one takes about 2 KiB. */
+  flowsMax: 40_000,
   /** Of the messages a second. */
   memoryMs: 60_000,
 } as const;

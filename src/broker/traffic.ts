@@ -4,6 +4,7 @@
  */
 import type { RecordResult } from '../store/derived/derived-state.ts';
 import { TRAFFIC } from './limits.ts';
+import { RecentTraffic } from './recent-traffic.ts';
 
 export interface Volume {
   messageCount: number;
@@ -24,6 +25,7 @@ export interface GroupVolume extends TopicVolume {
 }
 
 export class Traffic {
+  readonly recent = new RecentTraffic();
   readonly #topics = new Map<string, TopicVolume>();
   readonly #groups = new Map<string, GroupVolume>();
 
@@ -46,6 +48,7 @@ export class Traffic {
       topic,
     }));
     add(volume, messageCount, sizeBytes, nowMs);
+    this.recent.add({ kind: 'delivered', group, topic }, messageCount, sizeBytes, nowMs);
   }
 
   /** Messages a second that the topic gets. */

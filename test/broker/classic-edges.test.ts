@@ -160,3 +160,17 @@ test('broadcasting consumers are not told about each other', async (t) => {
   await one.ask(REQUEST.checkClientConfig);
   deepEqual(one.asked, []);
 });
+
+test('the check before the start of a consumer refuses a filter that no pull could use', async (t) => {
+  const { consumer } = await start(t);
+  const check = (expressionType: string, subString: string) => {
+    const asked = { group: GROUP, subscriptionData: { topic: TOPIC, expressionType, subString } };
+    return consumer.ask(REQUEST.checkClientConfig, {}, JSON.stringify(asked));
+  };
+  equal((await check('SQL92', 'amount > 5')).code, CODE.success);
+  equal((await check('TAG', 'amount > > 5')).code, CODE.success);
+  equal((await check('SQL92', 'amount > > 5')).code, CODE.subscriptionParseFailed);
+  const unknown = await check('XPATH', '/a');
+  equal(unknown.code, CODE.subscriptionParseFailed);
+  match(unknown.remark ?? '', /TAG and SQL92/);
+});

@@ -98,7 +98,12 @@ function queuesOf(
     const saved =
       group === null ? QueueOffset(0) : state.progress(group, topic, queueId).consumerOffset;
     const consumerOffset = isBroadcasting ? nextOffset : saved;
+    const first = state.queueUnit(topic, queueId, minOffset);
+    const waitingOffset = QueueOffset(Math.max(minOffset, consumerOffset));
+    const waiting = group === null ? null : state.queueUnit(topic, queueId, waitingOffset);
     return {
+      ...(first !== null && { firstStoredMs: first.storeTimestampMs }),
+      ...(waiting !== null && { waitingStoredMs: waiting.storeTimestampMs }),
       ...{ queueId, minOffset, nextOffset, consumerOffset },
       lastStoredMs: storedBefore(nextOffset),
       consumedStoredMs: storedBefore(consumerOffset),

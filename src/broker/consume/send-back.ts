@@ -7,6 +7,7 @@
  */
 
 import { type LogIndex, PhysicalOffset } from '../../base/units.ts';
+import type { Clock } from '../../io/clock.ts';
 import { MESSAGE_PROPERTY } from '../../protocol/message-properties.ts';
 import { messageIdOf, type StoredMessage } from '../../protocol/message-record.ts';
 import type { Replica } from '../../replica/replica.ts';
@@ -44,6 +45,7 @@ const RECONSUME_TIMES_MAX = 2 ** 30;
 
 export interface SendBackOptions {
   readonly replica: Replica;
+  readonly clock: Clock;
   readonly time: LeaderTime;
   readonly proposer: Proposer;
   readonly appender: QueueAppender;
@@ -90,8 +92,15 @@ export class SendBack {
       if (request.copy === null && (await this.#isRepeated(topic, message, group.group))) return;
       if (isDead) await this.#bury(topic, message, request);
       else await this.#hold(topic, copyOf(message, request), delayMsOf(group, message, request));
+      this.#count(group.group, message);
     });
     return isDead;
+  }
+
+  #count(group: string, message: StoredMessage): void {
+    const { clock, counters } = this.#options;
+    const flow = { kind: 'sentBack', group, topic: consumedTopicOf(group, message) } as const;
+    counters.traffic.recent.add(flow, 1, message.body.length, clock.monotonicMs());
   }
 
   async #messageOf({ copy, group, physicalOffset, reconsumeTimes }: SendBackRequest) {

@@ -16,7 +16,7 @@ import {
   putRules,
   updateUser,
 } from './access-admin.ts';
-import { jsonAnswer, NoAnswer, OK, Refusal } from './answer.ts';
+import { jsonAnswer, NoAnswer, Refusal } from './answer.ts';
 import { queryAssignment, setRequestMode } from './assigning.ts';
 import { consumeDirectly, getConsumerRunningInfo } from './consumer-relay.ts';
 import type { Environment, Handler, Peer } from './environment.ts';
@@ -35,7 +35,7 @@ import { deleteGroup, getAllGroupConfig, getGroupConfig, putGroup } from './grou
 import { decodeHeartbeat, type Heartbeat } from './heartbeat-body.ts';
 import { putGroups, putTopics } from './list-admin.ts';
 import { lockQueues, unlockQueues } from './locking.ts';
-import { consumerList, heartbeat, unregisterClient } from './membership.ts';
+import { checkClientConfig, consumerList, heartbeat, unregisterClient } from './membership.ts';
 import { getBrokerConfig, getRuntimeInfo } from './node-admin.ts';
 import {
   earliestStoreTime,
@@ -59,6 +59,7 @@ import { refusalOf } from './refusals.ts';
 import { sendReply } from './replying.ts';
 import { sendMessageBack } from './retrying.ts';
 import { sendMessage } from './sending.ts';
+import { getConsumeTimeSpans, viewStatistic } from './statistics.ts';
 import {
   deleteTopic,
   getAllTopicConfig,
@@ -136,8 +137,9 @@ const HANDLERS: ReadonlyMap<number, Handler> = new Map([
   [REQUEST.listAcl, listRules],
   // Timers and half messages have no topics of their own here.
   [REQUEST.getBrokerSystemTopics, async () => jsonAnswer({ topicList: [] })],
-  // A filter is checked with each pull.
-  [REQUEST.checkClientConfig, async () => OK],
+  [REQUEST.checkClientConfig, checkClientConfig],
+  [REQUEST.viewStatistic, viewStatistic],
+  [REQUEST.getConsumeTimeSpans, getConsumeTimeSpans],
 ]);
 
 /**
@@ -151,6 +153,7 @@ const NEEDS = new Map<number, (request: Frame) => Needs>([
   [REQUEST.getProducerConnections, () => [onCluster('get')]],
   [REQUEST.getAllProducers, () => [onCluster('get')]],
   [REQUEST.getBrokerConfig, () => [onCluster('get')]],
+  [REQUEST.viewStatistic, () => [onCluster('get')]],
   [REQUEST.getSubscription, ofGroup('group', 'get')],
   // The answer of a Java consumer lists its settings and threads.
   [REQUEST.getConsumerRunningInfo, () => 'operator'],

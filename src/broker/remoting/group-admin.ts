@@ -16,15 +16,15 @@ import { type Environment, type Handler, type Peer, within } from './environment
 import type { ConsumerGroup } from './heartbeat-body.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 import { queueKeyedJson } from './object-keys.ts';
+import { consumeRateOf } from './statistics.ts';
 
 /** Returns the offsets of a group for one topic, or for all topics that it has consumed from. */
 export const getConsumeStats: Handler = async ({ fields }, peer, environment) => {
   const { group, topic } = readExt(CONSUME_STATS, fields);
   const topics = topic === '' ? await topicsOf(group, peer, environment) : [topic];
-  return {
-    ...OK,
-    body: queueKeyedJson('offsetTable', await offsetsOf(group, topics, peer, environment)),
-  };
+  const rows = await offsetsOf(group, topics, peer, environment);
+  const consumeTps = consumeRateOf(group, topics, environment);
+  return { ...OK, body: queueKeyedJson('offsetTable', rows, { consumeTps }) };
 };
 
 /** The offsets of all groups. */

@@ -4,10 +4,12 @@ import { RESPONSE_CODE as CODE } from '../../protocol/remoting/codes.ts';
 import { readExt } from '../../protocol/remoting/ext-fields.ts';
 import { CONSUMER_LIST, UNREGISTER } from '../../protocol/remoting/requests.ts';
 import { ask, BrokerError } from '../broker-api.ts';
-import { retryTopicOf } from '../metadata/names.ts';
+import { parseSqlFilter } from '../consume/parse-sql-filter.ts';
+import { quoted, retryTopicOf } from '../metadata/names.ts';
 import { jsonAnswer, OK, Refusal } from './answer.ts';
 import { type Environment, type Handler, type Peer, within } from './environment.ts';
 import { decodeHeartbeat, type Heartbeat } from './heartbeat-body.ts';
+import { objectIn, parsed, text } from './json-body.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 
 export const heartbeat: Handler = async ({ body, language, version }, peer, environment) => {
@@ -33,6 +35,20 @@ async function announce(said: Heartbeat, peer: Peer, environment: Environment): 
     }
   }
 }
+
+/** The Java client asks this for each filter that is not of tags, and a refusal fails the start of its consumer. */
+export const checkClientConfig: Handler = async ({ body }) => {
+  const subscription = body.length === 0 ? {} : objectIn(parsed(body), 'subscriptionData');
+  const type = text(subscription, 'expressionType');
+  if (type === 'SQL92') parseSqlFilter(text(subscription, 'subString'));
+  else if (type !== '' && type !== 'TAG') {
+    throw new Refusal(
+      CODE.subscriptionParseFailed,
+      `The type of the filter is "${quoted(type)}", TAG and SQL92 are served.`,
+    );
+  }
+  return OK;
+};
 
 /** Removes the client from one group; it may remain in others. */
 export const unregisterClient: Handler = async ({ fields }, peer, { members }) => {

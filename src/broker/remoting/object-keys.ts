@@ -8,10 +8,12 @@ export interface WireQueue {
 export function queueKeyedJson(
   name: string,
   entries: readonly (readonly [WireQueue, unknown])[],
+  others: Readonly<Record<string, number>> = {},
 ): Buffer {
   const rows = entries.map(([{ brokerName, queueId, topic }, value]) => {
     const key = JSON.stringify({ brokerName, queueId, topic });
     return `${key}:${JSON.stringify(value)}`;
   });
-  return Buffer.from(`{${JSON.stringify(name)}:{${rows.join(',')}}}`);
+  const before = Object.entries(others).map(([other, value]) => `"${other}":${value},`);
+  return Buffer.from(`{${before.join('')}${JSON.stringify(name)}:{${rows.join(',')}}}`);
 }

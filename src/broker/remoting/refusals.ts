@@ -8,7 +8,6 @@ const SENTENCES: ReadonlyMap<number, string> = new Map([
   [25, 'The settings of a node are in its own file: mq-raft config show FILE.'],
   [223, 'The offsets of a group are shown by: mq-raft group describe GROUP.'],
   [306, CLEANUP],
-  [315, 'Statistics are at /metrics, on the port that is set as http.'],
   [316, CLEANUP],
   [321, 'Queues have no files of their own. To read one: mqadmin printMsgByQueue.'],
   [329, CLEANUP],

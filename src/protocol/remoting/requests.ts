@@ -167,6 +167,7 @@ export const RESET_OFFSET = {
   queueOffset: extInt('offset', -1),
 };
 export const GROUP_TOPIC = { ...GROUP, ...TOPIC };
+export const STATISTIC = { name: extText('statsName'), key: extText('statsKey') };
 export const RECALL = { topic: extText('topic'), handle: extText('recallHandle') };
 
 const CONSUMER = { consumerGroup: extText('consumerGroup'), clientId: extText('clientId') };

@@ -54,6 +54,9 @@ const queueStats = {
   consumedStoredMs: field(6, u64),
   /** A member that receives message by message would get one now, if its filter lets it pass. */
   hasMessage: field(7, flag),
+  /** Store time of the first message, and of the first that the group has not consumed; absent if there is none. */
+  firstStoredMs: field(8, optional(u64)),
+  waitingStoredMs: field(9, optional(u64)),
 };
 
 /** How far the queues of a topic are, and a group in them. */

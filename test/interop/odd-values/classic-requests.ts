@@ -117,6 +117,12 @@ function administering({ topic, group, physicalOffset }: Scene): Cases {
     ['deleteGroup', { groupName: group }],
     ['getGroupConfig', { group }],
     ['getTopicsOfGroup', { group }],
+    ['getConsumeTimeSpans', { group, topic }],
+    ['viewStatistic', { statsName: 'GROUP_GET_NUMS', statsKey: `${topic}@${group}` }],
+    [
+      'checkClientConfig',
+      { json: { subscriptionData: { expressionType: 'SQL92', subString: 'a > 1' } } },
+    ],
     ['getConsumeStats', { consumerGroup: group, topic }],
     ['resetOffset', { group, topic, timestamp: 1, queueId: 0, offset: 1 }],
     ['resetOffset', { group, topic, timestamp: 1 }],
