@@ -19,7 +19,11 @@ export const FEATURE_LEVELS: readonly [FeatureLevel, ...FeatureLevel[]] = [
     brings:
       'messages in order, at a given time, in transactions, with a priority and in lite topics; policies of groups; users and what they may do',
   },
-  { level: 3, version: '0.3.0', brings: 'no commands or tables of its own yet' },
+  {
+    level: 3,
+    version: '0.3.0',
+    brings: 'the topics that a group has subscribed to; the queues of deleted topics; message types that do not bind classic producers',
+  },
 ];
 
 /** What this program supports. */
