@@ -2,9 +2,11 @@
  * A group of one in memory: the Replica port over the real derived state, with the test deciding when
  * proposals commit and who leads. Payloads are placed one after the other; nothing touches a disk.
  */
+
 import { assert } from '../../src/base/assert.ts';
 import { advance, LogIndex, NodeId, PhysicalOffset, Term } from '../../src/base/units.ts';
 import { patchPhysicalOffset } from '../../src/protocol/message-record.ts';
+import { levelOfRecords } from '../../src/protocol/records.ts';
 import { ENTRY_HEADER_SIZE_BYTES, entrySizeBytes, logOrigin } from '../../src/raft/entry.ts';
 import { foundingMembership } from '../../src/raft/membership.ts';
 import type {
@@ -159,6 +161,9 @@ export class MemoryReplica implements Replica {
   ): Promise<ProposeOutcome> {
     if (this.#leadership === null) return Promise.resolve({ kind: 'rejected', why: 'notLeader' });
     if (this.refusal !== null) return Promise.resolve({ kind: 'rejected', why: this.refusal });
+    if (levelOfRecords(records).level > this.state.featureLevel) {
+      return Promise.resolve({ kind: 'rejected', why: 'levelTooLow' });
+    }
     const entry = this.#place(records);
     for (const at of messageRecordAt) {
       patchPhysicalOffset(records, at, advance(entry.payloadOffset, at));

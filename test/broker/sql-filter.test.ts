@@ -65,6 +65,8 @@ test('a broken filter is refused with the place of the fault, and consumes nothi
 test('leaves out many messages in a few entries of the log, and finds the one behind them', async () => {
   const { send, receive, watcher } = await opened();
   const count = 10_000;
+  // The first poll of a group records its subscription.
+  await receive({ filter: { sql: 'amount >= 100' } });
   for (let sent = 0; sent < count; sent += 1_000) {
     await send(...Array.from({ length: 1_000 }, (_, i) => paid(`m${sent + i}`, '1')));
   }

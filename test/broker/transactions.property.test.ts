@@ -1,13 +1,13 @@
 /** Transactions against a model: what was decided first is what consumers see, whatever happens around it. */
-import { deepEqual, equal, ok } from 'node:assert/strict';
+import { equal, notEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { BrokerError, type Decision } from '../../src/broker/broker-api.ts';
 import { LeadershipLost } from '../../src/broker/leadership-lost.ts';
 import { type Fixture, openBroker, TOPIC } from './broker-fixture.ts';
 
-/** Longer than outcomes are known. */
-const WAIT_MS_MAX = 11 * 60_000;
+const OUTCOME_KNOWN_MS = 10 * 60_000;
+const WAIT_MS_MAX = OUTCOME_KNOWN_MS + 60_000;
 const CHECKS_MAX = 15;
 
 type Calm =
@@ -41,6 +41,7 @@ interface Transaction {
   /** Decisions whose answers were lost. */
   readonly maybe: Set<Decision>;
   checkCount: number;
+  firstEndAtMs?: number;
 }
 
 class Producers {
@@ -91,8 +92,19 @@ class Producers {
     const receipts = await whileLeading(this.#fixture.send(message));
     const transactionId = receipts?.[0]?.recallHandle;
     if (transactionId === undefined) return;
-    const known = this.transactions.find((each) => each.messageId === messageId);
-    if (known !== undefined) return equal(transactionId, known.transactionId);
+    const known = this.transactions.findLast((each) => each.messageId === messageId);
+    if (transactionId === known?.transactionId) {
+      notEqual(known.decision, 'rollback', 'the receipt of a message that was rolled back');
+      return;
+    }
+    const nowMs = this.#fixture.clock.wallMs();
+    // Once its outcome is forgotten, the first one is in doubt.
+    if (known !== undefined && nowMs - (known.firstEndAtMs ?? nowMs) < OUTCOME_KNOWN_MS) {
+      const isRolledBack =
+        known.decision === null ? known.maybe.has('rollback') : known.decision === 'rollback';
+      ok(isRolledBack, `${messageId} is stored again, and the first one stands`);
+      known.decision = 'rollback';
+    }
     const state = { decision: null, maybe: new Set<Decision>(), checkCount: 0 };
     this.transactions.push({ messageId, transactionId, ...state });
   }
@@ -101,6 +113,7 @@ class Producers {
     const { transactionId, maybe } = transaction;
     const request = { kind: 'transactionEnd', topic: TOPIC, transactionId } as const;
     let found: Decision | null = wanted;
+    transaction.firstEndAtMs ??= this.#fixture.clock.wallMs();
     try {
       await this.#fixture.serve({ ...request, decision: wanted }, 'transactionEnded');
     } catch (error) {
@@ -152,12 +165,13 @@ test('a committed message is seen once, any other never', async () => {
       for (const each of steps) await producers.run(each);
       const { transactions } = producers;
       const seen = await visible(fixture);
-      const committed = transactions.filter((each) => each.decision === 'commit');
-      const open = transactions.filter((each) => each.decision === null && each.maybe.size > 0);
-      const unsure = new Set(open.map(({ messageId }) => messageId));
-      const sure = (messageId: string): boolean => !unsure.has(messageId);
-      deepEqual(seen.filter(sure), committed.map(({ messageId }) => messageId).sort());
-      equal(new Set(seen).size, seen.length, 'a message is seen twice');
+      for (const id of new Set([...seen, ...transactions.map(({ messageId }) => messageId)])) {
+        const own = transactions.filter(({ messageId }) => messageId === id);
+        const sure = own.filter((each) => each.decision === 'commit').length;
+        const unsure = own.filter((each) => each.decision === null && each.maybe.has('commit'));
+        const count = seen.filter((each) => each === id).length;
+        ok(count >= sure && count <= sure + unsure.length, `${id} is seen ${count} times`);
+      }
       await fixture.replica.close();
     }),
     { numRuns: 60 },

@@ -134,7 +134,7 @@ export class Topics {
     const chosen = chosenTypes(messageTypes);
     const isSame = chosen.join() === (before?.messageTypes ?? []).join();
     const types: Command = { kind: 'topicTypesPut', topic, messageTypes: chosen };
-    if (change.isClassicExempt === true) {
+    if (change.isClassicExempt === true && chosen.length > 0) {
       // A tool that sends back what it has read does not loosen the operator's choice.
       if (!isSame) commands.push({ ...types, isClassicExempt: true });
     } else if (!isSame || isClassicExempt(this.#options.state, topic)) commands.push(types);
