@@ -14,10 +14,9 @@ const DIFFERENCES: Readonly<Record<string, readonly [theirs: string | RegExp, ou
   'largest offset of an unknown topic': ['0 offset=0', '17'],
   'send to a read-only topic': ['0', '16'],
   'send to an unknown queue': ['29', '0'],
-  'send a message again': ['queueOffset=1', 'queueOffset=0'],
   // The last two are in sysFlag.
   'bytes of a compressed record': ['00000301', '00000001'],
-  'pull after the commit': [/8$/, '0'],
+  'pull after the commit': [',TRAN_MSG=true 8', ',TRAN_MSG= 0'],
 };
 
 test('the classic ports respond as RocketMQ does, except for the known differences', () =>

@@ -18,7 +18,7 @@ import { CONSUME_LIMITS } from '../limits.ts';
 import { storedMessageOf } from '../message-contents.ts';
 import { checkNameSizes } from '../request-bounds.ts';
 import { type Answer, OK, Refusal } from './answer.ts';
-import { withCluster } from './cluster-property.ts';
+import { asDelivered } from './delivered-properties.ts';
 import { type Environment, type Handler, type Peer, within } from './environment.ts';
 import { filterOf } from './heartbeat-body.ts';
 import { numberIn, objects, parsed, text } from './json-body.ts';
@@ -82,7 +82,7 @@ async function answerOf(
   return {
     ...OK,
     fields: { popTime, invisibleTime, reviveQid: 0, restNum: 0, ...infos },
-    body: withCluster(Buffer.concat(fitting.map(encodeMessageRecord)), clusterName),
+    body: asDelivered(Buffer.concat(fitting.map(encodeMessageRecord)), clusterName),
   };
 }
 

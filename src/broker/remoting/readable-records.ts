@@ -1,4 +1,4 @@
-/** Records of the log as clients of RocketMQ 4 get them: with a body that they can read, and with the name of the cluster. */
+/** Records of the log as clients of RocketMQ 4 get them: with a body that they can read, and the properties of a delivery. */
 import { concatBytes, viewOf } from '../../base/bytes.ts';
 import type { QueueOffset } from '../../base/units.ts';
 import {
@@ -9,7 +9,7 @@ import {
 } from '../../protocol/message-record.ts';
 import { isForeign } from '../bodies/readable-bodies.ts';
 import { FOUND } from '../limits.ts';
-import { withCluster } from './cluster-property.ts';
+import { asDelivered } from './delivered-properties.ts';
 import type { Environment } from './environment.ts';
 
 type Tools = Pick<Environment, 'bodies' | 'clusterName'>;
@@ -23,12 +23,12 @@ export interface PulledRecords {
 export async function pulledRecords(records: Uint8Array, tools: Tools): Promise<PulledRecords> {
   const { bodies, clusterName } = tools;
   if (!hasForeignBody(records)) {
-    return { records: withCluster(records, clusterName), restOffset: null };
+    return { records: asDelivered(records, clusterName), restOffset: null };
   }
   const messages = decodeMessageRecords(records);
   const fitting = await bodies.fit(messages, 'classic');
   return {
-    records: withCluster(concatBytes(fitting.map(encodePlacedRecord)), clusterName),
+    records: asDelivered(concatBytes(fitting.map(encodePlacedRecord)), clusterName),
     restOffset: messages[fitting.length]?.queueOffset ?? null,
   };
 }
@@ -43,7 +43,7 @@ export async function foundRecords(records: Uint8Array, tools: Tools): Promise<U
     parts.push(encodePlacedRecord(readable));
     sizeBytes += readable.body.length;
   }
-  return withCluster(concatBytes(parts), tools.clusterName);
+  return asDelivered(concatBytes(parts), tools.clusterName);
 }
 
 /** Without decoding them: every pull comes by here. */
