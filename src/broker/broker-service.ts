@@ -11,15 +11,22 @@ import {
   status,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
+import { assert } from '../base/assert.ts';
 import { InFlightMap } from '../base/in-flight-map.ts';
 import { CallPipe } from '../client/call-pipe.ts';
 import type { InboundStream } from '../io/framed/framed-door.ts';
 import { decodeCallFrame, type NumberedBytes } from '../protocol/call-frames.ts';
 import { BROKER_CALLS } from '../protocol/requests/broker-requests.ts';
 import { CodecError } from '../protocol/schema.ts';
-import { type AccessGate, isOperation, openGate } from './access/access-gate.ts';
+import { type AccessGate, type Asker, isOperation, openGate } from './access/access-gate.ts';
 import { askerOfCall, judgedReply, type SignedCall } from './access/grpc-asker.ts';
-import type { BrokerCall, BrokerReply } from './broker-api.ts';
+import type { Lookup } from './access/touched.ts';
+import {
+  type BrokerCall,
+  BrokerError,
+  type BrokerReply,
+  type BrokerResponse,
+} from './broker-api.ts';
 import type { Gateway } from './gateway.ts';
 import { chargedTo } from './quotas/quota-gate.ts';
 
@@ -73,10 +80,19 @@ function behind(
       const { request } = asked;
       const form = BROKER_CALLS.formOf(request);
       if (!gate.isOn && !isOperation(form.needsOf(request))) return gateway.answer(asked, signal);
-      const act = () => gateway.answer({ ...asked, request: chargedTo(asker, request) }, signal);
+      const answer = () => gateway.answer({ ...asked, request: chargedTo(asker, request) }, signal);
+      const lookup: Lookup = (about) =>
+        gateway.answer({ ...asked, request: about, hops: 0 }, signal).then(responseOf);
+      const act = (caller: Asker) => gate.touching(caller, request, lookup, answer);
       return judgedReply(gate, asker, { form, request }, act, ({ code }) => code);
     },
   };
+}
+
+function responseOf(reply: BrokerReply): BrokerResponse {
+  assert(reply.kind !== 'notLeader', 'a call that was not forwarded finds the leader');
+  if (reply.kind === 'failure') throw new BrokerError(reply.code, reply.message);
+  return reply.response;
 }
 
 function answerStream(gateway: Pick<Gateway, 'answer'>, stream: InboundStream): void {

@@ -2,8 +2,8 @@
  * Authorization and auditing for every port of a node. Each request declares the permissions it needs; the gate compares
  * them with the caller's rules as this node knows them.
  *
- * Invariant: whatever an endpoint does for a caller goes through `require` or `behind`. Work of the node itself does not
- * come here.
+ * Invariant: whatever an endpoint does for a caller goes through `require` or `behind`, and a message that it pushes
+ * unasked goes through `allows`. Work of the node itself does not come here.
  */
 
 import type { CertificateIdentity } from '../../io/certificate-identity.ts';
@@ -20,6 +20,7 @@ import {
   type AccessRefusal,
   BrokerError,
   type BrokerGateway,
+  type BrokerRequest,
 } from '../broker-api.ts';
 import {
   type Asker,
@@ -33,6 +34,7 @@ import { judge } from './judge.ts';
 import { ACCESS_LIMITS as LIMITS } from './limits.ts';
 import { RefusalBook } from './refusal-book.ts';
 import { RefusalPacer } from './refusal-pacer.ts';
+import { type Lookup, touchedBy } from './touched.ts';
 
 export type { Asker };
 
@@ -162,7 +164,7 @@ export class AccessGate {
   require(asker: Asker, needs: Needs, request: Named): void {
     const { mode } = this.#options;
     if (asker.kind === 'node' || needs === 'anybody') return;
-    const isEnforced = mode === 'enforce' || (isOperation(needs) && !this.#mayAdminister(asker));
+    const isEnforced = this.#isEnforced(asker, needs);
     if (!isEnforced && mode !== 'observe') return;
     const refusal = this.#refusalOf(asker, needs);
     if (refusal === null) return;
@@ -174,6 +176,17 @@ export class AccessGate {
         request,
         remoteAdministration(asker.from, mode === 'off' ? '' : ` ${asker.why}`),
       );
+  }
+
+  /** As `require`, for what the node gives to a client that has not asked for it. */
+  allows(asker: Asker, needs: Needs, request: Named): boolean {
+    try {
+      this.require(asker, needs, request);
+      return true;
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error;
+      return false;
+    }
   }
 
   /** For replication, repair and snapshot transfer. @throws BrokerError unauthenticated, forbidden */
@@ -220,7 +233,9 @@ export class AccessGate {
     return {
       call: (request, context) => {
         const needs = BROKER_CALLS.formOf(request).needsOf(request);
-        return this.judged(asker, needs, request, () => gateway.call(request, context));
+        const call: Lookup = (asked) => gateway.call(asked, context);
+        const act = () => this.touching(asker, request, call, () => call(request));
+        return this.judged(asker, needs, request, act);
       },
       local: gateway.local,
       makeTopic: (...asked) => gateway.makeTopic(...asked),
@@ -253,6 +268,38 @@ export class AccessGate {
     }
     await tell(troubleOf(answer) ?? 'done');
     return answer;
+  }
+
+  /**
+   * For a request whose declared needs were judged: does it if the asker may also have what it touches (touched.ts).
+   * Rejects with BrokerError unauthenticated, forbidden, and that of a failed lookup.
+   */
+  touching<T>(
+    asker: Asker,
+    request: BrokerRequest,
+    lookup: Lookup,
+    act: () => Promise<T>,
+  ): Promise<T> {
+    const find = touchedBy(request);
+    if (find === null || asker.kind !== 'user') return act();
+    const needs = BROKER_CALLS.formOf(request).needsOf(request);
+    const isEnforced = this.#isEnforced(asker, needs);
+    const isSuper = this.#refusalOf(asker, 'operator') === null;
+    if (typeof needs === 'string' || isSuper || (!isEnforced && this.mode !== 'observe'))
+      return act();
+    const judgeAll = (more: readonly Need[]): Promise<T> => {
+      this.require(asker, [...needs, ...more], request);
+      return act();
+    };
+    return find(lookup).then(judgeAll, (error: unknown) => {
+      // To observe must not change what a request comes to.
+      if (isEnforced || !(error instanceof BrokerError)) throw error;
+      return act();
+    });
+  }
+
+  #isEnforced(asker: Client, needs: Needs): boolean {
+    return this.mode === 'enforce' || (isOperation(needs) && !this.#mayAdminister(asker));
   }
 
   /** Whether the caller's address alone permits administration. */
@@ -323,6 +370,7 @@ const TOLD = [
   ...['resource', 'pattern', 'actions', 'rules', 'isSuper', 'isEnabled'],
   ...['permission', 'minRetentionMs', 'maxRetentionMs', 'beforeOffset', 'quotas', 'isDryRun'],
   ...['validForMs', 'dryRun', 'change', 'transactionId'],
+  ...['deadLetterTopic', 'copyTo'],
 ];
 
 function eventOf(

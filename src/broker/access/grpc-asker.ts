@@ -28,18 +28,20 @@ export async function judgedReply<Answer extends Named, Code extends string>(
   gate: AccessGate,
   asker: Asker,
   { form, request }: { readonly form: RequestForm<Named, Named>; readonly request: Named },
-  act: () => Promise<ReplyOf<Answer, Code>>,
+  act: (caller: Asker) => Promise<ReplyOf<Answer, Code>>,
   codeOf: (refusal: BrokerError) => Code,
 ): Promise<ReplyOf<Answer, Code>> {
   const needs = form.needsOf(request);
   const caller = isOperation(needs) ? await gate.onRaftPort(asker, form.levelOf(request)) : asker;
   try {
-    return await gate.judged(caller, needs, request, act, (reply) => {
-      if (reply.kind === 'answer') return outcomeOf(reply.response);
-      return reply.kind === 'failure' ? reply.message : 'This node does not lead.';
-    });
+    return await gate.judged(caller, needs, request, () => act(caller), troubleOf);
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error;
     return { kind: 'failure', code: codeOf(error), message: error.message };
   }
+}
+
+function troubleOf(reply: ReplyOf<Named, string>): string | null {
+  if (reply.kind === 'answer') return outcomeOf(reply.response);
+  return reply.kind === 'failure' ? reply.message : 'This node does not lead.';
 }

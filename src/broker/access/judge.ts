@@ -6,7 +6,10 @@
 import { ACTION_BITS, type Need, RESOURCE_NUMBERS } from '../../protocol/access.ts';
 import { ipOf, isInRange, parseAddressRange } from '../../protocol/address-range.ts';
 import type { AccessRule, User } from '../../store/tables/access/access-table.ts';
-import { groupOfReservedTopic, topicOfLiteHome } from '../metadata/names.ts';
+import { groupOfReservedTopic, liteHomeOf } from '../metadata/names.ts';
+
+/** A lite home can have one of its own. */
+const LITE_HOMES = new RegExp(`^(${liteHomeOf('')})+`);
 
 /** `rule`: it has decided. `superUser`: no rule is asked. `noRule`: none fits, so it is not allowed. */
 export type Verdict =
@@ -37,8 +40,9 @@ export function judge(user: Pick<User, 'isSuper' | 'rules'>, need: Need, from: s
  */
 function placed(need: Need): Need {
   if (need.resource !== 'topic') return need;
-  const group = groupOfReservedTopic(need.name);
-  if (group === null) return { ...need, name: topicOfLiteHome(need.name) ?? need.name };
+  const name = need.name.replace(LITE_HOMES, '');
+  const group = groupOfReservedTopic(name);
+  if (group === null) return { ...need, name };
   const anyOf = need.anyOf.map((action) => (action === 'pub' ? 'sub' : action));
   return { resource: 'group', name: group, anyOf };
 }

@@ -30,7 +30,7 @@ import type { LeaderTime } from '../leader-time.ts';
 import { DEAD_LETTERS } from '../limits.ts';
 import { contentsOf, isOrderedType } from '../message-contents.ts';
 import { groupNotFound, type Metadata } from '../metadata/metadata.ts';
-import { checkGroupName, deadLetterTopicOf } from '../metadata/names.ts';
+import { checkGroupName, deadLetterTopicOf, groupOfReservedTopic } from '../metadata/names.ts';
 import type { QueueAppender } from '../produce/queue-appender.ts';
 import type { SendMessage } from '../produce/send-message.ts';
 import { commandRecord, type Proposer } from '../proposer.ts';
@@ -226,7 +226,8 @@ export class DeadLetters {
     if (unit === null || message === null) return null;
     if (!message.properties.has(MESSAGE_PROPERTY.deadLetterOriginTopic)) return null;
     const death = parseDeath(message.properties.get(MESSAGE_PROPERTY.death));
-    if (death !== null && death.group !== group) return null;
+    // A letter of the first release does not say whose it is, but its topic does.
+    if ((death?.group ?? groupOfReservedTopic(topic) ?? group) !== group) return null;
     return { topic, unit, queueOffset, message: asItWas(message, death), death };
   }
 

@@ -18,7 +18,7 @@ import { HOLD_KIND } from '../../store/tables/holds/hold-table.ts';
 import { BrokerError, type DeathReason, type SendBackRequest } from '../broker-api.ts';
 import type { BrokerCounters } from '../counters.ts';
 import { DELAY_LEVELS_MS } from '../holds/delivery-time.ts';
-import { holdRecordsOf, unqueuedAt } from '../holds/hold-records.ts';
+import { holdRecordsOf, isHeld, unqueuedAt } from '../holds/hold-records.ts';
 import type { LeaderTime } from '../leader-time.ts';
 import { SEND_BACK } from '../limits.ts';
 import { deadLetterOf, isOrderedType, storedMessageOf } from '../message-contents.ts';
@@ -110,7 +110,8 @@ export class SendBack {
       return { ...storedMessageOf(copy, null, place, storeHost), reconsumeTimes };
     }
     const message = await findMessageAt(replica, physicalOffset);
-    if (message !== null) {
+    // No consumer was given a record that waits for its time or its producer, and a copy of it would be in no queue.
+    if (message !== null && !isHeld(message)) {
       const { queueId, queueOffset, topic } = message;
       const { deliveries } = replica.state.heldOf(group, topic, queueId);
       // Members that receive have had it before.

@@ -35,7 +35,7 @@ export interface ClientStream {
   readonly namespace: string;
   readonly version: string;
   /** @returns false when the client cannot be asked at the moment */
-  askAbout(transaction: OrphanedTransaction): boolean;
+  askAbout(topic: string, transaction: OrphanedTransaction): boolean;
   /** @returns false when the client cannot be told at the moment */
   unsubscribeLite(liteTopic: string): boolean;
   /** The client gave a sign of life on another way. */

@@ -135,7 +135,10 @@ class TelemetryStream implements ClientStream {
     return this.#caller.namespace;
   }
 
-  askAbout(transaction: OrphanedTransaction): boolean {
+  /** The right may be gone since the settings, and another user's stream may have the same client id. */
+  askAbout(topic: string, transaction: OrphanedTransaction): boolean {
+    const { access } = this.#environment;
+    if (!access.allows(this.#asker, [onTopic(topic, 'pub')], TELEMETRY)) return false;
     return this.#tell({ status: OK, recoverOrphanedTransactionCommand: transaction });
   }
 

@@ -71,7 +71,8 @@ export class TransactionProducers implements ProducerSource {
     const askAbout = (stream: ClientStream): boolean => {
       const { namespace } = stream;
       const topic = { resourceNamespace: namespace, name: clientName(message.topic, namespace) };
-      return stream.askAbout({ message: toWireMessage(message, topic, namespace), transactionId });
+      const wire = toWireMessage(message, topic, namespace);
+      return stream.askAbout(message.topic, { message: wire, transactionId });
     };
     return producers.some((_, at) =>
       producers[(this.#turn + at) % producers.length]?.streams.some(askAbout),

@@ -206,6 +206,7 @@ function admitted(request: Frame, peer: Peer, environment: Environment): Environ
     const isMisread = request.code === REQUEST.queryConsumerOffset && error instanceof BrokerError;
     throw isMisread ? new NoAnswer(error.message, { cause: error }) : error;
   }
+  if (request.code === REQUEST.heartbeat) peer.asker = asker;
   return { ...environment, gateway: access.behind(asker, metered(environment, asker, peer)) };
 }
 

@@ -34,7 +34,7 @@ import type { ProducerStreams } from '../transactions/producer-streams.ts';
 import { type Answer, answerOfError, NoAnswer } from './answer.ts';
 import { classicConsumers } from './consumer-sessions.ts';
 import { dispatch, isSend } from './dispatch.ts';
-import type { Environment, Peer } from './environment.ts';
+import { type Environment, mayPublish, type Peer } from './environment.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 import { LocalMembers } from './local-members.ts';
 import { PlainSends, Producer } from './plain-sends.ts';
@@ -144,12 +144,14 @@ export function openRemotingService(options: RemotingEndpointOptions) {
   const environment = { ...options, access, bodies, members, traffic };
   const clients = new Clients(environment, options.connectionCountMax ?? LIMITS.connectionCountMax);
   options.replyTakers.add((reply) => {
-    const peer = members.named(reply.clientId);
-    if (peer !== null) pushReply(peer, reply, options.storeHost);
-    return peer !== null;
+    const peer = members
+      .named(reply.clientId)
+      .find((each) => mayPublish(access, each, reply.topic, 'pushReply'));
+    if (peer !== undefined) pushReply(peer, reply, options.storeHost);
+    return peer !== undefined;
   });
   options.consumers.add(classicConsumers(members));
-  options.producers.add(new ClassicProducers(members, options.storeHost));
+  options.producers.add(new ClassicProducers(members, access, options.storeHost));
   return {
     admit: (connection: Duplex): void => clients.admit(connection),
     clientCount: (): number => members.clientCount,

@@ -1,8 +1,9 @@
 /** What handlers of the classic port work with. */
 import type { CertificateIdentity } from '../../io/certificate-identity.ts';
 import type { Clock } from '../../io/clock.ts';
+import { onTopic } from '../../protocol/access.ts';
 import type { Frame } from '../../protocol/remoting/frame.ts';
-import type { AccessGate } from '../access/access-gate.ts';
+import type { AccessGate, Asker } from '../access/access-gate.ts';
 import type { ReadableBodies } from '../bodies/readable-bodies.ts';
 import type { BrokerGateway, CallContext } from '../broker-api.ts';
 import type { BrokerCounters } from '../counters.ts';
@@ -45,6 +46,8 @@ export interface Peer {
   readonly certificate?: CertificateIdentity | null;
   /** What it said of itself last; null: nothing yet. */
   heartbeat: Heartbeat | null;
+  /** Who signed the last heartbeat. Left out: there was none, or the node has no access control. */
+  asker?: Asker;
   /** Language and version in the last heartbeat. */
   program: Pick<Frame, 'language' | 'version'>;
   /** The connection, as far as receipts go. */
@@ -66,6 +69,17 @@ export interface Peer {
 }
 
 export type Handler = (request: Frame, peer: Peer, environment: Environment) => Promise<Answer>;
+
+/** Client ids and producer groups are the client's own word, so they give no right to a message. */
+export function mayPublish(
+  access: AccessGate,
+  { asker }: Peer,
+  topic: string,
+  kind: string,
+): boolean {
+  if (asker === undefined) return access.mode !== 'enforce';
+  return access.allows(asker, [onTopic(topic, 'pub')], { kind });
+}
 
 export function within({ clock }: Environment, { signal }: Peer, ms: number): CallContext {
   return { deadlineAtMonotonicMs: clock.monotonicMs() + ms, signal };

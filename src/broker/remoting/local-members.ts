@@ -66,9 +66,8 @@ export class LocalMembers {
     return this.#peers;
   }
 
-  named(clientId: string): Peer | null {
-    for (const peer of this.#peers) if (peer.heartbeat?.clientId === clientId) return peer;
-    return null;
+  named(clientId: string): readonly Peer[] {
+    return [...this.#peers].filter(({ heartbeat }) => heartbeat?.clientId === clientId);
   }
 
   /** What the client says of its group. Before its first heartbeat on the connection: what another member says. */

@@ -8,13 +8,14 @@ import { encodeMessageRecord } from '../../protocol/message-record.ts';
 import { RESPONSE_CODE as CODE, REQUEST_CODE } from '../../protocol/remoting/codes.ts';
 import { readExt } from '../../protocol/remoting/ext-fields.ts';
 import { END_TRANSACTION, TRANSACTION } from '../../protocol/remoting/requests.ts';
+import type { AccessGate } from '../access/access-gate.ts';
 import { ask, type SendReceipt, type TransactionCheckRequest } from '../broker-api.ts';
 import { unqueuedAt } from '../holds/hold-records.ts';
 import { storedMessageOf } from '../message-contents.ts';
 import { recordProblemOf } from '../request-bounds.ts';
 import type { ProducerSource } from '../transactions/producer-streams.ts';
 import { OK, Refusal } from './answer.ts';
-import { type Handler, type Peer, within } from './environment.ts';
+import { type Handler, mayPublish, type Peer, within } from './environment.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 import type { LocalMembers } from './local-members.ts';
 import { placeId } from './place-id.ts';
@@ -42,13 +43,15 @@ export const endTransaction: Handler = async ({ fields }, peer, environment) => 
   return OK;
 };
 
-/** Any producer of the group can tell how a transaction of another one ended. */
+/** Any producer of the group that may send to the topic can tell how a transaction of another one ended. */
 export class ClassicProducers implements ProducerSource {
   readonly #members: LocalMembers;
+  readonly #access: AccessGate;
   readonly #storeHost: string;
   #turn = 0;
 
-  constructor(members: LocalMembers, storeHost: string) {
+  constructor(members: LocalMembers, access: AccessGate, storeHost: string) {
+    this.#access = access;
     this.#members = members;
     this.#storeHost = storeHost;
   }
@@ -66,7 +69,9 @@ export class ClassicProducers implements ProducerSource {
   check({ message, transactionId }: TransactionCheckRequest): boolean {
     const { messageId, producerGroup, storeTimestampMs, topic } = message;
     if (producerGroup === undefined) return false;
-    const isOne = ({ heartbeat }: Peer) => heartbeat?.producerGroups.has(producerGroup) === true;
+    const isOne = (peer: Peer) =>
+      peer.heartbeat?.producerGroups.has(producerGroup) === true &&
+      mayPublish(this.#access, peer, topic, 'checkTransactionState');
     const producers = [...this.#members.peers].filter(isOne);
     const producer = producers[this.#turn++ % producers.length];
     if (producer === undefined) return false;

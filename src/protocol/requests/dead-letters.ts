@@ -66,10 +66,11 @@ export const deadLetterList = defineRequest('deadLetterList', 40, {
 export const REPLAY_OUTCOMES = ['replayed', 'before', 'held', 'originalGone', 'gone'] as const;
 export type ReplayOutcome = (typeof REPLAY_OUTCOMES)[number];
 
+/** A copy shows the letters to whoever reads its topic, so it takes the right to read them. */
 export const deadLetterReplay = defineRequest('deadLetterReplay', 41, {
   needs: ({ group, copyTo }) => [
     onGroup(group, 'update'),
-    ...(copyTo === null ? [] : [onTopic(copyTo, 'pub')]),
+    ...(copyTo === null ? [] : [onTopic(copyTo, 'pub'), onGroup(group, 'sub')]),
   ],
   since: 2,
   fields: {
