@@ -26,7 +26,7 @@ import {
 } from '../broker-api.ts';
 import type { MessageLocks } from '../consume/message-locks.ts';
 import type { LeaderTime } from '../leader-time.ts';
-import { quoted } from '../metadata/names.ts';
+import { isReservedKind, quoted } from '../metadata/names.ts';
 import { commandRecord, type Proposer } from '../proposer.ts';
 import type { AccessGate } from './access-gate.ts';
 import { judge } from './judge.ts';
@@ -203,6 +203,7 @@ export class Users {
       const known = Object.keys(ACTION_BITS).join(', ');
       throw new BrokerError('badRequest', `The rule names no action. There are ${known}.`);
     }
+    if (isDenied) checkDenial(rule);
     const odd = sources.find((source) => parseAddressRange(source) === null);
     if (odd !== undefined) {
       const sentence = `"${quoted(odd)}" is neither an address nor a network. Write 10.0.0.7 or 10.0.0.0/8.`;
@@ -235,6 +236,18 @@ export class Users {
     const sentence = `"${quoted(pattern)}" is no name of a ${resource}. Write a name, a prefix such as pay*, or * for all.`;
     throw new BrokerError('badRequest', sentence);
   }
+}
+
+/** A denial that can never fit would leave open what its author believes closed. */
+function checkDenial({ resource, pattern, sources }: AccessRuleDescription): void {
+  if (resource === 'topic' && isReservedKind(pattern)) {
+    const sentence = `A rule on topic "${quoted(pattern)}" would deny nothing: retries and dead letters go by the rules of their group, lite topics by those of their topic. Deny that instead.`;
+    throw new BrokerError('badRequest', sentence);
+  }
+  const mapped = sources.find((source) => /^\[?::ffff:/i.test(source));
+  if (mapped === undefined) return;
+  const sentence = `"${quoted(mapped)}" would deny nothing: IPv4 clients go by their IPv4 address. Write it as 10.0.0.7.`;
+  throw new BrokerError('badRequest', sentence);
 }
 
 function takeOf(

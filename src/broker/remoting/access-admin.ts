@@ -20,6 +20,7 @@ import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 const USER = { user: extText('username') };
 const USER_FILTER = { filter: extText('filter', '') };
 const SUBJECT = { subject: extText('subject'), resource: extText('resource', '') };
+const POLICY = { type: extText('policyType', '') };
 const ACL_FILTER = {
   subject: extText('subjectFilter', ''),
   resource: extText('resourceFilter', ''),
@@ -46,8 +47,8 @@ async function changeUser(
   const request: UserChangeRequest = {
     ...{ kind: 'userChange', user, mayCreate },
     ...(secret !== '' && { secret }),
-    ...(type !== '' && { isSuper: type.toLowerCase() === 'super' }),
-    ...(status !== '' && { isEnabled: status.toLowerCase() === 'enable' }),
+    ...(type !== '' && { isSuper: isFirstOf('user type', type, 'Super', 'Normal') }),
+    ...(status !== '' && { isEnabled: isFirstOf('user status', status, 'enable', 'disable') }),
   };
   await ask(environment.gateway, request, within(environment, peer, LIMITS.callMs));
   return OK;
@@ -73,9 +74,16 @@ export const listUsers: Handler = async ({ fields }, peer, environment) => {
 
 /** What the user had for the same resources is replaced. */
 export const putRules: Handler = async ({ fields, body }, peer, environment) => {
-  const user = userOf(readExt(SUBJECT, fields).subject);
-  const policies = objects(parsed(body)['policies'], ENTRIES_MAX);
-  const rules = policies.flatMap((policy) => objects(policy['entries'], ENTRIES_MAX)).map(ruleOf);
+  const { subject } = readExt(SUBJECT, fields);
+  const user = userOf(subject);
+  const acl = parsed(body);
+  checkMembers(acl, ['subject', 'policies']);
+  const named = text(acl, 'subject');
+  if (named !== '' && named !== subject) {
+    throw invalid(`The request is for "${quoted(subject)}", its body for "${quoted(named)}".`);
+  }
+  const rules = objects(acl['policies'], ENTRIES_MAX).flatMap(rulesOf);
+  if (rules.length === 0) throw invalid('The request has no rule. To remove rules, use deleteAcl.');
   const request = { kind: 'accessPut', user, rules, isReplaced: true } as const;
   await ask(environment.gateway, request, within(environment, peer, LIMITS.callMs));
   return OK;
@@ -83,6 +91,7 @@ export const putRules: Handler = async ({ fields, body }, peer, environment) => 
 
 export const deleteRules: Handler = async ({ fields }, peer, environment) => {
   const { subject, resource } = readExt(SUBJECT, fields);
+  checkPolicyType(readExt(POLICY, fields).type);
   const choice = resource === '' ? { resource: null, pattern: '' } : resourceOf(resource);
   const request = { kind: 'accessTake', user: userOf(subject), ...choice, actions: [] } as const;
   await ask(environment.gateway, request, within(environment, peer, LIMITS.callMs));
@@ -131,10 +140,37 @@ function userOf(subject: string): string {
   throw invalid(`The subject is "${quoted(subject)}"; write User:NAME.`);
 }
 
+function rulesOf(policy: Json): readonly AccessRuleDescription[] {
+  checkMembers(policy, ['policyType', 'entries']);
+  checkPolicyType(text(policy, 'policyType'));
+  return objects(policy['entries'], ENTRIES_MAX).map(ruleOf);
+}
+
+/** RocketMQ asks a `Default` policy only where no other fits. Here it would overrule a wider denial. */
+function checkPolicyType(type: string): void {
+  if (type === '' || type.toLowerCase() === 'custom') return;
+  throw invalid(`The policy type is "${quoted(type)}"; there is only Custom.`);
+}
+
+/** A member that is passed over may have been meant to restrict the rule. */
+function checkMembers(json: Json, known: readonly string[]): void {
+  const odd = Object.keys(json).find((name) => !known.includes(name) && json[name] !== null);
+  if (odd === undefined) return;
+  throw invalid(`The member "${quoted(odd)}" is unknown. There are ${known.join(', ')}.`);
+}
+
+/** In any case of letters, as in RocketMQ. */
+function isFirstOf(what: string, word: string, first: string, second: string): boolean {
+  const at = [first, second].findIndex((each) => each.toLowerCase() === word.toLowerCase());
+  if (at >= 0) return at === 0;
+  throw invalid(`The ${what} is "${quoted(word)}"; write ${first} or ${second}.`);
+}
+
 function ruleOf(entry: Json): AccessRuleDescription {
-  const actions = textsIn(entry['actions']).flatMap(actionsNamed);
-  const isDenied = text(entry, 'decision').toLowerCase() === 'deny';
-  const sources = textsIn(entry['sourceIps']);
+  checkMembers(entry, ['resource', 'actions', 'sourceIps', 'decision']);
+  const actions = textsIn(entry, 'actions').flatMap(actionsNamed);
+  const isDenied = !isFirstOf('decision', text(entry, 'decision'), 'Allow', 'Deny');
+  const sources = textsIn(entry, 'sourceIps');
   return { ...resourceOf(text(entry, 'resource')), actions, isDenied, sources };
 }
 
@@ -157,8 +193,10 @@ function actionsNamed(name: string): readonly Action[] {
   );
 }
 
-function textsIn(value: unknown): readonly string[] {
-  return Array.isArray(value) ? value.filter((each) => typeof each === 'string') : [];
+function textsIn(json: Json, name: string): readonly string[] {
+  const value = json[name] ?? [];
+  if (Array.isArray(value) && value.every((each) => typeof each === 'string')) return value;
+  throw invalid(`"${name}" is no list of texts.`);
 }
 
 function invalid(sentence: string): Refusal {

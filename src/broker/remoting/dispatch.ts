@@ -158,6 +158,9 @@ const NEEDS = new Map<number, (request: Frame) => Needs>([
   // The answer of a Java consumer lists its settings and threads.
   [REQUEST.getConsumerRunningInfo, () => 'operator'],
   [REQUEST.consumeDirectly, () => 'operator'],
+  // Before their rules are read, so that a malformed attempt is audited too.
+  [REQUEST.createAcl, () => 'operator'],
+  [REQUEST.updateAcl, () => 'operator'],
 ]);
 
 /** A member takes queues over from the others. */
