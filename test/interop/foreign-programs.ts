@@ -141,7 +141,12 @@ export function rocketMqServer(version: string): Promise<JavaLibraries | string>
 /** The client of RocketMQ 4, which lives on in 5. */
 export function classicJavaProgram(
   version: string,
-  main: 'ClassicClient' | 'ClassicFeatures' | 'GroupMember' | 'AdminShell' = 'ClassicClient',
+  main:
+    | 'ClassicClient'
+    | 'ClassicFeatures'
+    | 'ClassicSituations'
+    | 'GroupMember'
+    | 'AdminShell' = 'ClassicClient',
 ): Promise<Prepared> {
   return prepared(async () => {
     const jars = await classicJars(
