@@ -28,9 +28,32 @@ const DURATION_PART = new RegExp(String.raw`(${NUMBER})\s*([a-z]+)[\s,]*`, 'y');
 const QUANTITY = new RegExp(String.raw`^(${NUMBER})\s*([a-z]*)$`);
 /** `10,000`, `10_000` and `10 000`, but not `1,5`: that is a fraction in half of the world. */
 const GROUPED = /(?<=\d)[,_ ](?=\d{3}(?!\d))/g;
+/** A capital M means months in many tools. Behind a larger unit or before seconds it can only mean minutes. */
+const MONTHS_OR_MINUTES = new RegExp(
+  String.raw`^\W*(${NUMBER})\s*M(?![A-Za-z]|[\s,]*${NUMBER}\s*(?:[Mm]?[Ss]))`,
+);
+/** `10.000` is ten thousand in half of the world. */
+const POINT_GROUPED = /^[1-9]\d{0,2}\.000$/;
 
-/** @param plainUnitMs of a number without a unit */
+/** Says why a duration, size or count can be read in two ways and is therefore refused; null if it cannot. */
+export function ambiguityOf(text: string, kind: 'duration' | 'amount'): string | null {
+  const clean = text.normalize('NFKC').trim();
+  if (kind === 'amount') {
+    if (!POINT_GROUPED.test(clean)) return null;
+    return `the point could group thousands: write ${clean.replace('.', '')} or ${Number(clean)}`;
+  }
+  const count = MONTHS_OR_MINUTES.exec(clean)?.[1];
+  if (count === undefined) return null;
+  return `M could mean months or minutes: write ${Math.ceil(Number(count) * 31)}d or ${count}m`;
+}
+
+/**
+ * Refuses `6M`. A caller that cannot be given months passes the text in lower case.
+ *
+ * @param plainUnitMs of a number without a unit
+ */
 export function parseDuration(text: string, plainUnitMs: number): number | null {
+  if (ambiguityOf(text, 'duration') !== null) return null;
   const clean = cleaned(text);
   if (new RegExp(`^${NUMBER}$`).test(clean)) return whole(Number(clean) * plainUnitMs);
   let ms = 0;
@@ -68,6 +91,7 @@ export function parseTime(text: string): number | null {
 }
 
 function quantity(text: string, units: Readonly<Record<string, number>>): number | null {
+  if (ambiguityOf(text, 'amount') !== null) return null;
   const [, digits, unit = ''] = QUANTITY.exec(cleaned(text).replaceAll(GROUPED, '')) ?? [];
   const factor = unit === '' ? 1 : units[unit];
   return digits === undefined || factor === undefined ? null : whole(Number(digits) * factor);

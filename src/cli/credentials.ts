@@ -4,6 +4,7 @@
  */
 
 import { resolve } from 'node:path';
+import { nonAsciiIn, oddCharacterIn } from '../base/odd-characters.ts';
 import { parseToken } from '../protocol/access-token.ts';
 import { CLUSTER_KEY_LENGTH_MIN, type Credentials, clusterKeysOf } from '../protocol/signature.ts';
 import { CliError, usageError } from './cli-error.ts';
@@ -25,14 +26,24 @@ export function chosenCredentials(
   { credentials: path }: CredentialFlags,
   { files, variables }: Pick<CliEnvironment, 'files' | 'variables'>,
   ofContext: string | null,
+  note: (text: string) => void,
 ): Identity | null {
   const { MQ_RAFT_USER: user = '', MQ_RAFT_SECRET: secret = '' } = variables;
-  if (path !== undefined) return readCredentials(resolve(path), files);
-  if (user !== '' && secret !== '') return { user, secret };
+  if (path !== undefined) return readCredentials(resolve(path), files, note);
+  if (user !== '' && secret !== '') return { user: checkedUser(user, 'MQ_RAFT_USER'), secret };
+  if (user !== '') note('MQ_RAFT_USER is ignored, because MQ_RAFT_SECRET is not set');
+  if (secret !== '') note('MQ_RAFT_SECRET is ignored, because MQ_RAFT_USER is not set');
   const token = variables['MQ_RAFT_TOKEN']?.trim() ?? '';
   if (token !== '') return checkedToken(token, 'MQ_RAFT_TOKEN');
   const other = variables['MQ_RAFT_CREDENTIALS'] || ofContext;
-  return other === null ? null : readCredentials(resolve(other), files);
+  return other === null ? null : readCredentials(resolve(other), files, note);
+}
+
+/** The name travels in a header, which takes printable ASCII only. */
+function checkedUser(user: string, source: string): string {
+  const odd = nonAsciiIn(user);
+  if (odd === null) return user;
+  throw usageError(`${source} has ${odd}`, 'the name of a user has only A-Z a-z 0-9 _ - . @');
 }
 
 function checkedToken(token: string, source: string): Identity {
@@ -44,23 +55,41 @@ function checkedToken(token: string, source: string): Identity {
 }
 
 /** RocketMQ's `tools.yml`, a token, a client certificate with its key, or the cluster key. */
-function readCredentials(path: string, files: CliEnvironment['files']): Identity {
+function readCredentials(
+  path: string,
+  files: CliEnvironment['files'],
+  note: (text: string) => void,
+): Identity {
   const text = files.read(path)?.trim() ?? '';
   if (text.includes('-----BEGIN ')) return { certificatePath: path };
   if (text.startsWith('mqr1.')) return checkedToken(text, path);
   const settingOf = (name: string): string => {
-    const value = new RegExp(`^\\s*${name}[ \\t]*[:=](.*)`, 'm').exec(text)?.[1]?.trim() ?? '';
+    const [first, ...others] = text.matchAll(new RegExp(`^\\s*${name}[ \\t]*[:=](.*)`, 'gm'));
+    if (others.length > 0)
+      note(`${path} has ${name} ${others.length + 1} times: the first is used`);
+    const value = first?.[1]?.trim() ?? '';
     return /^(["'])(.*?)\1/.exec(value)?.[2] ?? value.replace(/\s+#.*/, '');
   };
   const [user, secret] = [settingOf('accessKey'), settingOf('secretKey')];
-  if (user !== '' && secret !== '') return { user, secret };
-  if (/^\S+$/.test(text) && text.length >= CLUSTER_KEY_LENGTH_MIN) {
+  if (user !== '' && secret !== '')
+    return { user: checkedUser(user, `The accessKey in ${path}`), secret };
+  if (
+    /^\S+$/.test(text) &&
+    !/accessKey|secretKey/.test(text) &&
+    text.length >= CLUSTER_KEY_LENGTH_MIN
+  ) {
     return { ...clusterKeysOf(text).operator, clusterKey: text };
   }
   throw new CliError({
     exit: CLI_EXIT.usage,
     what: `${path} has no credentials`,
-    why: text === '' ? 'it is empty, or not there' : null,
+    why: whyNone(text),
     todo: 'write two lines into it: accessKey: NAME, and secretKey: SECRET',
   });
+}
+
+function whyNone(text: string): string | null {
+  if (text === '') return 'it is empty, or not there';
+  const odd = oddCharacterIn(text);
+  return odd === null ? null : `it has ${odd}`;
 }

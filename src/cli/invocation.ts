@@ -1,6 +1,12 @@
 /** One run of one command: its global options, made into what a command needs. */
 import type { Command } from 'commander';
-import { parseDuration, parseNumber, parseSize, parseTime } from '../base/quantities.ts';
+import {
+  ambiguityOf,
+  parseDuration,
+  parseNumber,
+  parseSize,
+  parseTime,
+} from '../base/quantities.ts';
 import type { AdminClient } from '../client/admin-client.ts';
 import type { MqClient } from '../client/mq-client.ts';
 import { usageError } from './cli-error.ts';
@@ -81,7 +87,7 @@ export function openInvocation(
     chosen = chosenTarget(options, environment);
     const tls = chosenTls(options, environment.variables, chosen.context?.tls ?? null);
     const ofContext = chosen.context?.credentials ?? null;
-    credentials = chosenCredentials(options, environment, ofContext);
+    credentials = chosenCredentials(options, environment, ofContext, invocation.note);
     if (credentials !== null && 'certificatePath' in credentials) {
       environment.connectWithTls({ caPath: tls?.caPath ?? null, ...credentials });
       return chosen;
@@ -152,7 +158,8 @@ const DURATION_MS_MAX = 24 * 3600 * 1000;
 
 /** `500ms`, `5s`, `1h30m`; a plain number is seconds. */
 export function parseDurationMs(text: string): number {
-  const ms = parseDuration(text, 1000);
+  // Within a day, M can only mean minutes.
+  const ms = parseDuration(text.toLowerCase(), 1000);
   if (ms !== null && ms > 0 && ms <= DURATION_MS_MAX) return ms;
   throw usageError(`'${text}' is not a duration`, 'for example 500ms, 5s or 1h30m, a day at most');
 }
@@ -164,7 +171,7 @@ export function parseValidityMs(msMax: number): (text: string) => number {
     if (ms !== null && ms >= 1_000 && ms <= msMax) return Math.round(ms);
     throw usageError(
       `--valid-for '${text}' is not a duration from 1s to ${msMax / DURATION_MS_MAX}d`,
-      'write it with a unit, as in 8h or 90d',
+      ambiguityOf(text, 'duration') ?? 'write it with a unit, as in 8h or 90d',
     );
   };
 }
@@ -173,7 +180,10 @@ export function parseCount(option: string, min: number, max: number): (text: str
   return (text) => {
     const count = parseNumber(text);
     if (count !== null && count >= min && count <= max) return count;
-    throw usageError(`${option} '${text}' is not a whole number from ${min} to ${max}`);
+    throw usageError(
+      `${option} '${text}' is not a whole number from ${min} to ${max}`,
+      ambiguityOf(text, 'amount'),
+    );
   };
 }
 
@@ -183,7 +193,7 @@ export function parseSizeBytes(option: string, min: number, max: number): (text:
     if (bytes !== null && bytes >= min && bytes <= max) return bytes;
     throw usageError(
       `${option} '${text}' is no size from ${min} to ${max} bytes`,
-      'as 512, 1k, 2MiB',
+      ambiguityOf(text, 'amount') ?? 'as 512, 1k, 2MiB',
     );
   };
 }

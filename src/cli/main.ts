@@ -4,6 +4,7 @@
  */
 
 import { Command, CommanderError, Option } from 'commander';
+import { strayCharacterIn } from '../base/odd-characters.ts';
 import { CliError, type Doing, type Trouble, troubleOf, troubleText } from './cli-error.ts';
 import { LOCAL, loadCommands } from './command-table.ts';
 import { type CliEnvironment, Interrupted } from './environment.ts';
@@ -16,6 +17,17 @@ export async function runCli(
   args: readonly string[],
   environment: CliEnvironment,
 ): Promise<number> {
+  const exit = await runArguments(args, environment);
+  if (exit !== CLI_EXIT.usage && exit !== CLI_EXIT.notFound) return exit;
+  // A line that was copied from a document looks right and is not.
+  for (const [i, argument] of args.entries()) {
+    const stray = strayCharacterIn(argument);
+    if (stray !== null) environment.stderr.write(`note: argument ${i + 1} has ${stray}\n`);
+  }
+  return exit;
+}
+
+async function runArguments(args: readonly string[], environment: CliEnvironment): Promise<number> {
   let exit: number = CLI_EXIT.ok;
   const run: Run = async (command, work, effect = 'none') => {
     const isDryRun = effect === 'write' && command.getOptionValue('dryRun') === true;

@@ -3,10 +3,15 @@
  * they are sent, so a file may be larger than memory.
  */
 import { TextDecoder } from 'node:util';
+import { oddCharacterIn } from '../base/odd-characters.ts';
+import { parseTime } from '../base/quantities.ts';
 import { encodingOf } from '../base/text-encoding.ts';
+import { type Members, unknownMembers } from '../base/unknown-members.ts';
 import type { OutgoingMessage } from '../protocol/broker-api.ts';
+import { MESSAGE_MEMBERS } from '../protocol/message-members.ts';
 import { usageError } from './cli-error.ts';
 import type { UserInput } from './environment.ts';
+import { duplicateMemberIn } from './json-duplicates.ts';
 import { JsonObjects, type Piece } from './json-objects.ts';
 
 /** The most that `body-size-bytes-max` of a broker can be. */
@@ -14,7 +19,18 @@ export const BODY_SIZE_BYTES_MAX = 6 * 1024 * 1024;
 
 /** What one message has of its own; the options of the command say the rest. */
 export type SourceMessage = Pick<OutgoingMessage, 'body'> &
-  Partial<Pick<OutgoingMessage, 'tag' | 'keys' | 'userProperties' | 'messageGroup' | 'priority'>>;
+  Partial<
+    Pick<
+      OutgoingMessage,
+      'tag' | 'keys' | 'userProperties' | 'messageGroup' | 'priority' | 'deliverAtMs'
+    >
+  >;
+
+export interface Reading {
+  readonly input: UserInput;
+  /** Told about members that are left out. */
+  readonly note: (text: string) => void;
+}
 
 /** What becomes a message: each line as it is, or the object in it. */
 export type Each = 'line' | 'json';
@@ -27,7 +43,7 @@ export function inputNamed(text: string): { readonly path: string | null } | nul
 
 /** @throws CliError with the line that cannot be sent; UserFileError */
 export async function* messagesOf(
-  input: UserInput,
+  { input, note }: Reading,
   path: string | null,
   each: Each,
 ): AsyncGenerator<SourceMessage, void> {
@@ -39,20 +55,36 @@ export async function* messagesOf(
       const text = piece.text.replace(/[\r\n]$/, '');
       if (text.trim() === '') continue;
       const message =
-        each === 'json' ? fromJson(text, whereOf(piece)) : { body: Buffer.from(text) };
+        each === 'json' ? fromJson(text, whereOf(piece), note) : { body: Buffer.from(text) };
       if (message.body.length > BODY_SIZE_BYTES_MAX) throw tooLarge(whereOf(piece));
       yield message;
     }
   }
   let decoder: TextDecoder | null = null;
   for await (const part of input.open(path)) {
-    decoder ??= new TextDecoder(encodingOf(part), { fatal: true });
+    decoder ??= decoderFor(part, path ?? 'standard input');
     yield* messagesIn(splitter.push(decoded(decoder, part, whereOf(splitter.rest))));
     // Leaves room for base64 and escapes.
     if (splitter.rest.text.length > 2 * BODY_SIZE_BYTES_MAX) throw tooLarge(whereOf(splitter.rest));
   }
   if (decoder !== null) decoded(decoder, undefined, whereOf(splitter.rest));
-  yield* messagesIn([splitter.rest]);
+  const { rest } = splitter;
+  // A CR may also be part of a line, as in HL7.
+  if (each === 'line' && rest.lineNumber === 1 && /\r[^\r]/.test(rest.text)) {
+    throw usageError(
+      `${path ?? 'standard input'} has CR line ends and no LF, so it would be one message`,
+      "convert it with tr '\\r' '\\n', or leave out --each",
+    );
+  }
+  yield* messagesIn([rest]);
+}
+
+/** UTF-16 without a byte order mark is valid UTF-8 too, with a zero byte beside each letter. */
+function decoderFor(start: Uint8Array, name: string): TextDecoder {
+  const zeros = Array.from(start.subarray(0, 4), (byte) => (byte === 0 ? '0' : 'x')).join('');
+  if (zeros !== 'x0x0' && zeros !== '0x0x')
+    return new TextDecoder(encodingOf(start), { fatal: true });
+  throw usageError(`${name} looks like UTF-16 without a byte order mark`, 'save it as UTF-8');
 }
 
 /** As one message. @throws CliError, UserFileError */
@@ -103,22 +135,55 @@ class Lines {
 
 /** Node would skip other characters silently. */
 function fromBase64(text: string, where: string): Uint8Array {
-  if (!/[^\w+/-]/.test(text.replace(/\s/g, '').replace(/==?$/, '')))
-    return Buffer.from(text, 'base64');
+  const digits = text.replace(/\s/g, '').replace(/==?$/, '');
+  if (!/[^\w+/-]/.test(digits) && digits.length % 4 !== 1) return Buffer.from(text, 'base64');
   throw usageError(`${where}: "bodyBase64" is not base64`);
 }
 
 const JSON_FORM =
   'for example {"body": "hello", "tag": "paid", "keys": ["A-1"], "properties": {"shop": "x"}}';
 
+const MEMBERS: Members = { ...MESSAGE_MEMBERS, bodyBase64: [] };
+/** What `consume`, `message` and `dlq` print about the earlier life of a message. */
+const HISTORY: ReadonlySet<string> = new Set([
+  ...['apiVersion', 'kind', 'topic', 'brokerGroup', 'queueId', 'queueOffset', 'messageId'],
+  ...['attempt', 'bornAt', 'bornHost', 'storedAt', 'waitsFor', 'waitsUntil', 'deadLetterOf'],
+  ...['groups', 'group', 'letter', 'attempts', 'reason', 'lastClientId', 'diedAt', 'replayedAt'],
+]);
+
+/** Refuses a misspelled member, which would change the message, and reports the unrelated ones. */
+function checkMembers(value: object, where: string, note: Reading['note']): void {
+  for (const { name, meant } of unknownMembers(value, MEMBERS)) {
+    if (HISTORY.has(name)) continue;
+    const shown = JSON.stringify(name);
+    if (meant !== null) throw usageError(`${where}: ${shown} is unknown`, `write "${meant}"`);
+    note(`${shown} is left out: a message has only ${Object.keys(MEMBERS).join(', ')}`);
+  }
+}
+
+/** A number is refused: it could be seconds or milliseconds. */
+function deliveryOf(deliverAt: unknown, where: string): Pick<SourceMessage, 'deliverAtMs'> {
+  if (isAbsent(deliverAt)) return {};
+  const deliverAtMs = typeof deliverAt === 'string' ? parseTime(deliverAt) : null;
+  if (deliverAtMs !== null) return { deliverAtMs };
+  throw usageError(`${where}: "deliverAt" is no time`, 'for example "2026-11-20T10:03:00Z"');
+}
+
 /** As `consume -o json` and `dlq export` print it; places and times of what was sent before are left out. */
-function fromJson(line: string, where: string): SourceMessage {
+function fromJson(line: string, where: string, note: Reading['note']): SourceMessage {
   const value = objectOf(line, where);
   const { body, bodyBase64, tag, keys, properties, messageGroup, priority } = value;
   const wrong = (name: string, what: string) =>
     usageError(`${where}: ${name} is ${what}`, JSON_FORM);
   if (typeof body !== 'string' && typeof bodyBase64 !== 'string') {
     throw wrong('"body"', body === undefined ? 'not there' : 'no text');
+  }
+  checkMembers(value, where, note);
+  if (typeof body === 'string' && /\p{Surrogate}/u.test(body))
+    throw wrong('"body"', 'not valid Unicode: it has half of a surrogate pair');
+  if (typeof body === 'string' && typeof bodyBase64 === 'string' && bodyBase64 !== '') {
+    if (!Buffer.from(body).equals(fromBase64(bodyBase64, where)))
+      throw wrong('"body"', 'not the same as "bodyBase64"');
   }
   if (!isAbsent(tag) && typeof tag !== 'string') throw wrong('"tag"', 'no text');
   if (!isAbsent(messageGroup) && typeof messageGroup !== 'string') {
@@ -139,6 +204,7 @@ function fromJson(line: string, where: string): SourceMessage {
     ...(isAbsent(properties) ? {} : { userProperties: properties as Record<string, string> }),
     ...(isAbsent(messageGroup) ? {} : { messageGroup }),
     ...(isAbsent(priority) ? {} : { priority }),
+    ...deliveryOf(value['deliverAt'], where),
   };
 }
 
@@ -154,8 +220,14 @@ function objectOf(line: string, where: string): Record<string, unknown> {
     value = JSON.parse(line);
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
-    throw usageError(`${where} is no JSON: ${error.message}`, JSON_FORM);
+    const odd = oddCharacterIn(line.replace(/"[^"]*"/g, ''));
+    throw usageError(
+      `${where} is no JSON: ${odd === null ? error.message : `it has ${odd}`}`,
+      JSON_FORM,
+    );
   }
+  const twice = duplicateMemberIn(line);
+  if (twice !== null) throw usageError(`${where} has ${JSON.stringify(twice)} twice`, JSON_FORM);
   if (isObject(value)) return value;
   throw usageError(`${where} is no JSON object`, JSON_FORM);
 }

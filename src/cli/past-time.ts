@@ -1,5 +1,5 @@
 /** An option that names a moment, as a date or as an age. */
-import { parseDuration, parseTime } from '../base/quantities.ts';
+import { ambiguityOf, parseDuration, parseTime } from '../base/quantities.ts';
 import { usageError } from './cli-error.ts';
 
 export function parsePastTime(option: string, text: string, nowMs: number): number {
@@ -10,6 +10,7 @@ export function parsePastTime(option: string, text: string, nowMs: number): numb
   if (ageMs !== null) return Math.max(0, Math.floor(nowMs) - ageMs);
   throw usageError(
     `${option} '${text}' is not a time`,
-    'give a date such as 2026-11-20T10:03:00Z (UTC without a zone), or an age such as 2h',
+    ambiguityOf(text, 'duration') ??
+      'give a date such as 2026-11-20T10:03:00Z (UTC without a zone), or an age such as 2h',
   );
 }

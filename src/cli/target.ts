@@ -6,6 +6,7 @@
  * The directory goes before the context in use: who stands in the directory of a trial cluster means that one,
  * and has chosen the context on another day.
  */
+import { oddCharacterIn } from '../base/odd-characters.ts';
 import { usageError } from './cli-error.ts';
 import { type Context, contextNamed, readContexts } from './contexts.ts';
 import type { CliEnvironment } from './environment.ts';
@@ -102,6 +103,10 @@ export function parseAddresses(name: string, text: string): readonly string[] {
     .filter((address) => address !== '');
   if (addresses.length === 0) throw usageError(`${name} names no address`, 'give host:port');
   for (const address of addresses) {
+    const odd = oddCharacterIn(address);
+    if (odd !== null) throw usageError(`${name}: '${address}' has ${odd}`, 'type it again');
+    if (/\s/.test(address))
+      throw usageError(`${name}: '${address}' has a space`, 'separate addresses with commas');
     const port = Number(/:(\d{1,5})$/.exec(address)?.[1] ?? 0);
     if (port >= 1 && port <= 65_535 && address.lastIndexOf(':') > 0) continue;
     throw usageError(`${name}: '${address}' is not host:port`, 'for example 127.0.0.1:9876');

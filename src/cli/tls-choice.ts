@@ -1,5 +1,6 @@
 /** Whether a command connects with TLS: a flag says so, or a variable, or the context. */
 import { resolve } from 'node:path';
+import { usageError } from './cli-error.ts';
 import type { CliEnvironment } from './environment.ts';
 
 export interface TlsChoice {
@@ -25,8 +26,17 @@ export function chosenTls(
   variables: CliEnvironment['variables'],
   ofContext: TlsChoice | null,
 ): TlsChoice | null {
-  const { MQ_RAFT_CA: ca = '', MQ_RAFT_TLS: tls } = variables;
-  const ofVariables = ca === '' ? {} : { ca };
-  const wish = tls === 'true' || tls === '1' ? { tls: true as const } : {};
-  return tlsOfFlags(flags) ?? tlsOfFlags({ ...ofVariables, ...wish }) ?? ofContext;
+  const { MQ_RAFT_CA: ca = '', MQ_RAFT_TLS: tls = '' } = variables;
+  const chosen = tlsOfFlags(flags) ?? tlsOfFlags(ca === '' ? {} : { ca });
+  if (chosen !== null) return chosen;
+  const word = tls.trim().toLowerCase();
+  if (tls === 'true' || tls === '1') return { caPath: null };
+  // Other spellings leave the context's authority in force.
+  if (ofContext !== null || NO.includes(word)) return ofContext;
+  if (YES.includes(word)) return { caPath: null };
+  // Plain text would expose the credentials.
+  throw usageError(`MQ_RAFT_TLS is '${tls}'`, 'set it to true or false');
 }
+
+const YES = ['true', '1', 'yes', 'on'];
+const NO = ['', 'false', '0', 'no', 'off'];

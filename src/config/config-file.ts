@@ -2,9 +2,9 @@
  * A configuration file: YAML, one map of settings. Every key is remembered with its line, so that each
  * problem can be found; what YAML itself objects to is a problem like any other.
  */
-import { createRequire } from 'node:module';
 import type * as Yaml from 'yaml';
 import { type Problem, problem } from './problem.ts';
+import { loadYaml, parseYaml } from './yaml-file.ts';
 
 /** More is a slip: a data file instead of a configuration. */
 const FILE_SIZE_CHARACTERS_MAX = 256 * 1024;
@@ -14,55 +14,52 @@ export interface FileEntry {
   readonly line: number;
   /** As YAML has it. */
   readonly value: unknown;
+  /** A number as it was written, such as `007`; null for other values. */
+  readonly digits: string | null;
 }
 
 export interface ConfigFile {
   readonly path: string;
   readonly entries: readonly FileEntry[];
   readonly problems: readonly Problem[];
+  /** Likely causes, to be reported if the file is refused. */
+  readonly suspects: readonly Problem[];
 }
 
 export function parseConfigFile(path: string, text: string): ConfigFile {
   if (text.length > FILE_SIZE_CHARACTERS_MAX) {
     const what = `it has ${text.length} characters, at most ${FILE_SIZE_CHARACTERS_MAX} make sense`;
-    return { path, entries: [], problems: [problem(path, what)] };
+    return { path, entries: [], problems: [problem(path, what)], suspects: [] };
   }
-  const { isMap, isScalar, LineCounter, parseDocument } = loadYaml();
-  const lines = new LineCounter();
+  const { isMap, isScalar } = loadYaml();
   // Core schema and unique keys: `no` stays a word, and the second of two equal keys is an error.
-  const document = parseDocument(text, { lineCounter: lines, prettyErrors: false });
-  const whereOf = (offset: number): string => `${path}:${lines.linePos(offset).line}`;
-  const problems = document.errors.map(({ pos, message }) =>
-    problem(whereOf(pos[0]), `not valid YAML: ${firstLine(message)}`),
-  );
-  if (problems.length > 0) return { path, entries: [], problems };
+  const { document, errors, lineAt, suspects } = parseYaml(text, 'core');
+  const at = (line: number, what: string): Problem => problem(`${path}:${line}`, what);
+  const problems = errors.map(({ line, what }) => at(line, `not valid YAML: ${what}`));
+  const entries: FileEntry[] = [];
+  const file = {
+    path,
+    entries,
+    problems,
+    suspects: suspects.map(({ line, what }) => at(line, what)),
+  };
   const { contents } = document;
-  if (contents === null) return { path, entries: [], problems };
+  if (problems.length > 0 || contents === null) return file;
   if (!isMap(contents)) {
     const what = 'it must be a map of settings, one `key: value` a line';
-    return { path, entries: [], problems: [problem(whereOf(contents.range?.[0] ?? 0), what)] };
+    return { ...file, problems: [at(lineAt(contents.range[0]), what)] };
   }
-  const entries: FileEntry[] = [];
   for (const { key, value } of contents.items) {
-    const offset = isScalar(key) ? (key.range?.[0] ?? 0) : 0;
-    const line = lines.linePos(offset).line;
+    const line = lineAt(isScalar(key) ? key.range[0] : 0);
     const name = isScalar(key) ? String(key.value) : '';
-    if (name === '') problems.push(problem(whereOf(offset), 'a key must be a word'));
-    else entries.push({ key: name, line, value: plainOf(value, document) });
+    const digits = isScalar(value) && typeof value.value === 'number' ? value.source : null;
+    if (name === '') problems.push(at(line, 'a key must be a word'));
+    else entries.push({ key: name, line, value: plainOf(value, document), digits });
   }
-  return { path, entries, problems };
-}
-
-/** A server without a configuration file does not pay for the parser. */
-function loadYaml(): typeof Yaml {
-  return createRequire(import.meta.url)('yaml');
+  return file;
 }
 
 function plainOf(value: unknown, document: Yaml.Document): unknown {
   if (typeof value !== 'object' || value === null) return value;
   return 'toJS' in value && typeof value.toJS === 'function' ? value.toJS(document) : null;
-}
-
-function firstLine(text: string): string {
-  return text.split('\n')[0] ?? text;
 }

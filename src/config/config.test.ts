@@ -246,3 +246,32 @@ test('the distance of words is symmetric, and zero for equal ones only', () => {
     }),
   );
 });
+
+test('a file means the same with any line ends, and a name of digits stays as written', () => {
+  for (const end of ['\r', '\r\n']) deepEqual(settled(FILE.replaceAll('\n', end)), settled(FILE));
+  equal(settled(FILE.replace('cluster-id: test', 'cluster-id: 007')).values['cluster-id'], '007');
+  equal(settled(`${FILE}stop-grace-seconds: 1M`).values['stop-grace-seconds'], 60);
+});
+
+test('a line that looks right is refused with the cause', () => {
+  for (const [line, want] of [
+    ['retention-hours: 6M', /months or minutes/],
+    ['delayed-messages-max: 100.000', /write 100000 or 100/],
+    ['log-level:\u00a0warn', /^b\.yaml:9: it has a no-break space/],
+    ['log-level: “warn”', /a typographic quote/],
+    ['access-key-file: !env KEY', /b\.yaml:9: .*Unresolved tag/],
+    ['admin-from: *all', /b\.yaml:9: .*Unresolved alias/],
+  ] as const)
+    match(refused(`${FILE}${line}\n`).join('\n'), want);
+  match(refused(FILE, { flags: { 'log-level': 'warn\u200b' } }).join(), /an invisible character/);
+});
+
+test('a path that is probably not meant is taken, with a note', () => {
+  for (const [path, want] of [
+    ['/data\u00a0# fast disk', /b\.yaml:8: the path of dir has a no-break space/],
+    ['$HOME/data', /has \$HOME, which is not expanded/],
+    ['/data/\ufffd', /not UTF-8/],
+  ] as const)
+    match(settled(FILE.replace('/data', () => path)).notes.join(), want);
+  deepEqual(settled(FILE.replace('/data', '/数据/支付')).notes, []);
+});

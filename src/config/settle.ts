@@ -3,8 +3,9 @@
  * A value is judged even where another one overrides it: a file with a mistake in it is a trap for
  * the day on which the flag is left out.
  */
-import { parseDuration, parseNumber, parseSize } from '../base/quantities.ts';
-import type { ConfigFile } from './config-file.ts';
+import { oddCharacterIn, strayCharacterIn } from '../base/odd-characters.ts';
+import { ambiguityOf, parseDuration, parseNumber, parseSize } from '../base/quantities.ts';
+import type { ConfigFile, FileEntry } from './config-file.ts';
 import { nearestWord } from './nearest.ts';
 import { type Problem, problem } from './problem.ts';
 import {
@@ -52,6 +53,7 @@ export function settle<Table extends SettingTable>(
 ): Settled<Table> {
   const problems: Problem[] = [...(sources.file?.problems ?? []), ...unknownKeys(server, sources)];
   const values: Record<string, unknown> = {};
+  const notes = [...unknownVariables(server, sources.variables)];
   const origins = new Map<keyof Table & string, Origin>();
   for (const [key, line] of Object.entries(server.table)) {
     const found = foundFor(server, key, line, sources);
@@ -61,6 +63,7 @@ export function settle<Table extends SettingTable>(
     if (counting !== undefined) {
       values[key] = judged[0]?.value;
       origins.set(key, counting.origin);
+      notes.push(...pathNotes(key, line, counting));
     } else if (line.standard === undefined) {
       problems.push(missing(server, key, line));
     } else {
@@ -68,13 +71,14 @@ export function settle<Table extends SettingTable>(
       origins.set(key, { kind: 'default' });
     }
   }
-  if (problems.length > 0) return { kind: 'refused', problems };
+  if (problems.length > 0)
+    return { kind: 'refused', problems: [...(sources.file?.suspects ?? []), ...problems] };
   // Every key of the table has been judged by its own schema above.
   return {
     kind: 'settled',
     values: values as ValuesOf<Table>,
     origins,
-    notes: unknownVariables(server, sources.variables),
+    notes,
   };
 }
 
@@ -98,7 +102,7 @@ function foundFor(server: ServerSettings, key: string, line: Setting, sources: S
   const entry = file?.entries.find((each) => each.key === key);
   if (file !== null && entry !== undefined) {
     const origin = { kind: 'file' as const, path: file.path, line: entry.line };
-    const value = valueOfYaml(entry.value, line, home);
+    const value = valueOfYaml(entry, line, home);
     found.push({ origin, where: `${file.path}:${entry.line}`, value });
   }
   return found;
@@ -106,17 +110,35 @@ function foundFor(server: ServerSettings, key: string, line: Setting, sources: S
 
 function judge(
   key: string,
-  { schema, isSecret }: Setting,
+  line: Setting,
   { where, value }: Found,
 ): { readonly value: unknown; readonly problems: readonly Problem[] } {
+  const { schema, isSecret } = line;
   const parsed = schema.safeParse(value);
   if (parsed.success) return { value: parsed.data, problems: [] };
   const problems = parsed.error.issues.map(({ path, message }) => {
     const part = path.length === 0 ? key : `${key}, ${path.map(partText).join(' ')}`;
     const seen = isSecret === true ? 'what was given' : shown(value);
-    return problem(where, `${part}: ${message}, not ${seen}`);
+    return problem(where, `${part}: ${message}, not ${seen}`, causeOf(line, value));
   });
   return { value: undefined, problems };
+}
+
+/** Why a value that looks right is refused. */
+function causeOf({ form, value: unit }: Setting, value: unknown): string | null {
+  const odd = oddCharacterIn(shown(value) ?? '');
+  if (odd !== null) return `it has ${odd}`;
+  if (form !== 'number' || typeof value !== 'string') return null;
+  return ambiguityOf(value, unitMsOf(unit) === null ? 'amount' : 'duration');
+}
+
+/** Only a note: a node may already have its data under such a name. */
+function pathNotes(key: string, line: Setting, { where, value }: Found): readonly string[] {
+  if (!isPath(line.value) || typeof value !== 'string') return [];
+  const variable = /\$[{(]?[A-Za-z_]\w*[})]?/.exec(value)?.[0];
+  const odd =
+    variable === undefined ? strayCharacterIn(value) : `${variable}, which is not expanded`;
+  return odd === null ? [] : [`${where}: the path of ${key} has ${odd}`];
 }
 
 function partText(part: PropertyKey): string {
@@ -134,6 +156,7 @@ function valueOfText(text: string, { form, value: unit }: Setting, home?: string
       // A shell expands `~` in most places, and leaves it in `--dir=~/data` and in a file.
       return isPath(unit) && home !== undefined ? text.replace(/^~(?=\/|$)/, home) : text;
     case 'number':
+      if (isAmbiguousAmount(text, unit)) return text;
       return /^-?\d+(\.\d+)?$/.test(text.trim()) ? Number(text) : (quantityIn(text, unit) ?? text);
     case 'switch':
       if (text === 'true') return true;
@@ -147,12 +170,19 @@ function valueOfText(text: string, { form, value: unit }: Setting, home?: string
 
 const isPath = (value: string): boolean => value === 'path' || value === 'file';
 
+/** null: the unit is not one of time. */
+const unitMsOf = (unit: string): number | null => parseDuration(`1 ${unit}`, 0);
+
+const isAmbiguousAmount = (text: string, unit: string): boolean =>
+  unitMsOf(unit) === null && ambiguityOf(text, 'amount') !== null;
+
 /** `1 GiB` in bytes, `30m` in hours; null: it has no such unit. */
 function quantityIn(text: string, unit: string): number | null {
   if (unit === 'bytes') return parseSize(text);
-  const unitMs = parseDuration(`1 ${unit}`, 0);
+  const unitMs = unitMsOf(unit);
   if (unitMs === null) return parseNumber(text);
-  const ms = parseDuration(text, unitMs);
+  // No setting in seconds can be months long, so there M means minutes.
+  const ms = parseDuration(unit === 'seconds' ? text.toLowerCase() : text, unitMs);
   return ms === null ? null : ms / unitMs;
 }
 
@@ -171,7 +201,11 @@ function partsOf(text: string): string[] {
 }
 
 /** Templates quote every value, so a text is read like that of a flag. */
-function valueOfYaml(value: unknown, line: Setting, home?: string): unknown {
+function valueOfYaml({ value, digits }: FileEntry, line: Setting, home?: string): unknown {
+  // `cluster-id: 007` is a name, unless the setting takes that number.
+  if (digits !== null && line.form === 'text' && !line.schema.safeParse(value).success)
+    return digits;
+  if (digits !== null && isAmbiguousAmount(digits, line.value)) return digits;
   if (typeof value === 'string') return valueOfText(value, line, home);
   if (line.form !== 'members' || typeof value !== 'object' || value === null) return value;
   if (!Array.isArray(value)) return membersIn(value);

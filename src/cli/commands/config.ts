@@ -147,8 +147,10 @@ function explainSetting(
 }
 
 function validateFile(invocation: Invocation, path: string, options: ServerOptions): CliExit {
-  const { output, print } = invocation;
-  const problems = problemsOf(settledFile(invocation, path, options, {}));
+  const { note, output, print } = invocation;
+  const settled = settledFile(invocation, path, options, {});
+  const problems = problemsOf(settled);
+  if (settled.kind === 'settled') for (const each of settled.notes) note(each);
   if (output === 'json') {
     print(jsonLine({ kind: 'configProblems', valid: problems.length === 0, problems }));
     return problems.length === 0 ? CLI_EXIT.ok : CLI_EXIT.refused;

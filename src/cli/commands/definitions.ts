@@ -18,6 +18,7 @@ import {
 } from '../render/definitions.ts';
 import { jsonLine } from '../render/json.ts';
 import { plural } from '../render/text.ts';
+import { secretProblem } from '../secret-text.ts';
 import { readTextInput } from '../text-input.ts';
 import { typedConfirmation } from '../typed-confirmation.ts';
 
@@ -180,8 +181,10 @@ function newSecrets(
     const { name, secretEnv, secretFile } = step.after;
     const place = secretEnv ?? secretFile;
     if (place !== undefined) {
-      given.set(name, read(step.after)?.trim() ?? '');
-      if (given.get(name) === '') problems.add(`user ${name}: ${place} is missing or empty`);
+      const secret = read(step.after)?.trim() ?? '';
+      const problem = secretProblem(secret);
+      given.set(name, secret);
+      if (problem !== null) problems.add(`user ${name}: ${place} ${problem}`);
     } else if (existing.has(name)) {
       problems.add(
         `user ${name} exists in another broker group: give the same secret with secretEnv or secretFile`,

@@ -1,6 +1,6 @@
 /** `mq-raft group create|set|list|describe|delete|reset-offset`: how consumer groups retry, and where they go on. */
 import { type Command, Option } from 'commander';
-import { parseDuration, parseTime } from '../../base/quantities.ts';
+import { ambiguityOf, parseDuration, parseTime } from '../../base/quantities.ts';
 import { groupActivities, groupDetails } from '../../client/activity.ts';
 import type { Located } from '../../client/every-group.ts';
 import { BrokerError, type QueueReset, type ResetTarget } from '../../protocol/broker-api.ts';
@@ -303,7 +303,7 @@ function parseTarget(text: string): Place {
   if (word === 'earliest' || word === 'latest') return { kind: word };
   if (/^\d{1,15}$/.test(word)) return { kind: 'offset', offset: Number(word) };
   const agoMs = parseDuration(
-    /^-(.*[a-z])$|^(.+?) *ago$/.exec(word)?.slice(1).join('') ?? '',
+    /^-(.*[a-z])$|^(.+?) *ago$/i.exec(text.trim())?.slice(1).join('') ?? '',
     1_000,
   );
   if (agoMs !== null) return { kind: 'ago', agoMs };
@@ -311,7 +311,8 @@ function parseTarget(text: string): Place {
   if (atMs !== null) return { kind: 'time', atMs };
   throw usageError(
     `--to '${text}' is no place`,
-    "earliest, latest, an offset, '2h ago', or a time as 2026-11-20T10:03:00Z",
+    ambiguityOf(text, 'duration') ??
+      "earliest, latest, an offset, '2h ago', or a time as 2026-11-20T10:03:00Z",
   );
 }
 

@@ -1,6 +1,6 @@
 /** `mq-raft quota set|list|delete`. */
 import { type Command, Option } from 'commander';
-import { parseNumber, parseSize } from '../../base/quantities.ts';
+import { ambiguityOf, parseNumber, parseSize } from '../../base/quantities.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
 import {
   DEFAULT_QUOTA,
@@ -90,7 +90,7 @@ export function parseLimit(measure: QuotaMeasure, text: string): number {
   const example = `${isBytes ? 'a size such as 10MiB' : 'a whole number from 1 up'}${measure === 'connections' ? '' : ', per second'}`;
   throw usageError(
     `--${measure} '${text}' is not a limit`,
-    `give ${example}, or none to remove the limit`,
+    ambiguityOf(amount, 'amount') ?? `give ${example}, or none to remove the limit`,
   );
 }
 

@@ -323,3 +323,46 @@ test('--files sends a message for each file, and --dry-run only counts them', as
   deepEqual(bodies, []);
   match(told, /^would send 3 messages to orders/);
 });
+
+test('--each json refuses what would be sent as another message', async () => {
+  for (const [members, want] of [
+    ['"key": "K-1"', /line 1 of a: "key" is unknown\n.*write "keys"/],
+    ['"Tag": "paid"', /write "tag"/],
+    ['"message_group": "alice"', /write "messageGroup"/],
+    ['"userProperties": {}', /write "properties"/],
+    ['"delayLevel": 3', /write "deliverAt"/],
+    ['"deliverAt": 1795000000', /"deliverAt" is no time/],
+    ['"tag": "a", "tag": "b"', /has "tag" twice/],
+    ['"bodyBase64": "Yg=="', /not the same as "bodyBase64"/],
+    ['"tag"：1', /it has a full-width colon/],
+  ] as const) {
+    const a = Buffer.from(`{"body": "a", ${members}}`);
+    const { exit, bodies, told } = await sentBytewise({ a }, '@a', '--each', 'json');
+    deepEqual([exit, bodies], [2, []], members);
+    match(told, want);
+  }
+});
+
+test('--each json takes deliverAt, and names an unrelated member once', async () => {
+  const line =
+    '{"body": "a", "deliverAt": "2026-11-20T18:03+08:00", "shop": {"body": 1}, "queueId": 1}\n';
+  const input = [Buffer.from(line.repeat(2))];
+  const { exit, messages, terminal } = await sentFrom([[null, input]], '-', '--each', 'json');
+  deepEqual([exit, messages[1]?.deliverAtMs], [0, Date.UTC(2026, 10, 20, 10, 3)]);
+  deepEqual(terminal.stderr.text.match(/"\w+" is left out/g), ['"shop" is left out']);
+});
+
+test('--each refuses text that would be split or decoded wrongly', async () => {
+  for (const [bytes, each, want] of [
+    [Buffer.from('one\rtwo\r'), 'line', /CR line ends/],
+    [Buffer.from('one\ntwo', 'utf16le'), 'line', /UTF-16 without a byte order mark/],
+    [Buffer.from('{"body": "\\ud83d"}'), 'json', /half of a surrogate pair/],
+    [Buffer.from('{"bodyBase64": "YWJjZ"}'), 'json', /not base64/],
+  ] as const) {
+    const { exit, bodies, terminal } = await sentFrom([[null, [bytes]]], '-', '--each', each);
+    deepEqual([exit, bodies], [2, []]);
+    match(terminal.stderr.text, want);
+  }
+  const { bodies } = await sentFrom([[null, [Buffer.from('MSH\rPID\n')]]], '-', '--each', 'line');
+  deepEqual(bodies, ['MSH\rPID']);
+});

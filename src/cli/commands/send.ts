@@ -3,10 +3,10 @@
  * retries keep it, so that a message is stored once however often it is sent.
  */
 import { type Command, Option } from 'commander';
-import { parseDuration, parseTime } from '../../base/quantities.ts';
+import { onceEach } from '../../base/once-each.ts';
+import { ambiguityOf, parseDuration, parseTime } from '../../base/quantities.ts';
 import { BrokerError, type OutgoingMessage } from '../../protocol/broker-api.ts';
 import { usageError } from '../cli-error.ts';
-import type { UserInput } from '../environment.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';
 import { type Invocation, parseCount, parseSizeBytes, type Run } from '../invocation.ts';
 import {
@@ -14,6 +14,7 @@ import {
   type Each,
   inputNamed,
   messagesOf,
+  type Reading,
   type SourceMessage,
   wholeOf,
 } from '../message-source.ts';
@@ -105,7 +106,10 @@ function parseDelivery(text: string): DeliveryTime {
   if (afterMs !== null) return { afterMs };
   const atMs = parseTime(text);
   if (atMs !== null) return { atMs };
-  throw usageError(`--deliver '${text}' is no time`, 'for example 10m, or 2026-11-20T10:03:00Z');
+  throw usageError(
+    `--deliver '${text}' is no time`,
+    ambiguityOf(text, 'duration') ?? 'for example 10m, or 2026-11-20T10:03:00Z',
+  );
 }
 
 async function send(
@@ -116,6 +120,7 @@ async function send(
 ): Promise<CliExit> {
   const { count, each, files, messageGroup, size } = options;
   const { input } = invocation.environment;
+  const reading = { input, note: onceEach(invocation.note) };
   const source = options.text === true ? null : inputNamed(text ?? '');
   const complete = (own: SourceMessage) => messageOf(invocation, topic, own, options);
   const isOrdered = each !== undefined || files !== undefined || messageGroup !== undefined;
@@ -125,13 +130,13 @@ async function send(
   if (files !== undefined) {
     if (text !== undefined || count !== 1 || size !== undefined)
       throw usageError('--files cannot be combined with a body, --count or --size');
-    return sendAll(invocation, { ...many, messages: fromFiles(input, files, each), count: null });
+    return sendAll(invocation, { ...many, messages: fromFiles(reading, files, each), count: null });
   }
   if (each !== undefined) {
     if (source === null || count !== 1) {
       throw usageError(`--each ${each} is for one input`, 'give @FILE, or - for standard input');
     }
-    const messages = messagesOf(input, source.path, each);
+    const messages = messagesOf(reading, source.path, each);
     return sendAll(invocation, { ...many, messages, count: null });
   }
   if (text === undefined && size === undefined) {
@@ -144,13 +149,13 @@ async function send(
 }
 
 async function* fromFiles(
-  input: UserInput,
+  reading: Reading,
   paths: readonly string[],
   each: Each | undefined,
 ): AsyncGenerator<SourceMessage, void> {
   for (const path of paths) {
-    if (each === undefined) yield { body: await wholeOf(input, path) };
-    else yield* messagesOf(input, path, each);
+    if (each === undefined) yield { body: await wholeOf(reading.input, path) };
+    else yield* messagesOf(reading, path, each);
   }
 }
 
@@ -227,7 +232,7 @@ orders/2@7 is the place of a message: topic orders, queue 2, offset 7.
 The lines of a file are sent one after the other; --in-flight sends more of them
 at once, in any order. A JSON object is what \`consume -o json\` and
 \`dlq export\` print: body or bodyBase64, tag, keys, properties,
-messageGroup, priority.
+messageGroup, priority. It may also have deliverAt, a time.
 
 Examples:
   mq-raft send orders "hello" --key A-1 --tag paid

@@ -1,6 +1,6 @@
 /** `mq-raft topic create|set|list|describe|delete|purge`. */
 import { type Command, Option } from 'commander';
-import { parseDuration } from '../../base/quantities.ts';
+import { ambiguityOf, parseDuration } from '../../base/quantities.ts';
 import { BrokerError, type TopicDescription } from '../../protocol/broker-api.ts';
 import { ANY_TYPE, MESSAGE_TYPES } from '../../protocol/message-types.ts';
 import { usageError } from '../cli-error.ts';
@@ -300,7 +300,10 @@ function parseKeptMs(option: string): (text: string) => number {
     const ms = parseDuration(text, Number.NaN);
     if (text.trim() === '0') return 0;
     if (ms !== null && ms <= RETENTION_MS_MAX) return ms;
-    throw usageError(`${option} '${text}' is no such time`, 'for example 12h or 30d, or 0');
+    throw usageError(
+      `${option} '${text}' is no such time`,
+      ambiguityOf(text, 'duration') ?? 'for example 12h or 30d, or 0',
+    );
   };
 }
 

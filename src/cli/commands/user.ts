@@ -10,6 +10,7 @@ import { type Invocation, parseValidityMs, type Run } from '../invocation.ts';
 import { printUser, userFields, userListText } from '../render/access.ts';
 import { jsonLine } from '../render/json.ts';
 import { plural } from '../render/text.ts';
+import { secretProblem } from '../secret-text.ts';
 import { addNoun, type Verb } from '../verb.ts';
 
 interface UserOptions extends DryRunFlag {
@@ -226,13 +227,16 @@ function changesOf(options: UserOptions): { isSuper?: boolean; isEnabled?: boole
   };
 }
 
-async function readSecret({ environment }: Invocation, path: string): Promise<string> {
+async function readSecret({ environment, note }: Invocation, path: string): Promise<string> {
   const parts: Uint8Array[] = [];
   for await (const part of environment.input.open(path === '-' ? null : path)) parts.push(part);
   const bytes = Buffer.concat(parts);
   const secret = new TextDecoder(encodingOf(bytes)).decode(bytes).trim();
-  if (secret !== '') return secret;
-  throw usageError(`${path} has no secret`, 'write it into the first line');
+  if (secret === '') throw usageError(`${path} has no secret`, 'write it into the first line');
+  const problem = secretProblem(secret);
+  if (problem !== null) throw usageError(`${path} ${problem}`, 'save it as UTF-8');
+  if (/[\r\n]/.test(secret)) note(`${path} has several lines: all of them are the secret`);
+  return secret;
 }
 
 async function showList({

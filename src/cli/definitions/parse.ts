@@ -1,8 +1,8 @@
 /** Reads a definitions file, YAML or JSON, and reports its problems together. */
-import { parseDocument } from 'yaml';
 import * as z from 'zod';
-import { parseDuration } from '../../base/quantities.ts';
+import { ambiguityOf, parseDuration } from '../../base/quantities.ts';
 import { nearestWord } from '../../config/nearest.ts';
+import { lineProblemText, parseYaml } from '../../config/yaml-file.ts';
 import { ACTIONS, RESOURCE_KINDS } from '../../protocol/access.ts';
 import { parseAddressRange } from '../../protocol/address-range.ts';
 import { EVERY_TYPE, MESSAGE_TYPES, type MessageType } from '../../protocol/message-types.ts';
@@ -13,6 +13,7 @@ import { parseLimit } from '../commands/quota.ts';
 import { parsePermission } from '../commands/topic.ts';
 import { CLI_EXIT } from '../exit-codes.ts';
 import { parseCount } from '../invocation.ts';
+import { duplicateMemberIn } from '../json-duplicates.ts';
 import { API_VERSION } from '../render/json.ts';
 import { permissionText } from '../render/topic.ts';
 import {
@@ -77,7 +78,10 @@ const flag = text.pipe(z.stringbool({ error: 'must be true or false' }));
 const duration = parsedBy((value) => {
   const ms = ['0', 'none'].includes(value.toLowerCase()) ? 0 : parseDuration(value, Number.NaN);
   if (ms !== null && Number.isSafeInteger(ms)) return durationValue(ms);
-  throw usageError(`'${value}' is not a duration`, 'write 12h, 30d or none');
+  throw usageError(
+    `'${value}' is not a duration`,
+    ambiguityOf(value, 'duration') ?? 'write 12h, 30d or none',
+  );
 });
 const named = {
   name: text.refine(isFilled, 'is empty'),
@@ -173,12 +177,23 @@ export function parseDefinitions(path: string, source: string): Definitions {
   const invalid = (problems: readonly string[]) =>
     problemsError(CLI_EXIT.usage, `${path} is not valid`, problems);
   if (source.trim() === '') throw invalid(['it is empty']);
-  const value = jsonOf(source) ?? yamlOf(source, invalid);
+  const json = jsonOf(source);
+  const twice = json === null ? null : duplicateMemberIn(source);
+  if (twice !== null) throw invalid([`an object has "${twice}" twice`]);
+  const { value, errors, suspects } =
+    json === null ? parseYaml(source, 'failsafe') : { value: json, errors: [], suspects: [] };
+  const causes = suspects.map(lineProblemText);
+  if (errors.length > 0) {
+    const quotes = causes.length === 0 ? ['values that start with * or % need quotes'] : [];
+    throw invalid([...causes, ...errors.map(lineProblemText), ...quotes]);
+  }
   const parsed = file.safeParse(value);
   if (parsed.success) return parsed.data;
-  throw invalid(
-    parsed.error.issues.map((issue) => `${placeOf(value, issue.path)}: ${issue.message}`),
-  );
+  const { issues } = parsed.error;
+  throw invalid([
+    ...causes,
+    ...issues.map(({ path, message }) => `${placeOf(value, path)}: ${message}`),
+  ]);
 }
 
 /** JSON is YAML too, but is read many times faster this way. */
@@ -188,21 +203,6 @@ function jsonOf(source: string): unknown {
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     return null;
-  }
-}
-
-function yamlOf(source: string, invalid: (problems: readonly string[]) => CliError): unknown {
-  // With this schema all values are text, so that a topic named 007 keeps its name.
-  const document = parseDocument(source, { schema: 'failsafe', merge: true });
-  const problems = document.errors.map(({ message }) => message.replace(/:\n[\s\S]*/, ''));
-  if (problems.length > 0)
-    throw invalid([...problems, 'values that start with * or % need quotes']);
-  try {
-    return document.toJS();
-  } catch (error) {
-    // An alias is unknown, or expands to too much.
-    if (!(error instanceof ReferenceError)) throw error;
-    throw invalid([error.message]);
   }
 }
 

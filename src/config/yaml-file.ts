@@ -1,0 +1,68 @@
+/** Parses a YAML file that a person wrote, and names what is wrong with it by line. */
+import { createRequire } from 'node:module';
+import type * as Yaml from 'yaml';
+import { oddCharacterIn } from '../base/odd-characters.ts';
+
+/** Text that was copied from a web page has them in every line. */
+const SUSPECTS_MAX = 3;
+
+export interface LineProblem {
+  readonly line: number;
+  readonly what: string;
+}
+
+export interface YamlFile {
+  readonly document: Yaml.Document.Parsed;
+  /** The contents as plain values; null if there are errors. */
+  readonly value: unknown;
+  readonly errors: readonly LineProblem[];
+  /** Odd characters outside comments. They can be right, so report them only if the file is refused. */
+  readonly suspects: readonly LineProblem[];
+  lineAt(offset: number): number;
+}
+
+/** @param schema with `failsafe` all values are text, so that a topic named 007 keeps its name */
+export function parseYaml(source: string, schema: 'core' | 'failsafe'): YamlFile {
+  const { LineCounter, parseDocument } = loadYaml();
+  // YAML 1.2 (5.4) counts a lone CR as a line break; the library does not.
+  const text = source.replace(/\r\n?/g, '\n');
+  const lineCounter = new LineCounter();
+  const merge = schema === 'failsafe';
+  const document = parseDocument(text, { lineCounter, prettyErrors: false, schema, merge });
+  const lineAt = (offset: number): number => lineCounter.linePos(offset).line;
+  // The library drops a tag such as `!env` and keeps the text behind it.
+  const tags = document.warnings.filter(
+    ({ code, message }) => code === 'TAG_RESOLVE_FAILED' && !message.includes('tag:yaml.org'),
+  );
+  const errors = [...document.errors, ...tags].map(({ pos, message }) => ({
+    line: lineAt(pos[0]),
+    what: message.split('\n')[0] ?? message,
+  }));
+  const file = { document, value: null, errors, suspects: suspectsIn(text), lineAt };
+  if (errors.length > 0) return file;
+  try {
+    return { ...file, value: document.toJS() };
+  } catch (error) {
+    // An alias is unknown, or expands to too much.
+    if (!(error instanceof ReferenceError)) throw error;
+    const line = lineAt(Math.max(0, text.indexOf(`*${error.message.split(': ').at(-1)}`)));
+    return { ...file, errors: [{ line, what: error.message }] };
+  }
+}
+
+/** A server without a configuration file does not pay for the parser. */
+export function loadYaml(): typeof Yaml {
+  return createRequire(import.meta.url)('yaml');
+}
+
+export function lineProblemText({ line, what }: LineProblem): string {
+  return `line ${line}: ${what}`;
+}
+
+function suspectsIn(text: string): readonly LineProblem[] {
+  const suspects = text.split('\n').flatMap((content, i) => {
+    const odd = oddCharacterIn(content.replace(/(^|[ \t])#.*/, ''));
+    return odd === null ? [] : [{ line: i + 1, what: `it has ${odd}; type that place again` }];
+  });
+  return suspects.slice(0, SUSPECTS_MAX);
+}
