@@ -55,7 +55,7 @@ storePathRootDir=/store`);
   const verdicts = imported.words.map(({ word, verdict, isWarning }) => [word, verdict, isWarning]);
   deepEqual(verdicts, [
     ['flushDiskType', 'pointless', false],
-    ['aclEnable', 'pointless', true],
+    ['aclEnable', 'taken', false],
     ['messageDelayLevel', 'pointless', true],
     ['transactionTimeOut', 'invalid', true],
     ['transactionCheckInterval', 'invalid', true],

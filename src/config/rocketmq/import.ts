@@ -1,4 +1,5 @@
 /** From a configuration file of RocketMQ to ours: the settings, and for each word what it means here. */
+import { nonAsciiIn, oddCharacterIn } from '../../base/odd-characters.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../raft/entry.ts';
 import { BROKER_SETTINGS, hostOf, portOf } from '../broker-settings.ts';
 import { NAMESRV_SETTINGS } from '../namesrv-settings.ts';
@@ -39,16 +40,32 @@ export interface Imported {
 export interface ImportChoice {
   /** null: as the file says. */
   readonly nodeId: string | null;
+  readonly clusterId?: string;
+  readonly groupId?: string;
   /** Each node has a directory of its own name in it. */
   readonly dataDirectory: string;
 }
 
+/** A name has no equal here, and the operator has to choose one. `message` names the line and the cause. */
+export class NameNeeded extends Error {
+  override readonly name = 'NameNeeded';
+  readonly key: string;
+  constructor(key: string, message: string) {
+    super(message);
+    this.key = key;
+  }
+}
+
+const ACCESS_WORDS = ['aclEnable', 'authenticationEnabled', 'authorizationEnabled'];
+const ACCESS_KEY_FILE = '/etc/mq-raft/access.key';
+const NAME_LENGTH_MAX = 64;
 const NAMESRV_PORT = 9_876;
 const DAY_SECONDS = 86_400;
 /** Defaults of RocketMQ for names that the file does not set. */
 const CLUSTER_NAME = 'DefaultCluster';
 const GROUP_NAME = 'broker-a';
 
+/** @throws NameNeeded */
 export function importBroker(properties: readonly Property[], choice: ImportChoice): Imported {
   const file = new GivenFile(BROKER_SETTINGS, properties);
   const peers = file.list('dLegerPeers').map((peer) => {
@@ -62,10 +79,9 @@ export function importBroker(properties: readonly Property[], choice: ImportChoi
   const own = peer ?? `${host}:${file.port('haListenPort') ?? besides(port)}`;
   const bound = host === LOOPBACK ? LOOPBACK : (file.text('bindAddress') ?? '0.0.0.0');
   file.set('node-id', nodeId, ['dLegerSelfId', 'brokerId']);
-  file.set('cluster-id', nameOf(file.text('brokerClusterName') ?? CLUSTER_NAME), [
-    'brokerClusterName',
-  ]);
-  file.set('group-id', nameOf(file.text('brokerName') ?? GROUP_NAME), ['brokerName']);
+  const { clusterId, groupId } = choice;
+  file.setName('cluster-id', 'brokerClusterName', { chosen: clusterId, standard: CLUSTER_NAME });
+  file.setName('group-id', 'brokerName', { chosen: groupId, standard: GROUP_NAME });
   const members = Object.fromEntries(peers.length > 0 ? peers : [[nodeId, own]]);
   file.set('members', members, ['dLegerPeers', 'brokerIP1']);
   file.set('dir', `${choice.dataDirectory}/${nodeId}`, []);
@@ -81,6 +97,7 @@ export function importBroker(properties: readonly Property[], choice: ImportChoi
   setRules(file);
   file.setTls();
   const notes = [
+    ...setAccess(file),
     ...(nameServers.length === 0
       ? []
       : [
@@ -98,6 +115,22 @@ export function importBroker(properties: readonly Property[], choice: ImportChoi
   return file.imported(notes);
 }
 
+/** @returns the steps that are left to the operator */
+function setAccess(file: GivenFile): readonly string[] {
+  const words = ACCESS_WORDS.filter((word) => file.flag(word) === true);
+  if (words.length === 0) return [];
+  file.set('access-mode', 'enforce', words);
+  file.set('access-key-file', ACCESS_KEY_FILE, []);
+  if (words.join() === 'authenticationEnabled')
+    file.warn('authenticationEnabled', 'permissions are checked too, so every user needs rules');
+  const users = words.includes('aclEnable')
+    ? 'convert the users with `mq-raft config import plain_acl.yml`'
+    : 'create the users with `mq-raft user add` or `mq-raft definitions apply`';
+  return [
+    `access control is enforced: write one key (\`openssl rand -hex 32\`) to ${ACCESS_KEY_FILE} on all brokers, and ${users}`,
+  ];
+}
+
 /** What the broker does with messages. */
 function setRules(file: GivenFile): void {
   const sizeBytes = file.number('mappedFileSizeCommitLog') ?? file.number('mapedFileSizeCommitLog');
@@ -110,8 +143,9 @@ function setRules(file: GivenFile): void {
   const hours = file.number('fileReservedTime');
   // 0 is for ever here, and at once there.
   file.setIf('retention-hours', hours === null ? null : Math.max(1, hours), ['fileReservedTime']);
-  const createsTopics = file.text('autoCreateTopicEnable')?.toLowerCase() ?? 'true';
-  file.set('auto-create-topics', createsTopics === 'true', ['autoCreateTopicEnable']);
+  file.set('auto-create-topics', file.flag('autoCreateTopicEnable') ?? true, [
+    'autoCreateTopicEnable',
+  ]);
   const delay = file.number('timerMaxDelaySec');
   const delayDays = delay === null ? null : Math.ceil(delay / DAY_SECONDS);
   file.setIf('delay-days-max', delayDays, ['timerMaxDelaySec']);
@@ -143,10 +177,8 @@ function besides(port: number): number {
 
 const LOOPBACK = '127.0.0.1';
 
-/** Names have fewer letters here. */
-function nameOf(name: string): string {
-  return name.replace(/[^A-Za-z0-9_-]/g, '-').slice(0, 64);
-}
+/** Java reads it as a part of the value, which its author did not mean. */
+const TRAILING_COMMENT = /\s+(#|\/\/).*$|^#.*$/s;
 
 const TLS_MODES: Readonly<Record<string, string>> = {
   disabled: 'off',
@@ -161,23 +193,56 @@ class GivenFile {
   /** Word -> its setting. */
   readonly #taken = new Map<string, ImportedSetting>();
   readonly #invalid = new Map<string, string>();
+  /** Word -> how its value was read, where that could surprise. */
+  readonly #warnings = new Map<string, readonly string[]>();
 
   constructor(server: ServerSettings, properties: readonly Property[]) {
     this.#server = server;
     this.#properties = new Map(properties.map((each) => [each.word, each]));
+    for (const { word, value, line } of properties) {
+      const last = this.#properties.get(word);
+      if (last !== undefined && last.value.trim() !== value.trim())
+        this.warn(word, `line ${line} has another value; as in RocketMQ, line ${last.line} counts`);
+    }
+  }
+
+  warn(word: string, text: string): void {
+    const before = this.#warnings.get(word) ?? [];
+    if (!before.includes(text)) this.#warnings.set(word, [...before, text]);
   }
 
   text(word: string): string | null {
-    const value = this.#properties.get(word)?.value.trim() ?? '';
+    const whole = this.#whole(word);
+    const value = whole.replace(TRAILING_COMMENT, '');
+    if (value !== whole)
+      this.warn(word, 'read without the comment, which RocketMQ takes for a part of the value');
     return value === '' ? null : value;
   }
 
-  number(word: string): number | null {
-    const text = this.text(word);
+  #whole(word: string): string {
+    return this.#properties.get(word)?.value.trim() ?? '';
+  }
+
+  /** As in Java, every other word than `true` is false. */
+  flag(word: string): boolean | null {
+    const text = this.text(word)?.toLowerCase() ?? null;
     if (text === null) return null;
+    if (text !== 'true' && text !== 'false')
+      this.warn(word, `'${text}' is neither true nor false, and RocketMQ takes it for false`);
+    return text === 'true';
+  }
+
+  /** With a comment behind it, RocketMQ has used its default: taking the number could shorten a retention. */
+  number(word: string): number | null {
+    const text = this.#whole(word);
+    if (text === '') return null;
     const value = Number(text);
     if (/^\d+$/.test(text) && Number.isSafeInteger(value)) return value;
-    this.#invalid.set(word, 'it is no whole number');
+    const hasComment = TRAILING_COMMENT.test(text);
+    this.#invalid.set(
+      word,
+      hasComment ? 'with a comment in its line, RocketMQ ignores it too' : 'it is no whole number',
+    );
     return null;
   }
 
@@ -195,7 +260,7 @@ class GivenFile {
 
   /** @param words that it comes from; those that the file has */
   set(key: string, value: unknown, words: readonly string[]): void {
-    const given = words.filter((word) => this.text(word) !== null && !this.#invalid.has(word));
+    const given = words.filter((word) => !this.#invalid.has(word) && this.text(word) !== null);
     const from = given.length > 0 ? given.join(', ') : 'not in the file';
     const setting = { key, value, from };
     const schema = this.#server.table[key]?.schema;
@@ -214,6 +279,21 @@ class GivenFile {
     for (const word of given) this.#taken.set(word, setting);
   }
 
+  /** Names have fewer letters here. Punctuation becomes a dash; other letters would leave nothing to tell names apart. */
+  setName(
+    key: string,
+    word: string,
+    { chosen, standard }: { readonly chosen: string | undefined; readonly standard: string },
+  ): void {
+    const given = chosen ?? this.text(word) ?? standard;
+    const odd = given.length > NAME_LENGTH_MAX ? `${given.length} characters` : nonAsciiIn(given);
+    if (odd !== null)
+      throw new NameNeeded(key, `line ${this.#properties.get(word)?.line}: ${word} has ${odd}`);
+    const name = given.replace(/[^\w-]/g, '-');
+    if (name !== given) this.warn(word, `renamed from '${given}'; --${key} chooses another name`);
+    this.set(key, name, [word]);
+  }
+
   /** Nothing where the file says nothing: then the defaults are the same. */
   setIf(key: string, value: unknown, words: readonly string[]): void {
     const isEmpty = value === null || (Array.isArray(value) && value.length === 0);
@@ -229,7 +309,17 @@ class GivenFile {
   }
 
   imported(notes: readonly string[]): Imported {
-    const words = [...this.#properties.values()].map((each) => this.#wordOf(each));
+    const words = [...this.#properties.values()].map((each) => {
+      const word = this.#wordOf(each);
+      const isUnread = word.verdict === 'unknown' || word.verdict === 'invalid';
+      const odd = isUnread ? oddCharacterIn(each.word + each.value) : null;
+      // How a value was read matters only where it has an effect.
+      const hasEffect = word.verdict === 'taken' || each.word in JUDGED_WORDS;
+      const warnings = hasEffect ? (this.#warnings.get(each.word) ?? []) : [];
+      const more = odd === null ? warnings : [`the line has ${odd}`];
+      if (more.length === 0) return word;
+      return { ...word, says: [word.says, ...more].join('; '), isWarning: true };
+    });
     return { settings: this.#settings, words, notes };
   }
 
@@ -246,7 +336,9 @@ class GivenFile {
       const text = isMap ? JSON.stringify(value) : settingText(value);
       return { ...at, verdict: 'taken', setting: key, says: `${key}: ${text}` };
     }
-    const judged = JUDGED_WORDS[word]?.(this.text(word) ?? '');
+    const judged = Object.hasOwn(JUDGED_WORDS, word)
+      ? JUDGED_WORDS[word]?.(this.text(word) ?? '')
+      : undefined;
     if (judged !== undefined) return { ...at, verdict: 'pointless', ...judged };
     const meaning = ROCKETMQ_WORDS.get(word);
     if (meaning !== undefined) return { ...at, ...meaning };

@@ -14,8 +14,9 @@ function warnedIf(isWarning: boolean, says: string): Judged {
   return { says, isWarning };
 }
 
+/** In a broker's file, true becomes `access-mode` instead. */
 const accessOf = (value: string): Judged =>
-  warnedIf(isTrue(value), 'nobody is asked who he is: let only those reach the ports who may');
+  warnedIf(isTrue(value), 'callers need no credentials; see docs/access.md');
 
 export const JUDGED_WORDS: Readonly<Record<string, (value: string) => Judged>> = {
   maxMessageSize: (value) =>

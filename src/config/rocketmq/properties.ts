@@ -3,6 +3,8 @@
  * comments, and lines that go on in the next one.
  */
 
+import { encodingOf } from '../../base/text-encoding.ts';
+
 export interface Property {
   readonly word: string;
   readonly value: string;
@@ -10,10 +12,10 @@ export interface Property {
   readonly line: number;
 }
 
-/** UTF-8 if it is valid as that, else Latin-1, which every byte is. A byte order mark is no part of the text. */
+/** UTF-16 by its mark, UTF-8 if it is valid as that, else Latin-1, which every byte is. A byte order mark is no part of the text. */
 export function decodeProperties(bytes: Uint8Array): string {
   try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
+    return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes);
   } catch (error) {
     if (!(error instanceof TypeError)) throw error;
     return Buffer.from(bytes).toString('latin1');

@@ -41,6 +41,12 @@ const ELSEWHERE: readonly (readonly [says: string, words: string])[] = [
     'members are added and removed while the group works: `mq-raft member add`',
     'totalReplicas inSyncReplicas minInSyncReplicas enableAutoInSyncReplicas allAckInSyncStateSet',
   ],
+  ['create the first user with `mq-raft user add NAME --super`', 'initAuthenticationUser'],
+  ['convert the users with `mq-raft config import plain_acl.yml`', 'migrateAuthFromV1Enabled'],
+  [
+    'no request is exempt from access control; allow it with `mq-raft acl allow`',
+    'authenticationWhitelist authorizationWhitelist',
+  ],
   ['drain the node: `mq-raft drain`', 'brokerPermission'],
   ['set `log-level`', 'enablePopLog enableLitePopLog popConsumerKVServiceLog isolateLogEnable'],
   [
@@ -250,10 +256,10 @@ const POINTLESS: readonly (readonly [says: string, words: string])[] = [
     startAcceptSendRequestTimeStamp`,
   ],
   [
-    'nobody is asked who he is',
-    `authConfigPath authenticationMetadataProvider authenticationProvider authenticationStrategy authenticationWhitelist
-    authorizationMetadataProvider authorizationProvider authorizationStrategy authorizationWhitelist
-    initAuthenticationUser innerClientAuthenticationCredentials migrateAuthFromV1Enabled userCacheExpiredSecond
+    'users and rules are in the replicated log, and `access-mode` says whether they are checked',
+    `authConfigPath authenticationMetadataProvider authenticationProvider authenticationStrategy
+    authorizationMetadataProvider authorizationProvider authorizationStrategy
+    innerClientAuthenticationCredentials userCacheExpiredSecond
     userCacheMaxNum userCacheRefreshSecond aclCacheExpiredSecond aclCacheMaxNum aclCacheRefreshSecond
     statefulAuthenticationCacheExpiredSecond statefulAuthenticationCacheMaxNum statefulAuthorizationCacheExpiredSecond
     statefulAuthorizationCacheMaxNum`,
