@@ -1,7 +1,9 @@
 /** The nodes of a group, as a backup asks them. */
 import type { LogIndex } from '../base/units.ts';
 import type { BackupNodeClient } from '../client/backup-client.ts';
+import { clusterStatus } from '../client/cluster-status.ts';
 import { delay } from '../client/delay.ts';
+import type { MqClient } from '../client/mq-client.ts';
 import { type KnownNode, NoNodesKnown } from '../client/node-directory.ts';
 import { BackupNodeFailure } from '../protocol/backup.ts';
 import { BACKUP_RETRY_MS } from '../store/backup/limits.ts';
@@ -14,6 +16,8 @@ export class BackupNodes {
   readonly #invocation: Invocation;
   readonly #only: string | null;
   readonly #open = new Map<string, BackupNodeClient>();
+  /** By address: why the node did not let the caller in when it was last asked. */
+  readonly #refusals = new Map<string, string>();
   /** By address. */
   #leader: string | null = null;
 
@@ -30,46 +34,75 @@ export class BackupNodes {
     // Ends with an answer, or when the time is over.
     for (;;) {
       const why: string[] = [];
-      for (const node of await this.#known()) {
-        const answer = await this.#markOf(node);
-        if (typeof answer === 'number') return answer;
-        why.push(answer);
-      }
+      const known = await this.#known();
+      const ofKnown = await this.#markAmong(known, why);
+      if (ofKnown !== null) return ofKnown;
+      const { others, leader } = await this.#beyond(known);
+      const ofOthers = await this.#markAmong(others, why);
+      if (ofOthers !== null) return ofOthers;
+      const [byAll] = this.#refusals.size === why.length ? this.#refusals.values() : [];
+      const refusal = this.#refusals.get(leader ?? '') ?? byAll;
+      if (refusal !== undefined) throw forbidden(refusal);
       this.#invocation.admin().directory.forget();
       if (clock.monotonicMs() > untilMs) throw noLeader(why);
       await delay(clock, BACKUP_RETRY_MS, signal);
     }
   }
 
-  /** @returns why it does not say */
-  async #markOf({ raft, nodeId }: KnownNode): Promise<LogIndex | string> {
+  /** @param why gets the reason of each node that does not say */
+  async #markAmong(nodes: readonly KnownNode[], why: string[]): Promise<LogIndex | null> {
     const { signal } = this.#invocation;
-    const name = nodeId ?? raft;
-    try {
-      const { committedIndex } = await this.#at(raft, name).mark(signal);
-      if (committedIndex === null) return `${name} does not lead`;
-      this.#leader = raft;
-      return committedIndex;
-    } catch (error) {
-      signal.throwIfAborted();
-      if (!(error instanceof BackupNodeFailure)) throw error;
-      return `${name}: ${error.message}`;
+    for (const { raft, nodeId } of nodes) {
+      const name = nodeId ?? raft;
+      try {
+        const { committedIndex } = await this.#at(raft, name).mark(signal);
+        if (committedIndex !== null) {
+          this.#leader = raft;
+          return committedIndex;
+        }
+        why.push(`${name} does not lead`);
+      } catch (error) {
+        signal.throwIfAborted();
+        if (!(error instanceof BackupNodeFailure)) throw error;
+        why.push(`${name}: ${error.message}`);
+      }
     }
+    return null;
   }
 
   /** Followers first: live traffic is the leader's. */
   async inOrder(): Promise<readonly BackupNodeClient[]> {
-    const known = (await this.#known()).filter(({ raft, nodeId }) => {
-      return this.#only === null || this.#only === nodeId || this.#only === raft;
-    });
-    if (known.length === 0 && this.#only !== null) throw unknownNode(this.#only);
+    const sources = await this.#sources();
+    const [refusal, ...more] = sources.map(({ raft }) => this.#refusals.get(raft));
+    if (refusal !== undefined && !more.includes(undefined)) throw forbidden(refusal);
     const isLeader = ({ raft }: KnownNode): boolean => raft === this.#leader;
-    const ordered = [...known.filter((node) => !isLeader(node)), ...known.filter(isLeader)];
+    const ordered = [...sources.filter((node) => !isLeader(node)), ...sources.filter(isLeader)];
     return ordered.map(({ raft, nodeId }) => this.#at(raft, nodeId ?? raft));
   }
 
   close(): void {
     for (const node of this.#open.values()) node.close();
+  }
+
+  async #sources(): Promise<readonly KnownNode[]> {
+    const known = await this.#known();
+    const only = this.#only;
+    if (only === null) return known;
+    const isWanted = ({ raft, nodeId }: KnownNode): boolean => only === nodeId || only === raft;
+    const wanted = known.find(isWanted) ?? (await this.#beyond(known)).all.find(isWanted);
+    if (wanted === undefined) throw unknownNode(only);
+    return [wanted];
+  }
+
+  /** Asks the nodes themselves for the members and the leader's address: --endpoints may name a single follower. */
+  async #beyond(known: readonly KnownNode[]) {
+    const { client, signal } = this.#invocation;
+    const isKnown = ({ raft }: KnownNode): boolean => known.some((each) => each.raft === raft);
+    const groups = known.length === 0 ? [] : await clusterGroups(client(), signal);
+    const group = groups.find(({ nodes }) => nodes.some(isKnown));
+    const all = group?.nodes.filter(({ raft }) => raft !== '') ?? [];
+    const leader = all.find(({ nodeId }) => nodeId === group?.leader)?.raft ?? null;
+    return { all, others: all.filter((node) => !isKnown(node)), leader };
   }
 
   /** None while no name server answers. */
@@ -86,9 +119,42 @@ export class BackupNodes {
     const known = this.#open.get(address);
     if (known !== undefined) return known;
     const node = this.#invocation.environment.openBackupNode(address, name);
-    this.#open.set(address, node);
-    return node;
+    const watched = async <Answer>(call: Promise<Answer>): Promise<Answer> => {
+      this.#refusals.delete(address);
+      try {
+        return await call;
+      } catch (error) {
+        if (error instanceof BackupNodeFailure && error.reason === 'forbidden')
+          this.#refusals.set(address, `${name}: ${error.message}`);
+        throw error;
+      }
+    };
+    const watching: BackupNodeClient = {
+      name: node.name,
+      mark: (signal) => watched(node.mark(signal)),
+      begin: (begin, signal) => watched(node.begin(begin, signal)),
+      snapshotChunks: (pull, signal) => node.snapshotChunks(pull, signal),
+      entries: (pull, signal) => node.entries(pull, signal),
+      close: () => node.close(),
+    };
+    this.#open.set(address, watching);
+    return watching;
   }
+}
+
+/** None while no name server answers. */
+async function clusterGroups(client: MqClient, signal: AbortSignal) {
+  try {
+    return (await clusterStatus(client, signal)).groups;
+  } catch (error) {
+    if (!(error instanceof NoNodesKnown)) throw error;
+    return [];
+  }
+}
+
+function forbidden(why: string): CliError {
+  const todo = 'give the --credentials of a super user';
+  return new CliError({ exit: CLI_EXIT.refused, what: 'backup: you may not do this', why, todo });
 }
 
 /** An election in progress is no reason to give up. */
@@ -99,7 +165,7 @@ function noLeader(why: readonly string[]): CliError {
     exit: CLI_EXIT.unavailable,
     what: 'backup: nobody could say what has been acknowledged until now',
     why: why.length === 0 ? 'no node is known' : why.join('; '),
-    todo: '--endpoints must include the leader (see `mq-raft status`); --wait waits for an election',
+    todo: 'look at `mq-raft status`; --wait waits for an election',
   });
 }
 

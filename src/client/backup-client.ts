@@ -122,6 +122,8 @@ function failureOf(error: unknown): Error {
   const { code, details } = error;
   const options = { cause: error };
   if (code === status.NOT_FOUND) return new BackupNodeFailure('gone', details, options);
+  if (code === status.PERMISSION_DENIED)
+    return new BackupNodeFailure('forbidden', details, options);
   if (code === status.FAILED_PRECONDITION) {
     return new BackupNodeFailure('refused', details, options);
   }

@@ -1,7 +1,8 @@
 /** The asking side of verification on one node after the other (proto/mqraft/verify.proto). */
-import type { ServiceError } from '@grpc/grpc-js';
+import { type ServiceError, status } from '@grpc/grpc-js';
 import type { LogIndex } from '../base/units.ts';
 import { nodeClient } from '../io/node-channel.ts';
+import { BrokerError } from '../protocol/broker-api.ts';
 import {
   type VerifyFrame,
   type VerifyProgress,
@@ -15,7 +16,7 @@ import { VERIFY_KEEPALIVE_MS } from './limits.ts';
 export interface VerifyClient {
   /** At the leader; null: the node does not lead. Never rejects. */
   checkpoint(address: string, timeoutMs: number): Promise<LogIndex | null | string>;
-  /** Takes as long as the node needs. Never rejects. */
+  /** Takes as long as the node needs. Rejects only with BrokerError `forbidden`. */
   run(
     address: string,
     run: VerifyRun,
@@ -63,7 +64,7 @@ function run(
 ): Promise<VerifyVerdict | string> {
   const { run: method } = verifyMethods();
   const client = nodeClient(address, CHANNEL_OPTIONS);
-  return new Promise((resolve) => {
+  return new Promise((resolve, reject) => {
     const call = client.makeServerStreamRequest<VerifyRun, VerifyFrame>(
       method.path,
       method.requestSerialize,
@@ -71,10 +72,11 @@ function run(
       request,
     );
     const onAbort = (): void => call.cancel();
-    const end = (outcome: VerifyVerdict | string): void => {
+    const end = (outcome: VerifyVerdict | string | BrokerError): void => {
       signal.removeEventListener('abort', onAbort);
       client.close();
-      resolve(outcome);
+      if (outcome instanceof BrokerError) reject(outcome);
+      else resolve(outcome);
     };
     signal.addEventListener('abort', onAbort, { once: true });
     if (signal.aborted) onAbort();
@@ -83,7 +85,9 @@ function run(
       if (frame.kind === 'progress') onProgress(frame.progress);
       else verdict = frame.verdict;
     });
-    call.on('error', (error: ServiceError) => end(error.details));
+    call.on('error', ({ code, details }: ServiceError) =>
+      end(code === status.PERMISSION_DENIED ? new BrokerError('forbidden', details) : details),
+    );
     call.on('end', () => end(verdict ?? 'The answer ended without a verdict'));
   });
 }

@@ -65,8 +65,11 @@ export interface EntriesPull {
 /** A node cannot go on with this backup; another one, or the same later, may. */
 export class BackupNodeFailure extends Error {
   override readonly name = 'BackupNodeFailure';
-  /** `gone`: what is wanted has been removed there. `refused`: it says why. `lost`: the connection, or the node. */
-  readonly reason: 'gone' | 'refused' | 'lost';
+  /**
+   * `gone`: what is wanted has been removed there. `refused`: it says why. `forbidden`: the caller lacks the
+   * permission. `lost`: the connection, or the node.
+   */
+  readonly reason: 'gone' | 'refused' | 'forbidden' | 'lost';
   constructor(reason: BackupNodeFailure['reason'], message: string, options?: ErrorOptions) {
     super(message, options);
     this.reason = reason;

@@ -1,8 +1,11 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemoryTerminal, reportOf } from '../../../test/cli/memory-environment.ts';
+import { aNodeReport } from '../../../test/cli/memory-cluster.ts';
+import { answered, MemoryTerminal, reportOf } from '../../../test/cli/memory-environment.ts';
 import { aBackupNode, type MemoryBackupNode } from '../../../test/store/backup-fixture.ts';
 import { aGroupLog } from '../../../test/store/recovery-fixture.ts';
+import { NodeId } from '../../base/units.ts';
+import { BackupNodeFailure } from '../../protocol/backup.ts';
 
 const lastJson = (text: string) => JSON.parse(text.trimEnd().split('\n').at(-1) ?? '');
 const MEMBERS = 'm1=10.0.0.1:10912,m2=10.0.0.2:10912,m3=10.0.0.3:10912';
@@ -179,4 +182,59 @@ test('restore refuses the id of the old cluster, its node ids, and members that 
   match(terminal.stderr.text, /n1 was a node of test-cluster/);
   equal(await terminal.run(...args, 'm1'), 2);
   equal(await terminal.run(...args, MEMBERS, '--node-id', 'm7', '--cluster-id', 'c'), 4);
+});
+
+function following(node: MemoryBackupNode): MemoryBackupNode {
+  return {
+    ...node,
+    mark: async (signal) => ({ ...(await node.mark(signal)), committedIndex: null }),
+  };
+}
+
+const forbid = () => Promise.reject(new BackupNodeFailure('forbidden', 'shop is no super user'));
+
+test('backup without the permission is refused at once, also with --wait', async () => {
+  for (const refusing of [['n1', 'n2', 'n3'], ['n1'], ['n3']]) {
+    const { terminal, node } = await aTerminal();
+    terminal.backupNode = (_, name) => {
+      if (refusing.includes(name)) return { ...node, mark: forbid, begin: forbid };
+      return name === 'n1' ? node : following(node);
+    };
+    equal(await terminal.run('backup', '/b', '--wait', '--node', 'n3'), 4, terminal.stderr.text);
+    match(terminal.stderr.text, /you may not do this\n.*shop is no super user/);
+  }
+});
+
+test('backup --endpoints with a follower asks its leader for the mark, and reads from the follower', async () => {
+  for (const [flags, source] of [
+    [[], 'n2:1'],
+    [['--node', 'n1'], 'n1'],
+  ] as const) {
+    const peers = [
+      {
+        nodeId: NodeId('n1'),
+        connected: true,
+        raftAddress: 'n1:raft',
+        grpcAddress: null,
+        httpAddress: null,
+        matchIndex: null,
+        lagBytes: null,
+      },
+    ];
+    const terminal = new MemoryTerminal((_, address) =>
+      address === 'n1:raft'
+        ? reportOf(address)
+        : answered({ kind: 'status', status: aNodeReport('n2', { peers }) }),
+    );
+    const node = await aBackupNode(aGroupLog(21));
+    terminal.idDigits = 16;
+    terminal.backupNode = (address, name) =>
+      address === 'n1:raft' ? { ...node, name } : { ...following(node), name };
+    equal(
+      await terminal.run('backup', '/b', '--endpoints', 'n2:1', ...flags),
+      0,
+      terminal.stderr.text,
+    );
+    match(terminal.stderr.text, new RegExp(`^reading from ${source},`));
+  }
 });

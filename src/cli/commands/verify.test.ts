@@ -2,6 +2,7 @@ import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryTerminal, reportOf } from '../../../test/cli/memory-environment.ts';
 import { LogIndex } from '../../base/units.ts';
+import { BrokerError } from '../../protocol/broker-api.ts';
 import type { VerifyRun, VerifyVerdict } from '../../protocol/verify-codec.ts';
 
 function verdictOf(nodeId: string, changes: Partial<VerifyVerdict> = {}): VerifyVerdict {
@@ -112,4 +113,22 @@ test('some nodes only; a node that is not there; a rate that is none', async () 
   equal(await terminalWith(SOUND).terminal.run('verify', '--node', 'n9'), 3);
   equal(await terminalWith(SOUND).terminal.run('verify', '--rate', 'fast'), 2);
   equal(await terminalWith(SOUND).terminal.run('verify', '--skip', 'log'), 2);
+});
+
+test('without the permission the exit code is 4, unless a node that answers is not sound', async () => {
+  const state = { ...verdictOf('n1').state, outcome: 'differs' as const, differenceCount: 1 };
+  for (const [outcomes, want] of [
+    [{}, 4],
+    [{ n1: verdictOf('n1') }, 4],
+    [{ n1: verdictOf('n1', { state }) }, 8],
+  ] as const) {
+    const { terminal } = terminalWith(outcomes);
+    const { run } = terminal.verifier;
+    terminal.verifier.run = async (address, ...rest) => {
+      if (address.slice(0, 2) in outcomes) return run(address, ...rest);
+      throw new BrokerError('forbidden', 'shop is no super user');
+    };
+    equal(await terminal.run('verify'), want);
+    match(terminal.stdout.text, /n2 +shop is no super user/);
+  }
 });

@@ -1,7 +1,9 @@
 /** `mq-raft verify`: every replica reads its whole log again and is compared with the others. */
 import type { Command } from 'commander';
+import { parseSize } from '../../base/quantities.ts';
 import type { LogIndex } from '../../base/units.ts';
 import { clusterStatus, type MemberStatus } from '../../client/cluster-status.ts';
+import { BrokerError } from '../../protocol/broker-api.ts';
 import type { VerifyProgress, VerifyRun } from '../../protocol/verify-codec.ts';
 import { CliError, usageError } from '../cli-error.ts';
 import { Interrupted } from '../environment.ts';
@@ -32,7 +34,7 @@ export function addVerifyCommand(program: Command, run: Run): Command {
       'bytes read per second on each node: 20M, 1G (default: unlimited)',
       rateOf,
     )
-    .option('--node <ids>', 'only these: n1,n3', (text) => text.split(','))
+    .option('--node <ids>', 'only these: n1,n3', (text) => text.split(',').map((id) => id.trim()))
     .option('--skip <part>', 'derived: do not derive the state again', skipOf)
     .addHelpText('after', HELP)
     .action((options: VerifyOptions, command: Command) =>
@@ -69,11 +71,18 @@ async function verify(invocation: Invocation, options: VerifyOptions): Promise<C
     verifyProgressText(seen, clock.monotonicMs() - startedAtMs),
   );
   const run = runOf(options, checkpointIndex);
+  const refusals = new Map<string, string>();
   const verifications = await Promise.all(
     nodes.map(async ({ nodeId, raft, why }): Promise<NodeVerification> => {
       if (raft === '') return { nodeId, outcome: why };
       const onProgress = (each: VerifyProgress) => void seen.set(nodeId, each);
-      return { nodeId, outcome: await verifier.run(raft, run, onProgress, signal) };
+      try {
+        return { nodeId, outcome: await verifier.run(raft, run, onProgress, signal) };
+      } catch (error) {
+        if (!(error instanceof BrokerError)) throw error;
+        refusals.set(nodeId, error.message);
+        return { nodeId, outcome: error.message };
+      }
     }),
   ).finally(() => progress.stop());
   if (signal.aborted) throw new Interrupted();
@@ -84,8 +93,21 @@ async function verify(invocation: Invocation, options: VerifyOptions): Promise<C
       ? verifyJson(verifications, comparison, tookMs)
       : verifyText(verifications, comparison, stdout.columns, paint),
   );
-  if (verifications.every(({ outcome }) => typeof outcome === 'string')) return CLI_EXIT.unknown;
-  return isSound(verifications, comparison) ? CLI_EXIT.ok : CLI_EXIT.unhealthy;
+  const hasVerdict = verifications.some(({ outcome }) => typeof outcome !== 'string');
+  // Damage on a node that did answer matters more than a refusal by another.
+  const admitted = verifications.filter(({ nodeId }) => !refusals.has(nodeId));
+  if (hasVerdict && !isSound(admitted, comparison)) return CLI_EXIT.unhealthy;
+  if (refusals.size > 0) throw forbidden(refusals);
+  return hasVerdict ? CLI_EXIT.ok : CLI_EXIT.unknown;
+}
+
+function forbidden(refusals: ReadonlyMap<string, string>): CliError {
+  return new CliError({
+    exit: CLI_EXIT.refused,
+    what: `verify: you may not do this on ${[...refusals.keys()].sort().join(', ')}`,
+    why: [...new Set(refusals.values())].join('\n'),
+    todo: 'give the --credentials of a super user',
+  });
 }
 
 function runOf({ rate, skip }: VerifyOptions, checkpointIndex: LogIndex | null): VerifyRun {
@@ -108,17 +130,9 @@ function wantedNodes(
   });
 }
 
-const UNIT_BYTES: Readonly<Record<string, number>> = {
-  '': 1,
-  K: 1024,
-  M: 1024 ** 2,
-  G: 1024 ** 3,
-};
-
 function rateOf(text: string): number {
-  const [, digits = '', unit = ''] = /^(\d{1,12})([KMG]?)$/.exec(text) ?? [];
-  const bytes = Number(digits) * (UNIT_BYTES[unit] ?? 0);
-  if (digits !== '' && bytes > 0 && Number.isSafeInteger(bytes)) return bytes;
+  const bytes = parseSize(text);
+  if (bytes !== null && bytes > 0) return bytes;
   throw usageError(`--rate '${text}' is not a size`, 'for example 500K, 20M or 1G');
 }
 
@@ -134,7 +148,8 @@ in a scratch database to compare the rows. The cluster keeps serving. A node
 that finds damage exits, and repairs its log from its peers at the next start.
 
 Exit code 0 when everything asked for is good and equal, 8 when anything is not,
-or a node does not answer, 6 when none does. Offline: mq-raft log verify.
+or a node does not answer, 6 when none does, 4 without the permission.
+Offline: mq-raft log verify.
 
 Examples:
   mq-raft verify
