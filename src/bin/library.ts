@@ -1,11 +1,13 @@
 /** `import { connect } from 'mq-raft'`: a small client with producer, consumers and transactions. */
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
-import { createSecureContext } from 'node:tls';
-import { type ChannelCredentials, credentials } from '@grpc/grpc-js';
+import { oddCharacterIn } from '../base/odd-characters.ts';
+import { onceEach } from '../base/once-each.ts';
+import type { Members } from '../base/unknown-members.ts';
+import { checkAtLeast, checkMembers } from '../client/messaging/arguments.ts';
 import { MessagingClient } from '../client/messaging/messaging-client.ts';
 import { NodeClock } from '../io/node/node-clock.ts';
-import { tlsChannelCredentials } from '../io/node/tls-channel.ts';
+import { channelCredentialsOf, type SecurityOptions, signerOf } from './library-security.ts';
 
 export type { Consumer, Handler } from '../client/messaging/consumer.ts';
 export type { MessageContent, NewMessage, Receipt } from '../client/messaging/messages.ts';
@@ -17,26 +19,42 @@ export type {
 } from '../client/messaging/messaging-client.ts';
 export { MessagingError } from '../client/messaging/messaging-error.ts';
 export type { Decision } from '../client/messaging/transaction-answers.ts';
+export type { ClientCredentials } from './library-security.ts';
 
-export interface ConnectOptions {
-  /** PEM of the authority that signed the certificates of the nodes. Default: plain text. */
-  readonly ca?: Buffer;
+export interface ConnectOptions extends SecurityOptions {
   /** Timeout of a call including its retries. Default: 10 s. */
   readonly timeoutMs?: number;
 }
 
 const TIMEOUT_MS = 10_000;
 
+const OPTIONS: Members = {
+  // Credentials under another name cause only a warning: an open cluster serves such a program.
+  credentials: [],
+  ca: ['caCert', 'caFile', 'caPath'],
+  cert: ['certificate', 'clientCert'],
+  key: ['privateKey', 'clientKey'],
+  tls: [],
+  timeoutMs: [],
+};
+
 /** @param endpoints `host:port` of some nodes, with `;` between them; the others are found */
 export function connect(endpoints: string, options: ConnectOptions = {}): MessagingClient {
-  const { ca, timeoutMs = TIMEOUT_MS } = options;
+  const warnOnce = onceEach(warn);
+  checkMembers('the options of connect', options, OPTIONS, warnOnce);
+  const timeoutMs = Number(options.timeoutMs ?? TIMEOUT_MS);
+  checkAtLeast('timeoutMs', options.timeoutMs ?? TIMEOUT_MS, 1);
+  const clock = new NodeClock();
   const seeds = endpoints.split(/[;,\s]+/).filter((address) => address !== '');
   const isRight = seeds.length > 0 && seeds.every((address) => /:\d+$/.test(address));
   if (!isRight) throw new RangeError(`connect: '${endpoints}' is not of the form host:port`);
+  const odd = oddCharacterIn(seeds.join());
+  if (odd !== null) throw new RangeError(`connect: '${endpoints}' has ${odd}`);
   const newId = (): string => `01${randomBytes(16).toString('hex').toUpperCase()}`;
   return new MessagingClient({
-    ...{ seeds, timeoutMs, newId, clock: new NodeClock() },
-    credentials: ca === undefined ? credentials.createInsecure() : trusting(ca),
+    ...{ seeds, timeoutMs, newId, clock, warn: warnOnce },
+    credentials: channelCredentialsOf(options, clock),
+    sign: signerOf(options, clock),
     onHandlerError: (error, { id, topic }) => {
       warn(`Message ${id} of ${topic} failed and comes again: ${textOf(error)}`);
     },
@@ -45,14 +63,9 @@ export function connect(endpoints: string, options: ConnectOptions = {}): Messag
         `How the transaction of message ${id} of ${topic} ended is not known and is asked again: ${textOf(error)}`,
       );
     },
-    clientId: `${hostname()}@${process.pid}@${newId()}`,
+    // A header takes ASCII only.
+    clientId: `${encodeURIComponent(hostname())}@${process.pid}@${newId()}`,
   });
-}
-
-/** The TLS credentials of grpc-js cannot reach a node by its IP address on Node 26. */
-function trusting(ca: Buffer): ChannelCredentials {
-  const context = createSecureContext({ ca });
-  return tlsChannelCredentials({ context: () => context, onPlainText: null });
 }
 
 function warn(text: string): void {

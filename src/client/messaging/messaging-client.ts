@@ -2,11 +2,17 @@
  * Sends and receives over the port for official clients, and asks the next node when one fails. A message keeps its id in
  * all tries, so it is stored once.
  */
-import type { ChannelCredentials } from '@grpc/grpc-js';
 import type { Clock } from '../../io/clock.ts';
 import { FILTER_TYPE, RESOLUTION } from '../../protocol/grpc-v2-enums.ts';
 import { msToWireTime } from '../../protocol/grpc-v2-time.ts';
 import type { Status, WireMessage } from '../../protocol/grpc-v2-types.ts';
+import {
+  checkAtLeast,
+  checkedMessage,
+  checkedTexts,
+  checkSubscription,
+  type Warn,
+} from './arguments.ts';
 import { Consumer, type Handler } from './consumer.ts';
 import {
   contentOf,
@@ -15,17 +21,17 @@ import {
   type Receipt,
   wireMessageOf,
 } from './messages.ts';
-import type { Answer } from './node-channel.ts';
+import type { Answer, ChannelOptions } from './node-channel.ts';
 import { Routes } from './routes.ts';
 import { type Decision, TransactionAnswers } from './transaction-answers.ts';
 
-export interface MessagingOptions {
+export interface MessagingOptions extends ChannelOptions {
   readonly seeds: readonly string[];
-  readonly credentials: ChannelCredentials;
-  readonly clientId: string;
   readonly newId: () => string;
   readonly clock: Clock;
   readonly timeoutMs: number;
+  /** Told what is ignored, and what fails where no caller waits. */
+  readonly warn: Warn;
   /** Told what an application's handler has thrown. */
   readonly onHandlerError: (error: unknown, message: MessageContent) => void;
   /** Told what an application has thrown that was asked how a transaction ended. */
@@ -101,7 +107,9 @@ export class MessagingClient {
 
   /** @throws MessagingError */
   async receive(options: ReceiveOptions): Promise<readonly ReceivedMessage[]> {
-    const { topic, group, signal, waitMs = WAIT_MS, invisibleMs = INVISIBLE_MS } = options;
+    checkSubscription(options, this.#options.warn);
+    const { topic, group, signal, invisibleMs = INVISIBLE_MS } = options;
+    const waitMs = Number(options.waitMs ?? WAIT_MS);
     const request = {
       group: { name: group },
       filterExpression: filterOf(options),
@@ -133,7 +141,8 @@ export class MessagingClient {
     subscription: Subscription & { readonly concurrency?: number },
     handle: Handler,
   ): Consumer {
-    const { clock, onHandlerError } = this.#options;
+    const { clock, onHandlerError, warn } = this.#options;
+    checkSubscription(subscription, warn);
     const consumer = new Consumer(
       (count, signal) => this.receive({ ...subscription, count, signal }),
       { ...subscription, ...{ clock, onHandlerError, handle } },
@@ -151,7 +160,10 @@ export class MessagingClient {
     const about = { topic: message.topic, messageId };
     let isDone = false;
     try {
-      isDone = await work();
+      const outcome: unknown = await work();
+      // The word that `decide` returns would otherwise count as true.
+      isDone = outcome === 'rollback' ? false : (outcome as boolean);
+      if (outcome === undefined) this.#options.warn(NO_OUTCOME);
     } finally {
       await this.#end(about, entry?.transactionId ?? '', isDone ? 'commit' : 'rollback');
     }
@@ -163,7 +175,7 @@ export class MessagingClient {
     topics: readonly string[],
     decide: (message: MessageContent) => Promise<Decision>,
   ): void {
-    this.#transactionAnswers.begin(topics, decide);
+    this.#transactionAnswers.begin(checkedTexts('topics', topics), decide);
   }
 
   /** Consumers finish what they have in work. */
@@ -175,7 +187,8 @@ export class MessagingClient {
 
   async #send(message: NewMessage, isTransactional: boolean) {
     const messageId = this.#options.newId();
-    const request = { messages: [wireMessageOf(message, messageId, isTransactional)] };
+    const checked = checkedMessage(message, this.#options.warn);
+    const request = { messages: [wireMessageOf(checked, messageId, isTransactional)] };
     const answer = await this.#routes.call(message.topic, async (channel, _place, limits) => {
       const { status, entries } = await channel.call<SendAnswer>('sendMessage', request, limits);
       // That of the message says more.
@@ -214,6 +227,7 @@ export class MessagingClient {
       await this.#call(topic, 'ackMessage', { ...about, entries });
     };
     const comeAgainAfter = async (ms: number): Promise<void> => {
+      checkAtLeast('the time of comeAgainAfter', ms, 0);
       const invisibleDuration = msToWireTime(ms);
       const request = { ...about, messageId, receiptHandle, invisibleDuration };
       const answer = await this.#call(topic, 'changeInvisibleDuration', request);
@@ -226,8 +240,10 @@ export class MessagingClient {
 
 const OK: Status = { code: 20_000, message: 'OK' };
 const NO_MESSAGE = 40_401;
+const NO_OUTCOME =
+  'The work of a transaction returned nothing, so it is rolled back: return true or false';
 
-function filterOf({ tag = '*', sql }: Subscription): object {
-  if (sql !== undefined) return { type: FILTER_TYPE.sql, expression: sql };
-  return { type: FILTER_TYPE.tag, expression: tag };
+function filterOf({ tag, sql }: Subscription): object {
+  if (sql != null) return { type: FILTER_TYPE.sql, expression: sql };
+  return { type: FILTER_TYPE.tag, expression: tag ?? '*' };
 }

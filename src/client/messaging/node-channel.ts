@@ -8,6 +8,7 @@ import {
   type ServiceError,
 } from '@grpc/grpc-js';
 import { MIB } from '../../base/sizes.ts';
+import type { Signer } from '../../io/node-channel.ts';
 import type { Status } from '../../protocol/grpc-v2-types.ts';
 import { serviceDefinition } from '../../protocol/schema.ts';
 
@@ -26,15 +27,22 @@ export interface CallLimits {
   readonly signal?: AbortSignal | undefined;
 }
 
+export interface ChannelOptions {
+  readonly clientId: string;
+  readonly credentials: ChannelCredentials;
+  /** Asked for each call. */
+  readonly sign: Signer;
+}
+
 export class NodeChannel {
   readonly #client: Client;
-  readonly #metadata = new Metadata();
+  readonly #options: ChannelOptions;
 
-  constructor(address: string, clientId: string, credentials: ChannelCredentials) {
-    this.#client = new ServiceClient(address, credentials, {
+  constructor(address: string, options: ChannelOptions) {
+    this.#client = new ServiceClient(address, options.credentials, {
       'grpc.max_receive_message_length': ANSWER_SIZE_BYTES_MAX,
     });
-    this.#metadata.set('x-mq-client-id', clientId);
+    this.#options = options;
   }
 
   /** @throws ServiceError when no answer comes */
@@ -53,7 +61,7 @@ export class NodeChannel {
       const options = { deadline: deadlineAtMs };
       const call = this.#client.makeUnaryRequest(
         ...([path, requestSerialize, responseDeserialize, request] as const),
-        ...([this.#metadata, options, onAnswer] as const),
+        ...([this.#metadata(), options, onAnswer] as const),
       );
       const onAbort = (): void => call.cancel();
       signal?.addEventListener('abort', onAbort, { once: true });
@@ -69,7 +77,7 @@ export class NodeChannel {
     const { path, requestSerialize, responseDeserialize } = methodNamed(method);
     const stream = this.#client.makeServerStreamRequest(
       ...([path, requestSerialize, responseDeserialize, request] as const),
-      ...([this.#metadata, { deadline: deadlineAtMs }] as const),
+      ...([this.#metadata(), { deadline: deadlineAtMs }] as const),
     );
     const onAbort = (): void => stream.cancel();
     signal?.addEventListener('abort', onAbort, { once: true });
@@ -84,13 +92,21 @@ export class NodeChannel {
   converse<Question, Reply>(): ClientDuplexStream<Question, Reply> {
     const { path, requestSerialize, responseDeserialize } = methodNamed('telemetry');
     const stream = this.#client.makeBidiStreamRequest(
-      ...([path, requestSerialize, responseDeserialize, this.#metadata] as const),
+      ...([path, requestSerialize, responseDeserialize, this.#metadata()] as const),
     );
     return stream as unknown as ClientDuplexStream<Question, Reply>;
   }
 
   close(): void {
     this.#client.close();
+  }
+
+  #metadata(): Metadata {
+    const { clientId, sign } = this.#options;
+    const metadata = new Metadata();
+    metadata.set('x-mq-client-id', clientId);
+    for (const [name, value] of Object.entries(sign())) metadata.set(name, value);
+    return metadata;
   }
 }
 

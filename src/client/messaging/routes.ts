@@ -2,12 +2,11 @@
  * Which nodes serve a topic, asked again every half minute. A call goes to the next of them, and on trouble to the one
  * after it, until its deadline.
  */
-import type { ChannelCredentials } from '@grpc/grpc-js';
 import type { Clock } from '../../io/clock.ts';
 import type { MessageQueue } from '../../protocol/grpc-v2-types.ts';
 import { delay } from '../delay.ts';
 import { failureOf, isTransient, MessagingError, troubleOf } from './messaging-error.ts';
-import { type Answer, type CallLimits, NodeChannel } from './node-channel.ts';
+import { type Answer, type CallLimits, type ChannelOptions, NodeChannel } from './node-channel.ts';
 
 /** As official clients do. */
 const ROUTE_AGE_MS_MAX = 30_000;
@@ -21,11 +20,9 @@ export interface Place {
   readonly queue: MessageQueue;
 }
 
-export interface RoutesOptions {
+export interface RoutesOptions extends ChannelOptions {
   /** host:port of some nodes. */
   readonly seeds: readonly string[];
-  readonly clientId: string;
-  readonly credentials: ChannelCredentials;
   readonly timeoutMs: number;
   readonly clock: Clock;
 }
@@ -78,8 +75,7 @@ export class Routes {
   channelTo(address: string): NodeChannel {
     const known = this.#channels.get(address);
     if (known !== undefined) return known;
-    const { clientId, credentials } = this.#options;
-    const channel = new NodeChannel(address, clientId, credentials);
+    const channel = new NodeChannel(address, this.#options);
     this.#channels.set(address, channel);
     return channel;
   }

@@ -1,4 +1,4 @@
-import { deepEqual } from 'node:assert/strict';
+import { deepEqual, match } from 'node:assert/strict';
 import { EventEmitter } from 'node:events';
 import { test } from 'node:test';
 import { ManualClock } from '../../../test/memory/manual-clock.ts';
@@ -37,6 +37,7 @@ async function asked(decide: () => Promise<Decision>) {
     end: async (_about, transactionId, decision) => {
       decisions.push(`${transactionId} ${decision}`);
     },
+    warn: (text) => failures.push(text),
     onDecideError: (error, { id }) => failures.push(`${id}: ${error}`),
   });
   answers.begin(['pay'], decide);
@@ -58,4 +59,10 @@ test('an application that fails to look up a transaction is told so, and is aske
   deepEqual(thrown, { decisions: [], failures: ['m: Error: at once'] });
   const known = await asked(async () => 'commit');
   deepEqual(known, { decisions: ['T-m commit'], failures: [] });
+});
+
+test('an answer that is no decision is reported, and the question stays open', async () => {
+  const { failures, decisions } = await asked(async () => true as unknown as Decision);
+  deepEqual(decisions, []);
+  match(failures.join(), /decide returned true instead of commit, rollback, later/);
 });

@@ -3,7 +3,7 @@ import type { ClientDuplexStream } from '@grpc/grpc-js';
 import type { Clock, Timer } from '../../io/clock.ts';
 import type { WireMessage } from '../../protocol/grpc-v2-types.ts';
 import { contentOf, type MessageContent } from './messages.ts';
-import { MessagingError, troubleOf } from './messaging-error.ts';
+import { isTransient, MessagingError, troubleOf } from './messaging-error.ts';
 import type { Routes } from './routes.ts';
 
 /** `later`: it is not known yet, and the question comes again. */
@@ -26,6 +26,7 @@ interface Question {
 
 type Conversation = ClientDuplexStream<object, Question>;
 
+const DECISIONS: readonly Decision[] = ['commit', 'rollback', 'later'];
 const PRODUCER = 1;
 /** New nodes are found, and broken conversations begun again. Clients that say nothing for a while are forgotten. */
 const LOOK_PERIOD_MS = 10_000;
@@ -36,6 +37,8 @@ export interface TransactionAnswersOptions {
   readonly end: End;
   /** Told what an application's `decide` has thrown. */
   readonly onDecideError: OnDecideError;
+  /** Told about a refusal that asking again does not cure. */
+  readonly warn: (text: string) => void;
 }
 
 export class TransactionAnswers {
@@ -89,6 +92,8 @@ export class TransactionAnswers {
       return new Set((await this.#options.routes.placesOf(topic)).map(({ address }) => address));
     } catch (error) {
       if (!(error instanceof MessagingError)) throw error;
+      if (!isTransient(error))
+        this.#options.warn(`Transactions of ${topic} are not answered: ${error.message}`);
       return new Set();
     }
   }
@@ -116,7 +121,9 @@ export class TransactionAnswers {
   /** An application that fails does not know how the transaction ended. */
   async #decisionOf(message: MessageContent, decide: Decide): Promise<Decision> {
     try {
-      return await decide(message);
+      const decision = await decide(message);
+      if (DECISIONS.includes(decision)) return decision;
+      throw new TypeError(`decide returned ${String(decision)} instead of ${DECISIONS.join(', ')}`);
     } catch (error) {
       this.#options.onDecideError(error, message);
       return 'later';
