@@ -50,6 +50,8 @@ export class ApplyLoop {
   #flushing: Promise<void> | null = null;
   /** It has not taken the last batch, and the next one is full. */
   #waitsForFlush = false;
+  /** The next batch is full or old enough, and is flushed as soon as the database has taken the last. */
+  #isFlushDue = false;
   /** Applied since the last flush began. */
   readonly #batch = { entries: 0, sizeBytes: 0 };
   #closed = false;
@@ -144,8 +146,8 @@ export class ApplyLoop {
     this.#batch.sizeBytes += stored.bytes.length;
     const { entries, sizeBytes } = this.#batch;
     if (entries < UNFLUSHED_ENTRIES_MAX && sizeBytes < UNFLUSHED_SIZE_BYTES_MAX) return;
-    if (this.#flushing === null) this.#flush();
-    else this.#waitsForFlush = true;
+    this.#waitsForFlush = this.#flushing !== null;
+    this.#flush();
   }
 
   #startReading(): void {
@@ -191,24 +193,26 @@ export class ApplyLoop {
   /** Beside the event loop: applying goes on meanwhile, by one batch at most. */
   #flush(): void {
     const { state, onFatal } = this.#options;
+    // While the database is busy the batch stays in memory, so it must go on counting towards the bound.
+    this.#isFlushDue = this.#flushing !== null;
+    if (this.#isFlushDue) return;
     this.#flushTimer?.cancel();
     this.#flushTimer = null;
     this.#batch.entries = 0;
     this.#batch.sizeBytes = 0;
     state.flush();
-    const flushing: Promise<void> = state
+    this.#flushing = state
       .flushed()
-      .then(() => this.#onFlushed(flushing))
+      .then(() => this.#onFlushed())
       .catch(onFatal);
-    this.#flushing = flushing;
   }
 
-  #onFlushed(flushing: Promise<void>): void {
-    if (this.#flushing !== flushing) return;
+  #onFlushed(): void {
     this.#flushing = null;
-    if (!this.#waitsForFlush || this.#closed) return;
-    this.#waitsForFlush = false;
+    if (!this.#isFlushDue || this.#closed) return;
     this.#flush();
+    if (!this.#waitsForFlush) return;
+    this.#waitsForFlush = false;
     this.#options.onReady();
   }
 }

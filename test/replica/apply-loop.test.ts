@@ -6,7 +6,12 @@ import { LogIndex, NodeId, PhysicalOffset, Term } from '../../src/base/units.ts'
 import { encodeEntry } from '../../src/protocol/entry-codec.ts';
 import { type EntryType, entrySizeBytes } from '../../src/raft/entry.ts';
 import { ApplyLoop } from '../../src/replica/apply-loop.ts';
-import { APPLY_DEFERRED_SIZE_BYTES_MAX, UNFLUSHED_ENTRIES_MAX } from '../../src/replica/limits.ts';
+import {
+  APPLY_DEFERRED_SIZE_BYTES_MAX,
+  UNFLUSHED_ENTRIES_MAX,
+  UNFLUSHED_MS_MAX,
+  UNFLUSHED_SIZE_BYTES_MAX,
+} from '../../src/replica/limits.ts';
 import type { KvChanges } from '../../src/store/derived/kv-store.ts';
 import { MemoryKvStore } from '../../src/store/derived/memory-kv-store.ts';
 import { openDerivedState } from '../../src/store/derived/open-derived-state.ts';
@@ -104,6 +109,39 @@ test('a database that lags stops applying after one batch more, and is waited fo
   await loop.close();
   assert.equal(state.unflushedEntries, 0);
   assert.deepEqual(failures, []);
+});
+
+test('the flush timer does not lift the bound while the database lags', async () => {
+  const count = 200;
+  const kv = new SlowKvStore();
+  kv.hold();
+  const { loop, state, clock, failures } = await openLoop(openLog(count, MIB), kv);
+  // Each interval brings less than a batch.
+  for (let committed = 8; committed <= count; committed += 8) {
+    loop.extendTo(LogIndex(committed));
+    loop.runSlice();
+    await clock.advanceSettling(UNFLUSHED_MS_MAX);
+  }
+  assert.equal(state.appliedIndex, 8 + UNFLUSHED_SIZE_BYTES_MAX / MIB);
+  kv.release();
+  for (let turn = 0; turn < count / 8; turn++) await clock.advanceSettling(UNFLUSHED_MS_MAX);
+  assert.deepEqual([state.appliedIndex, state.unflushedEntries, failures], [count, 0, []]);
+  await loop.close();
+});
+
+test('a flush that fell due during a slow commit follows that commit', async () => {
+  const kv = new SlowKvStore();
+  kv.hold();
+  const { loop, state, clock } = await openLoop(openLog(2, 0), kv);
+  for (const committed of [1, 2]) {
+    loop.extendTo(LogIndex(committed));
+    loop.runSlice();
+    await clock.advanceSettling(UNFLUSHED_MS_MAX);
+  }
+  kv.release();
+  await settle();
+  assert.equal(state.unflushedEntries, 0);
+  await loop.close();
 });
 
 test('a slice ends after its share of bytes, and the next comes in a later turn', async () => {
