@@ -8,6 +8,8 @@ x-broker: &broker
   image: mq-raft
   build: { context: .., dockerfile: deploy/Dockerfile }
   restart: unless-stopped
+  # Process 1 would ignore a SIGTERM that comes while Node.js is still loading.
+  init: true
   # Longer than stop-grace-seconds.
   stop_grace_period: 30s
   depends_on: [namesrv-1, namesrv-2]
@@ -29,6 +31,7 @@ services:
     image: mq-raft
     build: { context: .., dockerfile: deploy/Dockerfile }
     restart: unless-stopped
+    init: true
     command: [mq-raft-namesrv, --listen, "0.0.0.0:9876"]
     ports: ["9876:9876"]
   namesrv-2:

@@ -77,6 +77,12 @@ async function main(): Promise<void> {
   const { listen, supervised } = values;
   const logger = createLogger(values['log-level'], { process: 'namesrv' });
   for (const note of notes) logger.warn({ event: 'config.note', note }, 'The configuration');
+  // Before anything slow: process 1 of a container loses a signal that has no handler.
+  let stop = async (): Promise<void> => {};
+  onStopSignal(supervised, (why) => {
+    logger.info({ event: 'process.stopping', why }, 'Stopping');
+    stop().then(() => process.exit(0), exitWith);
+  });
   const clock = new NodeClock();
   const tls = openNodeTls({
     tls: tlsOptionsOf(values),
@@ -93,10 +99,7 @@ async function main(): Promise<void> {
     clock,
     onEvent: (event) => logEvent(logger, event),
   });
-  onStopSignal(supervised, (why) => {
-    logger.info({ event: 'process.stopping', why }, 'Stopping');
-    server.close().then(() => process.exit(0), exitWith);
-  });
+  stop = () => server.close();
   const ready = { event: 'ready', pid: process.pid, address: server.address };
   new LineOutput(STDOUT).write(`${JSON.stringify(ready)}\n`);
   saveCodeCacheSoon();

@@ -14,8 +14,11 @@
  */
 import { createRequire } from 'node:module';
 import type { WASI } from 'node:wasi';
+import { loadLibc } from './libc.ts';
 
-const EXIT_CODE_MAX = 127;
+const EXIT_CODE_MAX = 255;
+/** How shells and container engines report an end by SIGKILL. */
+const KILLED_EXIT_CODE = 137;
 
 /** Part of the language's surroundings, but not of the types of Node. */
 interface WasmGlobals {
@@ -51,15 +54,7 @@ function programThatExits(code: number): Uint8Array {
 
 export function endProcess(code: number): never {
   try {
-    if (!Number.isInteger(code) || code < 0 || code > EXIT_CODE_MAX) {
-      throw new RangeError(`${code} is no exit code`);
-    }
-    // Loaded only now: the module announces that it is experimental.
-    const wasi: { WASI: typeof WASI } = createRequire(import.meta.url)('node:wasi');
-    const program = new wasi.WASI({ version: 'preview1', returnOnExit: false });
-    const { Module, Instance } = (globalThis as unknown as WasmGlobals).WebAssembly;
-    const module = new Module(programThatExits(code));
-    program.start(new Instance(module, program.getImportObject()));
+    exitThroughWasi(code);
   } finally {
     // Whatever has gone wrong: a process that must end does not go on.
     killProcess();
@@ -72,5 +67,24 @@ export function endProcess(code: number): never {
  */
 export function killProcess(): never {
   process.kill(process.pid, 'SIGKILL');
+  // The kernel drops that signal for process 1 of a container (pid_namespaces(7)). `_exit` has the same effect.
+  try {
+    loadLibc().func('void _exit(int status)')(KILLED_EXIT_CODE);
+  } finally {
+    // Without koffi. This exit waits for Node's thread pool.
+    exitThroughWasi(KILLED_EXIT_CODE);
+  }
   throw new Error('The process outlived SIGKILL');
+}
+
+function exitThroughWasi(code: number): void {
+  if (!Number.isInteger(code) || code < 0 || code > EXIT_CODE_MAX) {
+    throw new RangeError(`${code} is no exit code`);
+  }
+  // Loaded only now: the module announces that it is experimental.
+  const wasi: { WASI: typeof WASI } = createRequire(import.meta.url)('node:wasi');
+  const program = new wasi.WASI({ version: 'preview1', returnOnExit: false });
+  const { Module, Instance } = (globalThis as unknown as WasmGlobals).WebAssembly;
+  const module = new Module(programThatExits(code));
+  program.start(new Instance(module, program.getImportObject()));
 }

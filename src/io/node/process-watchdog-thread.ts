@@ -81,7 +81,8 @@ function end(reason: FatalReason): void {
 /** Told by Linux, from memory; elsewhere nobody knows. */
 function isMainThreadHeld(): boolean {
   if (process.platform !== 'linux') return false;
-  return HELD_PATTERN.test(readFileSync(`/proc/self/task/${process.pid}/stat`, 'utf8'));
+  // The state of a process is that of its main thread. No pid in the path: /proc may be of another pid namespace.
+  return HELD_PATTERN.test(readFileSync('/proc/self/stat', 'utf8'));
 }
 
 function sentenceOf({ kind, stuckMs }: Stall): string {

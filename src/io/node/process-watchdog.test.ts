@@ -1,8 +1,12 @@
 import { equal, match, ok } from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { type TestContext, test } from 'node:test';
+import { whyNoContainers } from '../../../test/interop/containers.ts';
 
 const watchdog = JSON.stringify(new URL('./process-watchdog.js', import.meta.url).href);
 const ending = JSON.stringify(new URL('./end-process.js', import.meta.url).href);
@@ -15,10 +19,9 @@ interface Ended {
 }
 
 /** A process of its own that runs `script`, whose first line of output says that it is under way. */
-async function start(t: TestContext, script: string) {
-  const child = spawn(process.execPath, ['--input-type=module', '-e', script], {
-    stdio: ['ignore', 'pipe', 'pipe'],
-  });
+async function start(t: TestContext, script: string, launcher: readonly string[] = []) {
+  const [file, ...args] = [...launcher, process.execPath, '--input-type=module', '-e', script];
+  const child = spawn(file!, args, { stdio: ['ignore', 'pipe', 'pipe'] });
   t.after(() => child.kill('SIGKILL'));
   let stderr = '';
   child.stderr.setEncoding('utf8').on('data', (text: string) => {
@@ -78,6 +81,34 @@ test('an end that is announced and does not come is made to come', async (t) => 
     setTimeout(() => { for (;;); }, 100);`;
   const { ended } = await start(t, script);
   equal((await ended).signal, 'SIGKILL');
+});
+
+/** The kernel drops a SIGKILL that process 1 sends itself. /proc stays that of the host, where it has another id. */
+const AS_PROCESS_1 = ['unshare', '--pid', '--fork', '--kill-child'];
+const inContainer = { skip: whyNoContainers() ?? false, timeout: 60_000 };
+
+test('process 1 of a container is ended although its thread pool hangs', inContainer, async (t) => {
+  // Opening a pipe that nobody writes blocks a thread of the pool, for which an ordinary exit waits.
+  const directory = mkdtempSync(join(tmpdir(), 'mq-raft-watchdog.'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  const pipe = join(directory, 'pipe');
+  execFileSync('mkfifo', [pipe]);
+  const then = `(await import('node:fs')).open(${JSON.stringify(pipe)}, () => {});
+    setTimeout(() => { hang(); for (;;) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0); }, 100);`;
+  const script = watched('{ diskMsMax: 1000, mainMsMax: 60000 }', then);
+  const { ended } = await start(t, script, AS_PROCESS_1);
+  const { code, stderr } = await ended;
+  equal(code, 137, stderr);
+  match(stderr, /one write or sync has not ended/);
+});
+
+test('process 1 of a container can kill itself without koffi', inContainer, async (t) => {
+  const script = `import { killProcess } from ${ending};
+    Object.defineProperty(process, 'platform', { value: 'one without koffi' });
+    process.stdout.write('up\\n', killProcess);`;
+  const { ended } = await start(t, script, AS_PROCESS_1);
+  const { code, stderr } = await ended;
+  equal(code, 137, stderr);
 });
 
 test('a process that was stopped and continued is not taken for a hung one', async (t) => {
