@@ -191,6 +191,12 @@ export function logDerivedEvent(logger: Logger, event: DerivedEvent): void {
         'The disk has no room for derived state; committed when there is',
       );
       return;
+    case 'databaseDamaged':
+      logger.error(
+        { event: 'derived.damaged', details: event.error.message },
+        'The database is damaged; the next start rebuilds it',
+      );
+      return;
     case 'commitFailed':
       logger.error(
         { event: 'derived.commit_failed', ...fields },

@@ -40,7 +40,6 @@ import { LogNeedsRepair } from '../store/repair/log-needs-repair.ts';
 import { SnapshotFiles } from '../store/snapshot/snapshot-files.ts';
 import { checkAdvertised, storeHostOf } from './advertised.ts';
 import {
-  logDerivedEvent,
   logPeerEvent,
   logRegistrationEvent,
   logReplicaEvent,
@@ -49,6 +48,7 @@ import {
 } from './broker-logging.ts';
 import { type AskedOptions, type BrokerOptions, delaysOf, retentionOf } from './broker-options.ts';
 import { saveCodeCacheSoon } from './code-cache.ts';
+import { onDerivedEvent } from './database-failures.ts';
 import { diagnosticFiles } from './diagnostics.ts';
 import { type DiskCare, startDiskCare } from './disk-care.ts';
 import { requireNoDivergence } from './divergence-note.ts';
@@ -347,9 +347,9 @@ async function startReplicaOf(
   const disk = care.stateDisk;
   const { base, entries } = log.recovered;
   const stateOptions: OpenDerivedStateOptions = {
-    ...{ directory, disk },
+    ...{ directory, disk, clock },
     durableIndexMax: entries.at(-1)?.index ?? base.desc?.last.index ?? LogIndex(0),
-    onEvent: (event) => logDerivedEvent(logger, event),
+    onEvent: (event) => onDerivedEvent(logger, event),
     roomWait: care.roomWait,
   };
   const state = await openDerivedState(stateOptions);

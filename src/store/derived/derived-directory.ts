@@ -54,12 +54,19 @@ export class DerivedDirectory {
     await this.#disk.writeFile(this.#condemnationOf(number), Buffer.from(why));
   }
 
+  /** Creating this file condemns the database as damaged. For a process that must end without waiting. */
+  damageMarkOf(number: number): string {
+    return `${this.pathOf(number)}.damaged`;
+  }
+
   /** null: it is not. */
-  async whyCondemned(number: number): Promise<string | null> {
-    const path = this.#condemnationOf(number);
-    const sizeBytes = await this.#disk.sizeOf(path);
-    if (sizeBytes === null) return null;
-    return Buffer.from(await this.#disk.read(path, 0, sizeBytes)).toString();
+  whyCondemned(number: number): Promise<string | null> {
+    return this.#textOf(this.#condemnationOf(number));
+  }
+
+  /** null: no damage was noted. */
+  whyDamaged(number: number): Promise<string | null> {
+    return this.#textOf(this.damageMarkOf(number));
   }
 
   /**
@@ -84,6 +91,12 @@ export class DerivedDirectory {
     for (const name of await this.#disk.list(path)) {
       if (DATABASE_FILES.has(name)) await this.#disk.remove(`${path}/${name}`);
     }
+  }
+
+  async #textOf(path: string): Promise<string | null> {
+    const sizeBytes = await this.#disk.sizeOf(path);
+    if (sizeBytes === null) return null;
+    return Buffer.from(await this.#disk.read(path, 0, sizeBytes)).toString();
   }
 
   #condemnationOf(number: number): string {

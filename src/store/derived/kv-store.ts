@@ -58,6 +58,8 @@ export interface KvStore {
   commit(changes: KvChanges): Promise<void>;
   /** The last finished commit. */
   view(): KvView;
+  /** Condemns a database that has lost a row. Only a store on a disk has it. @returns what to throw */
+  damaged?(details: string): Error;
   /** Removes every row. */
   clear(): Promise<void>;
   /** Views that are open show nothing any more. Idempotent. */

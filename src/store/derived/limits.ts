@@ -53,6 +53,16 @@ export const PULLED_CACHE_MAX = 1_024;
 export const AUTO_FLUSH_CHANGES = 16_384;
 /** A commit that found no room on the disk is tried again after this time. */
 export const NO_ROOM_RETRY_MS = 1_000;
+/** The pages of a database up to this size are checked at every start: at most 2,048 reads. */
+export const ALWAYS_CHECKED_SIZE_BYTES_MAX = 8 * MIB;
+/**
+ * A larger one is checked only in a crash loop: so many runs in a row, all begun within the window, did not close
+ * it. The start after an ordinary crash or power cut must not depend on the size of the database.
+ */
+export const CRASH_LOOP_RUN_COUNT = 3;
+export const CRASH_LOOP_WINDOW_MS = 30 * 60_000;
+/** Leaves that the check reads at once. */
+export const CHECKED_PAGES_AT_ONCE = 32;
 /** Values share blocks of this size until they are committed. */
 export const ROW_BLOCK_SIZE_BYTES = 64 * KIB;
 

@@ -10,9 +10,7 @@
 import { type Key, open, type RangeOptions, type RootDatabase, type Transaction } from 'lmdb';
 import { assert } from '../../base/assert.ts';
 import { ByteBuilder } from '../../base/byte-builder.ts';
-import { FatalError } from '../../base/errors.ts';
-import { GIB, KIB } from '../../base/sizes.ts';
-import { type Disk, DiskError } from '../../io/disk.ts';
+import { GIB } from '../../base/sizes.ts';
 import { END_KEY, FIRST_KEY, writeBinary } from './key-codec.ts';
 import {
   type KvChanges,
@@ -23,6 +21,7 @@ import {
   ViewRevoked,
 } from './kv-store.ts';
 import { AUTO_FLUSH_CHANGES } from './limits.ts';
+import { type FailureOptions, LmdbFailures } from './lmdb-failures.ts';
 
 /** Keys are binary strings (kv-store.ts): one byte per character, no other encoding. */
 const keyEncoder = {
@@ -39,17 +38,6 @@ const keyEncoder = {
     return target.toString('latin1', start, end);
   },
 };
-
-/** LMDB passes the numbers of the system on; these are those of Linux. */
-const OUT_OF_SPACE_CODES: ReadonlyMap<unknown, string> = new Map([
-  [28, 'ENOSPC'],
-  [122, 'EDQUOT'],
-]);
-const EIO = 5;
-/** A commit has failed in a way after which LMDB does nothing any more: not even reads. */
-const FAILED_FOR_GOOD = 'MDB_PANIC';
-/** A write that fits only in part fills the disk, and LMDB calls it an input/output error. */
-const FULL_FREE_SIZE_BYTES_MAX = 512 * KIB;
 
 /** A constant of its own because the package's types lack some of its options. */
 const OPTIONS = {
@@ -70,48 +58,50 @@ const OPTIONS = {
   noSubdir: false,
 } as const;
 
-export interface LmdbOptions {
+export interface LmdbOptions extends FailureOptions {
   /**
    * A commit is durable when it resolves. For a database that must be durable as a whole before it is
    * used; slower by an fsync for each commit.
    */
   readonly durableCommits: boolean;
-  /** Asked whether it is full when LMDB speaks of an error of the disk; left out: it is not. */
-  readonly disk?: Pick<Disk, 'room'> | null;
+  /** Part of `close`. */
+  readonly afterClose?: () => Promise<void>;
 }
 
+type Database = RootDatabase<Uint8Array, string>;
+
 export class LmdbKvStore implements KvStore {
-  readonly #directory: string;
-  readonly #disk: Pick<Disk, 'room'> | null;
-  readonly #database: RootDatabase<Uint8Array, string>;
+  readonly #options: LmdbOptions;
+  readonly #failures: LmdbFailures;
+  readonly #database: Database;
   readonly #views = new Set<LmdbView>();
+  #hasLastCommitFailed = false;
   #closing: Promise<void> | null = null;
 
   /** Creates the directory when it is missing. Throws when LMDB cannot make sense of what is there. */
-  constructor(
-    directory: string,
-    { durableCommits, disk = null }: LmdbOptions = { durableCommits: false },
-  ) {
-    this.#directory = directory;
-    this.#disk = disk;
-    const overlappingSync = OPTIONS.overlappingSync && !durableCommits;
+  constructor(directory: string, options: LmdbOptions = { durableCommits: false }) {
+    this.#options = options;
+    this.#failures = new LmdbFailures(directory, options);
+    const overlappingSync = OPTIONS.overlappingSync && !options.durableCommits;
     this.#database = open<Uint8Array, string>({ ...OPTIONS, overlappingSync, path: directory });
   }
 
   get(key: KvKey): Uint8Array | null {
+    this.#failures.requireNone();
     try {
       return this.#database.getBinary(key) ?? null;
     } catch (error) {
-      throw asFailure(error, this.#directory);
+      throw this.#failures.ofRead(error);
     }
   }
 
-  *range(from: KvKey, to: KvKey): Generator<KvRow> {
-    yield* rowsOf(this.#database, { start: from, end: to }, this.#directory);
+  range(from: KvKey, to: KvKey): Generator<KvRow> {
+    return rowsOf(this.#database, { from, to, within: {} }, this.#failures);
   }
 
   async commit(changes: KvChanges): Promise<void> {
     assert(this.#closing === null, 'a closed database takes no commit');
+    const before = this.#lastTransaction();
     // A batch is one transaction, and the promise of the batch is the one of its commit.
     const committed = this.#database.batch(() => {
       changes.forEach((value, key) => {
@@ -122,60 +112,75 @@ export class LmdbKvStore implements KvStore {
     });
     try {
       await committed;
+      this.#hasLastCommitFailed = false;
     } catch (error) {
-      throw await this.#asDiskError(await causeOf(error));
+      this.#hasLastCommitFailed = true;
+      throw await this.#failures.ofCommit(error, () => this.#lastTransaction() === before);
     }
   }
 
-  /** A commit that found no room changed nothing and may be tried again. */
-  async #asDiskError(error: unknown): Promise<unknown> {
-    const number = error instanceof Error && 'code' in error ? error.code : null;
-    const isFull =
-      number === EIO && this.#disk !== null && (await isOutOfRoom(this.#disk, this.#directory));
-    const code = isFull ? 'ENOSPC' : OUT_OF_SPACE_CODES.get(number);
-    if (code !== undefined)
-      return new DiskError('commit to', this.#directory, code, { cause: error });
-    return number === EIO ? diskFailed(this.#directory, error) : asFailure(error, this.#directory);
+  /**
+   * Also proves that LMDB can begin a transaction. It cannot once it has failed to write a meta page, even in a
+   * commit that resolved, and the package then never settles a batch.
+   */
+  #lastTransaction(): number {
+    this.#failures.requireNone();
+    try {
+      this.#database.resetReadTxn();
+      this.#database.doesExist(FIRST_KEY);
+      const stats: { readonly lastTxnId?: number } = this.#database.getStats();
+      assert(stats.lastTxnId !== undefined, 'LMDB names its last transaction');
+      return stats.lastTxnId;
+    } catch (error) {
+      throw this.#failures.ofRead(error);
+    }
   }
 
   view(): KvView {
     assert(this.#closing === null, 'a closed database has no view');
+    this.#failures.requireNone();
     // Else it may be the one that reads of this turn began with, older than the last commit.
     try {
       this.#database.resetReadTxn();
-      const view = new LmdbView(this.#database, this.#directory, () => this.#views.delete(view));
+      const view = new LmdbView(this.#database, this.#failures, () => this.#views.delete(view));
       this.#views.add(view);
       return view;
     } catch (error) {
-      throw asFailure(error, this.#directory);
+      throw this.#failures.ofRead(error);
     }
   }
 
+  damaged(details: string): Error {
+    return this.#failures.damaged(details);
+  }
+
   async clear(): Promise<void> {
-    const keys = [...this.#database.getKeys({ start: FIRST_KEY, end: END_KEY })];
-    await this.commit(new Map(keys.map((key) => [key, null])));
+    const rows = [...this.range(FIRST_KEY, END_KEY)];
+    await this.commit(new Map(rows.map(({ key }) => [key, null])));
   }
 
   close(): Promise<void> {
     if (this.#closing !== null) return this.#closing;
     // A read transaction must not outlive its database: LMDB would read what is not mapped any more.
     for (const view of [...this.#views]) view.revoke();
-    this.#closing = this.#database.close();
+    // This method waits for the sync of the last commit, and for ever if that commit failed (write.js of lmdb 3.5).
+    if (this.#hasLastCommitFailed) Object.assign(this.#database, { _endWrites: null });
+    this.#closing = this.#database.close().then(this.#options.afterClose);
     return this.#closing;
   }
 }
 
 /** A read transaction: pages that it can see are not used again before it ends. */
 class LmdbView implements KvView {
-  readonly #database: RootDatabase<Uint8Array, string>;
-  readonly #directory: string;
+  readonly #database: Database;
+  readonly #failures: LmdbFailures;
   readonly #onClosed: () => void;
   #transaction: Transaction | null;
   #isRevoked = false;
 
-  constructor(database: RootDatabase<Uint8Array, string>, directory: string, onClosed: () => void) {
+  constructor(database: Database, failures: LmdbFailures, onClosed: () => void) {
     this.#database = database;
-    this.#directory = directory;
+    this.#failures = failures;
     this.#transaction = database.useReadTransaction();
     this.#onClosed = onClosed;
   }
@@ -185,13 +190,13 @@ class LmdbView implements KvView {
     try {
       return this.#database.get(key, { transaction }) ?? null;
     } catch (error) {
-      throw asFailure(error, this.#directory);
+      throw this.#failures.ofRead(error);
     }
   }
 
   *range(from: KvKey, to: KvKey): Generator<KvRow> {
-    const options = { start: from, end: to, transaction: this.#open() };
-    yield* rowsOf(this.#database, options, this.#directory);
+    const within = { transaction: this.#open() };
+    yield* rowsOf(this.#database, { from, to, within }, this.#failures);
   }
 
   close(): void {
@@ -208,53 +213,48 @@ class LmdbView implements KvView {
   #open(): Transaction {
     if (this.#isRevoked) throw new ViewRevoked();
     assert(this.#transaction !== null, 'a closed view is not read');
+    this.#failures.requireNone();
     return this.#transaction;
   }
 }
 
-function* rowsOf(
-  database: RootDatabase<Uint8Array, string>,
-  options: RangeOptions,
-  directory: string,
-): Generator<KvRow> {
-  try {
-    for (const { key, value } of database.getRange(options)) yield { key, value };
-  } catch (error) {
-    throw asFailure(error, directory);
-  }
+interface Range {
+  readonly from: KvKey;
+  readonly to: KvKey;
+  readonly within: Pick<RangeOptions, 'transaction'>;
 }
 
 /**
- * A commit runs on another thread, so a read may be the first to hear that it failed. Whoever hears it
- * must not take it for a bug: the disk has failed, and that is how the process ends.
+ * The package ends an iteration without an error at a key of no bytes, which is what a zeroed sector holds. So it
+ * is not told where to stop: a range is complete only at a key beyond it, or at the last key of the database.
  */
-function asFailure(error: unknown, directory: string): unknown {
-  const isOver = error instanceof Error && error.message.includes(FAILED_FOR_GOOD);
-  return isOver ? diskFailed(directory, error) : error;
-}
-
-function diskFailed(directory: string, error: unknown): FatalError {
-  const cause = new DiskError('commit to', directory, 'EIO', { cause: error });
-  return new FatalError('diskFailed', cause.message, { cause });
-}
-
-/** LMDB rejects with a general error that holds a promise, rejected too, of what really happened. */
-async function causeOf(error: unknown): Promise<unknown> {
-  if (!(error instanceof Error) || !('commitError' in error)) return error;
+function* rowsOf(database: Database, range: Range, failures: LmdbFailures): Generator<KvRow> {
+  failures.requireNone();
+  const { from, to, within } = range;
   try {
-    await error.commitError;
-  } catch (cause) {
-    return cause;
-  }
-  return error;
-}
-
-async function isOutOfRoom(disk: Pick<Disk, 'room'>, directory: string): Promise<boolean> {
-  try {
-    return (await disk.room(directory)).freeBytes < FULL_FREE_SIZE_BYTES_MAX;
+    let previous: KvKey | null = null;
+    for (const row of database.getRange({ start: from, ...within })) {
+      const isInOrder = previous === null ? row.key >= from : row.key > previous;
+      if (!isInOrder) throw failures.damaged('its keys are out of order');
+      if (row.key >= to) return;
+      previous = row.key;
+      yield row;
+    }
+    if (!endsAt(database, range, previous)) throw failures.damaged('a range of rows breaks off');
   } catch (error) {
-    if (!(error instanceof DiskError)) throw error;
-    // Then it is an error of the disk indeed.
-    return false;
+    throw failures.ofRead(error);
   }
+}
+
+/** @param previous the last key that the range had */
+function endsAt(database: Database, { from, within }: Range, previous: KvKey | null): boolean {
+  // The package's default for `end` is a key of another encoding.
+  const backwards: object = { reverse: true, end: undefined };
+  const [last] = database.getKeys({ ...backwards, ...within, limit: 1 });
+  if (last === undefined) return previous === null;
+  if (previous === null ? last < from : last <= previous) return true;
+  // The rows that follow may be of a commit that finished meanwhile; then they can be read.
+  const rest = { start: previous ?? from, exclusiveStart: previous !== null };
+  const [next] = database.getKeys({ ...rest, ...within, limit: 1 });
+  return next !== undefined;
 }

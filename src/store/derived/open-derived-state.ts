@@ -9,6 +9,7 @@
 import { assert } from '../../base/assert.ts';
 import { FatalError } from '../../base/errors.ts';
 import type { LogIndex } from '../../base/units.ts';
+import type { Clock } from '../../io/clock.ts';
 import type { Disk } from '../../io/disk.ts';
 import { NewerRecord } from '../../protocol/newer-record.ts';
 import { COMMANDS } from '../tables/commands.ts';
@@ -45,6 +46,8 @@ export type DerivedEvent =
     }
   /** The disk is full: tried again until there is room. What is applied stays readable. */
   | { readonly kind: 'commitWaitsForRoom' }
+  /** Told before the read or commit fails. The owner creates the file at `markPath` and ends the process. */
+  | { readonly kind: 'databaseDamaged'; readonly error: FatalError; readonly markPath: string }
   /** Nothing can be committed any more; the next flush throws. */
   | { readonly kind: 'commitFailed'; readonly error: Error };
 
@@ -56,6 +59,8 @@ interface CommonOptions {
   readonly windowBounds?: DedupWindowBounds;
   /** Left out: a commit that finds no room has failed. */
   readonly roomWait?: RoomWait;
+  /** Left out: a crash loop does not lead to a check of the database (database-guard.ts). */
+  readonly clock?: Pick<Clock, 'wallMs'>;
   /** For tests: production leaves it out. */
   readonly rules?: ApplyRules;
 }
@@ -80,35 +85,44 @@ export async function openDerivedState(options: OpenDerivedStateOptions): Promis
   await directory.create();
   const number = await directory.current();
   const current = directory.pathOf(number);
-  const condemned = await directory.whyCondemned(number);
-  const opened: Exclude<Opened, { kind: 'newer' }> =
-    condemned === null
-      ? await openIn(options, options.disk, current)
-      : { kind: 'unusable', why: 'diverged', details: condemned, store: null };
+  const opened = await openIn(options, directory, number);
   if (opened.kind === 'ready') return opened.state;
   const { why, details } = opened;
   options.onEvent({ kind: 'databaseSetAside', why, details, directory: current });
 
   const nextNumber = await directory.next();
   const next = directory.pathOf(nextNumber);
-  const fresh = await openIn(options, options.disk, next);
+  const fresh = await openIn(options, directory, nextNumber);
   if (fresh.kind === 'ready') return fresh.state;
   throw new FatalError('diskFailed', `Cannot create a database in ${next}: ${fresh.details}`);
 }
 
 async function openIn(
-  options: CommonOptions,
-  disk: Disk,
-  directory: string,
+  options: CommonOptions & { readonly disk: Disk },
+  directory: DerivedDirectory,
+  number: number,
 ): Promise<Exclude<Opened, { kind: 'newer' }>> {
-  const guard = new DatabaseGuard(disk, directory);
-  const refusal = await guard.begin();
+  const { disk, onEvent } = options;
+  const condemned = await directory.whyCondemned(number);
+  if (condemned !== null)
+    return { kind: 'unusable', why: 'diverged', details: condemned, store: null };
+  const path = directory.pathOf(number);
+  const guard = new DatabaseGuard(disk, path, options.clock ?? null);
+  const refusal = (await directory.whyDamaged(number)) ?? (await guard.begin());
   if (refusal !== null)
     return { kind: 'unusable', why: 'unreadable', details: refusal, store: null };
+  // Damage that is met while opening sets the database aside at once.
+  let isInUse = false;
+  const onDamage = (error: FatalError): void => {
+    if (isInUse)
+      onEvent({ kind: 'databaseDamaged', error, markPath: directory.damageMarkOf(number) });
+  };
+  const afterClose = () => guard.closed();
   const opened = tryOpen(
     options,
-    () => new LmdbKvStore(directory, { durableCommits: false, disk }),
+    () => new LmdbKvStore(path, { durableCommits: false, disk, onDamage, afterClose }),
   );
+  isInUse = opened.kind === 'ready';
   await guard.end();
   if (opened.kind !== 'ready') await opened.store?.close();
   return orThrowNewer(opened);

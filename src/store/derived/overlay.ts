@@ -5,7 +5,7 @@
  * store. `freeze` happens only when the last commit has finished.
  */
 
-import { assert } from '../../base/assert.ts';
+import { assert, fail } from '../../base/assert.ts';
 import { ByteBuilder } from '../../base/byte-builder.ts';
 import { keyHash } from './key-hash.ts';
 import type { KvChange, KvChanges, KvKey, KvRow, KvStore } from './kv-store.ts';
@@ -44,6 +44,12 @@ export class Overlay {
   get(key: KvKey): Uint8Array | null {
     const pending = this.#pending(this.#key.clear().binary(key));
     return pending === undefined ? this.#store.get(key) : pending;
+  }
+
+  /** A row that other rows imply is absent, or has another size. LMDB reports no error for some damaged pages. */
+  failOnLostRow(what: string): never {
+    const details = `${what} is missing or incomplete`;
+    throw this.#store.damaged?.(details) ?? fail(details);
   }
 
   /** The value must not change afterwards. */

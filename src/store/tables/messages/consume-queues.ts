@@ -6,7 +6,7 @@
  * a chunk never changes once its unit is appended, so a chunk may be committed while it is filled; units
  * below the first offset are zeros, in a chunk that has others too.
  */
-import { assert, fail } from '../../../base/assert.ts';
+import { fail } from '../../../base/assert.ts';
 import { viewOf } from '../../../base/bytes.ts';
 import { advance, type PhysicalOffset, QueueOffset } from '../../../base/units.ts';
 import { NO_ORDER } from '../../../protocol/message-group.ts';
@@ -285,10 +285,8 @@ export class ConsumeQueues {
     const unitCount = queue.next % UNITS_PER_CHUNK;
     if (unitCount > 0) {
       const stored = this.#overlay.get(chunkKey(queue, Math.floor(queue.next / UNITS_PER_CHUNK)));
-      assert(
-        stored !== null && stored.length === unitCount * QUEUE_UNIT_SIZE_BYTES,
-        'the last chunk ends where the queue ends',
-      );
+      if (stored?.length !== unitCount * QUEUE_UNIT_SIZE_BYTES)
+        return this.#overlay.failOnLostRow('the last chunk of a queue');
       tail.bytes.set(stored);
     }
     return this.#setTail(queue, tail);
@@ -307,7 +305,8 @@ export class ConsumeQueues {
     const cached = this.#fullChunks.get(key);
     if (cached !== undefined) return cached;
     const chunk = this.#overlay.get(key);
-    assert(chunk?.length === QUEUE_CHUNK_SIZE_BYTES, 'a chunk below the last is full');
+    if (chunk?.length !== QUEUE_CHUNK_SIZE_BYTES)
+      return this.#overlay.failOnLostRow('a chunk of a queue');
     this.#fullChunks.set(key, chunk);
     return chunk;
   }

@@ -228,7 +228,7 @@ export class MessageCatalog {
 
   #load(number: number): Chunk {
     const bytes = this.#overlay.get(journalChunkKey(number));
-    assert(bytes !== null, 'a chunk of messages that are not dead is there', () => ({ number }));
+    if (bytes === null) return this.#overlay.failOnLostRow(`chunk ${number} of the journal`);
     return { number, bytes, view: viewOf(bytes), unitAt: unitPlaces(bytes) };
   }
 }
