@@ -21,6 +21,7 @@ const COMMAND_TIMEOUT_MS = 30_000;
 /** Short-lived clients start faster without the optimising compiler and parallel collector. */
 const JAVA = ['java', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC'] as const;
 const PYTHON_CLIENT_VERSION = '5.1.2';
+const SPRING_STARTER_VERSION = '2.3.4';
 
 const sources = fileURLToPath(new URL('../../../test/interop/', import.meta.url));
 const cache = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'mq-raft-interop');
@@ -160,6 +161,20 @@ export function classicJavaProgram(
     const command = [...JAVA, '-cp', `${classes}:${jars}/*`, main] as const;
     const name = `classic Java ${version}`;
     return { name, command, ways: ['push', 'pull'], isClassic: true };
+  });
+}
+
+/** The starter brings Spring Boot and the classic client. */
+export function springProgram(): Promise<Prepared> {
+  return prepared(async () => {
+    const version = SPRING_STARTER_VERSION;
+    const jars = await classicJars('rocketmq-spring-boot-starter', version);
+    const source = join(sources, 'java/SpringClient.java');
+    const classes = await built(`spring-${version}-${hashOf([source])}`, async (to) => {
+      await compile('javac', ['-proc:none', '-cp', `${jars}/*`, '-d', to, source]);
+    });
+    const command = [...JAVA, '-cp', `${classes}:${jars}/*`, 'SpringClient'] as const;
+    return { name: `Spring ${version}`, command, ways: ['push'], isClassic: true };
   });
 }
 

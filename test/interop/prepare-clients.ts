@@ -9,6 +9,7 @@ import {
   pythonProgram,
   rocketMqServer,
   rustProgram,
+  springProgram,
 } from './foreign-programs.ts';
 
 for (const prepare of [
@@ -19,6 +20,7 @@ for (const prepare of [
   () => mqadmin('5.5.0'),
   () => aRocketMq('4.9.7'),
   () => aRocketMq('5.5.0'),
+  springProgram,
   pythonProgram,
   classicCppProgram,
   classicGoProgram,
