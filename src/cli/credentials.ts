@@ -83,13 +83,13 @@ function readCredentials(
   throw new CliError({
     exit: CLI_EXIT.usage,
     what: `${path} has no credentials`,
-    why: whyNone(text),
+    why: whyNone(text, user === '' ? 'accessKey' : 'secretKey'),
     todo: 'write two lines into it: accessKey: NAME, and secretKey: SECRET',
   });
 }
 
-function whyNone(text: string): string | null {
+function whyNone(text: string, missing: string): string {
   if (text === '') return 'it is empty, or not there';
   const odd = oddCharacterIn(text);
-  return odd === null ? null : `it has ${odd}`;
+  return odd === null ? `no line gives ${missing} a value` : `it has ${odd}`;
 }

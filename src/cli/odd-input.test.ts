@@ -36,6 +36,7 @@ test('a definitions file is refused with the cause, and changes nothing', async 
     ['topics:\n\u00a0\u00a0- name: a', /line 2: it has a no-break space \(U\+00A0\)/],
     ['topics:\n  - name:\u00a0a', /line 2: it has a no-break space/],
     ['topics:\n  - name：a', /line 2: it has a full-width colon/],
+    ['```yaml\ntopics: []\n```', /line 1: it is a Markdown fence/],
     ['topics:\n  - name: !env TOPIC', /line 2: Unresolved tag: !env/],
     ['topics:\n  - name: *a', /line 2: Unresolved alias/],
     ['{"topics": [{"name": "a"}], "topics": []}', /"topics" twice/],
@@ -66,6 +67,7 @@ test('credentials that cannot be sent are refused with the cause', async () => {
   for (const [file, want] of [
     ['accessKey: 支付\nsecretKey: s', /accessKey in \/c has '支' \(U\+652F\)/],
     ['accessKey: shop\u200b\nsecretKey: s', /an invisible character \(U\+200B\)/],
+    ['accessKey: shop\nsecretKey:', /no line gives secretKey a value/],
     ['accessKey：shop\nsecretKey：s', /a full-width colon/],
     ['{"accessKey":"shop","secretKey":"0123456789"}', /has no credentials/],
   ] as const) {

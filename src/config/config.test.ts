@@ -275,3 +275,9 @@ test('a path that is probably not meant is taken, with a note', () => {
     match(settled(FILE.replace('/data', () => path)).notes.join(), want);
   deepEqual(settled(FILE.replace('/data', '/数据/支付')).notes, []);
 });
+
+test('a file that is not YAML is not also said to lack its settings', () => {
+  const problems = refused(FILE.replace('  n2', '\tn2')).join('\n');
+  match(problems, /Tabs are not allowed/);
+  ok(!problems.includes('must be given'), problems);
+});

@@ -65,7 +65,8 @@ export function settle<Table extends SettingTable>(
       origins.set(key, counting.origin);
       notes.push(...pathNotes(key, line, counting));
     } else if (line.standard === undefined) {
-      problems.push(missing(server, key, line));
+      // A file that cannot be read may well have it.
+      if (!isUnread(sources.file)) problems.push(missing(server, key, line));
     } else {
       values[key] = line.standard;
       origins.set(key, { kind: 'default' });
@@ -81,6 +82,9 @@ export function settle<Table extends SettingTable>(
     notes,
   };
 }
+
+const isUnread = (file: ConfigFile | null): boolean =>
+  file !== null && file.entries.length === 0 && file.problems.length > 0;
 
 /** In order of precedence. */
 function foundFor(server: ServerSettings, key: string, line: Setting, sources: Sources): Found[] {

@@ -16,7 +16,7 @@ export interface YamlFile {
   /** The contents as plain values; null if there are errors. */
   readonly value: unknown;
   readonly errors: readonly LineProblem[];
-  /** Odd characters outside comments. They can be right, so report them only if the file is refused. */
+  /** Markdown fences, and odd characters outside comments. They can be right, so report them only if the file is refused. */
   readonly suspects: readonly LineProblem[];
   lineAt(offset: number): number;
 }
@@ -61,6 +61,8 @@ export function lineProblemText({ line, what }: LineProblem): string {
 
 function suspectsIn(text: string): readonly LineProblem[] {
   const suspects = text.split('\n').flatMap((content, i) => {
+    if (content.startsWith('```'))
+      return [{ line: i + 1, what: 'it is a Markdown fence; remove it' }];
     const odd = oddCharacterIn(content.replace(/(^|[ \t])#.*/, ''));
     return odd === null ? [] : [{ line: i + 1, what: `it has ${odd}; type that place again` }];
   });

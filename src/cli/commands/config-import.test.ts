@@ -69,6 +69,7 @@ test('a name without an equal here is refused, until the operator chooses one', 
 test('a value that is not taken as it stands is marked with the cause', async () => {
   for (const [file, setting, want] of [
     ['brokerName=broker-a  # main', /^group-id: broker-a$/m, /! brokerName .*without the comment/],
+    ['aclEnable="true"', /^access-mode: enforce$/m, /! aclEnable .*without the quotes/],
     ['brokerName=pay.eu', /^group-id: pay-eu$/m, /! brokerName .*renamed from 'pay.eu'/],
     ['brokerName=a\nbrokerName=b', /^group-id: b$/m, /line 1 has another value/],
     ['fileReservedTime=1 # hours', /^(?![\s\S]*retention)/, /comment in its line/],

@@ -213,8 +213,11 @@ class GivenFile {
 
   text(word: string): string | null {
     const whole = this.#whole(word);
-    const value = whole.replace(TRAILING_COMMENT, '');
-    if (value !== whole)
+    const bare = whole.replace(TRAILING_COMMENT, '');
+    const value = bare.replace(/^(["'])(.*)\1$/, '$2');
+    if (value !== bare)
+      this.warn(word, 'read without the quotes, which RocketMQ takes for a part of the value');
+    if (bare !== whole)
       this.warn(word, 'read without the comment, which RocketMQ takes for a part of the value');
     return value === '' ? null : value;
   }
