@@ -516,7 +516,12 @@ function brokerAnswer(request: BrokerRequest, address: string): BrokerReply {
     case 'accessExplain':
       return answered({ kind: 'explained', isAllowed: false, why: 'noRule', rule: null });
     case 'accessReport':
-      return answered({ kind: 'accessReported', mode: 'enforce', refusals: [refusal] });
+      return answered({
+        kind: 'accessReported',
+        mode: 'enforce',
+        refusals: [refusal],
+        oldSecretUses: [],
+      });
     case 'topicPurgePlan': {
       const counts = { messageCount: 7, delayedCount: 0, openTransactionCount: 0, groups: [] };
       const plans = [{ beforeOffset: PhysicalOffset(9), ...counts }];

@@ -165,12 +165,12 @@ export function parseDurationMs(text: string): number {
 }
 
 /** The lifetime of a token or certificate. A bare number is refused: it could mean seconds or days. */
-export function parseValidityMs(msMax: number): (text: string) => number {
+export function parseValidityMs(msMax: number, option = '--valid-for'): (text: string) => number {
   return (text) => {
     const ms = /[a-z]/i.test(text) ? parseDuration(text, 1) : null;
     if (ms !== null && ms >= 1_000 && ms <= msMax) return Math.round(ms);
     throw usageError(
-      `--valid-for '${text}' is not a duration from 1s to ${msMax / DURATION_MS_MAX}d`,
+      `${option} '${text}' is not a duration from 1s to ${msMax / DURATION_MS_MAX}d`,
       ambiguityOf(text, 'duration') ?? 'write it with a unit, as in 8h or 90d',
     );
   };

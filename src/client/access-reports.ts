@@ -1,5 +1,6 @@
-/** What each node has refused: nodes know it of themselves only. */
+/** What each node has refused, and who has used an old secret there: nodes know it of themselves only. */
 import type { AccessMode, AccessRefusal } from '../protocol/broker-api.ts';
+import type { OldSecretUse } from '../protocol/requests/access.ts';
 import type { MqClient } from './mq-client.ts';
 
 export interface NodeAccessReport {
@@ -7,6 +8,7 @@ export interface NodeAccessReport {
   /** null: it did not answer, and `why` says so. */
   readonly mode: AccessMode | null;
   readonly refusals: readonly AccessRefusal[];
+  readonly oldSecretUses: readonly OldSecretUse[];
   readonly why: string;
 }
 
@@ -20,8 +22,10 @@ export async function accessReports(
     nodes.map(async (known) => {
       const node = known.nodeId ?? known.raft;
       const answer = await client.askNode(known, { kind: 'accessReport' }, signal);
-      if (typeof answer === 'string') return { node, mode: null, refusals: [], why: answer };
-      return { node, mode: answer.mode, refusals: answer.refusals, why: '' };
+      if (typeof answer === 'string')
+        return { node, mode: null, refusals: [], oldSecretUses: [], why: answer };
+      const { mode, refusals, oldSecretUses } = answer;
+      return { node, mode, refusals, oldSecretUses, why: '' };
     }),
   );
 }

@@ -135,6 +135,9 @@ export class Model {
       case 'topicExpiryPut':
         // test/broker/lite-choices.test.ts and topic-purge.test.ts look at what follows from them.
         return { kind: command.kind };
+      case 'userSecretRotate':
+        // test/broker/secret-rotation.test.ts looks at what follows from it.
+        return this.access.apply({ ...command, kind: 'userSecretPut' });
       case 'subscriptionPut':
         // test/broker/true-lag.test.ts looks at what follows from it.
         return { kind: command.kind };

@@ -11,6 +11,7 @@ import type { Clock } from '../../io/clock.ts';
 import type { Need, Needs } from '../../protocol/access.ts';
 import { type AddressRange, isInAnyRange, isLoopback } from '../../protocol/address-range.ts';
 import { FIRST_LEVEL } from '../../protocol/record-fields.ts';
+import type { OldSecretUse } from '../../protocol/requests/access.ts';
 import type { AuditQuery, AuditSearch } from '../../protocol/requests/audit.ts';
 import { BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
 import { KEY_USER } from '../../protocol/signature.ts';
@@ -128,6 +129,10 @@ export class AccessGate {
 
   refusals(): readonly AccessRefusal[] {
     return this.#refusals.all();
+  }
+
+  oldSecretUses(): readonly OldSecretUse[] {
+    return this.#authenticator.oldSecretUses();
   }
 
   /** @param peer `ip:port` */
@@ -324,7 +329,7 @@ export class AccessGate {
       );
     }
     const { sealedSecret = user.sealedSecret, expiresAtMs } = asker;
-    if (sealedSecret !== user.sealedSecret) {
+    if (!this.#authenticator.isValid(user, sealedSecret)) {
       return new BrokerError('unauthenticated', `The secret of user "${asker.name}" has changed.`);
     }
     if (expiresAtMs !== undefined && expiresAtMs <= this.#options.clock.wallMs()) {

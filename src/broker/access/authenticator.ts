@@ -1,10 +1,17 @@
 /** Establishes who a caller is, from a signature, a token or a client certificate. Permissions are in access-gate.ts. */
 import { createSecretKey, type KeyObject } from 'node:crypto';
 import type { CertificateIdentity } from '../../io/certificate-identity.ts';
+import type { Clock } from '../../io/clock.ts';
 import { type AccessToken, createToken, isGenuine } from '../../protocol/access-token.ts';
+import type { OldSecretUse } from '../../protocol/requests/access.ts';
 import { type ClusterKeys, KEY_USER, NODE_USER, type Signature } from '../../protocol/signature.ts';
-import type { AccessView, User } from '../../store/tables/access/access-table.ts';
+import {
+  type AccessView,
+  type User,
+  validOldSecrets,
+} from '../../store/tables/access/access-table.ts';
 import { quoted } from '../metadata/names.ts';
+import { OldSecretUses } from './old-secret-uses.ts';
 import { openSecret } from './secret-seal.ts';
 
 interface Origin {
@@ -20,7 +27,7 @@ interface Origin {
 export interface UserAsker extends Origin {
   readonly kind: 'user';
   readonly name: string;
-  /** The secret that was proved. Streams and sessions lose their identity when it is rotated. */
+  /** The secret that was proved. Streams and sessions lose their identity when it is no longer valid. */
   readonly sealedSecret?: string;
   /** Set when the user presented a token. */
   readonly expiresAtMs?: number;
@@ -36,6 +43,7 @@ export type Proof = Signature | AccessToken;
 
 export interface AuthenticatorOptions {
   readonly state: { readonly access: AccessView };
+  readonly clock: Pick<Clock, 'wallMs'>;
   /** null: the node has no cluster key. */
   readonly keys: ClusterKeys | null;
   /** Mutual TLS: the cluster key alone does not identify a node. */
@@ -55,7 +63,8 @@ export class Authenticator {
   readonly #options: AuthenticatorOptions;
   readonly #clusterSecrets: ReadonlyMap<string, KeyObject>;
   /** A changed user is a new object, so stale entries are never found. */
-  readonly #secrets = new WeakMap<User, KeyObject | null>();
+  readonly #secrets = new WeakMap<User, Map<string, KeyObject | null>>();
+  readonly #uses = new OldSecretUses();
 
   constructor(options: AuthenticatorOptions) {
     this.#options = options;
@@ -74,17 +83,28 @@ export class Authenticator {
     if ('mac' in proof) return this.#byToken(proof, from);
     const { user: name } = proof;
     if (name === NODE_USER || name === KEY_USER) return this.#byClusterKey(proof, from);
-    const user = this.#options.state.access.user(name);
-    const secret = this.#secretOf(user);
-    if (proof.isMadeWith(secret ?? NO_SECRET) && secret !== null && user !== null) {
-      return { kind: 'user', name, from, sealedSecret: user.sealedSecret };
-    }
+    const proved = this.#prove(name, from, (secret) => proof.isMadeWith(secret));
+    if (proved !== null) return proved;
     return { kind: 'nobody', from, why: `There is no user "${quoted(name)}" with this secret.` };
+  }
+
+  /** Whether it is the user's secret, or one that a rotation has kept until a later time. */
+  isValid(user: User, sealedSecret: string): boolean {
+    if (sealedSecret === user.sealedSecret) return true;
+    const valid = validOldSecrets(user, this.#options.clock.wallMs());
+    return valid.some((old) => old.sealedSecret === sealedSecret);
+  }
+
+  oldSecretUses(): readonly OldSecretUse[] {
+    return this.#uses.all((name, sealedSecret) => {
+      const user = this.#options.state.access.user(name);
+      return user !== null && this.isValid(user, sealedSecret);
+    });
   }
 
   /** null: this node cannot read the user's secret. */
   tokenFor(user: User, expiresAtMs: number): string | null {
-    const [{ keys }, secret] = [this.#options, this.#secretOf(user)];
+    const [{ keys }, secret] = [this.#options, this.#secretOf(user, user.sealedSecret)];
     if (keys === null || secret === null) return null;
     return createToken({ user: user.user, expiresAtMs }, keys.token, secret);
   }
@@ -100,26 +120,42 @@ export class Authenticator {
   }
 
   #byToken(token: AccessToken, from: string): Asker {
-    const { keys, state } = this.#options;
-    const user = state.access.user(token.user);
-    const secret = this.#secretOf(user);
-    const isSigned = keys !== null && isGenuine(token, keys.token, secret ?? NO_SECRET);
-    if (!isSigned || user === null || secret === null) {
-      return { kind: 'nobody', from, why: 'The token is invalid or has been revoked.' };
-    }
-    const { sealedSecret } = user;
-    return { kind: 'user', name: user.user, from, sealedSecret, expiresAtMs: token.expiresAtMs };
+    const { keys } = this.#options;
+    const isSigned = (secret: KeyObject) => keys !== null && isGenuine(token, keys.token, secret);
+    const proved = this.#prove(token.user, from, isSigned);
+    if (proved !== null) return { ...proved, expiresAtMs: token.expiresAtMs };
+    return { kind: 'nobody', from, why: 'The token is invalid or has been revoked.' };
   }
 
-  /** null: no such user, or the secret was sealed with another key. */
-  #secretOf(user: User | null): KeyObject | null {
+  /** null: there is no such user, or none of the valid secrets fits. */
+  #prove(name: string, from: string, fits: (secret: KeyObject) => boolean): UserAsker | null {
+    const { clock, state } = this.#options;
+    const user = state.access.user(name);
+    const secret = user === null ? null : this.#secretOf(user, user.sealedSecret);
+    if (fits(secret ?? NO_SECRET) && secret !== null && user !== null) {
+      return { kind: 'user', name, from, sealedSecret: user.sealedSecret };
+    }
+    if (user === null) return null;
+    const nowMs = clock.wallMs();
+    for (const { sealedSecret } of validOldSecrets(user, nowMs)) {
+      const old = this.#secretOf(user, sealedSecret);
+      if (old === null || !fits(old)) continue;
+      this.#uses.add(name, from, sealedSecret, nowMs);
+      return { kind: 'user', name, from, sealedSecret };
+    }
+    return null;
+  }
+
+  /** null: it was sealed with another key. */
+  #secretOf(user: User, sealedSecret: string): KeyObject | null {
     const { keys } = this.#options;
-    if (user === null || keys === null) return null;
-    const known = this.#secrets.get(user);
+    if (keys === null) return null;
+    const opened = this.#secrets.get(user) ?? new Map<string, KeyObject | null>();
+    const known = opened.get(sealedSecret);
     if (known !== undefined) return known;
-    const secret = openSecret(keys.seal, user.user, user.sealedSecret);
+    const secret = openSecret(keys.seal, user.user, sealedSecret);
     const key = secret === null ? null : keyOf(secret);
-    this.#secrets.set(user, key);
+    this.#secrets.set(user, opened.set(sealedSecret, key));
     return key;
   }
 }

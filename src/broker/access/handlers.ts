@@ -16,7 +16,10 @@ type Kind =
 
 export function accessHandlers(
   options: Omit<UsersOptions, 'sealKey' | 'clusterId'>,
-  gate: Pick<AccessGate, 'mode' | 'refusals' | 'sealKey' | 'searchAudit' | 'tokenFor'>,
+  gate: Pick<
+    AccessGate,
+    'mode' | 'refusals' | 'oldSecretUses' | 'sealKey' | 'searchAudit' | 'tokenFor'
+  >,
   clusterId: string,
 ): Handlers<Kind> {
   const users = new Users({ ...options, clusterId, sealKey: gate.sealKey });
@@ -42,6 +45,7 @@ export function accessHandlers(
       kind: 'accessReported',
       mode: gate.mode,
       refusals: gate.refusals(),
+      oldSecretUses: gate.oldSecretUses(),
     })),
   };
 }

@@ -9,6 +9,10 @@ export const ACCESS_LIMITS = {
   secretLengthMin: 8,
   secretLengthMax: 256,
   userLengthMax: 64,
+  /** Valid at once. A wrong signature is tried against each. */
+  oldSecretsPerUserMax: 4,
+  /** Users and addresses that a node remembers, the last ones. */
+  oldSecretUsesMax: 1_000,
   /** Remembered for each user: topics and groups in use. */
   verdictsPerUserMax: 1_000,
   /** Different ones that a node remembers, the last ones. */

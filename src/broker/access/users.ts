@@ -12,7 +12,12 @@ import {
 import { TOKEN_VALIDITY_MS_MAX } from '../../protocol/access-token.ts';
 import { parseAddressRange } from '../../protocol/address-range.ts';
 import type { DerivedState } from '../../store/derived/derived-state.ts';
-import type { AccessRule, User } from '../../store/tables/access/access-table.ts';
+import { oldSecrets } from '../../store/tables/access/access-forms.ts';
+import {
+  type AccessRule,
+  type User,
+  validOldSecrets,
+} from '../../store/tables/access/access-table.ts';
 import type { Command } from '../../store/tables/commands.ts';
 import {
   type AccessExplainRequest,
@@ -31,7 +36,7 @@ import { commandRecord, type Proposer } from '../proposer.ts';
 import type { AccessGate } from './access-gate.ts';
 import { judge } from './judge.ts';
 import { ACCESS_LIMITS as LIMITS } from './limits.ts';
-import { sealSecret } from './secret-seal.ts';
+import { openSecret, sealSecret } from './secret-seal.ts';
 
 export interface UsersOptions {
   readonly state: DerivedState;
@@ -51,7 +56,7 @@ export class Users {
   }
 
   list(): readonly UserDescription[] {
-    return this.#options.state.access.users().map(describeUser);
+    return this.#options.state.access.users().map((user) => this.#describe(user));
   }
 
   /** All of it or nothing. */
@@ -68,10 +73,7 @@ export class Users {
       const isSame = before?.isSuper === isSuper && before.isEnabled === isEnabled;
       const atMs = this.#options.time.nowMs();
       const facts = { kind: 'userPut', user, isSuper, isEnabled, atMs } as const;
-      return [
-        ...(isSame ? [] : [facts]),
-        ...(secret === undefined ? [] : [this.#secretPut(user, secret)]),
-      ];
+      return [...(isSame ? [] : [facts]), ...this.#secretCommands(change, before, atMs)];
     });
   }
 
@@ -160,12 +162,12 @@ export class Users {
       if (isDryRun === true) {
         return before === null
           ? { user, isSuper: false, isEnabled: false, createdAtMs: 0, rules: [] }
-          : describeUser(before);
+          : this.#describe(before);
       }
       await this.#propose(commands);
       const changed = state.access.user(user);
       if (changed === null) throw userNotFound(user);
-      return describeUser(changed);
+      return this.#describe(changed);
     });
   }
 
@@ -175,16 +177,58 @@ export class Users {
     await proposer.propose(proposer.requireTerm(), commands.map(commandRecord));
   }
 
-  #secretPut(user: string, secret: string): Command {
+  #describe(found: User): UserDescription {
+    const { user, isSuper, isEnabled, createdAtMs, rules } = found;
+    const ends = validOldSecrets(found, this.#options.time.nowMs()).map((old) => old.validUntilMs);
+    return {
+      ...{ user, isSuper, isEnabled, createdAtMs, rules: rules.map(describeRule) },
+      ...(ends.length > 0 && { oldSecretUntilMs: Math.max(...ends) }),
+    };
+  }
+
+  #secretCommands(
+    change: UserChangeRequest,
+    before: User | null,
+    atMs: number,
+  ): readonly Command[] {
+    const { user, secret, keepOldMs } = change;
+    if (secret === undefined) {
+      if (keepOldMs === undefined) return [];
+      if (keepOldMs > 0)
+        throw new BrokerError('badRequest', 'To keep the old secret, give a new one.');
+      if (before?.oldSecrets === undefined) return [];
+      return [{ kind: 'userSecretPut', user, sealedSecret: before.sealedSecret }];
+    }
+    const { sealKey, sealedSecret } = this.#seal(user, secret);
+    if (before === null || !keepOldMs) return [{ kind: 'userSecretPut', user, sealedSecret }];
+    // A repeated request must not make an old secret of the new one.
+    if (openSecret(sealKey, user, before.sealedSecret) === secret) return [];
+    this.#checkKeeping(before, keepOldMs, atMs);
+    return [{ kind: 'userSecretRotate', user, sealedSecret, atMs, validUntilMs: atMs + keepOldMs }];
+  }
+
+  #checkKeeping(user: User, keepOldMs: number, atMs: number): void {
+    if (this.#options.state.featureLevel < oldSecrets.since) {
+      const sentence = `Keeping the old secret takes feature level ${oldSecrets.since}. Finish the upgrade first: see mq-raft features.`;
+      throw new BrokerError('unsupported', sentence);
+    }
+    if (keepOldMs > TOKEN_VALIDITY_MS_MAX) {
+      throw new BrokerError('badRequest', 'An old secret must expire within 366 days.');
+    }
+    const count = validOldSecrets(user, atMs).length;
+    if (count < LIMITS.oldSecretsPerUserMax) return;
+    const sentence = `User "${user.user}" has ${count} old secrets that are still valid, the most. End them with: mq-raft user set ${user.user} --revoke-old`;
+    throw new BrokerError('badRequest', sentence);
+  }
+
+  #seal(user: string, secret: string) {
     const { secretLengthMin: min, secretLengthMax: max } = LIMITS;
     if (secret.length < min || secret.length > max) {
       const sentence = `The secret has ${secret.length} characters; ${min} to ${max} are possible.`;
       throw new BrokerError('badRequest', sentence);
     }
     const { sealKey } = this.#options;
-    if (sealKey !== null) {
-      return { kind: 'userSecretPut', user, sealedSecret: sealSecret(sealKey, user, secret) };
-    }
+    if (sealKey !== null) return { sealKey, sealedSecret: sealSecret(sealKey, user, secret) };
     throw new BrokerError(
       'unsupported',
       'The nodes have no cluster key with which secrets are sealed. Make one with `openssl rand -hex 32`, give it to each node, and set access-key-file.',
@@ -255,10 +299,6 @@ function takeOf(
   actions: number,
 ): Command {
   return { kind: 'accessRuleTake', user, resource, pattern, actions };
-}
-
-function describeUser({ user, isSuper, isEnabled, createdAtMs, rules }: User): UserDescription {
-  return { user, isSuper, isEnabled, createdAtMs, rules: rules.map(describeRule) };
 }
 
 function describeRule(rule: AccessRule): AccessRuleDescription {

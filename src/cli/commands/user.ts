@@ -2,12 +2,20 @@
 
 import type { Command } from 'commander';
 import { encodingOf } from '../../base/text-encoding.ts';
+import { accessReports } from '../../client/access-reports.ts';
 import { TOKEN_VALIDITY_MS_MAX } from '../../protocol/access-token.ts';
 import { usageError } from '../cli-error.ts';
 import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../dry-run.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';
 import { type Invocation, parseValidityMs, type Run } from '../invocation.ts';
-import { printUser, userFields, userListText } from '../render/access.ts';
+import {
+  type NodeOldSecretUse,
+  oldSecretLines,
+  oldSecretUseFields,
+  printUser,
+  userFields,
+  userListText,
+} from '../render/access.ts';
 import { jsonLine } from '../render/json.ts';
 import { plural } from '../render/text.ts';
 import { secretProblem } from '../secret-text.ts';
@@ -19,6 +27,8 @@ interface UserOptions extends DryRunFlag {
   readonly enable?: true;
   readonly disable?: true;
   readonly secretFile?: string;
+  readonly keepOld?: number;
+  readonly revokeOld?: true;
 }
 
 const SECRET_FILE = [
@@ -60,6 +70,7 @@ const set: Verb = {
       .option('--normal', 'may do what rules allow')
       .option('--enable', 'enable the user')
       .option('--disable', 'disable the user and keep its rules')
+      .option('--revoke-old', 'end the secrets that a rotation has kept')
       .option(...DRY_RUN_OPTION)
       .action((user: string, options: UserOptions, self: Command) =>
         run(self, (invocation) => change(invocation, user, options), 'write'),
@@ -70,15 +81,21 @@ const rotate: Verb = {
   name: 'rotate',
   short: null,
   description: 'give a user another secret; without --secret-file one is made and shown once',
-  help: `Clients with the old secret are refused at once. To go without an interruption,
-add a second user with the same rules, move the clients, and delete the first.
+  help: `Clients with the old secret or its tokens are refused at once, unless --keep-old
+gives them time. \`mq-raft user list\` shows who still uses it.
 
 Examples:
-  mq-raft user rotate billing`,
+  mq-raft user rotate billing
+  mq-raft user rotate billing --keep-old 24h`,
   build: (command, run) =>
     void command
       .argument('<user>', 'name of a user')
       .option(...SECRET_FILE)
+      .option(
+        '--keep-old <duration>',
+        'the old secret stays valid so long',
+        parseValidityMs(TOKEN_VALIDITY_MS_MAX, '--keep-old'),
+      )
       .option(...DRY_RUN_OPTION)
       .action((user: string, options: UserOptions, self: Command) =>
         run(self, (invocation) => changeSecret(invocation, user, options, false), 'write'),
@@ -113,7 +130,7 @@ Examples:
 const list: Verb = {
   name: 'list',
   short: null,
-  description: 'list all users',
+  description: 'list all users, and who still uses an old secret',
   help: 'Examples:\n  mq-raft user list',
   build: (command, run) =>
     void command.action((_options, self: Command) => run(self, (each) => showList(each))),
@@ -163,7 +180,7 @@ async function changeSecret(
       invocation,
       mayCreate
         ? `add ${options.super ? 'super ' : ''}user ${user}`
-        : `replace the secret of user ${user} and revoke its tokens`,
+        : `replace the secret of user ${user} and ${options.keepOld === undefined ? 'revoke its tokens' : 'keep the old one for a time'}`,
     );
   }
   const changed = await client.userChange(request, { signal });
@@ -194,6 +211,9 @@ async function change(
   const steps = [
     ...(isEnabled === now.isEnabled ? [] : [`${isEnabled ? 'enable' : 'disable'} user ${user}`]),
     ...(isSuper === now.isSuper ? [] : [`make ${user} a ${isSuper ? 'super' : 'normal'} user`]),
+    ...(options.revokeOld && now.oldSecretUntilMs !== undefined
+      ? [`revoke the old secret of ${user}`]
+      : []),
   ];
   return printDryRun(invocation, steps.join(' and ') || null);
 }
@@ -220,8 +240,14 @@ async function printToken(
   return CLI_EXIT.ok;
 }
 
-function changesOf(options: UserOptions): { isSuper?: boolean; isEnabled?: boolean } {
+function changesOf(options: UserOptions): {
+  isSuper?: boolean;
+  isEnabled?: boolean;
+  keepOldMs?: number;
+} {
+  const keepOldMs = options.revokeOld ? 0 : options.keepOld;
   return {
+    ...(keepOldMs !== undefined && { keepOldMs }),
     ...((options.super ?? options.normal) && { isSuper: options.super === true }),
     ...((options.enable ?? options.disable) && { isEnabled: options.enable === true }),
   };
@@ -239,19 +265,35 @@ async function readSecret({ environment, note }: Invocation, path: string): Prom
   return secret;
 }
 
-async function showList({
+async function showList(invocation: Invocation): Promise<CliExit> {
+  const { client, output, paint, print, note, signal } = invocation;
+  const users = await client().users({ signal });
+  const hasOld = users.some(({ oldSecretUntilMs }) => oldSecretUntilMs !== undefined);
+  const uses = hasOld ? await oldSecretUses(invocation) : [];
+  if (output === 'json') {
+    const old = hasOld && { oldSecretUses: uses.map(oldSecretUseFields) };
+    print(jsonLine({ kind: 'userList', users: users.map(userFields), ...old }));
+  } else if (users.length > 0) {
+    print(userListText(users, paint));
+    for (const line of users.flatMap((user) => oldSecretLines(user, uses))) print(`${line}\n`);
+  } else note('no user yet; make one with: mq-raft user add NAME');
+  return CLI_EXIT.ok;
+}
+
+/** The last ones first. */
+async function oldSecretUses({
   client,
-  output,
-  paint,
-  print,
   note,
   signal,
-}: Invocation): Promise<CliExit> {
-  const users = await client().users({ signal });
-  if (output === 'json') print(jsonLine({ kind: 'userList', users: users.map(userFields) }));
-  else if (users.length > 0) print(userListText(users, paint));
-  else note('no user yet; make one with: mq-raft user add NAME');
-  return CLI_EXIT.ok;
+}: Invocation): Promise<readonly NodeOldSecretUse[]> {
+  const reports = await accessReports(client(), signal);
+  for (const { node, mode, why } of reports) {
+    if (mode === null)
+      note(`${node} did not answer, so uses of old secrets there are missing: ${why}`);
+  }
+  return reports
+    .flatMap(({ node, oldSecretUses: uses }) => uses.map((use) => ({ node, ...use })))
+    .sort((a, b) => b.lastAtMs - a.lastAtMs);
 }
 
 async function deleteUser(

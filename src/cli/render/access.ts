@@ -7,6 +7,7 @@ import type {
   AnswerTo,
   UserDescription,
 } from '../../protocol/broker-api.ts';
+import type { OldSecretUse } from '../../protocol/requests/access.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';
 import type { Invocation } from '../invocation.ts';
 import { jsonLine } from './json.ts';
@@ -30,8 +31,35 @@ export function userLines({ user, isSuper, isEnabled, rules }: UserDescription):
   return [`user ${user}${state}${none}`, ...rules.map((rule) => `  ${ruleText(rule)}`)];
 }
 
+/** @param uses of all users; left out: the nodes were not asked */
+export function oldSecretLines(
+  { user, oldSecretUntilMs }: UserDescription,
+  uses?: readonly NodeOldSecretUse[],
+): readonly string[] {
+  if (oldSecretUntilMs === undefined) return [];
+  const head = `the old secret of ${user} is valid until ${isoOf(oldSecretUntilMs)}`;
+  if (uses === undefined) return [`${head}; see who uses it: mq-raft user list`];
+  const own = uses.filter((use) => use.user === user);
+  const lines = own.map(
+    ({ from, lastAtMs, node }) => `  last used from ${from} at ${isoOf(lastAtMs)}, on ${node}`,
+  );
+  return [head, ...(lines.length > 0 ? lines : ['  no node that answered has seen it in use'])];
+}
+
+export interface NodeOldSecretUse extends OldSecretUse {
+  readonly node: string;
+}
+
+export function oldSecretUseFields({ lastAtMs, ...use }: NodeOldSecretUse): object {
+  return { ...use, lastAt: isoOf(lastAtMs) };
+}
+
+function isoOf(atMs: number): string {
+  return new Date(atMs).toISOString();
+}
+
 export function printUser({ output, print }: Invocation, user: UserDescription): CliExit {
-  const text = `${userLines(user).join('\n')}\n`;
+  const text = `${[...userLines(user), ...oldSecretLines(user)].join('\n')}\n`;
   print(output === 'json' ? jsonLine({ kind: 'user', user: userFields(user) }) : text);
   return CLI_EXIT.ok;
 }
@@ -75,10 +103,11 @@ export interface NodeRefusal extends AccessRefusal {
 }
 
 export function userFields(user: UserDescription): object {
-  const { isSuper, isEnabled, createdAtMs, rules } = user;
+  const { isSuper, isEnabled, createdAtMs, oldSecretUntilMs, rules } = user;
   return {
     ...{ name: user.user, isSuper, isEnabled },
-    createdAt: new Date(createdAtMs).toISOString(),
+    createdAt: isoOf(createdAtMs),
+    ...(oldSecretUntilMs !== undefined && { oldSecretUntil: isoOf(oldSecretUntilMs) }),
     rules: rules.map(ruleFields),
   };
 }
@@ -88,6 +117,6 @@ export function ruleFields({ isDenied, ...rule }: AccessRuleDescription): object
 }
 
 export function refusalJson({ lastAtMs, count, ...refusal }: NodeRefusal): string {
-  const lastAt = new Date(lastAtMs).toISOString();
+  const lastAt = isoOf(lastAtMs);
   return jsonLine({ kind: 'accessRefusal', ...refusal, count: String(count), lastAt });
 }

@@ -21,6 +21,8 @@ const user = {
   isEnabled: field(3, flag),
   createdAtMs: field(4, u64),
   rules: field(5, list(rule)),
+  /** When the last secret that a rotation has kept expires. Left out: none is valid. */
+  oldSecretUntilMs: field(6, optional(u64)),
 };
 
 const described = answer('user', 31, { user: field(1, message(user)) });
@@ -37,6 +39,8 @@ export const userChange = defineRequest('userChange', 31, {
     isEnabled: field(5, optional(flag)),
     /** Only validates. The answer has the user unchanged. */
     isDryRun: field(6, optional(flag)),
+    /** So long the secret that is replaced stays valid. 0, with or without a secret: no old one stays valid. */
+    keepOldMs: field(7, optional(u64), { since: 3 }),
   },
   answer: described,
 });
@@ -127,6 +131,8 @@ const refusal = {
   lastAtMs: field(6, u64),
 };
 
+const oldSecretUse = { user: field(1, text), from: field(2, text), lastAtMs: field(3, u64) };
+
 /** `local-admin`: everybody may use messages; what takes an operator takes a user, or comes from this machine. */
 export const ACCESS_MODES = ['off', 'observe', 'enforce', 'local-admin'] as const;
 export type AccessMode = (typeof ACCESS_MODES)[number];
@@ -140,6 +146,8 @@ export const accessReport = defineRequest('accessReport', 37, {
     mode: field(1, word(ACCESS_MODES)),
     /** The last ones first. */
     refusals: field(2, list(refusal)),
+    /** Of secrets that are still valid; the last ones first. */
+    oldSecretUses: field(3, list(oldSecretUse)),
   }),
 });
 
@@ -149,4 +157,5 @@ export type UserChangeRequest = RequestOf<typeof userChange>;
 export type AccessPutRequest = RequestOf<typeof accessPut>;
 export type AccessTakeRequest = RequestOf<typeof accessTake>;
 export type AccessExplainRequest = RequestOf<typeof accessExplain>;
+export type OldSecretUse = ValueOf<typeof oldSecretUse>;
 export type AccessRefusal = ValueOf<typeof refusal>;

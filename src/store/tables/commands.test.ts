@@ -355,6 +355,13 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
     { kind: fc.constant('userSecretPut' as const), user: aName, sealedSecret: aName },
     PLAIN,
   ),
+  fc.record(
+    {
+      ...{ kind: fc.constant('userSecretRotate' as const), user: aName, sealedSecret: aName },
+      ...{ atMs: fc.maxSafeNat(), validUntilMs: fc.maxSafeNat() },
+    },
+    PLAIN,
+  ),
   fc.record({ kind: fc.constant('userDelete' as const), user: aName }, PLAIN),
   fc.record(
     {

@@ -6,6 +6,7 @@ import {
   userDelete,
   userPut,
   userSecretPut,
+  userSecretRotate,
 } from './access/commands.ts';
 import { admin } from './admin/commands.ts';
 import { checkpoint, checkpointClaim } from './checkpoints/commands.ts';
@@ -62,7 +63,7 @@ const DECLARATIONS = [
   ...[topicPurge, topicMaxRetentionPut],
   quotaPut,
   importAdvance,
-  ...[userPut, userSecretPut, userDelete, accessRulePut, accessRuleTake],
+  ...[userPut, userSecretPut, userSecretRotate, userDelete, accessRulePut, accessRuleTake],
 ] as const;
 
 type Declaration = (typeof DECLARATIONS)[number];

@@ -5,7 +5,7 @@
 
 import { assert } from '../../base/assert.ts';
 import { TABLE } from '../derived/key-codec.ts';
-import { accessRules, users } from './access/access-forms.ts';
+import { accessRules, oldSecrets, users } from './access/access-forms.ts';
 import { formerQueues } from './consumers/former-queues.ts';
 import { popModes } from './consumers/pop-modes.ts';
 import { pulledQueues } from './consumers/pulled-queues.ts';
@@ -175,7 +175,7 @@ export const TABLE_FORMS: readonly TableForm[] = [
   maxRetentions,
   quotaRows,
   importProgress,
-  ...[users, accessRules],
+  ...[users, accessRules, oldSecrets],
   ...[liteGroups, liteOwners, exclusiveGroups, liteExpiries],
   ...[hashedFrom, hashRuns],
   ...[formerQueues, subscribedTopics],

@@ -12,6 +12,13 @@ export const users = defineTable({
   },
 });
 
+/** Secrets that a rotation has replaced, and that are still accepted for a time. */
+export const oldSecrets = defineTable({
+  ...{ letter: 'z', name: 'old secrets', since: 3, topicAt: null },
+  keyColumns: { user: textColumn, number: u32Column },
+  valueColumns: { sealedSecret: textColumn, validUntilMs: u64Column },
+});
+
 /** A user has one rule for the same resource, sources and effect, whose actions are put together. */
 export const accessRules = defineTable({
   ...{ letter: 'a', name: 'access rules', since: 2, topicAt: null },

@@ -6,13 +6,20 @@ import type { Overlay } from '../../derived/overlay.ts';
 import type { RowWriter } from '../../derived/row-codec.ts';
 import type { RowOf } from '../define-table.ts';
 import { RowTable } from '../row-table.ts';
-import { accessRules, users } from './access-forms.ts';
+import { accessRules, oldSecrets, users } from './access-forms.ts';
 
 export type AccessRule = RowOf<typeof accessRules.keyColumns & typeof accessRules.valueColumns>;
+export type OldSecret = RowOf<typeof oldSecrets.keyColumns & typeof oldSecrets.valueColumns>;
 type UserRow = RowOf<typeof users.keyColumns & typeof users.valueColumns>;
 
 export interface User extends UserRow {
   readonly rules: readonly AccessRule[];
+  /** The oldest first; some may have expired. Left out: there are none. */
+  readonly oldSecrets?: readonly OldSecret[];
+}
+
+export function validOldSecrets({ oldSecrets = [] }: User, nowMs: number): readonly OldSecret[] {
+  return oldSecrets.filter(({ validUntilMs }) => validUntilMs > nowMs);
 }
 
 export interface AccessView {
@@ -31,11 +38,13 @@ export interface RuleChoice {
 export class AccessTable implements AccessView {
   readonly #users: RowTable<typeof users.keyColumns, typeof users.valueColumns>;
   readonly #rules: RowTable<typeof accessRules.keyColumns, typeof accessRules.valueColumns>;
+  readonly #oldSecrets: RowTable<typeof oldSecrets.keyColumns, typeof oldSecrets.valueColumns>;
   readonly #byName = new Map<string, User>();
 
   constructor(overlay: Overlay, rows: RowWriter) {
     this.#users = new RowTable(users, overlay, rows);
     this.#rules = new RowTable(accessRules, overlay, rows);
+    this.#oldSecrets = new RowTable(oldSecrets, overlay, rows);
     for (const row of [...this.#users.rows()]) this.#keep(row);
   }
 
@@ -52,11 +61,32 @@ export class AccessTable implements AccessView {
     this.#keep(row);
   }
 
+  /** No other secret stays valid. */
+  putSecret(user: User, sealedSecret: string): void {
+    this.#oldSecrets.clear({ user: user.user });
+    this.put({ ...user, sealedSecret });
+  }
+
+  /** The present secret becomes an old one, and those that have expired go. */
+  rotateSecret(user: User, sealedSecret: string, atMs: number, validUntilMs: number): void {
+    const { oldSecrets: before = [] } = user;
+    for (const old of before) if (old.validUntilMs <= atMs) this.#oldSecrets.delete(old);
+    const number = (before.at(-1)?.number ?? 0) + 1;
+    this.#oldSecrets.put({
+      user: user.user,
+      number,
+      sealedSecret: user.sealedSecret,
+      validUntilMs,
+    });
+    this.put({ ...user, sealedSecret });
+  }
+
   /** With the rules. @returns whether the user was there */
   delete(name: string): boolean {
     const user = this.user(name);
     if (user === null) return false;
     for (const rule of user.rules) this.#rules.delete(rule);
+    this.#oldSecrets.clear({ user: name });
     this.#users.delete(user);
     this.#byName.delete(name);
     return true;
@@ -88,8 +118,13 @@ export class AccessTable implements AccessView {
     return chosen.length;
   }
 
-  #keep(row: UserRow): void {
-    this.#byName.set(row.user, { ...row, rules: [...this.#rules.rows({ user: row.user })] });
+  #keep({ user, sealedSecret, isSuper, isEnabled, createdAtMs }: UserRow): void {
+    const old = [...this.#oldSecrets.rows({ user })];
+    this.#byName.set(user, {
+      ...{ user, sealedSecret, isSuper, isEnabled, createdAtMs },
+      rules: [...this.#rules.rows({ user })],
+      ...(old.length > 0 && { oldSecrets: old }),
+    });
   }
 }
 

@@ -48,7 +48,30 @@ export const userSecretPut = defineCommand(userSecretPutFormat, {
   summary: 'sets the encrypted secret of a user',
   apply: ({ access }, { user, sealedSecret }): UserChangedResult => {
     const before = access.user(user);
-    if (before !== null) access.put({ ...before, sealedSecret });
+    if (before !== null) access.putSecret(before, sealedSecret);
+    return { kind: 'userChanged', existed: before !== null };
+  },
+  digest: (words, { existed }) => words.u32(existed ? 113 : 112),
+});
+
+const userSecretRotateFormat = commandFormat(
+  'userSecretRotate',
+  115,
+  {
+    user: field(1, text),
+    sealedSecret: field(2, text),
+    atMs: field(3, u64),
+    /** Of the secret that it replaces. */
+    validUntilMs: field(4, u64),
+  },
+  { since: 3 },
+);
+
+export const userSecretRotate = defineCommand(userSecretRotateFormat, {
+  summary: 'sets the encrypted secret of a user, and keeps the one before valid for a time',
+  apply: ({ access }, { user, sealedSecret, atMs, validUntilMs }): UserChangedResult => {
+    const before = access.user(user);
+    if (before !== null) access.rotateSecret(before, sealedSecret, atMs, validUntilMs);
     return { kind: 'userChanged', existed: before !== null };
   },
   digest: (words, { existed }) => words.u32(existed ? 113 : 112),
