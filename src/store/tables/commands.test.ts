@@ -38,7 +38,14 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
     },
     PLAIN,
   ),
-  fc.record({ kind: fc.constant('topicDelete' as const), topic: aName }, PLAIN),
+  fc.record(
+    {
+      kind: fc.constant('topicDelete' as const),
+      topic: aName,
+      keepsFormerQueues: fc.constantFrom(true, undefined),
+    },
+    PLAIN,
+  ),
   fc.record(
     {
       kind: fc.constant('groupPut' as const),
