@@ -39,6 +39,10 @@ import { type LogWriterOptions, NodeLogWriter } from './disk-log-writer.ts';
 import { RoomReader } from './disk-room.ts';
 import { removeInSteps } from './remove-in-steps.ts';
 
+/** What is stored holds messages or secrets, so it is created for its owner only. What exists keeps its mode. */
+const OWNER_FILE_MODE = 0o600;
+const OWNER_DIRECTORY_MODE = 0o700;
+
 /** Files kept open for reading; the one not used for longest goes first. */
 const READ_HANDLES_MAX = 64;
 /** One write of zeros. It delays a sync of the log by a few milliseconds at most. */
@@ -100,7 +104,9 @@ export class NodeDisk implements Disk {
   }
 
   async makeDirectory(path: string): Promise<void> {
-    const first = await attempting('make', path, () => mkdir(path, { recursive: true }));
+    const first = await attempting('make', path, () =>
+      mkdir(path, { recursive: true, mode: OWNER_DIRECTORY_MODE }),
+    );
     if (first === undefined) return;
     // Each level that is new is an entry in the one above it.
     for (let level = path; ; level = dirname(level)) {
@@ -143,7 +149,11 @@ export class NodeDisk implements Disk {
   async writeAt(path: string, position: number, bytes: Uint8Array): Promise<void> {
     await this.#forgetReadHandle(path);
     await attempting('write', path, async () => {
-      await using handle = await open(path, constants.O_WRONLY | constants.O_CREAT);
+      await using handle = await open(
+        path,
+        constants.O_WRONLY | constants.O_CREAT,
+        OWNER_FILE_MODE,
+      );
       await writeAll(handle, bytes, position);
     });
   }
@@ -282,7 +292,7 @@ function newNameOf(path: string): string {
 }
 
 async function openNew(path: string): Promise<FileHandle> {
-  return open(path, 'w');
+  return open(path, 'w', OWNER_FILE_MODE);
 }
 
 interface Filling {
@@ -321,7 +331,7 @@ async function fillWithZeros(
   flags: number,
 ): Promise<boolean> {
   const { O_CREAT, O_TRUNC, O_WRONLY } = constants;
-  await using handle = await open(path, O_CREAT | O_TRUNC | O_WRONLY | flags);
+  await using handle = await open(path, O_CREAT | O_TRUNC | O_WRONLY | flags, OWNER_FILE_MODE);
   let stepCount = 0;
   for (let position = 0; position < sizeBytes; position += zeros.length) {
     if (!signal.aborted) await beforeStep?.(position);

@@ -51,6 +51,8 @@ const OPTIONS = {
   // The writing thread starts when a batch is complete. By default it starts after five rows, overtakes the event loop
   // and has to be woken again and again.
   txnStartThreshold: 4 * AUTO_FLUSH_CHANGES,
+  // For the owner only, like all that is stored: rows hold keys of messages and sealed secrets.
+  permissionsMode: 0o600,
   // Address space only. When the file outgrows its map, LMDB adds a larger one and keeps the old, so that the same pages
   // count as resident several times.
   mapSize: 16 * GIB,
