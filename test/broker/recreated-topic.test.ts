@@ -141,6 +141,20 @@ test('a member goes on after a purge, also one that takes the offset of its rese
   equal(await lag(), 0);
 });
 
+test('a new group that starts at offset 0 gets what a purge has left', async (t) => {
+  const { join, lag, sendMany, serve } = await open(t);
+  await sendMany('old', 3);
+  const { plans } = await serve({ kind: 'topicPurgePlan', topic: TOPIC }, 'topicPurgePlanned');
+  const purge = { topic: TOPIC, beforeOffset: plans[0]!.beforeOffset, withDelayed: false };
+  await serve({ kind: 'topicPurge', ...purge }, 'topicPurged');
+  await sendMany('new', 5);
+  const member = await join({ consumeFromWhere: 'CONSUME_FROM_FIRST_OFFSET' });
+  // What the client does when the group has no offset. Once moved, it asks for the offset again.
+  member.offset = 0;
+  deepEqual(await member.consume(), FIVE);
+  equal(await lag(), 0);
+});
+
 test('a group of level 2 deletes a topic, and writes nothing of level 3', async (t) => {
   const { join, remove, replica, sendMany } = await open(t, { featureLevel: 2 });
   await sendMany('old', 3);

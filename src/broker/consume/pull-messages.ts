@@ -116,12 +116,13 @@ export class PullMessages {
       await subscribers.broadcast(broadcaster, request, from);
     }
     const [reset, sentTo] = [state.pulling.reset(request), resetOf(state, request)];
-    if (sentTo === null && from < min) return this.#answer(request, 'moved', min);
     if (sentTo === null && from > next) return this.#answer(request, 'moved', next);
     turns.note(request);
-    // Also for a member that is sent elsewhere: members that receive would move that offset on.
-    const back = request.group === TOOLS_GROUP ? null : await turns.begin(request, sentTo ?? from);
-    const to = back ?? sentTo ?? from;
+    // Also for a member that is sent elsewhere: members that receive would move that offset on, and a new group would be
+    // told again that it has no offset, start at 0 again and be moved again.
+    const start = sentTo ?? (from < min ? min : from);
+    const back = request.group === TOOLS_GROUP ? null : await turns.begin(request, start);
+    const to = back ?? start;
     if (reset !== null && sentTo === from) await turns.arrived(request, reset);
     return to === from ? null : this.#answer(request, 'moved', to);
   }
