@@ -22,7 +22,7 @@ export interface TestFile {
 
 /** The first match counts; a file without one is a unit test. */
 const KINDS: readonly (readonly [RegExp, TestKind])[] = [
-  [/^dist\/test\/(sim|stack)\//, 'simulator'],
+  [/^dist\/test\/(law|sim|stack)\//, 'simulator'],
   [/^dist\/(src\/(raft|store)|test\/(admin|jepsen-like\/checkers))\//, 'model'],
   [/^dist\/(test\/replica\/(?!grpc-)|tools\/)/, 'model'],
   [/^dist\/test\/interop\/(failover|full-file-system|power-cut|disk-hang)/, 'processAlone'],

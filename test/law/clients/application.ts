@@ -1,0 +1,72 @@
+/** What a consumer's own code does with a message. */
+import { Prng } from '../../../src/base/prng.ts';
+import type { Place, Reader } from '../model/facts.ts';
+import type { Delivery, Stamp } from '../model/ledger.ts';
+import type { Program } from './program.ts';
+
+export interface Filter {
+  readonly type: 'TAG' | 'SQL92';
+  readonly expression: string;
+  readonly accepts: Reader['accepts'];
+}
+
+/** One running consumer. */
+export interface Member {
+  readonly program: Program;
+  readonly kind: { readonly name: string };
+  readonly reader: Reader;
+  readonly filter: Filter;
+  /** The policy of its group. */
+  readonly maxAttempts: number;
+  /** What it keeps in a file, by queue. */
+  readonly localOffsets: Map<string, number>;
+}
+
+const WORK_MS_MAX = 40;
+/** Longer than any invisible time that the consumers ask for. */
+const SLOW_MS = 12_000;
+
+export function receive(
+  { program, reader }: Member,
+  stamp: Stamp,
+  place: Place | null,
+  askedMs: number,
+): Delivery | null {
+  const { ledger } = program.world;
+  const delivery = ledger.received(reader, stamp, place, askedMs);
+  const from =
+    place === null ? 'its retry topic' : `queue ${place.queueId} at ${place.queueOffset}`;
+  if (delivery !== null)
+    ledger.tell(delivery.send, `${reader.name} (${program.host}) gets it from ${from}`);
+  return delivery;
+}
+
+export function notePoll({ program, reader }: Member, topic: string, fromMs: number): void {
+  program.world.ledger.polls.push({ reader, topic, fromMs, untilMs: program.nowMs });
+}
+
+/** Some messages always fail in a group, and others now and then. @returns whether it is consumed */
+export async function consume(
+  { kind, program }: Member,
+  delivery: Delivery,
+  mayFail = true,
+): Promise<boolean> {
+  const { world } = program;
+  const { ledger, random } = world;
+  const { reader, send } = delivery;
+  const isSlow = world.has('slow listeners') && !world.isCalm && random.chance(1, 60);
+  if (isSlow) world.saw('slow listeners');
+  await program.sleep(isSlow ? SLOW_MS : random.below(WORK_MS_MAX));
+  const isPoison =
+    new Prng(send.amount, `${send.token} ${reader.name}`).chance(1, 8) || send.amount === 0;
+  const fails =
+    world.has('failing listeners') && (isPoison || (!world.isCalm && random.chance(1, 10)));
+  if (fails && mayFail) {
+    world.saw('failing listeners');
+    ledger.tell(send, `${reader.name} fails it`);
+    return false;
+  }
+  world.saw(kind.name);
+  ledger.consumed(delivery);
+  return true;
+}

@@ -1,0 +1,85 @@
+/** What all classic consumers share: the heartbeat, and a listener that sends on what it has received. */
+import type { StoredMessage } from '../../../src/protocol/message-record.ts';
+import type { Send } from '../model/facts.ts';
+import type { Delivery } from '../model/ledger.ts';
+import { TOPICS } from '../world/world.ts';
+import { consume, type Member, receive } from './application.ts';
+import { type ClassicMessage, isRetry, receivedMessage } from './classic-message.ts';
+import { ClassicProducer } from './classic-producer.ts';
+import { ClassicWire } from './classic-wire.ts';
+
+/** Messages with a smaller amount are sent on, each by one group. */
+const FORWARDED_BELOW = 16;
+const LAPS_MAX = 5;
+export const SUBSCRIPTION_VERSION = 1;
+
+export interface Received {
+  readonly record: StoredMessage;
+  readonly message: ClassicMessage;
+  readonly delivery: Delivery;
+}
+
+export class ClassicListener {
+  readonly member: Member;
+  readonly wire: ClassicWire;
+  readonly producer: ClassicProducer;
+  /** With the retry topic, where the group has one. */
+  readonly topics: readonly string[];
+
+  constructor(member: Member, consumeType: string) {
+    const { filter, program, reader } = member;
+    this.member = member;
+    this.wire = new ClassicWire(program);
+    this.producer = new ClassicProducer(this.wire, 'forwarders');
+    const hasRetries = !reader.isBroadcasting && consumeType !== 'CONSUME_ACTIVELY';
+    this.topics = [...reader.topics, ...(hasRetries ? [`%RETRY%${reader.group}`] : [])];
+    this.wire.consumerData.push({
+      ...{ groupName: reader.group, consumeType, consumeFromWhere: 'CONSUME_FROM_FIRST_OFFSET' },
+      messageModel: reader.isBroadcasting ? 'BROADCASTING' : 'CLUSTERING',
+      subscriptionDataSet: this.topics.map((topic) => ({
+        ...{ topic, subVersion: SUBSCRIPTION_VERSION },
+        subString: isRetry({ topic }) ? '*' : filter.expression,
+        expressionType: isRetry({ topic }) ? 'TAG' : filter.type,
+      })),
+    });
+  }
+
+  receive(records: readonly StoredMessage[], askedMs: number): readonly Received[] {
+    return records.flatMap((record) => {
+      const { bornTimestampMs: bornMs, queueId, queueOffset } = record;
+      const message = receivedMessage(record);
+      const stamp = { topic: message.topic, token: message.contents.token, bornMs };
+      const place = isRetry(record) ? null : { queueId, queueOffset };
+      const delivery = receive(this.member, stamp, place, askedMs);
+      return delivery === null ? [] : { record, message, delivery };
+    });
+  }
+
+  async consume({ message, delivery }: Received, mayFail = true): Promise<boolean> {
+    if (!(await consume(this.member, delivery, mayFail))) return false;
+    const { world } = this.member.program;
+    const { send } = delivery;
+    if (world.has('forwarding') && !world.isCalm && send.amount < FORWARDED_BELOW) {
+      await this.#forward(message, send);
+    }
+    return true;
+  }
+
+  /** To its own topic a second later, lap after lap; or to the other topic as it is. */
+  async #forward(message: ClassicMessage, send: Send): Promise<void> {
+    const { world } = this.member.program;
+    const laps = world.ledger.sends.filter(({ token }) => token === send.token);
+    if (laps.at(-1) !== send || laps.length > LAPS_MAX) return;
+    if ((FORWARDERS.get(laps[0]!) ?? this.member.reader.name) !== this.member.reader.name) return;
+    FORWARDERS.set(laps[0]!, this.member.reader.name);
+    const isLap = send.amount % 2 === 0;
+    if (isLap) message.properties.set('DELAY', '1');
+    else message.topic = TOPICS.find((topic) => topic !== send.topic)!;
+    const { answer, sends } = await this.producer.send([message], isLap ? { delayMs: 1_000 } : {});
+    world.ledger.tell(sends[0]!, `it is ${send.name}, sent on as it was received`);
+    if (answer !== null) world.saw('forwarding');
+  }
+}
+
+/** By the first send of a body: the reader that sends it on. */
+const FORWARDERS = new WeakMap<Send, string>();

@@ -1,0 +1,52 @@
+/** A classic push consumer in POP mode. */
+import {
+  RESPONSE_CODE as CODE,
+  REQUEST_CODE as REQUEST,
+} from '../../../src/protocol/remoting/codes.ts';
+import { type Member, notePoll } from './application.ts';
+import { ClassicListener, type Received } from './classic-listener.ts';
+import { recordsIn } from './classic-message.ts';
+
+const INVISIBLE_MS = 10_000;
+const POLL_MS = 15_000;
+const RETRY_MS = 2_000;
+const FAILURE_PAUSE_MS = 3_000;
+
+export function startPopping(member: Member, order: boolean): void {
+  const { filter, program, reader } = member;
+  const listener = new ClassicListener(member, 'CONSUME_POP');
+  for (const topic of reader.topics) {
+    program.every(1, async () => {
+      const fields = {
+        ...{ consumerGroup: reader.group, topic, queueId: -1, maxMsgNums: 32, order, initMode: 0 },
+        ...{ invisibleTime: INVISIBLE_MS, pollTime: POLL_MS },
+        ...{ exp: filter.expression, expType: filter.type },
+      };
+      const askedMs = program.nowMs;
+      const answer = await listener.wire.ask(REQUEST.popMessage, fields, {
+        timeoutMs: POLL_MS + 10_000,
+      });
+      if (answer?.code !== CODE.success && answer?.code !== CODE.popNotFound) {
+        return program.sleep(FAILURE_PAUSE_MS);
+      }
+      notePoll(member, topic, askedMs);
+      for (const received of listener.receive(recordsIn(answer.body), askedMs)) {
+        program.world.spawn(() => settle(listener, received));
+      }
+    });
+  }
+}
+
+/** Neither request is repeated: the message comes again when its time is over. */
+async function settle(listener: ClassicListener, received: Received): Promise<void> {
+  const { program, reader } = listener.member;
+  const { topic, queueId, queueOffset: offset, properties } = received.record;
+  const extraInfo = properties.get('POP_CK') ?? '';
+  const fields = { consumerGroup: reader.group, topic, queueId, offset, extraInfo };
+  if (await listener.consume(received)) {
+    const answer = await listener.wire.ask(REQUEST.ackMessage, fields);
+    if (answer?.code === CODE.success) program.world.ledger.acknowledged(received.delivery);
+  } else {
+    await listener.wire.ask(REQUEST.changeInvisibleTime, { ...fields, invisibleTime: RETRY_MS });
+  }
+}

@@ -1,0 +1,83 @@
+/** A consumer group of the application, with the processes that its members run in. */
+import type { Reader } from '../model/facts.ts';
+import { TOPICS, type World } from '../world/world.ts';
+import type { Filter, Member } from './application.ts';
+import { Program } from './program.ts';
+
+export interface ConsumerKind {
+  readonly name: string;
+  /** Classic members of one group are all of one kind. */
+  readonly port: 'classic' | 'grpc';
+  readonly keepsOffsets: boolean;
+  /** Its groups have members of no other kind. */
+  readonly alone?: 'broadcasting' | 'lite' | 'single';
+  start(member: Member): void;
+}
+
+const EVERYTHING: Filter = { type: 'TAG', expression: '*', accepts: () => true };
+const FILTERS: readonly Filter[] = [
+  ...[EVERYTHING, EVERYTHING],
+  { type: 'TAG', expression: 'a || b', accepts: ({ tag }) => tag !== 'c' },
+  { type: 'SQL92', expression: 'amount < 70', accepts: ({ amount }) => amount < 70 },
+];
+
+/** A member, whether it runs or not. */
+export interface Seat extends Pick<Member, 'reader' | 'localOffsets'> {
+  readonly kind: ConsumerKind;
+  readonly host: string;
+  program: Program | null;
+}
+
+export class ConsumerGroup {
+  readonly name: string;
+  readonly seats: readonly Seat[];
+  /** Of the first member; only broadcasting members have one each. */
+  readonly reader: Reader;
+  readonly maxAttempts: number;
+  readonly deadLetterTopic: string;
+  /** An operator works on it, and nobody else starts its members. */
+  isClosed = false;
+  readonly #world: World;
+  readonly #filter: Filter;
+
+  constructor(world: World, number: number, kinds: readonly ConsumerKind[]) {
+    const { ledger, random } = world;
+    const alone = kinds[0]?.alone;
+    this.#world = world;
+    this.name = `g${number}-${[...new Set(kinds.map(({ name }) => name))].join('_').replaceAll(' ', '-')}`;
+    this.#filter = alone === 'lite' ? EVERYTHING : random.pick(FILTERS);
+    this.maxAttempts = 1 + random.below(4);
+    this.deadLetterTopic = random.chance(1, 2) ? 'graves' : '';
+    this.reader = {
+      ...{ name: this.name, group: this.name, accepts: this.#filter.accepts },
+      topics: alone !== 'lite' && random.chance(1, 3) ? TOPICS : [random.pick(TOPICS)],
+      ...{ isLite: alone === 'lite', isBroadcasting: alone === 'broadcasting' },
+      acknowledgesEach: kinds.every(({ keepsOffsets }) => !keepsOffsets),
+    };
+    this.seats = kinds.map((kind, at) => ({
+      ...{ kind, host: `10.1.${number}.${at}`, program: null, localOffsets: new Map() },
+      reader:
+        at > 0 && alone === 'broadcasting'
+          ? { ...this.reader, name: `${this.name}/${at}` }
+          : this.reader,
+    }));
+    ledger.readers.push(...new Set(this.seats.map(({ reader }) => reader)));
+  }
+
+  start(seat: Seat): void {
+    if (seat.program !== null) return;
+    const program = new Program(this.#world, seat.host);
+    seat.program = program;
+    this.#world.ledger.tell(
+      null,
+      `${this.name} starts ${seat.host} (${seat.kind.name}) for ${this.reader.topics}`,
+    );
+    seat.kind.start({ ...seat, program, filter: this.#filter, maxAttempts: this.maxAttempts });
+  }
+
+  stop(seat: Seat): void {
+    if (seat.program !== null) this.#world.ledger.tell(null, `${this.name} loses ${seat.host}`);
+    seat.program?.kill();
+    seat.program = null;
+  }
+}

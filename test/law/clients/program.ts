@@ -1,0 +1,84 @@
+/** A client process. Once it is killed none of its waits ends, so its code needs no checks for that. */
+import type { NodeId } from '../../../src/base/units.ts';
+import type { BrokerNode } from '../world/broker-node.ts';
+import type { Link } from '../world/link.ts';
+import type { World } from '../world/world.ts';
+
+/** Longer than clients wait for most answers, and than the time until a transaction is checked. */
+const FREEZE_MS = [3_500, 8_000];
+
+export class Program {
+  readonly world: World;
+  readonly host: string;
+  readonly clientId: string;
+  isAlive = true;
+  /** The next answer to it is lost with its connection, or comes too late. */
+  mishap: 'cut' | 'freeze' | null = null;
+  readonly #links = new Set<Link>();
+
+  constructor(world: World, host: string) {
+    this.world = world;
+    this.host = host;
+    this.clientId = `${host}@${world.timeline.monotonicMs()}`;
+    world.programs.add(this);
+  }
+
+  get nowMs(): number {
+    return this.world.timeline.monotonicMs();
+  }
+
+  sleep(ms: number): Promise<void> {
+    return new Promise((resolve) => this.after(ms, resolve));
+  }
+
+  after(ms: number, act: () => void) {
+    return this.world.timeline.setTimer(ms, () => {
+      if (this.isAlive) act();
+    });
+  }
+
+  /** Now, and again after each pause. */
+  every(pauseMs: number, work: () => Promise<unknown>): void {
+    this.world.spawn(async () => {
+      for (;;) {
+        await work();
+        await this.sleep(pauseMs);
+      }
+    });
+  }
+
+  /** null: the node is down. */
+  connect(nodeId: NodeId): { readonly node: BrokerNode; readonly link: Link } | null {
+    const node = this.world.brokers.nodes.get(nodeId);
+    if (node === undefined || !this.isAlive) return null;
+    const link = node.accept();
+    this.#links.add(link);
+    link.onCut(() => {
+      this.#links.delete(link);
+      this.troubled();
+    });
+    link.beforeAnswer = () => this.#befall(link);
+    return { node, link };
+  }
+
+  troubled(): void {
+    this.world.troubleMs.set(this.host, this.nowMs);
+  }
+
+  kill(): void {
+    this.isAlive = false;
+    this.world.programs.delete(this);
+    for (const link of this.#links) link.cut();
+  }
+
+  #befall(link: Link): void {
+    const { mishap, world } = this;
+    this.mishap = null;
+    if (mishap === null || world.isCalm) return;
+    world.saw(`answer ${mishap}`);
+    world.ledger.tell(null, `a connection of ${this.host} is hit: ${mishap}`);
+    this.troubled();
+    if (mishap === 'cut') link.cut();
+    else link.freeze(world.random.pick(FREEZE_MS));
+  }
+}

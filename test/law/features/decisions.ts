@@ -1,0 +1,175 @@
+/** What operators decide. Each decision is in the ledger before its first request leaves. */
+import { KIB } from '../../../src/base/sizes.ts';
+import type { ResetTarget } from '../../../src/broker/broker-api.ts';
+import type { Decision, Span } from '../model/facts.ts';
+import { TOPICS } from '../world/world.ts';
+import type { Feature, Stage } from './feature.ts';
+
+const SIZE_LIMIT_BYTES = 8 * KIB;
+/** The broker forgets the members of a group so long after they have gone. */
+const DEPARTURE_MS = 15_000;
+/** What the leader has decided to remove commits within this time, also across a stall. */
+const SETTLE_MS = 5_000;
+
+type Subject<Each = Decision> = Each extends Decision ? Omit<Each, keyof Span> : never;
+
+async function decide<Result>(
+  { ledger }: Stage,
+  subject: Subject,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  const decision = { ...subject, fromMs: ledger.nowMs(), untilMs: Infinity };
+  const name = Object.values(subject)
+    .filter((value) => typeof value !== 'object')
+    .join(' ');
+  ledger.decisions.push(decision);
+  ledger.tell(null, `${name} begins`);
+  const result = await work();
+  decision.untilMs = ledger.nowMs();
+  ledger.tell(null, `${name} ends${'to' in subject ? ` at ${[...subject.to.values()]}` : ''}`);
+  return result;
+}
+
+/** The limit is lifted when the calm begins: else everything could expire in the end, and the law would ask nothing. */
+function retain(stage: Stage, subject: Subject, limit: Partial<Stage['brokers']['retention']>) {
+  const { brokers, calmMs, ledger, timeline } = stage;
+  return decide(stage, subject, async () => {
+    Object.assign(brokers.retention, limit);
+    await timeline.sleep(calmMs - ledger.nowMs());
+    for (const name of Object.keys(limit)) Reflect.set(brokers.retention, name, null);
+    await timeline.sleep(SETTLE_MS);
+    return brokers.options.log.state.logStart.offset > 0;
+  });
+}
+
+export const DECISIONS: readonly Feature[] = [
+  {
+    ...{ name: 'reset', perMinute: 1.5, marks: ['offset moved'] },
+    act: async (stage) => {
+      const { operator, random, timeline } = stage;
+      const { name: group, reader } = random.pick(stage.groups);
+      if (reader.isBroadcasting || reader.isLite) return false;
+      const topic = random.pick(reader.topics);
+      const agoMs = random.below(60_000);
+      const [target, beforeMs] = random.pick<[ResetTarget, number]>([
+        [{ kind: 'earliest' }, -Infinity],
+        [{ kind: 'latest' }, Infinity],
+        [{ kind: 'time', atMs: timeline.wallMs() - agoMs }, timeline.monotonicMs() - agoMs],
+      ]);
+      const to = new Map<number, number>();
+      return decide(stage, { kind: 'reset', group, topic, beforeMs, to }, async () => {
+        const request = { group, topic, queueId: null, to: target, dryRun: false };
+        const answer = await operator.ask({ kind: 'resetOffset', ...request });
+        for (const queue of answer?.queues ?? []) to.set(queue.queueId, queue.to);
+        return answer !== null;
+      });
+    },
+  },
+  {
+    ...{ name: 'purge', perMinute: 0.5 },
+    act: async (stage) => {
+      const { operator, random } = stage;
+      const [topic, withDelayed] = [random.pick(TOPICS), random.chance(1, 2)];
+      return decide(stage, { kind: 'purge', topic, withDelayed }, async () => {
+        const [plan] = (await operator.ask({ kind: 'topicPurgePlan', topic }))?.plans ?? [];
+        if (plan === undefined) return false;
+        const { beforeOffset } = plan;
+        return (
+          (await operator.ask({ kind: 'topicPurge', topic, beforeOffset, withDelayed })) !== null
+        );
+      });
+    },
+  },
+  {
+    ...{ name: 'replay', perMinute: 8 },
+    act: async ({ groups, ledger, operator, random, timeline }) => {
+      const group = random.pick(groups);
+      const letters = await operator.listLetters(group);
+      if (letters.length === 0) return false;
+      const { letter, seen, send } = random.pick(letters);
+      await timeline.sleep(1);
+      const replay = { fromMs: ledger.nowMs(), untilMs: Infinity, isDone: false };
+      ledger.accountOf(group.reader, send).replays.push(replay);
+      const answer = await operator.ask({
+        ...{ kind: 'deadLetterReplay', group: group.name, offsets: [letter.letterOffset] },
+        ...{ copyTo: null, isRepeated: random.chance(1, 2), runId: `run ${replay.fromMs}` },
+      });
+      replay.untilMs = ledger.nowMs();
+      replay.isDone = answer?.outcomes[0] === 'replayed';
+      // A repeated request finds the letter gone if the size limit took it after the first one.
+      seen.isReplayed ||=
+        replay.isDone || (answer?.outcomes[0] === 'gone' && operator.repeatedMs >= replay.fromMs);
+      ledger.tell(
+        send,
+        `${group.name} has letter ${letter.letterOffset} replayed: ${answer?.outcomes}`,
+      );
+      return replay.isDone;
+    },
+  },
+  {
+    ...{ name: 'topic made anew', perMinute: 0.5 },
+    act: async (stage) => {
+      const { operator, random, timeline } = stage;
+      const topic = random.pick(TOPICS);
+      await decide(stage, { kind: 'topicDeletion', topic }, () =>
+        operator.ask({ kind: 'topicDelete', topic }),
+      );
+      await timeline.sleep(random.pick([0, 500, 5_000]));
+      await operator.createTopic(topic);
+      return true;
+    },
+  },
+  {
+    ...{ name: 'more queues', perMinute: 0.5 },
+    act: async ({ operator, random }) => {
+      const change = { topic: random.pick(TOPICS), queueCount: 5, messageTypes: [] };
+      return (await operator.ask({ kind: 'topicChange', mayCreate: false, ...change })) !== null;
+    },
+  },
+  {
+    ...{ name: 'group made anew', perMinute: 0.7 },
+    act: async (stage) => {
+      const { operator, random, timeline } = stage;
+      const group = random.pick(stage.groups);
+      if (group.isClosed) return false;
+      group.isClosed = true;
+      for (const seat of group.seats) group.stop(seat);
+      await timeline.sleep(DEPARTURE_MS);
+      await operator.listLetters(group);
+      const subject = { group: group.name, withTopics: random.chance(1, 2) };
+      const answer = await decide(stage, { kind: 'groupDeletion', ...subject }, () =>
+        operator.ask({ kind: 'groupDelete', ...subject, withOffsets: random.chance(1, 2) }),
+      );
+      await operator.createGroup(group);
+      group.isClosed = false;
+      for (const seat of group.seats) group.start(seat);
+      return answer !== null;
+    },
+  },
+  {
+    ...{ name: 'retention by size', perMinute: 'once' },
+    act: (stage) => retain(stage, { kind: 'sizeLimit' }, { sizeBytesMax: SIZE_LIMIT_BYTES }),
+  },
+  {
+    ...{ name: 'retention by age', perMinute: 'once' },
+    act: (stage) => {
+      const ageMs = stage.random.pick([25_000, 100_000, 3_000_000]);
+      return retain(stage, { kind: 'expiry', topic: null, ageMs }, { ageMsMax: ageMs });
+    },
+  },
+  {
+    ...{ name: 'retention of a topic', perMinute: 0.3 },
+    act: async (stage) => {
+      const { operator, random, timeline } = stage;
+      const [topic, ageMs] = [random.pick(TOPICS), 20_000];
+      const change = { kind: 'topicChange', topic, mayCreate: false, messageTypes: [] } as const;
+      return decide(stage, { kind: 'expiry', topic, ageMs }, async () => {
+        const answer = await operator.ask({ ...change, maxRetentionMs: ageMs });
+        await timeline.sleep(SETTLE_MS);
+        await operator.ask({ ...change, maxRetentionMs: 0 });
+        await timeline.sleep(SETTLE_MS);
+        return answer !== null;
+      });
+    },
+  },
+];

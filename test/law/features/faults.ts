@@ -1,0 +1,91 @@
+/** What goes wrong. */
+import { NODE_IDS } from '../world/replica-view.ts';
+import type { Feature, Stage } from './feature.ts';
+
+const HOUR_MS = 3_600_000;
+/** So long that the node itself takes it for a correction, and only its peers know better. */
+const LASTING_JUMP_MS = 75_000;
+const DOWN_MS_MAX = 20_000;
+/** A leader is lost at a moment when it has open entries, if one comes within this time. */
+const AIM_MS = 2_000;
+
+function trouble({ ledger, troubleMs }: Stage, text: string): void {
+  troubleMs.set('brokers', ledger.nowMs());
+  ledger.tell(null, text);
+}
+
+async function failOver(stage: Stage, isKilled: boolean): Promise<boolean> {
+  const { brokers, random, timeline } = stage;
+  const { log } = brokers.options;
+  for (let ms = 0; ms < AIM_MS && log.openCount === 0; ms += 2) await timeline.sleep(2);
+  const { leader, nodes } = brokers;
+  if (leader === null || nodes.size < NODE_IDS.length) return false;
+  const openEntries = random.pick(['survive', 'vanish'] as const);
+  if (log.openCount > 0) stage.saw(`open entries ${openEntries}`);
+  trouble(
+    stage,
+    `leader ${leader.nodeId} ${isKilled ? 'is killed' : 'steps down'}; ${log.openCount} open entries ${openEntries}`,
+  );
+  if (isKilled) brokers.kill(leader);
+  brokers.depose(openEntries);
+  await timeline.sleep(random.pick([50, 1_500, 3_500]));
+  trouble(stage, `${brokers.elect().nodeId} leads`);
+  if (!isKilled) return true;
+  await timeline.sleep(random.below(DOWN_MS_MAX));
+  brokers.start(leader.nodeId);
+  return true;
+}
+
+export const FAULTS: readonly Feature[] = [
+  {
+    ...{ name: 'leader killed', perMinute: 0.7 },
+    marks: ['open entries survive', 'open entries vanish'],
+    act: (stage) => failOver(stage, true),
+  },
+  { name: 'leader steps down', perMinute: 0.7, act: (stage) => failOver(stage, false) },
+  {
+    ...{ name: 'follower killed', perMinute: 0.5 },
+    act: async (stage) => {
+      const { brokers, random, timeline } = stage;
+      const node = random.pick([...brokers.nodes.values()]);
+      if (node === brokers.leader || brokers.nodes.size < NODE_IDS.length) return false;
+      trouble(stage, `follower ${node.nodeId} is killed`);
+      brokers.kill(node);
+      await timeline.sleep(random.below(DOWN_MS_MAX));
+      brokers.start(node.nodeId);
+      return true;
+    },
+  },
+  {
+    ...{ name: 'commits stall', perMinute: 0.7 },
+    act: async (stage) => {
+      const forMs = stage.random.pick([300, 4_000]);
+      stage.brokers.stalledUntilMs = stage.ledger.nowMs() + forMs;
+      trouble(stage, `nothing commits for ${forMs} ms`);
+      await stage.timeline.sleep(forMs);
+      stage.troubleMs.set('brokers', stage.ledger.nowMs());
+      return true;
+    },
+  },
+  {
+    ...{ name: 'lost answers', perMinute: 8, marks: ['answer cut', 'answer freeze'] },
+    act: async ({ programs, random }) => {
+      random.pick([...programs]).mishap = random.pick(['cut', 'freeze'] as const);
+      return true;
+    },
+  },
+  {
+    ...{ name: 'clock jumps', perMinute: 0.5 },
+    act: async ({ brokers, ledger, random, timeline }) => {
+      const nodes = [...brokers.nodes.values()];
+      if (nodes.some(({ jumpMs }) => jumpMs !== 0)) return false;
+      const node = random.pick([brokers.leader ?? nodes[0]!, random.pick(nodes)]);
+      node.jumpMs = random.pick([HOUR_MS, -HOUR_MS]);
+      ledger.tell(null, `the clock of ${node.nodeId} jumps by ${node.jumpMs} ms`);
+      await timeline.sleep(random.pick([3_000, 20_000, LASTING_JUMP_MS]));
+      node.jumpMs = 0;
+      ledger.tell(null, `the clock of ${node.nodeId} is right again`);
+      return true;
+    },
+  },
+];

@@ -1,0 +1,24 @@
+/** How a feature joins the simulation: one declaration in one of the lists of this folder. */
+import type { ClassicProducer } from '../clients/classic-producer.ts';
+import type { ConsumerGroup } from '../clients/consumer-group.ts';
+import type { GrpcProducer } from '../clients/grpc-producer.ts';
+import type { Operator } from '../clients/operator.ts';
+import type { World } from '../world/world.ts';
+
+export interface Stage extends World {
+  readonly classicProducers: readonly ClassicProducer[];
+  readonly grpcProducers: readonly GrpcProducer[];
+  readonly groups: readonly ConsumerGroup[];
+  readonly operator: Operator;
+}
+
+export interface Feature {
+  /** Also a mark: the sample fails unless the feature took effect in some run. */
+  readonly name: string;
+  /** `once`: at the start. Left out: clients ask `world.has` for it, and count its mark themselves. */
+  readonly perMinute?: number | 'once';
+  /** @returns whether it took effect */
+  act?(stage: Stage): Promise<boolean>;
+  /** Further situations that the sample must reach. */
+  readonly marks?: readonly string[];
+}

@@ -1,0 +1,237 @@
+/** What producers do. */
+import { msToWireTime } from '../../../src/protocol/grpc-v2-time.ts';
+import { MESSAGE_TYPES } from '../../../src/protocol/message-types.ts';
+import { REQUEST_CODE as REQUEST } from '../../../src/protocol/remoting/codes.ts';
+import type { CodecName } from '../clients/bodies.ts';
+import { type ClassicMessage, newMessage } from '../clients/classic-message.ts';
+import type { ClassicProducer, Receipt, SendOptions } from '../clients/classic-producer.ts';
+import { LITE_TOPICS } from '../clients/grpc-consuming.ts';
+import { OK, resource } from '../clients/grpc-wire.ts';
+import type { Program } from '../clients/program.ts';
+import { decide } from '../clients/transactions.ts';
+import type { Contents, Send } from '../model/facts.ts';
+import { TOPICS } from '../world/world.ts';
+import type { Feature, Stage } from './feature.ts';
+
+/** By level, from 1. */
+const DELAYS_MS = [1_000, 5_000, 10_000, 30_000];
+/** Up to beyond the first check of a transaction. */
+const PAUSES_MS = [0, 0, 20, 1_000, 4_000, 9_000];
+
+function newContents({ ledger, random }: Stage, at = 0): Contents {
+  const token = `m${ledger.sends.length + at}`;
+  return { token, tag: random.pick(['a', 'b', 'c']), amount: random.below(100) };
+}
+
+function mayLoseAnswer(stage: Stage, program: Program): void {
+  if (!stage.has('lost answers') || !stage.random.chance(1, 8)) return;
+  program.mishap = stage.random.pick(['cut', 'freeze'] as const);
+}
+
+function classic(stage: Stage, codec: CodecName = 'none') {
+  const producer = stage.random.pick(stage.classicProducers);
+  return { producer, message: newMessage(stage.random.pick(TOPICS), newContents(stage), codec) };
+}
+
+/** An application that gets an exception sends the same object once more, a while later. */
+async function insist(
+  stage: Stage,
+  producer: ClassicProducer,
+  messages: readonly ClassicMessage[],
+  options: SendOptions = {},
+): Promise<Receipt> {
+  const { program } = producer.wire;
+  mayLoseAnswer(stage, program);
+  const first = await producer.send(messages, options);
+  if (first.answer !== null) return first;
+  if (options.isTransaction === true) decide(program, first.sends[0]!, 'rollback');
+  await program.sleep(stage.random.pick(PAUSES_MS));
+  const second = await producer.send(messages, options);
+  if (second.answer !== null) stage.saw('sent again after a failure');
+  return second;
+}
+
+async function sendClassic(
+  stage: Stage,
+  codec: CodecName,
+  properties: object = {},
+  options: SendOptions = {},
+) {
+  const { producer, message } = classic(stage, codec);
+  for (const [name, value] of Object.entries(properties))
+    message.properties.set(name, String(value));
+  return { producer, ...(await insist(stage, producer, [message], options)) };
+}
+
+async function sendGrpc(stage: Stage, system: object, prepare?: (send: Send) => void, count = 1) {
+  const { ledger, random } = stage;
+  const [producer, topic] = [random.pick(stage.grpcProducers), random.pick(TOPICS)];
+  const sends = Array.from({ length: count }, () =>
+    ledger.begin(topic, newContents(stage), 'liteTopic' in system),
+  );
+  if (prepare !== undefined) sends.forEach(prepare);
+  mayLoseAnswer(stage, producer.wire.program);
+  const entry = await producer.send(sends, system, random.chance(1, 5) ? 'gzip' : 'none');
+  return { producer, send: sends[0]!, entry };
+}
+
+function grpcKind(
+  name: string,
+  perMinute: number,
+  systemOf: (stage: Stage) => object,
+  count = 1,
+): Feature {
+  const act = async (stage: Stage) =>
+    (await sendGrpc(stage, systemOf(stage), undefined, count)).entry !== null;
+  return { name, perMinute, act };
+}
+
+/** @param ask resolves to whether the broker said OK */
+async function mayRecall(
+  stage: Stage,
+  send: Send,
+  mark: string,
+  ask: () => Promise<boolean>,
+): Promise<void> {
+  if (!stage.random.chance(1, 3)) return;
+  // Around the moment at which it falls due, or at once.
+  const dueInMs = (send.dueMs ?? 0) - stage.ledger.nowMs();
+  await stage.timeline.sleep(stage.random.pick([0, dueInMs - stage.random.below(250)]));
+  send.recall = 'asked';
+  const isDone = await ask();
+  // An earlier try may have been stored as another message, of which the application has no handle.
+  if (isDone && send.firstTryMs === send.lastTryMs) send.recall = 'done';
+  stage.ledger.tell(send, `it is recalled: ${isDone}`);
+  if (isDone) stage.saw(mark);
+}
+
+/** The local transaction runs only after an OK, and its producer may forget to say how it ended. */
+async function transact(
+  stage: Stage,
+  program: Program,
+  send: Send,
+  end: (outcome: 'commit' | 'rollback') => unknown,
+) {
+  if (send.okMs === null) {
+    decide(program, send, 'rollback');
+    return false;
+  }
+  await program.sleep(stage.random.pick(PAUSES_MS));
+  const outcome = stage.random.chance(3, 4) ? 'commit' : 'rollback';
+  decide(program, send, outcome);
+  if (stage.random.chance(2, 3)) await end(outcome);
+  return true;
+}
+
+export const SENDS: readonly Feature[] = [
+  {
+    ...{ name: 'classic sends', perMinute: 12 },
+    marks: ['request sendDrafts', 'classic retry', 'sent again after a failure'],
+    act: async (stage) => (await sendClassic(stage, 'none')).answer !== null,
+  },
+  ...(['zlib', 'lz4', 'zstd'] as const).map((codec) => ({
+    ...{ name: `${codec} bodies`, perMinute: 1 },
+    act: async (stage: Stage) => (await sendClassic(stage, codec)).answer !== null,
+  })),
+  {
+    ...{ name: 'classic batches', perMinute: 2 },
+    act: async (stage) => {
+      const { producer, message } = classic(stage);
+      const more = [1, 2].map((at) => newMessage(message.topic, newContents(stage, at), 'none'));
+      return (await insist(stage, producer, [message, ...more])).answer !== null;
+    },
+  },
+  {
+    ...{ name: 'one object to each queue', perMinute: 1 },
+    act: async (stage) => {
+      const { producer, message } = classic(stage);
+      const queueCount = producer.wire.queueCount(message.topic);
+      for (let queueId = 0; queueId < queueCount; queueId++) {
+        if ((await insist(stage, producer, [message], { queueId })).answer === null) return false;
+      }
+      return queueCount > 1;
+    },
+  },
+  {
+    ...{ name: 'one object again', perMinute: 1 },
+    act: async (stage) => {
+      const { producer, message } = classic(stage);
+      const options = stage.random.pick([{}, { queueId: 0 }]);
+      for (let count = 0; count < 3; count++) {
+        if ((await insist(stage, producer, [message], options)).answer === null) return false;
+        await stage.timeline.sleep(stage.random.pick(PAUSES_MS));
+      }
+      return true;
+    },
+  },
+  {
+    ...{ name: 'classic delays', perMinute: 4, marks: ['classic recall'] },
+    act: async (stage) => {
+      const level = 1 + stage.random.below(DELAYS_MS.length);
+      const delayMs = DELAYS_MS[level - 1]!;
+      const deliverAt = { TIMER_DELIVER_MS: stage.timeline.wallMs() + delayMs };
+      const delay = stage.random.pick([{ DELAY: level }, { TIMER_DELAY_MS: delayMs }, deliverAt]);
+      const { answer, producer, sends } = await sendClassic(stage, 'none', delay, { delayMs });
+      const recallHandle = answer?.fields.get('recallHandle');
+      if (recallHandle === undefined) return false;
+      const fields = { topic: sends[0]!.topic, recallHandle };
+      const ask = async () => (await producer.wire.ask(REQUEST.recallMessage, fields))?.code === 0;
+      await mayRecall(stage, sends[0]!, 'classic recall', ask);
+      return true;
+    },
+  },
+  {
+    ...{ name: 'classic transactions', perMinute: 6 },
+    marks: ['classic check commit', 'classic check rollback'],
+    act: async (stage) => {
+      const { producer, message } = classic(stage);
+      message.properties.set('TRAN_MSG', 'true').set('PGROUP', producer.group);
+      const { answer, sends } = await insist(stage, producer, [message], { isTransaction: true });
+      const transactionId = answer?.fields.get('transactionId') ?? '';
+      return transact(stage, producer.wire.program, sends[0]!, (outcome) =>
+        producer.endTransaction(message.topic, transactionId, outcome),
+      );
+    },
+  },
+  { ...grpcKind('grpc sends', 8, () => ({})), marks: ['grpc retry'] },
+  grpcKind('grpc batches', 1, () => ({}), 3),
+  grpcKind('message groups', 6, ({ random }) => ({
+    ...{ messageType: MESSAGE_TYPES.fifo, messageGroup: random.pick(['alice', 'bob']) },
+  })),
+  grpcKind('priorities', 2, ({ random }) => ({
+    ...{ messageType: MESSAGE_TYPES.priority, priority: 1 + random.below(2) },
+  })),
+  grpcKind('lite topics', 6, ({ random }) => ({
+    ...{ messageType: MESSAGE_TYPES.lite, liteTopic: random.pick(LITE_TOPICS) },
+  })),
+  {
+    ...{ name: 'grpc delays', perMinute: 3, marks: ['grpc recall'] },
+    act: async (stage) => {
+      const delayMs = stage.random.pick(DELAYS_MS);
+      const deliveryTimestamp = msToWireTime(stage.timeline.wallMs() + delayMs);
+      const system = { messageType: MESSAGE_TYPES.delay, deliveryTimestamp };
+      const { entry, producer, send } = await sendGrpc(stage, system, (each) => {
+        each.dueMs = each.firstTryMs + delayMs;
+      });
+      if (entry === null) return false;
+      const request = { topic: resource(send.topic), recallHandle: entry.recallHandle };
+      const ask = async () =>
+        (await producer.wire.call('recallMessage', request))?.status.code === OK;
+      await mayRecall(stage, send, 'grpc recall', ask);
+      return true;
+    },
+  },
+  {
+    ...{ name: 'grpc transactions', perMinute: 3 },
+    marks: ['grpc check commit', 'grpc check rollback'],
+    act: async (stage) => {
+      const system = { messageType: MESSAGE_TYPES.transaction };
+      const { entry, producer, send } = await sendGrpc(stage, system, (each) => {
+        each.transaction = { outcome: 'open', atMs: each.firstTryMs };
+      });
+      return transact(stage, producer.wire.program, send, (outcome) =>
+        producer.endTransaction(send.topic, entry?.transactionId ?? '', outcome),
+      );
+    },
+  },
+];

@@ -1,0 +1,14 @@
+/** More seeds than `npm test` takes. `npm run sim:law` tries new ones. */
+import { equal } from 'node:assert/strict';
+import { test } from 'node:test';
+import { reportOf, runSeed } from './run.ts';
+
+const FIRST_SEED = 31;
+const SEED_COUNT = 40;
+
+test(`the law holds in ${SEED_COUNT} mixed runs`, async () => {
+  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEED_COUNT; seed++) {
+    const result = await runSeed(seed);
+    equal(result.ledger.violations.length, 0, reportOf(result));
+  }
+});

@@ -1,0 +1,63 @@
+/**
+ * The law under all features at once, seed after seed (docs/testing/simulators.md):
+ *
+ *     node dist/test/law/main.js [--minutes N] [--from S] [--keep-going]   until the time is up
+ *     node dist/test/law/main.js --seed S                                  the replay line of a failure
+ *
+ * --only and --without take names of features, with commas between them. Exit code 1 after a violation.
+ */
+import { parseArgs } from 'node:util';
+import { MARKS, NAMES } from './features/all.ts';
+import { featuresOf, reportOf, runSeed } from './run.ts';
+
+const MINUTE_MS = 60_000;
+
+const { values: options } = parseArgs({
+  options: {
+    minutes: { type: 'string', default: '1' },
+    from: { type: 'string' },
+    seed: { type: 'string' },
+    only: { type: 'string' },
+    without: { type: 'string' },
+    'keep-going': { type: 'boolean', default: false },
+  },
+});
+
+process.exitCode = await main();
+
+async function main(): Promise<number> {
+  const [only, without] = [options.only?.split(','), options.without?.split(',')];
+  const unknown = [...(only ?? []), ...(without ?? [])].find((name) => !NAMES.includes(name));
+  if (unknown !== undefined) {
+    console.error(`There is no feature "${unknown}". Choose among: ${NAMES.join(',')}`);
+    return 2;
+  }
+  // Another stretch of seeds in every run; the number is printed and can be given with --from.
+  const firstSeed = Number(options.seed ?? options.from ?? Date.now() % 1_000_000_000);
+  const untilMs = performance.now() + Number(options.minutes) * MINUTE_MS;
+  const reached = new Set<string>();
+  const failedRuns = new Map<string, number>();
+  let [seed, sendCount] = [firstSeed, 0];
+  for (; ; seed++) {
+    const chosen =
+      without === undefined
+        ? only
+        : (only ?? featuresOf(seed)).filter((name) => !without.includes(name));
+    const result = await runSeed(seed, chosen === undefined ? {} : { only: chosen });
+    const kinds = new Set(result.ledger.violations.map(({ kind }) => kind));
+    sendCount += result.ledger.sends.length;
+    for (const mark of result.marks.keys()) reached.add(mark);
+    for (const kind of kinds) failedRuns.set(kind, (failedRuns.get(kind) ?? 0) + 1);
+    if (kinds.size > 0) console.log(reportOf(result, chosen));
+    if (options.seed !== undefined)
+      console.log(`digest ${result.digest}, features: ${chosen ?? featuresOf(seed)}`);
+    const isStopped = options.seed !== undefined || (kinds.size > 0 && !options['keep-going']);
+    if (isStopped || performance.now() >= untilMs) break;
+  }
+  console.log(`seeds ${firstSeed} to ${seed}: ${sendCount} messages`);
+  for (const [kind, count] of failedRuns) console.log(`${kind} in ${count} runs`);
+  const missed = MARKS.filter((mark) => !reached.has(mark));
+  if (options.seed === undefined && missed.length > 0)
+    console.log(`not reached: ${missed.join(', ')}`);
+  return failedRuns.size === 0 ? 0 : 1;
+}

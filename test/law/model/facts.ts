@@ -1,0 +1,144 @@
+/**
+ * What applications and operators did and heard. The model knows nothing else: no file of this folder imports from outside it.
+ * All times are true times in ms since the start of the run.
+ */
+
+/** The part of a message that decides who gets it. */
+export interface Contents {
+  /** Written in the body. A message that is sent again or forwarded keeps it. */
+  readonly token: string;
+  readonly tag: string;
+  readonly amount: number;
+}
+
+/** One message that an application wants stored, with all tries up to the first OK. */
+export interface Send extends Contents {
+  readonly name: string;
+  readonly topic: string;
+  readonly isLite: boolean;
+  readonly firstTryMs: number;
+  lastTryMs: number;
+  okMs: number | null;
+  /** null: it is for now. */
+  dueMs: number | null;
+  transaction: { outcome: 'open' | 'commit' | 'rollback'; atMs: number } | null;
+  /** `asked`: the outcome is not known. */
+  recall: 'asked' | 'done' | null;
+  /** A fault lies between an equal send and this one, so the broker cannot know that the first OK has arrived. */
+  mayBeRepetition: boolean;
+  /** The application has called `send` only once with this body, so the broker can tell every retry. */
+  isSingle: boolean;
+  /** Where consumers have found it. */
+  readonly places: Place[];
+  readonly story: Line[];
+}
+
+export interface Place {
+  readonly queueId: number;
+  readonly queueOffset: number;
+}
+
+export interface Line {
+  readonly atMs: number;
+  readonly text: string;
+}
+
+/** Who is owed messages: a consumer group, or one member of a broadcasting group. */
+export interface Reader {
+  readonly name: string;
+  readonly group: string;
+  readonly topics: readonly string[];
+  readonly isLite: boolean;
+  readonly isBroadcasting: boolean;
+  /** No member keeps offsets of its own, so the broker knows of each message that was acknowledged. */
+  readonly acknowledgesEach: boolean;
+  accepts(contents: Contents): boolean;
+}
+
+/** What one reader has had of one send. */
+export interface Account {
+  readonly receivedMs: number[];
+  /** When those deliveries arrived that the application consumed. */
+  readonly consumedMs: number[];
+  /** The broker said OK to an acknowledgement. */
+  acknowledged: { readonly receivedMs: number; readonly atMs: number } | null;
+  /** Until then a retry with a delay that the client chose may wait outside the queues. */
+  heldUntilMs: number;
+  readonly letters: Letter[];
+  readonly replays: Replay[];
+}
+
+export interface Letter {
+  /** By the clock of the broker. */
+  readonly diedMs: number;
+  lastSeenMs: number;
+  isReplayed: boolean;
+}
+
+/** A request takes effect at some moment between its start and its answer. */
+export interface Span {
+  readonly fromMs: number;
+  /** Infinite while it runs. */
+  untilMs: number;
+}
+
+export interface Replay extends Span {
+  isDone: boolean;
+}
+
+export type Decision = Span &
+  (
+    | { readonly kind: 'purge'; readonly topic: string; readonly withDelayed: boolean }
+    | { readonly kind: 'topicDeletion'; readonly topic: string }
+    | { readonly kind: 'groupDeletion'; readonly group: string; readonly withTopics: boolean }
+    | {
+        readonly kind: 'reset';
+        readonly group: string;
+        readonly topic: string;
+        /** It skips nothing that came into its queue later. */
+        readonly beforeMs: number;
+        /** The offset in each queue, from the answer. */
+        readonly to: Map<number, number>;
+      }
+    /** In force for the span. `topic` null: in all topics. */
+    | { readonly kind: 'expiry'; readonly topic: string | null; readonly ageMs: number }
+    | { readonly kind: 'sizeLimit' }
+  );
+
+/** A request of a reader for messages that got an answer, with or without any. */
+export interface Poll extends Span {
+  readonly reader: Reader;
+  readonly topic: string;
+}
+
+export interface LagReport extends Span {
+  readonly group: string;
+  /** By topic. */
+  readonly lags: ReadonlyMap<string, number>;
+}
+
+export const VIOLATIONS = {
+  unaccounted:
+    'an acknowledged message was not consumed, is no dead letter, and no decision took it',
+  letterLost: 'a dead letter went without a decision',
+  unwanted: 'a message was delivered that a filter, a rollback or a recall had excluded',
+  early: 'a message was delivered before its time or its commit',
+  again: 'a message was delivered after it had been acknowledged',
+  twice: 'the retries of one send were stored as two messages',
+  deadAndDone: 'a message became a dead letter after it had been acknowledged',
+  unknown: 'a message was delivered that nobody sent',
+  notHalf: 'a producer was asked about a message that is in no transaction',
+  lagTooLow: 'lag was less than the number of messages that waited',
+  lagLeft: 'a group had a lag although it had consumed everything, or broadcasts',
+  crash: 'a broker or a client failed on a bug',
+} as const;
+
+export interface Violation {
+  readonly kind: keyof typeof VIOLATIONS;
+  readonly sentence: string;
+  readonly send: Send | null;
+  readonly reader: Reader | null;
+}
+
+/** The clocks of healthy nodes differ by less. */
+export const SKEW_MS_MAX = 500;

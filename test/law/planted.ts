@@ -1,0 +1,104 @@
+/** The six ways in which release 0.2.0 lost acknowledged messages, planted around today's broker. */
+import { QueueOffset } from '../../src/base/units.ts';
+import { type Broker, createBroker } from '../../src/broker/broker.ts';
+import type { BrokerResponse, SendRequest } from '../../src/broker/broker-api.ts';
+import { findMessageAt } from '../../src/broker/consume/message-reader.ts';
+import { deadLetterTopicOf } from '../../src/broker/metadata/names.ts';
+import { OUTCOMES } from '../../src/broker/transactions/end-transaction.ts';
+import { messageIdOf } from '../../src/protocol/message-record.ts';
+import type { DerivedState } from '../../src/store/derived/derived-state.ts';
+import { queueResets } from '../../src/store/tables/consumers/queue-resets.ts';
+import { withOverrides } from '../stack/planted/with-overrides.ts';
+import type { Plant } from './world/broker-node.ts';
+
+/** A classic send with a known id is a repetition, whatever became of the first answer. */
+export function guessesRepetitions(isGuessed: (request: SendRequest) => boolean): Plant {
+  return (options) => {
+    const broker = createBroker(options);
+    const serve: Broker['serve'] = (request, context) => {
+      if (request.kind !== 'send' || !isGuessed(request)) return broker.serve(request, context);
+      // Producer group and host. The rest is what tells a new send from a retry.
+      const clientId = (request.clientId ?? '').split(' ', 2).join(' ');
+      return broker.serve({ ...request, clientId }, context);
+    };
+    return withOverrides(broker, { serve });
+  };
+}
+
+/** A half message that is sent again gets the receipt of the one that was rolled back. */
+export function repeatsRolledBackReceipts(): Plant {
+  const answers = new Map<string, Extract<BrokerResponse, { kind: 'sent' }>>();
+  return (options) => {
+    const broker = createBroker(options);
+    const serve: Broker['serve'] = async (request, context) => {
+      const [message] = request.kind === 'send' ? request.messages : [];
+      if (message?.isTransactional !== true) return broker.serve(request, context);
+      const first = answers.get(message.messageId);
+      const isRolledBack = first?.receipts.some(({ physicalOffset }) => {
+        const hold = options.replica.state.holds.get(message.topic, physicalOffset);
+        return hold?.outcome === OUTCOMES.rollback;
+      });
+      if (first !== undefined && isRolledBack === true) return first;
+      const answer = await broker.serve(request, context);
+      if (answer.kind === 'sent') answers.set(message.messageId, answer);
+      return answer;
+    };
+    return withOverrides(broker, { serve });
+  };
+}
+
+/** Nothing is written for a failure if the retry or dead-letter topic once got that message after as many attempts. */
+export function takesOldCopiesForItsOwn(): Plant {
+  const copies = new Set<string>();
+  return (options) => {
+    const broker = createBroker(options);
+    const { replica } = options;
+    const serve: Broker['serve'] = async (request, context) => {
+      if (request.kind !== 'sendBack' || request.copy !== null)
+        return broker.serve(request, context);
+      const message = await findMessageAt(replica, request.physicalOffset);
+      const group = replica.state.group(request.group);
+      if (message === null || group === null) return broker.serve(request, context);
+      const isDead = message.reconsumeTimes + 1 >= group.maxAttempts;
+      const home = isDead ? deadLetterTopicOf(group) : group.group;
+      const key = `${home} ${messageIdOf(message)} ${message.reconsumeTimes}`;
+      if (copies.has(key)) return { kind: 'sentBack', isDead };
+      const answer = await broker.serve(request, context);
+      copies.add(key);
+      return answer;
+    };
+    return withOverrides(broker, { serve });
+  };
+}
+
+/** Retention by size knows only the topics in which a group has an offset. */
+export function keepsOnlyPolledTopics(): Plant {
+  return withState((state) => ({
+    topics: () => {
+      const polled = state.groups().flatMap(({ group }) => state.topicsOf(group));
+      return state.topics().filter(({ topic }) => polled.includes(topic));
+    },
+  }));
+}
+
+/** A consumer may use the offsets of a deleted topic in the next one of its name. */
+export function forgetsFormerQueues(): Plant {
+  return withState((state) => ({
+    pulling: withOverrides(state.pulling, {
+      reset: ({ group, topic, queueId }) => {
+        if (state.topic(topic) === null) return null;
+        const row = state
+          .rows(queueResets)
+          .get({ topicNumber: state.topicNumber(topic), group, queueId });
+        return row === null ? null : QueueOffset(row.queueOffset);
+      },
+    }),
+  }));
+}
+
+function withState(overridesOf: (state: DerivedState) => Partial<DerivedState>): Plant {
+  return (options) => {
+    const state = withOverrides(options.replica.state, overridesOf(options.replica.state));
+    return createBroker({ ...options, replica: withOverrides(options.replica, { state }) });
+  };
+}

@@ -1,0 +1,75 @@
+/** Builds the brokers, clients and groups of a run from its seed. */
+import { Prng } from '../../src/base/prng.ts';
+import { MemoryReplica } from '../broker/memory-replica.ts';
+import { ClassicProducer } from './clients/classic-producer.ts';
+import { ClassicWire } from './clients/classic-wire.ts';
+import { ConsumerGroup, type ConsumerKind } from './clients/consumer-group.ts';
+import { GrpcProducer } from './clients/grpc-producer.ts';
+import { Operator } from './clients/operator.ts';
+import { Program } from './clients/program.ts';
+import { CONSUMER_KINDS } from './features/consumers.ts';
+import type { Stage } from './features/feature.ts';
+import { Ledger } from './model/ledger.ts';
+import { BrokerGroup } from './world/broker-group.ts';
+import type { Plant } from './world/broker-node.ts';
+import { Timeline } from './world/timeline.ts';
+import type { World } from './world/world.ts';
+
+const CALM_MS = 150_000;
+const GROUP_COUNT = 4;
+
+export interface StageOptions {
+  readonly seed: number;
+  readonly features: ReadonlySet<string>;
+  readonly plant: Plant;
+  readonly saw: World['saw'];
+}
+
+export async function openStage({ seed, features, plant, saw }: StageOptions): Promise<Stage> {
+  const log = await MemoryReplica.open();
+  log.lead();
+  await log.raiseLevel(log.state.featureLevelMax);
+  const [timeline, random] = [new Timeline(), new Prng(seed, 'world')];
+  const ledger = new Ledger(() => timeline.monotonicMs());
+  const onBug = (error: unknown): void =>
+    ledger.violate('crash', String(error instanceof Error ? error.stack : error), null, null);
+  const autoCreateTopics = random.chance(1, 2);
+  const world: World = {
+    ...{ timeline, random, ledger, saw, programs: new Set(), troubleMs: new Map(), isCalm: false },
+    brokers: new BrokerGroup({ timeline, random, log, autoCreateTopics, plant, saw, onBug }),
+    calmMs: CALM_MS,
+    has: (feature) => features.has(feature),
+    spawn: (work) => void work().catch(onBug),
+  };
+  const programAt = (host: number) => new Program(world, `10.2.0.${host}`);
+  return Object.assign(world, {
+    classicProducers: [1, 2].map(
+      (host) => new ClassicProducer(new ClassicWire(programAt(host)), 'shop'),
+    ),
+    grpcProducers: [3, 4].map((host) => new GrpcProducer(programAt(host))),
+    groups: Array.from(
+      { length: GROUP_COUNT },
+      (_, at) => new ConsumerGroup(world, at, kindsOfGroup(world)),
+    ),
+    operator: new Operator(world),
+  });
+}
+
+function kindsOfGroup({ has, random, saw }: World): readonly ConsumerKind[] {
+  const chosen = CONSUMER_KINDS.filter(({ name }) => has(name));
+  const kinds = chosen.length > 0 ? chosen : CONSUMER_KINDS;
+  // Most applications have push consumers, and most rules are about them.
+  const kind = random.chance(1, 4) ? kinds[0]! : random.pick(kinds);
+  if (kind.alone === 'single') return [kind];
+  const partners = kinds.filter(({ alone, port }) => alone === undefined && port !== kind.port);
+  if (
+    kind.alone === undefined &&
+    partners.length > 0 &&
+    has('groups at both ports') &&
+    random.chance(1, 2)
+  ) {
+    saw('groups at both ports');
+    return [kind, random.pick(partners)];
+  }
+  return random.chance(1, 2) ? [kind] : [kind, kind];
+}

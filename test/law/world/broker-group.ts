@@ -1,0 +1,117 @@
+/**
+ * Three brokers on one ideal log: consensus is the subject of test/sim/ and test/stack/. Entries commit after a moment, or
+ * late, and those of a lost leader survive or vanish. All nodes read the same derived state.
+ */
+import type { Prng } from '../../../src/base/prng.ts';
+import { KIB } from '../../../src/base/sizes.ts';
+import { advance, type NodeId, PhysicalOffset } from '../../../src/base/units.ts';
+import type { RetentionLimits } from '../../../src/broker/retention/retention-decision.ts';
+import { ENTRY_HEADER_SIZE_BYTES } from '../../../src/raft/entry.ts';
+import type { LogExtent, Replica, SegmentExtent } from '../../../src/replica/replica.ts';
+import type { MemoryReplica } from '../../broker/memory-replica.ts';
+import { BrokerNode, type Plant } from './broker-node.ts';
+import { compareClocks } from './clock-comparison.ts';
+import { NODE_IDS } from './replica-view.ts';
+import type { Timeline } from './timeline.ts';
+
+const SEGMENT_SIZE_BYTES = 4 * KIB;
+const COMMIT_MS_MAX = 4;
+const READ_MS_MAX = 6;
+const FLUSHED_ENTRIES = 64;
+
+export interface BrokerGroupOptions {
+  readonly timeline: Timeline;
+  readonly random: Prng;
+  readonly log: MemoryReplica;
+  readonly autoCreateTopics: boolean;
+  readonly plant: Plant;
+  readonly saw: (mark: string) => void;
+  readonly onBug: (error: unknown) => void;
+}
+
+export class BrokerGroup {
+  readonly options: BrokerGroupOptions;
+  /** Those that run. */
+  readonly nodes = new Map<NodeId, BrokerNode>();
+  readonly retention: { -readonly [Key in keyof RetentionLimits]: RetentionLimits[Key] } = {
+    ageMsMax: null,
+    sizeBytesMax: null,
+  };
+  leader: BrokerNode | null = null;
+  /** Nothing commits before. */
+  stalledUntilMs = 0;
+  readonly #segments: SegmentExtent[] = [];
+  #endOffset = PhysicalOffset(0);
+  #isCommitting = false;
+  #bootCount = 0;
+
+  constructor(options: BrokerGroupOptions) {
+    this.options = options;
+    const { log, random, timeline } = options;
+    log.commitMode = 'held';
+    log.beforeRead = async () => {
+      if (random.chance(1, 8)) await timeline.sleep(random.below(READ_MS_MAX));
+    };
+    log.onApplied((entry, results) => {
+      const physicalOffset = advance(entry.payloadOffset, -ENTRY_HEADER_SIZE_BYTES);
+      if (physicalOffset - (this.#segments.at(-1)?.physicalOffset ?? 0) >= SEGMENT_SIZE_BYTES) {
+        this.#segments.push({ firstIndex: entry.index, physicalOffset });
+      }
+      this.#endOffset = advance(entry.payloadOffset, entry.payload.length);
+      for (const node of this.nodes.values()) node.view.tellApplied(entry, results);
+    });
+    for (const nodeId of NODE_IDS) this.start(nodeId);
+    this.elect();
+  }
+
+  get extent(): LogExtent {
+    const removableBefore = this.options.log.state.appliedIndex;
+    return { segments: this.#segments, endOffset: this.#endOffset, removableBefore };
+  }
+
+  start(nodeId: NodeId): void {
+    const node = new BrokerNode(this, nodeId, `boot-${++this.#bootCount}`);
+    this.nodes.set(nodeId, node);
+    compareClocks(this, node);
+  }
+
+  /** Depose a leader first. */
+  kill(node: BrokerNode): void {
+    this.nodes.delete(node.nodeId);
+    node.die();
+  }
+
+  depose(openEntries: 'survive' | 'vanish'): void {
+    const { leader } = this;
+    this.leader = null;
+    leader?.view.tellLeadership();
+    this.options.log.loseLeadership(null, openEntries);
+    for (const node of this.nodes.values()) node.view.tellRole();
+  }
+
+  elect(): BrokerNode {
+    const leader = this.options.random.pick([...this.nodes.values()]);
+    this.options.log.lead();
+    this.leader = leader;
+    for (const node of this.nodes.values()) node.view.tellRole();
+    leader.view.tellLeadership();
+    return leader;
+  }
+
+  readonly propose: Replica['propose'] = (proposal, onQueued) => {
+    if (!this.#isCommitting) this.#commitLater(1 + this.options.random.below(COMMIT_MS_MAX));
+    return this.options.log.propose(proposal, onQueued);
+  };
+
+  #commitLater(delayMs: number): void {
+    const { log, timeline } = this.options;
+    this.#isCommitting = true;
+    timeline.setTimer(delayMs, () => {
+      const stalledMs = this.stalledUntilMs - timeline.monotonicMs();
+      if (stalledMs > 0) return this.#commitLater(stalledMs);
+      this.#isCommitting = false;
+      log.commitOpen();
+      if (log.state.unflushedEntries >= FLUSHED_ENTRIES) log.state.flush();
+    });
+  }
+}

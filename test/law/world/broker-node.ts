@@ -1,0 +1,145 @@
+/** One broker process: the production services, gateway and both endpoints, without sockets. */
+import type { NodeId } from '../../../src/base/units.ts';
+import { type Broker, type BrokerOptions, createBroker } from '../../../src/broker/broker.ts';
+import type { BrokerCall, BrokerReply } from '../../../src/broker/broker-api.ts';
+import { createGateway, type Gateway } from '../../../src/broker/gateway.ts';
+import { environmentOf, implementation } from '../../../src/broker/grpc/endpoint.ts';
+import { type EndpointLogger, SILENT_LOGGER } from '../../../src/broker/grpc/logger.ts';
+import { OpenConnections } from '../../../src/broker/grpc/open-connections.ts';
+import { openRemotingService } from '../../../src/broker/remoting/endpoint.ts';
+import { TRANSACTION_SETTINGS } from '../../../src/broker/transactions/transaction-limits.ts';
+import { BrokerCallFailure } from '../../../src/client/broker-call-client.ts';
+import type { Clock } from '../../../src/io/clock.ts';
+import { BROKER_CALLS } from '../../../src/protocol/requests/broker-requests.ts';
+import { NodeClock } from '../../stack/node-clock.ts';
+import { withOverrides } from '../../stack/planted/with-overrides.ts';
+import type { BrokerGroup } from './broker-group.ts';
+import { Link } from './link.ts';
+import { addressesOf, ReplicaView } from './replica-view.ts';
+
+export const BROKER_NAME = 'broker-a';
+const SKEW_MS_MAX = 200;
+const RETENTION_PERIOD_MS = 2_000;
+const CHECK_INTERVAL_MS = 10_000;
+
+/** Makes the broker of a node. A planted bug changes its options or its answers. */
+export type Plant = (options: BrokerOptions) => Broker;
+export const NO_BUG: Plant = createBroker;
+
+export class BrokerNode {
+  readonly nodeId: NodeId;
+  readonly view: ReplicaView;
+  readonly clock: Clock;
+  readonly time: Broker['time'];
+  readonly gateway: Gateway;
+  readonly classic: ReturnType<typeof openRemotingService>;
+  readonly grpc: ReturnType<typeof implementation>;
+  /** How far its wall clock is set ahead. */
+  jumpMs = 0;
+  readonly #group: BrokerGroup;
+  readonly #ownClock: NodeClock;
+  readonly #links = new Set<Link>();
+  readonly #toPeers = new Map<BrokerNode, Link>();
+  #isDead = false;
+
+  constructor(group: BrokerGroup, nodeId: NodeId, bootId: string) {
+    const { autoCreateTopics, onBug, plant, random, saw, timeline } = group.options;
+    this.#group = group;
+    this.nodeId = nodeId;
+    const replica = new ReplicaView(group, nodeId, bootId);
+    this.view = replica;
+    const own = new NodeClock(timeline, random.below(SKEW_MS_MAX));
+    this.#ownClock = own;
+    const clock: Clock = {
+      monotonicMs: () => own.monotonicMs(),
+      wallMs: () => own.wallMs() + this.jumpMs,
+      setTimer: (delayMs, onFire) => own.setTimer(delayMs, onFire),
+    };
+    this.clock = clock;
+    const storeHost = `10.0.0.${nodeId.slice(1)}:10911`;
+    const transport = { call: this.#forward.bind(this), close: () => {} };
+    const broker = plant({
+      ...{ replica, clock, autoCreateTopics, storeHost, transport },
+      ...{ retention: group.retention, retentionBounds: () => group.extent },
+      retentionPeriodMs: RETENTION_PERIOD_MS,
+      transactions: { ...TRANSACTION_SETTINGS, checkIntervalMs: CHECK_INTERVAL_MS },
+    });
+    this.time = broker.time;
+    const serve: Broker['serve'] = (request, context) => {
+      saw(`request ${request.kind}`);
+      return broker.serve(request, context);
+    };
+    this.gateway = createGateway({
+      ...{ replica, clock, transport, broker: withOverrides(broker, { serve }) },
+      ...{ ownAddresses: addressesOf(nodeId), memberRaftAddress: (id) => id },
+    });
+    const error: EndpointLogger['error'] = (fields) => onBug(Reflect.get(fields, 'err'));
+    const { bodies, consumers, counters, liteLosses, producers, quotas, replyTakers, told } =
+      broker;
+    const shared = {
+      ...{ gateway: this.gateway, clock, bodies, consumers, producers, quotas, clusterName: 'law' },
+      ...{ logger: { ...SILENT_LOGGER, error }, listenAddress: storeHost, door: null },
+    };
+    this.classic = openRemotingService({
+      ...{ ...shared, counters, replyTakers, told, storeHost, bootId },
+      ...{ secondPort: null, version: '0.0.0', brokerName: BROKER_NAME },
+    });
+    const grpc = { liteLosses, nodeId, autoCreateTopics, groupId: 'g', advertisedAddress: null };
+    this.grpc = implementation(
+      environmentOf({ ...shared, ...grpc }, addressesOf(nodeId).grpc, new OpenConnections()),
+    );
+  }
+
+  /** A connection that ends with this process. */
+  accept(): Link {
+    const { random, timeline } = this.#group.options;
+    const link = new Link(timeline, random);
+    this.#links.add(link);
+    link.onCut(() => this.#links.delete(link));
+    return link;
+  }
+
+  die(): void {
+    this.#isDead = true;
+    this.#ownClock.die();
+    for (const link of [...this.#links, ...this.#toPeers.values()]) link.cut();
+  }
+
+  /** A call of another node or of the command line, in its bytes. @returns null: no answer */
+  call(link: Link, call: BrokerCall, signal: AbortSignal): Promise<BrokerReply | null> {
+    const bytes = BROKER_CALLS.encodeCall(call);
+    const gone = new AbortController();
+    return new Promise((resolve) => {
+      const end = (reply: BrokerReply | null): void => {
+        forget();
+        timer.cancel();
+        signal.removeEventListener('abort', giveUp);
+        resolve(reply);
+      };
+      const giveUp = (): void => {
+        if (link.isCut) gone.abort();
+        else link.toServer(() => gone.abort());
+        end(null);
+      };
+      const forget = link.onCut(giveUp);
+      const timer = this.#group.options.timeline.setTimer(call.remainingMs, giveUp);
+      signal.addEventListener('abort', giveUp);
+      link.toServer(async () => {
+        const reply = await this.gateway.answer(BROKER_CALLS.decodeCall(bytes), gone.signal);
+        const answer = BROKER_CALLS.encodeReply(reply);
+        link.toClient(() => end(BROKER_CALLS.decodeReply(answer)));
+      });
+    });
+  }
+
+  async #forward(address: string, call: BrokerCall, signal: AbortSignal): Promise<BrokerReply> {
+    const peer = this.#group.nodes.get(address as NodeId);
+    if (peer !== undefined && !this.#isDead && !signal.aborted) {
+      const link = this.#toPeers.get(peer) ?? peer.accept();
+      this.#toPeers.set(peer, link);
+      const reply = await peer.call(link, call, signal);
+      if (reply !== null) return reply;
+    }
+    throw new BrokerCallFailure('unreachable', 'the connection broke');
+  }
+}

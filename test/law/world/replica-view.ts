@@ -1,0 +1,102 @@
+/** The log of the group as one process sees it. */
+import { NodeId } from '../../../src/base/units.ts';
+import { foundingMembership } from '../../../src/raft/membership.ts';
+import type { NodeAddresses, Replica, ReplicaStatus } from '../../../src/replica/replica.ts';
+import type { BrokerGroup } from './broker-group.ts';
+
+export const NODE_IDS = ['n1', 'n2', 'n3'].map(NodeId);
+const MEMBERS = foundingMembership(NODE_IDS.map((nodeId) => ({ nodeId, raftAddress: nodeId })));
+
+type Listener<Name extends 'onLeadership' | 'onRoleChange' | 'onApplied'> = Parameters<
+  Replica[Name]
+>[0];
+
+export function addressesOf(nodeId: NodeId): NodeAddresses {
+  return { raft: nodeId, grpc: `${nodeId}:8081`, http: '' };
+}
+
+export class ReplicaView implements Replica {
+  readonly state: Replica['state'];
+  readonly log: Replica['log'];
+  readonly bootId: string;
+  readonly addressesOf = addressesOf;
+  readonly #group: BrokerGroup;
+  readonly #inner: Replica;
+  readonly #nodeId: NodeId;
+  readonly #onLeadership: Listener<'onLeadership'>[] = [];
+  readonly #onRoleChange: Listener<'onRoleChange'>[] = [];
+  readonly #onApplied: Listener<'onApplied'>[] = [];
+
+  constructor(group: BrokerGroup, nodeId: NodeId, bootId: string) {
+    this.#group = group;
+    this.#inner = group.options.log;
+    this.#nodeId = nodeId;
+    this.bootId = bootId;
+    this.state = this.#inner.state;
+    this.log = this.#inner.log;
+  }
+
+  readonly propose: Replica['propose'] = (proposal, onQueued) =>
+    this.#isLeader
+      ? this.#group.propose(proposal, onQueued)
+      : Promise.resolve({ kind: 'rejected', why: 'notLeader' });
+
+  readonly readBarrier: Replica['readBarrier'] = () =>
+    this.#isLeader
+      ? this.#inner.readBarrier()
+      : Promise.resolve({ kind: 'rejected', why: 'notLeader' });
+
+  readonly leadership = () => (this.#isLeader ? this.#inner.leadership() : null);
+  readonly leader = () => this.#group.leader?.nodeId ?? null;
+  readonly term = () => this.#inner.leadership()?.term ?? this.#inner.term();
+  readonly transferLeadership: Replica['transferLeadership'] = (...args) =>
+    this.#inner.transferLeadership(...args);
+  readonly changeMembership: Replica['changeMembership'] = (...args) =>
+    this.#inner.changeMembership(...args);
+
+  status(): ReplicaStatus {
+    const others = [...this.#group.nodes.values()].filter(({ view }) => view !== this);
+    const status = this.#inner.status();
+    return {
+      ...{ ...status, membership: { ...status.membership, membership: MEMBERS } },
+      ...{ nodeId: this.#nodeId, bootId: this.bootId, leader: this.leader() },
+      role: this.#isLeader ? 'leader' : 'follower',
+      peers: others.map(({ nodeId, view }) => ({
+        ...{ nodeId, bootId: view.bootId, addresses: addressesOf(nodeId) },
+        ...{ connected: true, isReachable: true, isActive: true, isDiskStalled: false },
+        ...{ matchIndex: null, lagBytes: null },
+      })),
+    };
+  }
+
+  onLeadership(listener: Listener<'onLeadership'>): void {
+    this.#onLeadership.push(listener);
+  }
+
+  onRoleChange(listener: Listener<'onRoleChange'>): void {
+    this.#onRoleChange.push(listener);
+  }
+
+  onApplied(listener: Listener<'onApplied'>): void {
+    this.#onApplied.push(listener);
+  }
+
+  tellLeadership(): void {
+    for (const listener of this.#onLeadership) listener(this.leadership());
+  }
+
+  tellRole(): void {
+    for (const listener of this.#onRoleChange) listener(this.status());
+  }
+
+  readonly tellApplied: Listener<'onApplied'> = (entry, results) => {
+    for (const listener of this.#onApplied) listener(entry, results);
+  };
+
+  /** The log outlives the process. */
+  async close(): Promise<void> {}
+
+  get #isLeader(): boolean {
+    return this.#group.leader?.view === this;
+  }
+}
