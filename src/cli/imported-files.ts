@@ -1,4 +1,4 @@
-/** Writes what `config import` has made. */
+/** Writes what `config import` or `import --users` has made. */
 import { CliError } from './cli-error.ts';
 import type { CliEnvironment } from './environment.ts';
 import { CLI_EXIT } from './exit-codes.ts';
@@ -28,7 +28,7 @@ export function writeImported(
   const taken = overwrite ? undefined : imported.findLast(({ path }) => files.read(path) !== null);
   if (taken !== undefined) {
     const todo = 'give another --out, or --overwrite';
-    const what = 'config import: refused, nothing was written';
+    const what = 'import: refused, nothing was written';
     throw new CliError({
       exit: CLI_EXIT.refused,
       what,

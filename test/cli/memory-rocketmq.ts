@@ -26,6 +26,8 @@ export class MemoryRocketMq {
   /** By `topic@group`, then by queue. */
   readonly offsets = new Map<string, Map<number, number>>();
   readonly members = new Map<string, number>();
+  /** What listUser and listAcl give; null: it is RocketMQ 4. */
+  access: { readonly users: readonly object[]; readonly acls: readonly object[] } | null = null;
   /** Answers that it still gives; then each connection breaks. */
   answersLeft = Number.POSITIVE_INFINITY;
   readonly #streams = new Set<Duplex>();
@@ -141,6 +143,12 @@ export class MemoryRocketMq {
           fields: { suggestWhichBrokerId: 0, nextBeginOffset, ...places },
           body: Buffer.concat(part.map(encodePlacedRecord)),
         };
+      }
+      case 3005:
+      case 3010: {
+        if (this.access === null) return { code: 3 };
+        const list = code === 3005 ? this.access.users : this.access.acls;
+        return { body: list.length === 0 ? '' : JSON.stringify(list) };
       }
       default:
         return { code: 3 };

@@ -4,11 +4,15 @@ import { delay } from '../../client/delay.ts';
 import { type AccessKeys, SourceTrouble } from '../../client/rocketmq/classic-connection.ts';
 import { SourceCluster } from '../../client/rocketmq/source-cluster.ts';
 import { CliError, usageError } from '../cli-error.ts';
+import { problemsError } from '../definitions/problems.ts';
 import { Interrupted } from '../environment.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';
 import { type MigrationState, nextStep, phaseOf, phaseText } from '../import/advice.ts';
 import { Importer, isPassing } from '../import/importer.ts';
 import { BEGINNINGS, type Beginning, type ImportPlan, planImport } from '../import/plan.ts';
+import { importUsers } from '../import/users.ts';
+import { writeUsers } from '../import/users-file.ts';
+import type { ImportTarget } from '../imported-files.ts';
 import { type Invocation, parseCount, type Run } from '../invocation.ts';
 import { Pace } from '../pace.ts';
 import { Progress } from '../progress.ts';
@@ -20,14 +24,16 @@ import { parseAddresses } from '../target.ts';
 /** How often groups are moved, and the operator hears what has changed. */
 const LOOK_PERIOD_MS = 5_000;
 const RATE_MAX = 1_000_000;
+/** Options that mean nothing with --users. */
+const OF_MESSAGES = ['topic', 'from', 'rate', 'once', 'leaveOutLarge', 'group'];
 
-interface ImportOptions {
+interface ImportOptions extends ImportTarget {
+  readonly users?: true;
   readonly topic: readonly string[];
   readonly from: Beginning;
   readonly rate?: number;
   readonly once?: true;
   readonly leaveOutLarge?: true;
-  readonly dryRun?: true;
   readonly group?: string;
 }
 
@@ -41,8 +47,11 @@ carries over the offsets of each group. It prints what to do next:
 Stop it at any time, and rerun the command to resume. More: docs/migration.md
 
 With access control there, set ROCKETMQ_ACCESS_KEY and ROCKETMQ_SECRET_KEY.
+--users writes the users and rules of RocketMQ 5 (ACL 2.0) to a file for
+\`mq-raft definitions apply\`, and copies nothing else.
 
 Examples:
+  mq-raft import 10.1.0.1:9876 --users
   mq-raft import 10.1.0.1:9876 --dry-run
   mq-raft import 10.1.0.1:9876,10.1.0.2:9876
   mq-raft import 10.1.0.1:9876 --topic orders --once`;
@@ -65,12 +74,20 @@ export function addImportCommand(program: Command, run: Run): Command {
     .option('--once', 'copy the existing messages and exit')
     .option('--leave-out-large', 'skip messages that are too large for this cluster')
     .option('--group <name>', 'broker group that gets the messages, where there are several')
+    .addOption(
+      new Option('--users', 'write its users and rules to a file instead').conflicts(OF_MESSAGES),
+    )
+    .option('--out <file>', 'with --users: what is written (default: users.yaml)')
+    .option('--overwrite', 'with --users: replace existing files')
     .option('--dry-run', 'show what would be imported, and change nothing')
     .addHelpText('after', `\n${HELP}`)
     .action((addresses: string, options: ImportOptions, self: Command) =>
       run(self, async (invocation) => {
+        if (!options.users && (options.out !== undefined || options.overwrite))
+          throw usageError('--out and --overwrite are for the file of --users', 'add --users');
         const source = openSource(invocation, addresses);
         try {
+          if (options.users) return await usersFrom(invocation, source, addresses, options);
           return await importFrom(invocation, source, options);
         } catch (error) {
           if (!(error instanceof SourceTrouble)) throw error;
@@ -111,6 +128,30 @@ function keysIn(variables: Readonly<Record<string, string | undefined>>): Access
   throw usageError('ROCKETMQ_ACCESS_KEY and ROCKETMQ_SECRET_KEY belong together', 'set both');
 }
 
+async function usersFrom(
+  invocation: Invocation,
+  source: SourceCluster,
+  addresses: string,
+  target: ImportTarget,
+): Promise<CliExit> {
+  const brokers = [];
+  const todo = 'convert the accounts of ACL 1.0 with mq-raft config import plain_acl.yml';
+  for (const broker of await source.findBrokers()) {
+    const access = await source.access(broker);
+    if (access === null) {
+      const what = `import: ${broker} of RocketMQ has no ACL 2.0`;
+      throw new CliError({ exit: CLI_EXIT.notFound, what, why: null, todo });
+    }
+    brokers.push(access);
+  }
+  const imported = importUsers(brokers, source.clusterNames);
+  if (imported.users.length > 0) return writeUsers(invocation, addresses, imported, target);
+  if (imported.notes.length > 0)
+    throw problemsError(CLI_EXIT.refused, 'import: no user can be taken over', imported.notes);
+  const what = 'import: RocketMQ has no users of ACL 2.0';
+  throw new CliError({ exit: CLI_EXIT.notFound, what, why: null, todo });
+}
+
 async function importFrom(
   invocation: Invocation,
   source: SourceCluster,
@@ -135,6 +176,8 @@ async function importFrom(
     const what = 'RocketMQ has no topics but its own';
     throw new CliError({ exit: CLI_EXIT.notFound, what, why: null, todo: null });
   }
+  if (keysIn(invocation.environment.variables) !== null)
+    invocation.note('users and rules are a step of their own: mq-raft import --users');
   if (options.dryRun === true) return showPlan(invocation, source, plan);
   const { environment, note, signal } = invocation;
   const { clock, stderr } = environment;

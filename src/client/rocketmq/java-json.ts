@@ -5,21 +5,34 @@ export type Json = Readonly<Record<string, unknown>>;
 
 /** @throws SourceTrouble */
 export function parseJavaJson(body: Uint8Array, from: string): Json {
+  const json = decoded(body);
+  if (isMap(json)) return json;
+  throw new SourceTrouble(`${from} has answered what is no JSON object`);
+}
+
+/** For an empty list RocketMQ sends no body. @throws SourceTrouble */
+export function parseJavaList(body: Uint8Array, from: string): readonly Json[] {
+  const json = body.length === 0 ? [] : decoded(body);
+  if (Array.isArray(json) && json.every(isMap)) return json;
+  throw new SourceTrouble(`${from} has answered what is no list of JSON objects`);
+}
+
+/** undefined: it is no JSON. */
+function decoded(body: Uint8Array): unknown {
   const text = Buffer.from(body).toString();
   const quoted = text.replace(
     /"(?:[^"\\]|\\.)*"|([{,])(-?\d+):/g,
     (whole, before?: string, key = '') => (before === undefined ? whole : `${before}"${key}":`),
   );
   try {
-    const json: unknown = JSON.parse(quoted);
-    if (isMap(json)) return json;
+    return JSON.parse(quoted);
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
+    return undefined;
   }
-  throw new SourceTrouble(`${from} has answered what is no JSON object`);
 }
 
-function isMap(json: unknown): json is Json {
+export function isMap(json: unknown): json is Json {
   return typeof json === 'object' && json !== null && !Array.isArray(json);
 }
 

@@ -11,7 +11,15 @@ import {
   SourceTrouble,
   type SourceWorld,
 } from './classic-connection.ts';
-import { type Json, mapIn, mapsIn, numberIn, numbersIn, parseJavaJson } from './java-json.ts';
+import {
+  type Json,
+  mapIn,
+  mapsIn,
+  numberIn,
+  numbersIn,
+  parseJavaJson,
+  parseJavaList,
+} from './java-json.ts';
 
 /** RocketMQ asks for one to pull. It has no offsets: the progress is kept with the messages. */
 const GROUP = 'mq-raft-import';
@@ -46,6 +54,14 @@ export interface SourceQueue {
   readonly broker: string;
   readonly topic: string;
   readonly queueId: number;
+}
+
+/** What one broker of RocketMQ 5 stores for ACL 2.0, as it sends it. */
+export interface SourceAccess {
+  readonly broker: string;
+  /** With their secrets. */
+  readonly users: readonly Json[];
+  readonly acls: readonly Json[];
 }
 
 export interface Pulled {
@@ -120,6 +136,20 @@ export class SourceCluster {
     const json = await jsonOf(this.#broker(broker), ASK.offsets, {});
     const table = mapIn(json, 'offsetTable');
     return new Map(Object.keys(table).map((name) => [name, numbersIn(table, name)]));
+  }
+
+  /** @returns null if the broker has no ACL 2.0, which came with RocketMQ 5.3 */
+  async access(broker: string): Promise<SourceAccess | null> {
+    const connection = this.#broker(broker);
+    const lists = [];
+    for (const code of [REQUEST_CODE.listUsers, REQUEST_CODE.listAcl]) {
+      const answer = await connection.ask(code, {});
+      if (answer.code === RESPONSE_CODE.notSupported) return null;
+      if (answer.code !== RESPONSE_CODE.success) throw refused(connection, answer);
+      lists.push(parseJavaList(answer.body, connection.address));
+    }
+    const [users = [], acls = []] = lists;
+    return { broker, users, acls };
   }
 
   /** Messages that wait for their delay level, retries among them. */
