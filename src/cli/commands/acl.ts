@@ -59,7 +59,7 @@ function ruleVerb(name: string, isDenied: boolean, examples: string): Verb {
     build: (command, run) =>
       void onResource(command)
         .requiredOption('--action <actions>', 'pub,sub or others, or all', parseActions)
-        .option('--from <networks>', 'only from these addresses: 10.0.0.7,10.1.0.0/16')
+        .option('--from <networks>', 'only from these addresses: 10.0.0.7,10.1.0.0/16', parseFrom)
         .option(...DRY_RUN_OPTION)
         .action((options: RuleOptions, self: Command) =>
           run(self, (invocation) => putRule(invocation, options, isDenied), 'write'),
@@ -107,7 +107,7 @@ Examples:
   build: (command, run) =>
     void onResource(command)
       .option('--action <actions>', 'only these (default: all)', parseActions)
-      .option('--from <address>', 'client address to evaluate')
+      .option('--from <address>', 'client address to evaluate', parseFrom)
       .action((options: RuleOptions, self: Command) =>
         run(self, (invocation) => explainRule(invocation, options)),
       ),
@@ -164,6 +164,12 @@ function resourceOf({ topic, group, cluster }: ResourceOptions): Resource {
   const [found, ...others] = named.filter((each) => each !== null);
   if (found !== undefined && others.length === 0) return found;
   throw usageError('A rule is about one thing', 'give --topic, --group or --cluster');
+}
+
+/** A shell variable that is not set leaves an empty value, and the rule would hold from anywhere. */
+function parseFrom(text: string): string {
+  if (/[^\s,]/.test(text)) return text;
+  throw usageError('--from names no address', 'write one such as 10.0.0.7, or leave --from out');
 }
 
 async function putRule(

@@ -22,6 +22,16 @@ users:
       - { effect: deny, resource: topic, pattern: pay*, actions: all, sources: [10.0.0.0/8] }
 `;
 
+const RULE_FROM = `
+users:
+  - name: shop
+    rules:
+      - effect: allow
+        resource: topic
+        pattern: orders
+        actions: pub
+        sources:`;
+
 function apply(
   terminal: ClusterTerminal,
   file: string | Buffer,
@@ -106,11 +116,28 @@ test('a file with a problem changes nothing, and the message names the cause', a
     ['topics: [{name: orders, maxRetention: 1d}]', 2, /needs confirmation/],
     ['users: [{name: bob}]', 4, /--generate-secrets/],
     ['users: [{name: bob, secretFile: none}]', 4, /missing or empty/],
+    ['users: [{name: bob, secretEnv: SHOP, secretFile: s}]', 2, /bob: has both secretEnv and/],
+    [`${RULE_FROM}\n`, 2, /sources: is empty; write \[\]/],
+    [`${RULE_FROM} " , "`, 2, /sources: is empty/],
+    [`${RULE_FROM} [""]`, 2, /must be an address/],
     ['users: [{name: shop, enabled: false}]', 4, /another user/],
   ] as const;
   for (const [file, exit, told] of cases) {
     equal(await apply(terminal, file), exit, file);
     match(terminal.stderr.text, told);
+  }
+  equal(state.appliedIndex, appliedIndex);
+});
+
+test('an empty --from is refused, not taken for every address', async () => {
+  const { state, terminal } = await defined();
+  const { appliedIndex } = state;
+  for (const verb of ['allow', 'deny', 'explain']) {
+    for (const from of ['', ' , ']) {
+      const rule = ['--user', 'shop', '--topic', 'orders', '--action', 'pub', '--from', from];
+      equal(await terminal.run('acl', verb, ...rule), 2);
+      match(terminal.stderr.text, /--from names no address/);
+    }
   }
   equal(state.appliedIndex, appliedIndex);
 });

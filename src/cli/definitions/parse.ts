@@ -113,6 +113,11 @@ const group = mapOf({
   liteModel: oneOf(['shared', 'exclusive']).exactOptional(),
 });
 
+const network = text.refine(
+  (value) => parseAddressRange(value) !== null,
+  'must be an address or a network, such as 10.0.0.0/8',
+);
+
 const rule = mapOf({
   effect: oneOf(['allow', 'deny']),
   resource: oneOf(RESOURCE_KINDS),
@@ -122,12 +127,15 @@ const rule = mapOf({
   actions: listOf(oneOf([...ACTIONS, 'all']))
     .refine(isFilled, 'is empty')
     .transform((words) => words.flatMap((word) => (word === 'all' ? ACTIONS : word))),
-  sources: listOf(
-    text.refine(
-      (value) => parseAddressRange(value) !== null,
-      'must be an address or a network, such as 10.0.0.0/8',
-    ),
-  ).default([]),
+  // A template whose variable is not set leaves an empty value, and the rule would hold from anywhere.
+  sources: z
+    .unknown()
+    .refine(
+      (value) => typeof value !== 'string' || /[^\s,]/.test(value),
+      'is empty; write [] for every address',
+    )
+    .pipe(listOf(network))
+    .default([]),
 }).refine(
   ({ pattern, resource }) => resource !== 'cluster' || pattern === '*',
   'the pattern of the cluster is "*"',
@@ -146,7 +154,10 @@ const user = mapOf({
   secretEnv: text.exactOptional(),
   secretFile: text.exactOptional(),
   rules: z.array(rule, LIST).transform(normalizedRules).exactOptional(),
-});
+}).refine(
+  ({ secretEnv, secretFile }) => secretEnv === undefined || secretFile === undefined,
+  'has both secretEnv and secretFile; give one',
+);
 
 const limit = (measure: QuotaMeasure) =>
   parsedBy((value) => parseLimit(measure, value) || ('none' as const)).exactOptional();
