@@ -68,7 +68,8 @@ function commandsOf(state: DerivedState, request: OffsetPutRequest): readonly Co
   const acknowledge: Command = { kind: 'acknowledge', group, topic, deliveries };
   return [
     ...(deliveries.length > 0 ? [acknowledge] : []),
-    ...(queueOffset > held.nextOffset ? [save] : []),
+    // Also where the offset stays: only a save ends the wait of ordered messages that were never delivered.
+    ...(queueOffset >= held.nextOffset ? [save] : []),
   ];
 }
 
