@@ -210,6 +210,15 @@ test('a message of a later topic of the name is not taken for the one that died'
   deepEqual(await replay(fixture, [0]), ['originalGone']);
 });
 
+test('another message with the same id and body is not taken for the one that died', async () => {
+  const fixture = await withDeadLetters('a');
+  const { serve, send, receive } = fixture;
+  await serve({ kind: 'topicDelete', topic: TOPIC }, 'topicDeleted');
+  await send({ messageId: 'a', bornTimestampMs: 1_600_000_001_000 });
+  await fixture.ack(...(await receive()).map(({ handle }) => handle));
+  deepEqual(await replay(fixture, [0]), ['originalGone']);
+});
+
 test('a group has another dead-letter topic, delays of its own, and may not be its own grave', async () => {
   const fixture = await withDeadLetters('a');
   const { serve, send } = fixture;

@@ -213,6 +213,8 @@ export class DeadLetters {
       const unit = replica.state.queueUnit(topic, death.queueId, death.queueOffset);
       const found = unit === null ? null : await readMessage(replica.log, unit);
       if (found !== null && isOriginal(found, message)) return found;
+      // A member that receives had the message at that very place. Others with its id and body are other messages.
+      if (death.clientId !== '') return null;
     }
     // What died was a copy, which is not what the group has to get again.
     return originalOf(this.#options, { group, topic }, message);
