@@ -97,6 +97,7 @@ async function play(stage: Stage, seed: number): Promise<void> {
   const fromMs = ledger.nowMs();
   for (;;) {
     const { lag, listedMs } = await audit(stage);
+    for (const group of groups) group.makeWayForRetries();
     const isDone = lag === 0 && entriesOf(ledger).every(({ fate }) => fate !== 'open');
     const patienceMs = Math.min(
       DRAIN_MS_MAX,

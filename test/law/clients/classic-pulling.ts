@@ -8,6 +8,7 @@ import {
 } from '../../../src/protocol/remoting/codes.ts';
 import { PULL_FLAG } from '../../../src/protocol/remoting/requests.ts';
 import { BROKER_NAME } from '../world/broker-node.ts';
+import type { Link } from '../world/link.ts';
 import { type Member, notePoll } from './application.ts';
 import { ClassicListener, type Received, SUBSCRIPTION_VERSION } from './classic-listener.ts';
 import { isRetry, recordsIn } from './classic-message.ts';
@@ -36,6 +37,8 @@ interface Queue {
   work: Promise<void>;
   isDropped: boolean;
   saved?: number;
+  /** On which a leader last answered a pull. */
+  link?: Link | null;
 }
 
 export class ClassicPulling {
@@ -163,6 +166,7 @@ export class ClassicPulling {
   async #pull(queue: Queue): Promise<boolean> {
     const { filter, program, reader } = this.#member;
     const { topic, queueId } = queue;
+    if (reader.isBroadcasting) this.#forgetFormerOffset(queue);
     const isLite = this.#style === 'litePull';
     const commitOffset = reader.isBroadcasting || isLite ? 0 : consumedOf(queue);
     const flags = isLite ? PULL_FLAG.subscription : commitOffset > 0 ? PULL_FLAG.commitOffset : 0;
@@ -178,6 +182,10 @@ export class ClassicPulling {
     const next = answer?.fields.get('nextBeginOffset');
     if (answer === null || next === undefined || queue.isDropped) return false;
     queue.next = Number(next);
+    const isFromLeader = answer.code === CODE.success || program.world.brokers.leader !== null;
+    if (isFromLeader) queue.link = this.#listener.wire.linkToMaster;
+    if (isFromLeader && fields.queueOffset <= Number(answer.fields.get('minOffset')))
+      this.#member.rewoundMs.set(keyOf(queue), program.nowMs);
     if (answer.code === CODE.pullOffsetMoved) {
       program.world.saw('offset moved');
       program.world.ledger.tell(
@@ -189,8 +197,7 @@ export class ClassicPulling {
       program.after(MOVE_PAUSE_MS, () => this.#rebalanceSoon());
       return true;
     }
-    if (answer.code === CODE.success || program.world.brokers.leader !== null)
-      notePoll(this.#member, topic, askedMs);
+    if (isFromLeader) notePoll(this.#member, topic, askedMs);
     for (const received of this.#listener.receive(recordsIn(answer.body), askedMs)) {
       queue.open.add(received.record.queueOffset);
       const before = this.#style === 'orderly' ? queue.work : null;
@@ -199,6 +206,22 @@ export class ClassicPulling {
       program.world.spawn(() => work);
     }
     return true;
+  }
+
+  /**
+   * Only a connection shows the broker that an offset of a broadcasting member belongs to a deleted topic
+   * (docs/operations/topics.md). On a new one the application has to drop that offset itself.
+   */
+  #forgetFormerOffset(queue: Queue): void {
+    const { program, rewoundMs } = this.#member;
+    const link = this.#listener.wire.linkToMaster;
+    if (link !== null && link === queue.link) return;
+    const sinceMs = rewoundMs.get(keyOf(queue)) ?? 0;
+    const isFormer = program.world.ledger.decisions.some(
+      (each) =>
+        each.kind === 'topicDeletion' && each.topic === queue.topic && each.untilMs >= sinceMs,
+    );
+    if (isFormer) queue.next = 0;
   }
 
   async #consume(queue: Queue, received: Received): Promise<void> {

@@ -53,6 +53,12 @@ export class ClassicWire {
     return this.#queueCounts.get(topic) ?? 0;
   }
 
+  /** null: the next request to the master opens a new connection. */
+  get linkToMaster(): Link | null {
+    const link = this.#connections.get(this.master)?.link;
+    return link?.isCut === false ? link : null;
+  }
+
   heartbeat(): Promise<unknown> {
     const body = {
       clientID: this.program.clientId,

@@ -9,6 +9,7 @@ export interface ConsumerKind {
   /** Classic members of one group are all of one kind. */
   readonly port: 'classic' | 'grpc';
   readonly keepsOffsets: boolean;
+  readonly ignoresRetries?: true;
   /** Its groups have members of no other kind. */
   readonly alone?: 'broadcasting' | 'lite' | 'single';
   start(member: Member): void;
@@ -22,7 +23,7 @@ const FILTERS: readonly Filter[] = [
 ];
 
 /** A member, whether it runs or not. */
-export interface Seat extends Pick<Member, 'reader' | 'localOffsets'> {
+export interface Seat extends Pick<Member, 'reader' | 'localOffsets' | 'rewoundMs'> {
   readonly kind: ConsumerKind;
   readonly host: string;
   program: Program | null;
@@ -55,7 +56,13 @@ export class ConsumerGroup {
       acknowledgesEach: kinds.every(({ keepsOffsets }) => !keepsOffsets),
     };
     this.seats = kinds.map((kind, at) => ({
-      ...{ kind, host: `10.1.${number}.${at}`, program: null, localOffsets: new Map() },
+      ...{
+        kind,
+        host: `10.1.${number}.${at}`,
+        program: null,
+        localOffsets: new Map(),
+        rewoundMs: new Map(),
+      },
       reader:
         at > 0 && alone === 'broadcasting'
           ? { ...this.reader, name: `${this.name}/${at}` }
@@ -73,6 +80,19 @@ export class ConsumerGroup {
       `${this.name} starts ${seat.host} (${seat.kind.name}) for ${this.reader.topics}`,
     );
     seat.kind.start({ ...seat, program, filter: this.#filter, maxAttempts: this.maxAttempts });
+  }
+
+  /** Replayed letters wait in the retry topic while a member pulls, also if no member reads that topic (docs/messages.md). */
+  makeWayForRetries(): void {
+    const report = this.#world.ledger.lagReports.findLast(({ group }) => group === this.name);
+    const deaf = this.seats.find(
+      ({ kind, program }) => kind.ignoresRetries === true && program !== null,
+    );
+    const other = this.seats.find(({ kind }) => kind.ignoresRetries !== true);
+    if (deaf === undefined || other === undefined || !report?.lags.get(`%RETRY%${this.name}`))
+      return;
+    this.stop(deaf);
+    this.start(other);
   }
 
   stop(seat: Seat): void {

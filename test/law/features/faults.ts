@@ -30,6 +30,7 @@ async function failOver(stage: Stage, isKilled: boolean): Promise<boolean> {
   brokers.depose(openEntries);
   await timeline.sleep(random.pick([50, 1_500, 3_500]));
   trouble(stage, `${brokers.elect().nodeId} leads`);
+  stage.ledger.electionsMs.push(stage.ledger.nowMs());
   if (!isKilled) return true;
   await timeline.sleep(random.below(DOWN_MS_MAX));
   brokers.start(leader.nodeId);

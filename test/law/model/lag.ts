@@ -41,10 +41,11 @@ function waited(ledger: Ledger, reader: Reader, send: Send, report: LagReport): 
   const { receivedMs, replays } = ledger.accountOf(reader, send);
   const [firstMs = 0] = receivedMs;
   if (firstMs <= report.untilMs) return false;
+  // It may go while it is on its way.
+  const sinceMs = Math.min(report.fromMs, firstMs - DELIVERY_MS_MAX);
   const isMoved = ledger.decisions.some((each) => {
-    if (each.untilMs < report.fromMs || each.fromMs > firstMs) return false;
+    if (each.untilMs < sinceMs || each.fromMs > firstMs) return false;
     if ('group' in each) return each.group === reader.group;
-    // It may go while it is on its way.
     return each.kind !== 'sizeLimit' && firstMs - report.fromMs < DELIVERY_MS_MAX;
   });
   return !isMoved && replays.every(({ fromMs }) => fromMs > firstMs);

@@ -14,6 +14,8 @@ export type Fate = (typeof FATES)[number];
 /** A slow listener, the delay of a retry and a fail-over: so long a message may be in no queue. */
 const UNQUEUED_MS_MAX = 25_000;
 
+const SAME_DEATH_MS_MAX = 60_000 + SKEW_MS_MAX;
+
 export interface Entry {
   readonly reader: Reader;
   readonly send: Send;
@@ -41,12 +43,24 @@ function fateOf(ledger: Ledger, reader: Reader, send: Send): Fate {
   const owed = lastOpening(ledger, reader, send);
   if (consumedMs.some((atMs) => atMs >= owed.fromMs)) return 'consumed';
   if (letters.some(({ diedMs }) => diedMs >= owed.fromMs)) return 'dead';
+  if (keepsItsLetter(ledger, reader, send, owed)) return 'dead';
   if (send.recall !== null && send.places.length === 0) return 'recall';
   const missedMs = missedFromMs(ledger, reader, send, owed);
   const inTime = ledger.decisions.filter(
     (each) => each !== owed && each.untilMs >= owed.fromMs && each.fromMs <= missedMs,
   );
   return inTime.find((each) => takes(ledger, each, reader, send))?.kind ?? 'open';
+}
+
+/** A new leader knows no resets, so a message that dies again within a minute stays the dead letter that it is. */
+function keepsItsLetter(ledger: Ledger, reader: Reader, send: Send, owed: Span): boolean {
+  const { letters, receivedMs } = ledger.accountOf(reader, send);
+  const againMs = receivedMs.at(-1) ?? 0;
+  return (
+    againMs > owed.fromMs &&
+    ledger.electionsMs.some((atMs) => atMs > owed.fromMs && atMs < againMs + UNQUEUED_MS_MAX) &&
+    letters.some(({ diedMs, isReplayed }) => !isReplayed && againMs - diedMs <= SAME_DEATH_MS_MAX)
+  );
 }
 
 /**

@@ -31,6 +31,8 @@ export class Ledger {
   readonly sends: Send[] = [];
   readonly readers: Reader[] = [];
   readonly decisions: Decision[] = [];
+  /** When a leader was elected. */
+  readonly electionsMs: number[] = [];
   readonly polls: Poll[] = [];
   readonly lagReports: LagReport[] = [];
   /** Faults and decisions, for the story of a message. */
