@@ -70,7 +70,9 @@ export function signatureOfHeaders(authorization: string, date: string): Signatu
   const signature = /\bSignature=([0-9a-fA-F]{40})\b/.exec(authorization)?.[1];
   if (user === undefined) return null;
   const claimed = Buffer.from(signature ?? '', 'hex');
-  return { user, isMadeWith: (secret) => isHmacOf(claimed, secret, [date]) };
+  // The Go client signs again at each retry of a send. Node joins the dates, and keeps the first authorization.
+  const firstDate = /^\d{8}T\d{6}Z(?=, )/.exec(date)?.[0] ?? date;
+  return { user, isMadeWith: (secret) => isHmacOf(claimed, secret, [firstDate]) };
 }
 
 /** HTTP's Basic: the secret itself. null: the caller does not say who he is. */

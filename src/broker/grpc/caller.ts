@@ -9,6 +9,9 @@ import { normalizedPeer } from './addresses.ts';
 import type { ClientSoftware } from './dialing.ts';
 import { CODE, StatusError } from './status-codes.ts';
 
+/** Bounds the search for repetitions, which can be quadratic. Three attempts with the longest client id fit. */
+const REPEATED_LENGTH_MAX = 1_024;
+
 export interface Caller {
   readonly clientId: string;
   /** Fills in where a resource names no namespace; empty for none. */
@@ -52,5 +55,18 @@ export function callerOf(call: IncomingCall): Caller {
 
 function headerText(metadata: Pick<Metadata, 'get'>, name: string): string {
   const value = metadata.get(name)[0];
-  return typeof value === 'string' ? value.trim() : '';
+  return typeof value === 'string' ? withoutRepeats(value.trim()) : '';
+}
+
+/**
+ * The Go client adds all its headers again at each retry of a send, and Node joins equal names with ", ".
+ * A value may contain commas of its own, so only exact repetitions go.
+ */
+function withoutRepeats(text: string): string {
+  if (!text.includes(',') || text.length > REPEATED_LENGTH_MAX) return text;
+  if (/^[, ]+$/.test(text)) return '';
+  const joined = `${text}, `;
+  // A text recurs in its own double first after its shortest period.
+  const period = (joined + joined).indexOf(joined, 1);
+  return joined.slice(0, period - ', '.length);
 }

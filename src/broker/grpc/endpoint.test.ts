@@ -109,6 +109,25 @@ describe('a namespace', () => {
   });
 });
 
+test('a retry of the Go client, which repeats every header, has the same caller', async (t) => {
+  const { gateway, connect } = await setUp(t);
+  gateway.addTopic('ns1%orders', 1);
+  for (const namespace of ['', 'ns1']) {
+    const client = connect('a, b');
+    for (let retry = 0; retry < 2; retry++) client.metadata.add('x-mq-client-id', 'a, b');
+    for (let attempt = 0; attempt < 3; attempt++) client.metadata.add('x-mq-namespace', namespace);
+    await send(client, aMessage({ messageId: `in-${namespace}` }));
+    await receiveMessages(client);
+  }
+  deepEqual(
+    gateway.requests('receive').map(({ topic, clientId }) => [topic, clientId]),
+    [
+      ['orders', 'a, b'],
+      ['ns1%orders', 'a, b'],
+    ],
+  );
+});
+
 describe('the endpoint', () => {
   test('refuses a port that is taken, by name', async (t) => {
     const { endpoint, start } = await setUp(t);
