@@ -29,6 +29,8 @@ type Dialing = 'one' | 'list' | 'target';
 
 /** 1.0.0 to 1.0.8. Later ones may make another text of the list, and would not start. */
 const KNOWN_NODE_VERSION = /^1\.0\.[0-8]$/;
+/** 5.1.4 and later. Earlier ones all call themselves 5.0.1-rc1, and most of them cannot dial a list. */
+const LISTING_GO_VERSION = /^5\.(1\.([4-9]|\d\d)|([2-9]|\d\d)\.)/;
 
 /**
  * The node of the entry, and one more. Not all nodes: Java connects to any address of a list, so all
@@ -57,6 +59,8 @@ export function endpointsWithSecond(
 
 function dialingOf({ language, version, grpcLibrary, isEncrypted }: ClientSoftware): Dialing {
   if (language === 'JAVA') return 'list';
+  // It dials a dead address for 5 s under a lock that all its calls need, so one dead entry stops them all.
+  if (language === 'GO') return LISTING_GO_VERSION.test(version) ? 'list' : 'one';
   // With TLS its gRPC library looks for the whole list in the certificate, and does not connect.
   if (language === 'PYTHON') return isEncrypted ? 'one' : 'list';
   // The Node client calls its language HTTP.
