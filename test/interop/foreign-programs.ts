@@ -234,15 +234,27 @@ export function nodeTransactions(): ForeignProgram {
 
 export function classicGoProgram(): Promise<Prepared> {
   return prepared(async () => {
-    const source = join(sources, 'go');
-    const files = ['go.mod', 'go.sum', 'main.go'].map((file) => join(source, file));
-    const folder = await built(`go-${hashOf(files)}`, async (to) => {
-      await download('go', ['-C', source, 'mod', 'download']);
-      await compile('go', ['-C', source, 'build', '-o', join(to, 'interop-client'), '.']);
-    });
-    const command = [join(folder, 'interop-client')] as const;
+    const command = [await goExecutable('go')] as const;
     return { name: 'classic Go', command, ways: ['push'], isClassic: true };
   });
+}
+
+export function goProgram(): Promise<Prepared> {
+  return prepared(async () => {
+    const command = [await goExecutable('go-grpc')] as const;
+    return { name: 'Go', command, ways: ['push', 'simple'] };
+  });
+}
+
+/** A `go` that is too old for the module already fails at the download. */
+async function goExecutable(module: string): Promise<string> {
+  const source = join(sources, module);
+  const files = ['go.mod', 'go.sum', 'main.go'].map((file) => join(source, file));
+  const folder = await built(`go-${hashOf(files)}`, async (to) => {
+    await download('go', ['-C', source, 'mod', 'download']);
+    await compile('go', ['-C', source, 'build', '-o', join(to, 'interop-client'), '.']);
+  });
+  return join(folder, 'interop-client');
 }
 
 /** @param mayBuild false: skip it unless it is in the cache; the first build takes minutes */

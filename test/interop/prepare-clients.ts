@@ -4,6 +4,7 @@ import {
   classicCppProgram,
   classicGoProgram,
   classicJavaProgram,
+  goProgram,
   javaProgram,
   mqadmin,
   pythonProgram,
@@ -24,6 +25,7 @@ for (const prepare of [
   pythonProgram,
   classicCppProgram,
   classicGoProgram,
+  goProgram,
   rustProgram,
 ]) {
   const program = await prepare();
