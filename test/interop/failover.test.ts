@@ -14,6 +14,9 @@ const LANES = extent(8, 16);
  * survivor, because others use it too, is not the survivor's.
  */
 const WRITE_GAP_MS_MAX = 3_000;
+/** Survivors that campaign at once split the vote, and wait another election timeout for the next term. */
+const SPLIT_VOTE_MS_MAX = 2_000;
+const SPLIT_VOTES_MAX = 2;
 
 suite('fail-over under load', { timeout: 300_000 }, () => {
   test('kill -9 of the leader: no failed send, a short gap, nothing lost, nothing twice', async (t) => {
@@ -27,20 +30,24 @@ suite('fail-over under load', { timeout: 300_000 }, () => {
       const producer = await startProducer(owner, survivor.grpc, 'failover');
       const load = new LoadProducer(owner, producer, 'failover', LANES);
       await sentMore(load, extent(50, 200));
+      const term = async () => (await cluster.metrics(survivor.nodeId))!.get('mqraft_raft_term')!;
+      const termBefore = await term();
       const before = queued();
       await cluster.kill(leader);
       // One more than may have been on its way back when the leader was killed.
       await sentMore(load, LANES + 1);
       const busyMs = Math.max(...queued().map((ms, i) => ms - before[i]!));
+      const splitVotes = (await term()) - termBefore - 1;
       await sentMore(load, extent(100, 500));
       await cluster.startNode(leader);
       await sentMore(load, extent(50, 200));
       await load.stop();
       await cluster.converged();
-      const gap = `gap of ${Math.round(load.longestGapMs())} ms, ${Math.round(busyMs)} of them without a core`;
+      const gap = `gap of ${Math.round(load.longestGapMs())} ms, ${Math.round(busyMs)} of them without a core, ${splitVotes} split votes`;
       t.diagnostic(`${load.sent.length} messages, ${gap}`);
       deepEqual(load.failures, []);
-      ok(load.longestGapMs() - busyMs < WRITE_GAP_MS_MAX, gap);
+      ok(splitVotes <= SPLIT_VOTES_MAX, gap);
+      ok(load.longestGapMs() - busyMs < WRITE_GAP_MS_MAX + splitVotes * SPLIT_VOTE_MS_MAX, gap);
       await allReceived(owner, load, cluster, survivor.grpc, 'failover');
       await everyReplicaHolds(cluster, 'failover', load.sent);
     });
