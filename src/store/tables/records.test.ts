@@ -7,7 +7,7 @@ import { encodeMessageRecord } from '../../protocol/message-record.ts';
 import { type Command, encodeCommandRecord } from './commands.ts';
 import { recordsOf } from './records.ts';
 
-const COMMAND: Command = { kind: 'topicDelete', topic: 'pay' };
+const COMMAND: Command = { kind: 'topicDelete', topic: 'pay', keepsFormerQueues: true };
 const FIRST = messageRecord(7, 'a');
 const LAST = messageRecord(8, 'bc');
 
