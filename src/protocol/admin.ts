@@ -44,8 +44,6 @@ import {
 } from './requests/define-request.ts';
 
 const changes = [onCluster('update')];
-/** A new node gets the messages of all topics, as a backup does. */
-const copiesAll = 'operator';
 const aboutNode = { nodeId: field(1, nodeId) };
 const aboutNodes = {
   // 1 was the only node: whoever knows no lists must not take the last of several for all of them.
@@ -133,7 +131,7 @@ const outcomes: readonly MessageForm<Outcome>[] = [dryRun, refused, changed];
  * that has joined, also with an empty address, it brings a new ticket and voids the old one.
  */
 const add = defineRequest('add', 20, {
-  needs: copiesAll,
+  needs: changes,
   fields: { nodeId: field(1, nodeId), raftAddress: field(2, text) },
   answer: outcomes,
 });
@@ -150,7 +148,7 @@ const remove = defineRequest('remove', 22, {
 });
 /** Phases: `addLearner`, `join`, `catchUp`, `joint`, `leaveJoint`, then done. */
 const replace = defineRequest('replace', 23, {
-  needs: copiesAll,
+  needs: changes,
   fields: {
     oldNodeId: field(1, nodeId),
     newNodeId: field(2, nodeId),
