@@ -26,11 +26,13 @@ import {
 import { CliError, usageError } from './cli-error.ts';
 import { CLI_EXIT, type CliExit } from './exit-codes.ts';
 import { brokenFor, type Invocation, parseCount, parseDurationMs } from './invocation.ts';
+import type { WrittenMachine } from './production/production-directory.ts';
 import { Progress } from './progress.ts';
 import { catchupText } from './render/catchup.ts';
 import {
   changedJsonLine,
   checksText,
+  folderText,
   type PlanOutcome,
   planJsonLine,
   planText,
@@ -67,6 +69,8 @@ export interface ChangeKind {
   readonly isPlanOnly?: true;
   /** The command as it is typed, where the plan does not say all of it. */
   readonly typed?: string;
+  /** Writes the folder of the new node's machine; without it, a start line is printed. */
+  readonly writeFolder?: ((ticket: JoinTicket) => WrittenMachine) | null;
   /** What the user may want next. */
   readonly next?: string;
 }
@@ -211,7 +215,7 @@ function shown(invocation: Invocation, planned: PlanOutcome, kind: ChangeKind): 
   print(planText(plan, columns, paint) + checksText(checks, columns, paint));
   const typed = [kind.typed ?? plan.action, ...(kind.allow ?? []).map(flagOfAllowance)].join(' ');
   const yes = kind.confirm === null ? '' : ' --yes';
-  const command = `mq-raft ${typed} --if-config ${plan.configIndex}${yes}`;
+  const command = `mq-raft ${typed} --if-config ${plan.configIndex}${yes}${invocation.targetFlags}`;
   print(`Nothing was changed.${kind.isPlanOnly === true ? '' : `  Run:\n  ${command}`}\n`);
   if (isDeadly) invocation.note('Do not follow it now: a step would leave the group undecided.');
   return exit;
@@ -278,27 +282,40 @@ function isDone({ steps }: Plan): boolean {
 function finished(
   invocation: Invocation,
   response: ChangedResponse,
-  { next }: ChangeKind,
+  { next, writeFolder }: ChangeKind,
 ): CliExit {
   const { environment, output, paint, print, note } = invocation;
   const { state, sentence, configIndex, checks, ticket } = response;
   // While it is under way they are what is waited for.
   const warnings = state === 'pending' ? [] : checks.filter(({ verdict }) => verdict === 'warning');
   for (const { id, observed } of warnings) note(`mind ${id}: ${observed}`);
-  if (output === 'json') print(changedJsonLine(response));
+  const machine = ticket === null ? undefined : writeFolder?.(ticket);
+  if (output === 'json') print(changedJsonLine(response, machine));
   else {
     const word = { done: 'done', alreadySo: 'already so', pending: 'under way' }[state];
     const text = brokenFor(environment.stdout, `${word}: ${sentence} (config #${configIndex})`);
     print(`${paint(word, state === 'pending' ? 'accent' : 'good')}${text.slice(word.length)}\n`);
     if (ticket !== null)
-      print(
-        `\n${ticketText(ticket, invocation.nameServers, environment.clock.wallMs(), environment.stdout.columns, paint)}`,
-      );
+      print(welcomeText(invocation, ticket, machine, environment.stdout.columns));
   }
   if (state === 'pending')
-    note('the same command goes on where it is; `mq-raft unlock` gives it up');
+    note(
+      `the same command goes on where it is; \`mq-raft unlock${invocation.targetFlags}\` gives it up`,
+    );
   else if (state === 'done' && next !== undefined && output === 'table') note(next);
   return CLI_EXIT.ok;
+}
+
+function welcomeText(
+  { environment, nameServers, paint }: Invocation,
+  ticket: JoinTicket,
+  machine: WrittenMachine | undefined,
+  columns: number,
+): string {
+  const nowMs = environment.clock.wallMs();
+  return machine === undefined
+    ? `\n${ticketText(ticket, nameServers, nowMs, columns, paint)}`
+    : `\n${folderText(ticket, machine, nowMs, columns, paint)}`;
 }
 
 /** Of an operation that has begun: elections end, learners catch up, and a disk has a bad minute. */
@@ -395,15 +412,14 @@ class Waiting {
   }
 
   #announce(response: ChangedResponse, progress: Progress): void {
-    const { environment, nameServers, output, paint, print } = this.#invocation;
+    const { environment, output, print } = this.#invocation;
     const { sentence, ticket } = response;
-    if (output === 'json') print(changedJsonLine(response));
+    const machine = ticket === null ? undefined : this.#kind.writeFolder?.(ticket);
+    if (output === 'json') print(changedJsonLine(response, machine));
     progress.say(sentence);
     if (ticket === null || ticket.token === this.#shownTicket?.token || output === 'json') return;
     this.#shownTicket = ticket;
-    progress.say(
-      `\n${ticketText(ticket, nameServers, environment.clock.wallMs(), environment.stderr.columns, paint)}`,
-    );
+    progress.say(welcomeText(this.#invocation, ticket, machine, environment.stderr.columns));
   }
 }
 

@@ -4,6 +4,7 @@
  */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
+import { domainToASCII } from 'node:url';
 import { type CertificateIdentity, identityInAltNames } from '../io/certificate-identity.ts';
 import { DiskError } from '../io/disk.ts';
 import {
@@ -13,15 +14,18 @@ import {
   issueCertificate,
   type Validity,
 } from '../io/x509.ts';
+import { ipOf } from '../protocol/address-range.ts';
 import { CliError, usageError } from './cli-error.ts';
 import type { CliEnvironment } from './environment.ts';
 import { CLI_EXIT } from './exit-codes.ts';
+import { printable } from './render/text.ts';
 
 export const DAY_MS = 86_400_000;
 export const AUTHORITY_VALIDITY_MS = 3_650 * DAY_MS;
+export const VALIDITY_MS_DEFAULT = 365 * DAY_MS;
 /** Certificates are backdated for machines whose clocks run behind. */
 const BACKDATE_MS = 3_600_000;
-const [SECRET_MODE, PUBLIC_MODE] = [0o600, 0o644];
+export const [SECRET_MODE, PUBLIC_MODE] = [0o600, 0o644];
 
 export interface CertificateFile {
   readonly path: string;
@@ -78,9 +82,13 @@ export class ClusterAuthority {
       .flatMap((name) => readCertificates(join(this.#issuedFolder, name), this.#world).slice(0, 1));
   }
 
+  issuedPath(name: string): string {
+    return join(this.#issuedFolder, `${name}.pem`);
+  }
+
   issue(request: CertificateRequest): CertificateFile {
     const { name } = request.identity;
-    const path = join(this.#issuedFolder, `${name}.pem`);
+    const path = this.issuedPath(name);
     if (this.#world.files.read(path) === null) return this.#write(path, request);
     throw refusal(
       `${path} already exists`,
@@ -185,6 +193,19 @@ export function readCertificates(path: string, world: World): readonly Certifica
     path,
     certificate: parsed(path, () => new X509Certificate(block)),
   }));
+}
+
+/** Accepts an address copied from a configuration, with its port. */
+export function parseHost(option: string, text: string): string {
+  const host = /^\[(.+)\](:\d+)?$/.exec(text)?.[1] ?? text.replace(/^([^:]+):\d+$/, '$1');
+  const ip = ipOf(host);
+  if (ip?.some((byte) => byte !== 0)) return host;
+  const name = /^[\d.]+$|[/:]/.test(host) ? '' : domainToASCII(host).replace(/\.$/, '');
+  if (/^(\*\.)?[\w-]+(\.[\w-]+)*$/.test(name)) return name;
+  throw usageError(
+    `${option} '${printable(text)}' is not a name or address that clients can connect to`,
+    'for example mq1.example.com or 10.0.0.1',
+  );
 }
 
 export function hostsOf({ subjectAltName = '' }: X509Certificate): readonly string[] {

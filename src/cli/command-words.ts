@@ -45,3 +45,8 @@ export function parseCommand(text: string): NodeCommand {
 export function quoted(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`;
 }
+
+/** Quoted only where a shell needs it. */
+export function shellWord(text: string): string {
+  return /^[\w./:,@=-]+$/.test(text) ? text : quoted(text);
+}

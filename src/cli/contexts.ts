@@ -59,6 +59,14 @@ export function writeContexts(world: World, { current, contexts }: Contexts): vo
   world.files.write(contextsPath(world), `${JSON.stringify(value, null, 2)}\n`, FILE_MODE);
 }
 
+/** Replaces one of the same name. The first context is put in use. @returns whether it is in use */
+export function putContext(world: World, context: Context): boolean {
+  const { current, contexts } = readContexts(world);
+  const others = contexts.filter(({ name }) => name !== context.name);
+  writeContexts(world, { current: current ?? context.name, contexts: [...others, context] });
+  return current === null || current === context.name;
+}
+
 export function contextNamed(world: World, name: string): Context {
   const { contexts } = readContexts(world);
   const found = contexts.find((each) => each.name === name);

@@ -10,12 +10,13 @@ import {
 import type { AdminClient } from '../client/admin-client.ts';
 import type { MqClient } from '../client/mq-client.ts';
 import { usageError } from './cli-error.ts';
+import { shellWord } from './command-words.ts';
 import type { Context } from './contexts.ts';
 import { type CredentialFlags, chosenCredentials, type Identity } from './credentials.ts';
 import type { CliEnvironment, Output } from './environment.ts';
 import { type Paint, paintFor, wrap } from './render/text.ts';
 import { type ChosenTarget, chosenTarget } from './target.ts';
-import { chosenTls, type TlsFlags } from './tls-choice.ts';
+import { chosenTls, type TlsChoice, type TlsFlags } from './tls-choice.ts';
 
 export const DEFAULT_TIMEOUT_MS = 5_000;
 /** A change of the group is several entries, and an election may come between them. */
@@ -34,6 +35,13 @@ export interface Invocation {
   readonly context: Context | null;
   /** null: requests are not signed. */
   readonly credentials: Identity | null;
+  /** The authority that the command trusts; null: it uses plain text, or public authorities. */
+  readonly caPath: string | null;
+  /**
+   * For a command that we suggest: the flags by which this one reached a secured cluster, each after a blank. Without
+   * them the suggestion would be refused, or go to another cluster.
+   */
+  readonly targetFlags: string;
   /** Which cluster, in words: `context prod`. */
   readonly where: string;
   /** Those of the cluster; empty when it was named by its nodes. */
@@ -79,22 +87,11 @@ export function openInvocation(
   const timeoutMs = options.timeout ?? DEFAULT_TIMEOUT_MS;
   let client: MqClient | null = null;
   let admin: AdminClient | null = null;
-  let chosen: ChosenTarget | null = null;
-  let credentials: Identity | null = null;
+  let reach: Reach | null = null;
   // Only when it is needed: a command that goes to no cluster must not fail on a wrong address.
-  const target = (): ChosenTarget => {
-    if (chosen !== null) return chosen;
-    chosen = chosenTarget(options, environment);
-    const tls = chosenTls(options, environment.variables, chosen.context?.tls ?? null);
-    const ofContext = chosen.context?.credentials ?? null;
-    credentials = chosenCredentials(options, environment, ofContext, invocation.note);
-    if (credentials !== null && 'certificatePath' in credentials) {
-      environment.connectWithTls({ caPath: tls?.caPath ?? null, ...credentials });
-      return chosen;
-    }
-    if (tls !== null) environment.connectWithTls(tls);
-    if (credentials !== null) environment.signAs(credentials);
-    return chosen;
+  const target = (): Reach => {
+    reach ??= reachOf(options, environment, invocation.note);
+    return reach;
   };
   const invocation: Invocation = {
     environment,
@@ -103,8 +100,14 @@ export function openInvocation(
       return target().context;
     },
     get credentials() {
-      target();
-      return credentials;
+      return target().credentials;
+    },
+    get caPath() {
+      return target().tls?.caPath ?? null;
+    },
+    get targetFlags() {
+      const { tls, credentials } = target();
+      return tls === null && credentials === null ? '' : targetFlagsOf(options);
     },
     get where() {
       return target().source;
@@ -137,6 +140,38 @@ export function openInvocation(
     client?.close();
     admin?.close();
   }
+}
+
+interface Reach extends ChosenTarget {
+  readonly tls: TlsChoice | null;
+  readonly credentials: Identity | null;
+}
+
+/** Also makes the environment connect and sign that way. */
+function reachOf(
+  options: GlobalOptions,
+  environment: CliEnvironment,
+  note: Invocation['note'],
+): Reach {
+  const chosen = chosenTarget(options, environment);
+  const tls = chosenTls(options, environment.variables, chosen.context?.tls ?? null);
+  const ofContext = chosen.context?.credentials ?? null;
+  const credentials = chosenCredentials(options, environment, ofContext, note);
+  if (credentials !== null && 'certificatePath' in credentials) {
+    environment.connectWithTls({ caPath: tls?.caPath ?? null, ...credentials });
+  } else {
+    if (tls !== null) environment.connectWithTls(tls);
+    if (credentials !== null) environment.signAs(credentials);
+  }
+  return { ...chosen, tls, credentials };
+}
+
+function targetFlagsOf(options: GlobalOptions): string {
+  const given = (['context', 'namesrv', 'endpoints', 'ca', 'credentials'] as const).map((name) => {
+    const value = options[name];
+    return value === undefined ? '' : ` --${name} ${shellWord(value)}`;
+  });
+  return given.join('') + (options.tls === true ? ' --tls' : '');
 }
 
 /** Between words on a terminal; elsewhere a program may read it line by line. */

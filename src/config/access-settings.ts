@@ -6,6 +6,9 @@ import { ACCESS_MODES } from '../protocol/requests/access.ts';
 import { type Problem, problem } from './problem.ts';
 import { flagOf, setting, type ValuesOf } from './setting.ts';
 
+/** Where the configurations that we write expect the cluster key. */
+export const ACCESS_KEY_FILE = '/etc/mq-raft/access.key';
+
 /** In `admin-from`: the machines of the cluster's brokers. */
 export const BROKERS = 'brokers';
 
@@ -31,7 +34,7 @@ export const accessSettings = {
     standardText: 'none',
     help: 'cluster key, which authenticates nodes and encrypts user secrets',
     more: 'Use the same key on all nodes: at least 32 characters, for example from `openssl rand -hex 32`. It grants full access. Keep it outside the data directory, and back it up.',
-    example: '/etc/mq-raft/access.key',
+    example: ACCESS_KEY_FILE,
   }),
   'admin-from': setting({
     form: 'list',

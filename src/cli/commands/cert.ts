@@ -1,6 +1,5 @@
 /** `mq-raft cert init|issue|renew|rotate|show`: the cluster's own certificate authority. Works on local files only. */
 import { basename } from 'node:path';
-import { domainToASCII } from 'node:url';
 import { type Command, Option } from 'commander';
 import {
   type CertificateIdentity,
@@ -9,7 +8,6 @@ import {
   parseIdentityUri,
   ROLES,
 } from '../../io/certificate-identity.ts';
-import { ipOf } from '../../protocol/address-range.ts';
 import { CliError, usageError } from '../cli-error.ts';
 import {
   AUTHORITY_VALIDITY_MS,
@@ -17,7 +15,9 @@ import {
   ClusterAuthority,
   DAY_MS,
   hostsOf,
+  parseHost,
   readCertificates,
+  VALIDITY_MS_DEFAULT,
 } from '../cluster-authority.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';
 import { type Invocation, parseValidityMs, type Run } from '../invocation.ts';
@@ -25,7 +25,6 @@ import { jsonLine } from '../render/json.ts';
 import { plural, printable } from '../render/text.ts';
 import { addNoun, type Verb } from '../verb.ts';
 
-const VALIDITY_MS_DEFAULT = 365 * DAY_MS;
 const parseValidity = parseValidityMs(AUTHORITY_VALIDITY_MS);
 
 const ROTATION_STEPS = `   Wait until each server logs tls.authorities_changed.
@@ -230,20 +229,12 @@ async function show({ args, authority, invocation }: Job): Promise<CliExit> {
 }
 
 function addHosts(text: string, previous: readonly string[] = []): readonly string[] {
-  return [...new Set([...previous, ...(text.match(/[^\s,;]+/g) ?? []).map(parseHost)])];
-}
-
-/** Accepts an address copied from a configuration, with its port. */
-function parseHost(text: string): string {
-  const host = /^\[(.+)\](:\d+)?$/.exec(text)?.[1] ?? text.replace(/^([^:]+):\d+$/, '$1');
-  const ip = ipOf(host);
-  if (ip?.some((byte) => byte !== 0)) return host;
-  const name = /^[\d.]+$|[/:]/.test(host) ? '' : domainToASCII(host).replace(/\.$/, '');
-  if (/^(\*\.)?[\w-]+(\.[\w-]+)*$/.test(name)) return name;
-  throw usageError(
-    `--host '${printable(text)}' is not a name or address that clients can connect to`,
-    'for example mq1.example.com or 10.0.0.1',
-  );
+  return [
+    ...new Set([
+      ...previous,
+      ...(text.match(/[^\s,;]+/g) ?? []).map((host) => parseHost('--host', host)),
+    ]),
+  ];
 }
 
 function describe({ path, certificate }: CertificateFile, nowMs: number) {

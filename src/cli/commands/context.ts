@@ -6,6 +6,7 @@ import {
   type Context,
   contextFields,
   contextNamed,
+  putContext,
   readContexts,
   writeContexts,
 } from '../contexts.ts';
@@ -143,10 +144,7 @@ function addContext(
 ): CliExit {
   if (!NAME.test(name)) throw usageError(`'${name}' is no name of a context`, 'for example prod');
   const context = { ...givenContext(name, command), isProtected: options.protected === true };
-  const { current, contexts } = readContexts(environment);
-  const others = contexts.filter((each) => each.name !== name);
-  writeContexts(environment, { current: current ?? name, contexts: [...others, context] });
-  const inUse = current === null || current === name ? ', in use' : '';
+  const inUse = putContext(environment, context) ? ', in use' : '';
   const text = `context ${name}: ${context.addresses.join(',')}${inUse}\n`;
   print(output === 'json' ? jsonLine({ kind: 'context', ...contextJson(context) }) : text);
   return CLI_EXIT.ok;

@@ -3,11 +3,12 @@
  * a broker does that at its first start, on its own machine.
  */
 import type { Command } from 'commander';
-import { portOf } from '../../config/broker-settings.ts';
 import { ADMIN_FROM_OPTION, adminSourcesNote, adminSourcesOf } from '../admin-from.ts';
+import { brokerConfigText, type Member, SEGMENT_SIZE_BYTES } from '../broker-config.ts';
 import { CliError, usageError } from '../cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';
 import type { Invocation } from '../invocation.ts';
+import { founded } from '../production/founding.ts';
 import { jsonLine } from '../render/json.ts';
 import { parseAddresses } from '../target.ts';
 import type { Verb } from '../verb.ts';
@@ -23,15 +24,11 @@ interface InitOptions {
   readonly namesrv?: string;
   readonly adminFrom?: string;
   readonly dataDir: string;
-  readonly out: string;
+  readonly out?: string;
+  readonly production?: true;
   readonly allowEven?: true;
   readonly dryRun?: true;
   readonly overwrite?: true;
-}
-
-interface Voter {
-  readonly nodeId: string;
-  readonly raftAddress: string;
 }
 
 export const initVerb: Verb = {
@@ -41,7 +38,12 @@ export const initVerb: Verb = {
   help: `Every founder lists all of them. Later members are not founders: add them with
 mq-raft member add.
 
+--production writes a folder for each machine instead, with certificates, the
+cluster key and systemd units. Access is enforced and TLS is required.
+
 Examples:
+  mq-raft init --production --cluster-id payments --namesrv mq1:9876,mq2:9876 \\
+    --voters n1=mq1:10912,n2=mq2:10912,n3=mq3:10912
   mq-raft init --voters n1=10.0.0.1:10912,n2=10.0.0.2:10912,n3=10.0.0.3:10912 \\
     --cluster-id payments --namesrv 10.0.0.1:9876,10.0.0.2:9876`,
   build: (command, run) =>
@@ -51,7 +53,11 @@ Examples:
       .option('--group-id <id>', 'name of the broker group', 'broker-a')
       .option('--data-dir <path>', 'where nodes keep their data', '/var/lib/mq-raft')
       .option(...ADMIN_FROM_OPTION)
-      .option('--out <directory>', 'output directory', '.')
+      .option('--production', 'a secure cluster: one folder for each machine')
+      .option(
+        '--out <directory>',
+        'output directory (default: ., or for --production ./CLUSTER-ID)',
+      )
       .option('--allow-even', 'allow an even number of voters')
       .option('--overwrite', 'replace existing files')
       .option('--dry-run', 'list the files, and write nothing')
@@ -67,7 +73,21 @@ function init(invocation: Invocation, options: InitOptions): CliExit {
   for (const name of [options.clusterId, options.groupId]) nodeIdOf(name);
   const namesrv = options.namesrv === undefined ? [] : parseAddresses('--namesrv', options.namesrv);
   const adminFrom = adminSourcesOf(options.adminFrom);
-  const planned = voters.map(({ nodeId }) => ({ nodeId, path: `${options.out}/${nodeId}.yaml` }));
+  const { clusterId, groupId, dataDir, out } = options;
+  const brokers = voters.map((voter) => ({
+    ...{ ...voter, clusterId, groupId, dataDir, namesrv },
+    origin: { members: voters, segmentSizeBytes: SEGMENT_SIZE_BYTES },
+  }));
+  const isDryRun = options.dryRun === true;
+  if (options.production === true) {
+    if (adminFrom.length > 0) {
+      throw usageError('--admin-from has no effect with --production', 'leave it out');
+    }
+    const mayOverwrite = options.overwrite === true;
+    return founded(invocation, { directory: out ?? clusterId, brokers, isDryRun, mayOverwrite });
+  }
+  const pathOf = (nodeId: string): string => `${out ?? '.'}/${nodeId}.yaml`;
+  const planned = voters.map(({ nodeId }) => ({ nodeId, path: pathOf(nodeId) }));
   const taken = planned.filter(({ path }) => files.read(path) !== null).map(({ path }) => path);
   if (taken.length > 0 && options.overwrite !== true) {
     throw new CliError({
@@ -77,9 +97,9 @@ function init(invocation: Invocation, options: InitOptions): CliExit {
       todo: 'give another --out, or --overwrite',
     });
   }
-  const isDryRun = options.dryRun === true;
-  for (const { nodeId, path } of isDryRun ? [] : planned) {
-    files.write(path, configText(nodeId, voters, { namesrv, adminFrom }, options), FILE_MODE);
+  for (const broker of isDryRun ? [] : brokers) {
+    const text = brokerConfigText(broker, `${broker.nodeId}.yaml`, adminFromText(adminFrom));
+    files.write(pathOf(broker.nodeId), text, FILE_MODE);
   }
   if (output === 'json') print(jsonLine({ kind: 'init', isDryRun, files: planned }));
   else print(planned.map(({ path }) => `${isDryRun ? 'would write ' : ''}${path}\n`).join(''));
@@ -90,7 +110,7 @@ function init(invocation: Invocation, options: InitOptions): CliExit {
   return CLI_EXIT.ok;
 }
 
-function votersOf({ voters: text, allowEven }: InitOptions): readonly Voter[] {
+function votersOf({ voters: text, allowEven }: InitOptions): readonly Member[] {
   const voters = text
     .split(',')
     .filter((part) => part !== '')
@@ -100,7 +120,7 @@ function votersOf({ voters: text, allowEven }: InitOptions): readonly Voter[] {
       const [address = ''] = parseAddresses('--voters', part.slice(cut + 1));
       return { nodeId: nodeIdOf(part.slice(0, cut)), raftAddress: address };
     });
-  const isTwice = (of: (voter: Voter) => string): boolean =>
+  const isTwice = (of: (voter: Member) => string): boolean =>
     new Set(voters.map(of)).size !== voters.length;
   if (isTwice(({ nodeId }) => nodeId)) throw usageError('--voters names a node twice');
   if (isTwice(({ raftAddress }) => raftAddress)) throw usageError('--voters has an address twice');
@@ -118,54 +138,8 @@ function votersOf({ voters: text, allowEven }: InitOptions): readonly Voter[] {
   return voters;
 }
 
-function configText(
-  nodeId: string,
-  voters: readonly Voter[],
-  { namesrv, adminFrom }: Readonly<Record<'namesrv' | 'adminFrom', readonly string[]>>,
-  { clusterId, groupId, dataDir }: InitOptions,
-): string {
-  const own = voters.find((voter) => voter.nodeId === nodeId)?.raftAddress ?? '';
-  const members = voters.map((voter) => `  ${voter.nodeId}: ${voter.raftAddress}\n`).join('');
-  const servers = namesrv.map((address) => `\n  - ${address}`).join('');
-  return `# mq-raft-broker --config ${nodeId}.yaml
-# Every key: mq-raft config explain KEY. Check: mq-raft config validate ${nodeId}.yaml
-
-# A node id is never reused in its group, even after the node is removed.
-node-id: ${nodeId}
-cluster-id: ${clusterId}
-group-id: ${groupId}
-
-# The founding members. Use the same list on each, and do not update it when members change.
-members:
-${members}
-# This node's log and votes. Never copy the directory or give it to another node.
-dir: ${dataDir}/${nodeId}
-
-# Failure domain. You are warned if one zone holds a majority of the voters.
-# zone: eu-1a
-
-# Listen addresses for RocketMQ 5 clients, for peers and administration, for monitoring.
-grpc: 0.0.0.0:8081
-raft: 0.0.0.0:${portOf(own)}
-http: 0.0.0.0:9910
-
-# Advertised addresses, if they differ from this node's address in members:
-# advertise-grpc: mq.example.com:8081
-# advertise-raft: ${own}
-# advertise-http: mq.example.com:9910
-
-# Machines that may administer without credentials. Add your operators' networks, such as 10.9.0.0/24.
+function adminFromText(adminFrom: readonly string[]): string {
+  return `# Machines that may administer without credentials. Add your operators' networks, such as 10.9.0.0/24.
 # Addresses are not authentication: on an untrusted network, enable access control (docs/access.md).
-${adminFrom.length === 0 ? '# admin-from: [brokers]' : `admin-from: ["${adminFrom.join('", "')}"]`}
-
-# List every name server; they do not share registrations.
-namesrv:${namesrv.length === 0 ? ' []' : servers}
-
-# Fixed when the directory is created, and the same on all members.
-segment-size-bytes: 1073741824
-
-# How long to keep messages; 0 means forever. Sends are refused when less than the reserve is free.
-retention-hours: 72
-# disk-reserve-bytes: 1073741824
-`;
+${adminFrom.length === 0 ? '# admin-from: [brokers]' : `admin-from: ["${adminFrom.join('", "')}"]`}`;
 }

@@ -5,8 +5,10 @@ import { ALLOWANCES, type Allowance } from '../../protocol/admin-plan.ts';
 import { addStaleOption, askGroup, type StaleFlag } from '../admin-question.ts';
 import { addChangeOptions, type ChangeFlags, runChange, WAIT_COPY_MS } from '../change.ts';
 import { usageError } from '../cli-error.ts';
+import { shellWord } from '../command-words.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';
 import type { Invocation, Run } from '../invocation.ts';
+import { addProductionOptions, joinerFolder, type ProductionFlags } from '../production/joining.ts';
 import { catchupJsonLine, catchupText } from '../render/catchup.ts';
 import { membersJson, membersText } from '../render/members.ts';
 import { parseAddresses } from '../target.ts';
@@ -27,7 +29,7 @@ Examples:
     ),
 };
 
-interface AddOptions extends ChangeFlags {
+interface AddOptions extends ChangeFlags, ProductionFlags {
   readonly addr: string;
 }
 
@@ -41,7 +43,7 @@ Examples:
   mq-raft member add n4 --addr 10.0.0.4:10912 --dry-run
   mq-raft member add n4 --addr 10.0.0.4:10912`,
   build: (command, run) =>
-    void addChangeOptions(
+    void addJoinOptions(
       nodeArgument(command, 'name of the new node, never used before').requiredOption(
         '--addr <host:port>',
         'advertised raft address of the new node',
@@ -52,9 +54,16 @@ Examples:
         (invocation) => {
           const raftAddress = addressOf(options.addr);
           const change = { kind: 'add' as const, nodeId: nodeIdOf(name), raftAddress };
-          const typed = `add ${name} --addr ${options.addr}`;
-          const next = `when \`mq-raft catchup ${name}\` ends with 0:  mq-raft promote ${name}`;
-          return runChange(invocation, change, options, { confirm: null, typed, next });
+          const typed = `add ${name} --addr ${options.addr}${typedFlags(options)}`;
+          const where = invocation.targetFlags;
+          const next = `when \`mq-raft catchup ${name}${where}\` ends with 0:  mq-raft promote ${name}${where}`;
+          const writeFolder = joinerFolder(invocation, options, change);
+          return runChange(invocation, change, options, {
+            confirm: null,
+            typed,
+            next,
+            writeFolder,
+          });
         },
         'change',
       ),
@@ -146,7 +155,7 @@ Examples:
     ),
 };
 
-interface ReplaceOptions extends ChangeFlags {
+interface ReplaceOptions extends ChangeFlags, ProductionFlags {
   readonly addr?: string;
   readonly planned?: true;
   readonly allowSlowDisk?: true;
@@ -164,7 +173,7 @@ Examples:
   mq-raft member replace n3 n4 --addr 10.0.0.4:10912 --dry-run
   mq-raft member replace n3 n4 --addr 10.0.0.4:10912 --yes`,
   build: (command, run) =>
-    void addChangeOptions(
+    void addJoinOptions(
       nodeArgument(command, 'the member to replace')
         .argument('<new>', 'name of the new node, never used before')
         .option('--addr <host:port>', 'where the others will reach NEW, unless it was added before')
@@ -185,8 +194,12 @@ Examples:
             slowDisk: options.allowSlowDisk,
           });
           const next = `wipe the directory of ${old} before its machine is used again, and give it a new name`;
-          const typed = `replace ${old} ${name}${options.addr === undefined ? '' : ` --addr ${options.addr}`}`;
-          const kind = { confirm: old, allow, next, typed, waitMs: WAIT_COPY_MS };
+          const typed = `replace ${old} ${name}${options.addr === undefined ? '' : ` --addr ${options.addr}`}${typedFlags(options)}`;
+          const writeFolder = joinerFolder(invocation, options, {
+            ...change,
+            nodeId: change.newNodeId,
+          });
+          const kind = { confirm: old, allow, next, typed, writeFolder, waitMs: WAIT_COPY_MS };
           return runChange(invocation, change, options, kind);
         },
         'change',
@@ -264,6 +277,16 @@ async function showCatchup(
   print(output === 'json' ? catchupJsonLine(report) : `${catchupText(report)}\n`);
   const isThere = report.state === 'caughtUp' || report.state === 'voting';
   return isThere ? CLI_EXIT.ok : CLI_EXIT.pending;
+}
+
+function addJoinOptions(command: Command): Command {
+  return addChangeOptions(addProductionOptions(command, ' (default: the one with the --ca file)'));
+}
+
+function typedFlags({ clusterDir, dataDir }: ProductionFlags): string {
+  const flag = (name: string, value?: string) =>
+    value === undefined ? '' : ` ${name} ${shellWord(value)}`;
+  return flag('--cluster-dir', clusterDir) + flag('--data-dir', dataDir);
 }
 
 function nodesArgument(command: Command, what: string): Command {

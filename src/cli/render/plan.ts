@@ -4,6 +4,7 @@
  */
 import type { ChangedResponse, JoinTicket } from '../../protocol/admin.ts';
 import type { Check, Plan, PlanStep, QuorumArithmetic } from '../../protocol/admin-plan.ts';
+import type { WrittenMachine } from '../production/production-directory.ts';
 import { catchupJson, remainingText } from './catchup.ts';
 import { jsonLine } from './json.ts';
 import { labelled, sizeText } from './log-words.ts';
@@ -161,7 +162,7 @@ export function planJsonLine({ kind, plan, checks }: PlanOutcome): string {
   return jsonLine({ kind, plan: planJson(plan), checks: checks.map(checkJson) });
 }
 
-export function changedJsonLine(response: ChangedResponse): string {
+export function changedJsonLine(response: ChangedResponse, machine?: WrittenMachine): string {
   const { state, sentence, phase, configIndex, plan, checks, progress, ticket } = response;
   return jsonLine({
     kind: 'changed',
@@ -171,6 +172,7 @@ export function changedJsonLine(response: ChangedResponse): string {
     checks: checks.map(checkJson),
     progress: progress === null ? null : catchupJson(progress),
     ticket: ticket === null ? null : ticketJson(ticket),
+    ...(machine !== undefined && { machines: [machine] }),
   });
 }
 
@@ -193,6 +195,21 @@ export function checkJson({ id, verdict, subject, observed, limit, remedy }: Che
 function ticketJson(ticket: JoinTicket): object {
   const { expiresAtMs, ...rest } = ticket;
   return { ...rest, expiresAt: new Date(expiresAtMs).toISOString() };
+}
+
+/** The line that installs the folder of the new machine. */
+export function folderText(
+  { nodeId, expiresAtMs }: JoinTicket,
+  { install }: WrittenMachine,
+  nowMs: number,
+  columns: number,
+  paint: Paint,
+): string {
+  const left = remainingText(Math.max(0, expiresAtMs - nowMs));
+  const head = `Install the folder of ${nodeId} on its machine (the token in it works once, for ${left}):`;
+  return [...wrap(head, columns).map((line) => paint(line, 'bold')), '', `  ${install}`, ''].join(
+    '\n',
+  );
 }
 
 /** The line to run on the new machine. */

@@ -1,6 +1,8 @@
 /** From a configuration file of RocketMQ to ours: the settings, and for each word what it means here. */
+
 import { nonAsciiIn, oddCharacterIn } from '../../base/odd-characters.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../raft/entry.ts';
+import { ACCESS_KEY_FILE } from '../access-settings.ts';
 import { BROKER_SETTINGS, hostOf, portOf } from '../broker-settings.ts';
 import { NAMESRV_SETTINGS } from '../namesrv-settings.ts';
 import { nearestWord } from '../nearest.ts';
@@ -57,7 +59,6 @@ export class NameNeeded extends Error {
 }
 
 const ACCESS_WORDS = ['aclEnable', 'authenticationEnabled', 'authorizationEnabled'];
-const ACCESS_KEY_FILE = '/etc/mq-raft/access.key';
 const NAME_LENGTH_MAX = 64;
 const NAMESRV_PORT = 9_876;
 const DAY_SECONDS = 86_400;

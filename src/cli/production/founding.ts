@@ -1,0 +1,121 @@
+/** The folders of a whole new group: of `init --production`, and of `restore --cluster-dir`. */
+import { join } from 'node:path';
+import { CliError, usageError } from '../cli-error.ts';
+import { shellWord } from '../command-words.ts';
+import { CLI_EXIT, type CliExit } from '../exit-codes.ts';
+import type { Invocation } from '../invocation.ts';
+import { jsonLine } from '../render/json.ts';
+import { type Machine, type MachineBroker, machinesOf } from './machines.ts';
+import {
+  ADMINISTRATOR,
+  installText,
+  ProductionDirectory,
+  type WrittenMachine,
+} from './production-directory.ts';
+
+export interface NewGroup {
+  readonly clusterId: string;
+  readonly nameServers: readonly string[];
+  readonly machines: readonly Machine[];
+}
+
+/** Writes nothing. @throws CliError for all that would stop {@link writeGroup} half way */
+export function planGroup(
+  directory: ProductionDirectory,
+  brokers: readonly MachineBroker[],
+): NewGroup {
+  const { clusterId = '', namesrv: nameServers = [], dataDir = '' } = brokers[0] ?? {};
+  if (nameServers.length === 0) {
+    throw usageError(
+      'A production cluster needs --namesrv',
+      'name two or three: host:9876,host:9876',
+    );
+  }
+  checkDataDir(dataDir);
+  const machines = machinesOf(brokers, nameServers);
+  for (const { name, host } of machines) directory.checkName(name, host);
+  directory.checkContext(clusterId);
+  return { clusterId, nameServers, machines };
+}
+
+/** It is written into a unit and a script as it is. */
+export function checkDataDir(dataDir: string): void {
+  if (/^(\/[\w.-]+)+$/.test(dataDir) && !/^\/(home|root|tmp|var\/tmp)(\/|$)/.test(dataDir)) return;
+  throw usageError(
+    `--data-dir '${dataDir}' cannot be used by the systemd unit`,
+    'give an absolute path of A-Z a-z 0-9 _ . - outside of home and temporary directories',
+  );
+}
+
+export function writeGroup(
+  directory: ProductionDirectory,
+  { clusterId, nameServers, machines }: NewGroup,
+): readonly WrittenMachine[] {
+  const written = machines.map((machine) => directory.write(machine));
+  directory.writeContext(clusterId, nameServers);
+  return written;
+}
+
+export interface Founding {
+  readonly directory: string;
+  readonly brokers: readonly MachineBroker[];
+  readonly isDryRun: boolean;
+  readonly mayOverwrite: boolean;
+}
+
+export function founded(invocation: Invocation, founding: Founding): CliExit {
+  const { environment, output, print, note } = invocation;
+  const { brokers, isDryRun, mayOverwrite } = founding;
+  const directory = new ProductionDirectory(founding.directory, environment);
+  const group = planGroup(directory, brokers);
+  const files = brokers.map(({ nodeId }) => ({
+    nodeId,
+    path: join(directory.folderOf({ name: nodeId }), 'broker.yaml'),
+  }));
+  const taken = files.find(({ path }) => environment.files.read(path) !== null);
+  if (taken !== undefined && !mayOverwrite) {
+    throw new CliError({
+      exit: CLI_EXIT.refused,
+      what: 'init: refused, nothing was written',
+      why: `${taken.path} is there already`,
+      todo: 'give another --out, or --overwrite, which keeps the authority and the cluster key',
+    });
+  }
+  if (!isDryRun) directory.create();
+  const machines = isDryRun
+    ? group.machines.map((machine) => directory.describe(machine))
+    : writeGroup(directory, group);
+  const context = group.clusterId;
+  // By its nodes, so that it also works for a group that is added to a cluster.
+  const addAdministrator = [
+    `mq-raft user add ${ADMINISTRATOR} --super --timeout 2m`,
+    `--endpoints ${shellWord(brokers.map(({ raftAddress }) => raftAddress).join(','))}`,
+    `--ca ${shellWord(directory.authority.trustPath)} --credentials ${shellWord(directory.keyPath)}`,
+  ].join(' ');
+  if (output === 'json') {
+    print(jsonLine({ kind: 'init', isDryRun, files, machines, context, addAdministrator }));
+    return CLI_EXIT.ok;
+  }
+  print(machines.map((machine) => machineLine(machine, isDryRun)).join(''));
+  if (isDryRun) return CLI_EXIT.ok;
+  print(
+    `\nInstall each folder on its machine, which starts the servers:\n${installText(machines)}`,
+  );
+  print(`Create the administrator, whose certificate the context ${context} uses:\n`);
+  print(`  ${addAdministrator}\n  mq-raft status --context ${shellWord(context)}\n`);
+  note(
+    `\nKeep ${directory.path} secret, and back it up: new machines and restores need its authority and key.`,
+  );
+  return CLI_EXIT.ok;
+}
+
+function machineLine(
+  { path, host, nodeId, nameServer }: WrittenMachine,
+  isDryRun: boolean,
+): string {
+  const servers = [
+    ...(nodeId === null ? [] : [`broker ${nodeId}`]),
+    ...(nameServer === null ? [] : ['name server']),
+  ];
+  return `${isDryRun ? 'would write ' : ''}${path}  for ${host}: ${servers.join(', ')}\n`;
+}

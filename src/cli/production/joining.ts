@@ -1,0 +1,73 @@
+/** The folder of a node that `add` or `replace` brings into a production cluster. */
+import type { Command } from 'commander';
+import type { JoinTicket } from '../../protocol/admin.ts';
+import { usageError } from '../cli-error.ts';
+import { readContexts } from '../contexts.ts';
+import type { Invocation } from '../invocation.ts';
+import { checkDataDir } from './founding.ts';
+import { machineHostOf, machinesOf } from './machines.ts';
+import { ProductionDirectory, type WrittenMachine } from './production-directory.ts';
+import { STATE_DIRECTORY } from './units.ts';
+
+export interface ProductionFlags {
+  readonly clusterDir?: string;
+  readonly dataDir?: string;
+}
+
+export function addProductionOptions(command: Command, byDefault = ''): Command {
+  return command
+    .option(
+      '--cluster-dir <directory>',
+      `write machine folders into this directory of \`init --production\`${byDefault}`,
+    )
+    .option('--data-dir <path>', `where those machines keep data (default: ${STATE_DIRECTORY})`);
+}
+
+export function dataDirOf({ dataDir }: ProductionFlags, isProduction: boolean): string {
+  if (dataDir === undefined) return STATE_DIRECTORY;
+  if (!isProduction) throw usageError('--data-dir needs --cluster-dir');
+  checkDataDir(dataDir);
+  return dataDir;
+}
+
+/**
+ * Checks before the group is changed, because a token is shown only once.
+ * @param raftAddress empty: the node was added before
+ * @returns what writes the folder; null: it is no production cluster, or its directory is not at hand
+ */
+export function joinerFolder(
+  invocation: Invocation,
+  flags: ProductionFlags,
+  { nodeId, raftAddress }: Pick<JoinTicket, 'nodeId' | 'raftAddress'>,
+): ((ticket: JoinTicket) => WrittenMachine) | null {
+  const directory = directoryOf(invocation, flags);
+  const dataDir = dataDirOf(flags, directory !== null);
+  if (directory === null) return null;
+  if (raftAddress !== '') directory.checkName(nodeId, machineHostOf(raftAddress));
+  return (ticket) => {
+    const namesrv = nameServersOf(invocation, ticket.clusterId);
+    const origin = { join: ticket.joinAddresses, token: ticket.token };
+    const host = machineHostOf(ticket.raftAddress);
+    // A machine that is set up anew needs its name server again.
+    const beside = namesrv.filter((address) => machineHostOf(address) === host).slice(0, 1);
+    const [machine] = machinesOf([{ ...ticket, dataDir, namesrv, origin }], beside);
+    return directory.write(machine!); // one host
+  };
+}
+
+function directoryOf(
+  { environment, caPath }: Invocation,
+  { clusterDir }: ProductionFlags,
+): ProductionDirectory | null {
+  if (clusterDir !== undefined) return ProductionDirectory.open(clusterDir, environment);
+  return caPath === null ? null : ProductionDirectory.around(caPath, environment);
+}
+
+/** A command that names the nodes themselves leaves them to the cluster's context. */
+function nameServersOf(invocation: Invocation, clusterId: string): readonly string[] {
+  if (invocation.nameServers.length > 0) return invocation.nameServers;
+  const context = readContexts(invocation.environment).contexts.find((c) => c.name === clusterId);
+  if (context?.kind === 'nameServers') return context.addresses;
+  invocation.note('Set namesrv in the new broker.yaml: without it clients do not find the node.');
+  return [];
+}

@@ -1,0 +1,115 @@
+import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
+import { X509Certificate } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { aChanged, aTicket, MemoryGroup } from '../../../test/cli/memory-group.ts';
+import { BROKER_SETTINGS, brokerProblems } from '../../config/broker-settings.ts';
+import { parseConfigFile } from '../../config/config-file.ts';
+import { NAMESRV_SETTINGS } from '../../config/namesrv-settings.ts';
+import { settle } from '../../config/settle.ts';
+import { brokerUnit, nameServerUnit, STATE_DIRECTORY } from './units.ts';
+
+const VOTERS = 'n1=10.0.0.1:10912,n2=mq2.example:10912,n3=[fd00::3]:10912';
+const INIT = ['init', '--production', '--cluster-id', 'pay', '--out', '/pay', '--voters', VOTERS];
+const NAMESRV = ['--namesrv', '10.0.0.1:9876,10.0.0.9:9876'];
+const ADD = ['add', 'n4', '--addr', '10.0.0.4:10912', '--ca', '/pay/ca/ca.crt'];
+
+async function aFounded(): Promise<MemoryGroup> {
+  const group = new MemoryGroup({
+    changes: [aChanged({ ticket: { ...aTicket, clusterId: 'pay', token: 'T'.repeat(32) } })],
+  });
+  equal(await group.run(...INIT, ...NAMESRV), 0, group.terminal.stderr.text);
+  return group;
+}
+
+function sourcesOf({ terminal }: MemoryGroup, path: string) {
+  return { flags: {}, variables: {}, file: parseConfigFile(path, terminal.files.get(path) ?? '') };
+}
+
+/** Also asserts that it is secure, and that its folder has the files that it names. */
+function brokerIn(group: MemoryGroup, folder: string) {
+  const settled = settle(BROKER_SETTINGS, sourcesOf(group, `${folder}/broker.yaml`));
+  ok(settled.kind === 'settled', JSON.stringify(settled));
+  const { values } = settled;
+  deepEqual(brokerProblems(values), []);
+  deepEqual(
+    [values['access-mode'], values['tls-mode'], values['tls-client-auth']],
+    ['enforce', 'required', 'nodes'],
+  );
+  const { files } = group.terminal;
+  const inFolder = (path: string | null) => files.get(path?.replace('/etc/mq-raft', folder) ?? '');
+  equal(inFolder(values['access-key-file']), files.get('/pay/access.key'));
+  const authority = new X509Certificate(inFolder(values['tls-ca']) ?? '');
+  ok(new X509Certificate(inFolder(values['tls-cert']) ?? '').verify(authority.publicKey));
+  return values;
+}
+
+test('deploy/systemd has the units that the machine folders start from', () => {
+  equal(readFileSync('deploy/systemd/mq-raft-broker.service', 'utf8'), brokerUnit(STATE_DIRECTORY));
+  equal(readFileSync('deploy/systemd/mq-raft-namesrv.service', 'utf8'), nameServerUnit(false));
+});
+
+test('init --production writes a secure folder for each machine, and a context', async () => {
+  const group = await aFounded();
+  const { files, stdout } = group.terminal;
+  for (const id of ['n1', 'n2', 'n3']) equal(brokerIn(group, `/pay/mq-raft-${id}`)['node-id'], id);
+  const nameServers = [...files.keys()].filter((path) => path.endsWith('namesrv.yaml'));
+  deepEqual(nameServers, ['/pay/mq-raft-n1/namesrv.yaml', '/pay/mq-raft-ns-10.0.0.9/namesrv.yaml']);
+  for (const path of nameServers) {
+    const settled = settle(NAMESRV_SETTINGS, sourcesOf(group, path));
+    ok(settled.kind === 'settled' && settled.values['access-key-file'] !== null);
+    equal(settled.values['tls-mode'], 'required');
+  }
+  match(stdout.text, /scp -rp \/pay\/mq-raft-n3 '\[fd00::3\]:' && ssh fd00::3 /);
+  ok(!stdout.text.includes(files.get('/pay/access.key')?.trim() ?? ''));
+  const { contexts } = JSON.parse(files.get('/home/alice/.config/mq-raft/contexts.json') ?? '');
+  equal(contexts.pay.credentials, '/pay/ca/issued/admin.pem');
+});
+
+test('a second init keeps the key and the authority, and replaces nothing unasked', async () => {
+  const group = await aFounded();
+  const before = new Map(group.terminal.files);
+  equal(await group.run(...INIT, ...NAMESRV), 4);
+  equal(await group.run(...INIT, ...NAMESRV, '--overwrite'), 0);
+  deepEqual(group.terminal.files, before);
+  equal(await group.run(...INIT, ...NAMESRV, '--out', '/other'), 4);
+  match(group.terminal.stderr.text, /context pay is for another cluster/);
+  equal(await group.run(...INIT, ...NAMESRV, '--group-id', 'b', '--voters', 'b1=b:10912'), 0);
+  equal(brokerIn(group, '/pay/mq-raft-b1')['group-id'], 'b');
+});
+
+for (const [what, args, exit] of [
+  ['a dry run', [...NAMESRV, '--dry-run'], 0],
+  ['no name server', [], 2],
+  ['two brokers on a machine', [...NAMESRV, '--voters', 'a=h:1,b=h:2,c=i:1'], 2],
+  ['a host that nobody can reach', [...NAMESRV, '--voters', 'a=0.0.0.0:1'], 2],
+  ['a host with shell syntax', [...NAMESRV, '--voters', 'a=$(id):1'], 2],
+  ['a host like an option', [...NAMESRV, '--voters', 'a=-v:1'], 2],
+  ['a node named like the administrator', [...NAMESRV, '--voters', 'admin=h:1'], 2],
+  ['a relative data directory', [...NAMESRV, '--data-dir', 'data'], 2],
+  ['a data directory of the system', [...NAMESRV, '--data-dir', '/home/mq'], 2],
+  ['--admin-from', [...NAMESRV, '--admin-from', 'brokers'], 2],
+] as const) {
+  test(`init --production writes nothing for ${what}`, async () => {
+    const group = new MemoryGroup();
+    equal(await group.run(...INIT, ...args), exit);
+    equal(group.terminal.files.size, 0);
+  });
+}
+
+test('add writes the folder of the new machine, and shows no token', async () => {
+  const group = await aFounded();
+  equal(await group.run(...ADD), 0, group.terminal.stderr.text);
+  const values = brokerIn(group, '/pay/mq-raft-n4');
+  deepEqual([values.token, values.namesrv], ['T'.repeat(32), ['10.0.0.1:9876', '10.0.0.9:9876']]);
+  match(group.terminal.stdout.text, /scp -rp \/pay\/mq-raft-n4 10\.0\.0\.4: && ssh/);
+  doesNotMatch(group.terminal.stdout.text, /TTT|mq-raft-broker/);
+  match(group.terminal.stderr.text, /mq-raft promote n4 .*--ca \/pay\/ca\/ca\.crt/);
+});
+
+test('add changes nothing if it could not write the folder', async () => {
+  const group = await aFounded();
+  equal(await group.run('add', 'n1', ...ADD.slice(2)), 4);
+  equal(await group.run(...ADD, '--cluster-dir', '/elsewhere'), 2);
+  equal(group.changes.length, 0);
+});

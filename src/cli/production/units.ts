@@ -1,0 +1,63 @@
+/** The systemd units. A test keeps the files in deploy/systemd equal to them. */
+
+export const CONFIG_DIRECTORY = '/etc/mq-raft';
+/** What `StateDirectory=mq-raft` makes writable. */
+export const STATE_DIRECTORY = '/var/lib/mq-raft';
+
+export function brokerUnit(dataDir: string): string {
+  const writable = dataDir === STATE_DIRECTORY ? '' : `ReadWritePaths=${dataDir}\n`;
+  return `[Unit]
+Description=mq-raft broker
+Wants=network-online.target
+After=network-online.target
+StartLimitIntervalSec=600
+StartLimitBurst=30
+
+[Service]
+User=mq-raft
+Group=mq-raft
+StateDirectory=mq-raft
+${writable}ExecStart=/usr/bin/env mq-raft-broker --config ${CONFIG_DIRECTORY}/broker.yaml
+Restart=on-failure
+RestartSec=2
+# These need an operator. 76 is not listed: a damaged log is repaired at the next start.
+RestartPreventExitStatus=77 78 80 81 82 83 84
+# Longer than stop-grace-seconds.
+TimeoutStopSec=60
+LimitNOFILE=1048576
+NoNewPrivileges=yes
+PrivateTmp=yes
+ProtectHome=yes
+ProtectSystem=strict
+
+[Install]
+WantedBy=multi-user.target
+`;
+}
+
+/** @param hasSecrets it has a configuration file, and runs as the user who may read its key and certificate */
+export function nameServerUnit(hasSecrets: boolean): string {
+  const [user, settings] = hasSecrets
+    ? ['User=mq-raft\nGroup=mq-raft', `--config ${CONFIG_DIRECTORY}/namesrv.yaml`]
+    : ['DynamicUser=yes', '--listen 0.0.0.0:9876'];
+  return `[Unit]
+Description=mq-raft name server
+Wants=network-online.target
+After=network-online.target
+
+[Service]
+${user}
+ExecStart=/usr/bin/env mq-raft-namesrv ${settings}
+Restart=on-failure
+RestartSec=2
+# Invalid configuration.
+RestartPreventExitStatus=78
+LimitNOFILE=1048576
+NoNewPrivileges=yes
+ProtectHome=yes
+ProtectSystem=strict
+
+[Install]
+WantedBy=multi-user.target
+`;
+}
