@@ -132,6 +132,7 @@ export function brokerOptionsOf(values: BrokerValues): AskedOptions {
       mode: values['access-mode'],
       keyPath: values['access-key-file'],
       adminFrom: values['admin-from'],
+      isRequiring: values['require-security'],
     },
     bodySizeBytesMax: values['body-size-bytes-max'],
     autoCreateTopics: values['auto-create-topics'],

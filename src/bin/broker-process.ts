@@ -6,6 +6,7 @@
 import { randomBytes, randomInt, randomUUID } from 'node:crypto';
 import { LogIndex } from '../base/units.ts';
 import type { AccessGate } from '../broker/access/access-gate.ts';
+import type { NodeSecurity } from '../broker/access/node-security.ts';
 import { createBroker } from '../broker/broker.ts';
 import { createGrpcForwardTransport } from '../broker/forward-transport.ts';
 import { startMessagingEndpoint } from '../broker/grpc/endpoint.ts';
@@ -59,10 +60,11 @@ import { settleFounding } from './founding.ts';
 import { openHttpPort } from './http-port.ts';
 import { startIntegrity } from './integrity.ts';
 import { createLogger, type Logger } from './logger.ts';
-import { exposureOf, openNodeAccess } from './node-access.ts';
+import { exposureOf, logExposure, openNodeAccess } from './node-access.ts';
 import { startAdmin } from './node-admin.ts';
 import { type NodeTls, openNodeTls } from './node-tls.ts';
 import { openGateway } from './open-gateway.ts';
+import { keepRequirement, openSecurity } from './open-security.ts';
 import { tracedGateway } from './open-tracing.ts';
 import { pauseOptimizer } from './optimizer-pause.ts';
 import { listenForPeers, peerServices } from './peer-port.ts';
@@ -86,16 +88,7 @@ export async function runBroker(asked: AskedOptions, notes: readonly string[] = 
   const clock = new NodeClock();
   const addresses = asked.advertised;
   for (const note of notes) logger.warn({ event: 'config.note', note }, 'The configuration');
-  useFastCrc32WhenBusy((why) =>
-    logger.info({ event: 'process.slow_crc32', why }, 'Keeps the slower CRC-32 of zlib'),
-  );
-  limitResidentMemory({
-    clock,
-    residentBytes: process.memoryUsage.rss,
-    load: loadMemoryRelease,
-    onUnavailable: (why) =>
-      logger.info({ event: 'process.memory_kept', why }, 'Leaves unused pages to the kernel'),
-  });
+  tuneProcess(clock, logger);
 
   const starting = new AbortController();
   let stop = async (): Promise<void> => starting.abort();
@@ -110,11 +103,13 @@ export async function runBroker(asked: AskedOptions, notes: readonly string[] = 
     addresses: [addresses.grpc, addresses.raft],
   });
   const { door } = tls;
-  const access = openNodeAccess(asked, { clock, logger });
+  const security = openSecurity(asked, { tls, clock });
+  const access = openNodeAccess(asked, { clock, logger, security });
   const options = await settleFounding(asked, {
     ...{ disk: new NodeDisk(), clock, logger, signal: starting.signal },
-    ...{ connect: createAdminCallClient, mintUuid: randomUUID },
+    ...{ connect: createAdminCallClient, mintUuid: randomUUID, security: security.report() },
   });
+  await keepRequirement(security, directory, logger);
   const care = startDiskCare(options, clock, logger);
   await requireNoDivergence(new NodeDisk(), options.directory);
   const log = await openLog(options, care, clock).catch((error: unknown) => {
@@ -134,8 +129,10 @@ export async function runBroker(asked: AskedOptions, notes: readonly string[] = 
   const replica = await startReplicaOf(options, log, transport, onFatal, clock, logger, care);
   optimizerPause?.endWhenBusy(replica, clock);
   logRoles(logger, replica);
+  security.follow(replica);
+  logExposure(logger, exposureOf(options, security));
   const gate = access.gate(replica.state);
-  const above = { transport, addresses, clock, logger, care, tls, access: gate };
+  const above = { transport, addresses, clock, logger, care, tls, security, access: gate };
   const stack = await startServing(options, replica, above);
 
   stop = () => {
@@ -154,6 +151,19 @@ export async function runBroker(asked: AskedOptions, notes: readonly string[] = 
   await checkAdvertised(options, log.identity.storeUuid, logger, starting.signal);
 }
 
+function tuneProcess(clock: NodeClock, logger: Logger): void {
+  useFastCrc32WhenBusy((why) =>
+    logger.info({ event: 'process.slow_crc32', why }, 'Keeps the slower CRC-32 of zlib'),
+  );
+  limitResidentMemory({
+    clock,
+    residentBytes: process.memoryUsage.rss,
+    load: loadMemoryRelease,
+    onUnavailable: (why) =>
+      logger.info({ event: 'process.memory_kept', why }, 'Leaves unused pages to the kernel'),
+  });
+}
+
 interface Serving {
   /** null: RocketMQ 4 clients are not served. */
   readonly remotingAddress: string | null;
@@ -168,6 +178,7 @@ interface ServingTools {
   readonly logger: Logger;
   readonly care: DiskCare;
   readonly tls: NodeTls;
+  readonly security: NodeSecurity;
   readonly access: AccessGate;
 }
 
@@ -175,17 +186,17 @@ interface ServingTools {
 async function startServing(
   options: BrokerOptions,
   replica: RunningReplica,
-  { transport: peerLinks, addresses, clock, logger, care, tls, access }: ServingTools,
+  { transport: peerLinks, addresses, clock, logger, care, tls, security, access }: ServingTools,
 ): Promise<Serving> {
-  const doors = { clock, logger, door: tls.door, access };
+  const doors = { clock, logger, door: tls.door, access, security };
   const guard = await care.watchRoom(options);
   const diskRoom = () => guard.room;
   const integrity = startIntegrity({
     ...{ options, replica, clock, logger, disk: new NodeDisk() },
     reserveBytes: () => guard.room.reserveBytes,
   });
-  const told = { exposure: exposureOf(options) };
-  const report = () => ({ ...integrity.report(), certificate: tls.certificate(), ...told });
+  const told = () => ({ exposure: exposureOf(options, security), security: security.report() });
+  const report = () => ({ ...integrity.report(), certificate: tls.certificate(), ...told() });
   const forwards = createGrpcForwardTransport();
   // The peer port opens before the HTTP port.
   let metrics = async (): Promise<string> => '';
@@ -203,7 +214,7 @@ async function startServing(
   // Peers may ask before clients can come.
   let departure = (): Departure => ({ state: 'serving', userCount: 0 });
   const admin = startAdmin(options, {
-    ...{ replica, clock, diskRoom, integrity, broker, logger },
+    ...{ replica, clock, diskRoom, integrity, broker, logger, security },
     departure: () => departure(),
   });
   const services = peerServices(replica, integrity.verify, clock, logger);
@@ -246,22 +257,27 @@ async function startServing(
 }
 
 interface RegistrationTools
-  extends Pick<ServingTools, 'access' | 'addresses' | 'clock' | 'logger'> {
+  extends Pick<ServingTools, 'access' | 'addresses' | 'clock' | 'logger' | 'security'> {
   readonly replica: RunningReplica;
 }
 
 function registerAt(
   { autoCreateTopics: createsTopics, nameServers, remoting }: BrokerOptions,
   isClassicServed: boolean,
-  { access, addresses, clock, logger, replica }: RegistrationTools,
+  { access, addresses, clock, logger, replica, security }: RegistrationTools,
 ) {
   const isServed = isClassicServed && remoting !== null;
-  return startRegistration({
-    ...{ addresses, clock, nameServers, replica },
+  const registration = startRegistration({
+    ...{ addresses, clock, replica },
+    nameServers: security.refusal === null ? nameServers : [],
     connect: (address) => new NameServerClient(address, access.registrationKey),
     onEvent: (event) => logRegistrationEvent(logger, event),
     classic: isServed ? { address: remoting.advertised, createsTopics } : null,
   });
+  security.onChange(() => {
+    if (security.refusal !== null) void registration.close();
+  });
+  return registration;
 }
 
 function messagingNames(options: BrokerOptions, addresses: NodeAddresses, logger: Logger) {

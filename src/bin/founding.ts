@@ -5,6 +5,7 @@
  * A new node writes nothing that could vote: until the group has taken its store in, there is no
  * superblock. Its uuid is durable before the token is used, so a crash at any point is only a delay.
  */
+
 import { FatalError } from '../base/errors.ts';
 import type { AdminCallClient } from '../client/admin-client.ts';
 import { BrokerCallFailure } from '../client/call-client.ts';
@@ -16,6 +17,7 @@ import {
   type JoinRequest,
   NO_OPTIONS,
 } from '../protocol/admin.ts';
+import type { SecurityReport } from '../protocol/security.ts';
 import {
   type FoundedGroup,
   type Founding,
@@ -24,6 +26,7 @@ import {
 } from '../store/log/founding-file.ts';
 import type { AskedOptions, BrokerOptions } from './broker-options.ts';
 import type { Logger } from './logger.ts';
+import { noteRequirement } from './requirement-note.ts';
 
 /** What of the settings decides it. */
 export type AskedFounding = Pick<
@@ -50,6 +53,8 @@ export interface FoundingTools {
   /** The way to a member that is asked to take the node in. */
   readonly connect: (address: string) => AdminCallClient;
   readonly mintUuid: () => string;
+  /** Shown to the group, which takes in nobody who cannot comply with what it requires. */
+  readonly security?: SecurityReport;
   readonly signal: AbortSignal;
 }
 
@@ -149,8 +154,12 @@ async function join(
       raftAddress: asked.advertised.raft,
       clusterId: asked.clusterId ?? '',
       groupId: asked.groupId ?? '',
+      ...(tools.security !== undefined && { security: tools.security }),
     };
-    const { clusterId, groupId, segmentSizeBytes, founders } = await takenIn(asked, request, tools);
+    const grant = await takenIn(asked, request, tools);
+    const { clusterId, groupId, segmentSizeBytes, founders, required } = grant;
+    // First: once the group is written down, the node does not ask again.
+    if (required !== undefined) await withDisk(() => noteRequirement(disk, directory, required));
     const group: FoundedGroup = { clusterId, groupId, segmentSizeBytes, founders };
     await withDisk(() => writeFounding(disk, directory, { ...begun, group }));
     tools.logger.info({ event: 'group.joined', ...group }, 'The group has taken this node in');

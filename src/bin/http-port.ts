@@ -1,6 +1,7 @@
 /** The port for operators: the page, health and metrics. */
 
 import type { AccessGate } from '../broker/access/access-gate.ts';
+import type { NodeSecurity } from '../broker/access/node-security.ts';
 import { type HttpEndpoint, startHttpEndpoint } from '../broker/http/endpoint.ts';
 import type { MetricsSources } from '../broker/http/node-metrics.ts';
 import type { ConnectionDoor } from '../io/grpc-server.ts';
@@ -16,17 +17,23 @@ export interface HttpPortTools extends PageTools {
   readonly sources: Omit<MetricsSources, 'wallMs' | keyof ReturnType<typeof processSources>>;
   readonly isDraining: () => boolean;
   readonly access: AccessGate;
+  readonly security: Pick<NodeSecurity, 'inForce' | 'refusal'>;
   readonly door: ConnectionDoor | null;
 }
 
 export async function openHttpPort(
   options: BrokerOptions,
-  { access, door, isDraining, logger, replica, sources, ...tools }: HttpPortTools,
+  { access, door, isDraining, logger, replica, security, sources, ...tools }: HttpPortTools,
 ): Promise<HttpEndpoint> {
   const page = openPage(options, tools);
   const endpoint = await startHttpEndpoint({
     ...{ access, door, replica, isDraining, logger, page },
-    requiresTls: options.tls.mode === 'required',
+    get requiresTls() {
+      return security.inForce.tlsMode === 'required';
+    },
+    get refusal() {
+      return security.refusal;
+    },
     listenAddress: options.http,
     sources: { ...sources, ...processSources(replica), wallMs: () => tools.clock.wallMs() },
   });

@@ -3,6 +3,7 @@
 import { networkInterfaces } from 'node:os';
 import { FatalError } from '../base/errors.ts';
 import { type AccessEvent, AccessGate } from '../broker/access/access-gate.ts';
+import type { NodeSecurity } from '../broker/access/node-security.ts';
 import { type AccessMode, BrokerError } from '../broker/broker-api.ts';
 import { BROKERS } from '../config/access-settings.ts';
 import { isLocalAddress } from '../config/common-settings.ts';
@@ -25,6 +26,8 @@ export interface AccessOptions {
   /** null: the cluster has no key, and its nodes do not sign. */
   readonly keyPath: string | null;
   readonly adminFrom: readonly string[];
+  /** The setting `require-security`. */
+  readonly isRequiring: boolean;
 }
 
 export interface NodeAccess {
@@ -34,21 +37,20 @@ export interface NodeAccess {
   close(): Promise<void>;
 }
 
+interface AccessTools {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly security: Pick<NodeSecurity, 'inForce' | 'refusal'>;
+}
+
 /** Before the first connection. @throws FatalError when the key cannot be used */
 export function openNodeAccess(
-  options: Pick<BrokerOptions, 'access' | 'directory' | 'tls' | Port>,
-  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+  options: Pick<BrokerOptions, 'access' | 'directory' | Port>,
+  { clock, logger, security }: AccessTools,
 ): NodeAccess {
-  const { mode, keyPath } = options.access;
+  const { keyPath } = options.access;
   const keys = keyPath === null ? null : readClusterKeys(keyPath);
   if (keys !== null) setNodeSigner(() => signedHeaders(keys.node, clock.wallMs()));
-  const exposure = exposureOf(options);
-  if (exposure !== undefined) {
-    logger.warn(
-      { event: 'access.open', exposure },
-      'Other machines can reach this node: see docs/access.md',
-    );
-  }
   const { directory } = options;
   const disk = new NodeDisk();
   const trail = new AuditTrail({ directory, disk, clock, onFail: exitForAudit });
@@ -60,7 +62,12 @@ export function openNodeAccess(
   return {
     gate: (state) =>
       new AccessGate({
-        mode,
+        get mode() {
+          return security.inForce.accessMode;
+        },
+        get refusal() {
+          return security.refusal;
+        },
         state: state ?? nobody,
         keys,
         clock,
@@ -68,7 +75,9 @@ export function openNodeAccess(
         adminFrom: options.access.adminFrom.flatMap((text) => parseAddressRange(text) ?? []),
         isAdminFromBrokers: options.access.adminFrom.includes(BROKERS),
         ownAddresses: ownAddresses(logger),
-        requiresNodeCertificate: options.tls.clientAuth === 'nodes',
+        get requiresNodeCertificate() {
+          return security.inForce.tlsClientAuth === 'nodes';
+        },
         searchAudit: (query) => searchAuditTrail(disk, directory, query).catch(reportUnreadable),
       }),
     close: () => trail.close(),
@@ -106,16 +115,28 @@ function exitForAudit(error: unknown): never {
 type Port = 'grpc' | 'raft' | 'remoting' | 'http';
 
 /** What other machines can do without credentials, and the setting that stops it; undefined if nothing. */
-export function exposureOf(options: Pick<BrokerOptions, 'access' | Port>): string | undefined {
+export function exposureOf(
+  options: Pick<BrokerOptions, 'access' | Port>,
+  security: AccessTools['security'],
+): string | undefined {
   const { access, grpc, raft, remoting, http } = options;
+  const mode = security.inForce.accessMode;
   const addresses = [grpc, raft, ...(remoting === null ? [] : [remoting.listen]), http];
   const open = addresses.filter((address) => !isLocalAddress(address));
-  if (access.mode === 'enforce' || open.length === 0) return undefined;
+  if (mode === 'enforce' || security.refusal !== null || open.length === 0) return undefined;
   const messaging = `messages are open to anyone who reaches ${open.join(', ')} (close with access-mode: enforce)`;
   if (access.adminFrom.length > 0)
     return `${messaging}; administration is limited to ${access.adminFrom.join(', ')}`;
-  if (access.mode === 'local-admin' || !open.includes(raft)) return messaging;
+  if (mode === 'local-admin' || !open.includes(raft)) return messaging;
   return `${messaging}; anyone who reaches ${raft} can also change members, topics, groups and offsets, and take backups (close with admin-from: ${BROKERS})`;
+}
+
+export function logExposure(logger: Logger, exposure: string | undefined): void {
+  if (exposure === undefined) return;
+  logger.warn(
+    { event: 'access.open', exposure },
+    'Other machines can reach this node: see docs/access.md',
+  );
 }
 
 /** Every refusal and every change comes by here. */

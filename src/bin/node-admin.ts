@@ -1,8 +1,10 @@
 /** Administration on this node, with what only the process knows of itself. */
+
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { KIB } from '../base/sizes.ts';
+import type { NodeSecurity } from '../broker/access/node-security.ts';
 import { type Admin, createAdmin } from '../broker/admin/admin.ts';
 import {
   createGrpcAdminTransport,
@@ -34,14 +36,14 @@ export interface NodeAdminOptions {
   readonly departure: () => Departure;
   readonly broker: Pick<Broker, 'mixedSubscriptions' | 'time'>;
   readonly logger: Logger;
+  readonly security: NodeSecurity;
 }
 
 export function startAdmin(
   options: BrokerOptions,
-  { replica, clock, diskRoom, integrity, departure, broker, logger }: NodeAdminOptions,
+  { replica, clock, diskRoom, integrity, departure, broker, logger, security }: NodeAdminOptions,
 ): Admin {
   const { members, zone, featureLevelMax } = options;
-  const exposure = exposureOf(options);
   const delays = monitorEventLoopDelay();
   delays.enable();
   const reset = setInterval(() => delays.reset(), DELAY_WINDOW_MS);
@@ -56,7 +58,7 @@ export function startAdmin(
     // Damage that is found and not mended: nobody else may leave meanwhile.
     repair: integrity.report().scrub?.damage ?? '',
     departure: departure(),
-    exposure,
+    exposure: exposureOf(options, security),
   });
   const admin = createAdmin({
     ...{ replica, clock, diskRoom, facts, randomBytes, featureLevelMax },
@@ -64,9 +66,13 @@ export function startAdmin(
     time: broker.time,
     onClockOff: (aheadMs) => logClock(logger, aheadMs),
     founders: members,
+    security: () => security.report(),
     adminFrom: options.access.adminFrom,
     tasks: nodeTasks(replica, integrity),
     mixedSubscriptions: () => broker.mixedSubscriptions(),
+  });
+  security.onChange(() => {
+    if (security.refusal !== null) void admin.stepAside();
   });
   return {
     answer: (call, signal) => admin.answer(call, signal),

@@ -1,5 +1,7 @@
 /** TLS of a server process, as its settings say: at its ports, and on its way to other nodes. */
+
 import { X509Certificate } from 'node:crypto';
+import type { Socket } from 'node:net';
 import { join } from 'node:path';
 import { createSecureContext, rootCertificates, type SecureContext } from 'node:tls';
 import { unreachable } from '../base/assert.ts';
@@ -21,6 +23,7 @@ import { tlsChannelCredentials } from '../io/node/tls-channel.ts';
 import { createTlsDoor } from '../io/node/tls-door.ts';
 import { setNodeCredentials } from '../io/node-channel.ts';
 import type { CertificateReport } from '../protocol/broker-api.ts';
+import type { Security, SecurityReport } from '../protocol/security.ts';
 import type { Logger } from './logger.ts';
 
 const FOLDER = 'tls';
@@ -57,13 +60,30 @@ export interface NodeTls {
   certificate(): CertificateReport | null;
   /** Once the data directory is there: a self-made certificate is kept in it. */
   keep(): void;
+  means(): Pick<SecurityReport, 'hasCertificate' | 'isNodeCertificate' | 'plainTo'>;
+  /** Takes the place of the settings, for connections from now on. */
+  require(modes: TlsModes): void;
+  /** Ends the connections in plain text that would no longer be admitted. */
+  endPlainText(): void;
   close(): void;
+}
+
+type TlsModes = Pick<Security, 'tlsMode' | 'tlsClientAuth'>;
+
+/** What changes while the process runs. */
+interface Live {
+  modes: TlsModes;
+  /** By address: why the last handshake failed. */
+  readonly plainTo: Map<string, string>;
 }
 
 const NO_TLS: NodeTls = {
   door: null,
   certificate: () => null,
   keep: () => {},
+  means: () => ({ hasCertificate: false, isNodeCertificate: false, plainTo: [] }),
+  require: () => {},
+  endPlainText: () => {},
   close: () => {},
 };
 
@@ -71,7 +91,11 @@ const NO_TLS: NodeTls = {
 export function openNodeTls(options: NodeTlsOptions): NodeTls {
   const { tls, clock, logger } = options;
   if (tls.mode === 'off') return NO_TLS;
-  const isRequired = tls.mode === 'required';
+  const live: Live = {
+    modes: { tlsMode: tls.mode, tlsClientAuth: tls.clientAuth },
+    plainTo: new Map(),
+  };
+  const plainConnections = new Set<Socket>();
   try {
     const certificate = new CertificateKeeper({
       origin: originOf(options),
@@ -80,12 +104,18 @@ export function openNodeTls(options: NodeTlsOptions): NodeTls {
     });
     if (tls.clientAuth === 'nodes' && options.directory !== null) requireNodeIdentity(certificate);
     const authorities = openAuthorities(options);
-    if (tls.files !== null) speakTls(options, certificate, authorities);
+    if (tls.files !== null) speakTls(options, certificate, authorities, live);
     return {
       door: createTlsDoor({
         certificate,
         clientAuthorities: tls.clientAuth === 'off' ? null : authorities,
-        takesPlainText: !isRequired,
+        get takesPlainText() {
+          return live.modes.tlsMode !== 'required';
+        },
+        onPlainText: (connection) => {
+          plainConnections.add(connection);
+          connection.once('close', () => plainConnections.delete(connection));
+        },
         onRefusedHandshake: (from, why) =>
           logger.debug({ event: 'tls.handshake_failed', from, why }, 'A TLS handshake failed'),
       }),
@@ -94,6 +124,18 @@ export function openNodeTls(options: NodeTlsOptions): NodeTls {
         return { expiresAtMs, isEnding: expiresAtMs - clock.wallMs() < EXPIRY_WARNING_MS };
       },
       keep: () => certificate.keep(),
+      means: () => ({
+        hasCertificate: tls.files !== null,
+        isNodeCertificate: tls.files !== null && namesNode(certificate),
+        plainTo: [...live.plainTo.keys()],
+      }),
+      require: (modes) => {
+        live.modes = modes;
+      },
+      endPlainText: () => {
+        if (live.modes.tlsMode !== 'required') return;
+        for (const connection of plainConnections) connection.destroy();
+      },
       close: () => {
         certificate.close();
         authorities?.close();
@@ -114,9 +156,13 @@ function originOf({ tls, directory, addresses }: NodeTlsOptions): CertificateOri
   return { kind: 'selfMade', folder, hosts };
 }
 
+function namesNode({ current }: CertificateKeeper): boolean {
+  return identityInAltNames(new X509Certificate(current.cert).subjectAltName)?.role === 'node';
+}
+
 /** Fails at the start, because otherwise every peer would refuse this node. */
-function requireNodeIdentity({ current }: CertificateKeeper): void {
-  if (identityInAltNames(new X509Certificate(current.cert).subjectAltName)?.role === 'node') return;
+function requireNodeIdentity(certificate: CertificateKeeper): void {
+  if (namesNode(certificate)) return;
   throw new CertificateProblem(
     'tls-client-auth is nodes, but tls-cert is not a node certificate (no URI name mq-raft:node:NAME). Create one with: mq-raft cert issue NAME --host HOST',
   );
@@ -139,12 +185,12 @@ function openAuthorities({ tls, clock, logger }: NodeTlsOptions): AuthorityKeepe
 
 /** Outgoing connections. During a migration they fall back to plain text for nodes that have no TLS yet. */
 function speakTls(
-  { tls, logger }: NodeTlsOptions,
+  { logger }: NodeTlsOptions,
   certificate: CertificateKeeper,
   authorities: AuthorityKeeper | null,
+  live: Live,
 ): void {
-  const isRequired = tls.mode === 'required' || tls.clientAuth === 'nodes';
-  const plain = new Map<string, string>();
+  const plain = live.plainTo;
   const onPlainText = (address: string, why: string): void => {
     if (plain.get(address) === why) return;
     plain.set(address, why);
@@ -168,7 +214,14 @@ function speakTls(
     return cached;
   };
   setNodeCredentials(
-    tlsChannelCredentials({ context, onPlainText: isRequired ? null : onPlainText }),
+    tlsChannelCredentials({
+      context,
+      onSecured: (address) => plain.delete(address),
+      get onPlainText() {
+        const { tlsMode, tlsClientAuth } = live.modes;
+        return tlsMode === 'required' || tlsClientAuth === 'nodes' ? null : onPlainText;
+      },
+    }),
   );
 }
 

@@ -74,9 +74,11 @@ function behind(
   gateway: Pick<Gateway, 'answer'>,
 ): Pick<Gateway, 'answer'> {
   const asker = askerOfCall(gate, call);
-  if (!gate.isOn && (asker.kind === 'node' || gate.isAdminNetwork(asker.from))) return gateway;
+  const isTrusted = asker.kind === 'node' || gate.isAdminNetwork(asker.from);
   return {
     answer: (asked, signal) => {
+      // For each call: a stream outlives a change of what the group requires.
+      if (!gate.isOn && isTrusted) return gateway.answer(asked, signal);
       const { request } = asked;
       const form = BROKER_CALLS.formOf(request);
       if (!gate.isOn && !isOperation(form.needsOf(request))) return gateway.answer(asked, signal);

@@ -105,6 +105,7 @@ const ROWS: Readonly<Record<string, Row>> = {
     ...{ args: [], table: /^feature level 1:/m, kind: 'features' },
     leaderless: NO_ANSWER,
   },
+  'cluster require': change(DONE, '--access-mode', 'enforce', '--yes'),
   'cluster rolling-restart': {
     ...{ args: ['--plan'], table: /^PLAN 9c1e0042/m, kind: 'planned' },
     leaderless: NOT_CHANGED,

@@ -4,6 +4,7 @@
  *
  * Not here: what an operator is shown (cli/).
  */
+
 import type { Clock } from '../io/clock.ts';
 import {
   ADMIN_CALLS,
@@ -20,6 +21,7 @@ import {
   NO_OPTIONS,
 } from '../protocol/admin.ts';
 import type { NodeHealth } from '../protocol/admin-report.ts';
+import { SERVES_NOBODY } from '../protocol/security.ts';
 import { BrokerCallFailure, type CallClient, createCallClient } from './call-client.ts';
 import { Connections } from './connections.ts';
 import { ATTEMPT_TIMEOUT_MS, CHANGE_ATTEMPT_TIMEOUT_MS, STATUS_TIMEOUT_MS } from './limits.ts';
@@ -165,6 +167,7 @@ function outcomeOf(reply: AdminReply): AttemptOutcome<AdminResponse, AdminError>
     case 'notLeader':
       return troubled('timeout', `it does not lead term ${reply.term}`);
     case 'failure':
+      if (reply.message.startsWith(SERVES_NOBODY)) return troubled('busy', reply.message);
       if (!PASSING.includes(reply.code)) throw new AdminError(reply.code, reply.message);
       return troubled(reply.code, reply.message);
   }

@@ -1,4 +1,5 @@
 /** What a broker's reply, or the lack of one, means for a call: an answer, another attempt, or an error. */
+
 import {
   type AnswerTo,
   BrokerError,
@@ -7,6 +8,7 @@ import {
   type BrokerResponse,
   isAnswerTo,
 } from '../protocol/broker-api.ts';
+import { SERVES_NOBODY } from '../protocol/security.ts';
 import { type AttemptOutcome, attemptsText, type FailedAttempt } from './rounds.ts';
 
 export function unknownOutcome({ kind }: BrokerRequest): BrokerError {
@@ -22,6 +24,7 @@ export function outcomeOf(reply: BrokerReply): AttemptOutcome<BrokerResponse, Br
     case 'notLeader':
       return troubled('busy', `It does not lead term ${reply.term}`);
     case 'failure':
+      if (reply.message.startsWith(SERVES_NOBODY)) return troubled('busy', reply.message);
       if (reply.code !== 'timeout' && reply.code !== 'busy' && reply.code !== 'quotaExceeded') {
         throw new BrokerError(reply.code, reply.message);
       }

@@ -36,6 +36,15 @@ export const accessSettings = {
     more: 'Use the same key on all nodes: at least 32 characters, for example from `openssl rand -hex 32`. It grants full access. Keep it outside the data directory, and back it up.',
     example: ACCESS_KEY_FILE,
   }),
+  'require-security': setting({
+    form: 'switch',
+    value: 'true|false',
+    schema: z.boolean('must be true or false'),
+    standard: false,
+    help: "make this node's access and TLS modes the requirement of its group",
+    more: 'Only in a group that has never been given a requirement. It covers access-mode, tls-mode and tls-client-auth, and no node can be laxer afterwards. `mq-raft cluster require` shows and changes it.',
+    example: 'true',
+  }),
   'admin-from': setting({
     form: 'list',
     value: 'network,...',

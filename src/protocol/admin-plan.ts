@@ -27,6 +27,7 @@ export const STEP_KINDS = [
   'scrub',
   'features',
   'unlock',
+  'require',
 ] as const;
 export type StepKind = (typeof STEP_KINDS)[number];
 
@@ -123,6 +124,11 @@ export const CHECK_IDS = [
   // About producers.
   'decidedTransactions',
   'knownCallers',
+  // About what the group requires of its nodes.
+  'canComply',
+  'notLowered',
+  'superUser',
+  'sameSecurity',
 ] as const;
 export type CheckId = (typeof CHECK_IDS)[number];
 

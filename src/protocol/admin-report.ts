@@ -1,4 +1,5 @@
 /** What nodes say about the group and themselves when an operator asks (admin.ts). */
+
 import { checkFields } from './admin-plan.ts';
 import {
   field,
@@ -13,6 +14,7 @@ import {
   type ValueOf,
 } from './record-fields.ts';
 import { decimal, integer, listOf, optional, orNull, term, word } from './requests/call-fields.ts';
+import { requirement, securityReport } from './security.ts';
 
 /** `incoming`, `outgoing`: in a joint phase, voters of the new or the old set only. */
 export const MEMBER_ROLES = ['voter', 'learner', 'incoming', 'outgoing'] as const;
@@ -84,6 +86,8 @@ export const membersReport = {
   /** The operation that is under way. */
   lock: field(14, orNull(message(lock))),
   featureLevel: field(15, u32),
+  /** Of every node; absent: never given. */
+  required: field(20, optional(message(requirement))),
 };
 
 const departure = {
@@ -131,6 +135,8 @@ export const nodeHealth = {
   exposure: field(27, optional(text)),
   /** Its wall clock without a jump that it does not believe yet; absent: its program does not tell. */
   steadyMs: field(28, optional(u64)),
+  /** Absent: its program does not tell. */
+  security: field(35, optional(message(securityReport))),
 };
 
 const memberHealth = {
@@ -150,6 +156,8 @@ export const checkReport = {
   members: field(2, list(memberHealth)),
   /** Apart from the others, because older programs refuse a report with checks they do not know. */
   consumerChecks: field(3, list(checkFields)),
+  /** Apart for the same reason; absent: its program does not tell. */
+  securityCheck: field(8, optional(message(checkFields))),
 };
 
 /** One line of the audit trail, kept in the log and in derived state. */

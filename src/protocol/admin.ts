@@ -6,6 +6,7 @@
  * says `alreadySo` when nothing is left. One call does what can be done at once; while something takes its
  * time (a new node copies the log) it answers `pending`, and whoever waits asks the same again.
  */
+
 import { onCluster } from './access.ts';
 import { ALLOWANCES, checkFields, plan } from './admin-plan.ts';
 import {
@@ -42,6 +43,7 @@ import {
   type RequestForm,
   type RequestOf,
 } from './requests/define-request.ts';
+import { REQUIRABLE, requirement, securityReport } from './security.ts';
 
 const changes = [onCluster('update')];
 const aboutNode = { nodeId: field(1, nodeId) };
@@ -204,6 +206,19 @@ const rollingRestart = defineRequest('rollingRestart', 31, {
   answer: outcomes,
 });
 
+/** What every node must have, at least. What is left out stays as it is. */
+const requireSecurity = defineRequest('require', 32, {
+  since: 3,
+  needs: 'operator',
+  fields: {
+    accessMode: field(1, optional(word(REQUIRABLE.accessMode))),
+    tlsMode: field(2, optional(word(REQUIRABLE.tlsMode))),
+    tlsClientAuth: field(3, optional(word(REQUIRABLE.tlsClientAuth))),
+    mayLower: field(4, flag),
+  },
+  answer: outcomes,
+});
+
 const CHANGES = [
   add,
   promote,
@@ -217,6 +232,7 @@ const CHANGES = [
   finalizeFeatures,
   unlock,
   rollingRestart,
+  requireSecurity,
 ] as const;
 
 const DISK_FREE = 7 * 8 + VARINT;
@@ -246,6 +262,8 @@ const grant = {
   founders: field(4, list({ nodeId: field(1, nodeId), raftAddress: field(2, text) })),
   configIndex: field(5, logIndex),
   logSizeBytes: field(6, u64),
+  /** In force for the new node before it has any of the log; absent: nothing is required. */
+  required: field(7, optional(message(requirement))),
 };
 
 /** A new process asks to be taken in, and shows its token. Idempotent for the same store. */
@@ -263,6 +281,8 @@ const join = defineRequest('join', 40, {
     groupId: field(6, text),
     /** null: not known. */
     diskFreeBytes: field(7, diskFree),
+    /** Absent: its program does not tell. */
+    security: field(9, optional(message(securityReport))),
   },
   answer: answerWith('granted', 40, 'grant', grant),
 });

@@ -1,6 +1,8 @@
 /** A group of replicas in one process with administration on each node: everything but the wire. */
+
 import assert from 'node:assert/strict';
 import { NodeId } from '../../src/base/units.ts';
+import { NodeSecurity } from '../../src/broker/access/node-security.ts';
 import { type Admin, createAdmin } from '../../src/broker/admin/admin.ts';
 import type { AdminTransport, NodeFacts, NodeTasks } from '../../src/broker/admin/admin-ports.ts';
 import type { MixedSubscription } from '../../src/broker/consume/subscriptions.ts';
@@ -21,6 +23,11 @@ import {
 import type { Check } from '../../src/protocol/admin-plan.ts';
 import type { Departure } from '../../src/protocol/admin-report.ts';
 import type { RoomReport } from '../../src/protocol/broker-api.ts';
+import {
+  NOTHING_REQUIRED,
+  type Requirement,
+  type SecurityReport,
+} from '../../src/protocol/security.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { SettableClock } from '../memory/settable-clock.ts';
 import { type GroupOptions, ReplicaGroup, type RunningNode } from '../replica/replica-group.ts';
@@ -40,6 +47,11 @@ const FACTS: NodeFacts = {
   repair: '',
   departure: { state: 'serving', userCount: 0 },
 };
+/** A node without any security setting. */
+export const LAX: Omit<SecurityReport, 'required'> = {
+  settings: NOTHING_REQUIRED,
+  ...{ keyId: '', hasCertificate: false, isNodeCertificate: false, plainTo: [] },
+};
 /** A node without clients. */
 function departureOf(replica: Replica): Departure {
   const isLeaving = replica.state.admin.drained.includes(replica.status().nodeId);
@@ -55,6 +67,12 @@ export class AdminGroup {
   readonly admins = new Map<NodeId, Admin>();
   readonly facts = new Map<NodeId, Partial<NodeFacts>>();
   readonly freeBytes = new Map<NodeId, number>();
+  readonly means = new Map<NodeId, typeof LAX>();
+  readonly securities = new Map<NodeId, NodeSecurity>();
+  /** Of the nodes that start from now on, as are the next two. */
+  isRequiring = false;
+  noted: Requirement | null = null;
+  featureLevelMax: number | null = null;
   mixedSubscriptions: readonly MixedSubscription[] = [];
   /** Of each wall clock; a change is a jump. */
   readonly clockAheadMs = new Map<NodeId, number>();
@@ -87,8 +105,14 @@ export class AdminGroup {
     };
     const clock = new SettableClock(this.group.clock, () => this.clockAheadMs.get(nodeId) ?? 0);
     let drawn = 0;
+    const own = () => this.means.get(nodeId) ?? LAX;
+    const security = new NodeSecurity({ own, isRequiring: this.isRequiring });
+    if (this.noted !== null) security.learn(this.noted);
+    security.follow(replica);
+    this.securities.set(nodeId, security);
     const admin = createAdmin({
       replica,
+      ...{ security: () => security.report(), featureLevelMax: this.featureLevelMax },
       ...{ clock, time: this.timeOf(node, clock) },
       transport: this.#transportOf(nodeId),
       founders: this.group.nodeIds.map((id) => ({ nodeId: id, raftAddress: addressOf(id) })),

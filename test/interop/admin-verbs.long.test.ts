@@ -91,6 +91,7 @@ const TABLE: Table = {
     [{ kind: 'finalizeFeatures', level: 99 }, ['refused']],
     [{ kind: 'finalizeFeatures', level: 1 }, ['changed']],
   ],
+  require: [[{ kind: 'require', accessMode: 'enforce', mayLower: false }, ['refused']]],
   unlock: [[{ kind: 'unlock' }, ['changed']]],
   rollingRestart: [[{ kind: 'rollingRestart' }, ['badRequest']]],
   join: [
@@ -161,6 +162,7 @@ const COMMANDS: Readonly<Record<string, readonly (readonly [string, ...number[]]
   'cluster events': [['', 0]],
   'cluster features': [['', 0]],
   'cluster rolling-restart': [['--plan', 0]],
+  'cluster require': [['', 0]],
   'cluster unlock': [['', 0]],
   'unsafe-recover': [['DIRECTORY', 4]],
   recover: [['DIRECTORY --accept-loss 2-3', 4]],

@@ -23,7 +23,7 @@ export const LATER_LEVEL = FEATURE_LEVEL_MAX + 1;
 
 /** Why the retention of a topic was set. */
 export const RETENTION_REASONS = defineTable({
-  ...{ letter: 'z', name: 'reasons of retention', since: LATER_LEVEL, topicAt: 'first' },
+  ...{ letter: '~', name: 'reasons of retention', since: LATER_LEVEL, topicAt: 'first' },
   keyColumns: { topicNumber: u32Column },
   valueColumns: { reason: textColumn, minRetentionMs: u64Column, isForced: flagColumn },
 });

@@ -27,6 +27,7 @@ import {
   type Asker,
   Authenticator,
   type AuthenticatorOptions,
+  ipOfPeer,
   NO_NODE_CERTIFICATE,
   type Proof,
 } from './authenticator.ts';
@@ -63,7 +64,10 @@ export interface Named {
 }
 
 export interface AccessGateOptions extends AuthenticatorOptions {
+  /** Read for each request, as is `requiresNodeCertificate`: the group may come to require more. */
   readonly mode: AccessMode;
+  /** Why this node serves nobody, not even other nodes; null or omitted: it serves. */
+  readonly refusal?: string | null;
   /** Networks that may administer without credentials, unless the mode is `enforce`. */
   readonly adminFrom?: readonly AddressRange[];
   /** `admin-from` includes `brokers`. */
@@ -101,11 +105,11 @@ export class AccessGate {
   }
 
   get isOn(): boolean {
-    return this.#options.mode !== 'off' || this.#adminFrom.length > 0;
+    return this.mode !== 'off' || this.#adminFrom.length > 0;
   }
 
   get mode(): AccessMode {
-    return this.#options.mode;
+    return this.#options.refusal == null ? this.#options.mode : 'enforce';
   }
 
   /** null: no secret can be sealed here. */
@@ -141,6 +145,8 @@ export class AccessGate {
     peer: string,
     certificate: CertificateIdentity | null = null,
   ): Asker {
+    const { refusal = null } = this.#options;
+    if (refusal !== null) return { kind: 'nobody', from: ipOfPeer(peer), why: refusal };
     return this.#authenticator.identify(proof, peer, certificate);
   }
 
@@ -167,7 +173,7 @@ export class AccessGate {
 
   /** @throws BrokerError unauthenticated, forbidden */
   require(asker: Asker, needs: Needs, request: Named): void {
-    const { mode } = this.#options;
+    const { mode } = this;
     if (asker.kind === 'node' || needs === 'anybody') return;
     const isEnforced = this.#isEnforced(asker, needs);
     if (!isEnforced && mode !== 'observe') return;
@@ -197,7 +203,7 @@ export class AccessGate {
   /** For replication, repair and snapshot transfer. @throws BrokerError unauthenticated, forbidden */
   requireNode(asker: Asker, request: Named): void {
     if (asker.kind === 'node') return;
-    if (this.#options.requiresNodeCertificate === true) {
+    if (this.#options.requiresNodeCertificate === true && this.#options.refusal == null) {
       this.refuse(asker, request, new BrokerError('unauthenticated', NO_NODE_CERTIFICATE));
     }
     this.requireBulkRead(asker, request);
@@ -263,7 +269,12 @@ export class AccessGate {
   ): Promise<T> {
     this.require(asker, needs, request);
     if (asker.kind === 'node' || !isOperation(needs)) return act();
-    const tell = (outcome: string) => this.record(asker, request, outcome);
+    // A request that switches access control off is its last record.
+    const wasOn = this.mode !== 'off';
+    const tell = async (outcome: string) =>
+      wasOn
+        ? this.#options.onEvent(eventOf(asker, 'operated', request, outcome))
+        : this.record(asker, request, outcome);
     let answer: T;
     try {
       answer = await act();
@@ -320,6 +331,8 @@ export class AccessGate {
 
   #refusalOf(asker: Client, needs: Needs): BrokerError | null {
     if (asker.kind === 'nobody') return new BrokerError('unauthenticated', asker.why);
+    const { refusal = null } = this.#options;
+    if (refusal !== null) return new BrokerError('unauthenticated', refusal);
     if (asker.name === KEY_USER) return null;
     const user = this.#options.state.access.user(asker.name);
     if (user === null || !user.isEnabled) {
@@ -374,6 +387,7 @@ const TOLD = [
   ...['topic', 'group', 'user', 'nodeId', 'nodeIds', 'to', 'decision', 'level'],
   ...['resource', 'pattern', 'actions', 'rules', 'isSuper', 'isEnabled'],
   ...['permission', 'minRetentionMs', 'maxRetentionMs', 'beforeOffset', 'quotas', 'isDryRun'],
+  ...['accessMode', 'tlsMode', 'tlsClientAuth', 'mayLower'],
   ...['validForMs', 'dryRun', 'change', 'transactionId'],
   ...['deadLetterTopic', 'copyTo'],
 ];

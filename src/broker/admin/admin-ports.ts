@@ -1,4 +1,5 @@
 /** What administration needs of the rest of the process, and of the other nodes. */
+
 import type { NodeId } from '../../base/units.ts';
 import { createAdminCallClient } from '../../client/admin-client.ts';
 import { Connections } from '../../client/connections.ts';
@@ -6,6 +7,7 @@ import type { Clock } from '../../io/clock.ts';
 import type { AdminCall, AdminReply } from '../../protocol/admin.ts';
 import type { Departure } from '../../protocol/admin-report.ts';
 import type { RoomReport } from '../../protocol/broker-api.ts';
+import type { SecurityReport } from '../../protocol/security.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { MixedSubscription } from '../consume/subscriptions.ts';
 import type { LeaderTime } from '../leader-time.ts';
@@ -54,6 +56,8 @@ export interface AdminOptions {
   /** The `admin-from` setting, passed on to new members. */
   readonly adminFrom?: readonly string[];
   readonly facts: () => NodeFacts;
+  /** Left out: the node does not tell, and holds nobody to a requirement. */
+  readonly security?: () => SecurityReport;
   readonly diskRoom: () => RoomReport | null;
   readonly tasks: NodeTasks;
   /** Of consumer groups, as the leader sees their polls. */

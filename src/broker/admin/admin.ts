@@ -4,6 +4,7 @@
  *
  * A call is forwarded once at most: a node that was asked by another one and does not lead says so.
  */
+
 import type { NodeId } from '../../base/units.ts';
 import { BrokerCallFailure } from '../../client/broker-call-client.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -36,6 +37,7 @@ import { MembershipRunner } from './membership-runner.ts';
 import { NodeWork } from './node-work.ts';
 import { bestHeir } from './plan.ts';
 import { type QuestionHandler, type QuestionHandlers, questionHandlers } from './questions.ts';
+import { RequirementKeeper } from './requirement-keeper.ts';
 import { Situation } from './situation.ts';
 
 export interface Admin {
@@ -68,6 +70,7 @@ class GroupAdmin implements Admin {
   readonly #questions: QuestionHandlers;
   readonly #keeper: DrainKeeper;
   readonly #features: FeatureKeeper;
+  readonly #requirement: RequirementKeeper;
   readonly #clocks: ClockKeeper | null;
   #openCount = 0;
   #isClosed = false;
@@ -89,7 +92,12 @@ class GroupAdmin implements Admin {
     const { adminFrom = [] } = options;
     const members = new MembershipRunner({ replica, situation, log, meter, adminFrom });
     this.#runner = new ChangeRunner({ replica, situation, log, members, work: this.#work });
-    const desk = new JoinDesk({ replica, founders, situation, log });
+    const known = () => options.security?.().required ?? null;
+    this.#requirement = new RequirementKeeper({
+      ...{ replica, clock, known },
+      run: (change) => this.#runner.run(change, BY_ITSELF),
+    });
+    const desk = new JoinDesk({ replica, founders, situation, log, security: options.security });
     this.#questions = questionHandlers(options, { situation, meter, desk, time });
     this.#keeper = new DrainKeeper(replica, clock, situation);
     this.#features = new FeatureKeeper({
@@ -123,6 +131,7 @@ class GroupAdmin implements Admin {
     this.#isClosed = true;
     this.#keeper.close();
     this.#features.close();
+    this.#requirement.close();
     this.#clocks?.close();
     this.#options.transport.close();
   }

@@ -2,6 +2,7 @@
  * Decides on what operators want changed: looks at the group, makes the plan and the checks, takes the
  * operator lock, and carries it out. On the leader only, one change after the other.
  */
+
 import { unreachable } from '../../base/assert.ts';
 import type { NodeId } from '../../base/units.ts';
 import {
@@ -13,6 +14,7 @@ import {
 } from '../../protocol/admin.ts';
 import type { Check, Plan } from '../../protocol/admin-plan.ts';
 import type { Departure } from '../../protocol/admin-report.ts';
+import { securityText } from '../../protocol/security.ts';
 import { MEMBER_COUNT_MAX } from '../../raft/membership.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { AdminOperation } from '../../store/tables/admin/commands.ts';
@@ -23,6 +25,7 @@ import { ACTOR_LENGTH_MAX } from './limits.ts';
 import type { MembershipRunner, Undertaking } from './membership-runner.ts';
 import type { NodeWork } from './node-work.ts';
 import { bestHeir, nextStepOf, planOf } from './plan.ts';
+import { type RequireChange, requirementAfter, requireStep } from './requirement.ts';
 import type { Situation } from './situation.ts';
 import {
   actionOf,
@@ -229,11 +232,21 @@ export class ChangeRunner {
           `"${lock.action}" of ${lock.owner} is given up; what it did so far stays`,
         );
       }
+      case 'require':
+        return this.#require(change, decision);
       case 'rollingRestart':
         throw new AdminError('badRequest', 'A rolling restart has a plan only.');
       default:
         return unreachable(change);
     }
+  }
+
+  async #require(change: RequireChange, decision: Decision): Promise<AdminResponse> {
+    const { view, words } = decision;
+    const required = requirementAfter(change, view);
+    const line = { ...words, phase: 'done', details: requireStep(change, view).sentence };
+    await this.#options.log.write({ kind: 'require', ...required }, line);
+    return done(decision, `the group requires ${securityText(required)}`);
   }
 }
 

@@ -3,6 +3,7 @@
  * said at once. Made from a view of the leader; the core looks again when the entry is appended, and the
  * compare-and-set on the config entry catches whatever came between.
  */
+
 import { unreachable } from '../../base/assert.ts';
 import { sizeText } from '../../base/size-text.ts';
 import type { NodeId } from '../../base/units.ts';
@@ -23,6 +24,7 @@ import { type GroupView, isWell, isWellIn, type MemberView, memberOf } from './g
 import { ADDRESS_LENGTH_MAX } from './limits.ts';
 import { bestHeir } from './plan.ts';
 import { arithmeticOf, canDecide } from './quorum-arithmetic.ts';
+import { requireChecks } from './requirement.ts';
 import { targetChecks } from './target-checks.ts';
 import { votersChecks } from './voters-checks.ts';
 import {
@@ -233,6 +235,8 @@ function otherChecks(
       return levelChecks(change.level, view);
     case 'unlock':
       return unlockChecks(view, options);
+    case 'require':
+      return requireChecks(change, view);
     case 'rollingRestart':
       return restartChecks(view);
     default:

@@ -1,4 +1,5 @@
 /** Looks over the whole group: what is red must be mended, what is yellow an operator should know. */
+
 import { sizeText } from '../../base/size-text.ts';
 import type { NodeId } from '../../base/units.ts';
 import type { Check } from '../../protocol/admin-plan.ts';
@@ -17,6 +18,7 @@ import {
   SYNC_MS_P99_MAX,
 } from './limits.ts';
 import { arithmeticOf, arithmeticText } from './quorum-arithmetic.ts';
+import { sameSecurityCheck } from './requirement.ts';
 import { subscriptionCheck } from './subscription-check.ts';
 import type { Answers } from './survey.ts';
 import { zoneChecks } from './zone-checks.ts';
@@ -46,6 +48,7 @@ export function examine(
   const healths = members.flatMap(({ health }) => (health === null ? [] : [health]));
   return {
     members,
+    securityCheck: sameSecurityCheck(healths),
     consumerChecks: [
       subscriptionCheck(mixed),
       transactionCheck(parkedCount),

@@ -2,9 +2,11 @@
  * The group as its leader sees it at one moment: what plans and checks are made from. They look at
  * nothing else, so the same view gives the same plan.
  */
+
 import type { LogIndex, NodeId, Term } from '../../base/units.ts';
 import type { NodeHealth } from '../../protocol/admin-report.ts';
 import { UNDER_REPAIR } from '../../protocol/repair-codec.ts';
+import type { Requirement } from '../../protocol/security.ts';
 import type { Membership } from '../../raft/membership.ts';
 import type { OperatorLock, RetiredNode } from '../../store/tables/admin/admin-view.ts';
 import { WELL_LAG_SIZE_BYTES_MAX } from './limits.ts';
@@ -26,6 +28,9 @@ export interface GroupView {
   readonly drained: readonly NodeId[];
   readonly retired: readonly RetiredNode[];
   readonly featureLevel: number;
+  readonly required: Requirement | null;
+  /** One that is enabled. */
+  readonly hasSuperUser: boolean;
   /** Of the leader. */
   readonly logSizeBytes: number;
 }

@@ -3,8 +3,10 @@
  * pinned in the membership, and only then the process learns what it must know to write its log. Asked
  * again by the same store it gives the same answer, so a lost answer costs nothing.
  */
+
 import { unreachable } from '../../base/assert.ts';
 import { AdminError, type JoinGrant, type JoinRequest } from '../../protocol/admin.ts';
+import { securityText, shortfallOf } from '../../protocol/security.ts';
 import type { Member, Membership } from '../../raft/membership.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { AdminOutcome } from '../../store/tables/admin/admin-view.ts';
@@ -21,6 +23,7 @@ export interface JoinDeskOptions {
   readonly founders: AdminOptions['founders'];
   readonly situation: Situation;
   readonly log: AdminLog;
+  readonly security: AdminOptions['security'];
 }
 
 /** Of pinning a store, when something else is under way. */
@@ -42,6 +45,7 @@ export class JoinDesk {
     situation.requireLeadership();
     const view = situation.glance();
     this.#refuseUnfit(request, view);
+    this.#refuseLax(request);
     const { nodeId, storeUuid, token, raftAddress } = request;
     const outcome = await log.write(
       { kind: 'useToken', nodeId, storeUuid, tokenHash: tokenHashOf(token) },
@@ -89,6 +93,20 @@ export class JoinDesk {
     }
   }
 
+  /** Before the token is used, so that it still works with the right settings. */
+  #refuseLax({ nodeId, security }: JoinRequest): void {
+    const own = this.#options.security?.();
+    if (own?.required == null) return;
+    const requires = `This group requires ${securityText(own.required)}`;
+    if (security === undefined)
+      throw refusal(`${requires}, and the program of ${nodeId} is too old.`);
+    const shortfall = shortfallOf(security, own.required);
+    if (shortfall !== null)
+      throw refusal(`${requires}, and ${shortfall}. Start ${nodeId} with them.`);
+    if (own.required.accessMode !== 'off' && security.keyId !== own.keyId)
+      throw refusal(`${requires}, and ${nodeId} has another cluster key in its access-key-file.`);
+  }
+
   async #pin({ nodeId, storeUuid }: JoinRequest): Promise<void> {
     const { replica, situation } = this.#options;
     for (let tries = 0; tries < PIN_TRIES_MAX; tries++) {
@@ -116,7 +134,9 @@ export class JoinDesk {
     const { segmentSizeBytes } = replica.log.identity;
     const { logSizeBytes } = situation.glance();
     const configIndex = membership.index;
-    return { clusterId, groupId, segmentSizeBytes, founders, configIndex, logSizeBytes };
+    const required = this.#options.security?.().required ?? null;
+    const grant = { clusterId, groupId, segmentSizeBytes, founders, configIndex, logSizeBytes };
+    return required === null ? grant : { ...grant, required };
   }
 }
 

@@ -59,3 +59,6 @@ export const FEATURE_NEW_GROUP_LOOK_MS = 100;
 export const FEATURE_NEW_GROUP_MS = 15_000;
 /** All members have supported it for so long before a level is raised unasked: time to take an upgrade back. */
 export const FEATURE_SETTLED_MS = 10 * 60 * 1_000;
+
+/** How soon a leader tries again to write a requirement that is not in the log yet. */
+export const REQUIREMENT_LOOK_MS = 500;

@@ -1,7 +1,9 @@
 /** How this node is, in its own words; needs no leader. */
+
 import type { Clock } from '../../io/clock.ts';
 import type { NodeHealth } from '../../protocol/admin-report.ts';
 import type { RoomReport } from '../../protocol/broker-api.ts';
+import type { SecurityReport } from '../../protocol/security.ts';
 import type { Replica, ReplicaStatus } from '../../replica/replica.ts';
 import type { LeaderTime } from '../leader-time.ts';
 import type { NodeFacts } from './admin-ports.ts';
@@ -11,6 +13,7 @@ export interface LocalHealthOptions {
   readonly clock: Clock;
   readonly time?: LeaderTime;
   readonly facts: () => NodeFacts;
+  readonly security?: () => SecurityReport;
   readonly diskRoom: () => RoomReport | null;
 }
 
@@ -51,6 +54,7 @@ export function localHealth(options: LocalHealthOptions): NodeHealth {
     bootCount: replica.log.recovered.bootCount,
     departure: told.departure,
     ...(told.exposure !== undefined && { exposure: told.exposure }),
+    ...(options.security !== undefined && { security: options.security() }),
     ...(time !== undefined && { steadyMs: time.steadyMs() }),
   };
 }

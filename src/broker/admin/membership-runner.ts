@@ -108,6 +108,7 @@ export class MembershipRunner {
       case 'scrub':
       case 'features':
       case 'unlock':
+      case 'require':
         throw new InvariantError(`no step of a change of members: ${step.kind}`);
       default:
         return unreachable(step.kind);

@@ -1,4 +1,5 @@
 /** How this node sees itself and its group; needs no leader. */
+import type { SecurityReport } from '../../protocol/security.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { HOLD_KIND } from '../../store/tables/holds/hold-table.ts';
 import type { HoldsView } from '../../store/tables/holds/holds-view.ts';
@@ -19,6 +20,7 @@ export interface IntegrityReport {
   readonly certificate?: CertificateReport | null;
   /** As in NodeReport. */
   readonly exposure?: string | undefined;
+  readonly security?: SecurityReport;
 }
 
 /** Without a decision; of these, for an operator. */
@@ -34,7 +36,7 @@ export function transactionCounts({
 export function nodeReport(
   replica: Replica,
   room: RoomReport | null,
-  { scrub, checkpoints, certificate = null, exposure }: IntegrityReport,
+  { scrub, checkpoints, certificate = null, exposure, security }: IntegrityReport,
 ): NodeReport {
   const { peers, firstIndex, keptBytes, install, ...own } = replica.status();
   const { diskStats } = replica.log;
@@ -64,5 +66,6 @@ export function nodeReport(
     certificate,
     transactions: transactionCounts(replica),
     ...(exposure !== undefined && { exposure }),
+    ...(security !== undefined && { security }),
   };
 }

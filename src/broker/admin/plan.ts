@@ -1,4 +1,5 @@
 /** The steps of a change, with the arithmetic of quorums at each, and how far it is. */
+
 import { unreachable } from '../../base/assert.ts';
 import { crc32 } from '../../base/crc32.ts';
 import type { NodeId } from '../../base/units.ts';
@@ -7,6 +8,7 @@ import type { Plan, PlanStep, QuorumArithmetic, StepKind } from '../../protocol/
 import { HANDOVER_LAG_BYTES_MAX } from '../../raft/limits.ts';
 import { type GroupView, isWell, isWellIn, memberOf } from './group-view.ts';
 import { arithmeticOf } from './quorum-arithmetic.ts';
+import { requireStep } from './requirement.ts';
 import { actionOf, type Course, courseOf, type DesiredMembership, isKnown } from './wish.ts';
 
 const HASH_DIGITS = 8;
@@ -87,6 +89,8 @@ function draftsOf(change: AdminChange, view: GroupView): readonly Draft[] {
       const what = view.lock === null ? 'the operation' : `"${view.lock.action}"`;
       return [{ kind: 'unlock', sentence: `give up ${what}`, isDone: view.lock === null }];
     }
+    case 'require':
+      return [requireStep(change, view)];
     case 'rollingRestart':
       return restartDrafts(view);
     default:

@@ -27,6 +27,7 @@ export function membersReport(replica: Replica, zones: Zones): MembersReport {
     configIndex,
     isCommitted: status.isMembershipCommitted,
     ...{ voters, outgoing, learners, removed, lock, featureLevel },
+    ...(admin.required !== null && { required: admin.required }),
     members: members.map((member) => ({
       ...memberReport(member, status, membership),
       isDrained: drained.includes(member.nodeId),

@@ -27,6 +27,8 @@ export function viewOf(replica: Replica, answers: Answers, zones: Zones): GroupV
     drained: admin.drained,
     retired: admin.retired,
     featureLevel: admin.featureLevel,
+    required: admin.required,
+    hasSuperUser: replica.state.access.users().some((user) => user.isSuper && user.isEnabled),
     logSizeBytes: logSizeBytesOf(replica, status),
   };
 }

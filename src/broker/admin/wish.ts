@@ -154,6 +154,8 @@ export function actionOf(change: AdminChange): string {
       return `features finalize ${change.level}`;
     case 'unlock':
       return 'unlock';
+    case 'require':
+      return 'cluster require';
     case 'rollingRestart':
       return 'rolling-restart';
     default:

@@ -50,6 +50,8 @@ export interface HttpEndpointOptions {
   readonly door?: ConnectionDoor | null;
   /** Other machines get the page only over HTTPS. */
   readonly requiresTls?: boolean;
+  /** Why this node serves nobody; null or left out: it serves. Read for each request, as is `requiresTls`. */
+  readonly refusal?: string | null;
 }
 
 export interface HttpEndpoint {
@@ -71,7 +73,7 @@ export async function startHttpEndpoint(options: HttpEndpointOptions): Promise<H
     );
   }
   const logger = options.logger ?? SILENT_LOGGER;
-  const { access, door = null, requiresTls = false } = options;
+  const { access, door = null } = options;
   const api = options.page === undefined ? null : new PageApi(options.page, access);
   const metrics = new NodeMetrics(options.replica, options.sources);
   const server = createServer(
@@ -85,7 +87,7 @@ export async function startHttpEndpoint(options: HttpEndpointOptions): Promise<H
     (request, response) => {
       const url = urlOf(request);
       const serve = async (): Promise<void> => {
-        const redirect = requiresTls ? httpsRedirect(request, url) : null;
+        const redirect = options.requiresTls === true ? httpsRedirect(request, url) : null;
         if (redirect !== null) return respond(request, response, redirect);
         if (api !== null && url?.pathname.startsWith(API_PREFIX) === true)
           return api.respond(request, response, url);
@@ -153,7 +155,10 @@ async function pageOf(
     case '/healthz':
       return healthPage(liveChecks(options.replica), verbose);
     case '/readyz':
-      return healthPage(readyChecks(options.replica, options.isDraining()), verbose);
+      return healthPage(
+        readyChecks(options.replica, options.isDraining(), options.refusal),
+        verbose,
+      );
     case '/metrics':
       return metricsPage(await metrics.render(METRICS_SERIES_MAX));
     case '/metrics/detailed':

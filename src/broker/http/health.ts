@@ -22,7 +22,11 @@ export function liveChecks(replica: NodeView): readonly Check[] {
   return [{ ...check, ok: check.ok || replica.log.diskStats.waitsForRoom() }];
 }
 
-export function readyChecks(replica: NodeView, isDraining: boolean): readonly Check[] {
+export function readyChecks(
+  replica: NodeView,
+  isDraining: boolean,
+  refusal: string | null = null,
+): readonly Check[] {
   const { nodeId, leader, commitIndex, appliedIndex, install } = replica.status();
   // It has won, and its first entry is on its way.
   const isTakingOver = leader === nodeId && replica.leadership() === null;
@@ -46,8 +50,8 @@ export function readyChecks(replica: NodeView, isDraining: boolean): readonly Ch
     diskCheck(replica, READY_DISK_STALL_MS_MAX),
     {
       name: 'serving',
-      ok: !isDraining,
-      detail: isDraining ? 'the node is stopping' : 'in service',
+      ok: !isDraining && refusal === null,
+      detail: refusal ?? (isDraining ? 'the node is stopping' : 'in service'),
     },
   ];
 }

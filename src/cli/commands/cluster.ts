@@ -1,4 +1,5 @@
 /** `mq-raft cluster`: a group as a whole. */
+
 import { type Command, Option } from 'commander';
 import { addStaleOption, askGroup, type StaleFlag } from '../admin-question.ts';
 import { addChangeOptions, brokerGroupOption, type ChangeFlags, runChange } from '../change.ts';
@@ -8,6 +9,7 @@ import { checkReportJson, checkReportText } from '../render/doctor.ts';
 import { eventsJson, eventsText, featuresJson, featuresText } from '../render/trail.ts';
 import { addNoun, type Verb } from '../verb.ts';
 import { initVerb } from './init.ts';
+import { requireVerb } from './require.ts';
 import { rollingRestart } from './rolling-restart.ts';
 import { statusVerb } from './status.ts';
 import { addVerifyCommand } from './verify.ts';
@@ -111,7 +113,16 @@ Examples:
 
 export function addClusterCommand(program: Command, run: Run): readonly Command[] {
   const description = 'the group as a whole: init, check, events, features';
-  const verbs = [statusVerb, initVerb, check, events, features, rollingRestart, unlock];
+  const verbs = [
+    statusVerb,
+    initVerb,
+    check,
+    events,
+    features,
+    requireVerb,
+    rollingRestart,
+    unlock,
+  ];
   const added = addNoun(program, { name: 'cluster', description, verbs }, run);
   const cluster = added.find((command) => command.name() === 'cluster');
   if (cluster !== undefined) addVerifyCommand(cluster, run);

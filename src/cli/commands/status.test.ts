@@ -131,6 +131,7 @@ test('status -o json has the version and 64-bit numbers as strings', async () =>
     scrub: null,
     checkpoints: { lastIndex: null, agreedIndex: null, divergence: null },
     exposure: null,
+    security: null,
     transactions: null,
     certificate: null,
   });

@@ -96,8 +96,8 @@ function msText(ms: number | null): string {
   return ms === null ? '-' : durationText(ms);
 }
 
-function allChecksOf({ checks, consumerChecks }: CheckReport): readonly Check[] {
-  return [...checks, ...consumerChecks];
+function allChecksOf({ checks, consumerChecks, securityCheck }: CheckReport): readonly Check[] {
+  return [...checks, ...consumerChecks, ...(securityCheck === undefined ? [] : [securityCheck])];
 }
 
 export function checkReportJson(report: CheckReport): string {

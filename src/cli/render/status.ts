@@ -1,4 +1,5 @@
 /** The state of a cluster as text and as JSON. */
+
 import type { ClusterStatus, GroupStatus, MemberStatus } from '../../client/cluster-status.ts';
 import { failuresSurvived } from '../../client/failures-survived.ts';
 import { lagOf, leaderOf, type NodeState, shownState } from '../../client/node-state.ts';
@@ -11,6 +12,7 @@ import type {
   RoomReport,
   ScrubReport,
 } from '../../protocol/broker-api.ts';
+import { type Requirement, securityText } from '../../protocol/security.ts';
 import { jsonLine } from './json.ts';
 import { labelled } from './log-words.ts';
 import { configState, membersHeadline } from './members.ts';
@@ -46,6 +48,7 @@ const COLUMNS: readonly Column[] = [
   { title: 'state', align: 'left' },
 ];
 const SCRUB_LABEL_AT = 9;
+const REQUIRES_LABEL_AT = 12;
 const DISPENSABLE = ['fsync p99'];
 
 export function statusText(
@@ -93,8 +96,22 @@ function groupLines(
     '',
     ...table,
     ...scrubLines(group, columns),
+    ...requiredLines(group, columns),
     ...(troubles.length > 0 ? ['', ...troubles] : []),
   ];
+}
+
+/** The newest that a node knows. */
+function requiredOf({ nodes }: GroupStatus): Requirement | null {
+  const known = nodes.flatMap(({ report }) => report?.security?.required ?? []);
+  return known.toSorted((a, b) => b.version - a.version)[0] ?? null;
+}
+
+function requiredLines(group: GroupStatus, columns: number): readonly string[] {
+  const required = requiredOf(group);
+  if (required === null) return [];
+  const text = securityText(required) + (required.version === 0 ? ' (not in the log yet)' : '');
+  return ['', ...labelled('  requires', text, REQUIRES_LABEL_AT, columns)];
 }
 
 /** How far each node is in reading its log again; nothing where that is switched off everywhere. */
@@ -189,6 +206,7 @@ export function statusJson(
         leader: group.leader,
         term: leader === null ? null : String(leader.term),
         config: members === null ? null : configJson(members),
+        required: requiredOf(group),
         nodes: group.nodes.map((node) => nodeJson(node, leader)),
       };
     }),
@@ -232,6 +250,7 @@ function nodeJson(node: MemberStatus, leader: NodeReport | null): object {
     checkpoints: checkpointsJson(report.checkpoints),
     transactions: report.transactions ?? null,
     exposure: report.exposure ?? null,
+    security: report.security ?? null,
     certificate: report.certificate ? { expiresAt: isoTime(report.certificate) } : null,
   };
 }

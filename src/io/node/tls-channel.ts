@@ -18,12 +18,14 @@ export interface TlsChannelOptions {
   readonly context: () => SecureContext;
   /**
    * Told when there was no TLS with an address, and then plain text is spoken; null: there is no connection then.
+   * Read for each connection.
    */
   readonly onPlainText: ((address: string, why: string) => void) | null;
+  readonly onSecured?: (address: string) => void;
 }
 
 export function tlsChannelCredentials(options: TlsChannelOptions): ChannelCredentials {
-  const { context, onPlainText } = options;
+  const { context, onSecured } = options;
   const plainText = credentials.createInsecure();
   // The library takes instances of its own class only, and does not export it.
   const own: ChannelCredentials = Object.assign(credentials.createFromSecureContext(context()), {
@@ -38,8 +40,11 @@ export function tlsChannelCredentials(options: TlsChannelOptions): ChannelCreden
           // A socket forgets it when it is closed.
           const { remoteAddress: host = '', remotePort: port = 0 } = socket;
           try {
-            return { socket: await secured(socket, address, context()), secure: true };
+            const secure = await secured(socket, address, context());
+            onSecured?.(address);
+            return { socket: secure, secure: true };
           } catch (error) {
+            const { onPlainText } = options;
             if (onPlainText === null || !(error instanceof Error)) throw error;
             onPlainText(address, error.message);
             return plain.connect(await connectedTo(host, port));

@@ -30,8 +30,10 @@ export interface TlsDoorOptions {
   readonly certificate: CertificateSource;
   /** If given, clients are asked for a certificate. A client without a trusted one is admitted without an identity. */
   readonly clientAuthorities?: AuthoritySource | null;
-  /** Whether connections in plain text are admitted too. */
+  /** Whether connections in plain text are admitted too. Read for each connection. */
   readonly takesPlainText: boolean;
+  /** Is told of each such connection. */
+  readonly onPlainText?: (connection: Socket) => void;
   /** A handshake that failed, mostly because the client does not trust the certificate. */
   readonly onRefusedHandshake?: (from: string, why: string) => void;
   /** Default 10 s. */
@@ -53,11 +55,7 @@ export interface AuthoritySource {
 
 export function createTlsDoor(options: TlsDoorOptions): ConnectionDoor {
   return {
-    open: (admit, protocol = 'h2') => {
-      // Health probes use plain HTTP; the HTTP endpoint decides per path what needs TLS.
-      const takesPlainText = options.takesPlainText || protocol === 'http/1.1';
-      return new TlsDoor({ ...options, takesPlainText }, admit, protocol);
-    },
+    open: (admit, protocol = 'h2') => new TlsDoor(options, admit, protocol),
   };
 }
 
@@ -159,8 +157,13 @@ class TlsDoor implements OpenDoor {
     if (bytes[0] === TLS_HANDSHAKE) {
       this.#tls ??= this.#createTlsServer();
       this.#tls.emit('connection', socket);
+    } else if (this.#protocol === 'http/1.1') {
+      // Health probes use plain HTTP; the HTTP endpoint decides per path what needs TLS.
+      this.#waiting.delete(socket);
+      this.#admit(socket);
     } else if (this.#options.takesPlainText) {
       this.#waiting.delete(socket);
+      this.#options.onPlainText?.(socket);
       this.#admit(socket);
     } else if (HTTP2_PREFACE.startsWith(bytes.toString('latin1', 0, HTTP2_PREFACE.length))) {
       this.#refusal.emit('connection', socket);

@@ -69,7 +69,8 @@ function OfGroup({ overview, place }: { readonly overview: Overview; readonly pl
 
 function Checks({ answer }: { readonly answer: Answer }): VNode {
   const { operations } = useWords();
-  const all = [...answer.check.checks, ...answer.check.consumerChecks];
+  const { checks, consumerChecks, securityCheck } = answer.check;
+  const all = [...checks, ...consumerChecks, ...(securityCheck ? [securityCheck] : [])];
   const open = all.filter(({ verdict }) => verdict !== 'ok');
   return (
     <section class="card">

@@ -1,4 +1,5 @@
 /** How a node sees itself and its group. */
+
 import type { Role } from '../../raft/effects.ts';
 import {
   field,
@@ -11,6 +12,7 @@ import {
   u64,
   type ValueOf,
 } from '../record-fields.ts';
+import { securityReport } from '../security.ts';
 import { decimal, optional, orNull, term, word } from './call-fields.ts';
 import { answerWith, defineRequest } from './define-request.ts';
 
@@ -145,6 +147,8 @@ const node = {
   transactions: field(24, optional(message(transactions))),
   /** What strangers may do at ports that other machines can reach, in words; absent: nothing, or it does not tell. */
   exposure: field(25, optional(text)),
+  /** Its settings, and what its group requires; absent: it does not tell. */
+  security: field(30, optional(message(securityReport))),
 };
 
 /** Answered without a leader, never forwarded. */

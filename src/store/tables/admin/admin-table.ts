@@ -1,12 +1,14 @@
 /**
- * What operators have decided: the lock, drained nodes, tokens, nodes that left, the feature level, and
- * the trail of it all. Few rows, all in memory.
+ * What operators have decided: the lock, drained nodes, tokens, nodes that left, the feature level, the security that
+ * is required, and the trail of it all. Few rows, all in memory.
  *
  * Invariants: a deed and its line are recorded together or not at all; sequences of lines have no gaps; the
  * feature level never falls.
  */
+
 import { unreachable } from '../../../base/assert.ts';
 import { LogIndex, NodeId } from '../../../base/units.ts';
+import type { Requirement } from '../../../protocol/security.ts';
 import { prefixEnd, TABLE, textKey, u64Key } from '../../derived/key-codec.ts';
 import { AUDIT_LINES_MAX, JOIN_TOKENS_MAX, RETIRED_NODES_MAX } from '../../derived/limits.ts';
 import type { Overlay } from '../../derived/overlay.ts';
@@ -28,6 +30,7 @@ const ROW = {
   level: `${TABLE.admin}F`,
   lock: `${TABLE.admin}L`,
   retired: `${TABLE.admin}R`,
+  required: `${TABLE.admin}S`,
   token: `${TABLE.admin}T`,
 } as const;
 const NO_VALUE = Uint8Array.of(1);
@@ -43,6 +46,7 @@ export class AdminTable implements AdminView {
   #events: AuditEvent[] = [];
   #lock: OperatorLock | null = null;
   #featureLevel = 0;
+  #required: Requirement | null = null;
 
   constructor(overlay: Overlay, rows: RowWriter) {
     this.#overlay = overlay;
@@ -66,6 +70,10 @@ export class AdminTable implements AdminView {
 
   get featureLevel(): number {
     return this.#featureLevel;
+  }
+
+  get required(): Requirement | null {
+    return this.#required;
   }
 
   get lastSequence(): number {
@@ -124,9 +132,19 @@ export class AdminTable implements AdminView {
         this.#featureLevel = deed.level;
         this.#overlay.put(ROW.level, this.#rows.begin(4).u32(deed.level).finish());
         return 'done';
+      case 'require':
+        return this.#require(deed);
       default:
         return unreachable(deed);
     }
+  }
+
+  #require({ accessMode, tlsMode, tlsClientAuth, version }: Requirement): AdminOutcome {
+    this.#required = { accessMode, tlsMode, tlsClientAuth, version };
+    const row = this.#rows.begin(4, accessMode, tlsMode, tlsClientAuth);
+    row.text(accessMode).text(tlsMode).text(tlsClientAuth).u32(version);
+    this.#overlay.put(ROW.required, row.finish());
+    return 'done';
   }
 
   #takeLock(deed: Extract<AdminOperation, { kind: 'takeLock' }>, line: AuditLine): AdminOutcome {
@@ -248,6 +266,12 @@ export class AdminTable implements AdminView {
           takenAtMs: row.u64(),
         };
         return;
+      case ROW.required: {
+        const words = { accessMode: row.text(), tlsMode: row.text(), tlsClientAuth: row.text() };
+        // The words were checked when their command was read.
+        this.#required = { ...words, version: row.u32() } as Requirement;
+        return;
+      }
       case ROW.retired: {
         const nodeId = NodeId(row.text());
         this.#retired.set(key, { nodeId, storeUuid: row.text(), raftAddress: row.text() });

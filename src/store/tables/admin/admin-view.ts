@@ -1,5 +1,7 @@
 /** What operators have decided, as the others read it: part of derived state, made by admin-table.ts. */
+
 import type { LogIndex, NodeId } from '../../../base/units.ts';
+import type { Requirement } from '../../../protocol/security.ts';
 import type { AuditLine } from './commands.ts';
 
 /**
@@ -51,6 +53,8 @@ export interface AdminView {
   readonly drained: readonly NodeId[];
   readonly retired: readonly RetiredNode[];
   readonly featureLevel: number;
+  /** Of every node; the same object until it changes. null: never given. */
+  readonly required: Requirement | null;
   readonly lastSequence: number;
   tokenOf(nodeId: NodeId): JoinToken | null;
   /** Ascending, the oldest of those that are kept first. */

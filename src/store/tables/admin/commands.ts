@@ -2,6 +2,7 @@
  * What operators do: a line of the audit trail together with the deed, in one record, so that nothing is done
  * that the trail does not know.
  */
+
 import { NewerRecord } from '../../../protocol/newer-record.ts';
 import {
   bytes,
@@ -16,6 +17,7 @@ import {
   u64,
   variant,
 } from '../../../protocol/record-fields.ts';
+import { requirement } from '../../../protocol/security.ts';
 import { type CommandOf, commandFormat, defineCommand } from '../define-command.ts';
 import type { AdminOutcome } from './admin-view.ts';
 
@@ -56,6 +58,8 @@ const adminFormat = commandFormat('admin', 20, {
       ...{ nodeId: field(1, nodeId), storeUuid: field(2, text), raftAddress: field(3, text) },
     }),
     setFeatureLevel: variant(18, { level: field(1, u32) }),
+    /** What every node must have from here on. */
+    require: variant(25, requirement, { since: 3 }),
   }),
 });
 export type AdminCommand = CommandOf<typeof adminFormat>;
