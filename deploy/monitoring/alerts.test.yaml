@@ -103,7 +103,25 @@ tests:
         values: "0x100 1x500"
       - series: mqraft_tls_certificate_expiry_timestamp_seconds{instance="n1"}
         values: "1000000x600"
+      - series: mqraft_namesrv_refusing{instance="n1"}
+        values: "1x600"
+      - series: mqraft_namesrv_contested{instance="n1"}
+        values: "0x600"
+      - series: mqraft_deletion_paused{instance="n1"}
+        values: "1x600"
+      - series: mqraft_timers_paused{instance="n1"}
+        values: "0x600"
     alert_rule_test:
+      - eval_time: 2h
+        alertname: MqRaftTwoHistories
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n1 }
+            exp_annotations: { summary: Another group has the broker name of n1 }
+      - eval_time: 2h
+        alertname: MqRaftStillPaused
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n1 }
+            exp_annotations: { summary: The group of n1 is paused since its restore }
       - eval_time: 7h
         alertname: MqRaftDiskFillsUp
         exp_alerts:

@@ -106,6 +106,20 @@ groups:
         annotations:
           summary: Delayed messages come up to {{ $value | humanizeDuration }} late
 
+  - name: mq-raft-restore
+    rules:
+      - alert: MqRaftTwoHistories
+        expr: mqraft_namesrv_refusing + mqraft_namesrv_contested > 0
+        labels: { severity: warning }
+        annotations:
+          summary: Another group has the broker name of {{ $labels.instance }}
+      - alert: MqRaftStillPaused
+        expr: mqraft_deletion_paused + mqraft_timers_paused > 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: The group of {{ $labels.instance }} is paused since its restore
+
   - name: mq-raft-tls
     rules:
       - alert: MqRaftCertificateEnds

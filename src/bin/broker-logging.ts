@@ -243,6 +243,18 @@ export function logRegistrationEvent(logger: Logger, event: RegistrationEvent): 
     case 'nameServerLost':
       logger.warn({ event: 'namesrv.lost', ...fields }, 'Cannot register with a name server');
       return;
+    case 'historyRefused':
+      logger.error(
+        { event: 'namesrv.history_refused', ...fields },
+        'A name server sends no clients to this group',
+      );
+      return;
+    case 'rivalRefused':
+      logger.warn(
+        { event: 'namesrv.rival_refused', ...fields },
+        'A group with another history asks for the name of this one',
+      );
+      return;
     case 'claimRefused':
       logger.warn(
         { event: 'namesrv.claim_refused', ...fields },

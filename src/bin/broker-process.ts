@@ -10,7 +10,7 @@ import type { NodeSecurity } from '../broker/access/node-security.ts';
 import { createBroker } from '../broker/broker.ts';
 import { createGrpcForwardTransport } from '../broker/forward-transport.ts';
 import { startMessagingEndpoint } from '../broker/grpc/endpoint.ts';
-import { startRegistration } from '../broker/routing/registration.ts';
+import { type RunningRegistration, startRegistration } from '../broker/routing/registration.ts';
 import { createAdminCallClient } from '../client/admin-client.ts';
 import { NameServerClient } from '../client/name-server-client.ts';
 import { inheritedFd, inheritSocket } from '../io/node/inherited-socket.ts';
@@ -58,7 +58,7 @@ import { threadExpander } from './expander.ts';
 import { useFastCrc32WhenBusy } from './fast-crc32.ts';
 import { settleFounding } from './founding.ts';
 import { openHttpPort } from './http-port.ts';
-import { startIntegrity } from './integrity.ts';
+import { type Integrity, startIntegrity } from './integrity.ts';
 import { createLogger, type Logger } from './logger.ts';
 import { exposureOf, logExposure, openNodeAccess } from './node-access.ts';
 import { startAdmin } from './node-admin.ts';
@@ -195,8 +195,9 @@ async function startServing(
     ...{ options, replica, clock, logger, disk: new NodeDisk() },
     reserveBytes: () => guard.room.reserveBytes,
   });
-  const told = () => ({ exposure: exposureOf(options, security), security: security.report() });
-  const report = () => ({ ...integrity.report(), certificate: tls.certificate(), ...told() });
+  let registration: RunningRegistration | null = null;
+  const nameConflict = () => registration?.nameConflict();
+  const report = reporterOf(options, { integrity, tls, security, nameConflict });
   const forwards = createGrpcForwardTransport();
   // The peer port opens before the HTTP port.
   let metrics = async (): Promise<string> => '';
@@ -214,7 +215,7 @@ async function startServing(
   // Peers may ask before clients can come.
   let departure = (): Departure => ({ state: 'serving', userCount: 0 });
   const admin = startAdmin(options, {
-    ...{ replica, clock, diskRoom, integrity, broker, logger, security },
+    ...{ replica, clock, diskRoom, integrity, broker, logger, security, nameConflict },
     departure: () => departure(),
   });
   const services = peerServices(replica, integrity.verify, clock, logger);
@@ -233,7 +234,7 @@ async function startServing(
     isDraining: () => isStopping,
   });
   metrics = http.metrics;
-  const registration = registerAt(options, remoting !== null, { replica, addresses, ...doors });
+  registration = registerAt(options, remoting !== null, { replica, addresses, ...doors });
   return {
     remotingAddress: remoting?.address ?? null,
     stop: async () => {
@@ -241,8 +242,7 @@ async function startServing(
       await registration.close();
       await takeLeave({ admin, gateway, messaging, clock, graceMs: graceMsOf(options) });
       await Promise.all([messaging.close(), remoting?.close()]);
-      gateway.close();
-      admin.close();
+      for (const each of [gateway, admin]) each.close();
       await broker.close();
       forwards.close();
       raftServer.forceShutdown();
@@ -254,6 +254,20 @@ async function startServing(
       tls.close();
     },
   };
+}
+
+interface ReportSources extends Pick<ServingTools, 'security' | 'tls'> {
+  readonly integrity: Pick<Integrity, 'report'>;
+  readonly nameConflict: RunningRegistration['nameConflict'];
+}
+
+/** What only the process knows of this node. */
+function reporterOf(options: BrokerOptions, sources: ReportSources) {
+  const { integrity, nameConflict, security, tls } = sources;
+  return () => ({
+    ...{ ...integrity.report(), certificate: tls.certificate(), nameConflict: nameConflict() },
+    ...{ exposure: exposureOf(options, security), security: security.report() },
+  });
 }
 
 interface RegistrationTools

@@ -6,6 +6,7 @@ import { LineOutput, STDOUT } from '../io/node/line-output.ts';
 import { NodeClock } from '../io/node/node-clock.ts';
 import type { MemberProofs } from '../namesrv/member-check.ts';
 import { type NameServerEvent, startNameServer } from '../namesrv/namesrv-server.ts';
+import { historyRefusalText } from '../protocol/namesrv-codec.ts';
 /**
  * A name server process. Prints one JSON line on standard output when it listens; logs are JSON
  * lines on standard error.
@@ -31,6 +32,18 @@ function logEvent(logger: Logger, event: NameServerEvent): void {
       );
       return;
     }
+    case 'historyRefused':
+      logger.error(
+        { event: 'namesrv.history_refused', ...event.node, served: event.served },
+        `This name server ${historyRefusalText(event.node, event.served)}`,
+      );
+      return;
+    case 'historyChanged':
+      logger.warn(
+        { event: 'namesrv.history_changed', ...event.node, displaced: event.displaced },
+        'A broker name is served from another cluster id now',
+      );
+      return;
     case 'nodeLeft':
       logger.info({ event: 'namesrv.node_left', ...event.node, why: event.why }, 'A node left');
       return;
@@ -69,6 +82,11 @@ function proofsOf(values: NamesrvValues, logger: Logger): MemberProofs {
   return { registrationKey, requiresNodeCertificate };
 }
 
+function groupAndCluster(pair: string): readonly [string, string] {
+  const [group = '', cluster = ''] = pair.split('=');
+  return [group, cluster];
+}
+
 async function main(): Promise<void> {
   exitOnUncaught();
   const { values, notes } = settledOrEnd(NAMESRV_SETTINGS, (settled) =>
@@ -95,6 +113,7 @@ async function main(): Promise<void> {
     listenAddress: listen,
     door: tls.door,
     hasRelay: values['classic-relay'],
+    serveOnly: new Map(values['serve-only'].map(groupAndCluster)),
     proofs: proofsOf(values, logger),
     clock,
     onEvent: (event) => logEvent(logger, event),

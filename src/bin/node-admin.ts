@@ -16,6 +16,7 @@ import type { Clock } from '../io/clock.ts';
 import { AdminError } from '../protocol/admin.ts';
 import type { Departure } from '../protocol/admin-report.ts';
 import type { RoomReport } from '../protocol/broker-api.ts';
+import type { NameConflict } from '../protocol/requests/status.ts';
 import type { RunningReplica } from '../replica/replica-options.ts';
 import type { BrokerOptions } from './broker-options.ts';
 import type { Integrity } from './integrity.ts';
@@ -34,6 +35,7 @@ export interface NodeAdminOptions {
   readonly diskRoom: () => RoomReport;
   readonly integrity: Pick<Integrity, 'report' | 'scrubNow'>;
   readonly departure: () => Departure;
+  readonly nameConflict: () => NameConflict | undefined;
   readonly broker: Pick<Broker, 'mixedSubscriptions' | 'time'>;
   readonly logger: Logger;
   readonly security: NodeSecurity;
@@ -41,8 +43,9 @@ export interface NodeAdminOptions {
 
 export function startAdmin(
   options: BrokerOptions,
-  { replica, clock, diskRoom, integrity, departure, broker, logger, security }: NodeAdminOptions,
+  { replica, clock, diskRoom, integrity, departure, broker, logger, ...told }: NodeAdminOptions,
 ): Admin {
+  const { nameConflict, security } = told;
   const { members, zone, featureLevelMax } = options;
   const delays = monitorEventLoopDelay();
   delays.enable();
@@ -58,6 +61,7 @@ export function startAdmin(
     // Damage that is found and not mended: nobody else may leave meanwhile.
     repair: integrity.report().scrub?.damage ?? '',
     departure: departure(),
+    nameConflict: nameConflict(),
     exposure: exposureOf(options, security),
   });
   const admin = createAdmin({

@@ -110,6 +110,7 @@ const ROWS: Readonly<Record<string, Row>> = {
     ...{ args: ['--plan'], table: /^PLAN 9c1e0042/m, kind: 'planned' },
     leaderless: NOT_CHANGED,
   },
+  'cluster resume': change(DONE),
   'cluster unlock': change(DONE),
   'cluster verify': {
     ...{ args: [], table: /^ {2}n1 +it is down$/m, kind: 'verify', exit: 6 },

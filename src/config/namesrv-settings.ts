@@ -33,6 +33,21 @@ const table = {
     more: 'With it, sends survive the death of the leader, but producers see each queue twice. With `false` they see each queue once, and their sends fail after such a death until they ask for the route again, by default within 30 s. Set it equally on all name servers.',
     example: 'false',
   }),
+  'serve-only': setting({
+    form: 'list',
+    value: 'group=cluster,...',
+    schema: z
+      .array(z.string().regex(/^[\w-]{1,64}=[\w-]{1,64}$/, 'must be group-id=cluster-id'))
+      .refine(
+        (pairs) => new Set(pairs.map((pair) => pair.split('=')[0])).size === pairs.length,
+        'must name each group once',
+      ),
+    standard: [],
+    standardText: 'none: the cluster id that is served already',
+    help: 'serve these broker groups only from these cluster ids',
+    more: 'A restore or a recovery gives a group a new cluster id. This says [which one counts](operations/backup.md#which-history-is-served). Set it equally on all name servers.',
+    example: 'broker-a=payments-2',
+  }),
   supervised,
   'log-level': logLevel,
 } as const;

@@ -3,6 +3,8 @@
 /** RocketMQ's broker channel expiry: four missed registrations. */
 export const SILENCE_MS_MAX = 120_000;
 export const SCAN_INTERVAL_MS = 5_000;
+/** After a start, every running broker has registered within this time: two intervals and a margin. */
+export const SETTLING_MS = 70_000;
 
 /** Registrations kept; a fleet is tens of groups of three. More is a client gone wild. */
 export const NODE_COUNT_MAX = 10_000;

@@ -21,6 +21,7 @@ import { createSortingDoor } from '../io/sorting-door.ts';
 import {
   type ClaimRefusal,
   groupsToWire,
+  historyRefusalText,
   type NodeName,
   nameServerMethods,
   type Registration,
@@ -35,6 +36,7 @@ import {
 import { CodecError } from '../protocol/schema.ts';
 import { ClassicPort, isClassic } from './classic-port.ts';
 import type { RouteOptions } from './classic-routes.ts';
+import { Histories, type HistoryVerdict } from './histories.ts';
 import {
   CLOSE_GRACE_MS,
   KEEPALIVE_TIME_MS,
@@ -54,6 +56,8 @@ export interface NameServerOptions extends RouteOptions {
   readonly door?: ConnectionDoor | null;
   /** Default: any caller may register. */
   readonly proofs?: MemberProofs;
+  /** The operator's choice: cluster ids by broker name. Default: none. */
+  readonly serveOnly?: ReadonlyMap<string, string>;
   readonly clock: Clock;
   readonly onEvent?: (event: NameServerEvent) => void;
 }
@@ -66,6 +70,9 @@ export type NameServerEvent =
       readonly why: string;
       readonly count: number;
     }
+  /** Once for a history, as long as it keeps asking. */
+  | { readonly kind: 'historyRefused'; readonly node: NodeName; readonly served: string | null }
+  | { readonly kind: 'historyChanged'; readonly node: NodeName; readonly displaced: string }
   | { readonly kind: 'nodeJoined'; readonly node: NodeName }
   | { readonly kind: 'nodeLeft'; readonly node: NodeName; readonly why: 'unregistered' | 'silent' }
   | {
@@ -129,6 +136,7 @@ type Call = ServerUnaryCall<object, object>;
 /** Requests in, replies out; everything happens in one turn. */
 class NameServerService {
   readonly #table = new RouteTable();
+  readonly #histories: Histories;
   readonly #masters = new Map<string, NodeId | null>();
   readonly #clock: Clock;
   readonly #onEvent: (event: NameServerEvent) => void;
@@ -137,7 +145,8 @@ class NameServerService {
   #refusedCount = 0;
   #refusalLoggedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor({ clock, onEvent, proofs }: NameServerOptions) {
+  constructor({ clock, onEvent, proofs, serveOnly = new Map() }: NameServerOptions) {
+    this.#histories = new Histories(this.#table, serveOnly, clock.monotonicMs());
     this.#proofs = proofs ?? null;
     this.#clock = clock;
     this.#onEvent = onEvent ?? (() => {});
@@ -151,6 +160,11 @@ class NameServerService {
       throw new Refusal(`${NODE_COUNT_MAX} nodes are registered, which is the limit`);
     }
     refuseTooMany(registration.topics);
+    const verdict = this.#histories.admit(registration, this.#clock.monotonicMs());
+    if (verdict.kind === 'refused') return this.#refuseHistory(registration, verdict);
+    const { displaced } = verdict;
+    if (displaced !== null)
+      this.#onEvent({ kind: 'historyChanged', node: nameOf(registration), displaced });
     const outcome = this.#table.register(registration, this.#clock.monotonicMs());
     if (isNew) this.#onEvent({ kind: 'nodeJoined', node: nameOf(registration) });
     if (outcome.kind === 'claimRefused') {
@@ -158,12 +172,28 @@ class NameServerService {
       this.#onEvent({ ...outcome, node: nameOf(registration), term });
     }
     this.#tellMasters();
-    return registerOutcomeToWire(outcome);
+    if (outcome.kind !== 'recorded') return registerOutcomeToWire(outcome);
+    return registerOutcomeToWire({
+      ...outcome,
+      rivals: this.#histories.refusedAs(registration.group),
+    });
+  }
+
+  #refuseHistory(
+    registration: Registration,
+    { served, isNews }: Extract<HistoryVerdict, { kind: 'refused' }>,
+  ): object {
+    if (isNews) this.#onEvent({ kind: 'historyRefused', node: nameOf(registration), served });
+    // An older broker would take the reply for consent.
+    if (registration.standing === undefined)
+      throw new OtherHistory(historyRefusalText(registration, served));
+    return registerOutcomeToWire({ kind: 'historyRefused', served });
   }
 
   unregister(call: Call): object {
     const unregistration = unregistrationFromWire(call.request);
     this.#requireMember(unregistration, call);
+    this.#histories.forget(unregistration);
     const removed = this.#table.unregister(unregistration);
     if (removed) {
       const node = nameOf(unregistration);
@@ -192,6 +222,7 @@ class NameServerService {
       for (const node of this.#table.expire(this.#clock.monotonicMs())) {
         this.#onEvent({ kind: 'nodeLeft', node, why: 'silent' });
       }
+      this.#histories.expire(this.#clock.monotonicMs());
       this.#tellMasters();
       this.startScanning();
     });
@@ -233,6 +264,10 @@ class NotAMember extends Error {
   override readonly name = 'NotAMember';
 }
 
+class OtherHistory extends Error {
+  override readonly name = 'OtherHistory';
+}
+
 class Refusal extends Error {
   override readonly name = 'Refusal';
 }
@@ -263,6 +298,7 @@ function unary(answer: (call: Call) => object) {
 
 function codeOf(error: unknown): status | null {
   if (error instanceof NotAMember) return status.PERMISSION_DENIED;
+  if (error instanceof OtherHistory) return status.FAILED_PRECONDITION;
   if (error instanceof CodecError) return status.INVALID_ARGUMENT;
   return error instanceof Refusal ? status.RESOURCE_EXHAUSTED : null;
 }

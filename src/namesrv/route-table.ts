@@ -11,7 +11,7 @@
  * - What one node says is taken in the order of its sequence numbers: a late call changes nothing.
  * - The memory of the highest claim lives as long as the group has a registered node.
  *
- * Not here: time and sockets (namesrv-server.ts).
+ * Not here: time and sockets (namesrv-server.ts), two cluster ids under one name (histories.ts).
  */
 
 import type { NodeId } from '../base/units.ts';
@@ -26,6 +26,8 @@ import type {
   Unregistration,
 } from '../protocol/namesrv-codec.ts';
 import { SILENCE_MS_MAX } from './limits.ts';
+
+type GroupName = Pick<NodeName, 'cluster' | 'group'>;
 
 interface Group {
   readonly cluster: string;
@@ -55,6 +57,16 @@ export class RouteTable {
 
   knows(name: NodeName): boolean {
     return this.#groups.get(keyOf(name))?.nodes.has(name.nodeId) === true;
+  }
+
+  has(name: GroupName): boolean {
+    return this.#groups.has(keyOf(name));
+  }
+
+  /** Takes all nodes of the group out of the routes. */
+  drop(name: GroupName): void {
+    this.#nodeCount -= this.#groups.get(keyOf(name))?.nodes.size ?? 0;
+    this.#groups.delete(keyOf(name));
   }
 
   /** Addresses and topics of a refused claim count all the same: the node is there and serves. */
@@ -202,7 +214,7 @@ function allOf(topicSets: readonly ReadonlySet<string>[]): readonly string[] {
 }
 
 /** Names may hold any character, so the parts need a separator that survives: JSON. */
-function keyOf(name: { readonly cluster: string; readonly group: string }): string {
+function keyOf(name: GroupName): string {
   return JSON.stringify([name.cluster, name.group]);
 }
 

@@ -28,6 +28,7 @@ export const STEP_KINDS = [
   'features',
   'unlock',
   'require',
+  'resume',
 ] as const;
 export type StepKind = (typeof STEP_KINDS)[number];
 
@@ -129,6 +130,9 @@ export const CHECK_IDS = [
   'notLowered',
   'superUser',
   'sameSecurity',
+  // After a restore.
+  'oneHistory',
+  'resumed',
 ] as const;
 export type CheckId = (typeof CHECK_IDS)[number];
 

@@ -14,6 +14,7 @@ import {
   type ValueOf,
 } from './record-fields.ts';
 import { decimal, integer, listOf, optional, orNull, term, word } from './requests/call-fields.ts';
+import { nameConflict } from './requests/status.ts';
 import { requirement, securityReport } from './security.ts';
 
 /** `incoming`, `outgoing`: in a joint phase, voters of the new or the old set only. */
@@ -137,6 +138,8 @@ export const nodeHealth = {
   steadyMs: field(28, optional(u64)),
   /** Absent: its program does not tell. */
   security: field(35, optional(message(securityReport))),
+  /** As in the status of a node. */
+  nameConflict: field(40, optional(message(nameConflict))),
 };
 
 const memberHealth = {
@@ -158,6 +161,8 @@ export const checkReport = {
   consumerChecks: field(3, list(checkFields)),
   /** Apart for the same reason; absent: its program does not tell. */
   securityCheck: field(8, optional(message(checkFields))),
+  /** Apart for the same reason; absent: nothing to tell. */
+  history: field(9, optional(message({ checks: field(1, list(checkFields)) }))),
 };
 
 /** One line of the audit trail, kept in the log and in derived state. */

@@ -205,6 +205,13 @@ const rollingRestart = defineRequest('rollingRestart', 31, {
   fields: {},
   answer: outcomes,
 });
+/** Ends the pause of a restored group. */
+const resume = defineRequest('resume', 39, {
+  needs: 'operator',
+  since: 3,
+  fields: { keepsMessages: field(1, flag) },
+  answer: outcomes,
+});
 
 /** What every node must have, at least. What is left out stays as it is. */
 const requireSecurity = defineRequest('require', 32, {
@@ -233,6 +240,7 @@ const CHANGES = [
   unlock,
   rollingRestart,
   requireSecurity,
+  resume,
 ] as const;
 
 const DISK_FREE = 7 * 8 + VARINT;

@@ -30,6 +30,10 @@ export interface NodeName {
   readonly nodeId: NodeId;
 }
 
+/** What a name server last answered to a process. `new`: nothing yet. */
+const STANDINGS = ['new', 'served', 'refused'] as const;
+export type Standing = (typeof STANDINGS)[number];
+
 export interface Registration extends NodeName {
   readonly storeUuid: string;
   readonly term: Term;
@@ -42,6 +46,8 @@ export interface Registration extends NodeName {
   readonly sequence: number;
   /** Left out: it serves no clients of RocketMQ 4. */
   readonly classic?: ClassicPort;
+  /** Left out: a broker before 0.3.0. */
+  readonly standing?: Standing;
 }
 
 export interface Unregistration extends NodeName {
@@ -54,7 +60,10 @@ export interface Unregistration extends NodeName {
 export type ClaimRefusal = 'lowerTerm' | 'sameTerm';
 
 export type RegisterOutcome =
-  | { readonly kind: 'recorded' }
+  /** `rivals`: cluster ids that are refused under the same broker name. */
+  | { readonly kind: 'recorded'; readonly rivals?: readonly string[] }
+  /** `served`: the cluster id that counts under this broker name; null: none. */
+  | { readonly kind: 'historyRefused'; readonly served: string | null }
   | {
       readonly kind: 'claimRefused';
       readonly why: ClaimRefusal;
@@ -91,6 +100,11 @@ export interface Routes {
   readonly groups: readonly GroupRoute[];
 }
 
+export function historyRefusalText({ cluster, group }: NodeName, served: string | null): string {
+  const why = served === null ? 'it was refused before' : `it serves ${group} of ${served}`;
+  return `refuses ${group} of ${cluster}: ${why}. If ${cluster} counts, restart the name servers with --serve-only ${group}=${cluster}`;
+}
+
 export type NameServerMethod = 'register' | 'unregister' | 'routes' | 'groups';
 
 /** RocketMQ allows 127 characters in a topic and 255 in a group; namespaces are folded in. */
@@ -123,12 +137,14 @@ interface RegistrationWire {
   readonly topicsVersion: number;
   readonly sequence: number;
   readonly classic?: ClassicPort | null;
+  readonly standing: string;
 }
 
 export const registrationToWire = (registration: Registration): object => ({ ...registration });
 
 export function registrationFromWire(message: object): Registration {
   const wire = message as RegistrationWire;
+  const standing = STANDINGS.find((known) => known === wire.standing);
   return {
     ...nodeNameFromWire(wire),
     storeUuid: short(wire.storeUuid, 'store_uuid'),
@@ -139,6 +155,7 @@ export function registrationFromWire(message: object): Registration {
     topicsVersion: exact(wire.topicsVersion, 'topics_version'),
     sequence: exact(wire.sequence, 'sequence'),
     ...classicFromWire(wire),
+    ...(standing !== undefined && { standing }),
   };
 }
 
@@ -161,12 +178,19 @@ interface RegisterReplyWire {
   readonly highestClaimTerm: number;
   readonly highestClaimNodeId: string;
   readonly staleSequenceSeen: number;
+  readonly isHistoryRefused: boolean;
+  readonly otherClusters: readonly string[];
 }
 
 export function registerOutcomeToWire(outcome: RegisterOutcome): object {
   switch (outcome.kind) {
     case 'recorded':
-      return {};
+      return { otherClusters: outcome.rivals ?? [] };
+    case 'historyRefused':
+      return {
+        isHistoryRefused: true,
+        otherClusters: outcome.served === null ? [] : [outcome.served],
+      };
     case 'claimRefused':
       return {
         claimRefusal: outcome.why,
@@ -184,7 +208,9 @@ export function registerOutcomeFromWire(message: object): RegisterOutcome {
     const sequenceSeen = exact(wire.staleSequenceSeen, 'stale_sequence_seen');
     return { kind: 'stale', sequenceSeen };
   }
-  if (wire.claimRefusal === '') return { kind: 'recorded' };
+  const rivals = wire.otherClusters;
+  if (wire.isHistoryRefused) return { kind: 'historyRefused', served: rivals[0] ?? null };
+  if (wire.claimRefusal === '') return { kind: 'recorded', ...(rivals.length > 0 && { rivals }) };
   if (wire.claimRefusal !== 'lowerTerm' && wire.claimRefusal !== 'sameTerm') {
     throw new CodecError(`Cannot decode RegisterReply: claim_refusal is '${wire.claimRefusal}'`);
   }

@@ -1,8 +1,10 @@
 /** Changing a group by its administration: what works, what is refused, and what is left behind. */
+
 import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { LogIndex } from '../../src/base/units.ts';
 import { TOKEN_LIFETIME_MS } from '../../src/broker/admin/limits.ts';
+import { PAUSE_FLAGS } from '../../src/store/tables/admin/pause.ts';
 import { FEATURE_LEVEL_MAX } from '../../src/store/tables/feature-levels.ts';
 import { AdminGroup, addressOf, n } from './admin-group.ts';
 
@@ -555,5 +557,12 @@ test('a rolling restart has a plan: the leader last, each with its arithmetic', 
   match(restarts[2]!.sentence, new RegExp(leader));
   deepEqual(restarts[0]!.quorums[0]?.tolerates, 0);
   equal((await admins.call({ kind: 'rollingRestart' })).kind, 'failure');
+  await admins.stopAll();
+});
+
+test('no node can be named like the flag of a pause', async () => {
+  const admins = await AdminGroup.started();
+  const reply = await admins.call({ kind: 'undrain', nodeId: PAUSE_FLAGS.deletion });
+  match(JSON.stringify(reply), /is a reserved name/);
   await admins.stopAll();
 });

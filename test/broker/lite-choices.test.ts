@@ -123,3 +123,23 @@ test('a lite topic that gets no message for the chosen time is given up, unless 
   deepEqual(ids(await receive({ clientId: 'c1', batchSize: 9 })), ['busy']);
   deepEqual(await fixture.ack(held!.handle), ['ok']);
 });
+
+test('a paused group gives up no lite topic until it is resumed', async () => {
+  for (const isResumed of [false, true]) {
+    const fixture = await openBroker();
+    const change = {
+      kind: 'topicChange',
+      topic: TOPIC,
+      mayCreate: true,
+      messageTypes: [],
+    } as const;
+    await fixture.serve({ ...change, liteExpiryMs: HOUR_MS }, 'topicChanged');
+    await fixture.replica.setPaused('deletion', true);
+    await sync(fixture, 'c1', 'add', 'quiet');
+    await fixture.send({ messageId: 'old', liteTopic: 'quiet' });
+    await pass(fixture, 2 * HOUR_MS);
+    if (isResumed) await fixture.replica.setPaused('deletion', false);
+    await pass(fixture, HOUR_MS);
+    deepEqual(ids(await fixture.receive({ clientId: 'c1' })), isResumed ? [] : ['old']);
+  }
+});

@@ -6,6 +6,7 @@
 import { assert } from '../../src/base/assert.ts';
 import { advance, LogIndex, NodeId, PhysicalOffset, Term } from '../../src/base/units.ts';
 import { patchPhysicalOffset } from '../../src/protocol/message-record.ts';
+import type { Pause } from '../../src/protocol/pause.ts';
 import { levelOfRecords } from '../../src/protocol/records.ts';
 import { ENTRY_HEADER_SIZE_BYTES, entrySizeBytes, logOrigin } from '../../src/raft/entry.ts';
 import { foundingMembership } from '../../src/raft/membership.ts';
@@ -28,6 +29,8 @@ import type {
 import { MemoryKvStore } from '../../src/store/derived/memory-kv-store.ts';
 import { openDerivedState } from '../../src/store/derived/open-derived-state.ts';
 import { type CommitLog, EntriesGone, type StoredEntry } from '../../src/store/log/commit-log.ts';
+import type { AdminOperation } from '../../src/store/tables/admin/commands.ts';
+import { pauseDeed } from '../../src/store/tables/admin/pause.ts';
 import { encodeCommandRecord } from '../../src/store/tables/commands.ts';
 import { DEDUP_WINDOW_BOUNDS } from '../../src/store/tables/messages/dedup-window.ts';
 
@@ -99,12 +102,21 @@ export class MemoryReplica implements Replica {
   }
 
   /** As the leader does when every member is able. */
-  async raiseLevel(level: number): Promise<void> {
+  raiseLevel(level: number): Promise<void> {
+    return this.#administer({ kind: 'setFeatureLevel', level });
+  }
+
+  /** As a restore does, or `resume`. */
+  setPaused(pause: Pause, isPaused: boolean): Promise<void> {
+    return this.#administer(pauseDeed(pause, isPaused));
+  }
+
+  async #administer(deed: AdminOperation): Promise<void> {
     const words = { actor: 'n1', action: 'raise', phase: 'done', planHash: '', details: '' };
     const records = encodeCommandRecord({
       kind: 'admin',
       line: { ...words, atMs: 1, configIndex: LogIndex(0) },
-      deed: { kind: 'setFeatureLevel', level },
+      deed,
     });
     await this.propose({ records, messageRecordAt: [] });
   }

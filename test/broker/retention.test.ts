@@ -255,6 +255,7 @@ test('only a leader decides', async () => {
 
 test('a message that waits longer than messages are kept is carried forward, and its handle holds', async () => {
   const stage = await Stage.open({ ageMsMax: HOUR_MS, sizeBytesMax: null });
+  await stage.replica.raiseLevel(2);
   await stage.sendLater('kept', 10 * HOUR_MS);
   const handle = await stage.sendLater('recalled', 10 * HOUR_MS);
   const placed = stage.endOffset;
@@ -275,3 +276,23 @@ test('a message that waits longer than messages are kept is carried forward, and
   assert.equal(firstPlaceOf(state, TOPIC, 'kept')?.queueOffset, 0);
   stage.broker.close();
 });
+
+for (const [reason, limits] of [
+  ['age', { ...NEVER, ageMsMax: HOUR_MS }],
+  ['size', { ...NEVER, sizeBytesMax: 1 }],
+] as const) {
+  test(`a paused group deletes nothing by ${reason}, also under the next leader, until it is resumed`, async () => {
+    const stage = await Stage.open(limits);
+    await stage.replica.setPaused('deletion', true);
+    await stage.send(5);
+    await stage.ack(await stage.receive(32));
+    await stage.pass(2 * HOUR_MS);
+    stage.replica.loseLeadership(null);
+    stage.replica.lead();
+    await stage.pass(2 * HOUR_MS);
+    assert.equal(stage.queuedCount, 5);
+    await stage.replica.setPaused('deletion', false);
+    await stage.pass(0);
+    assert.ok(stage.queuedCount < 5);
+  });
+}

@@ -168,3 +168,15 @@ test('a permission set at the classic port shows in gRPC routes, and adds no que
   await runAt(fixture, 'topic', 'purge', TOPIC, '--yes');
   equal((await classicPull(classic)).code, CODE.pullOffsetMoved);
 });
+
+test('a paused group keeps what is past the maximum retention until it is resumed', async (t) => {
+  const { pass, plan, replica, send, set } = await open(t);
+  await set({ maxRetentionMs: 3_600_000 });
+  await replica.setPaused('deletion', true);
+  await send({ messageId: 'old' });
+  await pass(7_200_000);
+  equal((await plan()).counts.messageCount, 1);
+  await replica.setPaused('deletion', false);
+  await pass(RETENTION.checkPeriodMs);
+  equal((await plan()).counts.messageCount, 0);
+});

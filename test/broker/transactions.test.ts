@@ -233,3 +233,21 @@ test('a transactional message has no delivery time', async () => {
   const broker = await openBroker();
   await rejects(begin(broker, { deliverAtMs: 5_000_000_000_000 }), { code: 'typeNotAccepted' });
 });
+
+test('paused timers hold checks and delayed messages, also under the next leader; both go on at the resume', async () => {
+  const broker = await openBroker();
+  const { clock, replica } = broker;
+  const asked = connectProducer(broker);
+  await replica.setPaused('deletion', true);
+  await replica.setPaused('timers', true);
+  await begin(broker);
+  await broker.send({ messageId: 'later', deliverAtMs: clock.wallMs() + MINUTE_MS });
+  await clock.advanceSettling(2 * MINUTE_MS);
+  replica.loseLeadership(null);
+  replica.lead();
+  await clock.advanceSettling(2 * MINUTE_MS);
+  deepEqual([asked.length, ids(await broker.receive())], [0, []]);
+  await replica.setPaused('timers', false);
+  await clock.advanceSettling(10 * SECOND_MS);
+  deepEqual([asked.length, ids(await broker.receive())], [1, ['later']]);
+});

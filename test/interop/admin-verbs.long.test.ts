@@ -93,6 +93,7 @@ const TABLE: Table = {
   ],
   require: [[{ kind: 'require', accessMode: 'enforce', mayLower: false }, ['refused']]],
   unlock: [[{ kind: 'unlock' }, ['changed']]],
+  resume: [[{ kind: 'resume', keepsMessages: false }, ['changed']]],
   rollingRestart: [[{ kind: 'rollingRestart' }, ['badRequest']]],
   join: [
     [join, ['joinRefused']],
@@ -106,6 +107,7 @@ const OFFLINE: readonly string[] = ['unsafe-recover', 'recover'];
 /** By what is typed, the long form; of several exit codes any is right. */
 const COMMANDS: Readonly<Record<string, readonly (readonly [string, ...number[]])[]>> = {
   'cluster status': [['', 0]],
+  'cluster resume': [['', 0]],
   'cluster verify': [['', 0]],
   'cluster init': [['--voters a=h:1,b=h:2,c=h:3 --cluster-id new --overwrite', 0]],
   'member list': [

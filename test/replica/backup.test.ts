@@ -39,6 +39,8 @@ async function assertRestored(
   const { digest, rows } = await it.rowsAfter(node, lastIndex as never);
   assert.equal(node.replica.state.digest(), digest);
   assert.deepEqual(liveDumpOf(node.kv), rows);
+  const { paused, drained } = node.replica.state.admin;
+  assert.deepEqual([paused, drained], [['deletion'], []]);
 }
 
 test('law: whatever the group did, and whenever it was backed up, the restored state is the state it had, row by row', async () => {

@@ -152,6 +152,7 @@ async function restore(owner: Owner, cwd: string, backup: string): Promise<TestC
   const [line] = jsonLines<{ readonly clusterId: string }>(done.stdout);
   await cluster.startRenamed(node!.nodeId, line!.clusterId);
   await cluster.leader();
+  equal((await cluster.metrics(node!.nodeId))?.get('mqraft_deletion_paused'), 1);
   return cluster;
 }
 

@@ -7,6 +7,7 @@ import type { Clock } from '../../io/clock.ts';
 import type { AdminCall, AdminReply } from '../../protocol/admin.ts';
 import type { Departure } from '../../protocol/admin-report.ts';
 import type { RoomReport } from '../../protocol/broker-api.ts';
+import type { NameConflict } from '../../protocol/requests/status.ts';
 import type { SecurityReport } from '../../protocol/security.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { MixedSubscription } from '../consume/subscriptions.ts';
@@ -33,6 +34,7 @@ export interface NodeFacts {
   readonly departure: Departure;
   /** As in NodeReport. */
   readonly exposure?: string | undefined;
+  readonly nameConflict?: NameConflict | undefined;
 }
 
 /** Long work of one node. Each answers in a sentence; throws AdminError when it cannot be done. */

@@ -14,10 +14,12 @@ import {
 } from '../../protocol/admin.ts';
 import type { Check, Plan } from '../../protocol/admin-plan.ts';
 import type { Departure } from '../../protocol/admin-report.ts';
+import type { Pause } from '../../protocol/pause.ts';
 import { securityText } from '../../protocol/security.ts';
 import { MEMBER_COUNT_MAX } from '../../raft/membership.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { AdminOperation } from '../../store/tables/admin/commands.ts';
+import { PAUSE_FLAGS, pauseDeed } from '../../store/tables/admin/pause.ts';
 import type { AdminLog, Words } from './admin-log.ts';
 import { checksOf, hasFailed } from './checks.ts';
 import { type GroupView, memberOf } from './group-view.ts';
@@ -32,6 +34,7 @@ import {
   courseOf,
   type DesiredMembership,
   isDesiredMembership,
+  resumedBy,
   wishOfAction,
 } from './wish.ts';
 
@@ -178,6 +181,14 @@ export class ChangeRunner {
     return { kind: 'refused', plan, checks: lock === undefined ? others : [lock, ...others] };
   }
 
+  async #resume(pauses: readonly Pause[], decision: Decision): Promise<AdminResponse> {
+    for (const pause of pauses) {
+      const words = { ...decision.words, phase: 'done', details: pause };
+      await this.#options.log.write(pauseDeed(pause, false), words);
+    }
+    return done(decision, `resumed: ${pauses.join(' and ')}`);
+  }
+
   async #changeOther(change: OtherChange, decision: Decision): Promise<AdminResponse> {
     const { log, situation, work } = this.#options;
     const { view, words } = decision;
@@ -234,6 +245,8 @@ export class ChangeRunner {
       }
       case 'require':
         return this.#require(change, decision);
+      case 'resume':
+        return this.#resume(resumedBy(change, view), decision);
       case 'rollingRestart':
         throw new AdminError('badRequest', 'A rolling restart has a plan only.');
       default:
@@ -326,6 +339,8 @@ function checkOptions({ actor }: ChangeOptions): void {
 }
 
 function checkNames(change: AdminChange): void {
+  const reserved = Object.values(PAUSE_FLAGS).find((name) => Object.values(change).includes(name));
+  if (reserved !== undefined) throw new AdminError('badRequest', `${reserved} is a reserved name.`);
   if (!('nodeIds' in change)) return;
   const { length } = change.nodeIds;
   if (length >= 1 && length <= MEMBER_COUNT_MAX) return;

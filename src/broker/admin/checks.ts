@@ -224,6 +224,7 @@ function otherChecks(
     case 'drain':
       return drainChecks(change.nodeId, view);
     case 'undrain':
+    case 'resume':
       return [];
     case 'snapshot':
     case 'scrub':

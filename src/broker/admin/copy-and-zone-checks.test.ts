@@ -49,7 +49,7 @@ function viewOf(all: readonly Node[], commitIndex: number): GroupView {
     membership: { members: described, voters, learners: [], outgoing: [], removed: [] },
     ...{ commitIndex: LogIndex(commitIndex), isOwnTermCommitted: true, transferTo: null },
     ...{ lock: null, drained: [], retired: [], featureLevel: 0, logSizeBytes: 1_000 },
-    ...{ required: null, hasSuperUser: false },
+    ...{ paused: [], required: null, hasSuperUser: false },
   };
 }
 

@@ -8,6 +8,7 @@ import type { MixedSubscription } from '../consume/subscriptions.ts';
 import { check, checkOf, repairCheck, settledChecks } from './check-builder.ts';
 import { twoCopiesCheck } from './copy-checks.ts';
 import { type GroupView, isWellIn } from './group-view.ts';
+import { historyChecks } from './history-checks.ts';
 import {
   CLOCK_SKEW_MS_MAX,
   DISK_FREE_SHARE_MIN,
@@ -46,9 +47,11 @@ export function examine(
 ): CheckReport {
   const members = view.membership.members.flatMap(({ nodeId }) => answers.get(nodeId) ?? []);
   const healths = members.flatMap(({ health }) => (health === null ? [] : [health]));
+  const ofHistory = historyChecks(view.paused, healths);
   return {
     members,
     securityCheck: sameSecurityCheck(healths),
+    ...(ofHistory.length > 0 && { history: { checks: ofHistory } }),
     consumerChecks: [
       subscriptionCheck(mixed),
       transactionCheck(parkedCount),

@@ -5,6 +5,7 @@
 
 import type { LogIndex, NodeId, Term } from '../../base/units.ts';
 import type { NodeHealth } from '../../protocol/admin-report.ts';
+import type { Pause } from '../../protocol/pause.ts';
 import { UNDER_REPAIR } from '../../protocol/repair-codec.ts';
 import type { Requirement } from '../../protocol/security.ts';
 import type { Membership } from '../../raft/membership.ts';
@@ -26,6 +27,7 @@ export interface GroupView {
   readonly members: readonly MemberView[];
   readonly lock: OperatorLock | null;
   readonly drained: readonly NodeId[];
+  readonly paused: readonly Pause[];
   readonly retired: readonly RetiredNode[];
   readonly featureLevel: number;
   readonly required: Requirement | null;

@@ -55,6 +55,7 @@ export function localHealth(options: LocalHealthOptions): NodeHealth {
     departure: told.departure,
     ...(told.exposure !== undefined && { exposure: told.exposure }),
     ...(options.security !== undefined && { security: options.security() }),
+    ...(told.nameConflict !== undefined && { nameConflict: told.nameConflict }),
     ...(time !== undefined && { steadyMs: time.steadyMs() }),
   };
 }

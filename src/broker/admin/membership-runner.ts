@@ -109,6 +109,7 @@ export class MembershipRunner {
       case 'features':
       case 'unlock':
       case 'require':
+      case 'resume':
         throw new InvariantError(`no step of a change of members: ${step.kind}`);
       default:
         return unreachable(step.kind);

@@ -1,4 +1,7 @@
 /** How this node sees itself and its group; needs no leader. */
+
+import { pausedText } from '../../protocol/pause.ts';
+import type { NameConflict } from '../../protocol/requests/status.ts';
 import type { SecurityReport } from '../../protocol/security.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { HOLD_KIND } from '../../store/tables/holds/hold-table.ts';
@@ -21,6 +24,7 @@ export interface IntegrityReport {
   /** As in NodeReport. */
   readonly exposure?: string | undefined;
   readonly security?: SecurityReport;
+  readonly nameConflict?: NameConflict | undefined;
 }
 
 /** Without a decision; of these, for an operator. */
@@ -36,9 +40,10 @@ export function transactionCounts({
 export function nodeReport(
   replica: Replica,
   room: RoomReport | null,
-  { scrub, checkpoints, certificate = null, exposure, security }: IntegrityReport,
+  { scrub, checkpoints, certificate = null, exposure, security, nameConflict }: IntegrityReport,
 ): NodeReport {
   const { peers, firstIndex, keptBytes, install, ...own } = replica.status();
+  const { paused } = replica.state.admin;
   const { diskStats } = replica.log;
   return {
     ...own,
@@ -65,6 +70,8 @@ export function nodeReport(
     checkpoints,
     certificate,
     transactions: transactionCounts(replica),
+    ...(nameConflict !== undefined && { nameConflict }),
+    ...(paused.length > 0 && { paused: pausedText(paused) }),
     ...(exposure !== undefined && { exposure }),
     ...(security !== undefined && { security }),
   };

@@ -101,7 +101,7 @@ function viewOf({ voterCount, learnerCount, down, lagging, leader }: Scene): Gro
     ...{ self, membership, members, term: Term(3), configIndex: COMMITTED, isCommitted: true },
     commitIndex: COMMITTED,
     ...{ isOwnTermCommitted: true, transferTo: null, lock: null, drained: [], retired: [] },
-    ...{ featureLevel: 0, logSizeBytes: 1_000, required: null, hasSuperUser: false },
+    ...{ featureLevel: 0, logSizeBytes: 1_000, paused: [], required: null, hasSuperUser: false },
   };
 }
 

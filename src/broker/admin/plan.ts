@@ -9,9 +9,20 @@ import { HANDOVER_LAG_BYTES_MAX } from '../../raft/limits.ts';
 import { type GroupView, isWell, isWellIn, memberOf } from './group-view.ts';
 import { arithmeticOf } from './quorum-arithmetic.ts';
 import { requireStep } from './requirement.ts';
-import { actionOf, type Course, courseOf, type DesiredMembership, isKnown } from './wish.ts';
+import {
+  actionOf,
+  type Course,
+  courseOf,
+  type DesiredMembership,
+  isKnown,
+  resumedBy,
+} from './wish.ts';
 
 const HASH_DIGITS = 8;
+const RESUME_STEPS = {
+  deletion: 'delete what is past its retention, at once and from now on',
+  timers: 'deliver the delayed messages that are due, and check open transactions',
+} as const;
 const encoder = new TextEncoder();
 
 /** A step before it is known which one is the next. */
@@ -91,6 +102,8 @@ function draftsOf(change: AdminChange, view: GroupView): readonly Draft[] {
     }
     case 'require':
       return [requireStep(change, view)];
+    case 'resume':
+      return resumedBy(change, view).map((pause) => oneDraft('resume', RESUME_STEPS[pause]));
     case 'rollingRestart':
       return restartDrafts(view);
     default:

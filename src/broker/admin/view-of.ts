@@ -25,6 +25,7 @@ export function viewOf(replica: Replica, answers: Answers, zones: Zones): GroupV
     members: membership.members.map((member) => memberViewOf(member, status, answers, zones)),
     lock: admin.lock,
     drained: admin.drained,
+    paused: admin.paused,
     retired: admin.retired,
     featureLevel: admin.featureLevel,
     required: admin.required,

@@ -2,9 +2,11 @@
  * What a change wants, put together with the group as it is: which voters there will be, who comes, who
  * leaves, and how far it is. Everything follows from the membership, so any leader can go on with it.
  */
+
 import { unreachable } from '../../base/assert.ts';
 import { NodeId } from '../../base/units.ts';
 import type { AdminChange } from '../../protocol/admin.ts';
+import type { Pause } from '../../protocol/pause.ts';
 import { isJoint, isMember, type MembershipStep } from '../../raft/membership.ts';
 import type { GroupView } from './group-view.ts';
 
@@ -156,11 +158,21 @@ export function actionOf(change: AdminChange): string {
       return 'unlock';
     case 'require':
       return 'cluster require';
+    case 'resume':
+      return change.keepsMessages ? 'resume --keep-messages' : 'resume';
     case 'rollingRestart':
       return 'rolling-restart';
     default:
       return unreachable(change);
   }
+}
+
+/** The pauses that it would end. */
+export function resumedBy(
+  { keepsMessages }: Extract<AdminChange, { kind: 'resume' }>,
+  { paused }: GroupView,
+): readonly Pause[] {
+  return paused.filter((pause) => pause !== 'deletion' || !keepsMessages);
 }
 
 function isAt({ membership }: GroupView, nodeId: NodeId, raftAddress: string): boolean {

@@ -2,7 +2,9 @@
  * Wakes the leader when a held message of some kind is due. One timer for all of them, whatever their number, and
  * none while nothing waits.
  */
+
 import type { Clock, Timer } from '../../io/clock.ts';
+import type { Pause } from '../../protocol/pause.ts';
 import type { DerivedState, RecordResult } from '../../store/derived/derived-state.ts';
 import type { HoldKind } from '../../store/tables/holds/hold-table.ts';
 import type { LeaderTime } from '../leader-time.ts';
@@ -13,9 +15,19 @@ export interface DueTimesOptions {
   readonly clock: Clock;
   readonly time: LeaderTime;
   readonly kind: HoldKind;
+  /** Nothing is due while the group has this pause. */
+  readonly pause: Pause;
   /** Called again until nothing is due; a pause follows what has failed. */
   readonly work: () => Promise<'done' | 'failed'>;
 }
+
+/** `adminApplied` may be the end of a pause. */
+const WAKING_RESULTS = new Set<RecordResult['kind']>([
+  'held',
+  'holdPostponed',
+  'holdsEnded',
+  'adminApplied',
+]);
 
 export class DueTimes {
   readonly #options: DueTimesOptions;
@@ -42,15 +54,14 @@ export class DueTimes {
   /** After each entry: it may bring something that is due earlier. */
   onApplied(results: readonly RecordResult[]): void {
     if (!this.#isLeading) return;
-    const isNew = results.some(({ kind }) => kind === 'held' || kind === 'holdPostponed');
-    if (isNew || results.some(({ kind }) => kind === 'holdsEnded')) this.#sleep();
+    if (results.some(({ kind }) => WAKING_RESULTS.has(kind))) this.#sleep();
   }
 
   /** @param pauseMs at least so long */
   #sleep(pauseMs = 0): void {
     if (this.#isWorking || !this.#isLeading) return;
-    const { clock, kind, state, time } = this.#options;
-    const earliestMs = state.holds.earliestMs(kind);
+    const { clock, kind, pause, state, time } = this.#options;
+    const earliestMs = state.admin.paused.includes(pause) ? null : state.holds.earliestMs(kind);
     if (earliestMs !== null && earliestMs >= this.#timerAtMs && pauseMs === 0) return;
     this.#cancel();
     if (earliestMs === null) return;

@@ -19,10 +19,13 @@ export class Holding {
     const deliverer = new DueDeliverer(options);
     this.#times = [
       new DueTimes({
-        ...{ ...options, kind: HOLD_KIND.delivery },
+        ...{ ...options, kind: HOLD_KIND.delivery, pause: 'timers' },
         work: () => deliverer.deliver(),
       }),
-      new DueTimes({ ...options, kind: HOLD_KIND.ended, work: () => forgetEnded(options) }),
+      new DueTimes({
+        ...{ ...options, kind: HOLD_KIND.ended, pause: 'deletion' },
+        work: () => forgetEnded(options),
+      }),
     ];
   }
 

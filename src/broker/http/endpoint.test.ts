@@ -96,6 +96,7 @@ class ScriptedNode implements NodeView {
   isDraining = false;
   isServing = true;
   readonly state = {
+    admin: { paused: [] },
     holds: { total: () => 2, earliestMs: () => 5_500 },
     topics: () => TOPICS,
     groups: () => GROUPS,

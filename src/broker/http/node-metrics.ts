@@ -3,6 +3,7 @@
  * goes. Labels have few values, but for topics and consumer groups (traffic-metrics.ts), which are bounded. Read at each
  * scrape; only the count of leader changes is kept here, since nobody else keeps it.
  */
+
 import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks';
 import { DEPARTURE_STATES, type Departure } from '../../protocol/admin-report.ts';
 import { INSTALL_PHASES } from '../../protocol/broker-api.ts';
@@ -16,6 +17,7 @@ import type { LagWatch, TopicLag } from '../consume/lag-watch.ts';
 import type { BrokerCounters } from '../counters.ts';
 import type { EndpointCounts } from '../grpc/counters.ts';
 import type { QuotaGate } from '../quotas/quota-gate.ts';
+import { writeHistory } from './history-metrics.ts';
 import { EVENT_LOOP_RESOLUTION_MS } from './limits.ts';
 import { MetricsText, type Sample } from './metrics-text.ts';
 import type { NodeView } from './node-view.ts';
@@ -79,6 +81,7 @@ export class NodeMetrics {
     this.#writeDisk(text);
     this.#writeRoom(text, this.#sources.diskRoom());
     this.#writeIntegrity(text, this.#sources.integrity());
+    writeHistory(text, this.#replica.state.admin.paused, this.#sources.integrity().nameConflict);
     this.#writeMessages(text);
     this.#writeDelayed(text);
     if (lags !== null) this.#writeTraffic(text, lags, status, seriesMax);

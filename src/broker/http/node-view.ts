@@ -6,6 +6,7 @@ import type { HoldsView } from '../../store/tables/holds/holds-view.ts';
 
 export interface NodeView extends Pick<Replica, 'leadership' | 'onRoleChange'> {
   readonly state: Pick<DerivedState, 'topics' | 'groups'> & {
+    readonly admin: Pick<DerivedState['admin'], 'paused'>;
     readonly holds: Pick<HoldsView, 'total' | 'earliestMs'>;
   };
   readonly log: { readonly diskStats: DiskStats };

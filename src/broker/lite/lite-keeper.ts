@@ -69,6 +69,7 @@ export class LiteKeeper {
     background.run(async () => {
       try {
         await this.#endSilent(homes.map(({ topic }) => topic));
+        if (state.admin.paused.includes('deletion')) return;
         for (const { topic } of homes) {
           const from = this.#nextOf.get(topic) ?? '';
           await this.#options.expiry.lookAt(topic, from);

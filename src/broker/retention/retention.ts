@@ -70,7 +70,7 @@ export class Retention {
 
   check(): void {
     const { background, bounds, carrier, clock, limits, state, time } = this.#options;
-    if (this.#proposing) return;
+    if (this.#proposing || state.admin.paused.includes('deletion')) return;
     const nowMs = Math.min(time.nowMs(), Math.floor(this.#wallAheadMs + clock.monotonicMs()));
     this.#expire(nowMs);
     const extent = bounds();

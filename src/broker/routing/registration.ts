@@ -12,12 +12,15 @@
 import type { NameServer } from '../../client/name-server-client.ts';
 import { NameServerClient, NameServerUnavailable } from '../../client/name-server-client.ts';
 import type { Clock, Timer } from '../../io/clock.ts';
-import type {
-  ClassicPort,
-  RegisterOutcome,
-  Registration,
-  Unregistration,
+import {
+  type ClassicPort,
+  historyRefusalText,
+  type RegisterOutcome,
+  type Registration,
+  type Standing,
+  type Unregistration,
 } from '../../protocol/namesrv-codec.ts';
+import type { NameConflict } from '../../protocol/requests/status.ts';
 import type { NodeAddresses, Replica } from '../../replica/replica.ts';
 
 /** RocketMQ's interval; four missed ones expire a node. */
@@ -45,6 +48,12 @@ export interface RegistrationOptions {
 export type RegistrationEvent =
   | { readonly kind: 'nameServerReached'; readonly nameServer: string }
   | { readonly kind: 'nameServerLost'; readonly nameServer: string; readonly why: string }
+  /** `historyRefused`: this group is not served. `rivalRefused`: it is, and another one asks for its name. */
+  | {
+      readonly kind: 'historyRefused' | 'rivalRefused';
+      readonly nameServer: string;
+      readonly why: string;
+    }
   | {
       readonly kind: 'claimRefused';
       readonly nameServer: string;
@@ -52,6 +61,8 @@ export type RegistrationEvent =
     };
 
 export interface RunningRegistration {
+  /** By the last answer of each name server; undefined: none knows two histories of this group. */
+  nameConflict(): NameConflict | undefined;
   /** Takes the node out of the routes, best effort, within a second. */
   close(): Promise<void>;
 }
@@ -73,11 +84,21 @@ export function startRegistration(options: RegistrationOptions): RunningRegistra
 
   let closing: Promise<void> | null = null;
   return {
+    nameConflict: () => conflictOf(links),
     close: () => {
       closing ??= Promise.all(links.map((link) => link.close())).then(() => undefined);
       return closing;
     },
   };
+}
+
+function conflictOf(links: readonly Link[]): NameConflict | undefined {
+  const troubled = links.filter(({ conflict }) => conflict !== '');
+  const refusing = troubled.filter(({ standing }) => standing === 'refused');
+  const first = refusing[0] ?? troubled[0];
+  if (first === undefined) return undefined;
+  const rivalledAtCount = troubled.length - refusing.length;
+  return { sentence: first.conflict, refusedByCount: refusing.length, rivalledAtCount };
 }
 
 /**
@@ -102,6 +123,10 @@ class Sequence {
 
 /** The way to one name server. */
 class Link {
+  /** Told to the name server, which forgets it when it restarts. */
+  standing: Standing = 'new';
+  /** In words; empty: none. */
+  conflict = '';
   readonly #nameServer: NameServer;
   readonly #sequence: Sequence;
   readonly #options: RegistrationOptions;
@@ -153,21 +178,43 @@ class Link {
 
   /** @returns when to register next. */
   async #register(): Promise<number> {
+    const registration = this.#registration();
     let outcome: RegisterOutcome;
     try {
-      outcome = await this.#nameServer.register(this.#registration(), REGISTER_TIMEOUT_MS);
+      outcome = await this.#nameServer.register(registration, REGISTER_TIMEOUT_MS);
     } catch (error) {
       if (!(error instanceof NameServerUnavailable)) throw error;
       this.#noteReached(false, error.message);
       return REGISTER_RETRY_DELAY_MS;
     }
+    if (outcome.kind === 'historyRefused') {
+      // So that the first success is logged.
+      this.#reached = null;
+      this.#noteConflict('refused', historyRefusalText(registration, outcome.served));
+      return REGISTER_RETRY_DELAY_MS;
+    }
     this.#noteReached(true, '');
+    if (outcome.kind === 'recorded') {
+      const { cluster, group } = registration;
+      const rivals = outcome.rivals?.join(', ') ?? '';
+      const text = `serves ${group} of ${cluster}, and refuses ${group} of ${rivals}`;
+      this.#noteConflict('served', rivals === '' ? '' : text);
+    }
     if (outcome.kind === 'stale') {
       this.#sequence.skipTo(outcome.sequenceSeen);
       return REGISTER_RETRY_DELAY_MS;
     }
     if (outcome.kind === 'claimRefused') this.#noteRefusal(outcome);
     return REGISTER_INTERVAL_MS;
+  }
+
+  #noteConflict(standing: Standing, text: string): void {
+    const nameServer = this.#nameServer.address;
+    const why = text === '' ? '' : `name server ${nameServer} ${text}`;
+    const isNews = why !== '' && why !== this.conflict;
+    [this.standing, this.conflict] = [standing, why];
+    const kind = standing === 'refused' ? 'historyRefused' : 'rivalRefused';
+    if (isNews) this.#options.onEvent?.({ kind, nameServer, why });
   }
 
   #noteReached(reached: boolean, why: string): void {
@@ -197,6 +244,7 @@ class Link {
       ...said,
       term: leadership?.term ?? said.term,
       claimsLeadership: leadership !== null,
+      standing: this.standing,
       addresses,
       topics: topics.map(({ topic }) => topic),
       topicsVersion: replica.state.appliedIndex,

@@ -94,7 +94,7 @@ export class TransactionChecker {
 
   scan(): void {
     const { background, replica, time } = this.#options;
-    if (this.#isChecking) return;
+    if (this.#isChecking || replica.state.admin.paused.includes('timers')) return;
     const nowMs = time.nowMs();
     const topics = replica.state.holds.topicsDue(HOLD_KIND.transaction, nowMs);
     this.#order.keepOnly(topics, nowMs);

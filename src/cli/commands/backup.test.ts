@@ -1,4 +1,4 @@
-import { deepEqual, equal, match } from 'node:assert/strict';
+import { deepEqual, equal, match, notEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { aNodeReport } from '../../../test/cli/memory-cluster.ts';
 import { answered, MemoryTerminal, reportOf } from '../../../test/cli/memory-environment.ts';
@@ -237,4 +237,27 @@ test('backup --endpoints with a follower asks its leader for the mark, and reads
     );
     match(terminal.stderr.text, new RegExp(`^reading from ${source},`));
   }
+});
+
+test('restore names only the name servers of its flag, and says what is paused', async () => {
+  const terminal = await backedUp();
+  terminal.variables['MQ_RAFT_NAMESRV'] = '10.0.0.7:9876';
+  equal(await terminal.run('restore', '/b', '--to', '/one', '--node', MEMBERS), 0);
+  equal(terminal.stdout.text.includes('10.0.0.7'), false);
+  match(terminal.stdout.text, /^paused +nothing is deleted by age or size, until: mq-raft resume/m);
+  const flags = ['--paused', '--namesrv', '10.0.0.8:9876', '-o', 'json'];
+  equal(await terminal.run('restore', '/b', '--to', '/two', '--node', MEMBERS, ...flags), 0);
+  const { paused, start } = lastJson(terminal.stdout.text);
+  deepEqual(paused, ['deletion', 'timers']);
+  match(start[0], / --namesrv 10\.0\.0\.8:9876/);
+});
+
+test('members that were restored with and without --paused are strangers', async () => {
+  const terminal = await backedUp();
+  const args = ['restore', '/b', '--to', '/new', '--node', MEMBERS, '--cluster-id', 'c2'];
+  const storeOf = async (...flags: readonly string[]) => {
+    equal(await terminal.run(...args, '--dry-run', '-o', 'json', ...flags), 0);
+    return lastJson(terminal.stdout.text).members[0].storeUuid;
+  };
+  notEqual(await storeOf(), await storeOf('--paused'));
 });

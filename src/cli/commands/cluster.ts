@@ -111,6 +111,29 @@ Examples:
     ),
 };
 
+const resume: Verb = {
+  name: 'resume',
+  short: 'resume',
+  description: 'end the pause of a restored group: retention and timers run again',
+  help: `Messages that are past their retention are deleted at once, so check the
+retention settings first.
+
+Examples:
+  mq-raft resume --dry-run
+  mq-raft resume --keep-messages`,
+  build: (command, run) =>
+    void addChangeOptions(command)
+      .option('--keep-messages', 'resume only delayed messages and transaction checks')
+      .action((options: ChangeFlags & { readonly keepMessages?: true }, self: Command) => {
+        const change = { kind: 'resume', keepsMessages: options.keepMessages === true } as const;
+        return run(
+          self,
+          (invocation) => runChange(invocation, change, options, { confirm: null }),
+          'change',
+        );
+      }),
+};
+
 export function addClusterCommand(program: Command, run: Run): readonly Command[] {
   const description = 'the group as a whole: init, check, events, features';
   const verbs = [
@@ -122,6 +145,7 @@ export function addClusterCommand(program: Command, run: Run): readonly Command[
     requireVerb,
     rollingRestart,
     unlock,
+    resume,
   ];
   const added = addNoun(program, { name: 'cluster', description, verbs }, run);
   const cluster = added.find((command) => command.name() === 'cluster');
@@ -134,7 +158,9 @@ async function showCheck(invocation: Invocation): Promise<CliExit> {
   const { report } = await askGroup(invocation, { kind: 'check' });
   const { columns } = environment.stdout;
   print(output === 'json' ? checkReportJson(report) : checkReportText(report, columns, paint));
-  const isHealthy = report.checks.every(({ verdict }) => verdict !== 'failed');
+  const isHealthy = [...report.checks, ...(report.history?.checks ?? [])].every(
+    ({ verdict }) => verdict !== 'failed',
+  );
   return isHealthy ? CLI_EXIT.ok : CLI_EXIT.unhealthy;
 }
 

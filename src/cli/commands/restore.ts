@@ -1,4 +1,5 @@
 /** `mq-raft restore`: the directories of a new cluster out of a backup. Offline. */
+
 import type { Command } from 'commander';
 import { restoreBackup, targetProblem } from '../../store/backup/restore.ts';
 import type { RestorePlan, RestoreVerdict } from '../../store/backup/restore-plan.ts';
@@ -11,6 +12,7 @@ import { Progress } from '../progress.ts';
 import { CopyMeter, restoreJson, restoreText, startLines } from '../render/backup.ts';
 import { jsonLine } from '../render/json.ts';
 import { ADD_NAME_SERVERS } from '../render/serving-flags.ts';
+import { parseAddresses } from '../target.ts';
 import { backupTrouble, manifestIn, plainDirectory } from './backup-directory.ts';
 
 interface RestoreOptions {
@@ -19,8 +21,14 @@ interface RestoreOptions {
   readonly nodeId?: string;
   readonly clusterId?: string;
   readonly adminFrom?: string;
+  readonly paused?: true;
+  /** The global flag. A variable or a context names the live cluster, not the restored one. */
+  readonly namesrv?: string;
   readonly dryRun?: true;
 }
+
+const DRILL_NOTE =
+  'For a drill, start name servers of its own: the live ones refuse a second history.';
 
 const HELP = `
 Creates a cluster with a new id, new stores and new node ids. Its log is
@@ -28,9 +36,12 @@ identical to the backup, so messages, offsets, topics, groups and the
 de-duplication window are preserved. The old and new clusters can run side by
 side; they refuse connections from each other.
 
+The new cluster deletes nothing until \`mq-raft resume\`. The start lines name
+only the name servers that are given with --namesrv.
+
 Every member gets a directory below --to; bring each to its machine before it is
 started for the first time, and start no member with an empty one. Or make each
-where it is needed, with --node-id, and with the same --cluster-id everywhere.
+where it is needed, with --node-id, and with the same options everywhere.
 
 Examples:
   mq-raft restore /backup/2026-11-29 --to /var/lib/new --dry-run \\
@@ -48,10 +59,15 @@ export function addRestoreCommand(program: Command, run: Run): Command {
     .option('--node-id <id>', 'make the directory of this member only')
     .option('--cluster-id <id>', 'of the new cluster (default: a new one)')
     .option(...ADMIN_FROM_OPTION)
+    .option('--paused', 'also hold delayed messages and transaction checks')
     .option('--dry-run', 'say what would be made, and make nothing')
     .addHelpText('after', HELP)
-    .action((backup: string, options: RestoreOptions, command: Command) =>
-      run(command, (invocation) => restore(invocation, plainDirectory(backup), options), 'write'),
+    .action((backup: string, _options, command: Command) =>
+      run(
+        command,
+        (invocation) => restore(invocation, plainDirectory(backup), command.optsWithGlobals()),
+        'write',
+      ),
     );
 }
 
@@ -63,6 +79,8 @@ async function restore(
   const { environment, output, print, note, signal } = invocation;
   const { stores, clock, stderr, stdout } = environment;
   const adminFrom = adminSourcesOf(options.adminFrom);
+  const nameServers =
+    options.namesrv === undefined ? [] : parseAddresses('--namesrv', options.namesrv);
   const disk = stores.writable;
   const meter = new CopyMeter(clock);
   const progress = new Progress(stderr, clock, () => meter.text());
@@ -82,7 +100,7 @@ async function restore(
     });
     progress.stop();
     const adminFlag = adminFrom.length === 0 ? '' : ` --admin-from ${adminFrom.join(',')}`;
-    const start = startLines(plan, invocation.nameServers).map((line) => line + adminFlag);
+    const start = startLines(plan, nameServers).map((line) => line + adminFlag);
     if (output === 'json') {
       print(
         jsonLine({
@@ -96,7 +114,8 @@ async function restore(
     }
     print(`done: the backup was good, and every directory is whole. Start the members:\n`);
     for (const line of start) print(`  ${line}\n`);
-    if (!start.every((line) => line.includes('--namesrv'))) note(ADD_NAME_SERVERS);
+    if (!start.every((line) => line.includes('--namesrv')))
+      note(`${ADD_NAME_SERVERS}\n${DRILL_NOTE}`);
     note(adminSourcesNote(adminFrom));
     return CLI_EXIT.ok;
   } catch (error) {
@@ -121,7 +140,13 @@ async function planned(
   const manifest = await manifestIn(stores.disk, backup);
   const clusterId = options.clusterId ?? mintedId(manifest.identity.clusterId, newId());
   const directory = plainDirectory(options.to);
-  const verdict = planRestore(manifest, { clusterId, members, only, directory });
+  const verdict = planRestore(manifest, {
+    clusterId,
+    members,
+    only,
+    directory,
+    pausesTimers: options.paused === true,
+  });
   const plan = accepted(verdict);
   const problems: string[] = [];
   for (const member of plan.made) {

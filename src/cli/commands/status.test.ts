@@ -132,6 +132,8 @@ test('status -o json has the version and 64-bit numbers as strings', async () =>
     checkpoints: { lastIndex: null, agreedIndex: null, divergence: null },
     exposure: null,
     security: null,
+    paused: null,
+    nameConflict: null,
     transactions: null,
     certificate: null,
   });

@@ -1,6 +1,8 @@
 /** Backups and restores, as text and as JSON; and how far one has come. */
+
 import { resolve } from 'node:path';
 import type { Clock } from '../../io/clock.ts';
+import { pausedText } from '../../protocol/pause.ts';
 import type { Manifest } from '../../store/backup/manifest.ts';
 import { type RestoredMember, type RestorePlan, usedIds } from '../../store/backup/restore-plan.ts';
 import type { BackupEvent } from '../../store/backup/take-backup.ts';
@@ -150,7 +152,14 @@ export function restoreText(plan: RestorePlan, columns: number): string {
       ['cluster', `${clusterId} instead of ${old}: neither takes the other's nodes for members`],
       ['members', `${voters}; with stores of their own`],
       ['removed', `${usedIds(manifest).join(', ')}: these names are never members of it`],
-      ['added', `one config entry behind the log, in term ${term}; no other byte of it changes`],
+      [
+        'added',
+        `the pause and a config entry behind the log, in term ${term}; no other byte of it changes`,
+      ],
+      [
+        'paused',
+        `${pausedText(plan.paused)}, until: mq-raft resume --endpoints ${members[0]?.raftAddress}`,
+      ],
       ['makes', `${directories}: ${size}`],
     ],
     columns,
@@ -168,6 +177,7 @@ export function restoreJson(plan: RestorePlan) {
     })),
     made: made.map(({ nodeId, directory }) => ({ nodeId, directory })),
     removed: usedIds(manifest),
+    paused: plan.paused,
   };
 }
 

@@ -96,8 +96,18 @@ function msText(ms: number | null): string {
   return ms === null ? '-' : durationText(ms);
 }
 
-function allChecksOf({ checks, consumerChecks, securityCheck }: CheckReport): readonly Check[] {
-  return [...checks, ...consumerChecks, ...(securityCheck === undefined ? [] : [securityCheck])];
+function allChecksOf({
+  checks,
+  consumerChecks,
+  securityCheck,
+  history,
+}: CheckReport): readonly Check[] {
+  return [
+    ...checks,
+    ...(history?.checks ?? []),
+    ...consumerChecks,
+    ...(securityCheck === undefined ? [] : [securityCheck]),
+  ];
 }
 
 export function checkReportJson(report: CheckReport): string {

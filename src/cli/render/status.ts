@@ -47,6 +47,7 @@ const COLUMNS: readonly Column[] = [
   { title: 'fsync p99', align: 'right' },
   { title: 'state', align: 'left' },
 ];
+const HISTORY_LABEL_AT = 10;
 const SCRUB_LABEL_AT = 9;
 const REQUIRES_LABEL_AT = 12;
 const DISPENSABLE = ['fsync p99'];
@@ -86,7 +87,10 @@ function groupLines(
   const troubles = [...away, ...group.nodes.flatMap((node) => integrityLines(node, paint))];
   const parkedCount = leader?.transactions?.parkedCount ?? 0;
   if (parkedCount > 0) troubles.push(paint(`  ${parkedText(parkedCount)}`, 'bad'));
-  troubles.push(...exposureLines(group));
+  troubles.push(
+    ...exposureLines(group),
+    ...historyLines(group, columns).map((line) => paint(line, 'bad')),
+  );
   const title = group.group === '' ? 'group unknown' : `group ${group.group} of ${group.cluster}`;
   const table = fittingTable(COLUMNS, rows, { dispensable: DISPENSABLE }, columns, paint);
   const hasMembers = leader !== null && members?.isFromLeader === true;
@@ -131,6 +135,17 @@ function scrubText({ passCount, passDoneBytes, passTotalBytes }: ScrubReport): s
 
 function parkedText(count: number): string {
   return `${plural(count, 'transaction')} without a decision: mq-raft transaction list --parked`;
+}
+
+function historyLines({ nodes }: GroupStatus, columns: number): readonly string[] {
+  const reports = nodes.flatMap(({ report }) => report ?? []);
+  const [newest] = reports.toSorted((a, b) => b.appliedIndex - a.appliedIndex);
+  const conflicts = new Set(reports.flatMap(({ nameConflict }) => nameConflict?.sentence ?? []));
+  const paused = newest?.paused === undefined ? [] : [`${newest.paused}, until: mq-raft resume`];
+  return [
+    ...[...conflicts].flatMap((text) => labelled('  name', text, HISTORY_LABEL_AT, columns)),
+    ...paused.flatMap((text) => labelled('  paused', text, HISTORY_LABEL_AT, columns)),
+  ];
 }
 
 /** Nodes that say the same are told together. */
@@ -251,6 +266,8 @@ function nodeJson(node: MemberStatus, leader: NodeReport | null): object {
     transactions: report.transactions ?? null,
     exposure: report.exposure ?? null,
     security: report.security ?? null,
+    paused: report.paused ?? null,
+    nameConflict: report.nameConflict ?? null,
     certificate: report.certificate ? { expiresAt: isoTime(report.certificate) } : null,
   };
 }

@@ -69,8 +69,13 @@ function OfGroup({ overview, place }: { readonly overview: Overview; readonly pl
 
 function Checks({ answer }: { readonly answer: Answer }): VNode {
   const { operations } = useWords();
-  const { checks, consumerChecks, securityCheck } = answer.check;
-  const all = [...checks, ...consumerChecks, ...(securityCheck ? [securityCheck] : [])];
+  const { checks, consumerChecks, securityCheck, history } = answer.check;
+  const all = [
+    ...checks,
+    ...(history?.checks ?? []),
+    ...consumerChecks,
+    ...(securityCheck ? [securityCheck] : []),
+  ];
   const open = all.filter(({ verdict }) => verdict !== 'ok');
   return (
     <section class="card">

@@ -117,6 +117,15 @@ const transactions = {
   parkedCount: field(2, u64),
 };
 
+/** Name servers know two histories under the name of this group. */
+export const nameConflict = {
+  sentence: field(1, text),
+  /** Name servers that refuse this group. */
+  refusedByCount: field(2, u64),
+  /** Those that serve it, and refuse another one. */
+  rivalledAtCount: field(3, u64),
+};
+
 const NO_CHECKPOINTS = { lastIndex: null, agreedIndex: null, divergence: null };
 
 /** One replica in its own words. */
@@ -149,6 +158,9 @@ const node = {
   exposure: field(25, optional(text)),
   /** Its settings, and what its group requires; absent: it does not tell. */
   security: field(30, optional(message(securityReport))),
+  nameConflict: field(35, optional(message(nameConflict))),
+  /** What waits for `mq-raft resume`, in words; absent: nothing. */
+  paused: field(36, optional(text)),
 };
 
 /** Answered without a leader, never forwarded. */
@@ -169,4 +181,5 @@ export type LogReport = ValueOf<typeof log>;
 export type ScrubReport = ValueOf<typeof scrub>;
 export type CheckpointReport = ValueOf<typeof checkpoints>;
 export type CertificateReport = ValueOf<typeof certificate>;
+export type NameConflict = ValueOf<typeof nameConflict>;
 export type NodeReport = ValueOf<typeof node>;

@@ -1,13 +1,15 @@
 /**
  * What a restored cluster will be: pure, from the manifest of a backup and what the operator wants (ADR-8).
  *
- * It is another cluster: another id, other stores, other members. Its log is that of the backup and one config entry
- * behind it, in a term that no leader ever had. All its members are made with it, so it is committed from the first
+ * It is another cluster: another id, other stores, other members. Its log is that of the backup, then its pauses and a
+ * config entry, in a term that no leader ever had. All its members are made with it, so it is committed from the first
  * day on, whichever of them are started first. Node ids that the old cluster used are not used again: the old
  * config entries, which stay in the log, pin them to the stores they had.
  */
+
 import { createHash } from 'node:crypto';
 import { NodeId, Term } from '../../base/units.ts';
+import { PAUSES, type Pause } from '../../protocol/pause.ts';
 import { type Membership, NODE_IDS_REMOVED_MAX } from '../../raft/membership.ts';
 import { problemOf } from '../../raft/membership-change.ts';
 import { encodeManifest, type Manifest } from './manifest.ts';
@@ -19,6 +21,8 @@ export interface RestoreWish {
   readonly only: string | null;
   /** Each member's directory has its name in here. */
   readonly directory: string;
+  /** Deletion is paused in any case. Default: false. */
+  readonly pausesTimers?: boolean;
 }
 
 export interface RestoredMember {
@@ -33,6 +37,7 @@ export interface RestorePlan {
   readonly clusterId: string;
   readonly term: Term;
   readonly membership: Membership;
+  readonly paused: readonly Pause[];
   readonly members: readonly RestoredMember[];
   /** Those whose directories are made here. */
   readonly made: readonly RestoredMember[];
@@ -50,11 +55,12 @@ export function planRestore(manifest: Manifest, wish: RestoreWish): RestoreVerdi
   const problems = problemsOf(manifest, wish);
   if (problems.length > 0) return { kind: 'refused', problems };
   const { clusterId, directory, only } = wish;
+  const paused = PAUSES.filter((pause) => pause === 'deletion' || wish.pausesTimers === true);
   const members = wish.members
     .map(({ nodeId, raftAddress }) => ({
       nodeId: NodeId(nodeId),
       raftAddress,
-      storeUuid: storeUuidOf(manifest, clusterId, nodeId),
+      storeUuid: storeUuidOf(manifest, [clusterId, nodeId, ...paused]),
       directory: `${directory}/${nodeId}`,
     }))
     .toSorted((a, b) => (a.nodeId < b.nodeId ? -1 : 1));
@@ -72,7 +78,7 @@ export function planRestore(manifest: Manifest, wish: RestoreWish): RestoreVerdi
   if (problem !== null) return { kind: 'refused', problems: [problem] };
   const made = members.filter(({ nodeId }) => only === null || nodeId === only);
   const term = Term(manifest.last.term + 1);
-  return { kind: 'plan', plan: { manifest, clusterId, term, membership, members, made } };
+  return { kind: 'plan', plan: { manifest, clusterId, term, membership, paused, members, made } };
 }
 
 /** Ids that were members of the old cluster, ever. */
@@ -116,11 +122,12 @@ function problemsOf(manifest: Manifest, { clusterId, members, only }: RestoreWis
 
 /**
  * Minted by what it is made from: whoever restores the members one by one, on their machines, names the same
- * stores everywhere, and any other restore names others.
+ * stores everywhere, and any other restore names others. The pauses are part of it, because logs that differ in them
+ * must never meet.
  */
-function storeUuidOf(manifest: Manifest, clusterId: string, nodeId: string): string {
+function storeUuidOf(manifest: Manifest, choices: readonly string[]): string {
   const hash = createHash('sha256').update(encodeManifest(manifest));
-  const digits = hash.update(`\0${clusterId}\0${nodeId}`).digest('hex');
+  const digits = hash.update(`\0${choices.join('\0')}`).digest('hex');
   // RFC 9562, version 8: digits of our own making.
   const variant = ((Number.parseInt(digits.charAt(16), 16) % 4) + 8).toString(16);
   const parts = [

@@ -4,14 +4,17 @@
  * every start (H22).
  *
  * 1. `restore-unfinished` marks the directory as ours to throw away.
- * 2. The segments, with headers of the new cluster; every entry as it is. Behind them the new membership.
+ * 2. The segments, with headers of the new cluster; every entry as it is. Behind them the pauses and the new membership.
  * 3. The snapshot, the base, the note of what is durable.
  * 4. Only if all of the backup was good: the superblock; then the mark goes.
  */
+
 import { FatalError } from '../../base/errors.ts';
 import { LogIndex } from '../../base/units.ts';
 import type { Disk } from '../../io/disk.ts';
 import { headerCrcOf } from '../../protocol/entry-codec.ts';
+import { encodeMembership } from '../../protocol/membership-codec.ts';
+import { PAUSES } from '../../protocol/pause.ts';
 import { SNAPSHOT_CHUNK_SIZE_BYTES } from '../derived/limits.ts';
 import type { StoredEntry } from '../log/commit-log.ts';
 import { encodeBaseFile, originRecord } from '../log/log-base.ts';
@@ -23,9 +26,11 @@ import {
   SUPERBLOCK_SIZE_BYTES,
 } from '../log/superblock.ts';
 import { encodeRing } from '../log/sync-watermark.ts';
-import { membershipEntries, tipAfter } from '../recover/membership-entries.ts';
+import { entriesBehind, tipAfter } from '../recover/membership-entries.ts';
 import type { Tip } from '../repair/region.ts';
 import { readChunkAt } from '../snapshot/snapshot-info.ts';
+import { pauseDeed } from '../tables/admin/pause.ts';
+import { encodeCommandRecord } from '../tables/commands.ts';
 import { BackupPaths, partOf, snapshotName } from './backup-paths.ts';
 import type { RestoredMember, RestorePlan } from './restore-plan.ts';
 import { RestoredLog } from './restored-log.ts';
@@ -64,7 +69,10 @@ export async function restoreBackup(options: RestoreOptions): Promise<LogIndex> 
   const { manifest, membership, term } = plan;
   const { segmentSizeBytes } = manifest.identity;
   for (const member of plan.made) await beginTarget(disk, member);
-  const appended = membershipEntries({ tip: manifest.last, term, membership, segmentSizeBytes });
+  const appended = entriesBehind({ tip: manifest.last, term, segmentSizeBytes }, [
+    { type: 'data', payload: pauseRecords(plan) },
+    { type: 'config', payload: encodeMembership(membership) },
+  ]);
   const tip = appended.reduce(tipBehind, manifest.last);
   const logs = plan.made.map(
     (member) =>
@@ -87,6 +95,20 @@ export async function restoreBackup(options: RestoreOptions): Promise<LogIndex> 
     await nameStore(disk, plan, member, tip);
   }
   return tip.index;
+}
+
+/** Every pause is set or lifted: the backup may be of a paused group. No clock is read, so separate restores agree. */
+function pauseRecords({ manifest, paused }: RestorePlan): Uint8Array {
+  const records = PAUSES.map((pause) => {
+    const isPaused = paused.includes(pause);
+    const line = {
+      ...{ atMs: Date.parse(manifest.takenAt), actor: 'restore', action: 'restore', phase: 'done' },
+      ...{ planHash: '', configIndex: manifest.membership.index },
+      details: `${pause} ${isPaused ? 'paused' : 'not paused'}`,
+    };
+    return encodeCommandRecord({ kind: 'admin', line, deed: pauseDeed(pause, isPaused) });
+  });
+  return Buffer.concat(records);
 }
 
 function tipBehind(tip: Tip, { desc, bytes }: StoredEntry): Tip {

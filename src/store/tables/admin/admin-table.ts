@@ -8,6 +8,7 @@
 
 import { unreachable } from '../../../base/assert.ts';
 import { LogIndex, NodeId } from '../../../base/units.ts';
+import { PAUSES, type Pause } from '../../../protocol/pause.ts';
 import type { Requirement } from '../../../protocol/security.ts';
 import { prefixEnd, TABLE, textKey, u64Key } from '../../derived/key-codec.ts';
 import { AUDIT_LINES_MAX, JOIN_TOKENS_MAX, RETIRED_NODES_MAX } from '../../derived/limits.ts';
@@ -22,6 +23,7 @@ import type {
   RetiredNode,
 } from './admin-view.ts';
 import type { AdminCommand, AdminOperation, AuditLine } from './commands.ts';
+import { PAUSE_FLAGS } from './pause.ts';
 
 /** Second byte of the key. */
 const ROW = {
@@ -33,6 +35,7 @@ const ROW = {
   required: `${TABLE.admin}S`,
   token: `${TABLE.admin}T`,
 } as const;
+const PAUSE_NAMES = new Set(Object.values(PAUSE_FLAGS));
 const NO_VALUE = Uint8Array.of(1);
 
 export class AdminTable implements AdminView {
@@ -61,7 +64,11 @@ export class AdminTable implements AdminView {
   }
 
   get drained(): readonly NodeId[] {
-    return [...this.#drained].sort();
+    return [...this.#drained].filter((nodeId) => !PAUSE_NAMES.has(nodeId)).sort();
+  }
+
+  get paused(): readonly Pause[] {
+    return PAUSES.filter((pause) => this.#drained.has(PAUSE_FLAGS[pause]));
   }
 
   get retired(): readonly RetiredNode[] {

@@ -1,6 +1,7 @@
 /** What operators have decided, as the others read it: part of derived state, made by admin-table.ts. */
 
 import type { LogIndex, NodeId } from '../../../base/units.ts';
+import type { Pause } from '../../../protocol/pause.ts';
 import type { Requirement } from '../../../protocol/security.ts';
 import type { AuditLine } from './commands.ts';
 
@@ -51,6 +52,8 @@ export interface AdminView {
   readonly lock: OperatorLock | null;
   /** Ascending. */
   readonly drained: readonly NodeId[];
+  /** Since a restore. */
+  readonly paused: readonly Pause[];
   readonly retired: readonly RetiredNode[];
   readonly featureLevel: number;
   /** Of every node; the same object until it changes. null: never given. */

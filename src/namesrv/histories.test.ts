@@ -1,0 +1,135 @@
+import { deepEqual, equal, rejects } from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { ManualClock } from '../../test/memory/manual-clock.ts';
+import { NodeId, Term } from '../base/units.ts';
+import { NameServerClient } from '../client/name-server-client.ts';
+import type { Registration, Standing } from '../protocol/namesrv-codec.ts';
+import { SCAN_INTERVAL_MS, SETTLING_MS, SILENCE_MS_MAX } from './limits.ts';
+import { type NameServerEvent, startNameServer } from './namesrv-server.ts';
+
+const TIMEOUT_MS = 5_000;
+
+function aNode(cluster: string, nodeId: string, uuidVersion: number): Registration {
+  return {
+    ...{ cluster, group: 'broker-a', nodeId: NodeId(nodeId), term: Term(7), sequence: 0 },
+    storeUuid: `00000000-0000-${uuidVersion}000-8000-${nodeId}`,
+    addresses: { raft: `${nodeId}:10912`, grpc: `${nodeId}:8081`, http: '' },
+    ...{ claimsLeadership: true, topics: ['orders'], topicsVersion: 12 },
+  };
+}
+
+const LIVE = aNode('live', 'n1', 4);
+const COPY = aNode('copy', 'm1', 8);
+
+async function aNameServer(t: TestContext, serveOnly = new Map<string, string>()) {
+  const clock = new ManualClock();
+  const events: NameServerEvent[] = [];
+  const onEvent = (event: NameServerEvent): void => void events.push(event);
+  const server = await startNameServer({ listenAddress: '127.0.0.1:0', clock, onEvent, serveOnly });
+  const client = new NameServerClient(server.address);
+  t.after(async () => {
+    client.close();
+    await server.close();
+  });
+  let sequence = 0;
+  return {
+    ...{ clock, events },
+    /** @param standing left out: as a broker of 0.1.0 or 0.2.0 */
+    register: (node: Registration, standing?: Standing) =>
+      client.register({ ...node, sequence: ++sequence, ...(standing && { standing }) }, TIMEOUT_MS),
+    leave: (node: Registration) => client.unregister({ ...node, sequence: ++sequence }, TIMEOUT_MS),
+    served: async () => (await client.groups(TIMEOUT_MS)).map(({ cluster }) => cluster),
+  };
+}
+
+test('a second history is refused, logged once, and told to both groups until it leaves', async (t) => {
+  const { events, leave, register, served } = await aNameServer(t);
+  await register(LIVE, 'new');
+  deepEqual(await register(COPY, 'new'), { kind: 'historyRefused', served: 'live' });
+  await register(COPY, 'refused');
+  deepEqual(await served(), ['live']);
+  equal(events.filter(({ kind }) => kind === 'historyRefused').length, 1);
+  deepEqual(await register(LIVE, 'served'), { kind: 'recorded', rivals: ['copy'] });
+  await leave(COPY);
+  deepEqual(await register(LIVE, 'served'), { kind: 'recorded' });
+  deepEqual(await register({ ...COPY, group: 'broker-b' }, 'new'), { kind: 'recorded' });
+});
+
+test('an old broker is refused with an error, and does not inherit the name while the live group restarts', async (t) => {
+  const { leave, register, served } = await aNameServer(t);
+  await register(LIVE);
+  await rejects(register(COPY), /serves broker-a of live\. .* --serve-only broker-a=copy$/);
+  await leave(LIVE);
+  await rejects(register(COPY), /it was refused before/);
+  await register(LIVE);
+  deepEqual(await served(), ['live']);
+});
+
+test('a restarted name server never serves a history that it had refused', async (t) => {
+  const { register, served } = await aNameServer(t);
+  deepEqual(await register(COPY, 'refused'), { kind: 'historyRefused', served: null });
+  deepEqual(await served(), []);
+});
+
+test('a restarted name server ends with the same history, whichever registers first', async (t) => {
+  type Told = readonly [Registration, Standing | undefined];
+  const cases: readonly (readonly [winner: Told, loser: Told])[] = [
+    [
+      [LIVE, 'served'],
+      [COPY, 'new'],
+    ],
+    [
+      [LIVE, 'new'],
+      [COPY, 'new'],
+    ],
+    [
+      [LIVE, undefined],
+      [COPY, 'new'],
+    ],
+    [
+      [COPY, 'served'],
+      [LIVE, 'new'],
+    ],
+  ];
+  for (const [winner, loser] of cases) {
+    for (const order of [
+      [winner, loser],
+      [loser, winner],
+    ]) {
+      const { register, served } = await aNameServer(t);
+      for (const [node, standing] of order) await register(node, standing);
+      const told = order[0] === loser ? 'served' : 'refused';
+      equal((await register(loser[0], told)).kind, 'historyRefused');
+      deepEqual(await served(), [winner[0].cluster]);
+    }
+  }
+});
+
+test('after a disaster the restored group is served, and stays when the old one comes back', async (t) => {
+  const { clock, register, served } = await aNameServer(t);
+  await register(LIVE, 'new');
+  await clock.advanceSettling(Math.max(SETTLING_MS, SILENCE_MS_MAX) + SCAN_INTERVAL_MS);
+  deepEqual(await register(COPY, 'new'), { kind: 'recorded' });
+  deepEqual(await register(LIVE, 'served'), { kind: 'historyRefused', served: 'copy' });
+  deepEqual(await served(), ['copy']);
+});
+
+test('a recovered node takes its group over at once, and a copy of its directory does not', async (t) => {
+  const { leave, register, served } = await aNameServer(t);
+  const lost = aNode('live', 'n2', 4);
+  await register(lost, 'new');
+  await register(LIVE, 'new');
+  await leave(LIVE);
+  const elsewhere = { ...LIVE, cluster: 'trial', addresses: COPY.addresses };
+  equal((await register(elsewhere, 'new')).kind, 'historyRefused');
+  equal((await register({ ...LIVE, cluster: 'live-r1' }, 'new')).kind, 'recorded');
+  equal((await register(lost, 'served')).kind, 'historyRefused');
+  deepEqual(await served(), ['live-r1']);
+});
+
+test("the operator's choice counts, whatever the brokers say", async (t) => {
+  const { register, served } = await aNameServer(t, new Map([['broker-a', 'copy']]));
+  deepEqual(await register(LIVE, 'served'), { kind: 'historyRefused', served: 'copy' });
+  await register(COPY, 'refused');
+  deepEqual(await served(), ['copy']);
+});
