@@ -3,7 +3,7 @@ import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { reportOf, runSeed } from './run.ts';
 
-const FIRST_SEED = 31;
+const FIRST_SEED = 2_000;
 const SEED_COUNT = 40;
 
 test(`the law holds in ${SEED_COUNT} mixed runs`, async () => {
