@@ -2,12 +2,11 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { parse, parseAllDocuments } from 'yaml';
+import { parse } from 'yaml';
 import { EXIT_CODE } from '../src/base/errors.ts';
 import { settleServer } from '../src/bin/server-settings.ts';
 import { exitCodeMeaning } from '../src/cli/exit-meaning.ts';
 import { BROKER_SETTINGS, brokerProblems } from '../src/config/broker-settings.ts';
-import { commandProblems } from './docs/command-check.ts';
 
 const PAGE = 'docs/operations/deploy.md';
 /** Codes that need an operator. 76 does not: repair happens at the next start. */
@@ -27,14 +26,6 @@ test('systemd leaves a broker alone where no start helps', () => {
   const wanted = [...FINAL].sort((a, b) => a - b).join(' ');
   const unit = read('deploy/systemd/mq-raft-broker.service');
   equal(/^RestartPreventExitStatus=(.*)$/m.exec(unit)?.[1], wanted);
-});
-
-test('the Kubernetes hooks are valid commands', async () => {
-  const hooks = read('deploy/kubernetes/broker.yaml').match(/(?<=')mq-raft [^']+/g) ?? [];
-  equal(hooks.length, 2);
-  for (const hook of hooks) {
-    deepEqual(await commandProblems(hook.replace('$MQ_RAFT_BROKER_NODE_ID', 'mq-raft-1')), []);
-  }
 });
 
 type Variables = Readonly<Record<string, string>>;
@@ -64,36 +55,4 @@ test('the brokers of the compose file have settings that they take', () => {
     });
     assertStarts(name, command.slice(1), Object.fromEntries(given));
   }
-});
-
-interface Manifest {
-  readonly kind: string;
-  readonly spec: {
-    readonly template: {
-      readonly spec: {
-        readonly containers: readonly [
-          { readonly env: readonly { readonly name: string; readonly value?: string }[] },
-        ];
-      };
-    };
-  };
-}
-
-test('so have those of the manifests for Kubernetes', () => {
-  const manifests = parseAllDocuments(read('deploy/kubernetes/broker.yaml'));
-  const stateful = manifests
-    .map((each) => each.toJS() as Manifest)
-    .find(({ kind }) => kind === 'StatefulSet');
-  ok(stateful !== undefined);
-  const [{ env }] = stateful.spec.template.spec.containers;
-  const variables: Record<string, string> = { MQ_RAFT_BROKER_NODE_ID: 'mq-raft-1' };
-  for (const { name, value } of env) {
-    if (value === undefined) continue;
-    variables[name] = value.replaceAll(
-      /\$\((\w+)\)/g,
-      (_all, other: string) => variables[other] ?? '',
-    );
-  }
-  variables['MQ_RAFT_BROKER_MEMBERS'] = variables['FOUNDERS'] ?? '';
-  assertStarts('mq-raft-1', [], variables);
 });

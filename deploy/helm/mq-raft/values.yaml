@@ -1,0 +1,49 @@
+# The defaults are those of `mq-raft init --production`. See docs/operations/deploy.md.
+
+# Of the services and pods. It is part of the node ids, so it cannot change later; neither can the two ids.
+name: mq-raft
+clusterId: kubernetes
+groupId: broker-a
+
+# Built from deploy/Dockerfile.
+image: mq-raft
+imagePullSecrets: []
+
+# For clients in other namespaces: appended to the addresses that brokers tell them, such as mq.svc.cluster.local.
+# The certificates must cover the longer names too.
+clientDomain: ""
+
+access:
+  mode: enforce
+  # Holds the cluster key, as access.key.
+  keySecret: mq-raft-key
+
+tls:
+  mode: required
+  clientAuth: nodes
+  # Holds ca.crt, broker.pem and namesrv.pem. Empty: no certificates.
+  secret: mq-raft-tls
+
+# The group stores the three modes above as its requirement, so that no later pod can be laxer.
+requireSecurity: true
+
+broker:
+  # The first three found the group. Each further one needs `mq-raft add` or `replace`, and its token in tokenSecret.
+  replicas: 3
+  tokenSecret: mq-raft-token
+  maxUnavailable: 1
+  updateStrategy: RollingUpdate
+  storage: 100Gi
+  # Empty: the default class.
+  storageClass: ""
+  resources: { requests: { cpu: "1", memory: 1Gi } }
+  nodeSelector: {}
+  tolerations: []
+  # More keys of docs/configuration.md, such as retention-hours: 168.
+  settings: {}
+
+namesrv:
+  replicas: 2
+  resources: { requests: { cpu: 50m, memory: 128Mi } }
+  nodeSelector: {}
+  tolerations: []

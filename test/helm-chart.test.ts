@@ -1,0 +1,126 @@
+/** The Helm chart, and the plain manifests that are generated from it, give the servers settings that they take. */
+import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { settleServer } from '../src/bin/server-settings.ts';
+import { BROKER_SETTINGS, brokerProblems } from '../src/config/broker-settings.ts';
+import { tlsProblems } from '../src/config/common-settings.ts';
+import { NAMESRV_SETTINGS } from '../src/config/namesrv-settings.ts';
+import { commandProblems } from './docs/command-check.ts';
+import { manifestsIn, manifestsOf, podOf } from './pods.ts';
+
+const CHART = 'deploy/helm/mq-raft';
+const OPEN = 'deploy/kubernetes';
+const PRODUCTION = 'deploy/kubernetes/production';
+const skip = spawnSync('helm', ['version']).error === undefined ? false : 'helm is not installed';
+
+function template(values: object, ...flags: string[]) {
+  const args = ['template', 'mq-raft', CHART, ...flags, '--values', '-'];
+  return spawnSync('helm', args, { input: JSON.stringify(values), encoding: 'utf8' });
+}
+
+/** Of a founder and a name server, by the servers' own parsers. */
+function settingsOf(manifests: ReturnType<typeof manifestsOf>, name = 'mq-raft') {
+  const { variables } = podOf(manifests, `${name}-1`);
+  const founders = { MQ_RAFT_BROKER_MEMBERS: variables['FOUNDERS'] };
+  const broker = settleServer(BROKER_SETTINGS, [], { ...variables, ...founders });
+  ok(broker.kind === 'settled', JSON.stringify(broker));
+  const { command } = podOf(manifests, `${name}-namesrv-0`).container;
+  const namesrv = settleServer(NAMESRV_SETTINGS, command.slice(1), {});
+  ok(namesrv.kind === 'settled', JSON.stringify(namesrv));
+  deepEqual([...brokerProblems(broker.values), ...tlsProblems(namesrv.values)], []);
+  // A misspelt variable is only a note.
+  deepEqual(broker.notes, []);
+  return { broker: broker.values, namesrv: namesrv.values };
+}
+
+function settingsWith(values: object, name?: string, ...flags: string[]) {
+  const { status, stdout, stderr } = template(values, ...flags);
+  equal(status, 0, stderr);
+  return settingsOf(manifestsOf(stdout), name);
+}
+
+test('the production manifests enforce access, and require TLS and the cluster key', () => {
+  const { broker, namesrv } = settingsOf(manifestsIn(PRODUCTION));
+  deepEqual([broker['access-mode'], broker['require-security']], ['enforce', true]);
+  for (const server of [broker, namesrv]) {
+    deepEqual([server['tls-mode'], server['tls-client-auth']], ['required', 'nodes']);
+    notEqual(server['access-key-file'], null);
+  }
+});
+
+test('the open manifests still need neither certificates nor credentials of clients', () => {
+  const manifests = manifestsIn(OPEN);
+  const { broker, namesrv } = settingsOf(manifests);
+  deepEqual([broker['access-mode'], broker['require-security']], ['local-admin', false]);
+  deepEqual([broker['tls-cert'], namesrv['tls-cert']], [null, null]);
+  const { spec, variables } = podOf(manifests, 'mq-raft-0');
+  deepEqual([spec.volumes.length, variables['MQ_RAFT_CA']], [1, undefined]);
+});
+
+test('each pod has an init process, and the hooks are valid commands', async () => {
+  for (const manifests of [OPEN, PRODUCTION].map(manifestsIn)) {
+    const { container, spec } = podOf(manifests, 'mq-raft-1');
+    ok(spec.shareProcessNamespace);
+    ok(podOf(manifests, 'mq-raft-namesrv-0').spec.shareProcessNamespace);
+    const hooks = Object.values(container.lifecycle ?? {}).map(({ exec }) => exec.command[2] ?? '');
+    equal(hooks.length, 2);
+    for (const hook of hooks)
+      deepEqual(await commandProblems(hook.replace('$MQ_RAFT_BROKER_NODE_ID', 'mq-raft-1')), []);
+  }
+});
+
+test('helm lint finds nothing', { skip }, () => {
+  for (const flags of [[], ['--values', `${CHART}/values-open.yaml`]]) {
+    const { status, stdout } = spawnSync('helm', ['lint', '--strict', CHART, ...flags]);
+    equal(status, 0, String(stdout));
+  }
+});
+
+test('the plain manifests are what deploy/helm/render.sh writes', { skip }, (t) => {
+  const directory = mkdtempSync(join(tmpdir(), 'mq-raft-chart-'));
+  t.after(() => rmSync(directory, { recursive: true }));
+  execFileSync('sh', ['deploy/helm/render.sh', directory]);
+  deepEqual(manifestsIn(OPEN), manifestsIn(directory));
+  deepEqual(manifestsIn(PRODUCTION), manifestsIn(join(directory, 'production')));
+  deepEqual(manifestsIn(PRODUCTION), manifestsOf(template({}).stdout));
+});
+
+test('values reach the servers', { skip }, () => {
+  const settings = { 'retention-hours': 168, 'disk-reserve-bytes': 2 ** 32, zone: 'eu-1a' };
+  const values = { name: 'pay', groupId: '7', clientDomain: 'mq.svc', namesrv: { replicas: 3 } };
+  const { broker } = settingsWith({ ...values, broker: { settings, storageClass: 'ssd' } }, 'pay');
+  for (const [key, value] of Object.entries(settings)) equal(Reflect.get(broker, key), value);
+  deepEqual([broker['node-id'], broker['group-id']], ['pay-1', '7']);
+  equal(broker['advertise-grpc'], 'pay-1.pay.mq.svc:8081');
+  equal(broker['advertise-raft'], 'pay-1.pay:10912');
+  equal(broker.namesrv.at(-1), 'pay-namesrv-2.pay-namesrv:9876');
+});
+
+test('each step from an open cluster to a secure one is a valid configuration', { skip }, () => {
+  const open = ['--values', `${CHART}/values-open.yaml`];
+  for (const clientAuth of ['optional', 'nodes']) {
+    const values = { tls: { secret: 'mq-raft-tls', clientAuth }, access: { mode: 'observe' } };
+    const { broker, namesrv } = settingsWith(values, 'mq-raft', ...open);
+    deepEqual([broker['tls-client-auth'], namesrv['tls-client-auth']], [clientAuth, clientAuth]);
+  }
+});
+
+test('values that are misspelt or would open the cluster unnoticed are refused', { skip }, () => {
+  const cases = [
+    [{ acess: { mode: 'enforce' } }, /acess/],
+    [{ access: { mode: 'enforced' } }, /mode/],
+    [{ tls: { secret: '' } }, /need the certificates/],
+    [{ broker: { replicas: 1 } }, /replicas/],
+    [{ broker: { settings: { 'access-mode': 'off' } } }, /sets access-mode itself/],
+    [{ broker: { settings: { TLS_MODE: 'off' } } }, /sets TLS_MODE itself/],
+  ] as const;
+  for (const [values, told] of cases) {
+    const { status, stderr } = template(values);
+    notEqual(status, 0);
+    match(stderr, told);
+  }
+});
