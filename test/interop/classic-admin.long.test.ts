@@ -44,7 +44,7 @@ testWith(await mqadmin('5.5.0'), 'mqadmin shows and changes topics, groups and o
     match(byId, new RegExp(`${TOPIC}-push.*CONSUMED`));
     const placeId = /OffsetID: +([0-9A-F]+)/.exec(byId)?.[1];
     match(await run(`queryMsgById -t ${TOPIC} -i ${placeId}`), new RegExp(`UNIQ_KEY=${messageId}`));
-    await run(`sendMessage -t ${TOPIC} -p hello -k key-1`);
+    match(await run(`sendMessage -t ${TOPIC} -p hello -k key-1`), /SEND_OK/);
     match(await run(`queryMsgByKey -t ${TOPIC} -k key-1`), /^[0-9A-F]{32,} +\d/m);
 
     match(await run(`deleteSubGroup -c test -g ${TOPIC}-push`), /has consumers: \S+\. Stop them/);
