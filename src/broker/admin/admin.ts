@@ -5,7 +5,7 @@
  * A call is forwarded once at most: a node that was asked by another one and does not lead says so.
  */
 
-import type { NodeId } from '../../base/units.ts';
+import type { LogIndex, NodeId } from '../../base/units.ts';
 import { BrokerCallFailure } from '../../client/broker-call-client.ts';
 import type { Clock } from '../../io/clock.ts';
 import {
@@ -56,7 +56,10 @@ export function createAdmin(options: AdminOptions): Admin {
 /** `again`: in a moment, of whoever leads then. */
 type TryResult =
   | { readonly kind: 'reply'; readonly reply: AdminReply }
-  | { readonly kind: 'again' };
+  /** `interrupted`: a leader may have acted on it. */
+  | { readonly kind: 'again' | 'interrupted' };
+
+const INTERRUPTED: TryResult = { kind: 'interrupted' };
 
 /** The leader, in the audit trail. */
 const BY_ITSELF: ChangeOptions = { ...NO_OPTIONS, actor: 'mq-raft' };
@@ -137,16 +140,20 @@ class GroupAdmin implements Admin {
   }
 
   async #untilAnswered(call: AdminCall, signal: AbortSignal): Promise<AdminReply> {
-    const { clock } = this.#options;
+    const { clock, replica } = this.#options;
+    const configIndex = replica.status().membership.index;
+    let wasInterrupted = false;
     const budgetMs = Math.min(call.remainingMs, ADMIN_CALL_MS_MAX);
     const untilMs = clock.monotonicMs() + budgetMs;
     for (;;) {
       const remainingMs = Math.max(0, untilMs - clock.monotonicMs());
       const result = await this.#tryOnce({ ...call, remainingMs }, signal);
-      if (result.kind === 'reply') return result.reply;
+      if (result.kind === 'reply')
+        return wasInterrupted ? afterInterruption(call, result.reply, configIndex) : result.reply;
+      if (result.kind === 'interrupted') wasInterrupted = true;
       if (this.#isClosed) return failure('timeout', 'This node is shutting down. Ask another one.');
       if (signal.aborted || clock.monotonicMs() + ADMIN_RETRY_MS >= untilMs) {
-        return failure('timeout', sentenceOfTimeout(call.request, this.#options.replica.leader()));
+        return failure('timeout', sentenceOfTimeout(call.request, replica.leader()));
       }
       await pause(clock);
     }
@@ -165,7 +172,7 @@ class GroupAdmin implements Admin {
       return await this.#forward(call, leader, signal);
     } catch (error) {
       if (error instanceof LeadershipLost) {
-        return call.hops > 0 ? { kind: 'reply', reply: this.#notLeader() } : { kind: 'again' };
+        return call.hops > 0 ? { kind: 'reply', reply: this.#notLeader() } : INTERRUPTED;
       }
       return { kind: 'reply', reply: failureOf(error, request) };
     }
@@ -206,10 +213,10 @@ class GroupAdmin implements Admin {
     if (address === undefined) return { kind: 'again' };
     try {
       const reply = await transport.call(address, { ...call, hops: call.hops + 1 }, signal);
-      return reply.kind === 'notLeader' ? { kind: 'again' } : { kind: 'reply', reply };
+      return reply.kind === 'notLeader' ? INTERRUPTED : { kind: 'reply', reply };
     } catch (error) {
       if (!(error instanceof BrokerCallFailure)) throw error;
-      return { kind: 'again' };
+      return INTERRUPTED;
     }
   }
 
@@ -217,6 +224,20 @@ class GroupAdmin implements Admin {
     const { replica } = this.#options;
     return { kind: 'notLeader', term: replica.status().term, leader: replica.leader() };
   }
+}
+
+/**
+ * A refusal says that nothing was changed. That is not known when an earlier attempt may have changed the members, and
+ * somebody else has changed them again since.
+ */
+function afterInterruption(call: AdminCall, reply: AdminReply, configIndex: LogIndex): AdminReply {
+  if (call.options.dryRun || reply.kind !== 'answer') return reply;
+  const { response } = reply;
+  if (response.kind !== 'refused' || response.plan.configIndex === configIndex) return reply;
+  return failure(
+    'timeout',
+    'The request was interrupted, and the members have changed meanwhile. Whether it changed them is unknown: `mq-raft status` shows them.',
+  );
 }
 
 function answered(response: AdminResponse): TryResult {
