@@ -99,6 +99,8 @@ const ticket = {
   expiresAtMs: field(7, u64),
   /** The leader's `admin-from` setting, which the new node should share. */
   adminFrom: field(8, optional(text)),
+  /** The leader's, if it has a cluster key or a certificate: the new node should be as strict. */
+  security: field(9, optional(message(securityReport))),
 };
 
 export const CHANGE_STATES = ['done', 'alreadySo', 'pending'] as const;

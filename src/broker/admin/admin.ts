@@ -92,8 +92,8 @@ class GroupAdmin implements Admin {
     const log = new AdminLog({ replica, proposer, time, randomBytes });
     const meter = new CatchupMeter(clock);
     this.#work = new NodeWork({ replica, clock, transport, tasks });
-    const { adminFrom = [] } = options;
-    const members = new MembershipRunner({ replica, situation, log, meter, adminFrom });
+    const { adminFrom = [], security } = options;
+    const members = new MembershipRunner({ replica, situation, log, meter, adminFrom, security });
     this.#runner = new ChangeRunner({ replica, situation, log, members, work: this.#work });
     const known = () => options.security?.().required ?? null;
     this.#requirement = new RequirementKeeper({

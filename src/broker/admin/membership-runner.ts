@@ -15,6 +15,7 @@ import type { MembershipStep } from '../../raft/membership.ts';
 import type { Replica } from '../../replica/replica.ts';
 import { LeadershipLost } from '../leadership-lost.ts';
 import type { AdminLog, Words } from './admin-log.ts';
+import type { AdminOptions } from './admin-ports.ts';
 import type { CatchupMeter } from './catchup-meter.ts';
 import { checksOf, hasFailed } from './checks.ts';
 import { checkOfProblem, isPassing } from './core-problems.ts';
@@ -29,6 +30,7 @@ export interface MembershipRunnerOptions {
   readonly log: AdminLog;
   readonly meter: CatchupMeter;
   readonly adminFrom: readonly string[];
+  readonly security: AdminOptions['security'];
 }
 
 /** A change that passed its checks, on its way. */
@@ -143,7 +145,9 @@ export class MembershipRunner {
     const joinAddresses = view.members.filter((one) => one.isActive).map((one) => one.raftAddress);
     const adminFrom = this.#options.adminFrom.join(',');
     const ticket = { clusterId, groupId, nodeId, raftAddress, joinAddresses, ...issued };
-    return adminFrom === '' ? ticket : { ...ticket, adminFrom };
+    const security = this.#options.security?.();
+    const isSecured = security !== undefined && (security.keyId !== '' || security.hasCertificate);
+    return { ...ticket, ...(adminFrom !== '' && { adminFrom }), ...(isSecured && { security }) };
   }
 
   /** A new node takes its time: whoever waits asks again. */

@@ -1,6 +1,7 @@
 /** `mq-raft restore`: the directories of a new cluster out of a backup. Offline. */
 
 import type { Command } from 'commander';
+import { BackupSecurity } from '../../store/backup/backup-security.ts';
 import { restoreBackup, targetProblem } from '../../store/backup/restore.ts';
 import type { RestorePlan, RestoreVerdict } from '../../store/backup/restore-plan.ts';
 import { planRestore } from '../../store/backup/restore-plan.ts';
@@ -8,14 +9,18 @@ import { ADMIN_FROM_OPTION, adminSourcesNote, adminSourcesOf } from '../admin-fr
 import { CliError, usageError } from '../cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';
 import type { Invocation, Run } from '../invocation.ts';
+import { addProductionOptions, type ProductionFlags } from '../production/joining.ts';
+import type { WrittenMachine } from '../production/production-directory.ts';
+import { restoredFolders } from '../production/restoring.ts';
 import { Progress } from '../progress.ts';
 import { CopyMeter, restoreJson, restoreText, startLines } from '../render/backup.ts';
 import { jsonLine } from '../render/json.ts';
+import { neededFiles, type Protection, protectionOfBackup } from '../render/security-flags.ts';
 import { ADD_NAME_SERVERS } from '../render/serving-flags.ts';
 import { parseAddresses } from '../target.ts';
 import { backupTrouble, manifestIn, plainDirectory } from './backup-directory.ts';
 
-interface RestoreOptions {
+interface RestoreOptions extends ProductionFlags {
   readonly to: string;
   readonly node: string;
   readonly nodeId?: string;
@@ -30,6 +35,9 @@ interface RestoreOptions {
 const DRILL_NOTE =
   'For a drill, start name servers of its own: the live ones refuse a second history.';
 
+const SECURED_NOTE = `The backup is of a secured cluster. Commands to the new one, also mq-raft resume, need
+its --credentials, and with TLS its --ca. If the old nodes were stricter than these lines, add their settings.`;
+
 const HELP = `
 Creates a cluster with a new id, new stores and new node ids. Its log is
 identical to the backup, so messages, offsets, topics, groups and the
@@ -43,6 +51,9 @@ Every member gets a directory below --to; bring each to its machine before it is
 started for the first time, and start no member with an empty one. Or make each
 where it is needed, with --node-id, and with the same options everywhere.
 
+--cluster-dir also writes a folder for each machine, with the key and authority
+of a production cluster, and a context for the new cluster.
+
 Examples:
   mq-raft restore /backup/2026-11-29 --to /var/lib/new --dry-run \\
       --node m1=10.0.0.1:10912,m2=10.0.0.2:10912,m3=10.0.0.3:10912
@@ -50,8 +61,7 @@ Examples:
       --cluster-id payments-2 --node m1=10.0.0.1:10912,m2=10.0.0.2:10912`;
 
 export function addRestoreCommand(program: Command, run: Run): Command {
-  return program
-    .command('restore')
+  return addProductionOptions(program.command('restore'))
     .description('make the directories of a new cluster from a backup, offline')
     .argument('<backup>', 'directory of a backup')
     .requiredOption('--to <directory>', 'each member gets a directory in here')
@@ -81,48 +91,76 @@ async function restore(
   const adminFrom = adminSourcesOf(options.adminFrom);
   const nameServers =
     options.namesrv === undefined ? [] : parseAddresses('--namesrv', options.namesrv);
+  if (options.clusterDir !== undefined && adminFrom.length > 0)
+    throw usageError('--admin-from has no effect with --cluster-dir', 'leave it out');
   const disk = stores.writable;
   const meter = new CopyMeter(clock);
   const progress = new Progress(stderr, clock, () => meter.text());
   try {
     const plan = await planned(invocation, backup, options);
+    const writeFolders = restoredFolders(invocation, options, plan, nameServers);
+    const context = writeFolders === null ? null : plan.clusterId;
     if (options.dryRun === true) {
       if (output === 'json') print(jsonLine({ kind: 'restorePlan', ...restoreJson(plan) }));
-      else print(restoreText(plan, stdout.columns));
+      else print(restoreText(plan, stdout.columns, context));
       note('Nothing was made, and of the backup only the manifest was read.');
       return CLI_EXIT.ok;
     }
-    if (output === 'table') print(restoreText(plan, stdout.columns));
+    if (output === 'table') print(restoreText(plan, stdout.columns, context));
     meter.expect(plan.manifest.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
+    const security = new BackupSecurity();
     const configIndex = await restoreBackup({
-      ...{ disk, directory: backup, plan, signal },
+      ...{ disk, directory: backup, plan, signal, security },
       onBytes: (sizeBytes) => meter.on({ kind: 'verified', sizeBytes }),
     });
     progress.stop();
-    const adminFlag = adminFrom.length === 0 ? '' : ` --admin-from ${adminFrom.join(',')}`;
-    const start = startLines(plan, nameServers).map((line) => line + adminFlag);
-    if (output === 'json') {
-      print(
-        jsonLine({
-          kind: 'restored',
-          ...restoreJson(plan),
-          configIndex: String(configIndex),
-          start,
-        }),
-      );
-      return CLI_EXIT.ok;
-    }
-    print(`done: the backup was good, and every directory is whole. Start the members:\n`);
-    for (const line of start) print(`  ${line}\n`);
-    if (!start.every((line) => line.includes('--namesrv')))
-      note(`${ADD_NAME_SERVERS}\n${DRILL_NOTE}`);
-    note(adminSourcesNote(adminFrom));
+    const machines = writeFolders?.() ?? null;
+    const protection = protectionOfBackup(security);
+    printStart(invocation, { plan, configIndex, machines, protection, nameServers, adminFrom });
     return CLI_EXIT.ok;
   } catch (error) {
     throw backupTrouble(error, backup);
   } finally {
     progress.stop();
   }
+}
+
+interface Restored {
+  readonly plan: RestorePlan;
+  readonly configIndex: number;
+  /** null: no folders were written. */
+  readonly machines: readonly WrittenMachine[] | null;
+  readonly protection: Protection | null;
+  readonly nameServers: readonly string[];
+  readonly adminFrom: readonly string[];
+}
+
+function printStart({ output, print, note }: Invocation, restored: Restored): void {
+  const { plan, machines, protection, nameServers, adminFrom } = restored;
+  const adminFlag = adminFrom.length === 0 ? '' : ` --admin-from ${adminFrom.join(',')}`;
+  const start =
+    machines?.map(({ install }) => install) ??
+    startLines(plan, nameServers, protection).map((line) => line + adminFlag);
+  if (output === 'json') {
+    const facts = { configIndex: String(restored.configIndex), start };
+    print(
+      jsonLine({ kind: 'restored', ...restoreJson(plan), ...facts, ...(machines && { machines }) }),
+    );
+    return;
+  }
+  print(`done: the backup was good, and every directory is whole. Start the members:\n`);
+  for (const line of start) print(`  ${line}\n`);
+  if (machines !== null) {
+    print(`When they run:\n  mq-raft status --context ${plan.clusterId}\n`);
+    return;
+  }
+  if (!start.every((line) => line.includes('--namesrv')))
+    note(`${ADD_NAME_SERVERS}\n${DRILL_NOTE}`);
+  if (protection !== null) {
+    print(`${neededFiles(protection, plan.made).join('\n')}\n`);
+    note(SECURED_NOTE);
+  }
+  if (protection?.accessMode !== 'enforce') note(adminSourcesNote(adminFrom));
 }
 
 async function planned(

@@ -66,6 +66,8 @@ export function machineFiles(machine: Machine): Readonly<Record<string, string>>
 function brokerText(broker: NewBroker): string {
   const access = `# Every request needs an identity and a permission (docs/access.md).
 access-mode: enforce
+# The group takes this file's access and TLS modes as its requirement: no node can be laxer.
+require-security: true
 ${securityText(broker.nodeId)}`;
   return brokerConfigText(broker, `${CONFIG_DIRECTORY}/broker.yaml`, access);
 }

@@ -4,9 +4,11 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { aChanged, aTicket, MemoryGroup } from '../../../test/cli/memory-group.ts';
 import { BROKER_SETTINGS, brokerProblems } from '../../config/broker-settings.ts';
+import { parseCommandLine } from '../../config/command-line.ts';
 import { parseConfigFile } from '../../config/config-file.ts';
 import { NAMESRV_SETTINGS } from '../../config/namesrv-settings.ts';
 import { settle } from '../../config/settle.ts';
+import { protectionOfBackup, securityFlags } from '../render/security-flags.ts';
 import { brokerUnit, nameServerUnit, STATE_DIRECTORY } from './units.ts';
 
 const VOTERS = 'n1=10.0.0.1:10912,n2=mq2.example:10912,n3=[fd00::3]:10912';
@@ -33,8 +35,13 @@ function brokerIn(group: MemoryGroup, folder: string) {
   const { values } = settled;
   deepEqual(brokerProblems(values), []);
   deepEqual(
-    [values['access-mode'], values['tls-mode'], values['tls-client-auth']],
-    ['enforce', 'required', 'nodes'],
+    [
+      values['access-mode'],
+      values['tls-mode'],
+      values['tls-client-auth'],
+      values['require-security'],
+    ],
+    ['enforce', 'required', 'nodes', true],
   );
   const { files } = group.terminal;
   const inFolder = (path: string | null) => files.get(path?.replace('/etc/mq-raft', folder) ?? '');
@@ -112,4 +119,45 @@ test('add changes nothing if it could not write the folder', async () => {
   equal(await group.run('add', 'n1', ...ADD.slice(2)), 4);
   equal(await group.run(...ADD, '--cluster-dir', '/elsewhere'), 2);
   equal(group.changes.length, 0);
+});
+
+const STRICT = { accessMode: 'enforce', tlsMode: 'required', tlsClientAuth: 'nodes' } as const;
+
+test('without the directory, add prints a line as strict as the leader runs', async () => {
+  const security = {
+    settings: { accessMode: 'observe', tlsMode: 'permissive', tlsClientAuth: 'optional' } as const,
+    required: { ...STRICT, version: 1 },
+    ...{ keyId: 'k', hasCertificate: true, isNodeCertificate: true, plainTo: [] },
+  };
+  const ticket = { ...aTicket, token: 'T'.repeat(32), security };
+  const group = new MemoryGroup({ changes: [aChanged({ ticket })] });
+  equal(await group.run(...ADD), 0);
+  const { text } = group.terminal.stdout;
+  const words = /--node-id[\s\S]*--dir \S+/.exec(text)?.[0].split(/[\s\\]+/) ?? [];
+  const line = parseCommandLine(BROKER_SETTINGS, words, {});
+  ok(line.kind === 'flags');
+  const settled = settle(BROKER_SETTINGS, { flags: line.flags, variables: {}, file: null });
+  ok(settled.kind === 'settled');
+  deepEqual(brokerProblems(settled.values), []);
+  const {
+    'access-mode': accessMode,
+    'tls-mode': tlsMode,
+    'tls-client-auth': tlsClientAuth,
+  } = settled.values;
+  deepEqual({ accessMode, tlsMode, tlsClientAuth }, STRICT);
+  match(text, /n4\.pem, from: mq-raft cert issue n4 --host 10\.0\.0\.4\n/);
+});
+
+test('a restored node is as strict as its backup requires, and enforces if it has users', () => {
+  const flagsOf = (backup: Parameters<typeof protectionOfBackup>[0]) =>
+    securityFlags(protectionOfBackup(backup), 'm1').join(' ');
+  equal(flagsOf({ required: null, hasUsers: false }), '');
+  match(
+    flagsOf({ required: null, hasUsers: true }),
+    /^--access-mode enforce --access-key-file \S+$/,
+  );
+  match(
+    flagsOf({ required: { ...STRICT, version: 1 }, hasUsers: false }),
+    /enforce .* --tls-mode required --tls-client-auth nodes .*m1\.pem/,
+  );
 });

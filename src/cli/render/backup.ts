@@ -9,6 +9,7 @@ import type { BackupEvent } from '../../store/backup/take-backup.ts';
 import { quoted } from '../command-words.ts';
 import { progressText, rateText } from './log-verify.ts';
 import { labelled, sizeText } from './log-words.ts';
+import { type Protection, securityFlags } from './security-flags.ts';
 import { servingFlags } from './serving-flags.ts';
 import { durationText, plural } from './text.ts';
 
@@ -140,8 +141,11 @@ export function manifestJson(manifest: Manifest) {
   };
 }
 
-export function restoreText(plan: RestorePlan, columns: number): string {
+/** @param context that reaches the new cluster; null: there is none */
+export function restoreText(plan: RestorePlan, columns: number, context: string | null): string {
   const { manifest, clusterId, term, members, made } = plan;
+  const target =
+    context === null ? `--endpoints ${members[0]?.raftAddress}` : `--context ${context}`;
   const old = manifest.identity.clusterId;
   const directories = made.map(({ directory }) => directory).join(', ');
   const size = `${sizeText(sizeOf(manifest))} each, and the rest of the last segment`;
@@ -156,10 +160,7 @@ export function restoreText(plan: RestorePlan, columns: number): string {
         'added',
         `the pause and a config entry behind the log, in term ${term}; no other byte of it changes`,
       ],
-      [
-        'paused',
-        `${pausedText(plan.paused)}, until: mq-raft resume --endpoints ${members[0]?.raftAddress}`,
-      ],
+      ['paused', `${pausedText(plan.paused)}, until: mq-raft resume ${target}`],
       ['makes', `${directories}: ${size}`],
     ],
     columns,
@@ -182,7 +183,11 @@ export function restoreJson(plan: RestorePlan) {
 }
 
 /** One line for each directory that was made. */
-export function startLines(plan: RestorePlan, nameServers: readonly string[]): readonly string[] {
+export function startLines(
+  plan: RestorePlan,
+  nameServers: readonly string[],
+  protection: Protection | null,
+): readonly string[] {
   const members = plan.members.map((each) => `${each.nodeId}=${each.raftAddress}`).join(',');
   return plan.made.map((member, at) => {
     const hostOf = ({ raftAddress }: RestoredMember) => raftAddress.replace(/:\d+$/, '');
@@ -190,7 +195,8 @@ export function startLines(plan: RestorePlan, nameServers: readonly string[]): r
     const place = plan.made.slice(0, at).filter(isBeside).length;
     const serving = servingFlags(member.raftAddress, nameServers, place);
     const last = serving.nameServers === null ? '' : ` ${serving.nameServers}`;
-    return `${startLine(plan, member, members)} ${serving.listen}${last}`;
+    const line = `${startLine(plan, member, members)} ${serving.listen}${last}`;
+    return [line, ...securityFlags(protection, member.nodeId)].join(' ');
   });
 }
 

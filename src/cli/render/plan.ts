@@ -8,6 +8,7 @@ import type { WrittenMachine } from '../production/production-directory.ts';
 import { catchupJson, remainingText } from './catchup.ts';
 import { jsonLine } from './json.ts';
 import { labelled, sizeText } from './log-words.ts';
+import { neededFiles, protectionOfNode, securityFlags } from './security-flags.ts';
 import { ADD_NAME_SERVERS, servingFlags } from './serving-flags.ts';
 import {
   type Cell,
@@ -225,6 +226,7 @@ export function ticketText(
   const port = raftAddress.slice(raftAddress.lastIndexOf(':') + 1);
   const head = `On the machine of ${nodeId}, with an empty directory (the token works once, for ${left}):`;
   const serving = servingFlags(raftAddress, nameServers, null);
+  const protection = protectionOfNode(ticket.security);
   return [
     ...wrap(head, columns).map((line) => paint(line, 'bold')),
     '',
@@ -236,8 +238,10 @@ export function ticketText(
     ...(serving.advertise === null ? [] : [`    ${serving.advertise} \\`]),
     ...(serving.nameServers === null ? [] : [`    ${serving.nameServers} \\`]),
     ...(ticket.adminFrom === undefined ? [] : [`    --admin-from ${ticket.adminFrom} \\`]),
+    ...securityFlags(protection, nodeId).map((flags) => `    ${flags} \\`),
     `    --dir /var/lib/mq-raft/${nodeId}`,
     '',
+    ...(protection === null ? [] : [...neededFiles(protection, [ticket]), '']),
     ...(serving.nameServers === null ? [...wrap(ADD_NAME_SERVERS, columns), ''] : []),
   ].join('\n');
 }

@@ -32,6 +32,7 @@ import { readChunkAt } from '../snapshot/snapshot-info.ts';
 import { pauseDeed } from '../tables/admin/pause.ts';
 import { encodeCommandRecord } from '../tables/commands.ts';
 import { BackupPaths, partOf, snapshotName } from './backup-paths.ts';
+import type { BackupSecurity } from './backup-security.ts';
 import type { RestoredMember, RestorePlan } from './restore-plan.ts';
 import { RestoredLog } from './restored-log.ts';
 import { verifyBackup } from './verify-backup.ts';
@@ -46,6 +47,8 @@ export interface RestoreOptions {
   readonly signal: AbortSignal;
   /** So many more of the backup were read and written. */
   readonly onBytes: (sizeBytes: number) => void;
+  /** Is told what is read. */
+  readonly security?: BackupSecurity;
 }
 
 /** Why a directory cannot be made there; null: it can. */
@@ -65,7 +68,7 @@ export async function targetProblem(
  * @throws CorruptionError when the backup is damaged, FatalError when a target is in use, DiskError
  */
 export async function restoreBackup(options: RestoreOptions): Promise<LogIndex> {
-  const { disk, directory, plan, signal, onBytes } = options;
+  const { disk, directory, plan, signal, onBytes, security } = options;
   const { manifest, membership, term } = plan;
   const { segmentSizeBytes } = manifest.identity;
   for (const member of plan.made) await beginTarget(disk, member);
@@ -84,7 +87,7 @@ export async function restoreBackup(options: RestoreOptions): Promise<LogIndex> 
       }),
   );
   await verifyBackup({
-    ...{ disk, directory, manifest, signal, onBytes },
+    ...{ disk, directory, manifest, signal, onBytes, security },
     onPiece: async (piece) => {
       for (const log of logs) await log.copy(piece);
     },

@@ -11,6 +11,7 @@ import { readSnapshot } from '../snapshot/read-snapshot.ts';
 import { checkedChunk } from '../snapshot/snapshot-format.ts';
 import { isSameSnapshot, readChunkAt, readSnapshotInfo } from '../snapshot/snapshot-info.ts';
 import { type BackupPaths, partOf, snapshotName } from './backup-paths.ts';
+import type { BackupSecurity } from './backup-security.ts';
 import type { BackupFile } from './manifest.ts';
 
 export interface CheckedSnapshot {
@@ -28,6 +29,7 @@ export async function checkSnapshot(
   disk: Pick<Disk, 'read' | 'sizeOf'>,
   path: string,
   snapshot: OfferedSnapshot,
+  security?: BackupSecurity,
 ): Promise<CheckedSnapshot> {
   if ((await disk.sizeOf(path)) === null) throw new CorruptionError(`${path} is missing`);
   const info = await readSnapshotInfo(disk, path);
@@ -58,6 +60,7 @@ export async function checkSnapshot(
       stateDigest = new ApplyDigest(high, low).toString();
       continue;
     }
+    for (const row of part.rows) security?.onRow(row);
     topicCount += part.rows.filter(({ key }) => key.startsWith(TABLE.topic)).length;
     groupCount += part.rows.filter(({ key }) => key.startsWith(TABLE.group)).length;
   }

@@ -10,6 +10,7 @@ import type { OfferedSnapshot } from '../../protocol/snapshot-codec.ts';
 import { readOrEmpty } from '../log/store-directory.ts';
 import type { BackupIdentity } from './backup-facts.ts';
 import { BackupPaths, MANIFEST_NAME, UNFINISHED_NAME } from './backup-paths.ts';
+import type { BackupSecurity } from './backup-security.ts';
 import { MANIFEST_SIZE_BYTES_MAX } from './limits.ts';
 import { decodeManifest, type Manifest } from './manifest.ts';
 import { type CheckedSnapshot, checkSnapshot } from './snapshot-file.ts';
@@ -43,6 +44,8 @@ export interface SurveyOptions {
   readonly onBytes: (sizeBytes: number) => void;
   /** Of the log, as it is read. */
   readonly onPiece?: (piece: WalkedPiece) => Promise<void>;
+  /** Is told what is read. */
+  readonly security?: BackupSecurity | undefined;
 }
 
 export interface VerifiedBackup {
@@ -52,7 +55,7 @@ export interface VerifiedBackup {
 
 /** @throws CorruptionError unless all of it is what it should be */
 export async function surveyBackup(options: SurveyOptions): Promise<VerifiedBackup> {
-  const { disk, directory, subject, signal, onBytes, onPiece } = options;
+  const { disk, directory, subject, signal, onBytes, onPiece, security } = options;
   const paths = new BackupPaths(directory);
   const { snapshot, base, lastIndex } = subject;
   const begin = base.desc?.last.index ?? 0;
@@ -61,10 +64,15 @@ export async function surveyBackup(options: SurveyOptions): Promise<VerifiedBack
     snapshot.logStart.offset >= (begin === 0 ? 0 : (base.desc?.endOffset ?? 0)) &&
     snapshot.appliedIndex <= lastIndex;
   if (!fits) throw new CorruptionError('The snapshot does not go with the log');
-  const state = await checkSnapshot(disk, paths.snapshot(snapshot.appliedIndex), snapshot);
+  const state = await checkSnapshot(
+    disk,
+    paths.snapshot(snapshot.appliedIndex),
+    snapshot,
+    security,
+  );
   onBytes(state.file.sizeBytes);
   const log = await walkLog({
-    ...{ disk, signal, ...subject },
+    ...{ disk, signal, security, ...subject },
     pathOf: async (start) => paths.segment(start),
     onPiece: async (piece) => {
       onBytes(piece.bytes.length);

@@ -27,6 +27,7 @@ import { SegmentReader } from '../log/segment-reader.ts';
 import { follows, type Tip, tipOf } from '../repair/region.ts';
 import type { BackupIdentity } from './backup-facts.ts';
 import { segmentName } from './backup-paths.ts';
+import type { BackupSecurity } from './backup-security.ts';
 import { BACKUP_PIECE_SIZE_BYTES } from './limits.ts';
 import type { BackupFile } from './manifest.ts';
 
@@ -41,6 +42,7 @@ export interface WalkOptions {
   readonly signal: AbortSignal;
   /** Every byte of every file, in order; a view that is valid until it resolves. */
   readonly onPiece: (piece: WalkedPiece) => Promise<void>;
+  readonly security?: BackupSecurity | undefined;
 }
 
 export interface WalkedPiece {
@@ -190,6 +192,7 @@ class Walk {
     for (let at = 0; at < payload.length; ) {
       const place = recordPlaceAt(view, at);
       if (place.kind === 'message') this.#messageCount += 1;
+      if (place.kind === 'command') this.#options.security?.onCommand(payload, at);
       at += place.sizeBytes;
     }
   }

@@ -65,6 +65,13 @@ export class CommandSet<C extends AnyCommand, R extends AnyCommand> {
     return record;
   }
 
+  /** Of the command record at `at`, without checking or decoding it; null: this set does not have it. */
+  kindAt(bytes: Uint8Array, at: number): string | null {
+    const record = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+    const tag = new ByteReader(record, at + COMMAND_HEADER_SIZE_BYTES, record.length).varint();
+    return this.#byTag.get(tag)?.format.kind ?? null;
+  }
+
   /**
    * @throws CorruptionError when the bytes at `at` are no command
    * @throws NewerRecord when they are one that this set does not have

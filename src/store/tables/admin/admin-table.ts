@@ -11,6 +11,7 @@ import { LogIndex, NodeId } from '../../../base/units.ts';
 import { PAUSES, type Pause } from '../../../protocol/pause.ts';
 import type { Requirement } from '../../../protocol/security.ts';
 import { prefixEnd, TABLE, textKey, u64Key } from '../../derived/key-codec.ts';
+import type { KvRow } from '../../derived/kv-store.ts';
 import { AUDIT_LINES_MAX, JOIN_TOKENS_MAX, RETIRED_NODES_MAX } from '../../derived/limits.ts';
 import type { Overlay } from '../../derived/overlay.ts';
 import { RowReader, type RowWriter } from '../../derived/row-codec.ts';
@@ -273,12 +274,9 @@ export class AdminTable implements AdminView {
           takenAtMs: row.u64(),
         };
         return;
-      case ROW.required: {
-        const words = { accessMode: row.text(), tlsMode: row.text(), tlsClientAuth: row.text() };
-        // The words were checked when their command was read.
-        this.#required = { ...words, version: row.u32() } as Requirement;
+      case ROW.required:
+        this.#required = requirementOf(row);
         return;
-      }
       case ROW.retired: {
         const nodeId = NodeId(row.text());
         this.#retired.set(key, { nodeId, storeUuid: row.text(), raftAddress: row.text() });
@@ -325,4 +323,15 @@ function retiredKey(nodeId: NodeId, storeUuid: string): string {
 
 function isSameHash(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && a.every((byte, i) => byte === b[i]);
+}
+
+/** null: it is another row. */
+export function requirementIn({ key, value }: KvRow): Requirement | null {
+  return key === ROW.required ? requirementOf(new RowReader(value)) : null;
+}
+
+function requirementOf(row: RowReader): Requirement {
+  const words = { accessMode: row.text(), tlsMode: row.text(), tlsClientAuth: row.text() };
+  // The words were checked when their command was read.
+  return { ...words, version: row.u32() } as Requirement;
 }
