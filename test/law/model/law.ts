@@ -39,9 +39,12 @@ function isPromised({ okMs, mayBeRepetition, places }: Send): boolean {
 function fateOf(ledger: Ledger, reader: Reader, send: Send): Fate {
   if (!reader.accepts(send)) return 'filter';
   if (send.transaction?.outcome === 'rollback') return 'rollback';
-  const { consumedMs, letters } = ledger.accountOf(reader, send);
+  const { acknowledged, consumedMs, letters, receivedMs } = ledger.accountOf(reader, send);
   const owed = lastOpening(ledger, reader, send);
   if (consumedMs.some((atMs) => atMs >= owed.fromMs)) return 'consumed';
+  // A POP handle names the attempt, and a reset counts from 1 again: a slow listener may acknowledge the new delivery.
+  const againMs = receivedMs.find((atMs) => atMs >= owed.fromMs) ?? Infinity;
+  if (acknowledged !== null && acknowledged.atMs > againMs) return 'consumed';
   if (letters.some(({ diedMs }) => diedMs >= owed.fromMs)) return 'dead';
   if (keepsItsLetter(ledger, reader, send, owed)) return 'dead';
   if (send.recall !== null && send.places.length === 0) return 'recall';
