@@ -3,6 +3,7 @@
 import type { Command } from 'commander';
 import { encodingOf } from '../../base/text-encoding.ts';
 import { accessReports } from '../../client/access-reports.ts';
+import { delay } from '../../client/delay.ts';
 import { TOKEN_VALIDITY_MS_MAX } from '../../protocol/access-token.ts';
 import { usageError } from '../cli-error.ts';
 import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../dry-run.ts';
@@ -183,7 +184,7 @@ async function changeSecret(
         : `replace the secret of user ${user} and ${options.keepOld === undefined ? 'revoke its tokens' : 'keep the old one for a time'}`,
     );
   }
-  const changed = await client.userChange(request, { signal });
+  const changed = await onceSupported(invocation, () => client.userChange(request, { signal }));
   if (output === 'json') {
     const shown = made === null ? {} : { secret: made };
     invocation.print(jsonLine({ kind: 'user', ...shown, user: userFields(changed) }));
@@ -192,6 +193,24 @@ async function changeSecret(
   printUser(invocation, changed);
   if (made !== null) invocation.print(`secret: ${made}\n`);
   return CLI_EXIT.ok;
+}
+
+const LEVEL_POLL_INTERVAL_MS = 250;
+
+/** A new group raises its feature level just after its first election: an explicit --timeout waits for that. */
+async function onceSupported<T>(invocation: Invocation, ask: () => Promise<T>): Promise<T> {
+  const { environment, hasTimeout, signal, timeoutMs } = invocation;
+  const { clock } = environment;
+  const deadlineAtMs = clock.monotonicMs() + (hasTimeout ? timeoutMs : 0);
+  for (;;) {
+    try {
+      return await ask();
+    } catch (error) {
+      const isEarly = error instanceof Error && error.message.includes('raised its feature level');
+      if (!isEarly || clock.monotonicMs() >= deadlineAtMs) throw error;
+    }
+    await delay(clock, LEVEL_POLL_INTERVAL_MS, signal);
+  }
 }
 
 async function change(
