@@ -26,6 +26,7 @@ export function skipAllOf(owner: Owner, cluster: TestCluster, topic: string): vo
         await client.groupPut(GROUP, 1, options);
         await client.resetOffset(reset, options);
       } catch (error) {
+        if (error === stop.signal.reason) return;
         // Nodes are killed meanwhile; the next round asks again.
         if (!(error instanceof BrokerError)) throw error;
       }
