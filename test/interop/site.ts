@@ -13,7 +13,7 @@ import { LONG_BODY_TIMEOUT_MS, type Owner } from './owner.ts';
 import { waitFor } from './test-cluster.ts';
 
 /** Machine N is 10.0.0.N and mqN.example.com. */
-const MACHINES = [1, 2, 3, 4, 5];
+const MACHINES = [1, 2, 3, 4, 5, 6];
 const PROGRAMS = { 'mq-raft': 'mq-raft', 'mq-raft-broker': 'broker', 'mq-raft-namesrv': 'namesrv' };
 const SETUP = `
 mount -t tmpfs none /run
