@@ -2,7 +2,7 @@
 
 import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { LogIndex } from '../../src/base/units.ts';
+import { LogIndex, type NodeId } from '../../src/base/units.ts';
 import { TOKEN_LIFETIME_MS } from '../../src/broker/admin/limits.ts';
 import { PAUSE_FLAGS } from '../../src/store/tables/admin/pause.ts';
 import { FEATURE_LEVEL_MAX } from '../../src/store/tables/feature-levels.ts';
@@ -356,6 +356,20 @@ test('a drained node hands over, is not chosen, and may lead when it is undraine
   equal((await admins.change({ kind: 'transfer', to: leader })).state, 'done');
   await admins.group.until('it leads', () => admins.group.serving?.nodeId === leader);
   equal((await admins.change({ kind: 'transfer', to: leader })).state, 'alreadySo');
+  await admins.stopAll();
+});
+
+test('a drain is done also when the leader has just begun to hand over by itself', async (t) => {
+  const admins = await AdminGroup.started();
+  const { nodeId, replica } = await admins.group.leader();
+  const transfer = replica.transferLeadership.bind(replica);
+  const overtaken = (to: NodeId) => {
+    void transfer(to);
+    return transfer(to);
+  };
+  t.mock.method(replica, 'transferLeadership', overtaken, { times: 1 });
+  await admins.change({ kind: 'drain', nodeId });
+  notEqual((await admins.group.leader()).nodeId, nodeId);
   await admins.stopAll();
 });
 

@@ -134,7 +134,8 @@ export class Situation {
             'choose another one.',
         );
       case 'refused':
-        if (outcome.why === 'notLeader') throw new LeadershipLost();
+        // A drained leader hands over by itself too (drain-keeper.ts). Whoever leads afterwards is asked again.
+        if (outcome.why === 'notLeader' || outcome.why === 'inProgress') throw new LeadershipLost();
         throw new AdminError(
           'busy',
           `Leadership cannot go to ${to} now: ${outcome.why}. Ask again.`,
