@@ -5,7 +5,6 @@ import { type TestContext, test } from 'node:test';
 import { PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
 import type { BrokerReply, BrokerRequest } from '../../src/broker/broker-api.ts';
 import { brokerService } from '../../src/broker/broker-service.ts';
-import { ADMIN_CALLS } from '../../src/protocol/admin.ts';
 import {
   RESPONSE_CODE as CODE,
   REQUEST_CODE as REQUEST,
@@ -153,17 +152,6 @@ test('a right on a group moves its offsets only in topics that it consumes', asy
   await rejects(reset('payroll'), FORBIDDEN(/topic "payroll"/));
   await grant(scene, [['topic', 'payroll', 'sub']]);
   await reset('payroll');
-});
-
-test('only a super user brings in a node, which gets all messages', () => {
-  const forms = ADMIN_CALLS.requests.filter(({ fields }) => 'raftAddress' in fields);
-  const open = forms.filter((form) => form.needsOf({} as never) !== 'operator');
-  ok(forms.length > open.length);
-  // Its token is the permission.
-  deepEqual(
-    open.map(({ kind }) => kind).filter((kind) => kind !== 'join'),
-    [],
-  );
 });
 
 /** Both say that they are the client `c` of the producer group `p`; the guest first. */

@@ -292,6 +292,7 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
       kind: fc.constant('topicTypesPut' as const),
       topic: aName,
       messageTypes: fc.array(aU32, { maxLength: 4 }),
+      isClassicExempt: fc.constantFrom(true, undefined),
     },
     PLAIN,
   ),
