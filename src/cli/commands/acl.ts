@@ -144,10 +144,11 @@ function parseActions(text: string): readonly Action[] {
     .toLowerCase()
     .split(',')
     .map((word) => word.trim());
-  if (words.includes('all')) return ACTIONS;
-  const odd = words.find((word) => !(ACTIONS as readonly string[]).includes(word));
-  if (odd === undefined) return ACTIONS.filter((action) => words.includes(action));
-  throw usageError(`'${odd}' is no action`, `there are ${ACTIONS.join(', ')} and all`);
+  const odd = words.find((word) => ![...ACTIONS, 'all'].includes(word));
+  if (odd !== undefined) {
+    throw usageError(`'${odd}' is no action`, `there are ${ACTIONS.join(', ')} and all`);
+  }
+  return ACTIONS.filter((action) => words.includes(action) || words.includes('all'));
 }
 
 interface Resource {

@@ -142,6 +142,13 @@ test('an empty --from is refused, not taken for every address', async () => {
   equal(state.appliedIndex, appliedIndex);
 });
 
+test('an unknown action is refused, also beside all', async () => {
+  const { terminal } = await defined();
+  const rule = ['--user', 'shop', '--topic', 'orders', '--action', 'all,-delete'];
+  equal(await terminal.run('acl', 'allow', ...rule), 2);
+  match(terminal.stderr.text, /'-delete' is no action/);
+});
+
 test('--prune asks first, and spares dead-letter topics and absent sections', async () => {
   const { broker, state, terminal } = await defined();
   await broker.send({ topic: 'failed' });
