@@ -107,6 +107,17 @@ test('messages with one id in one send are all stored, and each is known again',
   equal(fixture.broker.counters.sentWithTakenId, 2);
 });
 
+test('a repeated send with one message a thousand times does not read the same copies for each', async (t) => {
+  const fixture = await openBroker();
+  const send = senderTo(fixture);
+  const batch = Array.from({ length: 1_000 }, () => X);
+  await send('a', ...batch);
+  const reads = t.mock.method(fixture.replica.log, 'readRecord');
+  await send('a', ...batch);
+  const count = reads.mock.callCount();
+  ok(count > 0 && count < 4 * batch.length, `${count} reads`);
+});
+
 test('other messages with the id do not wait for the one that is being stored', async () => {
   const fixture = await openBroker();
   const send = senderTo(fixture);

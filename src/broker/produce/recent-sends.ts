@@ -81,6 +81,20 @@ export class Attempt {
   }
 }
 
+/**
+ * The messages of a send that may find an earlier copy. Only so many copies with one print are compared, and each stands for
+ * one message: a search for the others would read them all again, in vain.
+ */
+export function worthLookingFor(attempts: readonly Attempt[]): readonly Attempt[] {
+  if (attempts.length <= LIMITS.comparedMax) return attempts;
+  const countByPrint = new Map<number, number>();
+  return attempts.filter(({ print }) => {
+    const count = (countByPrint.get(print) ?? 0) + 1;
+    countByPrint.set(print, count);
+    return count <= LIMITS.comparedMax;
+  });
+}
+
 export interface RecentSendsOptions {
   readonly replica: Replica;
   readonly time: LeaderTime;

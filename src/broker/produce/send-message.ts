@@ -41,7 +41,7 @@ import { senderOf } from './message-identity.ts';
 import { checkTypeOf, messageTypeOf } from './message-type.ts';
 import type { QueueAppender } from './queue-appender.ts';
 import { chosenQueueOf, plainQueueOf, queueOfPriority } from './queue-choice.ts';
-import { Attempt, type MessagePlace, RecentSends } from './recent-sends.ts';
+import { Attempt, type MessagePlace, RecentSends, worthLookingFor } from './recent-sends.ts';
 import { checkBodySizes, checkSend } from './send-validation.ts';
 
 export interface SendMessageOptions {
@@ -91,10 +91,11 @@ export class SendMessage {
     const sender = this.#senderOf(request);
     const taken = request.messages.length > 1 ? new Set<PhysicalOffset>() : null;
     const attempts = request.messages.map((message) => new Attempt(message, sender, taken));
-    let look = this.#look(attempts);
+    const sought = worthLookingFor(attempts);
+    let look = this.#look(sought);
     while (look.waits.length > 0) {
       await Promise.all(look.waits);
-      look = this.#look(attempts);
+      look = this.#look(sought);
     }
     // From the last look to our own claims nothing else runs: what was found stays true.
     const config = replica.state.topic(topic);
