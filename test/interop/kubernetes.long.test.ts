@@ -119,7 +119,8 @@ test(
       ok(token !== undefined, begun);
       await site.run(1, storeToken.replace('TOKEN', token));
       await startPod(site, 'mq-raft-3');
-      await site.run(1, finish);
+      // The speed of this machine's disk is not the subject.
+      await site.run(1, finish.replace('--yes', '--yes --allow slowDisk'));
       await assertClosed(site, 'mq-raft-3');
       match(await site.run(1, inPod('mq-raft cluster require')), /enforce/);
     }, LONG_BODY_TIMEOUT_MS),

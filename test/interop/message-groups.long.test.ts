@@ -106,7 +106,8 @@ test('Node: messages of a group are consumed in order while the topic gets more 
     await cluster.startNode(leader);
     const sent = await load.stop();
     const isDone = () => pushed.hasAll(sent) && pulled.hasAll(sent);
-    await waitFor('everything to be consumed', async () => (isDone() ? true : null), TIMEOUT_MS);
+    // A delivery that was lost with the leader holds up its message group until its invisible time is over.
+    await waitFor('everything to be consumed', async () => isDone() || null, 2 * TIMEOUT_MS);
     load.isConsumed = true;
     await Promise.all(polling);
     pushed.isInOrder();

@@ -139,7 +139,8 @@ async function scenario(owner: Owner): Promise<void> {
   await run('ssh 10.0.0.3 systemctl kill mq-raft-broker');
   await site.until(OPERATOR, 'mq-raft replace n3 n4 --addr 10.0.0.4:10912 --dry-run');
   await operator.next(async (line) => {
-    const replace = site.start(OPERATOR, line);
+    // The speed of this machine's disk is not the subject.
+    const replace = site.start(OPERATOR, `${line} --allow slowDisk`);
     await operator.follow(await replace.written('stdout', /install\.sh.*\n/), 1);
     const { code, stdout } = await replace.end(LONG_BODY_TIMEOUT_MS);
     equal(code, 0, stdout);
