@@ -74,9 +74,12 @@ async function newScene({ broker, rpcs }: Clients): Promise<Scene> {
   return { topic, group, handle, physicalOffset: sent.response.receipts[0]!.physicalOffset };
 }
 
+/** Three nodes on one machine may first have to store and deliver several batches of 16,370 messages. */
+const READ_BACK_MS = 30_000;
+
 /** Reads what the odd requests have left behind. */
 async function readBack({ broker, classic, rpcs }: Clients, { topic, group }: Scene) {
-  await pollOnce(rpcs, pollRequest(topic, group));
+  await rpcs.collect('receiveMessage', pollRequest(topic, group), READ_BACK_MS);
   await classic('popMessage', {
     consumerGroup: 'reader',
     topic,
@@ -128,16 +131,16 @@ for (const [port, { requestsOf, ask }] of Object.entries(PORTS)) {
     const nodes = [clientsOf(t, leader), clientsOf(t, follower)];
     const others = port === 'classic' ? JSON_VALUES : [];
     for (const [at, [name, valid]] of requestsOf(NO_SCENE).entries()) {
-      const tryValue = async (clients: Clients, valueAt: number) => {
-        const scene = await newScene(clients);
+      const tryValue = async (clients: Clients, valueAt: number, scene: Scene) => {
         const requests = variantsOf(requestsOf(scene)[at]![1], others)[valueAt]!;
         for (const request of requests) await ask(clients, name, request);
         await readBack(clients, scene);
       };
       await t.test(name, async () => {
-        const tries = variantsOf(valid).flatMap((_, valueAt) =>
-          nodes.map((node) => tryValue(node, valueAt)),
+        const scenes = variantsOf(valid).flatMap((_, valueAt) =>
+          nodes.map(async (node) => [node, valueAt, await newScene(node)] as const),
         );
+        const tries = (await Promise.all(scenes)).map((each) => tryValue(...each));
         await Promise.all(tries).finally(() => hostile.alive());
       });
     }
