@@ -121,37 +121,52 @@ test('checkPages() finds each kind of damage in each page of both trees', async 
   match((await check(directory)) ?? '', /outside the file/);
 });
 
+/** Commits rows of all sizes, with a reader that stays, and reopens the database now and then. */
+async function* churn(t: TestContext, firstSeed: number, durableCommits: boolean) {
+  const directory = aDirectory(t);
+  let store = new LmdbKvStore(directory, { durableCommits });
+  t.after(() => store.close());
+  let seed = firstSeed;
+  const below = (bound: number): number => {
+    seed = (seed * 48_271) % 0x7fff_ffff;
+    return seed % bound;
+  };
+  let view = store.view();
+  for (let round = 0; ; round++) {
+    const changes = Array.from({ length: 1 + below(600) }, () => {
+      const sizeBytes = below(8) === 0 ? below(20_000) : below(200);
+      const isGone = below(10) < (round % 6 === 5 ? 10 : 3);
+      return [
+        keyOf(below(800)).repeat(1 + below(2) * 60),
+        isGone ? null : Buffer.alloc(sizeBytes),
+      ] as const;
+    });
+    await store.commit(new Map(changes));
+    yield { directory, round };
+    if (round % 5 !== 4) continue;
+    // A reader that stays makes the lists of free pages long.
+    view.close();
+    await store.close();
+    store = new LmdbKvStore(directory, { durableCommits });
+    view = store.view();
+  }
+}
+
 for (const durableCommits of [false, true]) {
   test(`checkPages() passes whatever LMDB writes (durable commits: ${durableCommits})`, async (t) => {
-    const directory = aDirectory(t);
-    let store = new LmdbKvStore(directory, { durableCommits });
-    t.after(() => store.close());
-    let seed = 1;
-    const below = (bound: number): number => {
-      seed = (seed * 48_271) % 0x7fff_ffff;
-      return seed % bound;
-    };
-    let view = store.view();
-    for (let round = 0; round < extent(6, 100); round++) {
-      const changes = Array.from({ length: 1 + below(600) }, () => {
-        const sizeBytes = below(8) === 0 ? below(20_000) : below(200);
-        const isGone = below(10) < (round % 6 === 5 ? 10 : 3);
-        return [
-          keyOf(below(800)).repeat(1 + below(2) * 60),
-          isGone ? null : Buffer.alloc(sizeBytes),
-        ] as const;
-      });
-      await store.commit(new Map(changes));
+    for await (const { directory, round } of churn(t, 2, durableCommits)) {
       equal(await check(directory), null, `round ${round}`);
-      if (round % 5 !== 4) continue;
-      // A reader that stays makes the lists of free pages long.
-      view.close();
-      await store.close();
-      store = new LmdbKvStore(directory, { durableCommits });
-      view = store.view();
+      if (round + 1 === extent(6, 100)) break;
     }
   });
 }
+
+// A fault of the package (3.5.6 to 3.5.9): with this seed, it fails to allocate a page in round 74.
+test('a commit that fails on the list of free pages counts as damage', async (t) => {
+  await rejects(async () => {
+    for await (const { round } of churn(t, 1, true)) if (round === 100) break;
+  }, isDamage);
+});
 
 /** A large database with a damaged page. Only a start that checks the pages refuses it. */
 async function aLargeDatabase(t: TestContext) {

@@ -16,10 +16,11 @@ const EIO = 5;
 const FAILED_FOR_GOOD = 'MDB_PANIC';
 /**
  * What LMDB says about pages that make no sense; BAD_TXN follows any of them in the same transaction.
+ * A missing row is no error: a commit fails with NOTFOUND when the list of free pages is inconsistent.
  * A key that is too long is not among them: a request must not be able to condemn the database.
  */
 const DAMAGE_PATTERN =
-  /^(MDB_(CORRUPTED|PAGE_NOTFOUND|PAGE_FULL|CURSOR_FULL|INCOMPATIBLE|INVALID|PROBLEM|BAD_TXN)|Invalid key size)\b/;
+  /^(MDB_(CORRUPTED|NOTFOUND|PAGE_NOTFOUND|PAGE_FULL|CURSOR_FULL|INCOMPATIBLE|INVALID|PROBLEM|BAD_TXN)|Invalid key size)\b/;
 /** A write that fits only in part fills the disk, and LMDB calls it an input/output error. */
 const FULL_FREE_SIZE_BYTES_MAX = 512 * KIB;
 
