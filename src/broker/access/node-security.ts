@@ -60,7 +60,7 @@ export class NodeSecurity {
     this.#listeners.push(listener);
   }
 
-  /** Of two with one version the later counts: a recovery may have dropped the first from the log. */
+  /** If two requirements have the same version, the later one wins: a recovery may have dropped the first. */
   learn(required: Requirement): void {
     if (required.version < (this.#required?.version ?? 0)) return;
     this.#required = required;
@@ -76,7 +76,7 @@ export class NodeSecurity {
     for (const listener of this.#listeners) listener(required);
   }
 
-  /** Before the ports open. A change is in force here before whoever asked for it is answered. */
+  /** Before the ports open. A change takes effect on this node before its request is answered. */
   follow(replica: Followed): void {
     let seen: Requirement | null = null;
     const look = (): void => {

@@ -1,4 +1,4 @@
-/** Who has lately signed in at this node with a secret that a rotation has replaced. */
+/** Tracks recent sign-ins at this node that used a secret replaced by a rotation. */
 import type { OldSecretUse } from '../../protocol/requests/access.ts';
 import { ACCESS_LIMITS as LIMITS } from './limits.ts';
 

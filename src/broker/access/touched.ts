@@ -68,7 +68,7 @@ async function topicNewToGroup(
   return [onTopic(topic, 'sub', 'update')];
 }
 
-/** The setting writes to the topic, and shows the group's messages to whoever reads there. */
+/** The setting writes to the topic, and exposes the group's messages to that topic's readers. */
 function placeOfLetters({ group, deadLetterTopic = '' }: GroupChangeRequest): readonly Need[] {
   const own = deadLetterTopicOf({ group, deadLetterTopic: null });
   if (deadLetterTopic === '' || deadLetterTopic === own) return [];

@@ -1,4 +1,4 @@
-/** What is left to do after a restore. Told only while there is something. */
+/** Checks for the steps that remain after a restore. Reported only while one remains. */
 import type { Check } from '../../protocol/admin-plan.ts';
 import type { NodeHealth } from '../../protocol/admin-report.ts';
 import { type Pause, pausedText } from '../../protocol/pause.ts';

@@ -1,4 +1,4 @@
-/** What is left to do after a restore, as metrics. */
+/** Metrics for the steps that remain after a restore. */
 import type { Pause } from '../../protocol/pause.ts';
 import type { NameConflict } from '../../protocol/requests/status.ts';
 import type { MetricsText } from './metrics-text.ts';

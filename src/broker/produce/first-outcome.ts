@@ -38,7 +38,7 @@ export function firstOutcomesOf(
     const isSameRequest = originOf(copy) === originOf(message);
     const born = isSameRequest ? {} : { firstBornTimestampMs: bornTimestampMs };
     if (isHeld(copy)) {
-      // What was carried forward has the name of its first place.
+      // A hold that retention copied forward keeps its original offset as its id.
       const holdId = state.holds.nameOf(topic, physicalOffset) ?? physicalOffset;
       const hold = state.holds.get(topic, holdId);
       const stands =

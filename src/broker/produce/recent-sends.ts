@@ -33,7 +33,7 @@ import { PlaceIndex } from './place-index.ts';
 export interface MessagePlace extends QueuedPlace {
   /** Of a message that is held: it is in no queue. */
   readonly recallHandle?: string;
-  /** Of a message from an earlier send that had another born time or host. */
+  /** Born time of the stored copy, if an earlier send had another born time or host. */
   readonly firstBornTimestampMs?: number;
 }
 

@@ -16,7 +16,7 @@ import { CLASSIC_REPEATS as LIMITS } from '../limits.ts';
 import type { Recipient } from '../produce/told-receipts.ts';
 import type { Environment, Peer } from './environment.ts';
 
-/** Of one-way sends, which no library repeats. */
+/** The recipient for one-way sends, which no client library retries. */
 export const NO_LISTENER: Recipient = { state: 'content', responds: async () => true };
 
 export class ProducerConnection implements Recipient {
