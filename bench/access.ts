@@ -13,10 +13,19 @@ import { parseArgs } from 'node:util';
 import { z } from 'zod';
 import { setNodeSigner } from '../src/io/node-channel.ts';
 import { clusterKeysOf, signedHeaders } from '../src/protocol/signature.ts';
-import { APP, atNewestLevel, CLUSTER_KEY, OPERATOR_HEADERS } from '../test/interop/access-scene.ts';
-import { clientOf } from '../test/interop/audit.ts';
-import { openSender, type Sender, writeCertificates } from '../test/interop/secured-sender.ts';
-import { TestCluster, waitFor } from '../test/interop/test-cluster.ts';
+import {
+  APP,
+  atNewestLevel,
+  CLUSTER_KEY,
+  OPERATOR_HEADERS,
+} from '../test/interop/helpers/access-scene.ts';
+import { clientOf } from '../test/interop/helpers/audit.ts';
+import {
+  openSender,
+  type Sender,
+  writeCertificates,
+} from '../test/interop/helpers/secured-sender.ts';
+import { TestCluster, waitFor } from '../test/interop/helpers/test-cluster.ts';
 import { runLoad } from './load.ts';
 import { cpuSecondsOf } from './process-stats.ts';
 

@@ -11,10 +11,10 @@ import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { LogIndex, type PhysicalOffset } from '../src/base/units.ts';
-import { LmdbKvStore } from '../src/store/derived/lmdb-kv-store.ts';
-import { openDerivedState } from '../src/store/derived/open-derived-state.ts';
-import type { Command } from '../src/store/tables/commands.ts';
-import { HOLD_KIND } from '../src/store/tables/holds/hold-table.ts';
+import { LmdbKvStore } from '../src/store/state/kv/lmdb-kv-store.ts';
+import { openDerivedState } from '../src/store/state/open-derived-state.ts';
+import type { Command } from '../src/store/state/tables/commands.ts';
+import { HOLD_KIND } from '../src/store/state/tables/holds/hold-table.ts';
 import { messageRecord, TestLog, type TestMessage } from '../test/store/command-log.ts';
 import { cpuSecondsOf, mainThreadCpuSecondsOf } from './process-stats.ts';
 

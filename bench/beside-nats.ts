@@ -4,7 +4,7 @@
  */
 
 import { setTimeout as delay } from 'node:timers/promises';
-import { type TestCluster, waitFor } from '../test/interop/test-cluster.ts';
+import { type TestCluster, waitFor } from '../test/interop/helpers/test-cluster.ts';
 import type { LoadPlan } from './load.ts';
 import { type NatsResult, withNats } from './peers/nats.ts';
 import { brokerCpuSeconds, measure, type ProduceResult, startBenchCluster } from './produce.ts';

@@ -2,7 +2,7 @@
 import { mkdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { TestCluster } from '../test/interop/test-cluster.ts';
+import type { TestCluster } from '../test/interop/helpers/test-cluster.ts';
 
 const PROFILE_WRITE_MS = 1_500;
 

@@ -5,7 +5,7 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { connect, type Socket } from 'node:net';
 import { createHistogram } from 'node:perf_hooks';
-import { waitFor } from '../test/interop/test-cluster.ts';
+import { waitFor } from '../test/interop/helpers/test-cluster.ts';
 
 const NS_PER_MS = 1e6;
 /** Ten digits from the first to the last one, so that all frames have one size. */

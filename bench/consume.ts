@@ -9,7 +9,7 @@ import { resolve } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { MIB } from '../src/base/sizes.ts';
-import { TestCluster, waitFor } from '../test/interop/test-cluster.ts';
+import { TestCluster, waitFor } from '../test/interop/helpers/test-cluster.ts';
 import { prepareProfiles, switchProfiles } from './broker-profiles.ts';
 import { cpuSecondsOf } from './process-stats.ts';
 import { RawConsumer } from './raw-consumer.ts';

@@ -10,7 +10,7 @@ import { resolve } from 'node:path';
 import { createHistogram } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { TestCluster, waitFor } from '../test/interop/test-cluster.ts';
+import { TestCluster, waitFor } from '../test/interop/helpers/test-cluster.ts';
 import { prepareProfiles, switchProfiles } from './broker-profiles.ts';
 import { runLoad } from './load.ts';
 import { cpuSecondsOf, ownBytesOf } from './process-stats.ts';

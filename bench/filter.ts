@@ -9,8 +9,8 @@ import { parseArgs } from 'node:util';
 import { KIB, MIB } from '../src/base/sizes.ts';
 import type { MqClient } from '../src/client/mq-client.ts';
 import type { MessageFilter, OutgoingMessage } from '../src/protocol/broker-api.ts';
-import { clientOf } from '../test/interop/audit.ts';
-import { TestCluster } from '../test/interop/test-cluster.ts';
+import { clientOf } from '../test/interop/helpers/audit.ts';
+import { TestCluster } from '../test/interop/helpers/test-cluster.ts';
 import { cpuSecondsOf } from './process-stats.ts';
 
 const TOPIC = 'bench-filter';

@@ -5,8 +5,8 @@
 import { parseArgs } from 'node:util';
 import { KIB, MIB } from '../src/base/sizes.ts';
 import type { MqClient } from '../src/client/mq-client.ts';
-import { clientOf } from '../test/interop/audit.ts';
-import { TestCluster } from '../test/interop/test-cluster.ts';
+import { clientOf } from '../test/interop/helpers/audit.ts';
+import { TestCluster } from '../test/interop/helpers/test-cluster.ts';
 import { ClassicSender } from './classic-sender.ts';
 import { runLoad } from './load.ts';
 import { cpuSecondsOf, ownBytesOf } from './process-stats.ts';

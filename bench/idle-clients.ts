@@ -6,7 +6,7 @@ import { connect, type Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { REQUEST_CODE } from '../src/protocol/remoting/codes.ts';
 import { encodeFrames, type Frame, FrameReader } from '../src/protocol/remoting/frame.ts';
-import { TestCluster } from '../test/interop/test-cluster.ts';
+import { TestCluster } from '../test/interop/helpers/test-cluster.ts';
 import { cpuSecondsOf, ownBytesOf } from './process-stats.ts';
 
 const KIB = 1024;

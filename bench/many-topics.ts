@@ -9,11 +9,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs, promisify } from 'node:util';
-import { openDevClient } from '../src/bin/dev/dev-client.ts';
 import type { MqClient } from '../src/client/mq-client.ts';
 import { NodeClock } from '../src/io/node/node-clock.ts';
+import { openDevClient } from '../src/node/dev/dev-client.ts';
 import { outgoing, receiveRequest } from '../test/broker/broker-fixture.ts';
-import { TestCluster } from '../test/interop/test-cluster.ts';
+import { TestCluster } from '../test/interop/helpers/test-cluster.ts';
 import { cpuSecondsOf } from './process-stats.ts';
 
 const PROGRAM = fileURLToPath(new URL('../src/bin/mq-raft.js', import.meta.url));

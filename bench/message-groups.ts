@@ -15,8 +15,8 @@ import {
   type DeliveredMessage,
   type OutgoingMessage,
 } from '../src/protocol/broker-api.ts';
-import { clientOf } from '../test/interop/audit.ts';
-import { TestCluster, waitFor } from '../test/interop/test-cluster.ts';
+import { clientOf } from '../test/interop/helpers/audit.ts';
+import { TestCluster, waitFor } from '../test/interop/helpers/test-cluster.ts';
 import { cpuSecondsOf } from './process-stats.ts';
 
 const POLLS = 300;

@@ -1,6 +1,6 @@
 /** The produce path: three real brokers on this machine, both of RocketMQ's protocols, real disks. */
 import { setTimeout as delay } from 'node:timers/promises';
-import { TestCluster, waitFor } from '../test/interop/test-cluster.ts';
+import { TestCluster, waitFor } from '../test/interop/helpers/test-cluster.ts';
 import { switchProfiles } from './broker-profiles.ts';
 import { ClassicSender } from './classic-sender.ts';
 import { type LoadPlan, type LoadResult, runLoad } from './load.ts';

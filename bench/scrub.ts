@@ -15,7 +15,7 @@ import { NodeClock } from '../src/io/node/node-clock.ts';
 import { NodeDisk } from '../src/io/node/node-disk.ts';
 import type { CommitLog } from '../src/store/log/commit-log.ts';
 import { openCommitLog } from '../src/store/log/open-commit-log.ts';
-import { SCRUB_READ_SIZE_BYTES } from '../src/store/scrub/limits.ts';
+import { SCRUB_READ_SIZE_BYTES } from '../src/store/log/scrub/limits.ts';
 import { EntryChain, payloadOf, persisted, term } from '../test/store/log-fixture.ts';
 
 const SEGMENT_SIZE_BYTES = 64 * MIB;

@@ -5,9 +5,9 @@
 
 import { parseArgs } from 'node:util';
 import { MIB } from '../src/base/sizes.ts';
-import { owning } from '../test/interop/owner.ts';
-import { skipAllOf } from '../test/interop/skipping-group.ts';
-import { TestCluster } from '../test/interop/test-cluster.ts';
+import { owning } from '../test/interop/helpers/owner.ts';
+import { skipAllOf } from '../test/interop/helpers/skipping-group.ts';
+import { TestCluster } from '../test/interop/helpers/test-cluster.ts';
 import { ClassicSender } from './classic-sender.ts';
 import { cpuSecondsOf, ownBytesOf, residentBytesOf } from './process-stats.ts';
 import { BENCH_TOPIC } from './raw-sender.ts';

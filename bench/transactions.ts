@@ -3,8 +3,8 @@
  * brokers, by the project's own client. A transaction is two requests: the half message and the commit.
  */
 import type { OutgoingMessage } from '../src/protocol/broker-api.ts';
-import { clientOf } from '../test/interop/audit.ts';
-import { TestCluster } from '../test/interop/test-cluster.ts';
+import { clientOf } from '../test/interop/helpers/audit.ts';
+import { TestCluster } from '../test/interop/helpers/test-cluster.ts';
 import { runLoad } from './load.ts';
 import { cpuSecondsOf } from './process-stats.ts';
 

@@ -2,8 +2,8 @@
  * Child process of access.ts: keeps 1,000 sends with a wrong secret in flight. The parent sends `true` to resume and
  * `false` to pause, and gets the number of sends so far in reply.
  */
-import { APP } from '../test/interop/access-scene.ts';
-import { openSender } from '../test/interop/secured-sender.ts';
+import { APP } from '../test/interop/helpers/access-scene.ts';
+import { openSender } from '../test/interop/helpers/secured-sender.ts';
 
 const IN_FLIGHT = 1_000;
 

@@ -4,9 +4,9 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { parse } from 'yaml';
 import { EXIT_CODE } from '../src/base/errors.ts';
-import { settleServer } from '../src/bin/server-settings.ts';
 import { exitCodeMeaning } from '../src/cli/exit-meaning.ts';
 import { BROKER_SETTINGS, brokerProblems } from '../src/config/broker-settings.ts';
+import { settleServer } from '../src/node/process/server-settings.ts';
 
 const PAGE = 'docs/operations/deploy.md';
 /** Codes that need an operator. 76 does not: repair happens at the next start. */

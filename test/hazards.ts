@@ -37,9 +37,9 @@ export const HAZARDS: readonly Hazard[] = [
       at(LOG, 'last-two-writes.test.ts', 'every subset of the sectors of the last two writes'),
     ],
     processes: [
-      at(INTEROP, 'power-cut.long.test.ts', 'of the leader: the others go on'),
-      at(INTEROP, 'power-cut.long.test.ts', 'of the leader and a follower at once'),
-      at(INTEROP, 'power-cut.test.ts', 'of all three at once'),
+      at(INTEROP, 'storage/power-cut.long.test.ts', 'of the leader: the others go on'),
+      at(INTEROP, 'storage/power-cut.long.test.ts', 'of the leader and a follower at once'),
+      at(INTEROP, 'storage/power-cut.test.ts', 'of all three at once'),
     ],
   },
   {
@@ -50,8 +50,8 @@ export const HAZARDS: readonly Hazard[] = [
       at(LOG, 'crash.test.ts', 'at any point is fatal, completes nothing, and loses nothing'),
     ],
     processes: [
-      at(INTEROP, 'disk-hang.long.test.ts', 'the process ends with 74 and a note'),
-      at(INTEROP, 'disk-error.long.test.ts', 'three times within an hour'),
+      at(INTEROP, 'storage/disk-hang.long.test.ts', 'the process ends with 74 and a note'),
+      at(INTEROP, 'storage/disk-error.long.test.ts', 'three times within an hour'),
     ],
   },
   {
@@ -62,7 +62,7 @@ export const HAZARDS: readonly Hazard[] = [
       at(LOG, 'recovery.test.ts', 'every subset of the sectors of the last batch'),
       at(LOG, 'recovery.test.ts', 'a cut at any byte leaves the whole entries above W'),
     ],
-    processes: [at(INTEROP, 'power-cut.test.ts', 'of all three at once')],
+    processes: [at(INTEROP, 'storage/power-cut.test.ts', 'of all three at once')],
   },
   {
     id: 'H4',
@@ -71,16 +71,16 @@ export const HAZARDS: readonly Hazard[] = [
       stack('H4: a bit rots in what was durable'),
       script('log-repair.txt'),
       at(LOG, 'every-byte.test.ts', 'one flipped bit at every byte of every file'),
-      at(STORE, 'repair/all-damage.test.ts', 'three logs whose damage does not overlap heal'),
-      at(STORE, 'repair/batch-power-cut.test.ts', 'each subset of the sectors of a batch'),
+      at(LOG, 'repair/all-damage.test.ts', 'three logs whose damage does not overlap heal'),
+      at(LOG, 'repair/batch-power-cut.test.ts', 'each subset of the sectors of a batch'),
     ],
     processes: [
       at(
         INTEROP,
-        'rot-under-load.long.test.ts',
+        'storage/rot-under-load.long.test.ts',
         'of one node, then of all three in different places',
       ),
-      at(INTEROP, 'repair.long.test.ts', 'another entry damaged on each of three nodes'),
+      at(INTEROP, 'storage/repair.long.test.ts', 'another entry damaged on each of three nodes'),
     ],
   },
   {
@@ -88,7 +88,7 @@ export const HAZARDS: readonly Hazard[] = [
     what: 'misdirected and lost writes',
     scenarios: [
       stack('H5: a write that went elsewhere or nowhere is found'),
-      at(STORE, 'repair/log-repairer.test.ts', 'a stale entry that passes all checks is found'),
+      at(LOG, 'repair/log-repairer.test.ts', 'a stale entry that passes all checks is found'),
     ],
     processes: [],
   },
@@ -99,7 +99,9 @@ export const HAZARDS: readonly Hazard[] = [
       stack('H6: derived state is lost on each node in turn'),
       at(LOG, 'every-byte.test.ts', 'every combination of kept, missing and stale files'),
     ],
-    processes: [at(INTEROP, 'repair-alone.long.test.ts', 'a deleted segment file comes back')],
+    processes: [
+      at(INTEROP, 'storage/repair-alone.long.test.ts', 'a deleted segment file comes back'),
+    ],
   },
   {
     id: 'H7',
@@ -109,7 +111,9 @@ export const HAZARDS: readonly Hazard[] = [
       script('vote-survives-crash.txt'),
       at(LOG, 'superblock.test.ts', 'a vote cut by a power failure at any step'),
     ],
-    processes: [at(INTEROP, 'power-cut.long.test.ts', 'of the leader and a follower at once')],
+    processes: [
+      at(INTEROP, 'storage/power-cut.long.test.ts', 'of the leader and a follower at once'),
+    ],
   },
   {
     id: 'H8',
@@ -119,7 +123,7 @@ export const HAZARDS: readonly Hazard[] = [
       at(LOG, 'base-crash.test.ts', 'a crash at any step of'),
       script('snapshot-crash.txt'),
     ],
-    processes: [at(INTEROP, 'power-cut.test.ts', 'of all three at once')],
+    processes: [at(INTEROP, 'storage/power-cut.test.ts', 'of all three at once')],
   },
   {
     id: 'H9',
@@ -135,10 +139,14 @@ export const HAZARDS: readonly Hazard[] = [
       at(LOG, 'full-disk.test.ts', 'a write that has waited for room does not count as hung'),
     ],
     processes: [
-      at(INTEROP, 'disk-full.long.test.ts', 'of the leader: sends are refused with the number'),
-      at(INTEROP, 'disk-full.long.test.ts', 'of a follower, to the last byte'),
-      at(INTEROP, 'disk-full.long.test.ts', 'of all, to the last byte'),
-      at(INTEROP, 'full-file-system.test.ts', 'a log writes entries, votes and notes'),
+      at(
+        INTEROP,
+        'storage/disk-full.long.test.ts',
+        'of the leader: sends are refused with the number',
+      ),
+      at(INTEROP, 'storage/disk-full.long.test.ts', 'of a follower, to the last byte'),
+      at(INTEROP, 'storage/disk-full.long.test.ts', 'of all, to the last byte'),
+      at(INTEROP, 'storage/full-file-system.test.ts', 'a log writes entries, votes and notes'),
     ],
   },
   {
@@ -150,7 +158,11 @@ export const HAZARDS: readonly Hazard[] = [
       script('disk-stall.txt'),
     ],
     processes: [
-      at(INTEROP, 'disk-hang.long.test.ts', 'the disk of the leader hangs: another one leads'),
+      at(
+        INTEROP,
+        'storage/disk-hang.long.test.ts',
+        'the disk of the leader hangs: another one leads',
+      ),
     ],
   },
   {
@@ -178,13 +190,17 @@ export const HAZARDS: readonly Hazard[] = [
     processes: [
       at(
         INTEROP,
-        'snapshot-kills.long.test.ts',
+        'storage/snapshot-kills.long.test.ts',
         'a follower is away while the log is compacted under load',
       ),
-      at(INTEROP, 'snapshot.long.test.ts', 'while all followers but one are away, nothing goes'),
       at(
         INTEROP,
-        'retention.long.test.ts',
+        'storage/snapshot.long.test.ts',
+        'while all followers but one are away, nothing goes',
+      ),
+      at(
+        INTEROP,
+        'storage/retention.long.test.ts',
         'consumers that are before the beginning of their queues',
       ),
     ],
@@ -199,11 +215,15 @@ export const HAZARDS: readonly Hazard[] = [
       script('snapshot-append-race.txt'),
       script('snapshot-stale.txt'),
       at(LOG, 'base-crash.test.ts', 'a crash at any step of'),
-      at(STORE, 'derived/stage-database.test.ts', 'a process that ends at any step of staging'),
+      at(STORE, 'state/stage-database.test.ts', 'a process that ends at any step of staging'),
     ],
     processes: [
-      at(INTEROP, 'snapshot-kills.long.test.ts', 'killed twice while it installs a snapshot'),
-      at(INTEROP, 'snapshot.long.test.ts', 'power is cut at each step of an installation'),
+      at(
+        INTEROP,
+        'storage/snapshot-kills.long.test.ts',
+        'killed twice while it installs a snapshot',
+      ),
+      at(INTEROP, 'storage/snapshot.long.test.ts', 'power is cut at each step of an installation'),
     ],
   },
   {
@@ -211,9 +231,9 @@ export const HAZARDS: readonly Hazard[] = [
     what: 'the applied index and derived state disagree',
     scenarios: [
       stack('H19: nodes die at any step of applying'),
-      at(STORE, 'derived/state-machine.test.ts', 'what can be observed equals the plain model'),
+      at(STORE, 'state/state-machine.test.ts', 'what can be observed equals the plain model'),
     ],
-    processes: [at(INTEROP, 'failover.long.test.ts', 'kill -9 of all three at once')],
+    processes: [at(INTEROP, 'failover/failover.long.test.ts', 'kill -9 of all three at once')],
   },
   {
     id: 'H21',
@@ -223,9 +243,13 @@ export const HAZARDS: readonly Hazard[] = [
       at('test/replica', 'rollback.test.ts', 'a clone that is started beside its original'),
     ],
     processes: [
-      at(INTEROP, 'wrong-directory.long.test.ts', 'a clone does not start'),
-      at(INTEROP, 'doubled-directory.long.test.ts', 'one of a clone and its original is refused'),
-      at(INTEROP, 'hostile-handshake.test.ts', 'another cluster'),
+      at(INTEROP, 'membership/wrong-directory.long.test.ts', 'a clone does not start'),
+      at(
+        INTEROP,
+        'membership/doubled-directory.long.test.ts',
+        'one of a clone and its original is refused',
+      ),
+      at(INTEROP, 'security/hostile-handshake.test.ts', 'another cluster'),
     ],
   },
   {
@@ -236,10 +260,10 @@ export const HAZARDS: readonly Hazard[] = [
       script('lost-disk.txt'),
     ],
     processes: [
-      at(INTEROP, 'decisive-wipe.long.test.ts', 'it elects nobody, is refused'),
+      at(INTEROP, 'recovery/decisive-wipe.long.test.ts', 'it elects nobody, is refused'),
       at(
         INTEROP,
-        'wrong-directory.long.test.ts',
+        'membership/wrong-directory.long.test.ts',
         'a wiped node and one restored from an older copy',
       ),
     ],
@@ -254,10 +278,14 @@ export const HAZARDS: readonly Hazard[] = [
     processes: [
       at(
         INTEROP,
-        'wrong-directory.long.test.ts',
+        'membership/wrong-directory.long.test.ts',
         'a wiped node and one restored from an older copy',
       ),
-      at(INTEROP, 'doubled-directory.long.test.ts', 'an older copy under a new leader too'),
+      at(
+        INTEROP,
+        'membership/doubled-directory.long.test.ts',
+        'an older copy under a new leader too',
+      ),
     ],
   },
   {
@@ -265,7 +293,11 @@ export const HAZARDS: readonly Hazard[] = [
     what: 'bytes on the wire',
     scenarios: [stack('H28: bytes flip on the wire')],
     processes: [
-      at(INTEROP, 'hostile.long.test.ts', 'hung up on at every port, and everything goes on'),
+      at(
+        INTEROP,
+        'security/hostile.long.test.ts',
+        'hung up on at every port, and everything goes on',
+      ),
     ],
   },
 ];

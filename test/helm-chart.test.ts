@@ -5,10 +5,10 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { settleServer } from '../src/bin/server-settings.ts';
 import { BROKER_SETTINGS, brokerProblems } from '../src/config/broker-settings.ts';
 import { tlsProblems } from '../src/config/common-settings.ts';
 import { NAMESRV_SETTINGS } from '../src/config/namesrv-settings.ts';
+import { settleServer } from '../src/node/process/server-settings.ts';
 import { commandProblems } from './docs/command-check.ts';
 import { manifestsIn, manifestsOf, podOf } from './pods.ts';
 

@@ -12,7 +12,7 @@ const common = { bundle: true, platform: 'node', target: 'node20.19', logLevel: 
 const THREADS = [
   'src/io/node/disk-worker',
   'src/io/node/process-watchdog-thread',
-  'src/bin/expander-thread',
+  'src/node/broker/expander-thread',
 ];
 
 /** Node defines these globals as getters, which V8 calls at each use. */
@@ -133,7 +133,7 @@ function writeLauncher(program) {
   ];
   return build({
     ...common,
-    stdin: { contents, resolveDir: 'src/bin' },
+    stdin: { contents, resolveDir: 'src/node/process' },
     external: ['../bundles/*'],
     format: 'cjs',
     banner: { js: head.join('\n') },

@@ -22,7 +22,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   broker: ['base', 'io', 'raft', 'protocol', 'store', 'replica', 'client', 'page'],
   config: ['base', 'raft', 'protocol'],
   cli: ['base', 'io', 'raft', 'protocol', 'config', 'store', 'client'],
-  bin: [
+  node: [
     'base',
     'io',
     'raft',
@@ -35,6 +35,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'broker',
     'cli',
   ],
+  bin: ['base', 'io', 'protocol', 'config', 'client', 'namesrv', 'cli', 'node'],
 };
 
 const WORLD_MODULES = [
@@ -50,8 +51,8 @@ const WORLD_MODULES = [
 ];
 /** Who may touch the world directly, and with what. */
 const WORLD_EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
-  'src/broker/http/': ['http', 'net'],
-  'src/broker/remoting/': ['net'],
+  'src/broker/front/http/': ['http', 'net'],
+  'src/broker/front/classic/': ['net'],
   'src/io/framed/': ['net'],
 };
 
@@ -104,7 +105,7 @@ test('every folder of src has a place in the layers', () => {
 test('only bin imports io/node', () => {
   const offenders = all
     .filter((item) => isLocal(item) && resolved(item).startsWith('src/io/node/'))
-    .filter(({ from }) => !from.startsWith('src/io/node/') && !from.startsWith('src/bin/'))
+    .filter(({ from }) => !from.startsWith('src/io/node/') && !/^src\/(bin|node)\//.test(from))
     .map(({ from, specifier }) => `${from} imports ${specifier}`);
   deepEqual(offenders, []);
 });
@@ -113,7 +114,7 @@ test('the world is touched in io/node and bin only', () => {
   const offenders = all
     .filter(({ specifier }) => WORLD_MODULES.includes(specifier.replace(/^node:/, '')))
     .filter(({ from, specifier }) => {
-      if (from.startsWith('src/io/node/') || from.startsWith('src/bin/')) return false;
+      if (from.startsWith('src/io/node/') || /^src\/(bin|node)\//.test(from)) return false;
       const exception = Object.entries(WORLD_EXCEPTIONS).find(([prefix]) =>
         from.startsWith(prefix),
       );

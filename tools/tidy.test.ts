@@ -27,7 +27,8 @@ const BANS: readonly Ban[] = [
     pattern: /phyOffset|physicOffset|offsetPy\b|commitLogOffset/,
     instead: 'physicalOffset',
     // There it is a name on the wire.
-    except: /^(tools\/|src\/broker\/remoting\/transactions\.ts|test\/compat\/remoting-script\.ts)/,
+    except:
+      /^(tools\/|src\/broker\/front\/classic\/transactions\.ts|test\/compat\/remoting-script\.ts)/,
   },
   {
     pattern: /\bas any\b|: any\s*[;,)=>[|]|@ts-(ignore|expect-error|nocheck)/,
@@ -37,7 +38,7 @@ const BANS: readonly Ban[] = [
   {
     pattern: /\bprocess\.[a-z]/,
     instead: 'what bin/ passes down',
-    except: /^(src\/bin\/|src\/io\/node\/|test\/|bench\/|tools\/|.*\.test\.ts$)/,
+    except: /^(src\/(bin|node)\/|src\/io\/node\/|test\/|bench\/|tools\/|.*\.test\.ts$)/,
   },
   {
     pattern: /Math\.random/,

@@ -1,7 +1,7 @@
 // Starts each program once, so that it writes its code cache for this version of Node (docs/adr/0013).
 import { execFileSync } from 'node:child_process';
-import { WRITE_CACHE_VARIABLE } from '../dist/src/bin/code-cache.js';
 import { startCluster } from '../dist/src/bin/testing.js';
+import { WRITE_CACHE_VARIABLE } from '../dist/src/node/process/code-cache.js';
 
 // The caches are for V8's default flags.
 delete process.env.NODE_OPTIONS;

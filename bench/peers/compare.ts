@@ -1,6 +1,6 @@
 /** mq-raft and its peers under one load, one system after the other, each on an empty store. */
-import { Missing } from '../../test/interop/foreign-programs.ts';
-import { type Owner, owning } from '../../test/interop/owner.ts';
+import { Missing } from '../../test/interop/helpers/foreign-programs.ts';
+import { type Owner, owning } from '../../test/interop/helpers/owner.ts';
 import { ClassicSender } from '../classic-sender.ts';
 import { startBenchCluster } from '../produce.ts';
 import { BENCH_TOPIC } from '../raw-sender.ts';

@@ -1,9 +1,9 @@
 /** Drives java/Load.java: one official client that stays warm between measurements. */
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { javaLibraries } from '../../test/interop/foreign-programs.ts';
-import { JavaProcess } from '../../test/interop/java-process.ts';
-import type { Owner } from '../../test/interop/owner.ts';
+import { javaLibraries } from '../../test/interop/helpers/foreign-programs.ts';
+import { JavaProcess } from '../../test/interop/helpers/java-process.ts';
+import type { Owner } from '../../test/interop/helpers/owner.ts';
 import type { ConsumingWay, Sender, SendResult } from './peer.ts';
 
 export const ROCKETMQ_VERSION = '5.5.0';

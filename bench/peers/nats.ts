@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts } from '../../src/io/node/ports.ts';
-import { waitFor } from '../../test/interop/test-cluster.ts';
+import { waitFor } from '../../test/interop/helpers/test-cluster.ts';
 import { type LoadPlan, type LoadResult, runLoad } from '../load.ts';
 import { cpuSecondsOf } from '../process-stats.ts';
 import { NatsClient } from './nats-client.ts';

@@ -2,11 +2,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePorts } from '../../src/io/node/ports.ts';
-import { aWorkingDirectory } from '../../test/interop/dev-process.ts';
-import { javaLibraries } from '../../test/interop/foreign-programs.ts';
-import { HOST, JavaProcess, writeProperties } from '../../test/interop/java-process.ts';
-import type { Owner } from '../../test/interop/owner.ts';
-import { reservePorts } from '../../test/interop/port-block.ts';
+import { aWorkingDirectory } from '../../test/interop/helpers/dev-process.ts';
+import { javaLibraries } from '../../test/interop/helpers/foreign-programs.ts';
+import { HOST, JavaProcess, writeProperties } from '../../test/interop/helpers/java-process.ts';
+import type { Owner } from '../../test/interop/helpers/owner.ts';
+import { reservePorts } from '../../test/interop/helpers/port-block.ts';
 import { ROCKETMQ_VERSION } from './java-load.ts';
 import { NODE_COUNT } from './peer.ts';
 

@@ -1,7 +1,7 @@
 /** An empty replica joins a group with a large log, while clients send: how fast, and what they feel. */
 import { createHistogram } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
-import { TestCluster, waitFor } from '../../test/interop/test-cluster.ts';
+import { TestCluster, waitFor } from '../../test/interop/helpers/test-cluster.ts';
 import { peakResidentBytesOf } from '../process-stats.ts';
 import { RawSender } from '../raw-sender.ts';
 import { fillLog } from './fill-log.ts';

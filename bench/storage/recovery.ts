@@ -1,7 +1,7 @@
 /** Starts of a replica on a large log: what is read, what is built anew, how long until it serves. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { TestCluster, waitFor } from '../../test/interop/test-cluster.ts';
+import { TestCluster, waitFor } from '../../test/interop/helpers/test-cluster.ts';
 import { peakResidentBytesOf } from '../process-stats.ts';
 import { type FilledLog, fillLog } from './fill-log.ts';
 

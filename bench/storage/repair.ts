@@ -5,7 +5,7 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { TestCluster, waitFor } from '../../test/interop/test-cluster.ts';
+import { TestCluster, waitFor } from '../../test/interop/helpers/test-cluster.ts';
 import { peakResidentBytesOf } from '../process-stats.ts';
 import { RawSender } from '../raw-sender.ts';
 import { type SendLatency, sendWhile } from './catch-up.ts';

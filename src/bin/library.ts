@@ -7,7 +7,11 @@ import type { Members } from '../base/unknown-members.ts';
 import { checkAtLeast, checkMembers } from '../client/messaging/arguments.ts';
 import { MessagingClient } from '../client/messaging/messaging-client.ts';
 import { NodeClock } from '../io/node/node-clock.ts';
-import { channelCredentialsOf, type SecurityOptions, signerOf } from './library-security.ts';
+import {
+  channelCredentialsOf,
+  type SecurityOptions,
+  signerOf,
+} from '../node/library/library-security.ts';
 
 export type { Consumer, Handler } from '../client/messaging/consumer.ts';
 export type { MessageContent, NewMessage, Receipt } from '../client/messaging/messages.ts';
@@ -19,7 +23,7 @@ export type {
 } from '../client/messaging/messaging-client.ts';
 export { MessagingError } from '../client/messaging/messaging-error.ts';
 export type { Decision } from '../client/messaging/transaction-answers.ts';
-export type { ClientCredentials } from './library-security.ts';
+export type { ClientCredentials } from '../node/library/library-security.ts';
 
 export interface ConnectOptions extends SecurityOptions {
   /** Timeout of a call including its retries. Default: 10 s. */

@@ -36,16 +36,16 @@ import { NodeClock } from '../io/node/node-clock.ts';
 import { NodeDisk } from '../io/node/node-disk.ts';
 import { tlsChannelCredentials } from '../io/node/tls-channel.ts';
 import { setNodeCredentials, setNodeSigner } from '../io/node-channel.ts';
+import { openDevClient } from '../node/dev/dev-client.ts';
+import type { DevWorld } from '../node/dev/run-dev.ts';
+import { saveCodeCache } from '../node/process/code-cache.ts';
+import { VERSION } from '../node/process/version.ts';
+import { terminalKeyboard } from '../node/terminal/keyboard.ts';
+import { runCommand } from '../node/terminal/run-command.ts';
+import { startedAs } from '../node/terminal/started-as.ts';
+import { userFiles, userInput } from '../node/terminal/user-files.ts';
 import { signedHeaders } from '../protocol/signature.ts';
-import type { KvStore } from '../store/derived/kv-store.ts';
-import { saveCodeCache } from './code-cache.ts';
-import { openDevClient } from './dev/dev-client.ts';
-import type { DevWorld } from './dev/run-dev.ts';
-import { terminalKeyboard } from './keyboard.ts';
-import { runCommand } from './run-command.ts';
-import { startedAs } from './started-as.ts';
-import { userFiles, userInput } from './user-files.ts';
-import { VERSION } from './version.ts';
+import type { KvStore } from '../store/state/kv/kv-store.ts';
 
 const DEFAULT_COLUMNS = 80;
 /** npm passes on the Ctrl-C that the terminal has sent us already: that is one, not two. */
@@ -228,14 +228,14 @@ function environmentOf(
       const path = join('.mq-raft', DEV_RECORD_FILE);
       return existsSync(path) ? parseDevRecord(readFileSync(path, 'utf8')) : null;
     },
-    runDev: async (options) => (await import('./dev/run-dev.ts')).runDev(options, devWorld()),
+    runDev: async (options) => (await import('../node/dev/run-dev.ts')).runDev(options, devWorld()),
   };
 }
 
 /** Not in a store's directory: a dry run leaves that alone. */
 async function withScratch<T>(disk: NodeDisk, work: (store: KvStore) => Promise<T>): Promise<T> {
-  const { DerivedDirectory } = await import('../store/derived/derived-directory.ts');
-  const { withScratchDatabase } = await import('../store/derived/scratch-database.ts');
+  const { DerivedDirectory } = await import('../store/state/derived-directory.ts');
+  const { withScratchDatabase } = await import('../store/state/scratch-database.ts');
   const directory = mkdtempSync(join(tmpdir(), 'mq-raft-'));
   try {
     await new DerivedDirectory(disk, directory).create();

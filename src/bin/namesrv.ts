@@ -6,18 +6,18 @@ import { LineOutput, STDOUT } from '../io/node/line-output.ts';
 import { NodeClock } from '../io/node/node-clock.ts';
 import type { MemberProofs } from '../namesrv/member-check.ts';
 import { type NameServerEvent, startNameServer } from '../namesrv/namesrv-server.ts';
-import { historyRefusalText } from '../protocol/namesrv-codec.ts';
 /**
  * A name server process. Prints one JSON line on standard output when it listens; logs are JSON
  * lines on standard error.
  */
-import { readClusterKeys } from './cluster-key.ts';
-import { saveCodeCacheSoon } from './code-cache.ts';
-import { exitOnUncaught, exitWith } from './exit.ts';
-import { createLogger, type Logger } from './logger.ts';
-import { openNodeTls, tlsOptionsOf } from './node-tls.ts';
-import { settledOrEnd } from './server-settings.ts';
-import { onStopSignal } from './stop-signals.ts';
+import { readClusterKeys } from '../node/process/cluster-key.ts';
+import { saveCodeCacheSoon } from '../node/process/code-cache.ts';
+import { exitOnUncaught, exitWith } from '../node/process/exit.ts';
+import { createLogger, type Logger } from '../node/process/logger.ts';
+import { openNodeTls, tlsOptionsOf } from '../node/process/node-tls.ts';
+import { settledOrEnd } from '../node/process/server-settings.ts';
+import { onStopSignal } from '../node/process/stop-signals.ts';
+import { historyRefusalText } from '../protocol/namesrv-codec.ts';
 
 function logEvent(logger: Logger, event: NameServerEvent): void {
   switch (event.kind) {

@@ -13,9 +13,9 @@ import { MIB } from '../base/sizes.ts';
 import { exitCodeMeaning } from '../cli/exit-meaning.ts';
 import { NodeClock } from '../io/node/node-clock.ts';
 import { freePorts } from '../io/node/ports.ts';
-import { ChildFailed, LocalCluster } from './dev/local-cluster.ts';
-import { HOST, planDev } from './dev/plan.ts';
-import { isReady } from './dev/ready-probe.ts';
+import { ChildFailed, LocalCluster } from '../node/dev/local-cluster.ts';
+import { HOST, planDev } from '../node/dev/plan.ts';
+import { isReady } from '../node/dev/ready-probe.ts';
 
 export interface ClusterOptions {
   /** 3 (or 5) to see what happens when one dies. Default: 1. */
@@ -180,7 +180,7 @@ class TestCluster implements Cluster {
 
   async #group(): Promise<{ readonly leader: string | null; readonly isSettled: boolean }> {
     // Loading the client takes a fifth of a second, and most tests never get here.
-    const { askGroup } = await import('./dev/dev-client.ts');
+    const { askGroup } = await import('../node/dev/dev-client.ts');
     const nodes = this.#plan.nodes.map((node) => ({ ...node, nodeId: node.id }));
     return askGroup(nodes, clock);
   }

@@ -6,7 +6,7 @@ import { delay } from '../client/delay.ts';
 import type { MqClient } from '../client/mq-client.ts';
 import { type KnownNode, NoNodesKnown } from '../client/node-directory.ts';
 import { BackupNodeFailure } from '../protocol/backup.ts';
-import { BACKUP_RETRY_MS } from '../store/backup/limits.ts';
+import { BACKUP_RETRY_MS } from '../store/offline/backup/limits.ts';
 import { CliError } from './cli-error.ts';
 import { CLI_EXIT } from './exit-codes.ts';
 import type { Invocation } from './invocation.ts';

@@ -356,7 +356,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   recover: 'recover',
   'unsafe-recover': 'unsafe-recover',
 };
-/** It goes to no cluster: it makes one (test/interop/dev-cycle.test.ts). */
+/** It goes to no cluster: it makes one (test/interop/cli/dev-cycle.test.ts). */
 const MAKES_ONE = ['dev'];
 
 test('every command that is typed has its row', async () => {

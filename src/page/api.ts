@@ -1,6 +1,6 @@
 /**
  * What the page asks its broker: `GET /api/NAME?...` for each question, `POST /api/NAME` with JSON for each change. The
- * broker has a handler for each of them (src/broker/http/api/); both sides are checked against this one declaration.
+ * broker has a handler for each of them (src/broker/front/http/api/); both sides are checked against this one declaration.
  *
  * It belongs to the page of the same version and changes with it. Programs use `-o json` of the command line.
  */

@@ -1,6 +1,6 @@
 /**
  * Bodies are stored as their producers compressed them: clients of RocketMQ 4 as zlib, LZ4 or Zstandard, those of RocketMQ 5
- * as gzip. A few bytes can take long to expand, so a broker does it on a thread of its own (bin/expander.ts).
+ * as gzip. A few bytes can take long to expand, so a broker does it on a thread of its own (node/broker/expander.ts).
  */
 import { gunzipSync, gzipSync, inflateSync } from 'node:zlib';
 import { unreachable } from '../base/assert.ts';

@@ -47,12 +47,12 @@ export const MESSAGE_PROPERTY = {
   /** On a copy in a retry topic: topic and id of the original message. */
   retryTopic: 'RETRY_TOPIC',
   originMessageId: 'ORIGIN_MESSAGE_ID',
-  /** Which record was copied (broker/consume/retry-copy.ts). Like `death`, a name of RocketMQ with a meaning of ours. */
+  /** Which record was copied (broker/group/pull/retry-copy.ts). Like `death`, a name of RocketMQ with a meaning of ours. */
   descent: 'TRANSFER_FLAG',
   deadLetterOriginTopic: 'DLQ_ORIGIN_TOPIC',
   deadLetterOriginMessageId: 'DLQ_ORIGIN_MESSAGE_ID',
   /**
-   * How it died (broker/consume/death.ts). RocketMQ has the name and we give it this meaning; programs that know
+   * How it died (broker/group/dead-letters/death.ts). RocketMQ has the name and we give it this meaning; programs that know
    * nothing of it keep it from consumers all the same.
    */
   death: 'EXTEND_UNIQ_INFO',

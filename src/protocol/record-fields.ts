@@ -442,7 +442,7 @@ function isAbsent({ absent, isList }: FieldType<unknown>, value: unknown): boole
   return isList === true ? Array.isArray(value) && value.length === 0 : value === absent;
 }
 
-/** Every start builds hundreds of shapes. Sorting them with a comparator would start V8's optimiser (bin/optimizer-pause.ts). */
+/** Every start builds hundreds of shapes. Sorting them with a comparator would start V8's optimiser (node/broker/optimizer-pause.ts). */
 function byNumber(fields: Fields): readonly NamedField[] {
   const numbered: Record<number, NamedField> = {};
   for (const name of Object.keys(fields)) {

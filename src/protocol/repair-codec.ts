@@ -1,6 +1,6 @@
 /**
  * What replicas say to each other about lost entries: proto/mqraft/repair.proto. Entries travel as they
- * are on disk; whoever asked checks them against his own log (store/repair/), so a frame needs no
+ * are on disk; whoever asked checks them against his own log (store/log/repair/), so a frame needs no
  * checksum of its own.
  */
 import { LogIndex, Term } from '../base/units.ts';

@@ -9,8 +9,8 @@
 import { assert } from '../base/assert.ts';
 import { advance, type LogIndex } from '../base/units.ts';
 import type { Clock, Timer } from '../io/clock.ts';
-import type { CommittedEntry, DerivedState, RecordResult } from '../store/derived/derived-state.ts';
 import { type CommitLog, EntriesGone, type StoredEntry } from '../store/log/commit-log.ts';
+import type { CommittedEntry, DerivedState, RecordResult } from '../store/state/derived-state.ts';
 import { committedEntryOf } from './committed-entry.ts';
 import {
   APPLY_DEFERRED_SIZE_BYTES_MAX,

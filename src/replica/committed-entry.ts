@@ -1,8 +1,8 @@
 /** An entry of the log as derived state takes it. */
 import { advance } from '../base/units.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../raft/entry.ts';
-import type { CommittedEntry } from '../store/derived/derived-state.ts';
 import type { StoredEntry } from '../store/log/commit-log.ts';
+import type { CommittedEntry } from '../store/state/derived-state.ts';
 
 export function committedEntryOf({ desc, bytes }: StoredEntry): CommittedEntry {
   return {

@@ -24,7 +24,7 @@ import type { EntryId } from '../raft/entry.ts';
 import type { LoggedMembership } from '../raft/membership.ts';
 import type { Envelope, Message } from '../raft/messages.ts';
 import type { RaftCore } from '../raft/raft-core.ts';
-import type { CommittedEntry, RecordResult } from '../store/derived/derived-state.ts';
+import type { CommittedEntry, RecordResult } from '../store/state/derived-state.ts';
 import { ApplyLoop } from './apply-loop.ts';
 import { EntrySender } from './entry-sender.ts';
 import { LOG_WRITES_PENDING_MAX } from './limits.ts';

@@ -2,8 +2,8 @@
 import { advance, LogIndex, type NodeId, type PhysicalOffset } from '../base/units.ts';
 import type { CoreStatus } from '../raft/core-types.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../raft/entry.ts';
-import type { DerivedState } from '../store/derived/derived-state.ts';
 import type { CommitLog } from '../store/log/commit-log.ts';
+import type { DerivedState } from '../store/state/derived-state.ts';
 import { refusalsBy } from './peers/peer-refusals.ts';
 import type { PeerLink } from './peers/peer-transport.ts';
 import type { LogExtent, PeerStatus, ReplicaStatus } from './replica.ts';

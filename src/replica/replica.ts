@@ -5,9 +5,9 @@
 import type { LogIndex, NodeId, PhysicalOffset, Term } from '../base/units.ts';
 import type { Role, TransferRefusal } from '../raft/effects.ts';
 import type { ChangeProblem, LoggedMembership, MembershipStep } from '../raft/membership.ts';
-import type { CommittedEntry, DerivedState, RecordResult } from '../store/derived/derived-state.ts';
-import type { LogStart } from '../store/derived/log-start.ts';
 import type { CommitLog } from '../store/log/commit-log.ts';
+import type { CommittedEntry, DerivedState, RecordResult } from '../store/state/derived-state.ts';
+import type { LogStart } from '../store/state/log-start.ts';
 import type { InstallStatus } from './snapshot/snapshot-status.ts';
 
 /** Records that must be applied together: they travel in one entry. */

@@ -17,7 +17,7 @@ import {
   UNCOMMITTED_SIZE_BYTES_MAX,
 } from '../raft/limits.ts';
 import { RaftCore } from '../raft/raft-core.ts';
-import { SwitchableState } from '../store/derived/switchable-state.ts';
+import { SwitchableState } from '../store/state/switchable-state.ts';
 import { ApplyLoop } from './apply-loop.ts';
 import { foundationOf } from './membership-in-force.ts';
 import { ReplicaDriver } from './replica-driver.ts';

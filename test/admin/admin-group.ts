@@ -2,11 +2,15 @@
 
 import assert from 'node:assert/strict';
 import { NodeId } from '../../src/base/units.ts';
-import { NodeSecurity } from '../../src/broker/access/node-security.ts';
-import { type Admin, createAdmin } from '../../src/broker/admin/admin.ts';
-import type { AdminTransport, NodeFacts, NodeTasks } from '../../src/broker/admin/admin-ports.ts';
-import type { MixedSubscription } from '../../src/broker/consume/subscriptions.ts';
-import { LeaderTime } from '../../src/broker/leader-time.ts';
+import { NodeSecurity } from '../../src/broker/front/access/node-security.ts';
+import { type Admin, createAdmin } from '../../src/broker/group/admin/admin.ts';
+import type {
+  AdminTransport,
+  NodeFacts,
+  NodeTasks,
+} from '../../src/broker/group/admin/admin-ports.ts';
+import type { MixedSubscription } from '../../src/broker/group/consume/subscriptions.ts';
+import { LeaderTime } from '../../src/broker/group/leader/leader-time.ts';
 import { BrokerCallFailure } from '../../src/client/broker-call-client.ts';
 import type { Clock } from '../../src/io/clock.ts';
 import {

@@ -2,10 +2,10 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodeId } from '../../src/base/units.ts';
-import { type Broker, createBroker } from '../../src/broker/broker.ts';
-import type { BrokerRequest } from '../../src/broker/broker-api.ts';
-import { LeaderTime } from '../../src/broker/leader-time.ts';
-import { CLOCKS } from '../../src/broker/limits.ts';
+import type { BrokerRequest } from '../../src/broker/common/broker-api.ts';
+import { CLOCKS } from '../../src/broker/common/limits.ts';
+import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
+import { LeaderTime } from '../../src/broker/group/leader/leader-time.ts';
 import { ids, outgoing, receiveRequest } from '../broker/broker-fixture.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { AdminGroup } from './admin-group.ts';

@@ -1,17 +1,17 @@
 /** The feature level of a group follows the programs of its members. */
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { FeatureKeeper } from '../../src/broker/admin/feature-keeper.ts';
+import { FeatureKeeper } from '../../src/broker/group/admin/feature-keeper.ts';
 import {
   FEATURE_LOOK_PERIOD_MS,
   FEATURE_NEW_GROUP_LOOK_MS,
   FEATURE_NEW_GROUP_MS,
   FEATURE_SETTLED_MS,
-} from '../../src/broker/admin/limits.ts';
-import type { Situation } from '../../src/broker/admin/situation.ts';
+} from '../../src/broker/group/admin/limits.ts';
+import type { Situation } from '../../src/broker/group/admin/situation.ts';
 import type { Replica } from '../../src/replica/replica.ts';
-import { type ApplyRules, standardApplyRules } from '../../src/store/derived/apply-rules.ts';
-import { FEATURE_LEVEL_MAX } from '../../src/store/tables/feature-levels.ts';
+import { type ApplyRules, standardApplyRules } from '../../src/store/state/apply-rules.ts';
+import { FEATURE_LEVEL_MAX } from '../../src/store/state/tables/feature-levels.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { LATER_LEVEL, LATER_PROGRAM } from '../replica/later-program.ts';
 import { messageProposal } from '../replica/replica-group.ts';

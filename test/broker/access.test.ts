@@ -2,9 +2,9 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { test } from 'node:test';
-import type { Asker } from '../../src/broker/access/access-gate.ts';
-import { adminService } from '../../src/broker/admin/admin-service.ts';
-import { brokerService } from '../../src/broker/broker-service.ts';
+import { brokerService } from '../../src/broker/cluster/broker-service.ts';
+import type { Asker } from '../../src/broker/front/access/access-gate.ts';
+import { adminService } from '../../src/broker/group/admin/admin-service.ts';
 import { onTopic } from '../../src/protocol/access.ts';
 import {
   RESPONSE_CODE as CODE,

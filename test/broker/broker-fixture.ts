@@ -1,12 +1,5 @@
 /** A broker that leads a group of one, on a clock that the test moves. */
 
-import {
-  type AccessEvent,
-  AccessGate,
-  type AccessGateOptions,
-} from '../../src/broker/access/access-gate.ts';
-import type { Expander } from '../../src/broker/bodies/readable-bodies.ts';
-import { type Broker, createBroker } from '../../src/broker/broker.ts';
 import type {
   AccessMode,
   BrokerRequest,
@@ -16,14 +9,21 @@ import type {
   ReceiveRequest,
   RoomReport,
   SendReceipt,
-} from '../../src/broker/broker-api.ts';
-import type { SubscriptionEvent } from '../../src/broker/consume/subscriptions.ts';
-import type { DelayLimits } from '../../src/broker/holds/delivery-time.ts';
-import type { RetentionBounds } from '../../src/broker/retention/retention.ts';
-import type { RetentionLimits } from '../../src/broker/retention/retention-decision.ts';
-import type { TransactionParked } from '../../src/broker/transactions/transaction-checker.ts';
+} from '../../src/broker/common/broker-api.ts';
+import {
+  type AccessEvent,
+  AccessGate,
+  type AccessGateOptions,
+} from '../../src/broker/front/access/access-gate.ts';
+import type { Expander } from '../../src/broker/front/bodies/readable-bodies.ts';
+import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
+import type { SubscriptionEvent } from '../../src/broker/group/consume/subscriptions.ts';
+import type { DelayLimits } from '../../src/broker/group/holds/delivery-time.ts';
+import type { RetentionBounds } from '../../src/broker/group/retention/retention.ts';
+import type { RetentionLimits } from '../../src/broker/group/retention/retention-decision.ts';
+import type { TransactionParked } from '../../src/broker/group/transactions/transaction-checker.ts';
 import { clusterKeysOf } from '../../src/protocol/signature.ts';
-import type { DedupWindowBounds } from '../../src/store/tables/messages/dedup-window.ts';
+import type { DedupWindowBounds } from '../../src/store/state/tables/messages/dedup-window.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { LogWatcher } from './log-watcher.ts';
 import { MemoryReplica } from './memory-replica.ts';

@@ -1,6 +1,6 @@
 /** Runs the command line against a broker in memory, with requests and answers encoded as on the wire. */
 import { Term } from '../../src/base/units.ts';
-import { BrokerError } from '../../src/broker/broker-api.ts';
+import { BrokerError } from '../../src/broker/common/broker-api.ts';
 import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
 import { answered, failed, MemoryTerminal } from '../cli/memory-environment.ts';
 import type { Fixture } from './broker-fixture.ts';

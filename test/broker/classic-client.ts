@@ -4,13 +4,13 @@
  */
 import { connect, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
-import type { BrokerGateway, TopicRoute } from '../../src/broker/broker-api.ts';
-import { createGateway } from '../../src/broker/gateway.ts';
-import { SILENT_LOGGER } from '../../src/broker/grpc/logger.ts';
+import { createGateway } from '../../src/broker/cluster/gateway.ts';
+import type { BrokerGateway, TopicRoute } from '../../src/broker/common/broker-api.ts';
 import {
   type RemotingEndpointOptions,
   startRemotingEndpoint,
-} from '../../src/broker/remoting/endpoint.ts';
+} from '../../src/broker/front/classic/endpoint.ts';
+import { SILENT_LOGGER } from '../../src/broker/front/grpc/logger.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
 import { encodeFrames, type Frame, FrameReader } from '../../src/protocol/remoting/frame.ts';
 import { withOverrides } from '../stack/planted/with-overrides.ts';

@@ -1,7 +1,7 @@
 import { deepEqual, equal, notEqual, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import type { DeliveredMessage } from '../../src/broker/broker-api.ts';
-import { LeadershipLost } from '../../src/broker/leadership-lost.ts';
+import type { DeliveredMessage } from '../../src/broker/common/broker-api.ts';
+import { LeadershipLost } from '../../src/broker/common/leadership-lost.ts';
 import { settled } from '../memory/manual-clock.ts';
 import { GROUP, ids, openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 

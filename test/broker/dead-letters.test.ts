@@ -3,7 +3,7 @@ import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { QueueOffset } from '../../src/base/units.ts';
-import type { DeadLetter, DeadLetterReplayRequest } from '../../src/broker/broker-api.ts';
+import type { DeadLetter, DeadLetterReplayRequest } from '../../src/broker/common/broker-api.ts';
 import { decodeMessageRecord } from '../../src/protocol/message-record.ts';
 import { type Fixture, GROUP, ids, openBroker, TOPIC } from './broker-fixture.ts';
 

@@ -2,9 +2,9 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { NodeId } from '../../src/base/units.ts';
-import { LEAVE_LIMITS } from '../../src/broker/grpc/limits.ts';
-import { AUTO_RENEW } from '../../src/broker/limits.ts';
-import { RELAY_LEVEL } from '../../src/store/tables/consumers/commands.ts';
+import { AUTO_RENEW } from '../../src/broker/common/limits.ts';
+import { LEAVE_LIMITS } from '../../src/broker/front/grpc/limits.ts';
+import { RELAY_LEVEL } from '../../src/store/state/tables/consumers/commands.ts';
 import { type Fixture, ids, openBroker } from './broker-fixture.ts';
 
 const N2 = NodeId('n2');

@@ -4,10 +4,10 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { CorruptionError } from '../../src/base/errors.ts';
 import type { PhysicalOffset } from '../../src/base/units.ts';
-import type { OutgoingMessage, SendReceipt } from '../../src/broker/broker-api.ts';
-import { LeadershipLost } from '../../src/broker/leadership-lost.ts';
-import { HOLDS } from '../../src/broker/limits.ts';
-import { HOLD_KIND } from '../../src/store/tables/holds/hold-table.ts';
+import type { OutgoingMessage, SendReceipt } from '../../src/broker/common/broker-api.ts';
+import { LeadershipLost } from '../../src/broker/common/leadership-lost.ts';
+import { HOLDS } from '../../src/broker/common/limits.ts';
+import { HOLD_KIND } from '../../src/store/state/tables/holds/hold-table.ts';
 import { type Fixture, ids, openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 
 const SECOND_MS = 1_000;

@@ -1,8 +1,8 @@
 import { ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import type { DeliveredMessage } from '../../src/broker/broker-api.ts';
-import { LeadershipLost } from '../../src/broker/leadership-lost.ts';
+import type { DeliveredMessage } from '../../src/broker/common/broker-api.ts';
+import { LeadershipLost } from '../../src/broker/common/leadership-lost.ts';
 import { type Fixture, GROUP, openBroker, receiveRequest, TOPIC } from './broker-fixture.ts';
 
 const INVISIBLE_MS = 5_000;

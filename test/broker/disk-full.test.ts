@@ -1,6 +1,6 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import type { RoomLevel } from '../../src/broker/broker-api.ts';
+import type { RoomLevel } from '../../src/broker/common/broker-api.ts';
 import { GROUP, ids, openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 
 async function aBroker(options: { readonly autoCreateTopics?: boolean } = {}) {

@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { BrokerError, type BrokerRequest } from '../../src/broker/broker-api.ts';
-import { LeadershipLost } from '../../src/broker/leadership-lost.ts';
+import { BrokerError, type BrokerRequest } from '../../src/broker/common/broker-api.ts';
+import { LeadershipLost } from '../../src/broker/common/leadership-lost.ts';
 import { GROUP, openBroker, outgoing, receiveRequest, TOPIC } from './broker-fixture.ts';
 
 const CONTEXT = { remainingMs: 1000, signal: new AbortController().signal, isRetry: false };

@@ -1,11 +1,11 @@
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { NodeId, PhysicalOffset, QueueOffset, Term } from '../../src/base/units.ts';
-import { createBroker } from '../../src/broker/broker.ts';
-import type { BrokerCall, BrokerReply, BrokerRequest } from '../../src/broker/broker-api.ts';
-import type { ForwardTransport } from '../../src/broker/forward-transport.ts';
-import { createGateway, type Gateway } from '../../src/broker/gateway.ts';
-import { GATEWAY_LIMITS } from '../../src/broker/limits.ts';
+import { createGateway, type Gateway } from '../../src/broker/cluster/gateway.ts';
+import type { BrokerCall, BrokerReply, BrokerRequest } from '../../src/broker/common/broker-api.ts';
+import type { ForwardTransport } from '../../src/broker/common/forward-transport.ts';
+import { GATEWAY_LIMITS } from '../../src/broker/common/limits.ts';
+import { createBroker } from '../../src/broker/group/broker.ts';
 import { BrokerCallFailure, type CallFailureReason } from '../../src/client/broker-call-client.ts';
 import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
 import { ManualClock } from '../memory/manual-clock.ts';

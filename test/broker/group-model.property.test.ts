@@ -10,7 +10,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import type { DeliveredMessage, MessageFilter } from '../../src/broker/broker-api.ts';
+import type { DeliveredMessage, MessageFilter } from '../../src/broker/common/broker-api.ts';
 import { extent } from '../extent.ts';
 import { type Fixture, GROUP, openBroker, TOPIC } from './broker-fixture.ts';
 

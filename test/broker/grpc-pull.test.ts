@@ -6,7 +6,7 @@ import { Metadata } from '@grpc/grpc-js';
 import fc from 'fast-check';
 import { Endpoints, RpcClient } from 'rocketmq-client-nodejs';
 import { NodeId } from '../../src/base/units.ts';
-import { startMessagingEndpoint } from '../../src/broker/grpc/endpoint.ts';
+import { startMessagingEndpoint } from '../../src/broker/front/grpc/endpoint.ts';
 import type { SystemProperties } from '../../src/protocol/grpc-v2-types.ts';
 import { type Answer, RawClient } from '../grpc/raw-client.ts';
 import { GROUP, ids, TOPIC } from './broker-fixture.ts';

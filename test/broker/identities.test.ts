@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, ok, rejects, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { dispatch } from '../../src/broker/remoting/dispatch.ts';
+import { dispatch } from '../../src/broker/front/classic/dispatch.ts';
 import { onTopic } from '../../src/protocol/access.ts';
 import { parseToken } from '../../src/protocol/access-token.ts';
 import { parseAddressRange } from '../../src/protocol/address-range.ts';

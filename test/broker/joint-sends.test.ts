@@ -3,15 +3,15 @@ import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { NodeId } from '../../src/base/units.ts';
+import { createGateway, type Gateway } from '../../src/broker/cluster/gateway.ts';
 import type {
   BrokerCall,
   BrokerReply,
   Send,
   SendOutcome,
   SendRequest,
-} from '../../src/broker/broker-api.ts';
-import { BrokerError } from '../../src/broker/broker-api.ts';
-import { createGateway, type Gateway } from '../../src/broker/gateway.ts';
+} from '../../src/broker/common/broker-api.ts';
+import { BrokerError } from '../../src/broker/common/broker-api.ts';
 import { BrokerCallFailure } from '../../src/client/broker-call-client.ts';
 import { type Fixture, openBroker, outgoing } from './broker-fixture.ts';
 

@@ -1,7 +1,7 @@
 /** What operators choose about lite topics: one subscriber or many, and how long a quiet one is kept. */
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import type { LiteLostRequest, LiteSyncRequest } from '../../src/broker/broker-api.ts';
+import type { LiteLostRequest, LiteSyncRequest } from '../../src/broker/common/broker-api.ts';
 import { type Fixture, GROUP, ids, openBroker, TOPIC } from './broker-fixture.ts';
 
 const HOME = `%LITE%${TOPIC}`;

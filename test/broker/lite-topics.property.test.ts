@@ -2,8 +2,8 @@
 import { deepEqual, equal, notEqual, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import type { DeliveredMessage, LiteSyncRequest } from '../../src/broker/broker-api.ts';
-import { liteTopics } from '../../src/store/tables/lite/lite-topics.ts';
+import type { DeliveredMessage, LiteSyncRequest } from '../../src/broker/common/broker-api.ts';
+import { liteTopics } from '../../src/store/state/tables/lite/lite-topics.ts';
 import { type Fixture, GROUP, ids, openBroker, TOPIC } from './broker-fixture.ts';
 
 const HOME = `%LITE%${TOPIC}`;

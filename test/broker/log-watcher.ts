@@ -3,12 +3,12 @@
  * its own, whose rows are compared before and after.
  */
 import { LogIndex } from '../../src/base/units.ts';
-import type { CommittedEntry } from '../../src/store/derived/derived-state.ts';
-import { END_KEY, FIRST_KEY, TABLE } from '../../src/store/derived/key-codec.ts';
-import type { KvView } from '../../src/store/derived/kv-store.ts';
-import { MemoryKvStore } from '../../src/store/derived/memory-kv-store.ts';
-import { openDerivedState } from '../../src/store/derived/open-derived-state.ts';
-import { decodeCommandRecord } from '../../src/store/tables/commands.ts';
+import type { CommittedEntry } from '../../src/store/state/derived-state.ts';
+import { END_KEY, FIRST_KEY, TABLE } from '../../src/store/state/kv/key-codec.ts';
+import type { KvView } from '../../src/store/state/kv/kv-store.ts';
+import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
+import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
+import { decodeCommandRecord } from '../../src/store/state/tables/commands.ts';
 import type { MemoryReplica } from './memory-replica.ts';
 
 /** Rows that tell how far the database is, and say nothing to anybody outside. */

@@ -1,7 +1,7 @@
 /** A client whose answer was lost asks again under the same attempt id, as official push consumers do. */
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import type { DeliveredMessage, ReceiveRequest } from '../../src/broker/broker-api.ts';
+import type { DeliveredMessage, ReceiveRequest } from '../../src/broker/common/broker-api.ts';
 import { GROUP, ids, openBroker, TOPIC } from './broker-fixture.ts';
 
 const push = (attemptId: string, request: Partial<ReceiveRequest> = {}) => ({

@@ -21,18 +21,18 @@ import type {
   ReplicaStatus,
   TransferOutcome,
 } from '../../src/replica/replica.ts';
+import { type CommitLog, EntriesGone, type StoredEntry } from '../../src/store/log/commit-log.ts';
 import type {
   CommittedEntry,
   DerivedState,
   RecordResult,
-} from '../../src/store/derived/derived-state.ts';
-import { MemoryKvStore } from '../../src/store/derived/memory-kv-store.ts';
-import { openDerivedState } from '../../src/store/derived/open-derived-state.ts';
-import { type CommitLog, EntriesGone, type StoredEntry } from '../../src/store/log/commit-log.ts';
-import type { AdminOperation } from '../../src/store/tables/admin/commands.ts';
-import { pauseDeed } from '../../src/store/tables/admin/pause.ts';
-import { encodeCommandRecord } from '../../src/store/tables/commands.ts';
-import { DEDUP_WINDOW_BOUNDS } from '../../src/store/tables/messages/dedup-window.ts';
+} from '../../src/store/state/derived-state.ts';
+import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
+import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
+import type { AdminOperation } from '../../src/store/state/tables/admin/commands.ts';
+import { pauseDeed } from '../../src/store/state/tables/admin/pause.ts';
+import { encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
+import { DEDUP_WINDOW_BOUNDS } from '../../src/store/state/tables/messages/dedup-window.ts';
 
 interface OpenProposal {
   readonly entry: CommittedEntry;

@@ -6,8 +6,8 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import type { DeliveredMessage } from '../../src/broker/broker-api.ts';
-import { LeadershipLost } from '../../src/broker/leadership-lost.ts';
+import type { DeliveredMessage } from '../../src/broker/common/broker-api.ts';
+import { LeadershipLost } from '../../src/broker/common/leadership-lost.ts';
 import { extent } from '../extent.ts';
 import { firstPlaceOf } from '../store/first-place.ts';
 import { type Fixture, GROUP, openBroker, TOPIC } from './broker-fixture.ts';

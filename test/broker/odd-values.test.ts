@@ -1,10 +1,10 @@
-/** The smallest requests that would stop a broker without their bounds. test/interop/odd-values.long.test.ts searches for others. */
+/** The smallest requests that would stop a broker without their bounds. test/interop/messages/odd-values.long.test.ts searches for others. */
 import { deepEqual, equal, match, notEqual, ok, rejects, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
-import type { OutgoingMessage } from '../../src/broker/broker-api.ts';
-import { deadLetterOf, storedMessageOf } from '../../src/broker/message-contents.ts';
-import { commandRecord } from '../../src/broker/proposer.ts';
+import type { OutgoingMessage } from '../../src/broker/common/broker-api.ts';
+import { deadLetterOf, storedMessageOf } from '../../src/broker/common/message-contents.ts';
+import { commandRecord } from '../../src/broker/group/leader/proposer.ts';
 import {
   decodeMessageRecord,
   encodeMessageRecord,

@@ -1,6 +1,8 @@
 /** The ordered messages of a topic stay in the broker group that stored the first one. */
 import { deepEqual, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { ClusterGateway } from '../../src/broker/cluster/cluster-gateway.ts';
+import { createGateway } from '../../src/broker/cluster/gateway.ts';
 import {
   type AnswerTo,
   ask,
@@ -8,9 +10,7 @@ import {
   type BrokerRequest,
   type CallContext,
   type OutgoingMessage,
-} from '../../src/broker/broker-api.ts';
-import { createGateway } from '../../src/broker/gateway.ts';
-import { ClusterGateway } from '../../src/broker/routing/cluster-gateway.ts';
+} from '../../src/broker/common/broker-api.ts';
 import { openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 
 const CONTEXT: CallContext = {

@@ -4,10 +4,10 @@ import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
 import { ByteBuilder } from '../../src/base/byte-builder.ts';
 import { viewOf } from '../../src/base/bytes.ts';
-import { BrokerError, type BrokerGateway } from '../../src/broker/broker-api.ts';
-import { readMessageAt } from '../../src/broker/consume/message-reader.ts';
-import { RecordBatch } from '../../src/broker/record-batch.ts';
-import { physicalOffsetOf } from '../../src/broker/remoting/place-id.ts';
+import { BrokerError, type BrokerGateway } from '../../src/broker/common/broker-api.ts';
+import { physicalOffsetOf } from '../../src/broker/front/classic/place-id.ts';
+import { readMessageAt } from '../../src/broker/group/consume/message-reader.ts';
+import { RecordBatch } from '../../src/broker/group/leader/record-batch.ts';
 import {
   DECLINED,
   draftHeadOf,

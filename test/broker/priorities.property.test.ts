@@ -2,9 +2,9 @@
 import { deepEqual, equal, notEqual, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import type { DeliveredMessage } from '../../src/broker/broker-api.ts';
-import { planDelivery, surveyQueues } from '../../src/broker/consume/delivery-plan.ts';
-import { Matchers } from '../../src/broker/consume/matcher.ts';
+import type { DeliveredMessage } from '../../src/broker/common/broker-api.ts';
+import { Matchers } from '../../src/broker/group/consume/matcher.ts';
+import { planDelivery, surveyQueues } from '../../src/broker/group/pop/delivery-plan.ts';
 import { REQUEST_CODE } from '../../src/protocol/remoting/codes.ts';
 import { type Fixture, GROUP, ids, openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 import { openClassic } from './classic-client.ts';

@@ -2,7 +2,7 @@
 import { equal } from 'node:assert/strict';
 import { viewOf } from '../../src/base/bytes.ts';
 import { QueueOffset } from '../../src/base/units.ts';
-import type { DeadLetter, SendBackRequest } from '../../src/broker/broker-api.ts';
+import type { DeadLetter, SendBackRequest } from '../../src/broker/common/broker-api.ts';
 import { decodeMessageRecord, type StoredMessage } from '../../src/protocol/message-record.ts';
 import { type Fixture, GROUP } from './broker-fixture.ts';
 

@@ -1,7 +1,7 @@
 /** Nothing that changes nothing is proposed: an idle group writes nothing, however many clients ask. */
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { LeadershipLost } from '../../src/broker/leadership-lost.ts';
+import { LeadershipLost } from '../../src/broker/common/leadership-lost.ts';
 import { type Fixture, GROUP, ids, openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 
 const MINUTE_MS = 60_000;

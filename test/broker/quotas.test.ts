@@ -1,10 +1,10 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
-import { MetricsText } from '../../src/broker/http/metrics-text.ts';
-import { writeQuotas } from '../../src/broker/http/quota-metrics.ts';
-import { LeadershipLost } from '../../src/broker/leadership-lost.ts';
-import { chargedTo } from '../../src/broker/quotas/quota-gate.ts';
+import { LeadershipLost } from '../../src/broker/common/leadership-lost.ts';
+import { MetricsText } from '../../src/broker/front/http/metrics-text.ts';
+import { writeQuotas } from '../../src/broker/front/http/quota-metrics.ts';
+import { chargedTo } from '../../src/broker/front/quotas/quota-gate.ts';
 import { type Quota, quotaId } from '../../src/protocol/quota.ts';
 import { RESPONSE_CODE as CODE } from '../../src/protocol/remoting/codes.ts';
 import type { RawClient } from '../grpc/raw-client.ts';

@@ -1,8 +1,8 @@
 /** Every declared request of the raft port, from another machine and without credentials (ADR-12). */
 import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { type AccessGate, isOperation } from '../../src/broker/access/access-gate.ts';
-import { judgedReply } from '../../src/broker/access/grpc-asker.ts';
+import { type AccessGate, isOperation } from '../../src/broker/front/access/access-gate.ts';
+import { judgedReply } from '../../src/broker/front/access/grpc-asker.ts';
 import { ADMIN_CALLS } from '../../src/protocol/admin.ts';
 import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
 import type { AnyMessage, RequestForm } from '../../src/protocol/requests/define-request.ts';

@@ -2,9 +2,9 @@
 import { deepEqual, equal, notEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import type { OutgoingMessage, SendReceipt } from '../../src/broker/broker-api.ts';
-import { LeadershipLost } from '../../src/broker/leadership-lost.ts';
-import { commandRecord } from '../../src/broker/proposer.ts';
+import type { OutgoingMessage, SendReceipt } from '../../src/broker/common/broker-api.ts';
+import { LeadershipLost } from '../../src/broker/common/leadership-lost.ts';
+import { commandRecord } from '../../src/broker/group/leader/proposer.ts';
 import { type Fixture, openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 
 const WINDOW = { countMin: 6, countMax: 6, ageMsMax: 1_000_000 };

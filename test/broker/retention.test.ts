@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { advance, LogIndex, PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
-import { type Broker, createBroker } from '../../src/broker/broker.ts';
-import { RETENTION } from '../../src/broker/limits.ts';
-import type { RetentionBounds } from '../../src/broker/retention/retention.ts';
+import { RETENTION } from '../../src/broker/common/limits.ts';
+import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
+import type { RetentionBounds } from '../../src/broker/group/retention/retention.ts';
 import {
   decideLogStart,
   type LogExtent,
   type RetentionLimits,
   type SegmentStart,
-} from '../../src/broker/retention/retention-decision.ts';
+} from '../../src/broker/group/retention/retention-decision.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../src/raft/entry.ts';
-import { type Command, encodeCommandRecord } from '../../src/store/tables/commands.ts';
+import { type Command, encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { firstPlaceOf } from '../store/first-place.ts';
 import { GROUP, outgoing, receiveRequest, TOPIC } from './broker-fixture.ts';

@@ -1,7 +1,7 @@
 /** A rotation that keeps the old secret valid for a time. */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Asker } from '../../src/broker/access/access-gate.ts';
+import type { Asker } from '../../src/broker/front/access/access-gate.ts';
 import { parseToken } from '../../src/protocol/access-token.ts';
 import { signatureOfHeaders, signedHeaders } from '../../src/protocol/signature.ts';
 import { ClusterTerminal } from '../cli/cluster-terminal.ts';

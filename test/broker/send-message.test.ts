@@ -1,8 +1,8 @@
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import type { BrokerErrorCode, OutgoingMessage } from '../../src/broker/broker-api.ts';
-import { LeadershipLost } from '../../src/broker/leadership-lost.ts';
-import { LANE_OPEN_MAX, MESSAGE_LIMITS } from '../../src/broker/limits.ts';
+import type { BrokerErrorCode, OutgoingMessage } from '../../src/broker/common/broker-api.ts';
+import { LeadershipLost } from '../../src/broker/common/leadership-lost.ts';
+import { LANE_OPEN_MAX, MESSAGE_LIMITS } from '../../src/broker/common/limits.ts';
 import { openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 
 test('messages of one send are stored in order, next to each other', async () => {

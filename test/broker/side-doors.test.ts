@@ -6,12 +6,12 @@ import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { viewOf } from '../../src/base/bytes.ts';
 import { intBelow, Prng } from '../../src/base/prng.ts';
-import { BrokerError, type BrokerGateway } from '../../src/broker/broker-api.ts';
+import { BrokerError, type BrokerGateway } from '../../src/broker/common/broker-api.ts';
 import { ACTIONS, type Action, type ResourceKind } from '../../src/protocol/access.ts';
 import { decodeMessageRecord } from '../../src/protocol/message-record.ts';
 import { recordPlaceAt } from '../../src/protocol/records.ts';
 import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
-import { decodeCommandRecord } from '../../src/store/tables/commands.ts';
+import { decodeCommandRecord } from '../../src/store/state/tables/commands.ts';
 import { extent } from '../extent.ts';
 import { type Form, RequestDrawer } from './drawn-requests.ts';
 import {

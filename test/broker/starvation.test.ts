@@ -8,8 +8,8 @@ import {
   HOLDS,
   PULL_LIMITS,
   SUBSCRIPTIONS,
-} from '../../src/broker/limits.ts';
-import { TRANSACTIONS } from '../../src/broker/transactions/transaction-limits.ts';
+} from '../../src/broker/common/limits.ts';
+import { TRANSACTIONS } from '../../src/broker/group/transactions/transaction-limits.ts';
 import { type Fixture, GROUP, ids, openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 
 const SECOND_MS = 1_000;

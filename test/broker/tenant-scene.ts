@@ -3,9 +3,13 @@
  * scene knows every offset, handle and id by which a request could name one.
  */
 import { PhysicalOffset } from '../../src/base/units.ts';
-import type { Asker } from '../../src/broker/access/access-gate.ts';
-import type { BrokerGateway, CallContext, OutgoingMessage } from '../../src/broker/broker-api.ts';
-import { createGateway, type Gateway } from '../../src/broker/gateway.ts';
+import { createGateway, type Gateway } from '../../src/broker/cluster/gateway.ts';
+import type {
+  BrokerGateway,
+  CallContext,
+  OutgoingMessage,
+} from '../../src/broker/common/broker-api.ts';
+import type { Asker } from '../../src/broker/front/access/access-gate.ts';
 import type { Action, ResourceKind } from '../../src/protocol/access.ts';
 import { type Fixture, openBroker } from './broker-fixture.ts';
 

@@ -7,7 +7,7 @@ import {
   NodeTracerProvider,
   SimpleSpanProcessor,
 } from '@opentelemetry/sdk-trace-node';
-import { MessageSpans } from '../../src/broker/opentelemetry/message-spans.ts';
+import { MessageSpans } from '../../src/broker/front/opentelemetry/message-spans.ts';
 import { decodeMessageRecord } from '../../src/protocol/message-record.ts';
 import { REQUEST_CODE as REQUEST } from '../../src/protocol/remoting/codes.ts';
 import { aMessage, aPoll, receiveMessages, send } from '../grpc/requests.ts';

@@ -2,8 +2,8 @@
 import { equal, notEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { BrokerError, type Decision } from '../../src/broker/broker-api.ts';
-import { LeadershipLost } from '../../src/broker/leadership-lost.ts';
+import { BrokerError, type Decision } from '../../src/broker/common/broker-api.ts';
+import { LeadershipLost } from '../../src/broker/common/leadership-lost.ts';
 import { type Fixture, openBroker, TOPIC } from './broker-fixture.ts';
 
 const OUTCOME_KNOWN_MS = 10 * 60_000;

@@ -6,8 +6,8 @@ import type {
   OpenTransaction,
   OutgoingMessage,
   TransactionCheckRequest,
-} from '../../src/broker/broker-api.ts';
-import { LeadershipLost } from '../../src/broker/leadership-lost.ts';
+} from '../../src/broker/common/broker-api.ts';
+import { LeadershipLost } from '../../src/broker/common/leadership-lost.ts';
 import { type Fixture, ids, openBroker, TOPIC } from './broker-fixture.ts';
 
 const SECOND_MS = 1_000;

@@ -7,11 +7,11 @@ import { equal, ok } from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
-import type { AccessGate, Asker } from '../../src/broker/access/access-gate.ts';
-import { BrokerError } from '../../src/broker/broker-api.ts';
-import { changeHandlers } from '../../src/broker/http/api/changes.ts';
-import { questionHandlers } from '../../src/broker/http/api/questions.ts';
-import { needsOfPage } from '../../src/broker/http/http-access.ts';
+import { BrokerError } from '../../src/broker/common/broker-api.ts';
+import type { AccessGate, Asker } from '../../src/broker/front/access/access-gate.ts';
+import { changeHandlers } from '../../src/broker/front/http/api/changes.ts';
+import { questionHandlers } from '../../src/broker/front/http/api/questions.ts';
+import { needsOfPage } from '../../src/broker/front/http/http-access.ts';
 import { type Action, type Needs, onTopic } from '../../src/protocol/access.ts';
 import { ADMIN_CALLS } from '../../src/protocol/admin.ts';
 import {

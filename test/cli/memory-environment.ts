@@ -27,8 +27,8 @@ import type {
   BrokerRequest,
   BrokerResponse,
 } from '../../src/protocol/broker-api.ts';
-import { MemoryKvStore } from '../../src/store/derived/memory-kv-store.ts';
-import type { ReadDisk } from '../../src/store/inspect/read-disk.ts';
+import type { ReadDisk } from '../../src/store/offline/inspect/read-disk.ts';
+import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { MemoryDisk } from '../memory/memory-disk.ts';
 import { aGroupRoute, aNodeReport, MemoryCluster, MemoryNameServer } from './memory-cluster.ts';

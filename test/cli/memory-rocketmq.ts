@@ -1,6 +1,6 @@
 /**
  * A RocketMQ of one broker in memory, as far as `mq-raft import` looks at one: its answers have the form of those that
- * 4.9.7 and 5.5.0 give (test/interop/rocketmq-import.long.test.ts asks the real ones).
+ * 4.9.7 and 5.5.0 give (test/interop/cli/rocketmq-import.long.test.ts asks the real ones).
  */
 import { Duplex } from 'node:stream';
 import { PhysicalOffset, QueueOffset } from '../../src/base/units.ts';

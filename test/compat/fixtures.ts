@@ -2,8 +2,8 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
-import type { Command } from '../../src/store/tables/commands.ts';
-import type { DedupWindowBounds } from '../../src/store/tables/messages/dedup-window.ts';
+import type { Command } from '../../src/store/state/tables/commands.ts';
+import type { DedupWindowBounds } from '../../src/store/state/tables/messages/dedup-window.ts';
 import type { Release } from './releases.ts';
 import { COMMANDS, ENTRIES } from './sample-commands.ts';
 import { LEVEL_2_ENTRIES, SMALL_WINDOW } from './sample-log.ts';

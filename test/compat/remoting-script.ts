@@ -13,7 +13,7 @@ import {
 import { REQUEST_CODE as REQUEST } from '../../src/protocol/remoting/codes.ts';
 import type { Frame } from '../../src/protocol/remoting/frame.ts';
 import { ClassicClient } from '../broker/classic-client.ts';
-import { waitFor } from '../interop/test-cluster.ts';
+import { waitFor } from '../interop/helpers/test-cluster.ts';
 
 export const RECORDING = 'test/compat/rocketmq-remoting-5.5.0.json';
 

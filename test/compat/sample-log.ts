@@ -1,5 +1,5 @@
 /** A log with every command of feature levels 1 and 2 that leaves rows in each of their tables. */
-import type { DedupWindowBounds } from '../../src/store/tables/messages/dedup-window.ts';
+import type { DedupWindowBounds } from '../../src/store/state/tables/messages/dedup-window.ts';
 import { messageRecord, type TestLog, type TestMessage } from '../store/command-log.ts';
 import { acknowledge, admin, deliver, ENTRIES, message, topicPut } from './sample-commands.ts';
 

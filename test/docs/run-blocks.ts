@@ -3,9 +3,9 @@ import { equal, ok } from 'node:assert/strict';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { aWorkingDirectory, CommandProcess } from '../interop/dev-process.ts';
-import { LONG_BODY_TIMEOUT_MS, type Owner, owning } from '../interop/owner.ts';
-import { launcherOf } from '../interop/site.ts';
+import { aWorkingDirectory, CommandProcess } from '../interop/helpers/dev-process.ts';
+import { LONG_BODY_TIMEOUT_MS, type Owner, owning } from '../interop/helpers/owner.ts';
+import { launcherOf } from '../interop/helpers/site.ts';
 import { type CommandBlock, commandBlocksOf } from './pages.ts';
 
 /** Runs a line and checks its exit code. @returns its output */

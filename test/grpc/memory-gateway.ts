@@ -18,12 +18,12 @@ import {
   type SendReceipt,
   type TopicDescription,
   type TopicRoute,
-} from '../../src/broker/broker-api.ts';
-import { MESSAGE_LIMITS } from '../../src/broker/limits.ts';
-import { checkTopicName } from '../../src/broker/metadata/names.ts';
-import { checkBodySizes, checkSend } from '../../src/broker/produce/send-validation.ts';
+} from '../../src/broker/common/broker-api.ts';
+import { MESSAGE_LIMITS } from '../../src/broker/common/limits.ts';
+import { checkTopicName } from '../../src/broker/common/names.ts';
+import { checkBodySizes, checkSend } from '../../src/broker/group/produce/send-validation.ts';
 import type { Clock } from '../../src/io/clock.ts';
-import type { GroupConfig } from '../../src/store/derived/derived-state.ts';
+import type { GroupConfig } from '../../src/store/state/derived-state.ts';
 
 interface StoredMessage extends OutgoingMessage {
   readonly queueId: number;

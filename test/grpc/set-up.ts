@@ -5,7 +5,7 @@ import {
   type MessagingEndpoint,
   type MessagingEndpointOptions,
   startMessagingEndpoint,
-} from '../../src/broker/grpc/endpoint.ts';
+} from '../../src/broker/front/grpc/endpoint.ts';
 import type { Clock, Timer } from '../../src/io/clock.ts';
 import { MemoryGateway } from './memory-gateway.ts';
 import { RawClient } from './raw-client.ts';

@@ -11,4 +11,4 @@ import { canaryNamed } from './canaries/cases.ts';
 const { id } = canaryNamed(process.env['MQ_RAFT_CANARY'] ?? '');
 carelessCalls(id);
 register('./canaries/module-hooks.js', import.meta.url);
-await import('../../src/bin/broker-main.ts');
+await import('../../src/node/broker/broker-main.ts');

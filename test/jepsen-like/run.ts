@@ -5,7 +5,7 @@ import { rmSync } from 'node:fs';
 import { release } from 'node:os';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { VERSION } from '../../src/bin/version.ts';
+import { VERSION } from '../../src/node/process/version.ts';
 import { Cluster } from './harness/cluster.ts';
 import { lookAtMachine, type Machine } from './harness/machine.ts';
 import { Slot } from './harness/slot.ts';

@@ -1,13 +1,13 @@
 /** The six ways in which release 0.2.0 lost acknowledged messages, planted around today's broker. */
 import { QueueOffset } from '../../src/base/units.ts';
-import { type Broker, createBroker } from '../../src/broker/broker.ts';
-import type { BrokerResponse, SendRequest } from '../../src/broker/broker-api.ts';
-import { findMessageAt } from '../../src/broker/consume/message-reader.ts';
-import { deadLetterTopicOf } from '../../src/broker/metadata/names.ts';
-import { OUTCOMES } from '../../src/broker/transactions/end-transaction.ts';
+import type { BrokerResponse, SendRequest } from '../../src/broker/common/broker-api.ts';
+import { deadLetterTopicOf } from '../../src/broker/common/names.ts';
+import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
+import { findMessageAt } from '../../src/broker/group/consume/message-reader.ts';
+import { OUTCOMES } from '../../src/broker/group/transactions/end-transaction.ts';
 import { messageIdOf } from '../../src/protocol/message-record.ts';
-import type { DerivedState } from '../../src/store/derived/derived-state.ts';
-import { queueResets } from '../../src/store/tables/consumers/queue-resets.ts';
+import type { DerivedState } from '../../src/store/state/derived-state.ts';
+import { queueResets } from '../../src/store/state/tables/consumers/queue-resets.ts';
 import { withOverrides } from '../stack/planted/with-overrides.ts';
 import type { Plant } from './world/broker-node.ts';
 

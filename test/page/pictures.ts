@@ -1,9 +1,9 @@
 /** Makes the pictures of docs/page.md: `npm run pictures`. */
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
-import { clientOf } from '../interop/audit.ts';
-import { owning } from '../interop/owner.ts';
-import { TestCluster } from '../interop/test-cluster.ts';
+import { clientOf } from '../interop/helpers/audit.ts';
+import { owning } from '../interop/helpers/owner.ts';
+import { TestCluster } from '../interop/helpers/test-cluster.ts';
 import { browserPath, startBrowser } from './browser.ts';
 import { aMessage, openShop } from './shop.ts';
 

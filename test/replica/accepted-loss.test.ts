@@ -4,15 +4,15 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../src/base/prng.ts';
 import { LogIndex, NodeId } from '../../src/base/units.ts';
-import type { RestorePlan } from '../../src/store/backup/restore-plan.ts';
-import { MemoryKvStore } from '../../src/store/derived/memory-kv-store.ts';
 import {
   acceptTaskOf,
   executeAcceptance,
   stagedSnapshotOf,
-} from '../../src/store/recover/accept-loss.ts';
-import { deriveAcceptedLoss } from '../../src/store/recover/loss-derivation.ts';
-import { writeStagedSnapshot } from '../../src/store/recover/loss-files.ts';
+} from '../../src/store/offline/disaster-recovery/accept-loss.ts';
+import { deriveAcceptedLoss } from '../../src/store/offline/disaster-recovery/loss-derivation.ts';
+import { writeStagedSnapshot } from '../../src/store/offline/disaster-recovery/loss-files.ts';
+import type { RestorePlan } from '../../src/store/offline/restore/restore-plan.ts';
+import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import { MemoryDisk } from '../memory/memory-disk.ts';
 import { firstPlaceOf } from '../store/first-place.ts';
 import {

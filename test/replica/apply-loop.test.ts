@@ -12,10 +12,10 @@ import {
   UNFLUSHED_MS_MAX,
   UNFLUSHED_SIZE_BYTES_MAX,
 } from '../../src/replica/limits.ts';
-import type { KvChanges } from '../../src/store/derived/kv-store.ts';
-import { MemoryKvStore } from '../../src/store/derived/memory-kv-store.ts';
-import { openDerivedState } from '../../src/store/derived/open-derived-state.ts';
 import type { StoredEntry } from '../../src/store/log/commit-log.ts';
+import type { KvChanges } from '../../src/store/state/kv/kv-store.ts';
+import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
+import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { MemoryCommitLog, MemoryStore } from './memory-commit-log.ts';
 

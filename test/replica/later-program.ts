@@ -1,23 +1,27 @@
 /** A program that is one feature level ahead: it has one command and one table more. */
 import { field, text, u64 } from '../../src/protocol/record-fields.ts';
-import { type ApplyRules, standardApplyRules } from '../../src/store/derived/apply-rules.ts';
-import { CommandSet } from '../../src/store/tables/command-set.ts';
-import { COMMANDS, type Command, type CommandResult } from '../../src/store/tables/commands.ts';
+import { type ApplyRules, standardApplyRules } from '../../src/store/state/apply-rules.ts';
+import { CommandSet } from '../../src/store/state/tables/command-set.ts';
+import {
+  COMMANDS,
+  type Command,
+  type CommandResult,
+} from '../../src/store/state/tables/commands.ts';
 import {
   type AnyCommand,
   type CommandOf,
   commandFormat,
   defineCommand,
-} from '../../src/store/tables/define-command.ts';
+} from '../../src/store/state/tables/define-command.ts';
 import {
   defineTable,
   flagColumn,
   textColumn,
   u32Column,
   u64Column,
-} from '../../src/store/tables/define-table.ts';
-import { FEATURE_LEVEL_MAX } from '../../src/store/tables/feature-levels.ts';
-import { TABLE_FORMS, TableSet } from '../../src/store/tables/table-forms.ts';
+} from '../../src/store/state/tables/define-table.ts';
+import { FEATURE_LEVEL_MAX } from '../../src/store/state/tables/feature-levels.ts';
+import { TABLE_FORMS, TableSet } from '../../src/store/state/tables/table-forms.ts';
 
 export const LATER_LEVEL = FEATURE_LEVEL_MAX + 1;
 

@@ -39,7 +39,7 @@ import type {
   LogDamage,
   LogOnDisk,
   SegmentExtent,
-} from '../../src/store/scrub/log-on-disk.ts';
+} from '../../src/store/log/scrub/log-on-disk.ts';
 
 /** What outlives the process. */
 export class MemoryStore {

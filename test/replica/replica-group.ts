@@ -13,16 +13,19 @@ import {
   type RunningReplica,
   startReplica,
 } from '../../src/replica/start-replica.ts';
-import { type ApplyRules, standardApplyRules } from '../../src/store/derived/apply-rules.ts';
-import { type DerivedHome, derivedHome } from '../../src/store/derived/derived-home.ts';
-import { MemoryKvStore } from '../../src/store/derived/memory-kv-store.ts';
+import { type ApplyRules, standardApplyRules } from '../../src/store/state/apply-rules.ts';
+import { type DerivedHome, derivedHome } from '../../src/store/state/derived-home.ts';
+import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import {
   type OpenDerivedStateOptions,
   openDerivedState,
-} from '../../src/store/derived/open-derived-state.ts';
-import type { SwitchableState } from '../../src/store/derived/switchable-state.ts';
-import { type SnapshotFileEvent, SnapshotFiles } from '../../src/store/snapshot/snapshot-files.ts';
-import { encodeCommandRecord } from '../../src/store/tables/commands.ts';
+} from '../../src/store/state/open-derived-state.ts';
+import {
+  type SnapshotFileEvent,
+  SnapshotFiles,
+} from '../../src/store/state/snapshot/snapshot-files.ts';
+import type { SwitchableState } from '../../src/store/state/switchable-state.ts';
+import { encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { MemoryDisk } from '../memory/memory-disk.ts';
 import { messageRecord, type TestMessage } from '../store/command-log.ts';

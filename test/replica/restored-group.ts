@@ -8,15 +8,15 @@ import {
   type RunningReplica,
   startReplica,
 } from '../../src/replica/start-replica.ts';
-import type { RestorePlan } from '../../src/store/backup/restore-plan.ts';
-import { derivedHome } from '../../src/store/derived/derived-home.ts';
-import { MemoryKvStore } from '../../src/store/derived/memory-kv-store.ts';
+import { openCommitLog } from '../../src/store/log/open-commit-log.ts';
+import type { RestorePlan } from '../../src/store/offline/restore/restore-plan.ts';
+import { derivedHome } from '../../src/store/state/derived-home.ts';
+import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import {
   type OpenDerivedStateOptions,
   openDerivedState,
-} from '../../src/store/derived/open-derived-state.ts';
-import { openCommitLog } from '../../src/store/log/open-commit-log.ts';
-import { SnapshotFiles } from '../../src/store/snapshot/snapshot-files.ts';
+} from '../../src/store/state/open-derived-state.ts';
+import { SnapshotFiles } from '../../src/store/state/snapshot/snapshot-files.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import type { MemoryDisk } from '../memory/memory-disk.ts';
 import { MemoryNetwork, MemoryPeers } from './memory-peer-transport.ts';

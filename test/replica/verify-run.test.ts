@@ -7,11 +7,11 @@ import type { NodeId } from '../../src/base/units.ts';
 import type { VerifyVerdict } from '../../src/protocol/verify-codec.ts';
 import { UNFLUSHED_MS_MAX } from '../../src/replica/limits.ts';
 import { VerifyStopped, verifyReplica } from '../../src/replica/verify/verify-run.ts';
-import { type ApplyRules, standardApplyRules } from '../../src/store/derived/apply-rules.ts';
-import { TABLE } from '../../src/store/derived/key-codec.ts';
-import { MemoryKvStore } from '../../src/store/derived/memory-kv-store.ts';
-import type { LogDamage } from '../../src/store/scrub/log-on-disk.ts';
-import { encodeCommandRecord } from '../../src/store/tables/commands.ts';
+import type { LogDamage } from '../../src/store/log/scrub/log-on-disk.ts';
+import { type ApplyRules, standardApplyRules } from '../../src/store/state/apply-rules.ts';
+import { TABLE } from '../../src/store/state/kv/key-codec.ts';
+import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
+import { encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
 import { messageProposal, ReplicaGroup } from './replica-group.ts';
 
 const SEGMENT = 16 * KIB;

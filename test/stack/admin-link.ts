@@ -3,7 +3,11 @@
  * forwarded calls, one to a process that dies fails, and one into a cut link gets no answer.
  */
 import type { NodeId } from '../../src/base/units.ts';
-import type { AdminTransport, NodeFacts, NodeTasks } from '../../src/broker/admin/admin-ports.ts';
+import type {
+  AdminTransport,
+  NodeFacts,
+  NodeTasks,
+} from '../../src/broker/group/admin/admin-ports.ts';
 import type { AdminCallClient } from '../../src/client/admin-client.ts';
 import { BrokerCallFailure, type CallFailureReason } from '../../src/client/call-client.ts';
 import type { Clock } from '../../src/io/clock.ts';

@@ -8,7 +8,7 @@ import {
   type BrokerRequest,
   type DeliveredMessage,
   type OutgoingMessage,
-} from '../../src/broker/broker-api.ts';
+} from '../../src/broker/common/broker-api.ts';
 import type { StackNode } from './stack-node.ts';
 import type { CallResult, StackWorld } from './stack-world.ts';
 

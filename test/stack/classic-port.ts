@@ -1,11 +1,11 @@
 /**
- * Plain sends as the classic port makes them (broker/remoting/plain-sends.ts): drafts first, and the general path for each
+ * Plain sends as the classic port makes them (broker/front/classic/plain-sends.ts): drafts first, and the general path for each
  * that is declined. The port itself needs sockets, so the simulator has this model of it.
  */
 import { readU64, viewOf } from '../../src/base/bytes.ts';
 import { PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
-import { BrokerError, type OutgoingMessage } from '../../src/broker/broker-api.ts';
-import { storedMessageOf } from '../../src/broker/message-contents.ts';
+import { BrokerError, type OutgoingMessage } from '../../src/broker/common/broker-api.ts';
+import { storedMessageOf } from '../../src/broker/common/message-contents.ts';
 import { ANY_QUEUE, DECLINED, DRAFT_RECEIPT } from '../../src/protocol/message-draft.ts';
 import { encodeMessageRecord, QUEUE_ID_AT } from '../../src/protocol/message-record.ts';
 import type { StackNode } from './stack-node.ts';

@@ -3,8 +3,14 @@
  * lost newest first in a power cut, and survive the end of the process once they have finished.
  */
 import type { Prng } from '../../src/base/prng.ts';
-import type { KvChanges, KvKey, KvRow, KvStore, KvView } from '../../src/store/derived/kv-store.ts';
-import { MemoryKvStore } from '../../src/store/derived/memory-kv-store.ts';
+import type {
+  KvChanges,
+  KvKey,
+  KvRow,
+  KvStore,
+  KvView,
+} from '../../src/store/state/kv/kv-store.ts';
+import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 
 /** Commits that the machine has not written back yet; beyond it the oldest are durable. */
 const UNSYNCED_COMMITS_MAX = 4;

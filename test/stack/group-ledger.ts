@@ -10,13 +10,13 @@ import {
   type LoggedMembership,
   type Membership,
 } from '../../src/raft/membership.ts';
-import type { CommittedEntry } from '../../src/store/derived/derived-state.ts';
+import type { CommittedEntry } from '../../src/store/state/derived-state.ts';
 import type {
   AdminCommand,
   AdminOperation,
   AuditLine,
-} from '../../src/store/tables/admin/commands.ts';
-import { recordsOf } from '../../src/store/tables/records.ts';
+} from '../../src/store/state/tables/admin/commands.ts';
+import { recordsOf } from '../../src/store/state/tables/records.ts';
 import type { CheckId } from './check-id.ts';
 import { type ConfigStep, stepBetween } from './config-step.ts';
 

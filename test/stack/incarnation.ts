@@ -1,11 +1,11 @@
 /** A process of a node, from its start to its end, and how it boots: as bin/ does it. */
 
 import { advance, LogIndex, Term } from '../../src/base/units.ts';
-import { type SettledFounding, settleFounding } from '../../src/bin/founding.ts';
-import { type Admin, createAdmin } from '../../src/broker/admin/admin.ts';
-import { type Broker, createBroker } from '../../src/broker/broker.ts';
-import type { TransactionCheckRequest } from '../../src/broker/broker-api.ts';
-import { createGateway, type Gateway } from '../../src/broker/gateway.ts';
+import { createGateway, type Gateway } from '../../src/broker/cluster/gateway.ts';
+import type { TransactionCheckRequest } from '../../src/broker/common/broker-api.ts';
+import { type Admin, createAdmin } from '../../src/broker/group/admin/admin.ts';
+import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
+import { type SettledFounding, settleFounding } from '../../src/node/broker/bootstrap.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import { committedEntryOf } from '../../src/replica/committed-entry.ts';
 import type {
@@ -20,15 +20,15 @@ import {
   type RunningReplica,
   startReplica,
 } from '../../src/replica/start-replica.ts';
-import { derivedHome } from '../../src/store/derived/derived-home.ts';
-import type { DerivedState } from '../../src/store/derived/derived-state.ts';
+import { type CommitLog, EntriesGone } from '../../src/store/log/commit-log.ts';
+import { openCommitLog } from '../../src/store/log/open-commit-log.ts';
+import { derivedHome } from '../../src/store/state/derived-home.ts';
+import type { DerivedState } from '../../src/store/state/derived-state.ts';
 import {
   type OpenDerivedStateOptions,
   openDerivedState,
-} from '../../src/store/derived/open-derived-state.ts';
-import { type CommitLog, EntriesGone } from '../../src/store/log/commit-log.ts';
-import { openCommitLog } from '../../src/store/log/open-commit-log.ts';
-import { SnapshotFiles } from '../../src/store/snapshot/snapshot-files.ts';
+} from '../../src/store/state/open-derived-state.ts';
+import { SnapshotFiles } from '../../src/store/state/snapshot/snapshot-files.ts';
 import { LATER_PROGRAM, laterRecord } from '../replica/later-program.ts';
 import { MemoryPeers } from '../replica/memory-peer-transport.ts';
 import { AdminLink, FACTS, ROOM, SILENT, TASKS } from './admin-link.ts';

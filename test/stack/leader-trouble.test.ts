@@ -1,7 +1,7 @@
 /** A leader that cannot do its work must not keep others from doing it, and nobody may lose by it. */
 import { deepEqual, equal, match, notEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import type { OutgoingMessage } from '../../src/broker/broker-api.ts';
+import type { OutgoingMessage } from '../../src/broker/common/broker-api.ts';
 import { DISK_FAILED_MS, DISK_STALLED_MS } from '../../src/replica/limits.ts';
 import { checkWorld } from './checks.ts';
 import type { StackNode } from './stack-node.ts';

@@ -6,16 +6,22 @@
 import { Prng } from '../../src/base/prng.ts';
 import { LogIndex } from '../../src/base/units.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../src/raft/entry.ts';
-import { dumpLog } from '../../src/store/inspect/dump-log.ts';
-import { disagreementsAmong } from '../../src/store/recover/disagreements.ts';
-import { planRecovery, type RecoveryPlan } from '../../src/store/recover/recovery-plan.ts';
-import { type Survivor, surveySurvivor } from '../../src/store/recover/survivor.ts';
+import { disagreementsAmong } from '../../src/store/offline/disaster-recovery/disagreements.ts';
+import {
+  planRecovery,
+  type RecoveryPlan,
+} from '../../src/store/offline/disaster-recovery/recovery-plan.ts';
+import {
+  type Survivor,
+  surveySurvivor,
+} from '../../src/store/offline/disaster-recovery/survivor.ts';
 import {
   executeRecovery,
   type RecoveryTask,
   taskOf,
   unfinishedTask,
-} from '../../src/store/recover/unsafe-recovery.ts';
+} from '../../src/store/offline/disaster-recovery/unsafe-recovery.ts';
+import { dumpLog } from '../../src/store/offline/inspect/dump-log.ts';
 import { textOf } from './admin-link.ts';
 import { STORE_DIRECTORY } from './incarnation.ts';
 import { LossTruth } from './loss-truth.ts';

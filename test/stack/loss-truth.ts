@@ -1,5 +1,5 @@
 /** What was committed when most of a group was lost, and how that compares with what a survivor says of it. */
-import type { RecoveryPlan } from '../../src/store/recover/recovery-plan.ts';
+import type { RecoveryPlan } from '../../src/store/offline/disaster-recovery/recovery-plan.ts';
 import type { CommittedMessage } from './observer.ts';
 import { CLOCK_SKEW_MS_MAX } from './stack-node.ts';
 import type { StackWorld } from './stack-world.ts';

@@ -3,8 +3,8 @@
  * into a cut link when its time is over.
  */
 import type { NodeId } from '../../src/base/units.ts';
-import type { BrokerCall, BrokerReply } from '../../src/broker/broker-api.ts';
-import type { ForwardTransport } from '../../src/broker/forward-transport.ts';
+import type { BrokerCall, BrokerReply } from '../../src/broker/common/broker-api.ts';
+import type { ForwardTransport } from '../../src/broker/common/forward-transport.ts';
 import { BrokerCallFailure } from '../../src/client/broker-call-client.ts';
 import { addressOf } from './stack-node.ts';
 import type { StackWorld } from './stack-world.ts';

@@ -1,5 +1,5 @@
 /** Whether messages of a group come one after the other, as producers know their places and consumers their own deeds. */
-import type { DeliveredMessage, SendReceipt } from '../../src/broker/broker-api.ts';
+import type { DeliveredMessage, SendReceipt } from '../../src/broker/common/broker-api.ts';
 import type { StackWorld } from './stack-world.ts';
 
 interface Place {

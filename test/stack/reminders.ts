@@ -7,7 +7,7 @@ import {
   BrokerError,
   type BrokerRequest,
   type OutgoingMessage,
-} from '../../src/broker/broker-api.ts';
+} from '../../src/broker/common/broker-api.ts';
 import { CLOCK_AHEAD_MS_MAX } from './stack-node.ts';
 import type { CallResult, StackWorld } from './stack-world.ts';
 

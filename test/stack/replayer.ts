@@ -11,7 +11,7 @@ import type {
   BrokerResponse,
   DeadLetter,
   DeliveredMessage,
-} from '../../src/broker/broker-api.ts';
+} from '../../src/broker/common/broker-api.ts';
 import type { StackWorld } from './stack-world.ts';
 
 const PAUSE_MS_MAX = 400;

@@ -4,8 +4,8 @@
  * leader, and what a member has is read from its log, not from what the leader was told.
  */
 import { type LogIndex, type NodeId, Term } from '../../src/base/units.ts';
-import type { CommittedEntry } from '../../src/store/derived/derived-state.ts';
-import { recordsOf } from '../../src/store/tables/records.ts';
+import type { CommittedEntry } from '../../src/store/state/derived-state.ts';
+import { recordsOf } from '../../src/store/state/tables/records.ts';
 import type { StackWorld } from './stack-world.ts';
 
 /** A member that was not heard for so long is left behind. */

@@ -1,19 +1,20 @@
 /** Where a bug can be planted around the code of production. Without one everything is what it is. */
-import type { Admin } from '../../src/broker/admin/admin.ts';
-import type { Gateway } from '../../src/broker/gateway.ts';
-import type { RetentionLimits } from '../../src/broker/retention/retention-decision.ts';
-import type { ProducerSource } from '../../src/broker/transactions/producer-streams.ts';
+
+import type { Gateway } from '../../src/broker/cluster/gateway.ts';
+import type { ProducerSource } from '../../src/broker/front/sessions/producer-streams.ts';
+import type { Admin } from '../../src/broker/group/admin/admin.ts';
+import type { RetentionLimits } from '../../src/broker/group/retention/retention-decision.ts';
 import type { Clock } from '../../src/io/clock.ts';
 import type { LoggedMembership } from '../../src/raft/membership.ts';
 import type { SafetyRules } from '../../src/raft/rules.ts';
 import type { LocalRosterOptions } from '../../src/replica/peers/handshake.ts';
 import type { LogExtent, Replica } from '../../src/replica/replica.ts';
-import type { DerivedState } from '../../src/store/derived/derived-state.ts';
 import type { CommitLog } from '../../src/store/log/commit-log.ts';
 import { type StoreRules, standardStoreRules } from '../../src/store/log/store-rules.ts';
-import type { RecoveryPlan } from '../../src/store/recover/recovery-plan.ts';
-import type { Survivor } from '../../src/store/recover/survivor.ts';
-import type { RecoveryTask } from '../../src/store/recover/unsafe-recovery.ts';
+import type { RecoveryPlan } from '../../src/store/offline/disaster-recovery/recovery-plan.ts';
+import type { Survivor } from '../../src/store/offline/disaster-recovery/survivor.ts';
+import type { RecoveryTask } from '../../src/store/offline/disaster-recovery/unsafe-recovery.ts';
+import type { DerivedState } from '../../src/store/state/derived-state.ts';
 import type { SyncFate } from '../memory/memory-disk.ts';
 
 export interface StackBugs {

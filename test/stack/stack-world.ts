@@ -1,7 +1,7 @@
 /** A group of whole nodes, and the power over time, network, disks and their lives. */
 import { KIB } from '../../src/base/sizes.ts';
 import type { NodeId } from '../../src/base/units.ts';
-import type { BrokerRequest, BrokerResponse } from '../../src/broker/broker-api.ts';
+import type { BrokerRequest, BrokerResponse } from '../../src/broker/common/broker-api.ts';
 import type { AlarmId } from '../../src/raft/effects.ts';
 import type { RefusalCode } from '../../src/replica/peers/handshake.ts';
 import { ManualClock, settled } from '../memory/manual-clock.ts';

@@ -9,8 +9,8 @@ import {
   type Decision,
   type OutgoingMessage,
   type TransactionCheckRequest,
-} from '../../src/broker/broker-api.ts';
-import type { TransactionSettings } from '../../src/broker/transactions/transaction-limits.ts';
+} from '../../src/broker/common/broker-api.ts';
+import type { TransactionSettings } from '../../src/broker/group/transactions/transaction-limits.ts';
 import type { CallResult, StackWorld } from './stack-world.ts';
 
 const TOPIC = 'transfers';

@@ -9,7 +9,7 @@ import {
   type DeliveredMessage,
   type OutgoingMessage,
   type SendReceipt,
-} from '../../src/broker/broker-api.ts';
+} from '../../src/broker/common/broker-api.ts';
 import { sendPlainly } from './classic-port.ts';
 import { OrderWatch } from './order-watch.ts';
 import { Replayer } from './replayer.ts';

@@ -12,8 +12,8 @@ import {
   entrySizeBytes,
   SEGMENT_HEADER_SIZE_BYTES,
 } from '../../src/raft/entry.ts';
-import type { CommittedEntry } from '../../src/store/derived/derived-state.ts';
-import { type Command, encodeCommandRecord } from '../../src/store/tables/commands.ts';
+import type { CommittedEntry } from '../../src/store/state/derived-state.ts';
+import { type Command, encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
 
 export interface TestMessage {
   readonly topic: string;

@@ -1,6 +1,6 @@
 /** Damages the file of a database that is closed, as disks do. */
 import { readFileSync, writeFileSync } from 'node:fs';
-import { headerOf, metaOf, nodesOf, PAGE_KIND } from '../../src/store/derived/lmdb-format.ts';
+import { headerOf, metaOf, nodesOf, PAGE_KIND } from '../../src/store/state/kv/lmdb-format.ts';
 
 export class DatabaseFile {
   readonly #path: string;

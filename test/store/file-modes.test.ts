@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { KIB } from '../../src/base/sizes.ts';
 import { NodeDisk } from '../../src/io/node/node-disk.ts';
-import { LmdbKvStore } from '../../src/store/derived/lmdb-kv-store.ts';
+import { LmdbKvStore } from '../../src/store/state/kv/lmdb-kv-store.ts';
 
 function openDirectory(t: TestContext): string {
   const root = mkdtempSync(join(tmpdir(), 'mq-raft-modes-'));

@@ -1,5 +1,5 @@
-import type { DerivedState, MessagePlace } from '../../src/store/derived/derived-state.ts';
-import { idTermOf } from '../../src/store/tables/messages/index-terms.ts';
+import type { DerivedState, MessagePlace } from '../../src/store/state/derived-state.ts';
+import { idTermOf } from '../../src/store/state/tables/messages/index-terms.ts';
 
 /** The oldest message of the de-duplication window that has the id. */
 export function firstPlaceOf(state: DerivedState, topic: string, id: string): MessagePlace | null {

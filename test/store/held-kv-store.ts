@@ -1,6 +1,12 @@
 /** For tests: commits take effect when the test says so, so that a crash can come before they do. */
 import { assert } from '../../src/base/assert.ts';
-import type { KvChanges, KvKey, KvRow, KvStore, KvView } from '../../src/store/derived/kv-store.ts';
+import type {
+  KvChanges,
+  KvKey,
+  KvRow,
+  KvStore,
+  KvView,
+} from '../../src/store/state/kv/kv-store.ts';
 
 export class HeldKvStore implements KvStore {
   readonly #store: KvStore;

@@ -1,9 +1,9 @@
 /** Held messages of one topic as plainly as it can be said, for comparison in tests. */
 import { unreachable } from '../../src/base/assert.ts';
 import { PhysicalOffset } from '../../src/base/units.ts';
-import type { DerivedState } from '../../src/store/derived/derived-state.ts';
-import type { Command } from '../../src/store/tables/commands.ts';
-import { HOLD_KIND, type Hold } from '../../src/store/tables/holds/hold-table.ts';
+import type { DerivedState } from '../../src/store/state/derived-state.ts';
+import type { Command } from '../../src/store/state/tables/commands.ts';
+import { HOLD_KIND, type Hold } from '../../src/store/state/tables/holds/hold-table.ts';
 
 type HoldsCommand = Extract<Command, { kind: `hold${string}` }>;
 

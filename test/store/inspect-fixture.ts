@@ -7,15 +7,15 @@ import { encodeMembership } from '../../src/protocol/membership-codec.ts';
 import { encodeMessageRecord, patchPhysicalOffset } from '../../src/protocol/message-record.ts';
 import { ENTRY_HEADER_SIZE_BYTES, placeEntry } from '../../src/raft/entry.ts';
 import { foundingMembership } from '../../src/raft/membership.ts';
-import type { Damage } from '../../src/store/inspect/damage.ts';
+import type { CommitLog } from '../../src/store/log/commit-log.ts';
+import type { Damage } from '../../src/store/offline/inspect/damage.ts';
 import {
   type Inspection,
   type InspectOptions,
   inspectStore,
-} from '../../src/store/inspect/inspect-store.ts';
-import type { ReadDisk } from '../../src/store/inspect/read-disk.ts';
-import type { CommitLog } from '../../src/store/log/commit-log.ts';
-import { encodeCommandRecord } from '../../src/store/tables/commands.ts';
+} from '../../src/store/offline/inspect/inspect-store.ts';
+import type { ReadDisk } from '../../src/store/offline/inspect/read-disk.ts';
+import { encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
 import { MemoryDisk } from '../memory/memory-disk.ts';
 import {
   baseAt,

@@ -1,13 +1,13 @@
 /** Lite topics of one topic as plainly as it can be said, for comparison in tests. */
 import { unreachable } from '../../src/base/assert.ts';
-import type { DerivedState } from '../../src/store/derived/derived-state.ts';
-import type { Command } from '../../src/store/tables/commands.ts';
+import type { DerivedState } from '../../src/store/state/derived-state.ts';
+import type { Command } from '../../src/store/state/tables/commands.ts';
 import {
   liteClients,
   liteCounts,
   liteSubscriptions,
   liteTopics,
-} from '../../src/store/tables/lite/lite-topics.ts';
+} from '../../src/store/state/tables/lite/lite-topics.ts';
 
 export type LiteCommand = Extract<Command, { kind: `lite${string}` }>;
 type NamingCommand = Exclude<LiteCommand, { kind: 'liteMove' }>;

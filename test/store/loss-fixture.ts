@@ -10,24 +10,27 @@ import {
 } from '../../src/base/units.ts';
 import { encodeMembership } from '../../src/protocol/membership-codec.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../src/raft/entry.ts';
-import type { CommittedEntry, DerivedState } from '../../src/store/derived/derived-state.ts';
-import { MemoryKvStore } from '../../src/store/derived/memory-kv-store.ts';
-import { openDerivedState } from '../../src/store/derived/open-derived-state.ts';
 import type { StoredEntry } from '../../src/store/log/commit-log.ts';
 import { segmentFileName } from '../../src/store/log/segment.ts';
-import { type DirectoryLog, readDirectoryLog } from '../../src/store/recover/directory-log.ts';
-import type { EntryRange } from '../../src/store/recover/entry-marks.ts';
-import { newestSnapshotFrom } from '../../src/store/recover/found-snapshot.ts';
+import {
+  type DirectoryLog,
+  readDirectoryLog,
+} from '../../src/store/offline/disaster-recovery/directory-log.ts';
+import type { EntryRange } from '../../src/store/offline/disaster-recovery/entry-marks.ts';
+import { newestSnapshotFrom } from '../../src/store/offline/disaster-recovery/found-snapshot.ts';
 import {
   type LossPlan,
   type LossPlanVerdict,
   planLoss,
-} from '../../src/store/recover/loss-plan.ts';
-import type { RecoveryWorld } from '../../src/store/recover/rebirth.ts';
-import { surveySurvivor } from '../../src/store/recover/survivor.ts';
-import { SnapshotFiles } from '../../src/store/snapshot/snapshot-files.ts';
-import { type Command, encodeCommandRecord } from '../../src/store/tables/commands.ts';
-import { WITHOUT_ORDER } from '../../src/store/tables/consumers/commands.ts';
+} from '../../src/store/offline/disaster-recovery/loss-plan.ts';
+import type { RecoveryWorld } from '../../src/store/offline/disaster-recovery/rebirth.ts';
+import { surveySurvivor } from '../../src/store/offline/disaster-recovery/survivor.ts';
+import type { CommittedEntry, DerivedState } from '../../src/store/state/derived-state.ts';
+import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
+import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
+import { SnapshotFiles } from '../../src/store/state/snapshot/snapshot-files.ts';
+import { type Command, encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
+import { WITHOUT_ORDER } from '../../src/store/state/tables/consumers/commands.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import type { MemoryDisk } from '../memory/memory-disk.ts';
 import { messageRecord } from './command-log.ts';

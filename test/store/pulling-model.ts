@@ -1,10 +1,10 @@
 /** What concerns members that pull, of one topic, as plainly as it can be said, for comparison in tests. */
 import { unreachable } from '../../src/base/assert.ts';
 import type { QueueOffset } from '../../src/base/units.ts';
-import type { DerivedState } from '../../src/store/derived/derived-state.ts';
-import type { Command } from '../../src/store/tables/commands.ts';
-import { popModes } from '../../src/store/tables/consumers/pop-modes.ts';
-import type { QueueLock } from '../../src/store/tables/consumers/pulling-view.ts';
+import type { DerivedState } from '../../src/store/state/derived-state.ts';
+import type { Command } from '../../src/store/state/tables/commands.ts';
+import { popModes } from '../../src/store/state/tables/consumers/pop-modes.ts';
+import type { QueueLock } from '../../src/store/state/tables/consumers/pulling-view.ts';
 
 export type PullingCommand = Extract<
   Command,

@@ -3,14 +3,14 @@ import { LogIndex, Term } from '../../src/base/units.ts';
 import type { EntryDesc, EntryId } from '../../src/raft/entry.ts';
 import type { CommitLog, LogBase, StoredEntry } from '../../src/store/log/commit-log.ts';
 import { ORIGIN, tipOfBase } from '../../src/store/log/log-base.ts';
-import { LogNeedsRepair } from '../../src/store/repair/log-needs-repair.ts';
-import type { LogRepairer } from '../../src/store/repair/log-repairer.ts';
-import type { OfferOutcome } from '../../src/store/repair/offer-outcome.ts';
+import { LogNeedsRepair } from '../../src/store/log/repair/log-needs-repair.ts';
+import type { LogRepairer } from '../../src/store/log/repair/log-repairer.ts';
+import type { OfferOutcome } from '../../src/store/log/repair/offer-outcome.ts';
 import {
   NOTHING_COMMITTED,
   type RepairAnswer,
   type RepairRange,
-} from '../../src/store/repair/repair-source.ts';
+} from '../../src/store/log/repair/repair-source.ts';
 import { MemoryDisk } from '../memory/memory-disk.ts';
 import {
   baseAt,

@@ -1,25 +1,25 @@
 /** For tests: rows as text, all of them or those that are state. */
 import { advance } from '../../src/base/units.ts';
-import type { CommittedEntry } from '../../src/store/derived/derived-state.ts';
+import type { CommittedEntry } from '../../src/store/state/derived-state.ts';
 import {
   END_KEY,
   FIRST_KEY,
   readInvertedU64Key,
   readU32Key,
   TABLE,
-} from '../../src/store/derived/key-codec.ts';
-import type { KvRow, KvView } from '../../src/store/derived/kv-store.ts';
-import { decodeMeta } from '../../src/store/derived/meta-row.ts';
-import { RowReader } from '../../src/store/derived/row-codec.ts';
-import type { InstallSource } from '../../src/store/snapshot/install-snapshot.ts';
-import { liveRows } from '../../src/store/snapshot/live-rows.ts';
-import type { StateSnapshot } from '../../src/store/snapshot/state-snapshot.ts';
-import { outcomeOffset } from '../../src/store/tables/messages/key-index.ts';
+} from '../../src/store/state/kv/key-codec.ts';
+import type { KvRow, KvView } from '../../src/store/state/kv/kv-store.ts';
+import { RowReader } from '../../src/store/state/kv/row-codec.ts';
+import { decodeMeta } from '../../src/store/state/meta-row.ts';
+import type { InstallSource } from '../../src/store/state/snapshot/install-snapshot.ts';
+import { liveRows } from '../../src/store/state/snapshot/live-rows.ts';
+import type { StateSnapshot } from '../../src/store/state/snapshot/state-snapshot.ts';
+import { outcomeOffset } from '../../src/store/state/tables/messages/key-index.ts';
 import {
   decodeJournalMeta,
   JOURNAL_UNITS_PER_CHUNK,
-} from '../../src/store/tables/messages/message-catalog.ts';
-import { UNITS_PER_CHUNK } from '../../src/store/tables/messages/queue-unit.ts';
+} from '../../src/store/state/tables/messages/message-catalog.ts';
+import { UNITS_PER_CHUNK } from '../../src/store/state/tables/messages/queue-unit.ts';
 
 type Rows = Pick<KvView, 'get' | 'range'>;
 

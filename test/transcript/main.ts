@@ -11,7 +11,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { waitFor } from '../interop/test-cluster.ts';
+import { waitFor } from '../interop/helpers/test-cluster.ts';
 import { FOUNDERS, Machines, NAME_SERVER } from './machines.ts';
 import { withBlocks } from './page.ts';
 import { Producer } from './producer.ts';

@@ -10,14 +10,14 @@ import { gunzipSync } from 'node:zlib';
 import { ConsumeResult } from 'rocketmq-client-nodejs';
 import { REQUEST_CODE } from '../../src/protocol/remoting/codes.ts';
 import { ClassicClient } from '../broker/classic-client.ts';
-import { aWorkingDirectory } from '../interop/dev-process.ts';
+import { aWorkingDirectory } from '../interop/helpers/dev-process.ts';
 import {
   closeClients,
   startPushConsumer,
   startSimpleConsumer,
-} from '../interop/official-client.ts';
-import { LONG_BODY_TIMEOUT_MS, type Owner, owning } from '../interop/owner.ts';
-import { type NodePlan, TestCluster, waitFor } from '../interop/test-cluster.ts';
+} from '../interop/helpers/official-client.ts';
+import { LONG_BODY_TIMEOUT_MS, type Owner, owning } from '../interop/helpers/owner.ts';
+import { type NodePlan, TestCluster, waitFor } from '../interop/helpers/test-cluster.ts';
 import { withBlocks } from './page.ts';
 import { TaskShell, wordsOf } from './task-shell.ts';
 

@@ -3,7 +3,7 @@ import { equal, match } from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { hostname } from 'node:os';
 import { fileURLToPath } from 'node:url';
-import { waitFor } from '../interop/test-cluster.ts';
+import { waitFor } from '../interop/helpers/test-cluster.ts';
 
 const PROGRAM = fileURLToPath(new URL('../../src/bin/mq-raft.js', import.meta.url));
 

@@ -1,7 +1,7 @@
 /** A person at a terminal: commands in a pseudo terminal (`script` of util-linux), typed answers, Ctrl-C. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { waitFor } from '../interop/test-cluster.ts';
+import { waitFor } from '../interop/helpers/test-cluster.ts';
 import { screenOf } from './screen.ts';
 
 const program = fileURLToPath(new URL('../../src/bin/mq-raft.js', import.meta.url));

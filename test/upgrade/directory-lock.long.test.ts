@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { RELEASES } from '../compat/releases.ts';
-import { LOCK_MODULE, Locker } from '../interop/locker.ts';
-import { owning } from '../interop/owner.ts';
+import { LOCK_MODULE, Locker } from '../interop/helpers/locker.ts';
+import { owning } from '../interop/helpers/owner.ts';
 import { releasedProgram, whyNoReleasedProgram } from './released-program.ts';
 
 for (const release of RELEASES) {

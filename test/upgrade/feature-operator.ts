@@ -3,9 +3,9 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { join } from 'node:path';
 import { CLI_EXIT } from '../../src/cli/exit-codes.ts';
 import { FIRST_RELEASE, type Release } from '../compat/releases.ts';
-import { type CommandEnd, CommandProcess, jsonLines } from '../interop/dev-process.ts';
-import type { Owner } from '../interop/owner.ts';
-import { type TestCluster, waitFor } from '../interop/test-cluster.ts';
+import { type CommandEnd, CommandProcess, jsonLines } from '../interop/helpers/dev-process.ts';
+import type { Owner } from '../interop/helpers/owner.ts';
+import { type TestCluster, waitFor } from '../interop/helpers/test-cluster.ts';
 import { THIS_BUILD } from './released-program.ts';
 
 /** `drain` may take a minute. */

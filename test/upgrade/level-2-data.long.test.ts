@@ -8,10 +8,10 @@ import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { Producer } from 'rocketmq-client-nodejs';
 import definitions from 'rocketmq-client-nodejs/proto/apache/rocketmq/v2/definition_pb.js';
-import { FEATURE_LEVEL_MAX } from '../../src/store/tables/feature-levels.ts';
+import { FEATURE_LEVEL_MAX } from '../../src/store/state/tables/feature-levels.ts';
 import { RELEASES, type Release } from '../compat/releases.ts';
-import { CLUSTER_KEY, OPERATOR_HEADERS } from '../interop/access-scene.ts';
-import { aWorkingDirectory } from '../interop/dev-process.ts';
+import { CLUSTER_KEY, OPERATOR_HEADERS } from '../interop/helpers/access-scene.ts';
+import { aWorkingDirectory } from '../interop/helpers/dev-process.ts';
 import {
   closeClients,
   INVISIBLE_MS,
@@ -19,10 +19,10 @@ import {
   startLiteConsumer,
   startProducer,
   startSimpleConsumer,
-} from '../interop/official-client.ts';
-import { type Owner, owning } from '../interop/owner.ts';
-import { quietLogger } from '../interop/quiet-client.ts';
-import { TestCluster, waitFor } from '../interop/test-cluster.ts';
+} from '../interop/helpers/official-client.ts';
+import { type Owner, owning } from '../interop/helpers/owner.ts';
+import { quietLogger } from '../interop/helpers/quiet-client.ts';
+import { TestCluster, waitFor } from '../interop/helpers/test-cluster.ts';
 import { FeatureOperator } from './feature-operator.ts';
 import { releasedProgram, THIS_BUILD, whyNoReleasedProgram } from './released-program.ts';
 

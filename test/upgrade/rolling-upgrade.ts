@@ -7,10 +7,10 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { ConsumeResult } from 'rocketmq-client-nodejs';
 import { EXIT_CODE } from '../../src/base/errors.ts';
-import { FEATURE_LEVEL_MAX } from '../../src/store/tables/feature-levels.ts';
+import { FEATURE_LEVEL_MAX } from '../../src/store/state/tables/feature-levels.ts';
 import { FIRST_RELEASE, type Release } from '../compat/releases.ts';
 import { extent } from '../extent.ts';
-import { aWorkingDirectory } from '../interop/dev-process.ts';
+import { aWorkingDirectory } from '../interop/helpers/dev-process.ts';
 import {
   allReceived,
   closeClients,
@@ -18,10 +18,10 @@ import {
   sentMore,
   startProducer,
   startPushConsumer,
-} from '../interop/official-client.ts';
-import { LONG_BODY_TIMEOUT_MS, type Owner, owning } from '../interop/owner.ts';
-import { everyReplicaHolds } from '../interop/replica-audit.ts';
-import { TestCluster, waitFor } from '../interop/test-cluster.ts';
+} from '../interop/helpers/official-client.ts';
+import { LONG_BODY_TIMEOUT_MS, type Owner, owning } from '../interop/helpers/owner.ts';
+import { everyReplicaHolds } from '../interop/helpers/replica-audit.ts';
+import { TestCluster, waitFor } from '../interop/helpers/test-cluster.ts';
 import { FeatureOperator } from './feature-operator.ts';
 import { releasedProgram, THIS_BUILD, whyNoReleasedProgram } from './released-program.ts';
 

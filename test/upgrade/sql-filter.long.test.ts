@@ -1,9 +1,9 @@
 /** In a group under upgrade, a leader of the released program never takes a filter in SQL for "every message". */
 import { deepEqual, equal, match, notEqual } from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { owning } from '../interop/owner.ts';
-import { pollOnce, pollRequest, rawClient, sendRaw } from '../interop/raw-calls.ts';
-import { TestCluster } from '../interop/test-cluster.ts';
+import { owning } from '../interop/helpers/owner.ts';
+import { pollOnce, pollRequest, rawClient, sendRaw } from '../interop/helpers/raw-calls.ts';
+import { TestCluster } from '../interop/helpers/test-cluster.ts';
 import { releasedProgram, THIS_BUILD, whyNoReleasedProgram } from './released-program.ts';
 
 const TOPIC = 'filtered';

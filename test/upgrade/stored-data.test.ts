@@ -6,10 +6,10 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import type { DeliveredMessage } from '../../src/protocol/broker-api.ts';
-import { FEATURE_LEVEL_MAX } from '../../src/store/tables/feature-levels.ts';
+import { FEATURE_LEVEL_MAX } from '../../src/store/state/tables/feature-levels.ts';
 import { RELEASES } from '../compat/releases.ts';
-import { readWholeTopic } from '../interop/audit.ts';
-import { aWorkingDirectory, jsonLines, mqRaft } from '../interop/dev-process.ts';
+import { readWholeTopic } from '../interop/helpers/audit.ts';
+import { aWorkingDirectory, jsonLines, mqRaft } from '../interop/helpers/dev-process.ts';
 import {
   closeClients,
   drain,
@@ -18,10 +18,10 @@ import {
   sentMore,
   startProducer,
   startSimpleConsumer,
-} from '../interop/official-client.ts';
-import { type Owner, owning } from '../interop/owner.ts';
-import { KEEPS_LITTLE, metricOf, PATIENCE_MS } from '../interop/small-log.ts';
-import { TestCluster, waitFor } from '../interop/test-cluster.ts';
+} from '../interop/helpers/official-client.ts';
+import { type Owner, owning } from '../interop/helpers/owner.ts';
+import { KEEPS_LITTLE, metricOf, PATIENCE_MS } from '../interop/helpers/small-log.ts';
+import { TestCluster, waitFor } from '../interop/helpers/test-cluster.ts';
 import { FeatureOperator } from './feature-operator.ts';
 import { releasedProgram, THIS_BUILD, whyNoReleasedProgram } from './released-program.ts';
 

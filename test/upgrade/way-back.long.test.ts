@@ -2,10 +2,10 @@
 import { match, rejects } from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { EXIT_CODE } from '../../src/base/errors.ts';
-import { FEATURE_LEVEL_MAX } from '../../src/store/tables/feature-levels.ts';
-import { aWorkingDirectory } from '../interop/dev-process.ts';
-import { owning } from '../interop/owner.ts';
-import { TestCluster } from '../interop/test-cluster.ts';
+import { FEATURE_LEVEL_MAX } from '../../src/store/state/tables/feature-levels.ts';
+import { aWorkingDirectory } from '../interop/helpers/dev-process.ts';
+import { owning } from '../interop/helpers/owner.ts';
+import { TestCluster } from '../interop/helpers/test-cluster.ts';
 import { FeatureOperator } from './feature-operator.ts';
 import { NEXT_LEVEL, nextProgram } from './next-program.ts';
 import { THIS_BUILD } from './released-program.ts';

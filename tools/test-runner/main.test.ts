@@ -122,7 +122,12 @@ test('in CI, no file starts after 60 minutes, and those left out are named', (t)
 });
 
 test('four commits in a row run every long test at full size, and the gate at each', (t) => {
-  const gate = ['interop/install', 'interop/power-cut', 'jepsen-like/smoke', 'upgrade/a'];
+  const gate = [
+    'interop/deployment/install',
+    'interop/storage/power-cut',
+    'jepsen-like/smoke',
+    'upgrade/a',
+  ];
   const rotating = ['test/interop/a.long', 'test/interop/b.long', 'test/sim/c'];
   const names = [...gate.map((name) => `test/${name}.long`), ...rotating, 'src/base/short'];
   const notes = (name: string) =>

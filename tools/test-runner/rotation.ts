@@ -6,9 +6,9 @@ export const SHARE_COUNT = 4;
 
 /** Each must match a file: a renamed test must not leave the gate unnoticed. */
 const ALWAYS: readonly string[] = [
-  'dist/test/interop/install.long.',
+  'dist/test/interop/deployment/install.long.',
   'dist/test/upgrade/',
-  'dist/test/interop/power-cut.long.',
+  'dist/test/interop/storage/power-cut.long.',
   'dist/test/jepsen-like/smoke.long.',
 ];
 

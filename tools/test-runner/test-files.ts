@@ -25,8 +25,11 @@ const KINDS: readonly (readonly [RegExp, TestKind])[] = [
   [/^dist\/test\/(law|sim|stack)\//, 'simulator'],
   [/^dist\/(src\/(raft|store)|test\/(admin|jepsen-like\/checkers))\//, 'model'],
   [/^dist\/(test\/replica\/(?!grpc-)|tools\/)/, 'model'],
-  [/^dist\/test\/interop\/(failover|full-file-system|power-cut|disk-hang)/, 'processAlone'],
-  [/^dist\/test\/interop\/(membership|page-commands-checkout|rolling-restart)/, 'processAlone'],
+  [/^dist\/test\/interop\/\w+\/(failover|full-file-system|power-cut|disk-hang)/, 'processAlone'],
+  [
+    /^dist\/test\/interop\/\w+\/(membership|page-commands-checkout|rolling-restart)/,
+    'processAlone',
+  ],
   [/^dist\/test\/jepsen-like\/(harness|smoke)/, 'processAlone'],
   [/^dist\/test\/(interop|upgrade)\/|\.long\./, 'process'],
 ];

@@ -4,7 +4,7 @@ import { type Command, Option } from 'commander';
 import { clusterAudit } from '../../client/cluster-audit.ts';
 import type { AuditRecord } from '../../protocol/audit-chain.ts';
 import { AUDIT_KINDS, type AuditQuery } from '../../protocol/requests/audit.ts';
-import { type AuditDamage, readAuditTrail } from '../../store/inspect/audit-files.ts';
+import { type AuditDamage, readAuditTrail } from '../../store/offline/inspect/audit-files.ts';
 import { CliError } from '../cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';
 import { type Invocation, parseTimeMs, type Run } from '../invocation.ts';

@@ -1,8 +1,8 @@
 /** Reading the directory of a backup, and the sentences when it is none. */
 import { CorruptionError, FatalError } from '../../base/errors.ts';
 import { DiskError, isOutOfSpace } from '../../io/disk.ts';
-import type { Manifest } from '../../store/backup/manifest.ts';
-import { type BackupDisk, readManifest } from '../../store/backup/verify-backup.ts';
+import type { Manifest } from '../../store/offline/backup/manifest.ts';
+import { type BackupDisk, readManifest } from '../../store/offline/backup/verify-backup.ts';
 import { CliError } from '../cli-error.ts';
 import { CLI_EXIT } from '../exit-codes.ts';
 

@@ -3,15 +3,15 @@ import type { Command } from 'commander';
 import { CorruptionError } from '../../base/errors.ts';
 import { parseSize } from '../../base/quantities.ts';
 import { KIB } from '../../base/sizes.ts';
-import { BACKUP_STANDSTILL_MS_MAX } from '../../store/backup/limits.ts';
-import type { Manifest } from '../../store/backup/manifest.ts';
+import { BACKUP_STANDSTILL_MS_MAX } from '../../store/offline/backup/limits.ts';
+import type { Manifest } from '../../store/offline/backup/manifest.ts';
 import {
   type BackupEvent,
   BackupStopped,
   backupStateOf,
   takeBackup,
-} from '../../store/backup/take-backup.ts';
-import { pastCache, verifyBackup } from '../../store/backup/verify-backup.ts';
+} from '../../store/offline/backup/take-backup.ts';
+import { pastCache, verifyBackup } from '../../store/offline/backup/verify-backup.ts';
 import { BackupNodes } from '../backup-nodes.ts';
 import { CliError, usageError } from '../cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';

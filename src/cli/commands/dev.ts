@@ -1,4 +1,4 @@
-/** `mq-raft dev`: its options. What it does is in bin/dev, which may start processes. */
+/** `mq-raft dev`: its options. What it does is in node/dev, which may start processes. */
 import { type Command, Option } from 'commander';
 import { CliError, usageError } from '../cli-error.ts';
 import { CLI_EXIT } from '../exit-codes.ts';

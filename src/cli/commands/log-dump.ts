@@ -2,9 +2,9 @@
 import { type Command, Option } from 'commander';
 import { LogIndex } from '../../base/units.ts';
 import type { EntryType } from '../../raft/entry.ts';
-import type { Damage } from '../../store/inspect/damage.ts';
-import { dumpLog } from '../../store/inspect/dump-log.ts';
-import type { WalkedEntry } from '../../store/inspect/walk-options.ts';
+import type { Damage } from '../../store/offline/inspect/damage.ts';
+import { dumpLog } from '../../store/offline/inspect/dump-log.ts';
+import type { WalkedEntry } from '../../store/offline/inspect/walk-options.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';
 import { type Invocation, parseCount, type Run } from '../invocation.ts';
 import { jsonLine } from '../render/json.ts';

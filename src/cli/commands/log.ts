@@ -1,11 +1,11 @@
 /** `mq-raft log info|dump|verify`: reads the directory of a node, without a node. */
 import type { Command } from 'commander';
-import type { Damage } from '../../store/inspect/damage.ts';
+import type { Damage } from '../../store/offline/inspect/damage.ts';
 import {
   type Inspection,
   type InspectOptions,
   inspectStore,
-} from '../../store/inspect/inspect-store.ts';
+} from '../../store/offline/inspect/inspect-store.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';
 import type { Invocation, Run } from '../invocation.ts';
 import { Progress } from '../progress.ts';

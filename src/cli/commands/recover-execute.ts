@@ -8,12 +8,15 @@ import {
   acceptTaskOf,
   executeAcceptance,
   stagedSnapshotOf,
-} from '../../store/recover/accept-loss.ts';
-import type { LossAccount } from '../../store/recover/loss-account.ts';
-import type { DerivedLoss } from '../../store/recover/loss-derivation.ts';
-import { writeGivenUp, writeStagedSnapshot } from '../../store/recover/loss-files.ts';
-import type { LossPlan } from '../../store/recover/loss-plan.ts';
-import { RECOVERY_REPORT_FILE } from '../../store/recover/recovery-report.ts';
+} from '../../store/offline/disaster-recovery/accept-loss.ts';
+import type { LossAccount } from '../../store/offline/disaster-recovery/loss-account.ts';
+import type { DerivedLoss } from '../../store/offline/disaster-recovery/loss-derivation.ts';
+import {
+  writeGivenUp,
+  writeStagedSnapshot,
+} from '../../store/offline/disaster-recovery/loss-files.ts';
+import type { LossPlan } from '../../store/offline/disaster-recovery/loss-plan.ts';
+import { RECOVERY_REPORT_FILE } from '../../store/offline/disaster-recovery/recovery-report.ts';
 import { CliError, usageError } from '../cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';
 import type { Invocation } from '../invocation.ts';

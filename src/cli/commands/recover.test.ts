@@ -4,9 +4,9 @@ import fc from 'fast-check';
 import { MemoryTerminal, reportOf } from '../../../test/cli/memory-environment.ts';
 import { aGroupLog, aGroupStore, RECOVERED_GROUP } from '../../../test/store/recovery-fixture.ts';
 import { LogIndex, NodeId } from '../../base/units.ts';
-import type { EntryRange } from '../../store/recover/entry-marks.ts';
-import { judgeLoss } from '../../store/recover/lost-range.ts';
-import type { Survivor } from '../../store/recover/survivor.ts';
+import type { EntryRange } from '../../store/offline/disaster-recovery/entry-marks.ts';
+import { judgeLoss } from '../../store/offline/disaster-recovery/lost-range.ts';
+import type { Survivor } from '../../store/offline/disaster-recovery/survivor.ts';
 
 /** Entries whose bodies are damaged, by node: what a disk does to 21 messages behind three other entries. */
 async function aTerminal(damaged: Readonly<Record<string, readonly number[]>>) {

@@ -6,14 +6,21 @@ import { type Command, Option } from 'commander';
 import { CorruptionError, FatalError } from '../../base/errors.ts';
 import { LogIndex, type NodeId } from '../../base/units.ts';
 import { isOutOfSpace } from '../../io/disk.ts';
-import { unfinishedAcceptance } from '../../store/recover/accept-loss.ts';
-import { type DirectoryLog, readDirectoryLog } from '../../store/recover/directory-log.ts';
-import type { EntryRange } from '../../store/recover/entry-marks.ts';
-import { newestSnapshotFrom } from '../../store/recover/found-snapshot.ts';
-import { deriveAcceptedLoss } from '../../store/recover/loss-derivation.ts';
-import { type LossPlan, planLoss } from '../../store/recover/loss-plan.ts';
-import { holdingOf, judgeLoss, type LossVerdict } from '../../store/recover/lost-range.ts';
-import { surveySurvivor } from '../../store/recover/survivor.ts';
+import { unfinishedAcceptance } from '../../store/offline/disaster-recovery/accept-loss.ts';
+import {
+  type DirectoryLog,
+  readDirectoryLog,
+} from '../../store/offline/disaster-recovery/directory-log.ts';
+import type { EntryRange } from '../../store/offline/disaster-recovery/entry-marks.ts';
+import { newestSnapshotFrom } from '../../store/offline/disaster-recovery/found-snapshot.ts';
+import { deriveAcceptedLoss } from '../../store/offline/disaster-recovery/loss-derivation.ts';
+import { type LossPlan, planLoss } from '../../store/offline/disaster-recovery/loss-plan.ts';
+import {
+  holdingOf,
+  judgeLoss,
+  type LossVerdict,
+} from '../../store/offline/disaster-recovery/lost-range.ts';
+import { surveySurvivor } from '../../store/offline/disaster-recovery/survivor.ts';
 import { CliError, usageError } from '../cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';
 import { type Invocation, parseTimeMs, type Run } from '../invocation.ts';

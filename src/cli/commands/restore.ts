@@ -1,10 +1,10 @@
 /** `mq-raft restore`: the directories of a new cluster out of a backup. Offline. */
 
 import type { Command } from 'commander';
-import { BackupSecurity } from '../../store/backup/backup-security.ts';
-import { restoreBackup, targetProblem } from '../../store/backup/restore.ts';
-import type { RestorePlan, RestoreVerdict } from '../../store/backup/restore-plan.ts';
-import { planRestore } from '../../store/backup/restore-plan.ts';
+import { BackupSecurity } from '../../store/offline/backup/backup-security.ts';
+import { restoreBackup, targetProblem } from '../../store/offline/restore/restore.ts';
+import type { RestorePlan, RestoreVerdict } from '../../store/offline/restore/restore-plan.ts';
+import { planRestore } from '../../store/offline/restore/restore-plan.ts';
 import { ADMIN_FROM_OPTION, adminSourcesNote, adminSourcesOf } from '../admin-from.ts';
 import { CliError, usageError } from '../cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';

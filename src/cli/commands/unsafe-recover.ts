@@ -5,16 +5,19 @@
 import { type Command, Option } from 'commander';
 import { FatalError } from '../../base/errors.ts';
 import { DiskError } from '../../io/disk.ts';
-import { disagreementsAmong } from '../../store/recover/disagreements.ts';
-import { planRecovery, type RecoveryPlan } from '../../store/recover/recovery-plan.ts';
-import { RECOVERY_REPORT_FILE } from '../../store/recover/recovery-report.ts';
-import { type Survivor, surveySurvivor } from '../../store/recover/survivor.ts';
+import { disagreementsAmong } from '../../store/offline/disaster-recovery/disagreements.ts';
+import {
+  planRecovery,
+  type RecoveryPlan,
+} from '../../store/offline/disaster-recovery/recovery-plan.ts';
+import { RECOVERY_REPORT_FILE } from '../../store/offline/disaster-recovery/recovery-report.ts';
+import { type Survivor, surveySurvivor } from '../../store/offline/disaster-recovery/survivor.ts';
 import {
   executeRecovery,
   type RecoveryTask,
   taskOf,
   unfinishedTask,
-} from '../../store/recover/unsafe-recovery.ts';
+} from '../../store/offline/disaster-recovery/unsafe-recovery.ts';
 import { CliError, usageError } from '../cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';
 import { type Invocation, parseTimeMs, type Run } from '../invocation.ts';

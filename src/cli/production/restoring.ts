@@ -1,5 +1,5 @@
 /** The machine folders of a restored cluster. It keeps the key, which its users' secrets need, and the authority. */
-import type { RestorePlan } from '../../store/backup/restore-plan.ts';
+import type { RestorePlan } from '../../store/offline/restore/restore-plan.ts';
 import type { Invocation } from '../invocation.ts';
 import { planGroup, writeGroup } from './founding.ts';
 import { dataDirOf, type ProductionFlags } from './joining.ts';

@@ -1,10 +1,14 @@
 /** What a group that goes on behind a loss keeps, gives up and loses, as text and as JSON. */
 
-import type { WalkedEntry } from '../../store/inspect/walk-options.ts';
-import type { EntryRange } from '../../store/recover/entry-marks.ts';
-import type { LossAccount, OffsetRange, QueueLoss } from '../../store/recover/loss-account.ts';
-import { givenUpRange } from '../../store/recover/loss-files.ts';
-import { type LossPlan, lostCountOf } from '../../store/recover/loss-plan.ts';
+import type { EntryRange } from '../../store/offline/disaster-recovery/entry-marks.ts';
+import type {
+  LossAccount,
+  OffsetRange,
+  QueueLoss,
+} from '../../store/offline/disaster-recovery/loss-account.ts';
+import { givenUpRange } from '../../store/offline/disaster-recovery/loss-files.ts';
+import { type LossPlan, lostCountOf } from '../../store/offline/disaster-recovery/loss-plan.ts';
+import type { WalkedEntry } from '../../store/offline/inspect/walk-options.ts';
 import { jsonLine } from './json.ts';
 import { entryJson } from './log-dump.ts';
 import { decodedRecords } from './log-records.ts';

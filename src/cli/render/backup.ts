@@ -3,9 +3,13 @@
 import { resolve } from 'node:path';
 import type { Clock } from '../../io/clock.ts';
 import { pausedText } from '../../protocol/pause.ts';
-import type { Manifest } from '../../store/backup/manifest.ts';
-import { type RestoredMember, type RestorePlan, usedIds } from '../../store/backup/restore-plan.ts';
-import type { BackupEvent } from '../../store/backup/take-backup.ts';
+import type { Manifest } from '../../store/offline/backup/manifest.ts';
+import type { BackupEvent } from '../../store/offline/backup/take-backup.ts';
+import {
+  type RestoredMember,
+  type RestorePlan,
+  usedIds,
+} from '../../store/offline/restore/restore-plan.ts';
 import { quoted } from '../command-words.ts';
 import { progressText, rateText } from './log-verify.ts';
 import { labelled, sizeText } from './log-words.ts';

@@ -2,8 +2,8 @@
 import { advance } from '../../base/units.ts';
 import { decodeMembership } from '../../protocol/membership-codec.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../raft/entry.ts';
-import { hex32 } from '../../store/inspect/damage.ts';
-import type { WalkedEntry } from '../../store/inspect/walk-options.ts';
+import { hex32 } from '../../store/offline/inspect/damage.ts';
+import type { WalkedEntry } from '../../store/offline/inspect/walk-options.ts';
 import { jsonLine } from './json.ts';
 import { type BodyForm, type DecodedRecords, recordJson, recordText } from './log-records.ts';
 import { labelled, membershipJson, membershipText, relativePath } from './log-words.ts';

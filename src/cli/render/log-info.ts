@@ -1,10 +1,11 @@
 /** What a store is and holds, as text and as JSON. */
-import type { BaseView } from '../../store/inspect/base-view.ts';
-import type { DerivedView } from '../../store/inspect/derived-view.ts';
-import type { Inspection } from '../../store/inspect/inspect-store.ts';
-import type { SegmentSummary } from '../../store/inspect/segment-summary.ts';
-import type { StoreView, SuperblockView } from '../../store/inspect/store-view.ts';
+
 import type { Superblock } from '../../store/log/superblock.ts';
+import type { BaseView } from '../../store/offline/inspect/base-view.ts';
+import type { DerivedView } from '../../store/offline/inspect/derived-view.ts';
+import type { Inspection } from '../../store/offline/inspect/inspect-store.ts';
+import type { SegmentSummary } from '../../store/offline/inspect/segment-summary.ts';
+import type { StoreView, SuperblockView } from '../../store/offline/inspect/store-view.ts';
 import { jsonLine } from './json.ts';
 import { startupJson, startupText } from './log-startup.ts';
 import {

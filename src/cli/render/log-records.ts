@@ -12,8 +12,8 @@ import {
   tagOf,
 } from '../../protocol/message-record.ts';
 import { NewerRecord } from '../../protocol/newer-record.ts';
-import type { Command } from '../../store/tables/commands.ts';
-import { type LogRecord, recordsOf } from '../../store/tables/records.ts';
+import type { Command } from '../../store/state/tables/commands.ts';
+import { type LogRecord, recordsOf } from '../../store/state/tables/records.ts';
 import { continued, labelled } from './log-words.ts';
 import { type Paint, plural, printable } from './text.ts';
 

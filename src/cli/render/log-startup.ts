@@ -1,6 +1,6 @@
 /** What the next start would do with a store, in words. */
 import { EXIT_CODE } from '../../base/errors.ts';
-import type { StartupVerdict } from '../../store/inspect/startup.ts';
+import type { StartupVerdict } from '../../store/offline/inspect/startup.ts';
 import { textOrNull } from './log-words.ts';
 import { plural, printable } from './text.ts';
 

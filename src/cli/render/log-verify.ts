@@ -1,6 +1,6 @@
 /** The verdict on a log, as text and as JSON. */
 import { unreachable } from '../../base/assert.ts';
-import type { Inspection } from '../../store/inspect/inspect-store.ts';
+import type { Inspection } from '../../store/offline/inspect/inspect-store.ts';
 import { jsonLine } from './json.ts';
 import { startupJson, startupText } from './log-startup.ts';
 import { entryCountText, labelled, sizeText, textOrNull } from './log-words.ts';

@@ -1,6 +1,6 @@
 /** What the log commands share: sizes, paths, damage and memberships, as text and as JSON. */
 import { isJoint, type LoggedMembership, type Membership } from '../../raft/membership.ts';
-import type { Damage, DamageKind } from '../../store/inspect/damage.ts';
+import type { Damage, DamageKind } from '../../store/offline/inspect/damage.ts';
 import { type Paint, printable, wrap } from './text.ts';
 
 export { sizeText } from '../../base/size-text.ts';

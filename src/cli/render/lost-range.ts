@@ -1,6 +1,6 @@
 /** What is left of a range of entries, and what giving it up would mean. */
-import type { EntryRange } from '../../store/recover/entry-marks.ts';
-import type { Holding, LossVerdict } from '../../store/recover/lost-range.ts';
+import type { EntryRange } from '../../store/offline/disaster-recovery/entry-marks.ts';
+import type { Holding, LossVerdict } from '../../store/offline/disaster-recovery/lost-range.ts';
 import { jsonLine } from './json.ts';
 import { labelled } from './log-words.ts';
 import { type Column, cell, type Paint, plural, printable, tableLines } from './text.ts';

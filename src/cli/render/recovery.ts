@@ -1,6 +1,9 @@
 /** Survivors, what would be done, and what may be lost. */
-import type { LossBound, RecoveryPlan } from '../../store/recover/recovery-plan.ts';
-import type { Survivor } from '../../store/recover/survivor.ts';
+import type {
+  LossBound,
+  RecoveryPlan,
+} from '../../store/offline/disaster-recovery/recovery-plan.ts';
+import type { Survivor } from '../../store/offline/disaster-recovery/survivor.ts';
 import { remainingText } from './catchup.ts';
 import { labelled } from './log-words.ts';
 import { type Column, cell, type Paint, plural, printable, tableLines } from './text.ts';

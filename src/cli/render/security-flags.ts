@@ -6,7 +6,7 @@ import {
   type Security,
   type SecurityReport,
 } from '../../protocol/security.ts';
-import type { BackupSecurity } from '../../store/backup/backup-security.ts';
+import type { BackupSecurity } from '../../store/offline/backup/backup-security.ts';
 import type { Member } from '../broker-config.ts';
 import { CONFIG_DIRECTORY } from '../production/units.ts';
 

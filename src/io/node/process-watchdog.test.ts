@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { type TestContext, test } from 'node:test';
-import { whyNoContainers } from '../../../test/interop/containers.ts';
+import { whyNoContainers } from '../../../test/interop/helpers/containers.ts';
 
 const watchdog = JSON.stringify(new URL('./process-watchdog.js', import.meta.url).href);
 const ending = JSON.stringify(new URL('./end-process.js', import.meta.url).href);

@@ -65,7 +65,7 @@ export function defineRequest<const Kind extends string, F extends Fields, A ext
   number: number,
   declared: {
     readonly fields: F;
-    /** The same for every request, or by its fields. For what only the broker can tell: broker/access/touched.ts. */
+    /** The same for every request, or by its fields. For what only the broker can tell: broker/front/access/touched.ts. */
     readonly needs: Needs | ((request: Kinded<Kind, F>) => Needs);
     /** Several where the answer tells what came of it. */
     readonly answer: MessageForm<A> | readonly MessageForm<A>[];

@@ -8,11 +8,11 @@ import { assert } from '../../base/assert.ts';
 import type { LogIndex } from '../../base/units.ts';
 import { LogIndex as Index } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
-import type { CommittedEntry, RecordResult } from '../../store/derived/derived-state.ts';
-import type { LogDamage } from '../../store/scrub/log-on-disk.ts';
-import { rangeDigest } from '../../store/scrub/range-digest.ts';
-import type { Checkpoint } from '../../store/tables/checkpoints/checkpoint-table.ts';
-import { type Command, encodeCommandRecord } from '../../store/tables/commands.ts';
+import type { LogDamage } from '../../store/log/scrub/log-on-disk.ts';
+import { rangeDigest } from '../../store/log/scrub/range-digest.ts';
+import type { CommittedEntry, RecordResult } from '../../store/state/derived-state.ts';
+import type { Checkpoint } from '../../store/state/tables/checkpoints/checkpoint-table.ts';
+import { type Command, encodeCommandRecord } from '../../store/state/tables/commands.ts';
 import type { Replica } from '../replica.ts';
 import { CLAIM_BYTES_PER_SECOND_MAX, CLAIM_RANGE_SIZE_BYTES_MAX } from './limits.ts';
 

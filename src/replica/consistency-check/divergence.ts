@@ -9,7 +9,7 @@
 import { unreachable } from '../../base/assert.ts';
 import type { LogIndex, NodeId } from '../../base/units.ts';
 import { type DecidingSets, holdsMajority } from '../../raft/quorum.ts';
-import type { Checkpoint } from '../../store/tables/checkpoints/checkpoint-table.ts';
+import type { Checkpoint } from '../../store/state/tables/checkpoints/checkpoint-table.ts';
 
 export interface Divergence {
   /** `log`: another log. `state`: the same log, applied to something else. `bytes`: only on disk. */

@@ -5,7 +5,7 @@ import { EntryChain, payloadOf } from '../../../test/store/log-fixture.ts';
 import { answerOf } from '../../../test/store/repair-fixture.ts';
 import { LogIndex, NodeId, Term } from '../../base/units.ts';
 import type { StoredEntry } from '../../store/log/commit-log.ts';
-import type { RepairRange } from '../../store/repair/repair-source.ts';
+import type { RepairRange } from '../../store/log/repair/repair-source.ts';
 import {
   REPAIR_AHEAD_SIZE_BYTES_MAX,
   REPAIR_HANDED_SIZE_BYTES_MAX,

@@ -8,7 +8,7 @@
  * place that is not wanted any more is dropped.
  */
 import { advance, LogIndex } from '../../base/units.ts';
-import type { RepairAnswer, RepairRange } from '../../store/repair/repair-source.ts';
+import type { RepairAnswer, RepairRange } from '../../store/log/repair/repair-source.ts';
 import type { GroupMember } from '../replica-options.ts';
 import {
   REPAIR_AHEAD_SIZE_BYTES_MAX,

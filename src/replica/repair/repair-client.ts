@@ -9,7 +9,7 @@ import {
   repairMethod,
   splitEntries,
 } from '../../protocol/repair-codec.ts';
-import type { RepairAnswer } from '../../store/repair/repair-source.ts';
+import type { RepairAnswer } from '../../store/log/repair/repair-source.ts';
 import { PEER_CHANNEL_OPTIONS } from '../peers/grpc-peer-method.ts';
 import { REPAIR_ANSWER_SIZE_BYTES_MAX, REPAIR_ASK_MS_MAX } from './limits.ts';
 

@@ -16,7 +16,7 @@ import { LogIndex, NodeId, PhysicalOffset, Term } from '../../base/units.ts';
 import type { RepairRead } from '../../protocol/repair-codec.ts';
 import type { LogBase, StoredEntry } from '../../store/log/commit-log.ts';
 import { ORIGIN } from '../../store/log/log-base.ts';
-import type { RepairAnswer } from '../../store/repair/repair-source.ts';
+import type { RepairAnswer } from '../../store/log/repair/repair-source.ts';
 import type { AskOutcome, RepairClient } from './repair-client.ts';
 import { type RepairEvent, type RepairLogOptions, repairLog } from './repair-log.ts';
 

@@ -13,7 +13,7 @@ import {
 import { LogIndex, Term } from '../../base/units.ts';
 import { NodeClock } from '../../io/node/node-clock.ts';
 import type { RepairRead } from '../../protocol/repair-codec.ts';
-import { sourceOf } from '../../store/repair/repair-source.ts';
+import { sourceOf } from '../../store/log/repair/repair-source.ts';
 import { PEER_SERVER_OPTIONS } from '../peers/grpc-peer-method.ts';
 import { REPAIR_QUESTIONS_OPEN_MAX, REPAIR_YIELD_PAUSES_MAX } from './limits.ts';
 import { type AskOutcome, createRepairClient } from './repair-client.ts';

@@ -15,7 +15,7 @@ import { LogIndex } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
 import { type RepairFrame, type RepairRead, repairMethod } from '../../protocol/repair-codec.ts';
 import { REPAIR_READ_SIZE_BYTES_MAX } from '../../store/log/limits.ts';
-import type { RepairAnswer, RepairSource } from '../../store/repair/repair-source.ts';
+import type { RepairAnswer, RepairSource } from '../../store/log/repair/repair-source.ts';
 import {
   REPAIR_BYTES_PER_SECOND_MAX,
   REPAIR_FRAME_SIZE_BYTES_MAX,

@@ -9,9 +9,9 @@ import { LogIndex } from '../../base/units.ts';
 import type { Input } from '../../raft/effects.ts';
 import type { SnapshotDesc } from '../../raft/entry.ts';
 import type { RaftCore } from '../../raft/raft-core.ts';
-import type { DerivedState } from '../../store/derived/derived-state.ts';
 import type { CommitLog } from '../../store/log/commit-log.ts';
-import type { SnapshotFiles } from '../../store/snapshot/snapshot-files.ts';
+import type { DerivedState } from '../../store/state/derived-state.ts';
+import type { SnapshotFiles } from '../../store/state/snapshot/snapshot-files.ts';
 
 export interface LogCompactorOptions {
   readonly log: Pick<CommitLog, 'base' | 'segmentStarts' | 'compact'>;

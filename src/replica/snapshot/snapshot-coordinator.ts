@@ -13,10 +13,10 @@ import { SEGMENT_HEADER_SIZE_BYTES, type SnapshotDesc } from '../../raft/entry.t
 import type { Membership } from '../../raft/membership.ts';
 import type { InstallSnapshot, Message } from '../../raft/messages.ts';
 import type { RaftCore } from '../../raft/raft-core.ts';
-import type { DerivedHome } from '../../store/derived/derived-home.ts';
-import type { SwitchableState } from '../../store/derived/switchable-state.ts';
 import type { CommitLog, LogBase } from '../../store/log/commit-log.ts';
-import type { SnapshotFiles } from '../../store/snapshot/snapshot-files.ts';
+import type { DerivedHome } from '../../store/state/derived-home.ts';
+import type { SnapshotFiles } from '../../store/state/snapshot/snapshot-files.ts';
+import type { SwitchableState } from '../../store/state/switchable-state.ts';
 import type { BackupServiceEvent } from '../backup/backup-event.ts';
 import { LogPins } from '../backup/log-pins.ts';
 import { Pauses } from '../pauses.ts';

@@ -1,5 +1,5 @@
 /** The snapshots of a replica, for whoever looks after its integrity or takes one on request. */
-import type { SnapshotFiles } from '../../store/snapshot/snapshot-files.ts';
+import type { SnapshotFiles } from '../../store/state/snapshot/snapshot-files.ts';
 import type { TakeOutcome } from './snapshot-taker.ts';
 
 export interface SnapshotKeeper {

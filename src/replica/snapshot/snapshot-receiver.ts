@@ -5,8 +5,8 @@
  */
 import { CorruptionError, FatalError } from '../../base/errors.ts';
 import { DiskError, isOutOfSpace } from '../../io/disk.ts';
-import type { SnapshotFiles } from '../../store/snapshot/snapshot-files.ts';
-import { isSameSnapshot, type SnapshotInfo } from '../../store/snapshot/snapshot-info.ts';
+import type { SnapshotFiles } from '../../store/state/snapshot/snapshot-files.ts';
+import { isSameSnapshot, type SnapshotInfo } from '../../store/state/snapshot/snapshot-info.ts';
 import { type CallingLog, callerOf } from './caller-check.ts';
 import type { Answer, PeerAddress, SnapshotPort } from './snapshot-port.ts';
 

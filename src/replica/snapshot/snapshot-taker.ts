@@ -6,9 +6,9 @@ import { CorruptionError, FatalError } from '../../base/errors.ts';
 import type { LogIndex } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
 import { DiskError, isOutOfSpace } from '../../io/disk.ts';
-import type { DerivedState } from '../../store/derived/derived-state.ts';
-import type { SnapshotFiles } from '../../store/snapshot/snapshot-files.ts';
-import type { SnapshotInfo } from '../../store/snapshot/snapshot-info.ts';
+import type { DerivedState } from '../../store/state/derived-state.ts';
+import type { SnapshotFiles } from '../../store/state/snapshot/snapshot-files.ts';
+import type { SnapshotInfo } from '../../store/state/snapshot/snapshot-info.ts';
 import { Pauses } from '../pauses.ts';
 import { type SnapshotLimits, TAKE_RETRY_MS } from './limits.ts';
 

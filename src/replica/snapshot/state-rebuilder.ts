@@ -10,12 +10,12 @@
 import { assert } from '../../base/assert.ts';
 import { CorruptionError, FatalError } from '../../base/errors.ts';
 import { advance, LogIndex } from '../../base/units.ts';
-import type { DerivedHome } from '../../store/derived/derived-home.ts';
-import type { CommittedEntry, DerivedState } from '../../store/derived/derived-state.ts';
-import type { SwitchableState } from '../../store/derived/switchable-state.ts';
 import { type CommitLog, EntriesGone } from '../../store/log/commit-log.ts';
-import type { SnapshotFiles } from '../../store/snapshot/snapshot-files.ts';
-import type { SnapshotInfo } from '../../store/snapshot/snapshot-info.ts';
+import type { DerivedHome } from '../../store/state/derived-home.ts';
+import type { CommittedEntry, DerivedState } from '../../store/state/derived-state.ts';
+import type { SnapshotFiles } from '../../store/state/snapshot/snapshot-files.ts';
+import type { SnapshotInfo } from '../../store/state/snapshot/snapshot-info.ts';
+import type { SwitchableState } from '../../store/state/switchable-state.ts';
 import { committedEntryOf } from '../committed-entry.ts';
 import { APPLY_READ_SIZE_BYTES_MAX } from '../limits.ts';
 

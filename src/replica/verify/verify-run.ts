@@ -15,12 +15,12 @@ import type {
   VerifyRun,
   VerifyVerdict,
 } from '../../protocol/verify-codec.ts';
-import { type KvStore, ViewRevoked } from '../../store/derived/kv-store.ts';
-import { type Rederived, type RederiveFrom, rederive } from '../../store/derived/rederive.ts';
 import { EntriesGone } from '../../store/log/commit-log.ts';
-import { SCRUB_READ_SIZE_BYTES } from '../../store/scrub/limits.ts';
-import { damageText, type LogDamage } from '../../store/scrub/log-on-disk.ts';
-import type { SnapshotFiles } from '../../store/snapshot/snapshot-files.ts';
+import { SCRUB_READ_SIZE_BYTES } from '../../store/log/scrub/limits.ts';
+import { damageText, type LogDamage } from '../../store/log/scrub/log-on-disk.ts';
+import { type KvStore, ViewRevoked } from '../../store/state/kv/kv-store.ts';
+import { type Rederived, type RederiveFrom, rederive } from '../../store/state/rederive.ts';
+import type { SnapshotFiles } from '../../store/state/snapshot/snapshot-files.ts';
 import type { Standing } from '../consistency-check/divergence.ts';
 import type { Replica } from '../replica.ts';
 import {

@@ -17,8 +17,8 @@ import type { LogIndex, NodeId, PhysicalOffset, Term } from '../../base/units.ts
 import type { HardState } from '../../raft/effects.ts';
 import type { EntryDesc, EntryId, SnapshotDesc } from '../../raft/entry.ts';
 import type { LoggedMembership } from '../../raft/membership.ts';
-import type { LogOnDisk } from '../scrub/log-on-disk.ts';
 import type { RememberedPeer } from './remembered-peer.ts';
+import type { LogOnDisk } from './scrub/log-on-disk.ts';
 
 /** Who owns a directory; minted once, checked in every handshake (H21, H22). */
 export interface StoreIdentity {

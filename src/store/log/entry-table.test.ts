@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { advance, LogIndex, PhysicalOffset, Term } from '../../base/units.ts';
 import type { EntryDesc } from '../../raft/entry.ts';
-import { type Tip, tipOf } from '../repair/region.ts';
 import { EntryTable } from './entry-table.ts';
 import { ORIGIN_TIP } from './log-base.ts';
+import { type Tip, tipOf } from './repair/region.ts';
 
 function entryAfter(before: Tip, sizeBytes: number): EntryDesc {
   return {

@@ -9,8 +9,8 @@
 import { assert } from '../../base/assert.ts';
 import { advance, LogIndex, PhysicalOffset, Term } from '../../base/units.ts';
 import { ENTRY_HEADER_SIZE_BYTES, type EntryDesc } from '../../raft/entry.ts';
-import type { Tip } from '../repair/region.ts';
 import { ORIGIN_TIP } from './log-base.ts';
+import type { Tip } from './repair/region.ts';
 
 /** 25 KiB per chunk: small for a test's short log, and a thousand chunks for a million entries. */
 const CHUNK_ENTRY_COUNT = 1024;

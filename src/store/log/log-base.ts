@@ -17,8 +17,8 @@ import { LogIndex, PhysicalOffset, Term } from '../../base/units.ts';
 import { CHAIN_SEED } from '../../protocol/entry-codec.ts';
 import { decodeMembership, encodeMembership } from '../../protocol/membership-codec.ts';
 import type { SnapshotDesc } from '../../raft/entry.ts';
-import type { Tip } from '../repair/region.ts';
 import type { LogBase } from './commit-log.ts';
+import type { Tip } from './repair/region.ts';
 
 /** `MQLB` */
 export const BASE_MAGIC = 0x4d514c42;

@@ -39,10 +39,10 @@
  * Source: Alagappan et al., Protocol-Aware Recovery (FAST'18).
  */
 import { LogIndex, type PhysicalOffset } from '../../base/units.ts';
-import { findHoles, type Hole, names, textOfHole } from '../repair/hole.ts';
-import type { Region, Tip } from '../repair/region.ts';
 import type { EntryTable } from './entry-table.ts';
 import { UNSYNCED_SPAN_SIZE_BYTES_MAX } from './limits.ts';
+import { findHoles, type Hole, names, textOfHole } from './repair/hole.ts';
+import type { Region, Tip } from './repair/region.ts';
 import type { ScanFindings, ScanStop } from './scan.ts';
 import type { ByteRange } from './scan-remains.ts';
 import type { Superblock } from './superblock.ts';

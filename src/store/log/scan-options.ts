@@ -2,9 +2,9 @@
 import type { PhysicalOffset } from '../../base/units.ts';
 import type { Disk } from '../../io/disk.ts';
 import type { EntryProblem } from '../../protocol/entry-codec.ts';
-import type { Tip } from '../repair/region.ts';
 import type { StoreIdentity } from './commit-log.ts';
 import type { LogPaths } from './log-paths.ts';
+import type { Tip } from './repair/region.ts';
 import { SegmentReader, type UnreadablePlaces } from './segment-reader.ts';
 
 export interface ScanOptions {

@@ -15,9 +15,9 @@ import {
 import { membershipsIn } from '../../protocol/membership-codec.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../raft/entry.ts';
 import type { LoggedMembership } from '../../raft/membership.ts';
-import { type Region, RegionList } from '../repair/region.ts';
 import { SCAN_WINDOW_SIZE_BYTES } from './limits.ts';
 import { segmentStartOf } from './log-paths.ts';
+import { type Region, RegionList } from './repair/region.ts';
 import { readerOf, type ScanOptions } from './scan-options.ts';
 import type { SegmentReader } from './segment-reader.ts';
 

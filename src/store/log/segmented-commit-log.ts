@@ -32,7 +32,6 @@ import {
   type SnapshotDesc,
   skipSegmentHeader,
 } from '../../raft/entry.ts';
-import { type LogOnDisk, SegmentedLogOnDisk } from '../scrub/log-on-disk.ts';
 import {
   type CommitLog,
   type DiskStats,
@@ -55,6 +54,7 @@ import { type LogPaths, segmentStartOf } from './log-paths.ts';
 import { PeerLedger } from './peer-ledger.ts';
 import type { RecoveredOnce } from './recovered-log.ts';
 import type { RememberedPeer } from './remembered-peer.ts';
+import { type LogOnDisk, SegmentedLogOnDisk } from './scrub/log-on-disk.ts';
 import { encodeSegmentHeader } from './segment.ts';
 import type { SegmentSet } from './segment-set.ts';
 import type { StoreRules } from './store-rules.ts';

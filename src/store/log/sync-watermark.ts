@@ -16,8 +16,8 @@ import { crc32OfRange } from '../../base/crc32.ts';
 import { KIB } from '../../base/sizes.ts';
 import { LogIndex, PhysicalOffset, Term } from '../../base/units.ts';
 import { CHAIN_SEED } from '../../protocol/entry-codec.ts';
-import type { Tip } from '../repair/region.ts';
 import type { EntryTable } from './entry-table.ts';
+import type { Tip } from './repair/region.ts';
 
 /** `MQDR` */
 export const DURABLE_NOTE_MAGIC = 0x4d514452;

@@ -3,12 +3,12 @@ import {
   createGateway as create,
   type Gateway,
   type GatewayOptions,
-} from '../../../src/broker/gateway.ts';
+} from '../../../src/broker/cluster/gateway.ts';
 import type { BrokerCall, BrokerReply } from '../../../src/protocol/broker-api.ts';
 import { withOverrides } from '../../stack/planted/with-overrides.ts';
 import { clingsToLeadership } from './clinging-replica.ts';
 
-export * from '../../../src/broker/gateway.ts';
+export * from '../../../src/broker/cluster/gateway.ts';
 
 const IMPATIENCE_MS = 1_000;
 /** As slow as a slave that copies the offsets of its master now and then. */

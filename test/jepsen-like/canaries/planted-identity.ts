@@ -2,9 +2,9 @@
 import {
   isSameMessage as isSame,
   printOf as print,
-} from '../../../src/broker/produce/message-identity.ts';
+} from '../../../src/broker/common/message-identity.ts';
 
-export * from '../../../src/broker/produce/message-identity.ts';
+export * from '../../../src/broker/common/message-identity.ts';
 
 const isPlanted = process.env['MQ_RAFT_CANARY'] === 'id-decides';
 const NO_BODY = new Uint8Array(0);

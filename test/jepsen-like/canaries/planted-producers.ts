@@ -1,7 +1,7 @@
 /** A node that repeats each question by itself, without asking the leader whether it is still open. */
-import { ProducerStreams as Original } from '../../../src/broker/transactions/producer-streams.ts';
+import { ProducerStreams as Original } from '../../../src/broker/front/sessions/producer-streams.ts';
 
-export * from '../../../src/broker/transactions/producer-streams.ts';
+export * from '../../../src/broker/front/sessions/producer-streams.ts';
 
 const AGAIN_MS = 6_000;
 const isPlanted = process.env['MQ_RAFT_CANARY'] === 'asks-again';

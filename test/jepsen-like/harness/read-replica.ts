@@ -13,11 +13,11 @@ import { advance, LogIndex, QueueOffset } from '../../../src/base/units.ts';
 import { NodeDisk } from '../../../src/io/node/node-disk.ts';
 import { messageIdOf, SYS_FLAG } from '../../../src/protocol/message-record.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../src/raft/entry.ts';
-import { openDerivedState } from '../../../src/store/derived/open-derived-state.ts';
-import { dumpLog } from '../../../src/store/inspect/dump-log.ts';
-import type { WalkedEntry } from '../../../src/store/inspect/walk-options.ts';
-import type { Command } from '../../../src/store/tables/commands.ts';
-import { recordsOf } from '../../../src/store/tables/records.ts';
+import { dumpLog } from '../../../src/store/offline/inspect/dump-log.ts';
+import type { WalkedEntry } from '../../../src/store/offline/inspect/walk-options.ts';
+import { openDerivedState } from '../../../src/store/state/open-derived-state.ts';
+import type { Command } from '../../../src/store/state/tables/commands.ts';
+import { recordsOf } from '../../../src/store/state/tables/records.ts';
 import type { ReplicaLog, StoredPlace } from '../history/evidence.ts';
 import { readBody } from '../workloads/body.ts';
 

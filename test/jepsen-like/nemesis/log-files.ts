@@ -2,7 +2,7 @@
 import { closeSync, openSync, readFileSync, readSync, truncateSync, writeSync } from 'node:fs';
 import type { Prng } from '../../../src/base/prng.ts';
 import { NodeDisk } from '../../../src/io/node/node-disk.ts';
-import { type SegmentFile, viewStore } from '../../../src/store/inspect/store-view.ts';
+import { type SegmentFile, viewStore } from '../../../src/store/offline/inspect/store-view.ts';
 import type { LogDamage } from './step.ts';
 
 export const SEGMENT_HEADER_SIZE_BYTES = 4096;

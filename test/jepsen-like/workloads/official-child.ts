@@ -2,7 +2,7 @@
 import { type MessageView, Producer, SimpleConsumer } from 'rocketmq-client-nodejs';
 import definitions from 'rocketmq-client-nodejs/proto/apache/rocketmq/v2/definition_pb.js';
 import { crc32 } from '../../../src/base/crc32.ts';
-import { quietLogger } from '../../interop/quiet-client.ts';
+import { quietLogger } from '../../interop/helpers/quiet-client.ts';
 import type { Action, Delivery, Outcome } from '../history/operation.ts';
 import { bodyFor, readBody } from './body.ts';
 import type { OfficialLine } from './official.ts';

@@ -1,5 +1,5 @@
 /** The simple, push and lite push consumers of a RocketMQ 5 client, and one that pulls at offsets of its own. */
-import { CODE } from '../../../src/broker/grpc/status-codes.ts';
+import { CODE } from '../../../src/broker/front/grpc/status-codes.ts';
 import { CLIENT_TYPE, FILTER_TYPE, LITE_ACTION } from '../../../src/protocol/grpc-v2-enums.ts';
 import type { Status, WireMessage } from '../../../src/protocol/grpc-v2-types.ts';
 import type { Delivery } from '../model/ledger.ts';

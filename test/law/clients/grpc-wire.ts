@@ -1,7 +1,7 @@
 /** The calls and telemetry streams of a RocketMQ 5 client. Requests go through their protobuf bytes to the production handlers. */
 import { EventEmitter } from 'node:events';
 import type { NodeId } from '../../../src/base/units.ts';
-import type { TelemetryReply } from '../../../src/broker/grpc/telemetry.ts';
+import type { TelemetryReply } from '../../../src/broker/front/grpc/telemetry.ts';
 import type { DirectMethod } from '../../../src/io/grpc-direct-call.ts';
 import type { Status } from '../../../src/protocol/grpc-v2-types.ts';
 import { serviceDefinition } from '../../../src/protocol/schema.ts';

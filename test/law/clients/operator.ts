@@ -6,7 +6,7 @@ import {
   type BrokerRequest,
   type DeadLetter,
   isAnswerTo,
-} from '../../../src/broker/broker-api.ts';
+} from '../../../src/broker/common/broker-api.ts';
 import type { Letter, Send } from '../model/facts.ts';
 import type { World } from '../world/world.ts';
 import { tokenOf } from './bodies.ts';

@@ -1,6 +1,6 @@
 /** What operators decide. Each decision is in the ledger before its first request leaves. */
 import { KIB } from '../../../src/base/sizes.ts';
-import type { ResetTarget } from '../../../src/broker/broker-api.ts';
+import type { ResetTarget } from '../../../src/broker/common/broker-api.ts';
 import type { Decision, Span } from '../model/facts.ts';
 import { TOPICS } from '../world/world.ts';
 import type { Feature, Stage } from './feature.ts';

@@ -5,7 +5,7 @@
 import type { Prng } from '../../../src/base/prng.ts';
 import { KIB } from '../../../src/base/sizes.ts';
 import { advance, type NodeId, PhysicalOffset } from '../../../src/base/units.ts';
-import type { RetentionLimits } from '../../../src/broker/retention/retention-decision.ts';
+import type { RetentionLimits } from '../../../src/broker/group/retention/retention-decision.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../src/raft/entry.ts';
 import type { LogExtent, Replica, SegmentExtent } from '../../../src/replica/replica.ts';
 import type { MemoryReplica } from '../../broker/memory-replica.ts';

@@ -1,13 +1,13 @@
 /** One broker process: the production services, gateway and both endpoints, without sockets. */
 import type { NodeId } from '../../../src/base/units.ts';
-import { type Broker, type BrokerOptions, createBroker } from '../../../src/broker/broker.ts';
-import type { BrokerCall, BrokerReply } from '../../../src/broker/broker-api.ts';
-import { createGateway, type Gateway } from '../../../src/broker/gateway.ts';
-import { environmentOf, implementation } from '../../../src/broker/grpc/endpoint.ts';
-import { type EndpointLogger, SILENT_LOGGER } from '../../../src/broker/grpc/logger.ts';
-import { OpenConnections } from '../../../src/broker/grpc/open-connections.ts';
-import { openRemotingService } from '../../../src/broker/remoting/endpoint.ts';
-import { TRANSACTION_SETTINGS } from '../../../src/broker/transactions/transaction-limits.ts';
+import { createGateway, type Gateway } from '../../../src/broker/cluster/gateway.ts';
+import type { BrokerCall, BrokerReply } from '../../../src/broker/common/broker-api.ts';
+import { openRemotingService } from '../../../src/broker/front/classic/endpoint.ts';
+import { environmentOf, implementation } from '../../../src/broker/front/grpc/endpoint.ts';
+import { type EndpointLogger, SILENT_LOGGER } from '../../../src/broker/front/grpc/logger.ts';
+import { OpenConnections } from '../../../src/broker/front/grpc/open-connections.ts';
+import { type Broker, type BrokerOptions, createBroker } from '../../../src/broker/group/broker.ts';
+import { TRANSACTION_SETTINGS } from '../../../src/broker/group/transactions/transaction-limits.ts';
 import { BrokerCallFailure } from '../../../src/client/broker-call-client.ts';
 import type { Clock } from '../../../src/io/clock.ts';
 import { BROKER_CALLS } from '../../../src/protocol/requests/broker-requests.ts';

@@ -1,12 +1,12 @@
 /** Administration that is careless in one way each. Everything below it, the log included, is that of production. */
 import type { NodeId } from '../../../src/base/units.ts';
-import type { Admin } from '../../../src/broker/admin/admin.ts';
+import type { Admin } from '../../../src/broker/group/admin/admin.ts';
 import type { LoggedMembership, Membership } from '../../../src/raft/membership.ts';
 import type { ProposeOutcome, RecordsProposal, Replica } from '../../../src/replica/replica.ts';
-import type { AdminOutcome } from '../../../src/store/tables/admin/admin-view.ts';
-import type { AdminOperation } from '../../../src/store/tables/admin/commands.ts';
-import { encodeCommandRecord } from '../../../src/store/tables/commands.ts';
-import { recordsOf } from '../../../src/store/tables/records.ts';
+import type { AdminOutcome } from '../../../src/store/state/tables/admin/admin-view.ts';
+import type { AdminOperation } from '../../../src/store/state/tables/admin/commands.ts';
+import { encodeCommandRecord } from '../../../src/store/state/tables/commands.ts';
+import { recordsOf } from '../../../src/store/state/tables/records.ts';
 import { withOverrides } from './with-overrides.ts';
 
 /** An operation takes a lock that another one holds, without being told to. */

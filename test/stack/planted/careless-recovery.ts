@@ -1,6 +1,6 @@
 /** What a recovery must not do. */
 import type { Membership } from '../../../src/raft/membership.ts';
-import type { RecoveryPlan } from '../../../src/store/recover/recovery-plan.ts';
+import type { RecoveryPlan } from '../../../src/store/offline/disaster-recovery/recovery-plan.ts';
 
 /** Everybody still has a vote. */
 export function membershipAsWas({ membership, winner, lost }: RecoveryPlan): Membership {

@@ -1,7 +1,7 @@
 /** A broker that takes what one member of a group subscribes to for what all of them do. */
 import type { Replica } from '../../../src/replica/replica.ts';
-import type { DerivedState } from '../../../src/store/derived/derived-state.ts';
-import { liteSubscriptions } from '../../../src/store/tables/lite/lite-topics.ts';
+import type { DerivedState } from '../../../src/store/state/derived-state.ts';
+import { liteSubscriptions } from '../../../src/store/state/tables/lite/lite-topics.ts';
 import { withOverrides } from './with-overrides.ts';
 
 export function givesToAnybody(replica: Replica): Replica {

@@ -1,11 +1,11 @@
 /** Gateways that tell clients what they cannot know. */
 import { advance } from '../../../src/base/units.ts';
-import { BrokerError } from '../../../src/broker/broker-api.ts';
-import type { Gateway } from '../../../src/broker/gateway.ts';
+import type { Gateway } from '../../../src/broker/cluster/gateway.ts';
+import { BrokerError } from '../../../src/broker/common/broker-api.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../src/raft/entry.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
 import type { CommitLog, StoredEntry } from '../../../src/store/log/commit-log.ts';
-import { recordsOf } from '../../../src/store/tables/records.ts';
+import { recordsOf } from '../../../src/store/state/tables/records.ts';
 import { withOverrides } from './with-overrides.ts';
 
 /** A call that has run out of time is said to have had no effect (H29). */

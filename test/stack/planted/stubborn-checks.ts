@@ -1,6 +1,6 @@
 /** Transactions that do not end as their producers say. */
-import type { Gateway } from '../../../src/broker/gateway.ts';
-import type { ProducerSource } from '../../../src/broker/transactions/producer-streams.ts';
+import type { Gateway } from '../../../src/broker/cluster/gateway.ts';
+import type { ProducerSource } from '../../../src/broker/front/sessions/producer-streams.ts';
 import type { Clock } from '../../../src/io/clock.ts';
 import { withOverrides } from './with-overrides.ts';
 

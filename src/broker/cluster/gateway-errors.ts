@@ -1,0 +1,43 @@
+/** The errors that the gateway gives to its callers. */
+
+import { CorruptionError } from '../../base/errors.ts';
+import type { NodeId } from '../../base/units.ts';
+import { BrokerCallFailure } from '../../client/broker-call-client.ts';
+import { BrokerError, type BrokerRequest } from '../common/broker-api.ts';
+import { isExpected } from '../group/leader/background.ts';
+
+/** Nobody waits for it any more, but a bug in it must still end this program. */
+export function ignoreExpected(abandoned: Promise<unknown>): void {
+  abandoned.catch((error: unknown) => {
+    if (!isExpected(error) && !(error instanceof BrokerCallFailure)) throw error;
+  });
+}
+
+/** Converts expected errors for the caller, and rethrows any other error as a bug. */
+export function asBrokerError(error: unknown): BrokerError {
+  if (error instanceof BrokerError) return error;
+  if (error instanceof CorruptionError) {
+    return new BrokerError(
+      'internal',
+      'The message is damaged on the disk of the leader. The operator must look at its log.',
+      { cause: error },
+    );
+  }
+  throw error;
+}
+
+export function tooOld(leader: NodeId, request: BrokerRequest): BrokerError {
+  const isSql = request.kind === 'receive' && 'sql' in request.filter;
+  const lacking = isSql ? 'SQL filters' : `"${request.kind}"`;
+  return new BrokerError(
+    'unsupported',
+    `Node "${leader}" leads, and its version of mq-raft does not know ${lacking}. Upgrade that node.`,
+  );
+}
+
+export function noLeader(): BrokerError {
+  return new BrokerError(
+    'timeout',
+    'The group had no leader until the deadline. Nothing that was asked for has been lost; repeat it.',
+  );
+}

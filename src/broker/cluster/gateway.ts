@@ -1,0 +1,450 @@
+/**
+ * The one door to the broker on every node: serves here when this node leads, forwards to the leader
+ * when another does, and waits for one when there is none, all within the caller's deadline.
+ *
+ * Asking again is safe: sends are recognised (produce/recent-sends.ts), acknowledgements and dead letters
+ * find their message gone, a repeated change or poll finds its own effect (`retried`). So a try that ended without
+ * an answer is simply repeated, here or elsewhere, unless the request is declared otherwise.
+ *
+ * A call is forwarded once at most: a node that was asked by another one and does not lead says so.
+ */
+
+import { unreachable } from '../../base/assert.ts';
+import { InFlightMap } from '../../base/in-flight-map.ts';
+import type { NodeId, Term } from '../../base/units.ts';
+import { BrokerCallFailure } from '../../client/broker-call-client.ts';
+import type { Clock } from '../../io/clock.ts';
+import { BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
+import type { NodeAddresses, Replica } from '../../replica/replica.ts';
+import {
+  type AckRequest,
+  type BrokerCall,
+  BrokerError,
+  type BrokerGateway,
+  type BrokerReply,
+  type BrokerRequest,
+  type BrokerResponse,
+  type CallContext,
+  type SendRequest,
+} from '../common/broker-api.ts';
+import { CallScope, type ScopeEnd } from '../common/call-scope.ts';
+import type { ForwardTransport } from '../common/forward-transport.ts';
+import { HeldBodies } from '../common/held-bodies.ts';
+import { LeadershipLost } from '../common/leadership-lost.ts';
+import { GATEWAY_LIMITS } from '../common/limits.ts';
+import { checkNumbers, checkRequestBounds } from '../common/request-bounds.ts';
+import type { Broker } from '../group/broker.ts';
+import { describeTopic } from '../group/metadata/topics.ts';
+import { asBrokerError, ignoreExpected, noLeader, tooOld } from './gateway-errors.ts';
+import { JOINT_ACKS, JOINT_SENDS, JointCalls } from './joint-calls.ts';
+
+export interface GatewayOptions {
+  readonly replica: Replica;
+  readonly clock: Clock;
+  readonly broker: Broker;
+  readonly transport: ForwardTransport;
+  /** What this node tells clients about itself. */
+  readonly ownAddresses: NodeAddresses;
+  /** Configured address of a member's port for peers, for as long as no handshake told another. */
+  readonly memberRaftAddress: (nodeId: NodeId) => string | null;
+  /**
+   * Runs it when all sends are here that came at the same time: they go on together. Left out: at the end of this turn,
+   * which is when everything that one read of a socket has brought is here.
+   */
+  readonly soon?: (run: () => void) => void;
+}
+
+export interface Gateway extends BrokerGateway {
+  /** A call that came in over the port for peers and administration. */
+  answer(call: BrokerCall, signal: AbortSignal): Promise<BrokerReply>;
+  /** Calls that wait for a leader. */
+  readonly waitingCount: number;
+  /** The process is about to stop: it serves on, and the routes that it gives do not name it. Idempotent. */
+  beginStopping(): void;
+  /** Ends all calls; later ones fail. Idempotent. */
+  close(): void;
+}
+
+export function createGateway(options: GatewayOptions): Gateway {
+  return new GroupGateway(options);
+}
+
+/** A call on its way through its tries. */
+interface Attempt {
+  readonly request: BrokerRequest;
+  readonly context: CallContext;
+  readonly startedAtMs: number;
+  /** 0: from a client or the command line; 1: forwarded to us. */
+  readonly hops: number;
+  retried: boolean;
+}
+
+/** `again`: at once. `pause`: what we believe was contradicted; wait for news or a moment. */
+type TryResult =
+  | { readonly kind: 'answer'; readonly response: BrokerResponse }
+  | { readonly kind: 'again' }
+  | { readonly kind: 'pause' }
+  | { readonly kind: 'noLeader' };
+
+const NEW_CALL = { hops: 0, retried: false } as const;
+/** The feature level of `sendEach` and `sendDrafts`. */
+const JOINT_LEVEL = 2;
+
+class GroupGateway implements Gateway {
+  readonly local: BrokerGateway['local'];
+  readonly #options: GatewayOptions;
+  readonly #nodeId: NodeId;
+  readonly #bootId: string;
+  readonly #scopes = new InFlightMap<number, CallScope>();
+  #scopeCount = 0;
+  readonly #bodies = new HeldBodies();
+  readonly #sends: JointCalls<SendRequest>;
+  readonly #acks: JointCalls<AckRequest>;
+  #waiting = 0;
+  #attemptCount = 0;
+  #isStopping = false;
+  #closed = false;
+  /** Other than this node; it may lead no more. */
+  #lastLeader: NodeId | null = null;
+
+  constructor(options: GatewayOptions) {
+    this.#options = options;
+    const { replica, ownAddresses, soon = queueMicrotask } = options;
+    const { nodeId, bootId } = replica.status();
+    this.#nodeId = nodeId;
+    this.#bootId = bootId;
+    const call: Gateway['call'] = (request, context) => this.#run(request, context, NEW_CALL);
+    const mayJoin = () =>
+      replica.leadership() !== null || replica.state.featureLevel >= JOINT_LEVEL;
+    this.#sends = new JointCalls(JOINT_SENDS, { soon, call, mayJoin });
+    this.#acks = new JointCalls(JOINT_ACKS, { soon, call, mayJoin: () => true });
+    replica.onRoleChange(() => this.#onChange());
+    replica.onLeadership(() => this.#onChange());
+    this.local = {
+      topic: (name) => {
+        const config = replica.state.topic(name);
+        return config === null ? null : describeTopic(replica.state, config);
+      },
+      group: (name) => replica.state.group(name),
+      liveNodes: () => [
+        {
+          nodeId: this.#nodeId,
+          grpcAddress: ownAddresses.grpc,
+          isLeaving: this.local.isLeaving(),
+        },
+        ...replica.status().peers.flatMap(({ nodeId, isReachable, addresses }) => {
+          if (!isReachable || addresses === null || nodeId === this.#nodeId) return [];
+          const isLeaving = replica.state.admin.drained.includes(nodeId);
+          return [{ nodeId, grpcAddress: addresses.grpc, isLeaving }];
+        }),
+      ],
+      isLeaving: () => this.#isStopping || replica.state.admin.drained.includes(this.#nodeId),
+      hasLeader: () => replica.leader() !== null,
+      takesDrafts: () => replica.state.featureLevel >= JOINT_LEVEL,
+    };
+  }
+
+  async makeTopic(topic: string, queueCount: number, context: CallContext): Promise<void> {
+    await this.call({ kind: 'topicPut', topic, queueCount }, context);
+  }
+
+  /** One group knows of no other: cluster-gateway.ts. */
+  readonly elsewhere: BrokerGateway['elsewhere'] = async () => [];
+
+  get waitingCount(): number {
+    return this.#waiting;
+  }
+
+  call(request: BrokerRequest, context: CallContext): Promise<BrokerResponse> {
+    if (request.kind === 'send') return this.#sends.call(request, context).catch(this.#onFailure);
+    if (request.kind === 'ack') return this.#acks.call(request, context).catch(this.#onFailure);
+    // Only the caller of drafts knows which of them end as refusals.
+    const onFailure = request.kind === 'sendDrafts' ? throwAsBrokerError : this.#onFailure;
+    return this.#run(request, context, NEW_CALL).catch(onFailure);
+  }
+
+  readonly #onFailure = (error: unknown): never => {
+    const failure = asBrokerError(error);
+    this.#options.broker.counters.rejected[failure.code]++;
+    throw failure;
+  };
+
+  async answer(call: BrokerCall, signal: AbortSignal): Promise<BrokerReply> {
+    const { clock, replica } = this.#options;
+    const budgetMs = Math.min(call.remainingMs, GATEWAY_LIMITS.callMsMax);
+    const deadlineAtMonotonicMs = clock.monotonicMs() + budgetMs;
+    const context = { deadlineAtMonotonicMs, signal };
+    try {
+      const response = await this.#run(call.request, context, call);
+      return { kind: 'answer', response };
+    } catch (error) {
+      if (error instanceof LeadershipLost) {
+        return { kind: 'notLeader', term: replica.term(), leader: replica.leader() };
+      }
+      const { code, message } = asBrokerError(error);
+      return { kind: 'failure', code, message };
+    }
+  }
+
+  beginStopping(): void {
+    this.#isStopping = true;
+  }
+
+  close(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    for (const scope of this.#scopes.values()) scope.end('closed');
+    this.#options.transport.close();
+  }
+
+  /** @throws LeadershipLost for forwarded calls only */
+  #run(
+    request: BrokerRequest,
+    context: CallContext,
+    origin: { readonly hops: number; readonly retried: boolean },
+  ): Promise<BrokerResponse> {
+    return this.#bodies.during(request, () =>
+      this.#untilAnswered({
+        request: origin.hops === 0 ? this.#asRelay(request) : request,
+        context,
+        startedAtMs: this.#options.clock.monotonicMs(),
+        hops: origin.hops,
+        retried: origin.retried,
+      }),
+    );
+  }
+
+  async #untilAnswered(attempt: Attempt): Promise<BrokerResponse> {
+    checkRequestBounds(attempt.request);
+    for (;;) {
+      const result = await this.#tryOnce(attempt);
+      switch (result.kind) {
+        case 'answer':
+          return result.response;
+        case 'again':
+          break;
+        case 'pause':
+          await this.#untilChange(attempt, GATEWAY_LIMITS.retryPauseMs);
+          break;
+        case 'noLeader':
+          await this.#untilLeader(attempt);
+          break;
+        default:
+          unreachable(result);
+      }
+    }
+  }
+
+  async #tryOnce(attempt: Attempt): Promise<TryResult> {
+    const { replica } = this.#options;
+    const leadership = replica.leadership();
+    const { answeredBy } = BROKER_CALLS.formOf(attempt.request);
+    if (answeredBy === 'askedNode' || leadership !== null) {
+      return this.#serveHere(attempt, leadership?.term ?? null);
+    }
+    const leader = replica.leader();
+    // We won, and are still applying what came before: whoever asks waits here.
+    if (leader === this.#nodeId) return { kind: 'noLeader' };
+    if (attempt.hops > 0) throw new LeadershipLost();
+    if (leader === null) return this.#withoutLeader(attempt);
+    this.#lastLeader = leader;
+    return this.#forward(attempt, leader, () => replica.leader() === leader);
+  }
+
+  /**
+   * A node that was removed hears of no leader any more, so nobody shall wait for one here: the last one it
+   * knew answers, or tells who leads now.
+   */
+  async #withoutLeader(attempt: Attempt): Promise<TryResult> {
+    if (!this.#options.replica.status().isRemoved) return { kind: 'noLeader' };
+    const last = this.#lastLeader;
+    if (last !== null) return this.#forward(attempt, last, () => true);
+    throw new BrokerError('timeout', 'This node was removed from its group. Ask another one.');
+  }
+
+  async #serveHere(attempt: Attempt, term: Term | null): Promise<TryResult> {
+    const { broker, replica } = this.#options;
+    const isStillRight = () => term === null || replica.leadership()?.term === term;
+    const scope = this.#openScope(attempt, isStillRight);
+    const serving = broker.serve(this.#currentRequest(attempt), scope);
+    try {
+      const first = await scope.race(serving);
+      if (typeof first === 'object') return { kind: 'answer', response: first };
+      ignoreExpected(serving);
+      return this.#onScopeEnd(attempt, first);
+    } catch (error) {
+      if (!(error instanceof LeadershipLost)) throw error;
+      if (attempt.hops > 0) throw error;
+      noteTry(attempt);
+      return { kind: isStillRight() ? 'pause' : 'again' };
+    } finally {
+      scope.complete();
+    }
+  }
+
+  async #forward(
+    attempt: Attempt,
+    leader: NodeId,
+    isStillRight: () => boolean,
+  ): Promise<TryResult> {
+    const { broker, memberRaftAddress, replica, transport } = this.#options;
+    const address = replica.addressesOf(leader)?.raft ?? memberRaftAddress(leader);
+    if (address === null) return { kind: 'pause' };
+    const scope = this.#openScope(attempt, isStillRight);
+    broker.counters.forwarded++;
+    const forwarding = transport.call(
+      address,
+      {
+        remainingMs: this.#remainingMs(attempt),
+        hops: attempt.hops + 1,
+        leaderTerm: replica.term(),
+        retried: attempt.retried,
+        request: this.#currentRequest(attempt),
+      },
+      scope.signal,
+    );
+    try {
+      const first = await scope.race(forwarding);
+      if (typeof first === 'object') {
+        if (first.kind === 'notLeader') this.#lastLeader = first.leader ?? this.#lastLeader;
+        return resultOf(first, attempt);
+      }
+      ignoreExpected(forwarding);
+      return this.#onScopeEnd(attempt, first);
+    } catch (error) {
+      if (!(error instanceof BrokerCallFailure)) throw error;
+      if (error.reason === 'unsupported') {
+        // The leader answers the same to a request that it cannot decode.
+        checkNumbers(attempt.request);
+        throw tooOld(leader, attempt.request);
+      }
+      noteTry(attempt);
+      return { kind: 'pause' };
+    } finally {
+      scope.complete();
+    }
+  }
+
+  #onScopeEnd(attempt: Attempt, end: ScopeEnd): TryResult {
+    switch (end) {
+      case 'moved':
+        if (attempt.hops > 0) throw new LeadershipLost();
+        noteTry(attempt);
+        return { kind: 'again' };
+      case 'timedOut':
+        throw new BrokerError(
+          'timeout',
+          'The group did not answer in time: no majority, or too much load. Whether a write took effect is unknown; repeat it with the same message id.',
+        );
+      case 'gone':
+        throw new BrokerError('timeout', 'The caller went away before the answer.');
+      case 'closed':
+        throw new BrokerError('timeout', 'This node is shutting down. Ask another one.');
+      default:
+        return unreachable(end);
+    }
+  }
+
+  async #untilLeader(attempt: Attempt): Promise<void> {
+    if (this.#waiting >= GATEWAY_LIMITS.waitingCallsMax) {
+      throw new BrokerError(
+        'busy',
+        `The group has no leader and ${this.#waiting} calls wait for one, the most is ${GATEWAY_LIMITS.waitingCallsMax}. Try again in a moment.`,
+      );
+    }
+    this.#waiting++;
+    try {
+      await this.#untilChange(attempt, null);
+    } finally {
+      this.#waiting--;
+    }
+  }
+
+  /** @param pauseMsMax null: as long as the caller waits */
+  async #untilChange(attempt: Attempt, pauseMsMax: number | null): Promise<void> {
+    const { clock, replica } = this.#options;
+    const scope = this.#openScope(attempt, () => false);
+    const timer = pauseMsMax === null ? null : clock.setTimer(pauseMsMax, () => scope.end('moved'));
+    try {
+      const end = await scope.ended();
+      if (end === 'moved') return;
+      if (end === 'timedOut' && replica.leader() === null) throw noLeader();
+      this.#onScopeEnd(attempt, end);
+    } finally {
+      timer?.cancel();
+      scope.complete();
+    }
+  }
+
+  #openScope(attempt: Attempt, isStillRight: () => boolean): CallScope {
+    const number = this.#scopeCount++;
+    const scope = new CallScope({
+      clock: this.#options.clock,
+      remainingMs: this.#remainingMs(attempt),
+      isRetry: attempt.retried,
+      callerSignal: attempt.context.signal,
+      onDispose: () => this.#scopes.delete(number),
+      isStillRight,
+    });
+    // It can be over from the start: the caller has gone already.
+    if (!scope.isOver) this.#scopes.set(number, scope);
+    if (this.#closed) scope.end('closed');
+    return scope;
+  }
+
+  #onChange(): void {
+    for (const scope of this.#scopes.values()) scope.onLeadershipChange();
+  }
+
+  #remainingMs({ context }: Attempt): number {
+    return Math.max(0, context.deadlineAtMonotonicMs - this.#options.clock.monotonicMs());
+  }
+
+  /** A long poll that moves from one leader to the next does not start its waiting time again. */
+  #currentRequest({ request, startedAtMs }: Attempt): BrokerRequest {
+    if (request.kind !== 'receive') return request;
+    const waitedMs = this.#options.clock.monotonicMs() - startedAtMs;
+    return { ...request, waitMs: Math.max(0, Math.round(request.waitMs - waitedMs)) };
+  }
+
+  /**
+   * The answer to a poll goes to its client through this node: whoever decides about it shall know.
+   * A poll without an attempt id gets one, so that a repeated try can find what it was given.
+   */
+  #asRelay(request: BrokerRequest): BrokerRequest {
+    if (request.kind !== 'receive') return request;
+    const relayed = { ...request, relay: this.#bootId };
+    if (request.attemptId !== '') return relayed;
+    const { clock } = this.#options;
+    this.#attemptCount++;
+    return { ...relayed, attemptId: `${this.#nodeId}.${clock.wallMs()}.${this.#attemptCount}` };
+  }
+}
+
+function throwAsBrokerError(error: unknown): never {
+  throw asBrokerError(error);
+}
+
+function resultOf(reply: BrokerReply, attempt: Attempt): TryResult {
+  switch (reply.kind) {
+    case 'answer':
+      return { kind: 'answer', response: reply.response };
+    case 'failure':
+      throw new BrokerError(reply.code, reply.message);
+    case 'notLeader':
+      noteTry(attempt);
+      return { kind: 'pause' };
+    default:
+      return unreachable(reply);
+  }
+}
+
+/** A try ended without an answer: its effect may be there. */
+function noteTry(attempt: Attempt): void {
+  attempt.retried = true;
+  if (BROKER_CALLS.formOf(attempt.request).repeat === 'safe') return;
+  throw new BrokerError(
+    'timeout',
+    `The leader changed or fell silent during ${attempt.request.kind}. Whether it took effect is unknown: look before you ask again.`,
+  );
+}

@@ -1,0 +1,133 @@
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { MemoryGateway } from '../../../test/grpc/memory-gateway.ts';
+import { ManualClock } from '../../../test/memory/manual-clock.ts';
+import {
+  type AnswerTo,
+  ask,
+  BrokerError,
+  type BrokerGateway,
+  type BrokerRequest,
+  type CallContext,
+  type OutgoingMessage,
+  type ReceiveRequest,
+  type TopicRoute,
+} from '../common/broker-api.ts';
+import { GroupChoice } from './group-choice.ts';
+
+const TOPIC = 'orders';
+const NAMES = ['a', 'b', 'c'];
+const CONTEXT: CallContext = {
+  ...{ deadlineAtMonotonicMs: 60_000, signal: new AbortController().signal },
+};
+
+/** Three groups in memory, and the door of a node of each. */
+function aCluster(holders: readonly string[] = NAMES) {
+  const clock = new ManualClock();
+  const groups = new Map(NAMES.map((name) => [name, new MemoryGateway(clock)]));
+  const groupOf = (name: string): MemoryGateway => groups.get(name) as MemoryGateway;
+  for (const name of holders) groupOf(name).addTopic(TOPIC, 2);
+  let turn = 0;
+  const doors = NAMES.map((groupId): Pick<BrokerGateway, 'call' | 'makeTopic'> => {
+    const names = NAMES.filter((name) => name !== groupId);
+    const routeOf = (group: string, topic: string): TopicRoute => {
+      const { local } = groupOf(group);
+      return { group, topic: local.topic(topic), nodes: [], hasLeader: local.hasLeader() };
+    };
+    const own = groupOf(groupId);
+    const others = {
+      ...{ names, forget: () => undefined },
+      ask: async <R extends BrokerRequest>(name: string, request: R): Promise<AnswerTo<R>> =>
+        ask(groupOf(name), request, CONTEXT),
+      routes: async (topic: string) => names.map((name) => routeOf(name, topic)),
+    };
+    const options = { groupId, local: own.local, others, clock, nextTurn: () => turn++ };
+    const choice = new GroupChoice(options, (...asked) => own.call(...asked));
+    return {
+      call: (request) => choice.answer(request, CONTEXT),
+      makeTopic: (topic) => choice.makeTopic(topic, 2, CONTEXT),
+    };
+  });
+  const at = (node: number) => doors[node % doors.length] as (typeof doors)[number];
+  return { clock, groupOf, at };
+}
+
+function aMessage(messageId: string, messageGroup?: string): OutgoingMessage {
+  return {
+    ...{ topic: TOPIC, messageId, body: Buffer.from(messageId), bodyEncoding: 'identity' },
+    ...{ tag: null, keys: [], userProperties: {}, bornTimestampMs: 1, bornHost: '10.1.0.2:6' },
+    ...{ traceContext: null, ...(messageGroup !== undefined && { messageGroup }) },
+  };
+}
+
+const poll: ReceiveRequest = {
+  ...{ kind: 'receive', group: 'g', topic: TOPIC, filter: { tags: [] }, batchSize: 3 },
+  ...{ invisibleMs: 1e9, autoRenew: false, waitMs: 0, clientId: 'c', attemptId: '' },
+};
+
+test('whatever node is asked, each message comes once and is acknowledged anywhere', async () => {
+  const nodes = fc.array(fc.nat(2), { minLength: 1, maxLength: 30 });
+  const holders = fc.subarray(NAMES, { minLength: 1 });
+  await fc.assert(
+    fc.asyncProperty(holders, nodes, nodes, async (having, senders, askers) => {
+      const { at } = aCluster(having);
+      for (const [i, node] of senders.entries()) {
+        await ask(at(node), { kind: 'send', messages: [aMessage(`m${i}`)] }, CONTEXT);
+      }
+      const received: string[] = [];
+      const handles: string[] = [];
+      for (let i = 0; received.length < senders.length; i++) {
+        const { messages } = await ask(at(askers[i % askers.length] ?? 0), poll, CONTEXT);
+        ok(messages.length > 0, 'a poll finds what is there, in whichever group');
+        received.push(...messages.map(({ messageId }) => messageId));
+        handles.push(...messages.map(({ handle }) => handle));
+      }
+      deepEqual(received.sort(), senders.map((_, i) => `m${i}`).sort());
+      const request = { kind: 'ack', group: 'g', topic: TOPIC, handles } as const;
+      const { outcomes } = await ask(at(askers[0] ?? 0), request, CONTEXT);
+      deepEqual(new Set(outcomes), new Set(['ok']));
+    }),
+  );
+});
+
+test('messages of a message group or lite topic, and consumers of those, go to the first group that has the topic', async () => {
+  const { at, groupOf } = aCluster(['b', 'c']);
+  for (const node of [0, 1, 2]) {
+    await ask(at(node), { kind: 'send', messages: [aMessage(`m${node}`, 'alice')] }, CONTEXT);
+    const lite = { ...aMessage(`lite${node}`), liteTopic: 'x' };
+    await ask(at(node), { kind: 'send', messages: [lite] }, CONTEXT);
+    await ask(at(node), { ...poll, autoRenew: true, isLite: true }, CONTEXT);
+  }
+  equal(groupOf('b').requests('send').length, 6);
+  equal(groupOf('b').requests('receive').length, 3);
+});
+
+test('a topic that is asked for everywhere is made in one group, and found by all', async () => {
+  const { at, groupOf } = aCluster([]);
+  await Promise.all([0, 1, 2].map((node) => at(node).makeTopic(TOPIC, 2, CONTEXT)));
+  await at(1).makeTopic(TOPIC, 2, CONTEXT);
+  equal(NAMES.filter((name) => groupOf(name).local.topic(TOPIC) !== null).length, 1);
+});
+
+test('a group in trouble does not hold up a poll; when all are, it fails', async () => {
+  const { at, groupOf } = aCluster();
+  await ask(at(1), { kind: 'send', messages: [aMessage('m')] }, CONTEXT);
+  const trouble = new BrokerError('timeout', 'no leader');
+  groupOf('a').refusals.set('receive', trouble);
+  equal((await ask(at(0), poll, CONTEXT)).messages.length, 1);
+  for (const name of NAMES) groupOf(name).refusals.set('receive', trouble);
+  await ask(at(0), poll, CONTEXT).then(
+    () => ok(false, 'no group could be asked'),
+    (error: unknown) => equal(error, trouble),
+  );
+});
+
+test('a push consumer, which polls every node, is served by the group of the node', async () => {
+  const { at, groupOf } = aCluster();
+  await ask(at(0), { ...poll, autoRenew: true }, CONTEXT);
+  deepEqual(
+    NAMES.map((name) => groupOf(name).requests('receive').length),
+    [1, 0, 0],
+  );
+});

@@ -1,0 +1,45 @@
+import { deepEqual, equal } from 'node:assert/strict';
+import { test } from 'node:test';
+import fc from 'fast-check';
+import { type AckRequest, BrokerError } from '../common/broker-api.ts';
+import { JOINT_ACKS, JointCalls } from './joint-calls.ts';
+
+async function leader({ group, topic, handles }: AckRequest) {
+  if (handles.length === 0 || group === '') throw new BrokerError('badRequest', 'Refused.');
+  const outcomes = handles.map((handle) =>
+    handle === group || handle === topic ? 'ok' : 'invalidHandle',
+  );
+  return { kind: 'acked', outcomes } as const;
+}
+
+test('acknowledgements share a call by group and topic, and each has its own outcome', async () => {
+  const name = fc.constantFrom('', 'a', 'aa');
+  const anAck = fc.record({
+    kind: fc.constant('ack' as const),
+    group: name,
+    topic: name,
+    handles: fc.array(name, { maxLength: 2 }),
+  });
+  const { signal } = new AbortController();
+  await fc.assert(
+    fc.asyncProperty(fc.array(anAck, { maxLength: 30, size: 'max' }), async (acks) => {
+      let callCount = 0;
+      const joint = new JointCalls(JOINT_ACKS, {
+        soon: queueMicrotask,
+        mayJoin: () => true,
+        call: (request) => {
+          callCount++;
+          return leader(request as AckRequest);
+        },
+      });
+      const answers = acks.map((ack, i) =>
+        joint.call(ack, { deadlineAtMonotonicMs: 100 - i, signal }),
+      );
+      deepEqual(await Promise.allSettled(answers), await Promise.allSettled(acks.map(leader)));
+      const keys = acks.map(({ group, topic, handles }, i) =>
+        handles.length === 1 ? `${group}/${topic}` : i,
+      );
+      equal(callCount, new Set(keys).size);
+    }),
+  );
+});

@@ -1,0 +1,166 @@
+/**
+ * The other broker groups of the cluster, as the name servers tell: who they are, what they have of a topic, and a
+ * way to ask them. What was heard of a group is remembered while it does not answer, so that names and the place of
+ * ordered messages do not change with an outage.
+ */
+import type { MqClient } from '../../client/mq-client.ts';
+import { type KnownGroup, NoNodesKnown } from '../../client/node-directory.ts';
+import type { Clock, Timer } from '../../io/clock.ts';
+import {
+  type AnswerTo,
+  BrokerError,
+  type BrokerRequest,
+  type CallContext,
+  type TopicRoute,
+} from '../common/broker-api.ts';
+import { HeldBodies } from '../common/held-bodies.ts';
+import { OTHER_GROUPS } from '../common/limits.ts';
+
+export interface OtherGroupsOptions {
+  readonly clusterId: string;
+  readonly groupId: string;
+  /** Finds all groups; closed with this. */
+  readonly client: Pick<MqClient, 'askGroup' | 'close'> & {
+    readonly directory: Pick<MqClient['directory'], 'groups' | 'forget'>;
+  };
+  readonly hasNameServers: boolean;
+  readonly clock: Clock;
+}
+
+interface KnownRoute {
+  readonly route: Promise<TopicRoute>;
+  readonly untilMs: number;
+}
+
+export class OtherGroups {
+  readonly #options: OtherGroupsOptions;
+  #names: readonly string[] = [];
+  readonly #raftAddresses = new Map<string, readonly string[]>();
+  /** By group and topic; the oldest first. */
+  readonly #routes = new Map<string, KnownRoute>();
+  readonly #bodies = new HeldBodies();
+  #timer: Timer | null = null;
+  #isKnown: boolean;
+  #isClosed = false;
+
+  constructor(options: OtherGroupsOptions) {
+    this.#options = options;
+    this.#isKnown = !options.hasNameServers;
+  }
+
+  /** Resolves when the name servers were asked for the first time. */
+  async start(): Promise<void> {
+    await this.#look();
+    if (this.#isClosed) return;
+    this.#timer = this.#options.clock.setTimer(OTHER_GROUPS.lookPeriodMs, () => void this.start());
+  }
+
+  /** In their order. */
+  get names(): readonly string[] {
+    return this.#names;
+  }
+
+  /** false: no name server has listed any group yet, so `names` may lack some. */
+  get isKnown(): boolean {
+    return this.#isKnown;
+  }
+
+  /** Asks the name servers again. */
+  async refresh(): Promise<void> {
+    if (!this.#isClosed) await this.#look();
+  }
+
+  /** Asks the name servers again for the nodes of these groups. */
+  async raftAddresses(): Promise<readonly string[]> {
+    await this.refresh();
+    return [...this.#raftAddresses.values()].flat();
+  }
+
+  /** @throws BrokerError */
+  async ask<R extends BrokerRequest>(
+    group: string,
+    request: R,
+    { deadlineAtMonotonicMs, signal }: CallContext,
+  ): Promise<AnswerTo<R>> {
+    const { client, clock } = this.#options;
+    const timeoutMs = Math.max(0, deadlineAtMonotonicMs - clock.monotonicMs());
+    try {
+      const ask = () => client.askGroup(group, request, { timeoutMs, signal });
+      return await this.#bodies.during(request, ask);
+    } catch (error) {
+      if (signal.aborted)
+        throw new BrokerError('timeout', 'The caller went away before the answer.');
+      if (!(error instanceof NoNodesKnown)) throw error;
+      throw new BrokerError('timeout', `Broker group ${group} does not answer: ${error.message}`);
+    }
+  }
+
+  routes(topic: string): Promise<readonly TopicRoute[]> {
+    return Promise.all(this.names.map((group) => this.#routeOf(group, topic)));
+  }
+
+  /** It has changed. */
+  forget(topic: string): void {
+    for (const group of this.#names) this.#routes.delete(keyOf(group, topic));
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    this.#options.client.close();
+  }
+
+  #routeOf(group: string, topic: string): Promise<TopicRoute> {
+    const nowMs = this.#options.clock.monotonicMs();
+    const key = keyOf(group, topic);
+    const known = this.#routes.get(key);
+    if (known !== undefined && nowMs < known.untilMs) return known.route;
+    const route = this.#askRoute(group, topic, known?.route ?? null);
+    this.#routes.delete(key);
+    this.#routes.set(key, { route, untilMs: nowMs + OTHER_GROUPS.routeAgeMsMax });
+    const [oldest] = this.#routes.keys();
+    if (this.#routes.size > OTHER_GROUPS.routesMax && oldest !== undefined) {
+      this.#routes.delete(oldest);
+    }
+    return route;
+  }
+
+  async #askRoute(
+    group: string,
+    topic: string,
+    before: Promise<TopicRoute> | null,
+  ): Promise<TopicRoute> {
+    const deadlineAtMonotonicMs = this.#options.clock.monotonicMs() + OTHER_GROUPS.routeCallMs;
+    const { signal } = new AbortController();
+    try {
+      const request = { kind: 'topicRoute', topic } as const;
+      return (await this.ask(group, request, { deadlineAtMonotonicMs, signal })).route;
+    } catch (error) {
+      // None of its nodes answers, or one that is too old for this question.
+      if (!(error instanceof BrokerError)) throw error;
+      return { ...((await before) ?? { group, topic: null, nodes: [] }), hasLeader: false };
+    }
+  }
+
+  async #look(): Promise<void> {
+    const { client, clusterId, groupId } = this.#options;
+    client.directory.forget();
+    let found: readonly KnownGroup[] = [];
+    try {
+      found = await client.directory.groups();
+      this.#isKnown = true;
+    } catch (error) {
+      if (!(error instanceof NoNodesKnown)) throw error;
+    }
+    const others = found.filter(({ cluster, group }) => cluster === clusterId && group !== groupId);
+    for (const { group, nodes } of others) {
+      const addresses = nodes.map(({ raft }) => raft);
+      this.#raftAddresses.set(group, addresses);
+    }
+    this.#names = [...new Set([...this.#names, ...others.map(({ group }) => group)])].sort();
+  }
+}
+
+function keyOf(group: string, topic: string): string {
+  return `${group} ${topic}`;
+}

@@ -1,0 +1,113 @@
+/**
+ * Requests to all broker groups of the cluster, or to a certain one, from within a node. The own group is asked in this
+ * process, so that a node without name servers can still tell of itself.
+ *
+ * A group that does not answer is named beside the answer of the others: half a picture is worth more than none.
+ */
+import { Term } from '../../base/units.ts';
+import { askEvery } from '../../client/every-group.ts';
+import type { Clock } from '../../io/clock.ts';
+import {
+  type AnswerTo,
+  BrokerError,
+  type BrokerRequest,
+  type BrokerResponse,
+  isAnswerTo,
+} from '../common/broker-api.ts';
+import type { Gateway } from './gateway.ts';
+import type { OtherGroups } from './other-groups.ts';
+
+export interface WholeClusterOptions {
+  readonly gateway: Pick<Gateway, 'answer'>;
+  readonly groupId: string;
+  readonly others: Pick<OtherGroups, 'names' | 'ask'>;
+  readonly clock: Clock;
+}
+
+export interface SilentGroup {
+  readonly group: string;
+  readonly why: string;
+}
+
+export interface WholeAnswer<Answer> {
+  readonly answer: Answer;
+  readonly silent: readonly SilentGroup[];
+}
+
+export class WholeCluster {
+  readonly #options: WholeClusterOptions;
+
+  constructor(options: WholeClusterOptions) {
+    this.#options = options;
+  }
+
+  /** By name. */
+  get groups(): readonly string[] {
+    const { groupId, others } = this.#options;
+    return [groupId, ...others.names].sort();
+  }
+
+  /** @throws BrokerError */
+  async ask<R extends BrokerRequest>(
+    group: string,
+    request: R,
+    timeoutMs: number,
+  ): Promise<AnswerTo<R>> {
+    const { clock, gateway, groupId, others } = this.#options;
+    const { signal } = new AbortController();
+    if (group !== groupId) {
+      if (!others.names.includes(group)) {
+        throw new BrokerError('badRequest', `There is no broker group ${group}.`);
+      }
+      const deadlineAtMonotonicMs = clock.monotonicMs() + timeoutMs;
+      return others.ask(group, request, { deadlineAtMonotonicMs, signal });
+    }
+    const call = { remainingMs: timeoutMs, hops: 0, leaderTerm: Term(0), retried: false };
+    const reply = await gateway.answer({ ...call, request, group }, signal);
+    if (reply.kind === 'failure') throw new BrokerError(reply.code, reply.message);
+    if (reply.kind === 'notLeader') throw new BrokerError('timeout', 'The group has no leader.');
+    return checked(request, reply.response);
+  }
+
+  /** @throws BrokerError when no group has an answer */
+  async askAll<R extends BrokerRequest>(
+    request: R,
+    timeoutMs: number,
+  ): Promise<WholeAnswer<AnswerTo<R>>> {
+    const { groups } = this;
+    const [only, ...more] = groups;
+    if (only !== undefined && more.length === 0) {
+      return { answer: await this.ask(only, request, timeoutMs), silent: [] };
+    }
+    const outcomes = new Map<string, BrokerResponse | BrokerError>();
+    const ask = async (group: string): Promise<void> => {
+      try {
+        outcomes.set(group, await this.ask(group, request, timeoutMs));
+      } catch (error) {
+        if (!(error instanceof BrokerError)) throw error;
+        outcomes.set(group, error);
+      }
+    };
+    await Promise.all(groups.map(ask));
+    const silent = [...outcomes].flatMap(([group, outcome]) =>
+      outcome instanceof BrokerError && !ABSENT.includes(outcome.code)
+        ? [{ group, why: outcome.message }]
+        : [],
+    );
+    const asked = groups.filter((group) => !silent.some((each) => each.group === group));
+    const answer = await askEvery(asked.length > 0 ? asked : groups, async (group) => {
+      const outcome = outcomes.get(group);
+      if (outcome === undefined || outcome instanceof BrokerError) throw outcome;
+      return outcome;
+    });
+    return { answer: checked(request, answer), silent };
+  }
+}
+
+/** The group has answered: it has no such thing. */
+const ABSENT: readonly BrokerError['code'][] = ['topicNotFound', 'groupNotFound'];
+
+function checked<R extends BrokerRequest>(request: R, response: BrokerResponse): AnswerTo<R> {
+  if (isAnswerTo(request, response)) return response;
+  throw new BrokerError('internal', `The broker answered ${response.kind} to ${request.kind}.`);
+}

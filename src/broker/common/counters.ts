@@ -1,0 +1,72 @@
+/** What the broker counts; the metrics endpoint reads it. Plain numbers, only ever rising. */
+
+import { Traffic } from '../group/activity/traffic.ts';
+import { BROKER_ERROR_CODES, type BrokerErrorCode } from './broker-api.ts';
+
+export interface BrokerCounters {
+  /** Messages stored. */
+  sent: number;
+  /** Messages that their producer had sent before; the first outcome was answered. */
+  sentDuplicates: number;
+  /** Messages stored although another one of the window had the same id. */
+  sentWithTakenId: number;
+  /** Messages handed to consumers, first deliveries and later ones. */
+  received: number;
+  redelivered: number;
+  acknowledged: number;
+  deadLettered: number;
+  /** Of these, the ones whose tag nobody in the group asked for any more. */
+  unwanted: number;
+  /** Polls of groups whose members have different filters for a topic. */
+  mixedPolls: number;
+  renewed: number;
+  /** Messages that retention took from the queues, as decided here. */
+  expired: number;
+  /** Deliveries of such messages that nobody had acknowledged. */
+  expiredInFlight: number;
+  /** Messages delivered at their time. */
+  deliveredLater: number;
+  /** How late the last of them were, at most. */
+  deliveryLateMs: number;
+  /** Messages that were taken back before their time. */
+  recalled: number;
+  /** Transactions that ended here. */
+  committed: number;
+  rolledBack: number;
+  /** Producers that were asked how one ended. */
+  transactionChecks: number;
+  /** Calls this node passed to the leader. */
+  forwarded: number;
+  /** Calls that came in at this node and failed. */
+  readonly rejected: Record<BrokerErrorCode, number>;
+  readonly traffic: Traffic;
+}
+
+export function newBrokerCounters(): BrokerCounters {
+  return {
+    sent: 0,
+    sentDuplicates: 0,
+    sentWithTakenId: 0,
+    received: 0,
+    redelivered: 0,
+    acknowledged: 0,
+    deadLettered: 0,
+    unwanted: 0,
+    mixedPolls: 0,
+    renewed: 0,
+    expired: 0,
+    expiredInFlight: 0,
+    deliveredLater: 0,
+    deliveryLateMs: 0,
+    recalled: 0,
+    committed: 0,
+    rolledBack: 0,
+    transactionChecks: 0,
+    forwarded: 0,
+    rejected: Object.fromEntries(BROKER_ERROR_CODES.map((code) => [code, 0])) as Record<
+      BrokerErrorCode,
+      number
+    >,
+    traffic: new Traffic(),
+  };
+}

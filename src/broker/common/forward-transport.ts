@@ -1,0 +1,86 @@
+/** How calls reach another node: a port, so that the gateway can be tested without a network. */
+import { KIB } from '../../base/sizes.ts';
+import {
+  type BrokerCallClient,
+  BrokerCallFailure,
+  createBrokerCallClient,
+} from '../../client/broker-call-client.ts';
+import { CallStream, type CallStreamCodec } from '../../client/call-stream.ts';
+import { BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
+import type { BrokerCall, BrokerReply } from './broker-api.ts';
+import { bodySizeOf } from './held-bodies.ts';
+
+export interface ForwardTransport {
+  /**
+   * One try, for `call.remainingMs` at most. Rejects with BrokerCallFailure only: no answer came, and
+   * whether the call had an effect is open.
+   */
+  call(address: string, call: BrokerCall, signal: AbortSignal): Promise<BrokerReply>;
+  close(): void;
+}
+
+/** A larger one would hold up those behind it. */
+const STREAMED_SIZE_BYTES_MAX = 64 * KIB;
+/** After so many unary calls the stream is tried again: the node may have been upgraded. */
+const UNSUPPORTED_CALLS = 1_000;
+
+/** Keeps connections to each address it was asked for: those of the members of the group. */
+export function createGrpcForwardTransport(): ForwardTransport {
+  const nodes = new Map<string, NodeCalls>();
+  return {
+    call: (address, call, signal) => {
+      const node = nodes.get(address) ?? new NodeCalls(address);
+      nodes.set(address, node);
+      return node.call(call, signal);
+    },
+    close: () => {
+      for (const node of nodes.values()) node.close();
+      nodes.clear();
+    },
+  };
+}
+
+/** Frequent calls share streams; a rare or large one is a gRPC call of its own. */
+class NodeCalls {
+  readonly #single: BrokerCallClient;
+  readonly #writes: CallStream<BrokerCall, BrokerReply>;
+  readonly #polls: CallStream<BrokerCall, BrokerReply>;
+  /** Until the streams are tried again. */
+  #unsupportedCalls = 0;
+
+  constructor(address: string) {
+    this.#single = createBrokerCallClient(address);
+    const codec: CallStreamCodec<BrokerCall, BrokerReply> = {
+      method: BROKER_CALLS.definition().calls,
+      encode: (call) => BROKER_CALLS.encodeCall(call),
+      decode: (bytes) => BROKER_CALLS.decodeReply(bytes),
+    };
+    this.#writes = new CallStream(address, codec);
+    this.#polls = new CallStream(address, codec);
+  }
+
+  async call(call: BrokerCall, signal: AbortSignal): Promise<BrokerReply> {
+    const { request } = call;
+    const { stream } = BROKER_CALLS.formOf(request);
+    const isLarge = request.kind === 'send' && bodySizeOf(request) > STREAMED_SIZE_BYTES_MAX;
+    if (stream === null || isLarge) return this.#single.call(call, signal);
+    if (this.#unsupportedCalls > 0) {
+      this.#unsupportedCalls--;
+      return this.#single.call(call, signal);
+    }
+    try {
+      return await (stream === 'polls' ? this.#polls : this.#writes).call(call, signal);
+    } catch (error) {
+      const isUnsupported = error instanceof BrokerCallFailure && error.reason === 'unsupported';
+      if (!isUnsupported) throw error;
+      this.#unsupportedCalls = UNSUPPORTED_CALLS;
+      return this.#single.call(call, signal);
+    }
+  }
+
+  close(): void {
+    this.#writes.close();
+    this.#polls.close();
+    this.#single.close();
+  }
+}

@@ -1,0 +1,42 @@
+/** The bodies of calls in progress on this node, which must not take all of its memory. */
+
+import { textsLengthOf } from '../group/leader/record-batch.ts';
+import { BrokerError, type BrokerRequest, type SendRequest } from './broker-api.ts';
+import { GATEWAY_LIMITS } from './limits.ts';
+
+export class HeldBodies {
+  #sizeBytes = 0;
+
+  /** @throws BrokerError busy */
+  async during<T>(request: BrokerRequest, call: () => Promise<T>): Promise<T> {
+    const sizeBytes = bodyBytesOf(request);
+    if (sizeBytes > 0 && this.#sizeBytes + sizeBytes > GATEWAY_LIMITS.heldBytesMax) {
+      throw new BrokerError(
+        'busy',
+        `Calls in progress hold ${this.#sizeBytes} bytes on this node, the most is ${GATEWAY_LIMITS.heldBytesMax}. Send slower.`,
+      );
+    }
+    this.#sizeBytes += sizeBytes;
+    try {
+      return await call();
+    } finally {
+      this.#sizeBytes -= sizeBytes;
+    }
+  }
+}
+
+function bodyBytesOf(request: BrokerRequest): number {
+  if (request.kind === 'send') return bodySizeOf(request);
+  if (request.kind === 'sendDrafts') return request.drafts.length;
+  if (request.kind !== 'sendEach') return 0;
+  let sizeBytes = 0;
+  for (const send of request.sends) sizeBytes += bodySizeOf(send);
+  return sizeBytes;
+}
+
+/** Properties count too: those of a small message can have 28 KiB. */
+export function bodySizeOf({ messages }: Pick<SendRequest, 'messages'>): number {
+  let sizeBytes = 0;
+  for (const message of messages) sizeBytes += message.body.length + textsLengthOf(message);
+  return sizeBytes;
+}

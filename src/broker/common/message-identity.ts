@@ -1,0 +1,132 @@
+/**
+ * Who sent a message, and whether two are the same one. An id alone does not say it: the libraries of
+ * RocketMQ make it from the MAC address, half the process id, the second and a counter, so containers,
+ * worker threads and cloned machines give the same id to different messages.
+ *
+ * Sent again is what has the same sender, id and contents. Where no sender is known, born host with
+ * its port and born time stand for it: the gateway repeats them as they are, a client does not.
+ */
+import { createHash } from 'node:crypto';
+import { crc32 } from '../../base/crc32.ts';
+import { formatHostAddress, parseHostAddress } from '../../protocol/host-address.ts';
+import { MESSAGE_PROPERTY } from '../../protocol/message-properties.ts';
+import {
+  isBodyCompressed,
+  messageIdOf,
+  type StoredMessage,
+} from '../../protocol/message-record.ts';
+import type { OutgoingMessage } from './broker-api.ts';
+import { propertiesOf } from './message-contents.ts';
+
+/** 66 bits: no two clients of a group have the same by accident. */
+export const SENDER_LENGTH = 11;
+/** Enough to tell most bodies apart. */
+const PRINTED_BODY_SIZE_BYTES = 1024;
+const FNV_PRIME = 0x0100_0193;
+
+/** Not what the user sent; a client may renew the trace with each attempt. */
+const NO_CONTENTS: ReadonlySet<string> = new Set([
+  MESSAGE_PROPERTY.traceContext,
+  'traceparent',
+  'tracestate',
+  MESSAGE_PROPERTY.sender,
+  MESSAGE_PROPERTY.liteOrderKey,
+]);
+
+export interface MessageIdentity {
+  readonly topic: string;
+  readonly messageId: string;
+  /** null: not known. */
+  readonly sender: string | null;
+  /** Born host and time. */
+  readonly origin: string;
+  readonly isCompressed: boolean;
+  readonly userFlag: number;
+  readonly body: Uint8Array;
+  readonly properties: ReadonlyMap<string, string>;
+}
+
+/** Short, because every record carries it. */
+export function senderOf(clientId: string): string {
+  return createHash('sha256').update(clientId).digest('base64url').slice(0, SENDER_LENGTH);
+}
+
+export function identityOf(message: OutgoingMessage, sender: string | null): MessageIdentity {
+  return {
+    topic: message.topic,
+    messageId: message.messageId,
+    sender,
+    origin: originOf(message),
+    isCompressed: message.bodyEncoding === 'gzip',
+    userFlag: message.userFlag ?? 0,
+    body: message.body,
+    properties: propertiesOf(message, sender),
+  };
+}
+
+/** null: a copy that the broker made, which no producer sends again. */
+export function identityOfStored(message: StoredMessage): MessageIdentity | null {
+  const { properties } = message;
+  const messageId = messageIdOf(message);
+  if (messageId === null || properties.has(MESSAGE_PROPERTY.deadLetterOriginTopic)) return null;
+  return {
+    topic: message.topic,
+    messageId,
+    sender: properties.get(MESSAGE_PROPERTY.sender) ?? null,
+    origin: originOf(message),
+    isCompressed: isBodyCompressed(message),
+    userFlag: message.flag >>> 0,
+    body: message.body,
+    properties,
+  };
+}
+
+export function isSameMessage(a: MessageIdentity, b: MessageIdentity): boolean {
+  const isSameSender =
+    a.sender !== null && b.sender !== null ? a.sender === b.sender : a.origin === b.origin;
+  return (
+    isSameSender &&
+    a.messageId === b.messageId &&
+    a.topic === b.topic &&
+    a.isCompressed === b.isCompressed &&
+    a.userFlag === b.userFlag &&
+    Buffer.compare(a.body, b.body) === 0 &&
+    hasSameContents(a.properties, b.properties)
+  );
+}
+
+/** The same for the same message; hardly ever for others. @param who sender or origin */
+export function printOf(
+  { topic, messageId, body }: Pick<OutgoingMessage, 'topic' | 'messageId' | 'body'>,
+  who: string,
+): number {
+  const printed =
+    body.length > PRINTED_BODY_SIZE_BYTES ? body.subarray(0, PRINTED_BODY_SIZE_BYTES) : body;
+  return withText(withText(withText(crc32(printed, body.length), who), topic), messageId) >>> 0;
+}
+
+/** FNV-1a with a fold, because the index of places uses the low bits. */
+function withText(print: number, text: string): number {
+  let hash = print | 0;
+  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), FNV_PRIME);
+  return hash ^ (hash >>> 15);
+}
+
+/** As it is read from a record, whatever way the client writes an address. */
+export function originOf(message: {
+  readonly bornHost: string;
+  readonly bornTimestampMs: number;
+}): string {
+  const host = parseHostAddress(message.bornHost);
+  return `${host === null ? '' : formatHostAddress(host)} ${message.bornTimestampMs}`;
+}
+
+function hasSameContents(a: ReadonlyMap<string, string>, b: ReadonlyMap<string, string>): boolean {
+  const contentsOf = (properties: ReadonlyMap<string, string>) =>
+    [...properties].filter(([name]) => !NO_CONTENTS.has(name));
+  const contents = contentsOf(a);
+  return (
+    contents.length === contentsOf(b).length &&
+    contents.every(([name, value]) => b.get(name) === value)
+  );
+}

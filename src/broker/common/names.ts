@@ -1,0 +1,148 @@
+/**
+ * Names of topics and groups as clients may use them. All are storage names: a namespace is folded
+ * in as `ns%name`, the reserved kinds have a prefix in front.
+ */
+
+import type { GroupConfig } from '../../store/state/derived-state.ts';
+import { BrokerError } from './broker-api.ts';
+import { LITE_LIMITS, NAME_LIMITS } from './limits.ts';
+
+const NAME_PATTERN = /^[%|a-zA-Z0-9_-]+$/;
+const DEAD_LETTER_PREFIX = '%DLQ%';
+const RETRY_PREFIX = '%RETRY%';
+const LITE_PREFIX = '%LITE%';
+/** Of RocketMQ's light message queues, which do not exist here. */
+export const LMQ_PREFIX = '%LMQ%';
+const SYSTEM_TOPIC_PREFIX = 'rmq_sys_';
+const SYSTEM_GROUP_PREFIX = 'CID_RMQ_SYS_';
+const SYSTEM_TOPICS: ReadonlySet<string> = new Set([
+  'TBW102',
+  'SCHEDULE_TOPIC_XXXX',
+  'RMQ_SYS_TRANS_HALF_TOPIC',
+  'RMQ_SYS_TRANS_OP_HALF_TOPIC',
+  'TRANS_CHECK_MAX_TIME_TOPIC',
+  'SELF_TEST_TOPIC',
+  'OFFSET_MOVED_EVENT',
+  'CHECKPOINT_TOPIC',
+]);
+
+/** Where messages go that a group could not consume. */
+export function deadLetterTopicOf({
+  group,
+  deadLetterTopic,
+}: Pick<GroupConfig, 'group' | 'deadLetterTopic'>): string {
+  return deadLetterTopic ?? DEAD_LETTER_PREFIX + group;
+}
+
+/** Where a group that pulls gets messages again. */
+export function retryTopicOf(group: string): string {
+  return RETRY_PREFIX + group;
+}
+
+/** null: it is no retry topic. */
+export function groupOfRetryTopic(topic: string): string | null {
+  return topic.startsWith(RETRY_PREFIX) ? topic.slice(RETRY_PREFIX.length) : null;
+}
+
+/** Whose retries or dead letters a topic has, by its name; null: it is another topic. */
+export function groupOfReservedTopic(topic: string): string | null {
+  const prefix = [DEAD_LETTER_PREFIX, RETRY_PREFIX].find((each) => topic.startsWith(each));
+  return prefix === undefined ? null : topic.slice(prefix.length);
+}
+
+/** Where the messages of its lite topics are: consumers of the topic itself do not get them. */
+export function liteHomeOf(topic: string): string {
+  return LITE_PREFIX + topic;
+}
+
+export function isLiteHome(topic: string): boolean {
+  return topic.startsWith(LITE_PREFIX);
+}
+
+export function isOfLiteTopics(topic: string): BrokerError {
+  return new BrokerError(
+    'illegalTopic',
+    `Topic "${topic}" has the messages of lite topics. Send to the topic itself, with a lite topic.`,
+  );
+}
+
+/** null: the topic has no lite topics in it. */
+export function topicOfLiteHome(topic: string): string | null {
+  return isLiteHome(topic) ? topic.slice(LITE_PREFIX.length) : null;
+}
+
+/** Made by the broker itself, never by a client's first send. */
+export function isReservedKind(topic: string): boolean {
+  return [DEAD_LETTER_PREFIX, RETRY_PREFIX, LITE_PREFIX].some((prefix) => topic.startsWith(prefix));
+}
+
+/** @throws BrokerError illegalTopic */
+export function checkTopicName(topic: string): void {
+  checkName('illegalTopic', 'Topic', topic, NAME_LIMITS.topicLengthMax);
+  if (SYSTEM_TOPICS.has(bareName(topic)) || bareName(topic).startsWith(SYSTEM_TOPIC_PREFIX)) {
+    throw new BrokerError(
+      'illegalTopic',
+      `Topic "${topic}" is reserved for the system. Choose another name.`,
+    );
+  }
+}
+
+/** @throws BrokerError illegalGroup */
+export function checkGroupName(group: string): void {
+  checkName('illegalGroup', 'Consumer group', group, NAME_LIMITS.groupLengthMax);
+  if (bareName(group).startsWith(SYSTEM_GROUP_PREFIX)) {
+    throw new BrokerError(
+      'illegalGroup',
+      `Consumer group "${group}" is reserved for the system (prefix ${SYSTEM_GROUP_PREFIX}). Choose another name.`,
+    );
+  }
+}
+
+/** @throws BrokerError illegalLiteTopic */
+export function checkLiteTopic(liteTopic: string): void {
+  const { nameSizeBytesMax } = LITE_LIMITS;
+  if (/^[a-zA-Z0-9_-]+$/.test(liteTopic) && liteTopic.length <= nameSizeBytesMax) return;
+  throw new BrokerError(
+    'illegalLiteTopic',
+    `The lite topic "${quoted(liteTopic)}" has ${liteTopic.length} characters; 1 to ${nameSizeBytesMax} are possible: letters, digits, "_" and "-". Rename it.`,
+  );
+}
+
+function checkName(
+  code: 'illegalTopic' | 'illegalGroup',
+  what: string,
+  name: string,
+  lengthMax: number,
+): void {
+  if (name === '') throw new BrokerError(code, `${what} name is empty. Give it a name.`);
+  if (name.length > lengthMax) {
+    throw new BrokerError(
+      code,
+      `${what} name "${quoted(name)}" has ${name.length} characters, the most is ${lengthMax}. Shorten it.`,
+    );
+  }
+  if (!NAME_PATTERN.test(name)) {
+    throw new BrokerError(
+      code,
+      `${what} name "${quoted(name)}" has characters other than letters, digits, "%", "|", "_" and "-". Rename it.`,
+    );
+  }
+}
+
+/** Without its namespace. */
+function bareName(name: string): string {
+  return name.slice(name.lastIndexOf('%') + 1);
+}
+
+export function hasControlCharacter(text: string): boolean {
+  return /\p{Cc}/u.test(text);
+}
+
+const QUOTED_LENGTH_MAX = 64;
+
+/** Foreign text in a message: short, and nothing that a terminal obeys. */
+export function quoted(text: string): string {
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what it looks for
+  const plain = text.replace(/[\u0000-\u001f\u007f-\u009f]/g, '?');
+  return plain.length > QUOTED_LENGTH_MAX ? `${plain.slice(0, QUOTED_LENGTH_MAX)}...` : plain;
+}

@@ -1,0 +1,94 @@
+/** Bounds on names, numbers and records that many services share. */
+
+import { Term } from '../../base/units.ts';
+import { knownHostAddress } from '../../protocol/host-address.ts';
+import { isPropertyText, MESSAGE_PROPERTY } from '../../protocol/message-properties.ts';
+import type { StoredMessage } from '../../protocol/message-record.ts';
+import { FIRST_LEVEL } from '../../protocol/record-fields.ts';
+import { BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
+import type { PullRequest } from '../../protocol/requests/pull.ts';
+import { CodecError } from '../../protocol/schema.ts';
+import { BrokerError, type BrokerRequest } from './broker-api.ts';
+import { MESSAGE_LIMITS } from './limits.ts';
+
+/** Above every valid name. Handles keep the length of a name in one byte, and database keys hold several names. */
+const NAME_SIZE_BYTES_MAX = 255;
+
+/** @throws BrokerError */
+export function checkRequestBounds(request: BrokerRequest): void {
+  // The services of 0.1.0 check every field, with error codes that clients rely on.
+  if (request.kind === 'sendEach' || request.kind === 'sendDrafts') return;
+  if (BROKER_CALLS.formOf(request).since === FIRST_LEVEL) return;
+  checkNameSizes(request);
+  if (request.kind !== 'pull' || !hasSmallNumbers(request)) checkNumbers(request);
+}
+
+/** Spares the most frequent request a pass through the codec. */
+function hasSmallNumbers({ queueId, queueOffset, countMax, waitMs }: PullRequest): boolean {
+  return [queueId, queueOffset, countMax, waitMs].every((value) => value >>> 0 === value);
+}
+
+/** @throws BrokerError illegalGroup, illegalTopic */
+export function checkNameSizes(named: object): void {
+  if ('group' in named) checkNameSize('illegalGroup', 'consumer group', named.group);
+  if ('topic' in named) checkNameSize('illegalTopic', 'topic', named.topic);
+}
+
+function checkNameSize(code: 'illegalGroup' | 'illegalTopic', what: string, name: unknown): void {
+  const sizeBytes = typeof name === 'string' ? Buffer.byteLength(name) : 0;
+  if (sizeBytes <= NAME_SIZE_BYTES_MAX) return;
+  throw new BrokerError(code, `No ${what} can have a name of ${sizeBytes} bytes. Shorten it.`);
+}
+
+/**
+ * A request that is served on this node passes through no codec, so this runs it through one: the declaration of a
+ * request says what each of its numbers may be.
+ *
+ * @throws BrokerError badRequest
+ */
+export function checkNumbers(request: BrokerRequest): void {
+  const call = { remainingMs: 0, hops: 0, leaderTerm: Term(0), retried: false, request };
+  try {
+    BROKER_CALLS.decodeCall(BROKER_CALLS.encodeCall(call));
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error;
+    const numbers = Object.entries(request).filter(([, value]) => typeof value === 'number');
+    const given = [request.kind, ...numbers.map((pair) => pair.join(' '))].join(', ');
+    throw new BrokerError(
+      'badRequest',
+      `A number of the request is negative or too large (${given}).`,
+      { cause: error },
+    );
+  }
+}
+
+/** Retries and dead letters repeat these two under other names, at most twice. */
+const REPEATED_PROPERTIES: readonly string[] = [
+  MESSAGE_PROPERTY.uniqueKey,
+  MESSAGE_PROPERTY.retryTopic,
+];
+
+/** For messages that have not passed the validation of a send. @returns why no record can hold it; null: one can */
+export function recordProblemOf({
+  topic,
+  bornHost,
+  body,
+  properties,
+}: StoredMessage): string | null {
+  if (topic === '' || topic.length > NAME_SIZE_BYTES_MAX) return 'no valid topic';
+  if (knownHostAddress(bornHost) === null) return 'no valid born host';
+  if (body.length > MESSAGE_LIMITS.sendSizeBytesMax) return `a body of ${body.length} bytes`;
+  return propertiesProblemOf(properties);
+}
+
+/** @returns why they leave no room for those of a retry or a dead letter; null: they do */
+export function propertiesProblemOf(properties: ReadonlyMap<string, string>): string | null {
+  let sizeBytes = 0;
+  for (const [name, value] of properties) {
+    if (name === '' || !isPropertyText(name + value)) return 'a malformed property';
+    sizeBytes +=
+      (REPEATED_PROPERTIES.includes(name) ? 3 : 1) * Buffer.byteLength(`${name} ${value} `);
+  }
+  const max = MESSAGE_LIMITS.storedPropertiesSizeBytesMax;
+  return sizeBytes <= max ? null : `properties that need ${sizeBytes} bytes, the most is ${max}`;
+}

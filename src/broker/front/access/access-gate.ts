@@ -1,0 +1,430 @@
+/**
+ * Authorization and auditing for every port of a node. Each request declares the permissions it needs; the gate compares
+ * them with the caller's rules as this node knows them.
+ *
+ * Invariant: whatever an endpoint does for a caller goes through `require` or `behind`, and a message that it pushes
+ * unasked goes through `allows`. Work of the node itself does not come here.
+ */
+
+import type { CertificateIdentity } from '../../../io/certificate-identity.ts';
+import type { Clock } from '../../../io/clock.ts';
+import type { Need, Needs } from '../../../protocol/access.ts';
+import { type AddressRange, isInAnyRange, isLoopback } from '../../../protocol/address-range.ts';
+import { FIRST_LEVEL } from '../../../protocol/record-fields.ts';
+import type { OldSecretUse } from '../../../protocol/requests/access.ts';
+import type { AuditQuery, AuditSearch } from '../../../protocol/requests/audit.ts';
+import { BROKER_CALLS } from '../../../protocol/requests/broker-requests.ts';
+import { KEY_USER } from '../../../protocol/signature.ts';
+import type { User } from '../../../store/state/tables/access/access-table.ts';
+import {
+  type AccessMode,
+  type AccessRefusal,
+  BrokerError,
+  type BrokerGateway,
+  type BrokerRequest,
+} from '../../common/broker-api.ts';
+import {
+  type Asker,
+  Authenticator,
+  type AuthenticatorOptions,
+  ipOfPeer,
+  NO_NODE_CERTIFICATE,
+  type Proof,
+} from './authenticator.ts';
+import type { BrokerMachines } from './broker-machines.ts';
+import { judge } from './judge.ts';
+import { ACCESS_LIMITS as LIMITS } from './limits.ts';
+import { RefusalBook } from './refusal-book.ts';
+import { RefusalPacer } from './refusal-pacer.ts';
+import { type Lookup, touchedBy } from './touched.ts';
+
+export type { Asker };
+
+type Client = Exclude<Asker, { kind: 'node' }>;
+
+/** All that an audit trail needs of it. */
+export interface AccessEvent {
+  /**
+   * `refused`; `tolerated`: it would have been refused; `operated`: a user has changed something, or seen what only super
+   * users see, or has tried to.
+   */
+  readonly kind: 'refused' | 'tolerated' | 'operated';
+  readonly user: string;
+  readonly from: string;
+  readonly request: string;
+  /** What the request names: `topic=orders`. Never a secret. */
+  readonly about: string;
+  /** Why not, or how it went. */
+  readonly sentence: string;
+}
+
+/** `kind` is its name. */
+export interface Named {
+  readonly kind: string;
+}
+
+export interface AccessGateOptions extends AuthenticatorOptions {
+  /** Read for each request, as is `requiresNodeCertificate`: the group may come to require more. */
+  readonly mode: AccessMode;
+  /** Why this node serves nobody, not even other nodes; null or omitted: it serves. */
+  readonly refusal?: string | null;
+  /** Networks that may administer without credentials, unless the mode is `enforce`. */
+  readonly adminFrom?: readonly AddressRange[];
+  /** `admin-from` includes `brokers`. */
+  readonly isAdminFromBrokers?: boolean;
+  /** This machine's IP addresses. Local tools that follow routes connect from these, not from loopback. */
+  readonly ownAddresses?: readonly string[];
+  /** Omitted: the node keeps no audit trail. */
+  readonly searchAudit?: (query: AuditQuery) => Promise<AuditSearch>;
+  readonly clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
+  /** What an operator asked is answered when this is done. */
+  readonly onEvent: (event: AccessEvent) => Promise<void> | void;
+}
+
+const CHANGING = ['create', 'update', 'delete'];
+
+export class AccessGate {
+  readonly pacer = new RefusalPacer();
+  readonly #options: AccessGateOptions;
+  readonly #authenticator: Authenticator;
+  readonly #adminFrom: readonly AddressRange[];
+  /** Bulk reads such as backups make many calls, so they are recorded once a minute. */
+  readonly #bulkReads: RefusalBook;
+  readonly #refusals: RefusalBook;
+  /** A changed user is another object, and what was worked out about the old one goes with it. */
+  readonly #verdicts = new WeakMap<User, Map<string, boolean>>();
+  #brokers: Pick<BrokerMachines, 'has'> | null = null;
+
+  constructor(options: AccessGateOptions) {
+    this.#options = options;
+    const { clock } = options;
+    this.#authenticator = new Authenticator(options);
+    this.#adminFrom = options.adminFrom ?? [];
+    this.#bulkReads = new RefusalBook(clock, options.onEvent);
+    this.#refusals = new RefusalBook(clock, options.onEvent);
+  }
+
+  get isOn(): boolean {
+    return this.mode !== 'off' || this.#adminFrom.length > 0;
+  }
+
+  get mode(): AccessMode {
+    return this.#options.refusal == null ? this.#options.mode : 'enforce';
+  }
+
+  /** null: no secret can be sealed here. */
+  get sealKey(): Uint8Array | null {
+    return this.#options.keys?.seal ?? null;
+  }
+
+  /** null: registrations with name servers are not signed. */
+  get registrationKey(): Uint8Array | null {
+    return this.#options.keys?.registration ?? null;
+  }
+
+  /** null: this node cannot read the user's secret. */
+  tokenFor(user: User, expiresAtMs: number): string | null {
+    return this.#authenticator.tokenFor(user, expiresAtMs);
+  }
+
+  async searchAudit(query: AuditQuery): Promise<AuditSearch> {
+    return this.#options.searchAudit?.(query) ?? { records: [], hasOlder: false, damagedCount: 0 };
+  }
+
+  refusals(): readonly AccessRefusal[] {
+    return this.#refusals.all();
+  }
+
+  oldSecretUses(): readonly OldSecretUse[] {
+    return this.#authenticator.oldSecretUses();
+  }
+
+  /** @param peer `ip:port` */
+  askerOf(
+    proof: Proof | null,
+    peer: string,
+    certificate: CertificateIdentity | null = null,
+  ): Asker {
+    const { refusal = null } = this.#options;
+    if (refusal !== null) return { kind: 'nobody', from: ipOfPeer(peer), why: refusal };
+    return this.#authenticator.identify(proof, peer, certificate);
+  }
+
+  /** Called once the node knows its group and name servers, before the raft port opens. */
+  recogniseBrokers(brokers: Pick<BrokerMachines, 'has'>): void {
+    this.#brokers = brokers;
+  }
+
+  /**
+   * The caller as the raft port sees it (ADR-12). By default any machine may use the administration of the first release,
+   * and only the brokers' machines may use newer requests.
+   *
+   * @param level the feature level of the request
+   */
+  async onRaftPort(asker: Asker, level: number): Promise<Asker> {
+    if (asker.kind === 'node' || this.mode === 'enforce' || this.isAdminNetwork(asker.from))
+      return asker;
+    const { isAdminFromBrokers = false } = this.#options;
+    if (!isAdminFromBrokers && (this.#isRestricted || level === FIRST_LEVEL)) return asker;
+    // Sufficient credentials save the lookup.
+    if (this.#refusalOf(asker, 'operator') === null) return asker;
+    return { ...asker, isPortOpen: (await this.#brokers?.has(asker.from)) ?? false };
+  }
+
+  /** @throws BrokerError unauthenticated, forbidden */
+  require(asker: Asker, needs: Needs, request: Named): void {
+    const { mode } = this;
+    if (asker.kind === 'node' || needs === 'anybody') return;
+    const isEnforced = this.#isEnforced(asker, needs);
+    if (!isEnforced && mode !== 'observe') return;
+    const refusal = this.#refusalOf(asker, needs);
+    if (refusal === null) return;
+    if (!isEnforced) this.#refusals.add(eventOf(asker, 'tolerated', request, refusal.message));
+    else if (mode === 'enforce' || asker.kind === 'user') this.refuse(asker, request, refusal);
+    else
+      this.refuse(
+        asker,
+        request,
+        remoteAdministration(asker.from, mode === 'off' ? '' : ` ${asker.why}`),
+      );
+  }
+
+  /** As `require`, for what the node gives to a client that has not asked for it. */
+  allows(asker: Asker, needs: Needs, request: Named): boolean {
+    try {
+      this.require(asker, needs, request);
+      return true;
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error;
+      return false;
+    }
+  }
+
+  /** For replication, repair and snapshot transfer. @throws BrokerError unauthenticated, forbidden */
+  requireNode(asker: Asker, request: Named): void {
+    if (asker.kind === 'node') return;
+    if (this.#options.requiresNodeCertificate === true && this.#options.refusal == null) {
+      this.refuse(asker, request, new BrokerError('unauthenticated', NO_NODE_CERTIFICATE));
+    }
+    this.requireBulkRead(asker, request);
+  }
+
+  /** For backups and verification. @throws BrokerError unauthenticated, forbidden */
+  requireBulkRead(asker: Asker, request: Named): void {
+    this.require(asker, 'operator', request);
+    if (asker.kind === 'user') this.#bulkReads.add(eventOf(asker, 'operated', request, 'allowed'));
+  }
+
+  /** Why `enforce` would refuse the caller; null if it would not. Records nothing. */
+  objectionTo(asker: Asker, needs: Needs): BrokerError | null {
+    return asker.kind === 'node' ? null : this.#refusalOf(asker, needs);
+  }
+
+  isAdminNetwork(from: string): boolean {
+    const { ownAddresses = [] } = this.#options;
+    return isLoopback(from) || ownAddresses.includes(from) || isInAnyRange(from, this.#adminFrom);
+  }
+
+  /** Records the refusal and throws it. */
+  refuse(asker: Asker, request: Named, refusal: BrokerError): never {
+    if (asker.kind !== 'node')
+      this.#refusals.add(eventOf(asker, 'refused', request, refusal.message));
+    throw refusal;
+  }
+
+  /** Resolves when the audit record is durable. */
+  async record(asker: Asker, request: Named, outcome: string): Promise<void> {
+    if (this.mode === 'off' || asker.kind === 'node') return;
+    await this.#options.onEvent(eventOf(asker, 'operated', request, outcome));
+  }
+
+  /** The door to the broker for this asker: each request is looked at first. */
+  behind(asker: Asker, gateway: BrokerGateway): BrokerGateway {
+    if (asker.kind === 'node') return gateway;
+    return {
+      call: (request, context) => {
+        const needs = BROKER_CALLS.formOf(request).needsOf(request);
+        const call: Lookup = (asked) => gateway.call(asked, context);
+        const act = () => this.touching(asker, request, call, () => call(request));
+        return this.judged(asker, needs, request, act);
+      },
+      local: gateway.local,
+      makeTopic: (...asked) => gateway.makeTopic(...asked),
+      elsewhere: (topic) => gateway.elsewhere(topic),
+    };
+  }
+
+  /**
+   * Does it if the asker may, and tells of it with its outcome if it takes an operator.
+   *
+   * @param troubleOf for answers that say themselves that nothing came of it
+   * @throws BrokerError unauthenticated, forbidden, and whatever `act` throws
+   */
+  async judged<T>(
+    asker: Asker,
+    needs: Needs,
+    request: Named,
+    act: () => Promise<T>,
+    troubleOf: (answer: T) => string | null = () => null,
+  ): Promise<T> {
+    this.require(asker, needs, request);
+    if (asker.kind === 'node' || !isOperation(needs)) return act();
+    // A request that switches access control off is its last record.
+    const wasOn = this.mode !== 'off';
+    const tell = async (outcome: string) =>
+      wasOn
+        ? this.#options.onEvent(eventOf(asker, 'operated', request, outcome))
+        : this.record(asker, request, outcome);
+    let answer: T;
+    try {
+      answer = await act();
+    } catch (error) {
+      await tell(error instanceof Error ? error.message : 'failed');
+      throw error;
+    }
+    await tell(troubleOf(answer) ?? 'done');
+    return answer;
+  }
+
+  /**
+   * For a request whose declared needs were judged: does it if the asker may also have what it touches (touched.ts).
+   * Rejects with BrokerError unauthenticated, forbidden, and that of a failed lookup.
+   */
+  touching<T>(
+    asker: Asker,
+    request: BrokerRequest,
+    lookup: Lookup,
+    act: () => Promise<T>,
+  ): Promise<T> {
+    const find = touchedBy(request);
+    if (find === null || asker.kind !== 'user') return act();
+    const needs = BROKER_CALLS.formOf(request).needsOf(request);
+    const isEnforced = this.#isEnforced(asker, needs);
+    const isSuper = this.#refusalOf(asker, 'operator') === null;
+    if (typeof needs === 'string' || isSuper || (!isEnforced && this.mode !== 'observe'))
+      return act();
+    const judgeAll = (more: readonly Need[]): Promise<T> => {
+      this.require(asker, [...needs, ...more], request);
+      return act();
+    };
+    return find(lookup).then(judgeAll, (error: unknown) => {
+      // To observe must not change what a request comes to.
+      if (isEnforced || !(error instanceof BrokerError)) throw error;
+      return act();
+    });
+  }
+
+  #isEnforced(asker: Client, needs: Needs): boolean {
+    return this.mode === 'enforce' || (isOperation(needs) && !this.#mayAdminister(asker));
+  }
+
+  /** Whether the caller's address alone permits administration. */
+  #mayAdminister({ from, isPortOpen = !this.#isRestricted }: Client): boolean {
+    return isPortOpen || this.isAdminNetwork(from);
+  }
+
+  get #isRestricted(): boolean {
+    // With `brokers`, the listed networks need not cover the members, so they cannot restrict replication.
+    const isListComplete = this.#adminFrom.length > 0 && this.#options.isAdminFromBrokers !== true;
+    return this.mode === 'local-admin' || isListComplete;
+  }
+
+  #refusalOf(asker: Client, needs: Needs): BrokerError | null {
+    if (asker.kind === 'nobody') return new BrokerError('unauthenticated', asker.why);
+    const { refusal = null } = this.#options;
+    if (refusal !== null) return new BrokerError('unauthenticated', refusal);
+    if (asker.name === KEY_USER) return null;
+    const user = this.#options.state.access.user(asker.name);
+    if (user === null || !user.isEnabled) {
+      return new BrokerError(
+        'unauthenticated',
+        `User "${asker.name}" is disabled or does not exist.`,
+      );
+    }
+    const { sealedSecret = user.sealedSecret, expiresAtMs } = asker;
+    if (!this.#authenticator.isValid(user, sealedSecret)) {
+      return new BrokerError('unauthenticated', `The secret of user "${asker.name}" has changed.`);
+    }
+    if (expiresAtMs !== undefined && expiresAtMs <= this.#options.clock.wallMs()) {
+      return new BrokerError(
+        'unauthenticated',
+        `The token expired at ${new Date(expiresAtMs).toISOString()}.`,
+      );
+    }
+    if (needs === 'anyUser' || needs === 'anybody' || user.isSuper) return null;
+    if (needs === 'operator') {
+      const sentence = `User "${user.user}" is no super user, and only those may do this.`;
+      return new BrokerError('forbidden', sentence);
+    }
+    const missing = needs.find((need) => !this.#isAllowed(user, need, asker.from));
+    return missing === undefined ? null : new BrokerError('forbidden', sentenceOf(user, missing));
+  }
+
+  #isAllowed(user: User, need: Need, from: string): boolean {
+    const known = this.#verdicts.get(user) ?? new Map<string, boolean>();
+    const key = `${need.resource} ${need.name} ${need.anyOf.join()} ${from}`;
+    const before = known.get(key);
+    if (before !== undefined) return before;
+    if (known.size >= LIMITS.verdictsPerUserMax) known.clear();
+    const { isAllowed } = judge(user, need, from);
+    this.#verdicts.set(user, known.set(key, isAllowed));
+    return isAllowed;
+  }
+}
+
+function remoteAdministration(from: string, more: string): BrokerError {
+  const sentence = `Administration from ${from} is refused: run it on the broker's machine, add the address to the broker's admin-from setting, or use access control (docs/access.md).`;
+  return new BrokerError('forbidden', sentence + more);
+}
+
+/** Administration: it changes more than messages and offsets, or shows what only super users see. */
+export function isOperation(needs: Needs): boolean {
+  if (typeof needs === 'string') return needs === 'operator';
+  return needs.some(({ anyOf }) => anyOf.some((action) => CHANGING.includes(action)));
+}
+
+const TOLD = [
+  ...['topic', 'group', 'user', 'nodeId', 'nodeIds', 'to', 'decision', 'level'],
+  ...['resource', 'pattern', 'actions', 'rules', 'isSuper', 'isEnabled'],
+  ...['permission', 'minRetentionMs', 'maxRetentionMs', 'beforeOffset', 'quotas', 'isDryRun'],
+  ...['accessMode', 'tlsMode', 'tlsClientAuth', 'mayLower'],
+  ...['validForMs', 'dryRun', 'change', 'transactionId'],
+  ...['deadLetterTopic', 'copyTo'],
+];
+
+function eventOf(
+  asker: Client,
+  kind: AccessEvent['kind'],
+  request: Named,
+  sentence: string,
+): AccessEvent {
+  const about = Object.entries(request).flatMap(([name, value]: readonly [string, unknown]) => {
+    if (name === 'secret' && value !== undefined) return 'secret=(changed)';
+    if (!TOLD.includes(name) || value === undefined || value === null || value === '') return [];
+    return `${name}=${typeof value === 'string' ? value : JSON.stringify(value)}`;
+  });
+  const user = asker.kind === 'user' ? asker.name : '';
+  return {
+    ...{ kind, user, from: asker.from, request: request.kind.slice(0, LIMITS.auditTextLengthMax) },
+    ...{
+      about: about.join(' ').slice(0, LIMITS.auditTextLengthMax),
+      sentence: sentence.slice(0, LIMITS.auditTextLengthMax),
+    },
+  };
+}
+
+function sentenceOf({ user }: User, { resource, name, anyOf }: Need): string {
+  const what = resource === 'cluster' ? 'the cluster' : `${resource} "${name}"`;
+  const option = resource === 'cluster' ? '--cluster' : `--${resource} ${name}`;
+  const why = `mq-raft acl explain --user ${user} ${option} --action ${anyOf[0]}`;
+  return `User "${user}" may not ${anyOf.join(' or ')} on ${what}. Why: ${why}`;
+}
+
+/** For a node without access control. */
+export function openGate(): AccessGate {
+  const access = { user: () => null, users: () => [] };
+  return new AccessGate({
+    ...{ mode: 'off', state: { access }, keys: null, onEvent: () => undefined },
+    clock: { wallMs: () => 0, monotonicMs: () => 0 },
+  });
+}

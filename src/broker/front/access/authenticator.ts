@@ -1,0 +1,176 @@
+/** Establishes who a caller is, from a signature, a token or a client certificate. Permissions are in access-gate.ts. */
+import { createSecretKey, type KeyObject } from 'node:crypto';
+import type { CertificateIdentity } from '../../../io/certificate-identity.ts';
+import type { Clock } from '../../../io/clock.ts';
+import { type AccessToken, createToken, isGenuine } from '../../../protocol/access-token.ts';
+import type { OldSecretUse } from '../../../protocol/requests/access.ts';
+import {
+  type ClusterKeys,
+  KEY_USER,
+  NODE_USER,
+  type Signature,
+} from '../../../protocol/signature.ts';
+import {
+  type AccessView,
+  type User,
+  validOldSecrets,
+} from '../../../store/state/tables/access/access-table.ts';
+import { quoted } from '../../common/names.ts';
+import { openSecret } from '../../group/users/secret-seal.ts';
+import { OldSecretUses } from './old-secret-uses.ts';
+
+interface Origin {
+  /** IP address without a port. */
+  readonly from: string;
+  /**
+   * Whether the port accepts this administration from beyond the admin networks. Omitted: it does, unless `local-admin` or
+   * a network is configured.
+   */
+  readonly isPortOpen?: boolean;
+}
+
+export interface UserAsker extends Origin {
+  readonly kind: 'user';
+  readonly name: string;
+  /** The secret that was proved. Streams and sessions lose their identity when it is no longer valid. */
+  readonly sealedSecret?: string;
+  /** Set when the user presented a token. */
+  readonly expiresAtMs?: number;
+}
+
+/** The caller of a request. `nobody` has no credentials, or invalid ones. */
+export type Asker =
+  | ({ readonly kind: 'nobody'; readonly why: string } & Origin)
+  | UserAsker
+  | { readonly kind: 'node' };
+
+export type Proof = Signature | AccessToken;
+
+export interface AuthenticatorOptions {
+  readonly state: { readonly access: AccessView };
+  readonly clock: Pick<Clock, 'wallMs'>;
+  /** null: the node has no cluster key. */
+  readonly keys: ClusterKeys | null;
+  /** Mutual TLS: the cluster key alone does not identify a node. */
+  readonly requiresNodeCertificate?: boolean;
+}
+
+export const NO_NODE_CERTIFICATE =
+  'Nodes must present a node certificate from a trusted authority (tls-client-auth: nodes).';
+const UNSIGNED =
+  'This cluster asks who you are: give your client an access key (the name of a user) and its secret.';
+const OTHER_KEY = 'The caller has another cluster key than this node.';
+/** Checked for unknown users, so that they take as long as known ones. */
+const NO_SECRET = keyOf('nobody has this secret');
+const NODE: Asker = { kind: 'node' };
+
+export class Authenticator {
+  readonly #options: AuthenticatorOptions;
+  readonly #clusterSecrets: ReadonlyMap<string, KeyObject>;
+  /** A changed user is a new object, so stale entries are never found. */
+  readonly #secrets = new WeakMap<User, Map<string, KeyObject | null>>();
+  readonly #uses = new OldSecretUses();
+
+  constructor(options: AuthenticatorOptions) {
+    this.#options = options;
+    const derived = options.keys === null ? [] : [options.keys.node, options.keys.operator];
+    this.#clusterSecrets = new Map(derived.map(({ user, secret }) => [user, keyOf(secret)]));
+  }
+
+  /** A signature or token takes precedence over a user certificate. @param peer `ip:port` */
+  identify(proof: Proof | null, peer: string, certificate: CertificateIdentity | null): Asker {
+    if (certificate?.role === 'node') return NODE;
+    const from = ipOfPeer(peer);
+    if (proof === null) {
+      if (certificate?.role === 'user') return { kind: 'user', name: certificate.name, from };
+      return { kind: 'nobody', from, why: UNSIGNED };
+    }
+    if ('mac' in proof) return this.#byToken(proof, from);
+    const { user: name } = proof;
+    if (name === NODE_USER || name === KEY_USER) return this.#byClusterKey(proof, from);
+    const proved = this.#prove(name, from, (secret) => proof.isMadeWith(secret));
+    if (proved !== null) return proved;
+    return { kind: 'nobody', from, why: `There is no user "${quoted(name)}" with this secret.` };
+  }
+
+  /** Whether it is the user's secret, or one that a rotation has kept until a later time. */
+  isValid(user: User, sealedSecret: string): boolean {
+    if (sealedSecret === user.sealedSecret) return true;
+    const valid = validOldSecrets(user, this.#options.clock.wallMs());
+    return valid.some((old) => old.sealedSecret === sealedSecret);
+  }
+
+  oldSecretUses(): readonly OldSecretUse[] {
+    return this.#uses.all((name, sealedSecret) => {
+      const user = this.#options.state.access.user(name);
+      return user !== null && this.isValid(user, sealedSecret);
+    });
+  }
+
+  /** null: this node cannot read the user's secret. */
+  tokenFor(user: User, expiresAtMs: number): string | null {
+    const [{ keys }, secret] = [this.#options, this.#secretOf(user, user.sealedSecret)];
+    if (keys === null || secret === null) return null;
+    return createToken({ user: user.user, expiresAtMs }, keys.token, secret);
+  }
+
+  #byClusterKey(signature: Signature, from: string): Asker {
+    const secret = this.#clusterSecrets.get(signature.user);
+    if (secret === undefined || !signature.isMadeWith(secret))
+      return { kind: 'nobody', from, why: OTHER_KEY };
+    if (signature.user === KEY_USER) return { kind: 'user', name: KEY_USER, from };
+    return this.#options.requiresNodeCertificate === true
+      ? { kind: 'nobody', from, why: NO_NODE_CERTIFICATE }
+      : NODE;
+  }
+
+  #byToken(token: AccessToken, from: string): Asker {
+    const { keys } = this.#options;
+    const isSigned = (secret: KeyObject) => keys !== null && isGenuine(token, keys.token, secret);
+    const proved = this.#prove(token.user, from, isSigned);
+    if (proved !== null) return { ...proved, expiresAtMs: token.expiresAtMs };
+    return { kind: 'nobody', from, why: 'The token is invalid or has been revoked.' };
+  }
+
+  /** null: there is no such user, or none of the valid secrets fits. */
+  #prove(name: string, from: string, fits: (secret: KeyObject) => boolean): UserAsker | null {
+    const { clock, state } = this.#options;
+    const user = state.access.user(name);
+    const secret = user === null ? null : this.#secretOf(user, user.sealedSecret);
+    if (fits(secret ?? NO_SECRET) && secret !== null && user !== null) {
+      return { kind: 'user', name, from, sealedSecret: user.sealedSecret };
+    }
+    if (user === null) return null;
+    const nowMs = clock.wallMs();
+    for (const { sealedSecret } of validOldSecrets(user, nowMs)) {
+      const old = this.#secretOf(user, sealedSecret);
+      if (old === null || !fits(old)) continue;
+      this.#uses.add(name, from, sealedSecret, nowMs);
+      return { kind: 'user', name, from, sealedSecret };
+    }
+    return null;
+  }
+
+  /** null: it was sealed with another key. */
+  #secretOf(user: User, sealedSecret: string): KeyObject | null {
+    const { keys } = this.#options;
+    if (keys === null) return null;
+    const opened = this.#secrets.get(user) ?? new Map<string, KeyObject | null>();
+    const known = opened.get(sealedSecret);
+    if (known !== undefined) return known;
+    const secret = openSecret(keys.seal, user.user, sealedSecret);
+    const key = secret === null ? null : keyOf(secret);
+    this.#secrets.set(user, opened.set(sealedSecret, key));
+    return key;
+  }
+}
+
+/** A dual-stack listener reports IPv4 clients as `::ffff:10.0.0.7`, which must still match IPv4 rules. */
+export function ipOfPeer(peer: string): string {
+  const host = peer.slice(0, peer.lastIndexOf(':'));
+  return host.includes(':') ? host.replace(/[[\]]/g, '').replace(/^::ffff:(?=\d+\.)/, '') : host;
+}
+
+function keyOf(secret: string): KeyObject {
+  return createSecretKey(Buffer.from(secret, 'utf8'));
+}

@@ -1,0 +1,51 @@
+/** Who makes a gRPC call: RocketMQ 5 clients, nodes and the command line sign in its metadata. */
+
+import type { Metadata } from '@grpc/grpc-js';
+import { identityInMetadata } from '../../../io/certificate-identity.ts';
+import { tokenOfHeader } from '../../../protocol/access-token.ts';
+import type { ReplyOf } from '../../../protocol/requests/call-codec.ts';
+import type { RequestForm } from '../../../protocol/requests/define-request.ts';
+import {
+  AUTHORIZATION_HEADER,
+  DATE_HEADER,
+  signatureOfHeaders,
+} from '../../../protocol/signature.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import { type AccessGate, type Asker, isOperation, type Named } from './access-gate.ts';
+import { outcomeOf } from './outcome.ts';
+
+export interface SignedCall {
+  readonly metadata: Pick<Metadata, 'get'>;
+  getPeer(): string;
+}
+
+export function askerOfCall(gate: AccessGate, call: SignedCall): Asker {
+  const textOf = (name: string): string => String(call.metadata.get(name)[0] ?? '');
+  const authorization = textOf(AUTHORIZATION_HEADER);
+  const proof =
+    signatureOfHeaders(authorization, textOf(DATE_HEADER)) ?? tokenOfHeader(authorization);
+  return gate.askerOf(proof, call.getPeer(), identityInMetadata(call.metadata));
+}
+
+/** An answer on the port for nodes. What the caller may not ask is a failure there, like any other. */
+export async function judgedReply<Answer extends Named, Code extends string>(
+  gate: AccessGate,
+  asker: Asker,
+  { form, request }: { readonly form: RequestForm<Named, Named>; readonly request: Named },
+  act: (caller: Asker) => Promise<ReplyOf<Answer, Code>>,
+  codeOf: (refusal: BrokerError) => Code,
+): Promise<ReplyOf<Answer, Code>> {
+  const needs = form.needsOf(request);
+  const caller = isOperation(needs) ? await gate.onRaftPort(asker, form.levelOf(request)) : asker;
+  try {
+    return await gate.judged(caller, needs, request, () => act(caller), troubleOf);
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error;
+    return { kind: 'failure', code: codeOf(error), message: error.message };
+  }
+}
+
+function troubleOf(reply: ReplyOf<Named, string>): string | null {
+  if (reply.kind === 'answer') return outcomeOf(reply.response);
+  return reply.kind === 'failure' ? reply.message : 'This node does not lead.';
+}

@@ -1,0 +1,102 @@
+/**
+ * What this node runs with, given its settings and what its group requires: it may be stricter, never laxer.
+ *
+ * Derived state may be behind: it is empty in a new node, and old or gone while a snapshot is installed. So the node also
+ * goes by what it was told at its join or knew before its restart, whichever is newest.
+ */
+import {
+  inForce,
+  isStricter,
+  NOTHING_REQUIRED,
+  type Requirement,
+  SERVES_NOBODY,
+  type Security,
+  type SecurityReport,
+  securityText,
+  shortfallOf,
+} from '../../../protocol/security.ts';
+import type { AdminView } from '../../../store/state/tables/admin/admin-view.ts';
+
+export interface NodeSecurityOptions {
+  readonly own: () => Omit<SecurityReport, 'required'>;
+  /** The setting `require-security`. */
+  readonly isRequiring: boolean;
+}
+
+export interface Followed {
+  readonly state: { readonly admin: Pick<AdminView, 'required'> };
+  onApplied(listener: () => void): void;
+}
+
+export class NodeSecurity {
+  readonly #own: NodeSecurityOptions['own'];
+  readonly #listeners: ((required: Requirement) => void)[] = [];
+  #required: Requirement | null;
+  #inForce: Security;
+  #refusal: string | null = null;
+  #isServing = false;
+
+  constructor({ own, isRequiring }: NodeSecurityOptions) {
+    this.#own = own;
+    this.#inForce = own().settings;
+    this.#required = isRequiring ? { ...requirableOf(this.#inForce), version: 0 } : null;
+  }
+
+  get inForce(): Security {
+    return this.#inForce;
+  }
+
+  /** What every caller is told, because this node cannot comply; null: it can. */
+  get refusal(): string | null {
+    return this.#refusal;
+  }
+
+  report(): SecurityReport {
+    return { ...this.#own(), required: this.#required };
+  }
+
+  /** Runs when another requirement has come into force. */
+  onChange(listener: (required: Requirement) => void): void {
+    this.#listeners.push(listener);
+  }
+
+  /** If two requirements have the same version, the later one wins: a recovery may have dropped the first. */
+  learn(required: Requirement): void {
+    if (required.version < (this.#required?.version ?? 0)) return;
+    this.#required = required;
+    const report = this.report();
+    this.#inForce = inForce(report);
+    const shortfall = shortfallOf(report, required);
+    if (shortfall !== null) {
+      this.#refusal = `${SERVES_NOBODY}: its group requires ${securityText(required)}, and ${shortfall}. Restart it with these settings.`;
+    } else if (!this.#isServing) {
+      // Later it has left the routes, and only a restart brings it back.
+      this.#refusal = null;
+    }
+    for (const listener of this.#listeners) listener(required);
+  }
+
+  /** Before the ports open. A change takes effect on this node before its request is answered. */
+  follow(replica: Followed): void {
+    let seen: Requirement | null = null;
+    const look = (): void => {
+      const { required } = replica.state.admin;
+      if (required === seen || required === null) return;
+      seen = required;
+      this.learn(required);
+    };
+    look();
+    this.#isServing = true;
+    replica.onApplied(look);
+  }
+}
+
+function requirableOf(settings: Security): Security {
+  const of = (aspect: keyof Security): Security =>
+    isStricter(aspect, settings, NOTHING_REQUIRED) ? settings : NOTHING_REQUIRED;
+  return {
+    accessMode: of('accessMode').accessMode,
+    tlsMode: of('tlsMode').tlsMode,
+    tlsClientAuth: of('tlsClientAuth').tlsClientAuth,
+  };
+}

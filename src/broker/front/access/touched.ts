@@ -1,0 +1,82 @@
+/**
+ * Some requests touch more than the topic and the group that they name: they name a message by its offset, or a topic in
+ * a setting. This finds the permissions for that. test/broker/side-doors.test.ts fails for a request that is missing here.
+ *
+ * Handles, transaction ids and keys need nothing: they are looked up within the topic that the request names.
+ */
+import { type Need, onGroup, onTopic } from '../../../protocol/access.ts';
+import { decodeMessageRecord } from '../../../protocol/message-record.ts';
+import {
+  type AnswerTo,
+  BrokerError,
+  type BrokerRequest,
+  type BrokerResponse,
+  type GroupChangeRequest,
+  isAnswerTo,
+  type SendBackRequest,
+} from '../../common/broker-api.ts';
+import { deadLetterTopicOf } from '../../common/names.ts';
+
+/**
+ * The way that the request itself will take, without a check of permissions. The leader answers, because the caller's
+ * node may not have the message yet.
+ */
+export type Lookup = (request: BrokerRequest) => Promise<BrokerResponse>;
+
+/** null: its declaration says all. The function rejects with BrokerError. */
+export function touchedBy(
+  request: BrokerRequest,
+): ((lookup: Lookup) => Promise<readonly Need[]>) | null {
+  switch (request.kind) {
+    case 'sendBack':
+      return request.copy === null ? (lookup) => topicOfMessage(request, lookup) : null;
+    case 'resetOffset':
+      return (lookup) => topicNewToGroup(request, lookup);
+    case 'popMode':
+      return request.wanted === null ? null : (lookup) => topicNewToGroup(request, lookup);
+    case 'groupChange':
+      return async () => placeOfLetters(request);
+    default:
+      return null;
+  }
+}
+
+/** The group gets a copy. An offset without a message must not pass: the log may reach it before the request does. */
+async function topicOfMessage(
+  { physicalOffset }: SendBackRequest,
+  lookup: Lookup,
+): Promise<readonly Need[]> {
+  const { records } = await ask(lookup, { kind: 'findByPlace', physicalOffset });
+  if (records.length > 0) return [onTopic(decodeMessageRecord(records).topic, 'sub')];
+  throw new BrokerError(
+    'badRequest',
+    `No message is at ${physicalOffset} in the log. It was removed, or the offset is from another group of brokers.`,
+  );
+}
+
+/** A right on the group covers the topics that it consumes. In another one it would hold back retention. */
+async function topicNewToGroup(
+  { group, topic }: Readonly<Record<'group' | 'topic', string>>,
+  lookup: Lookup,
+): Promise<readonly Need[]> {
+  try {
+    const { queues } = (await ask(lookup, { kind: 'groupDescribe', group })).group;
+    if (queues.some((queue) => queue.topic === topic)) return [];
+  } catch (error) {
+    if (!(error instanceof BrokerError && error.code === 'groupNotFound')) throw error;
+  }
+  return [onTopic(topic, 'sub', 'update')];
+}
+
+/** The setting writes to the topic, and exposes the group's messages to that topic's readers. */
+function placeOfLetters({ group, deadLetterTopic = '' }: GroupChangeRequest): readonly Need[] {
+  const own = deadLetterTopicOf({ group, deadLetterTopic: null });
+  if (deadLetterTopic === '' || deadLetterTopic === own) return [];
+  return [onTopic(deadLetterTopic, 'pub'), onGroup(group, 'sub')];
+}
+
+async function ask<R extends BrokerRequest>(lookup: Lookup, request: R): Promise<AnswerTo<R>> {
+  const response = await lookup(request);
+  if (isAnswerTo(request, response)) return response;
+  throw new BrokerError('internal', `The leader answered ${response.kind} to ${request.kind}.`);
+}

@@ -1,0 +1,76 @@
+/** What a handler gives back, and how errors look on the wire. */
+
+import { CorruptionError } from '../../../base/errors.ts';
+import { RESPONSE_CODE as CODE } from '../../../protocol/remoting/codes.ts';
+import { BadField } from '../../../protocol/remoting/ext-fields.ts';
+import { BrokerError, type BrokerErrorCode } from '../../common/broker-api.ts';
+
+export interface Answer {
+  readonly code: number;
+  readonly remark?: string;
+  readonly fields?: Readonly<Record<string, string | number | boolean>>;
+  readonly body?: Uint8Array;
+}
+
+export const OK: Answer = { code: CODE.success };
+
+export function jsonAnswer(body: object): Answer {
+  return { ...OK, body: Buffer.from(JSON.stringify(body)) };
+}
+
+/** Refused on purpose, with a sentence for the user. */
+export class Refusal extends Error {
+  override readonly name = 'Refusal';
+  readonly code: number;
+  constructor(code: number, message: string) {
+    super(message);
+    this.code = code;
+  }
+}
+
+/** Clients could misinterpret any answer, so the connection is closed and they retry. */
+export class NoAnswer extends Error {
+  override readonly name = 'NoAnswer';
+}
+
+const CODE_OF: Readonly<Record<BrokerErrorCode, number>> = {
+  illegalTopic: CODE.invalidParameter,
+  illegalGroup: CODE.invalidParameter,
+  illegalTag: CODE.messageIllegal,
+  illegalKey: CODE.messageIllegal,
+  illegalMessageId: CODE.messageIllegal,
+  illegalLiteTopic: CODE.messageIllegal,
+  illegalPropertyKey: CODE.messageIllegal,
+  illegalFilter: CODE.subscriptionParseFailed,
+  illegalInvisibleTime: CODE.invalidParameter,
+  invalidHandle: CODE.invalidParameter,
+  illegalDeliveryTime: CODE.messageIllegal,
+  invalidTransaction: CODE.invalidParameter,
+  propertiesTooLarge: CODE.messageIllegal,
+  bodyTooLarge: CODE.messageIllegal,
+  bodyEmpty: CODE.messageIllegal,
+  messageCorrupted: CODE.messageIllegal,
+  typeNotAccepted: CODE.messageIllegal,
+  tooManyLiteTopics: CODE.noPermission,
+  tooManyLiteSubscriptions: CODE.noPermission,
+  badRequest: CODE.invalidParameter,
+  topicNotFound: CODE.topicNotExist,
+  groupNotFound: CODE.groupNotExist,
+  forbidden: CODE.noPermission,
+  unauthenticated: CODE.noPermission,
+  busy: CODE.systemBusy,
+  quotaExceeded: CODE.systemBusy,
+  diskFull: CODE.serviceNotAvailable,
+  timeout: CODE.serviceNotAvailable,
+  unsupported: CODE.notSupported,
+  internal: CODE.systemError,
+};
+
+/** null: nobody expects it, so it is a bug. */
+export function answerOfError(error: unknown): Answer | null {
+  if (error instanceof BrokerError) return { code: CODE_OF[error.code], remark: error.message };
+  if (error instanceof Refusal) return { code: error.code, remark: error.message };
+  if (error instanceof BadField) return { code: CODE.invalidParameter, remark: error.message };
+  if (error instanceof CorruptionError) return { code: CODE.messageIllegal, remark: error.message };
+  return null;
+}

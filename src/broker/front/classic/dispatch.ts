@@ -1,0 +1,223 @@
+/** Each request that this port serves. What is not here is refused at once. */
+
+import { type Action, type Needs, onCluster, onGroup } from '../../../protocol/access.ts';
+import {
+  RESPONSE_CODE as CODE,
+  REQUEST_CODE as REQUEST,
+} from '../../../protocol/remoting/codes.ts';
+import type { Frame } from '../../../protocol/remoting/frame.ts';
+import { BrokerError, type BrokerGateway } from '../../common/broker-api.ts';
+import type { Asker } from '../access/access-gate.ts';
+import {
+  createUser,
+  deleteRules,
+  deleteUser,
+  getRules,
+  getUser,
+  listRules,
+  listUsers,
+  putRules,
+  updateUser,
+} from './access-admin.ts';
+import { jsonAnswer, NoAnswer, Refusal } from './answer.ts';
+import { queryAssignment, setRequestMode } from './assigning.ts';
+import { consumeDirectly, getConsumerRunningInfo } from './consumer-relay.ts';
+import type { Environment, Handler, Peer } from './environment.ts';
+import { signatureOfFrame } from './frame-signature.ts';
+import {
+  getAllProducers,
+  getBrokerConsumeStats,
+  getConsumerConnections,
+  getConsumeStats,
+  getProducerConnections,
+  getSubscription,
+  getTopicsOfGroup,
+  resetOffset,
+} from './group-admin.ts';
+import { deleteGroup, getAllGroupConfig, getGroupConfig, putGroup } from './group-config.ts';
+import { decodeHeartbeat, type Heartbeat } from './heartbeat-body.ts';
+import { putGroups, putTopics } from './list-admin.ts';
+import { lockQueues, unlockQueues } from './locking.ts';
+import { checkClientConfig, consumerList, heartbeat, unregisterClient } from './membership.ts';
+import { getBrokerConfig, getRuntimeInfo } from './node-admin.ts';
+import {
+  earliestStoreTime,
+  maxOffset,
+  minOffset,
+  offsetByTime,
+  queryConsumerOffset,
+  updateConsumerOffset,
+} from './offsets.ts';
+import {
+  acknowledge,
+  acknowledgeBatch,
+  awaitMessages,
+  changeInvisibleTime,
+  popMessages,
+} from './popping.ts';
+import { pullMessage } from './pulling.ts';
+import { queryMessage, viewMessageById } from './queries.ts';
+import { recallMessage } from './recalling.ts';
+import { refusalOf } from './refusals.ts';
+import { sendReply } from './replying.ts';
+import { sendMessageBack } from './retrying.ts';
+import { sendMessage } from './sending.ts';
+import { getConsumeTimeSpans, viewStatistic } from './statistics.ts';
+import {
+  deleteTopic,
+  getAllTopicConfig,
+  getGroupsOfTopic,
+  getTopicConfig,
+  getTopicStats,
+  putTopic,
+} from './topic-admin.ts';
+import { endTransaction } from './transactions.ts';
+
+const HANDLERS: ReadonlyMap<number, Handler> = new Map([
+  [REQUEST.sendMessage, sendMessage],
+  [REQUEST.sendMessageV2, sendMessage],
+  [REQUEST.sendBatchMessage, sendMessage],
+  [REQUEST.consumerSendMessageBack, sendMessageBack],
+  [REQUEST.pullMessage, pullMessage],
+  [REQUEST.litePullMessage, pullMessage],
+  [REQUEST.queryConsumerOffset, queryConsumerOffset],
+  [REQUEST.updateConsumerOffset, updateConsumerOffset],
+  [REQUEST.searchOffsetByTimestamp, offsetByTime],
+  [REQUEST.getMaxOffset, maxOffset],
+  [REQUEST.getMinOffset, minOffset],
+  [REQUEST.heartbeat, heartbeat],
+  [REQUEST.unregisterClient, unregisterClient],
+  [REQUEST.getConsumerList, consumerList],
+  [REQUEST.lockQueues, lockQueues],
+  [REQUEST.unlockQueues, unlockQueues],
+  [REQUEST.endTransaction, endTransaction],
+  [REQUEST.queryMessage, queryMessage],
+  [REQUEST.viewMessageById, viewMessageById],
+  [REQUEST.putTopic, putTopic],
+  [REQUEST.deleteTopicInBroker, deleteTopic],
+  [REQUEST.getTopicConfig, getTopicConfig],
+  [REQUEST.getAllTopicConfig, getAllTopicConfig],
+  [REQUEST.getTopicStats, getTopicStats],
+  [REQUEST.getGroupsOfTopic, getGroupsOfTopic],
+  [REQUEST.putGroup, putGroup],
+  [REQUEST.deleteGroup, deleteGroup],
+  [REQUEST.getAllGroupConfig, getAllGroupConfig],
+  [REQUEST.getGroupConfig, getGroupConfig],
+  [REQUEST.getConsumeStats, getConsumeStats],
+  [REQUEST.getConsumerConnections, getConsumerConnections],
+  [REQUEST.getProducerConnections, getProducerConnections],
+  [REQUEST.resetOffset, resetOffset],
+  [REQUEST.getBrokerRuntimeInfo, getRuntimeInfo],
+  [REQUEST.getBrokerConfig, getBrokerConfig],
+  [REQUEST.getBrokerConsumeStats, getBrokerConsumeStats],
+  [REQUEST.getAllProducers, getAllProducers],
+  [REQUEST.getTopicsOfGroup, getTopicsOfGroup],
+  [REQUEST.getSubscription, getSubscription],
+  [REQUEST.getConsumerRunningInfo, getConsumerRunningInfo],
+  [REQUEST.consumeDirectly, consumeDirectly],
+  [REQUEST.putTopics, putTopics],
+  [REQUEST.putGroups, putGroups],
+  [REQUEST.recallMessage, recallMessage],
+  [REQUEST.getEarliestStoreTime, earliestStoreTime],
+  [REQUEST.sendReply, sendReply],
+  [REQUEST.sendReplyV2, sendReply],
+  [REQUEST.queryAssignment, queryAssignment],
+  [REQUEST.setRequestMode, setRequestMode],
+  [REQUEST.popMessage, popMessages],
+  [REQUEST.ackMessage, acknowledge],
+  [REQUEST.batchAckMessage, acknowledgeBatch],
+  [REQUEST.changeInvisibleTime, changeInvisibleTime],
+  [REQUEST.notification, awaitMessages],
+  [REQUEST.createUser, createUser],
+  [REQUEST.updateUser, updateUser],
+  [REQUEST.deleteUser, deleteUser],
+  [REQUEST.getUser, getUser],
+  [REQUEST.listUsers, listUsers],
+  [REQUEST.createAcl, putRules],
+  [REQUEST.updateAcl, putRules],
+  [REQUEST.deleteAcl, deleteRules],
+  [REQUEST.getAcl, getRules],
+  [REQUEST.listAcl, listRules],
+  // Timers and half messages have no topics of their own here.
+  [REQUEST.getBrokerSystemTopics, async () => jsonAnswer({ topicList: [] })],
+  [REQUEST.checkClientConfig, checkClientConfig],
+  [REQUEST.viewStatistic, viewStatistic],
+  [REQUEST.getConsumeTimeSpans, getConsumeTimeSpans],
+]);
+
+/**
+ * What a sender needs for requests that are answered from what this node knows of its clients. All others ask the broker,
+ * and what they need stands at those requests.
+ */
+const NEEDS = new Map<number, (request: Frame) => Needs>([
+  [REQUEST.heartbeat, ({ body }) => membership(decodeHeartbeat(body))],
+  [REQUEST.getConsumerList, ofGroup('consumerGroup', 'sub')],
+  [REQUEST.getConsumerConnections, ofGroup('consumerGroup', 'get')],
+  [REQUEST.getProducerConnections, () => [onCluster('get')]],
+  [REQUEST.getAllProducers, () => [onCluster('get')]],
+  [REQUEST.getBrokerConfig, () => [onCluster('get')]],
+  [REQUEST.viewStatistic, () => [onCluster('get')]],
+  [REQUEST.getSubscription, ofGroup('group', 'get')],
+  // The answer of a Java consumer lists its settings and threads.
+  [REQUEST.getConsumerRunningInfo, () => 'operator'],
+  [REQUEST.consumeDirectly, () => 'operator'],
+  // Before their rules are read, so that a malformed attempt is audited too.
+  [REQUEST.createAcl, () => 'operator'],
+  [REQUEST.updateAcl, () => 'operator'],
+]);
+
+/** A member takes queues over from the others. */
+function membership({ consumerGroups }: Heartbeat): Needs {
+  return [...consumerGroups.keys()].map((group) => onGroup(group, 'sub'));
+}
+
+function ofGroup(name: string, action: Action): (request: Frame) => Needs {
+  return ({ fields }) => [onGroup(fields.get(name) ?? '', action)];
+}
+
+/** Without access control these skip the gate; all others pass it, so that remote administration is refused. */
+const MESSAGING: ReadonlySet<number> = new Set([
+  ...[REQUEST.sendMessage, REQUEST.sendMessageV2, REQUEST.sendBatchMessage, REQUEST.endTransaction],
+  ...[REQUEST.pullMessage, REQUEST.litePullMessage, REQUEST.updateConsumerOffset],
+  ...[REQUEST.popMessage, REQUEST.ackMessage, REQUEST.batchAckMessage],
+  ...[REQUEST.heartbeat, REQUEST.viewMessageById],
+]);
+
+export function isSend({ code }: Frame): boolean {
+  return HANDLERS.get(code) === sendMessage;
+}
+
+/** May throw instead of rejecting. */
+export const dispatch: Handler = (request, peer, environment) => {
+  const handler = HANDLERS.get(request.code);
+  if (handler !== undefined) return handler(request, peer, admitted(request, peer, environment));
+  throw new Refusal(CODE.notSupported, refusalOf(request.code));
+};
+
+/** @returns what the request may work with. @throws BrokerError unauthenticated, forbidden */
+function admitted(request: Frame, peer: Peer, environment: Environment): Environment {
+  const { access, quotas } = environment;
+  if (!access.isOn && MESSAGING.has(request.code)) {
+    return quotas?.isOn
+      ? { ...environment, gateway: metered(environment, null, peer) }
+      : environment;
+  }
+  const caller = access.askerOf(signatureOfFrame(request), peer.address, peer.certificate);
+  const asker = access.mode === 'enforce' ? caller : { ...caller, isPortOpen: false };
+  const needs = NEEDS.get(request.code)?.(request) ?? 'anyUser';
+  try {
+    access.require(asker, needs, { kind: NAMES.get(request.code) ?? String(request.code) });
+  } catch (error) {
+    // Clients would take it for "never been there", and go on at the end as soon as they are let in (offsets.ts).
+    const isMisread = request.code === REQUEST.queryConsumerOffset && error instanceof BrokerError;
+    throw isMisread ? new NoAnswer(error.message, { cause: error }) : error;
+  }
+  if (request.code === REQUEST.heartbeat) peer.asker = asker;
+  return { ...environment, gateway: access.behind(asker, metered(environment, asker, peer)) };
+}
+
+function metered({ gateway, quotas }: Environment, asker: Asker | null, peer: Peer): BrokerGateway {
+  return quotas?.isOn ? quotas.behind(asker, peer.signal, gateway) : gateway;
+}
+
+const NAMES = new Map<number, string>(Object.entries(REQUEST).map(([name, code]) => [code, name]));

@@ -1,0 +1,349 @@
+/**
+ * The endpoint for RocketMQ 4 clients: the classic protocol over TCP (docs/protocol/remoting.md). Translates each request
+ * and back; knows no rule of messaging of its own.
+ */
+
+import { setMaxListeners } from 'node:events';
+import { type AddressInfo, createServer, type Server, Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
+import { InvariantError } from '../../../base/assert.ts';
+import { FatalError } from '../../../base/errors.ts';
+import { verifiedIdentityOf } from '../../../io/certificate-identity.ts';
+import type { Clock } from '../../../io/clock.ts';
+import type { ConnectionDoor } from '../../../io/grpc-server.ts';
+import { RESPONSE_CODE as CODE, REQUEST_CODE } from '../../../protocol/remoting/codes.ts';
+import type { Frame } from '../../../protocol/remoting/frame.ts';
+import {
+  type FrameAnswer,
+  FrameConnection,
+  ReadBudget,
+} from '../../../protocol/remoting/frame-connection.ts';
+import { FRAME_LIMITS } from '../../../protocol/remoting/limits.ts';
+import { ObjectFields } from '../../../protocol/remoting/object-fields.ts';
+import type { BrokerGateway } from '../../common/broker-api.ts';
+import type { BrokerCounters } from '../../common/counters.ts';
+import { type AccessGate, openGate } from '../access/access-gate.ts';
+import { ReadableBodies } from '../bodies/readable-bodies.ts';
+import { normalizedPeer, parseHostPort } from '../grpc/addresses.ts';
+import type { EndpointLogger } from '../grpc/logger.ts';
+import type { QuotaGate } from '../quotas/quota-gate.ts';
+import type { ConnectedConsumers } from '../sessions/connected-consumers.ts';
+import type { ProducerStreams } from '../sessions/producer-streams.ts';
+import type { ReplyTakers } from '../sessions/reply-takers.ts';
+import type { ToldReceipts } from '../sessions/told-receipts.ts';
+import { type Answer, answerOfError, NoAnswer } from './answer.ts';
+import { classicConsumers } from './consumer-sessions.ts';
+import { dispatch, isSend } from './dispatch.ts';
+import { type Environment, mayPublish, type Peer } from './environment.ts';
+import { REMOTING_LIMITS as LIMITS } from './limits.ts';
+import { LocalMembers } from './local-members.ts';
+import { PlainSends, Producer } from './plain-sends.ts';
+import { ProducerConnection } from './repeated-sends.ts';
+import { pushReply } from './replying.ts';
+import { TrafficMeter } from './traffic-meter.ts';
+import { ClassicProducers } from './transactions.ts';
+
+export interface RemotingEndpointOptions {
+  readonly gateway: BrokerGateway;
+  /** Left out: everybody may do everything. */
+  readonly access?: AccessGate;
+  /** Left out: no quotas on users or connections. */
+  readonly quotas?: QuotaGate;
+  /** Left out: they are expanded on this thread. */
+  readonly bodies?: ReadableBodies;
+  readonly clock: Clock;
+  readonly logger: EndpointLogger;
+  /** `host:port` to listen on; port 0 picks one. */
+  readonly listenAddress: string;
+  /** Served as well where it is free, for clients that go there unasked; null: there is none. */
+  readonly secondPort: number | null;
+  /** null: plain text only. */
+  readonly door: ConnectionDoor | null;
+  /** `ip:port` under which clients reach this port. */
+  readonly storeHost: string;
+  /** Changes with each start of the process. */
+  readonly bootId: string;
+  /** Where the broker finds producers. */
+  readonly producers: ProducerStreams;
+  readonly consumers: ConnectedConsumers;
+  readonly replyTakers: ReplyTakers;
+  readonly told: ToldReceipts;
+  readonly counters: BrokerCounters;
+  /** What clients are told; the leader enforces its own. Left out: the default. */
+  readonly bodySizeBytesMax?: number;
+  /** Left out: the limit of this port. */
+  readonly connectionCountMax?: number;
+  /** Version of mq-raft. */
+  readonly version: string;
+  /** Under which clients know the nodes of the group together. */
+  readonly brokerName: string;
+  readonly clusterName: string;
+}
+
+export interface RemotingEndpoint {
+  /** `host:port` with the real port. */
+  readonly address: string;
+  readonly clientCount: number;
+  /** Polls end, what is in progress is answered, then connections are cut. Idempotent. */
+  close(): Promise<void>;
+}
+
+/** @throws FatalError when the address cannot be listened on */
+export async function startRemotingEndpoint(
+  options: RemotingEndpointOptions,
+): Promise<RemotingEndpoint> {
+  const listen = parseHostPort(options.listenAddress);
+  if (listen === null) {
+    const what = `The remoting address is not of the form host:port: "${options.listenAddress}"`;
+    throw new FatalError('badConfiguration', what);
+  }
+  const service = openRemotingService(options);
+  const { admit } = service;
+  const door = options.door?.open(admit) ?? null;
+  const serve = async (at: typeof listen): Promise<Server> => {
+    const server = createServer({ noDelay: true }, (socket) => {
+      if (door === null) admit(socket);
+      else door.receive(socket);
+    });
+    server.maxConnections = (options.connectionCountMax ?? LIMITS.connectionCountMax) + REFUSED_MAX;
+    await listening(server, at);
+    // One connection could not be taken; the next may be.
+    server.on('error', (err) =>
+      options.logger.warn({ event: 'remoting.accept', err }, 'Lost a connection'),
+    );
+    return server;
+  };
+  const server = await serve(listen);
+  const second = await serveSecond(serve, listen.host, options);
+  const { port } = server.address() as AddressInfo;
+  let closed: Promise<void> | null = null;
+  return {
+    address: addressText({ ...listen, port }),
+    get clientCount() {
+      return service.clientCount();
+    },
+    close: () => {
+      closed ??= new Promise((resolve) => {
+        second?.close();
+        server.close(() => resolve());
+        door?.close();
+        service.close();
+      });
+      return closed;
+    },
+  };
+}
+
+/** The endpoint without its ports: it serves the connections that it is given. */
+export function openRemotingService(options: RemotingEndpointOptions) {
+  const { clock, gateway, bootId } = options;
+  const members = new LocalMembers({ gateway, clock, bootId });
+  const traffic = new TrafficMeter(clock, options.counters);
+  const access = options.access ?? openGate();
+  const bodies = options.bodies ?? new ReadableBodies();
+  const environment = { ...options, access, bodies, members, traffic };
+  const clients = new Clients(environment, options.connectionCountMax ?? LIMITS.connectionCountMax);
+  options.replyTakers.add((reply) => {
+    const peer = members
+      .named(reply.clientId)
+      .find((each) => mayPublish(access, each, reply.topic, 'pushReply'));
+    if (peer !== undefined) pushReply(peer, reply, options.storeHost);
+    return peer !== undefined;
+  });
+  options.consumers.add(classicConsumers(members));
+  options.producers.add(new ClassicProducers(members, access, options.storeHost));
+  return {
+    admit: (connection: Duplex): void => clients.admit(connection),
+    clientCount: (): number => members.clientCount,
+    close: (): void => {
+      members.close();
+      traffic.close();
+      void clients.close();
+    },
+  };
+}
+
+/** null: somebody else has the port, and such clients have to be told to use the first one. */
+async function serveSecond(
+  serve: (at: { readonly host: string; readonly port: number }) => Promise<Server>,
+  host: string,
+  { logger, secondPort }: RemotingEndpointOptions,
+): Promise<Server | null> {
+  if (secondPort === null) return null;
+  try {
+    return await serve({ host, port: secondPort });
+  } catch (error) {
+    if (!(error instanceof FatalError)) throw error;
+    logger.info({ event: 'remoting.no_second_port', why: error.message }, 'Goes on without it');
+    return null;
+  }
+}
+
+/** Connections beyond the limit that are told so, at one time; others are closed without a word. */
+const REFUSED_MAX = 100;
+
+class Clients {
+  readonly #environment: Environment;
+  readonly #countMax: number;
+  readonly #plainSends: PlainSends;
+  #toldAtMs = Number.NEGATIVE_INFINITY;
+  readonly #open = new Map<FrameConnection, AbortController>();
+  readonly #budget = new ReadBudget(FRAME_LIMITS.unfinishedBytesMax);
+
+  constructor(environment: Environment, countMax: number) {
+    this.#environment = environment;
+    this.#countMax = countMax;
+    this.#plainSends = new PlainSends(environment);
+  }
+
+  admit(stream: Duplex): void {
+    if (this.#open.size >= this.#countMax) this.#refuse(stream);
+    else this.#take(stream);
+  }
+
+  /** Whatever the client asks, it hears why it is not served. */
+  #refuse(stream: Duplex): void {
+    const { clock, logger } = this.#environment;
+    const remark = `${this.#countMax} clients are connected to this node, the most that it takes. Use the other nodes too, or fewer clients.`;
+    const connection = new FrameConnection(stream, {
+      answer: async () => frameAnswer({ code: CODE.systemBusy, remark }),
+      openMax: 1,
+      budget: this.#budget,
+      onClose: () => timer.cancel(),
+    });
+    const timer = clock.setTimer(LIMITS.refusedMs, () => connection.cut());
+    if (clock.monotonicMs() - this.#toldAtMs >= LIMITS.tellPeriodMs) {
+      this.#toldAtMs = clock.monotonicMs();
+      logger.warn({ event: 'remoting.full', countMax: this.#countMax }, remark);
+    }
+  }
+
+  #take(stream: Duplex): void {
+    const [gone, polling] = [new AbortController(), new AbortController()];
+    // Each call in progress has one: openCallsMax bounds them.
+    setMaxListeners(0, gone.signal, polling.signal);
+    const recipient = new ProducerConnection(this.#environment.clock, (...asked) =>
+      peer.request(...asked),
+    );
+    const peer: Peer = {
+      recipient,
+      address: addressOf(stream),
+      certificate: verifiedIdentityOf(stream),
+      heartbeat: null,
+      program: { language: 'OTHER', version: 0 },
+      signal: gone.signal,
+      polling: polling.signal,
+      commits: new Map(),
+      notify: (code, fields, body) => connection.notify(code, new ObjectFields(fields), body),
+      request: (code, fields, body, signal) =>
+        connection.request(code, new ObjectFields(fields), body, signal),
+    };
+    const connection: FrameConnection = new FrameConnection(stream, {
+      answer: (request, failure) => {
+        if (failure !== null) return this.#answerOfError(failure, request, peer);
+        if (request.code === REQUEST_CODE.unregisterClient) recipient.onUnregister();
+        if (isSend(request)) {
+          recipient.onSend();
+          this.#plainSends.makeWayFor(connection);
+        }
+        return this.#answer(request, peer);
+      },
+      take: (frame, view) => this.#plainSends.take(frame, view, producer),
+      openMax: LIMITS.openCallsMax,
+      budget: this.#budget,
+      onClose: () => {
+        this.#open.delete(connection);
+        recipient.onClose();
+        gone.abort();
+        polling.abort();
+        void this.#environment.members.left(peer);
+      },
+    });
+    const producer = new Producer(connection, peer.address, recipient);
+    this.#open.set(connection, polling);
+    // TLS connections are sockets too.
+    if (stream instanceof Socket) stream.setTimeout(LIMITS.silenceMsMax, () => stream.destroy());
+  }
+
+  async close(): Promise<void> {
+    const { clock } = this.#environment;
+    for (const polling of this.#open.values()) polling.abort();
+    const untilMs = clock.monotonicMs() + LIMITS.closeGraceMs;
+    const isBusy = () => [...this.#open.keys()].some(({ openCount }) => openCount > 0);
+    while (isBusy() && clock.monotonicMs() < untilMs) {
+      await new Promise<void>((resolve) => clock.setTimer(LIMITS.closePauseMs, resolve));
+    }
+    for (const connection of [...this.#open.keys()]) connection.cut();
+  }
+
+  #answer(request: Frame, peer: Peer): Promise<FrameAnswer | null> {
+    const onError = (error: unknown) => this.#answerOfError(error, request, peer);
+    try {
+      return dispatch(request, peer, this.#environment).then(frameAnswer, onError);
+    } catch (error) {
+      // A handler may refuse before its first wait.
+      return onError(error);
+    }
+  }
+
+  async #answerOfError(error: unknown, request: Frame, peer: Peer): Promise<FrameAnswer | null> {
+    const { code } = request;
+    if (error instanceof NoAnswer) {
+      const fields = { event: 'remoting.cut', code, peer: peer.address, why: error.message };
+      const sentence = 'Cut a connection whose client could misread an error';
+      this.#environment.logger.info(fields, sentence);
+      return null;
+    }
+    const answer = answerOfError(error) ?? this.#answerOfBug(error, code);
+    const { access, clock } = this.#environment;
+    await access.pacer.delayFor(error, { peer: peer.address, request }, clock);
+    return frameAnswer(answer);
+  }
+
+  /** As at the gRPC port: a broken invariant ends the process, any other bug only its request. */
+  #answerOfBug(error: unknown, code: number): Answer {
+    if (error instanceof InvariantError || error instanceof FatalError) throw error;
+    this.#environment.logger.error(
+      { event: 'remoting.unexpected', code, err: error },
+      'Request failed on a bug',
+    );
+    return {
+      code: CODE.systemError,
+      remark: `Request ${code} failed for an unexpected reason; the broker's log has the details.`,
+    };
+  }
+}
+
+const NOTHING = new Uint8Array(0);
+
+function frameAnswer({ code, remark, fields = {}, body = NOTHING }: Answer): FrameAnswer {
+  return { code, remark: remark ?? null, fields: new ObjectFields(fields), body };
+}
+
+function addressOf(stream: Duplex): string {
+  if (!(stream instanceof Socket)) return normalizedPeer('');
+  return normalizedPeer(`${stream.remoteAddress ?? ''}:${stream.remotePort ?? 0}`);
+}
+
+function addressText({ host, port }: { readonly host: string; readonly port: number }): string {
+  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
+}
+
+function listening(
+  server: Server,
+  { host, port }: { readonly host: string; readonly port: number },
+): Promise<void> {
+  return new Promise((resolve, reject) => {
+    server.once('error', (error: NodeJS.ErrnoException) => {
+      const isTaken = error.code === 'EADDRINUSE';
+      const why = isTaken ? 'the port is taken by another process' : error.message;
+      const sentence = `Cannot serve RocketMQ 4 clients on ${addressText({ host, port })}: ${why}`;
+      const reason = isTaken ? 'addressInUse' : 'badConfiguration';
+      reject(new FatalError(reason, sentence, { cause: error }));
+    });
+    server.listen(port, host, () => {
+      server.removeAllListeners('error');
+      resolve();
+    });
+  });
+}

@@ -1,0 +1,44 @@
+/** Bodies of requests that are JSON. */
+import { CorruptionError } from '../../../base/errors.ts';
+
+export type Json = Readonly<Record<string, unknown>>;
+
+/** @throws CorruptionError */
+export function parsed(body: Uint8Array): Json {
+  try {
+    const json: unknown = JSON.parse(Buffer.from(body).toString());
+    if (isObject(json)) return json;
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+  }
+  throw new CorruptionError('The body of the request is no JSON object');
+}
+
+export function objects(json: unknown, countMax: number): readonly Json[] {
+  if (json === undefined || json === null) return [];
+  if (Array.isArray(json) && json.length <= countMax && json.every(isObject)) return json;
+  throw new CorruptionError(`A list of at most ${countMax} objects was expected`);
+}
+
+/** An absent member reads as an empty object. */
+export function objectIn(json: Json, name: string): Json {
+  const value = json[name] ?? {};
+  if (isObject(value)) return value;
+  throw new CorruptionError(`"${name}" is not an object`);
+}
+
+export function text(json: Json, name: string): string {
+  const value = json[name] ?? '';
+  if (typeof value === 'string') return value;
+  throw new CorruptionError(`"${name}" is no text`);
+}
+
+export function numberIn(json: Json, name: string): number {
+  const value = json[name] ?? 0;
+  if (Number.isSafeInteger(value)) return value as number;
+  throw new CorruptionError(`"${name}" is no whole number`);
+}
+
+function isObject(json: unknown): json is Json {
+  return typeof json === 'object' && json !== null && !Array.isArray(json);
+}

@@ -1,0 +1,50 @@
+/** Messages looked up by id, key or place. */
+import { PhysicalOffset } from '../../../base/units.ts';
+import { RESPONSE_CODE as CODE } from '../../../protocol/remoting/codes.ts';
+import { readExt } from '../../../protocol/remoting/ext-fields.ts';
+import { QUERY_MESSAGE, VIEW_MESSAGE } from '../../../protocol/remoting/requests.ts';
+import { ask, type FindByKeyRequest } from '../../common/broker-api.ts';
+import { OK, Refusal } from './answer.ts';
+import { type Environment, type Handler, type Peer, within } from './environment.ts';
+import { REMOTING_LIMITS as LIMITS } from './limits.ts';
+import { foundRecords } from './readable-records.ts';
+
+export const queryMessage: Handler = async ({ fields }, peer, environment) => {
+  const header = readExt(QUERY_MESSAGE, fields);
+  const toMs = Math.min(Number(header.toMs || Number.MAX_SAFE_INTEGER), Number.MAX_SAFE_INTEGER);
+  const request: FindByKeyRequest = {
+    ...{ kind: 'findByKey', topic: header.topic, key: header.key },
+    countMax: header.isId ? LIMITS.idQueryCountMax : Math.max(0, header.countMax),
+    ...{ fromMs: Math.max(0, header.fromMs), toMs },
+    ...{ client: peer.address.replace(/:\d+$/, ''), askedNode: environment.storeHost },
+  };
+  const context = within(environment, peer, LIMITS.callMs);
+  const { records } = await ask(environment.gateway, request, context);
+  if (records.length === 0) {
+    const remark = `No message of topic "${header.topic}" has the key "${header.key}".`;
+    throw new Refusal(CODE.queryNotFound, remark);
+  }
+  const fieldsOfIndex = { indexLastUpdateTimestamp: 0, indexLastUpdatePhyoffset: 0 };
+  return { ...OK, fields: fieldsOfIndex, body: await foundRecords(records, environment) };
+};
+
+export const viewMessageById: Handler = async ({ fields }, peer, environment) => {
+  const physicalOffset = PhysicalOffset(Math.max(0, readExt(VIEW_MESSAGE, fields).physicalOffset));
+  return { ...OK, body: await recordAt(physicalOffset, peer, environment) };
+};
+
+/** @throws Refusal if no message starts there */
+export async function recordAt(
+  physicalOffset: PhysicalOffset,
+  peer: Peer,
+  environment: Environment,
+): Promise<Uint8Array> {
+  const context = within(environment, peer, LIMITS.callMs);
+  const { records } = await ask(
+    environment.gateway,
+    { kind: 'findByPlace', physicalOffset },
+    context,
+  );
+  if (records.length > 0) return foundRecords(records, environment);
+  throw new Refusal(CODE.systemError, `No message is at ${physicalOffset} in the log.`);
+}

@@ -1,0 +1,61 @@
+/** Records of the log as clients of RocketMQ 4 get them: with a body that they can read, and the properties of a delivery. */
+import { concatBytes, viewOf } from '../../../base/bytes.ts';
+import type { QueueOffset } from '../../../base/units.ts';
+import {
+  decodeMessageRecords,
+  encodePlacedRecord,
+  messageLayoutAt,
+  SYS_FLAG_AT,
+} from '../../../protocol/message-record.ts';
+import { FOUND } from '../../common/limits.ts';
+import { isForeign } from '../bodies/readable-bodies.ts';
+import { asDelivered } from './delivered-properties.ts';
+import type { Environment } from './environment.ts';
+
+type Tools = Pick<Environment, 'bodies' | 'clusterName'>;
+
+export interface PulledRecords {
+  readonly records: Uint8Array;
+  /** Of the first record that the answer has no room for; null: it has all. */
+  readonly restOffset: QueueOffset | null;
+}
+
+export async function pulledRecords(records: Uint8Array, tools: Tools): Promise<PulledRecords> {
+  const { bodies, clusterName } = tools;
+  if (!hasForeignBody(records)) {
+    return { records: asDelivered(records, clusterName), restOffset: null };
+  }
+  const messages = decodeMessageRecords(records);
+  const fitting = await bodies.fit(messages, 'classic');
+  return {
+    records: asDelivered(concatBytes(fitting.map(encodePlacedRecord)), clusterName),
+    restOffset: messages[fitting.length]?.queueOffset ?? null,
+  };
+}
+
+/** A search cannot be continued, so nothing but its size ends the answer. */
+export async function foundRecords(records: Uint8Array, tools: Tools): Promise<Uint8Array> {
+  const parts: Uint8Array[] = [];
+  let sizeBytes = 0;
+  for (const message of decodeMessageRecords(records)) {
+    if (sizeBytes > FOUND.sizeBytesMax) break;
+    const readable = await tools.bodies.one(message, 'classic');
+    parts.push(encodePlacedRecord(readable));
+    sizeBytes += readable.body.length;
+  }
+  return asDelivered(concatBytes(parts), tools.clusterName);
+}
+
+/** Without decoding them: every pull comes by here. */
+function hasForeignBody(records: Uint8Array): boolean {
+  const view = viewOf(records);
+  for (let at = 0; at < records.length; ) {
+    const { bodyAt, bodySizeBytes, sizeBytes } = messageLayoutAt(view, at);
+    const sysFlag = view.getInt32(at + SYS_FLAG_AT);
+    at += sizeBytes;
+    if (sysFlag === 0) continue;
+    const body = records.subarray(bodyAt, bodyAt + bodySizeBytes);
+    if (isForeign({ body, sysFlag }, 'classic')) return true;
+  }
+  return false;
+}

@@ -1,0 +1,132 @@
+/**
+ * Tells a retry from a message that an application sends again on purpose (docs/messages.md#repeated-sends). Classic
+ * clients keep the id in the message object, so the leader takes both for repetitions. Where the sender cannot have missed
+ * the first answer, the message is sent once more, under a sender that is used for nothing else.
+ */
+import type { Clock } from '../../../io/clock.ts';
+import { REQUEST_CODE } from '../../../protocol/remoting/codes.ts';
+import {
+  ask,
+  BrokerError,
+  type CallContext,
+  type SendReceipt,
+  type SendRequest,
+} from '../../common/broker-api.ts';
+import { CLASSIC_REPEATS as LIMITS } from '../../common/limits.ts';
+import type { Recipient } from '../sessions/told-receipts.ts';
+import type { Environment, Peer } from './environment.ts';
+
+/** The recipient for one-way sends, which no client library retries. */
+export const NO_LISTENER: Recipient = { state: 'content', responds: async () => true };
+
+export class ProducerConnection implements Recipient {
+  state: Recipient['state'] = 'open';
+  readonly #clock: Clock;
+  readonly #request: Peer['request'];
+  #isLeaving = false;
+
+  constructor(clock: Clock, request: Peer['request']) {
+    this.#clock = clock;
+    this.#request = request;
+  }
+
+  /** A Java client unregisters before it shuts down, and also when it only stops one of its producers or consumers. */
+  onUnregister(): void {
+    this.#isLeaving = true;
+  }
+
+  onSend(): void {
+    this.#isLeaving = false;
+  }
+
+  onClose(): void {
+    this.state = this.#isLeaving ? 'content' : 'cut';
+  }
+
+  /** The Java, Go and C++ clients all answer this request, with an error for a group that they do not have. */
+  async responds(): Promise<boolean> {
+    const patience = new AbortController();
+    const timer = this.#clock.setTimer(LIMITS.probeMs, () => patience.abort());
+    const fields = { consumerGroup: '-', clientId: '-', jstackEnable: 'false' };
+    const code = REQUEST_CODE.getConsumerRunningInfo;
+    const response = await this.#request(code, fields, new Uint8Array(0), patience.signal);
+    timer.cancel();
+    return response !== null || this.state === 'content';
+  }
+}
+
+export interface ClassicSend {
+  readonly request: SendRequest;
+  readonly recipient: Recipient;
+  readonly context: CallContext;
+}
+
+let anewCount = 0;
+
+/** @param receipts what the leader has answered @returns those for the producer */
+export function receiptsToTell(
+  send: ClassicSend,
+  receipts: readonly SendReceipt[],
+  environment: Environment,
+): readonly SendReceipt[] | Promise<readonly SendReceipt[]> {
+  const { clock, told } = environment;
+  const [first, message] = [receipts[0], send.request.messages[0]];
+  if (first === undefined || message === undefined) return receipts;
+  const isTold =
+    !receipts.some(({ duplicate }) => duplicate) &&
+    told.tryTell(
+      first.physicalOffset,
+      message.bornTimestampMs,
+      send.recipient,
+      clock.monotonicMs(),
+    );
+  return isTold ? receipts : settle(send, receipts, environment);
+}
+
+async function settle(
+  send: ClassicSend,
+  receipts: readonly SendReceipt[],
+  environment: Environment,
+): Promise<readonly SendReceipt[]> {
+  const { request, recipient } = send;
+  // Neither is empty.
+  const [first, { bornTimestampMs }] = [receipts[0]!, request.messages[0]!];
+  const gapMs = bornTimestampMs - (first.firstBornTimestampMs ?? bornTimestampMs);
+  if (recipient.state === 'cut') return receipts;
+  if (gapMs <= -LIMITS.patienceMs && recipient !== NO_LISTENER) {
+    // It has waited in a stalled node. If somebody does listen, an error loses nothing.
+    throw new BrokerError(
+      'timeout',
+      'A later attempt to send this message has overtaken this one.',
+    );
+  }
+  const isOwnCopy = first.firstBornTimestampMs === undefined;
+  const isSameQueue = (request.queueId ?? first.queueId) === first.queueId;
+  const canBeRetry =
+    isOwnCopy ||
+    (recipient !== NO_LISTENER &&
+      gapMs <= (isSameQueue ? LIMITS.retryMs : LIMITS.otherQueueRetryMs));
+  // A batch is retried as a whole. Its first receipt stands for all.
+  const isPartlyNew = receipts.some(({ duplicate }) => duplicate !== first.duplicate);
+  const use = { physicalOffset: first.physicalOffset, bornTimestampMs };
+  const isGranted = canBeRetry && (await environment.told.claim(use, recipient, isOwnCopy));
+  if (isGranted && !isPartlyNew) return receipts;
+  const anew = receipts.flatMap(({ duplicate }, at) => (duplicate || !isPartlyNew ? at : []));
+  const stored = await storeAnew(send, anew, environment);
+  const byPosition = new Map(anew.map((at, number) => [at, stored[number]]));
+  return receipts.map((receipt, at) => byPosition.get(at) ?? receipt);
+}
+
+/** @param positions of the messages in the send */
+async function storeAnew(
+  { request, context }: ClassicSend,
+  positions: readonly number[],
+  { bootId, clock, gateway }: Environment,
+): Promise<readonly SendReceipt[]> {
+  if (clock.monotonicMs() >= context.deadlineAtMonotonicMs) {
+    throw new BrokerError('timeout', 'The group did not answer in time. Send the message again.');
+  }
+  const clientId = `${request.clientId} ${bootId} ${anewCount++}`;
+  const messages = positions.map((at) => request.messages[at]!); // one for each receipt
+  return (await ask(gateway, { ...request, clientId, messages }, context)).receipts;
+}

@@ -1,0 +1,116 @@
+/** Producers send a message, or several in one body. */
+import { MESSAGE_PROPERTY, parseProperties } from '../../../protocol/message-properties.ts';
+import { decodeBatchBody } from '../../../protocol/remoting/batch-body.ts';
+import { REQUEST_CODE } from '../../../protocol/remoting/codes.ts';
+import type { Frame } from '../../../protocol/remoting/frame.ts';
+import {
+  readSendHeader,
+  SEND_V1,
+  SEND_V2,
+  type SendHeader,
+} from '../../../protocol/remoting/requests.ts';
+import {
+  ask,
+  type OutgoingMessage,
+  type SendReceipt,
+  type SendRequest,
+} from '../../common/broker-api.ts';
+import { NEVER } from '../../common/call-scope.ts';
+import { MESSAGE_LIMITS } from '../../common/limits.ts';
+import { REGION } from '../../common/message-contents.ts';
+import { senderOf } from '../../common/message-identity.ts';
+import { type Answer, OK } from './answer.ts';
+import { type Handler, within } from './environment.ts';
+import { incomingMessage, type Origin } from './incoming-message.ts';
+import { REMOTING_LIMITS as LIMITS } from './limits.ts';
+import { placeId } from './place-id.ts';
+import { classicRecallHandle } from './recalling.ts';
+import { NO_LISTENER, receiptsToTell } from './repeated-sends.ts';
+import { isRetryTopic, sendCopyBack } from './retrying.ts';
+import { transactionIdOf } from './transactions.ts';
+
+export const sendMessage: Handler = (frame, peer, environment) => {
+  const header = readSendHeader(
+    frame.code === REQUEST_CODE.sendMessage ? SEND_V1 : SEND_V2,
+    frame.fields,
+  );
+  const origin = { bornHost: peer.address, clusterName: environment.clusterName };
+  const messages = messagesIn(frame, header, origin);
+  const { topic } = header;
+  if (isRetryTopic(topic)) return sendCopyBack(header, messages, peer, environment);
+  const clientId = clientIdOf(header.producerGroup, peer.address) + occasionOf(header, messages);
+  const queueId = header.queueId >= 0 ? header.queueId : undefined;
+  const request: SendRequest = { kind: 'send', messages, clientId, queueId };
+  const call = within(environment, peer, LIMITS.sendMs);
+  // The sender of a one-way message may leave at once.
+  const context = frame.isOneway ? { ...call, signal: NEVER } : call;
+  const send = { request, context, recipient: frame.isOneway ? NO_LISTENER : peer.recipient };
+  // Not `await`: it would keep every local variable alive, and the collector copies whatever is in flight.
+  return ask(environment.gateway, request, context)
+    .then(({ receipts }) => receiptsToTell(send, receipts, environment))
+    .then((receipts) => {
+      const answer = answerOf(topic, receipts, environment.storeHost);
+      const handle = receipts[0]?.recallHandle;
+      if (handle === undefined || messages[0]?.isTransactional === true) return answer;
+      const recallHandle = classicRecallHandle(topic, environment.brokerName, handle);
+      return { ...answer, fields: { ...answer.fields, recallHandle } };
+    });
+};
+
+function messagesIn(
+  { code, body }: Frame,
+  header: SendHeader,
+  origin: Origin,
+): readonly OutgoingMessage[] {
+  const { flag, isBatch, properties } = header;
+  if (code !== REQUEST_CODE.sendBatchMessage && !isBatch)
+    return [incomingMessage(header, { flag, properties, body }, origin)];
+  const batch = decodeBatchBody(body, MESSAGE_LIMITS.messagesPerSendMax);
+  return batch.map((sent) => incomingMessage(header, sent, origin));
+}
+
+/** A message that was received has them. They are not stored again, and each hop or delivery has other values. */
+const MARKS_OF_DELIVERY = [MESSAGE_PROPERTY.sender, 'CONSUME_START_TIME', 'MAX_OFFSET', 'POP_CK'];
+
+/** What a retry shares with its first attempt besides the message: the rest of its batch, or the delivery that it passes on. */
+function occasionOf({ properties }: SendHeader, messages: readonly OutgoingMessage[]): string {
+  if (messages.length > 1) return ` ${senderOf(messages.map(({ messageId }) => messageId).join())}`;
+  if (!MARKS_OF_DELIVERY.some((name) => properties.includes(name))) return '';
+  const parsed = parseProperties(properties);
+  const marks = MARKS_OF_DELIVERY.flatMap((name) => parsed?.get(name) ?? []);
+  return marks.length === 0 ? '' : ` ${senderOf(marks.join())}`;
+}
+
+/** Sends come in runs from one producer, and the leader finds a string that it has seen before much sooner. */
+let last = { producerGroup: '', address: '', sender: ' ' };
+
+/**
+ * The same for each attempt, whatever connection and node it takes: a client says who it is in its heartbeat only, which
+ * comes later.
+ */
+export function clientIdOf(producerGroup: string, address: string): string {
+  if (last.producerGroup !== producerGroup || last.address !== address) {
+    const sender = `${producerGroup} ${address.slice(0, address.lastIndexOf(':'))}`;
+    last = { producerGroup, address, sender };
+  }
+  return last.sender;
+}
+
+function answerOf(topic: string, receipts: readonly SendReceipt[], storeHost: string): Answer {
+  const first = receipts[0];
+  let msgId = '';
+  for (const { physicalOffset } of receipts)
+    msgId += (msgId === '' ? '' : ',') + placeId(physicalOffset, storeHost);
+  return {
+    code: OK.code,
+    fields: {
+      msgId,
+      queueId: first?.queueId ?? 0,
+      queueOffset: first?.queueOffset ?? 0,
+      transactionId: first === undefined ? '' : transactionIdOf(topic, first),
+      MSG_REGION: REGION,
+      // Else clients that are set to leave traces do not.
+      TRACE_ON: true,
+    },
+  };
+}

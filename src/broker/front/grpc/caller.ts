@@ -1,0 +1,72 @@
+/**
+ * Who calls, from the metadata of a call. The client id is all that is required. `x-mq-language` is
+ * free text (the Node client says HTTP). Signatures are checked in access/grpc-asker.ts.
+ */
+import type { Metadata } from '@grpc/grpc-js';
+import { SCHEME_HEADER } from '../../../io/grpc-server.ts';
+import { NAME_LIMITS } from '../../common/limits.ts';
+import { normalizedPeer } from './addresses.ts';
+import type { ClientSoftware } from './dialing.ts';
+import { CODE, StatusError } from './status-codes.ts';
+
+/** Bounds the search for repetitions, which can be quadratic. Three attempts with the longest client id fit. */
+const REPEATED_LENGTH_MAX = 1_024;
+
+export interface Caller {
+  readonly clientId: string;
+  /** Fills in where a resource names no namespace; empty for none. */
+  readonly namespace: string;
+  /** `ip:port` of the other end. */
+  readonly peer: string;
+  readonly software: ClientSoftware;
+}
+
+/** The parts of any gRPC server call that name its caller. */
+export interface IncomingCall {
+  readonly metadata: Pick<Metadata, 'get'>;
+  getPeer(): string;
+}
+
+/** @throws StatusError without a usable client id. */
+export function callerOf(call: IncomingCall): Caller {
+  const clientId = headerText(call.metadata, 'x-mq-client-id');
+  if (clientId === '') {
+    throw new StatusError(CODE.clientIdRequired, 'The header x-mq-client-id is missing or blank');
+  }
+  const { clientIdLengthMax } = NAME_LIMITS;
+  if (clientId.length > clientIdLengthMax) {
+    throw new StatusError(
+      CODE.badRequest,
+      `The client id has ${clientId.length} characters; at most ${clientIdLengthMax} are possible`,
+    );
+  }
+  return {
+    clientId,
+    namespace: headerText(call.metadata, 'x-mq-namespace'),
+    peer: normalizedPeer(call.getPeer()),
+    software: {
+      language: headerText(call.metadata, 'x-mq-language'),
+      version: headerText(call.metadata, 'x-mq-client-version'),
+      grpcLibrary: headerText(call.metadata, 'user-agent'),
+      isEncrypted: headerText(call.metadata, SCHEME_HEADER) === 'https',
+    },
+  };
+}
+
+function headerText(metadata: Pick<Metadata, 'get'>, name: string): string {
+  const value = metadata.get(name)[0];
+  return typeof value === 'string' ? withoutRepeats(value.trim()) : '';
+}
+
+/**
+ * The Go client adds all its headers again at each retry of a send, and Node joins equal names with ", ".
+ * A value may contain commas of its own, so only exact repetitions go.
+ */
+function withoutRepeats(text: string): string {
+  if (!text.includes(',') || text.length > REPEATED_LENGTH_MAX) return text;
+  if (/^[, ]+$/.test(text)) return '';
+  const joined = `${text}, `;
+  // A text recurs in its own double first after its shortest period.
+  const period = (joined + joined).indexOf(joined, 1);
+  return joined.slice(0, period - ', '.length);
+}

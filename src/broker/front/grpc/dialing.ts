@@ -1,0 +1,73 @@
+/**
+ * Which addresses a client gets for one entry of a route.
+ *
+ * A client acknowledges a message at the entry by which it received it. If that entry has one
+ * address, and the node there dies, no acknowledgement of a message that it has handed out can
+ * succeed, and the messages come again although the work on them is done. With the address of a
+ * second node the client's gRPC library connects there, and the acknowledgement arrives.
+ *
+ * Clients differ in what they make of two addresses; a client that was not tried gets one address.
+ */
+
+import { ADDRESS_SCHEME } from '../../../protocol/grpc-v2-enums.ts';
+import type { Address, Endpoints } from '../../../protocol/grpc-v2-types.ts';
+
+/** What a client says of itself in the headers of every call. */
+export interface ClientSoftware {
+  readonly language: string;
+  readonly version: string;
+  /** The `user-agent` of its gRPC library. */
+  readonly grpcLibrary: string;
+  readonly isEncrypted: boolean;
+}
+
+/**
+ * `list`: connects to one address of the list, and to another one when that fails.
+ * `target`: the same, if the text that it makes of the list is a target of gRPC.
+ */
+type Dialing = 'one' | 'list' | 'target';
+
+/** 1.0.0 to 1.0.8. Later ones may make another text of the list, and would not start. */
+const KNOWN_NODE_VERSION = /^1\.0\.[0-8]$/;
+/** 5.1.4 and later. Earlier ones all call themselves 5.0.1-rc1, and most of them cannot dial a list. */
+const LISTING_GO_VERSION = /^5\.(1\.([4-9]|\d\d)|([2-9]|\d\d)\.)/;
+
+/**
+ * The node of the entry, and one more. Not all nodes: Java connects to any address of a list, so all
+ * entries could lead to the node that dies, and with them all attempts of a send. Each node is in
+ * the lists of two entries, and a client makes three attempts.
+ */
+export function endpointsWithSecond(
+  own: Endpoints,
+  second: Endpoints,
+  software: ClientSoftware,
+): Endpoints {
+  const [first, next] = [own.addresses[0], second.addresses[0]];
+  // A list of names is not allowed, and the scheme is that of all addresses.
+  if (own.scheme !== ADDRESS_SCHEME.ipv4 || second.scheme !== own.scheme) return own;
+  if (first === undefined || next === undefined || isSame(first, next)) return own;
+  switch (dialingOf(software)) {
+    case 'one':
+      return own;
+    case 'list':
+      return { ...own, addresses: [first, next] };
+    case 'target':
+      // `a:1,b:2` is not a target for grpc-js, `ipv4:a:1,b:2` is.
+      return { ...own, addresses: [{ ...first, host: `ipv4:${first.host}` }, next] };
+  }
+}
+
+function dialingOf({ language, version, grpcLibrary, isEncrypted }: ClientSoftware): Dialing {
+  if (language === 'JAVA') return 'list';
+  // It dials a dead address for 5 s under a lock that all its calls need, so one dead entry stops them all.
+  if (language === 'GO') return LISTING_GO_VERSION.test(version) ? 'list' : 'one';
+  // With TLS its gRPC library looks for the whole list in the certificate, and does not connect.
+  if (language === 'PYTHON') return isEncrypted ? 'one' : 'list';
+  // The Node client calls its language HTTP.
+  const isNode = language === 'HTTP' && grpcLibrary.startsWith('grpc-node-js/');
+  return isNode && KNOWN_NODE_VERSION.test(version) ? 'target' : 'one';
+}
+
+function isSame(a: Address, b: Address): boolean {
+  return a.host === b.host && a.port === b.port;
+}

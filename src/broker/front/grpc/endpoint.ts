@@ -1,0 +1,295 @@
+/**
+ * The endpoint for RocketMQ 5 clients: gRPC, package apache.rocketmq.v2 (docs/protocol/grpc-v2.md).
+ * Translates each RPC to a request and back; knows no rule of messaging of its own.
+ */
+import { type Server, ServerCredentials, type UntypedServiceImplementation } from '@grpc/grpc-js';
+import { assert } from '../../../base/assert.ts';
+import { FatalError } from '../../../base/errors.ts';
+import type { NodeId } from '../../../base/units.ts';
+import type { Clock } from '../../../io/clock.ts';
+import type { DirectMethod } from '../../../io/grpc-direct-call.ts';
+import {
+  type ConnectionDoor,
+  createGrpcServer,
+  type GrpcServerOptions,
+} from '../../../io/grpc-server.ts';
+import type { InheritedSocket } from '../../../io/inherited-socket.ts';
+import type { Departure } from '../../../protocol/admin-report.ts';
+import { serviceDefinition } from '../../../protocol/schema.ts';
+import type { BrokerGateway } from '../../common/broker-api.ts';
+import { type AccessGate, openGate } from '../access/access-gate.ts';
+import { ReadableBodies } from '../bodies/readable-bodies.ts';
+import type { QuotaGate } from '../quotas/quota-gate.ts';
+import type { ConnectedConsumers } from '../sessions/connected-consumers.ts';
+import type { LiteLosses } from '../sessions/lite-losses.ts';
+import type { ProducerStreams } from '../sessions/producer-streams.ts';
+import { ackMessage, changeInvisibleDuration, forwardToDeadLetterQueue } from './acknowledging.ts';
+import { parseHostPort } from './addresses.ts';
+import { BackgroundCalls } from './background-calls.ts';
+import { ClientDrain } from './client-drain.ts';
+import { ClientRegistry } from './client-registry.ts';
+import { Closing } from './closing.ts';
+import { grpcConsumers } from './consumer-sessions.ts';
+import { EndpointCounters, type EndpointCounts } from './counters.ts';
+import type { Environment, RouteMode } from './environment.ts';
+import { InFlightCalls } from './in-flight-calls.ts';
+import {
+  CLOSE_GRACE_MS,
+  FLOW_WINDOW_SIZE_BYTES,
+  KEEPALIVE_TIME_MS,
+  KEEPALIVE_TIMEOUT_MS,
+  REQUEST_SIZE_BYTES_MAX,
+} from './limits.ts';
+import { syncLiteSubscription } from './lite.ts';
+import { heartbeat, notifyClientTermination } from './liveness.ts';
+import { type EndpointLogger, SILENT_LOGGER } from './logger.ts';
+import { OpenConnections } from './open-connections.ts';
+import { getOffset, pullMessage, queryOffset, updateOffset } from './pulling.ts';
+import { receiveMessage } from './receiving.ts';
+import { consumesTopic, queryAssignment, queryRoute, usesTopic } from './routes.ts';
+import { recallMessage, sendMessage } from './sending.ts';
+import { telemetry } from './telemetry.ts';
+import { endTransaction, TransactionProducers } from './transactions.ts';
+import { asGuest, unary } from './unary.ts';
+
+const SERVICE = 'apache.rocketmq.v2.MessagingService';
+/** Clients make these calls for each message, or for each few. */
+const DIRECT_CALLS = ['sendMessage', 'ackMessage', 'receiveMessage', 'pullMessage'] as const;
+
+export interface MessagingEndpointOptions {
+  readonly gateway: BrokerGateway;
+  readonly clock: Clock;
+  /** `host:port` to listen on; port 0 picks one. */
+  readonly listenAddress: string;
+  /** Taken instead of that, where there is one. */
+  readonly inherited?: InheritedSocket | null;
+  /** Default: plain text only. */
+  readonly door?: ConnectionDoor | null;
+  /** `host:port` under which clients reach this node; null: what it listens on. */
+  readonly advertisedAddress: string | null;
+  readonly clusterName: string;
+  readonly groupId: string;
+  readonly nodeId: NodeId;
+  readonly logger?: EndpointLogger;
+  /** Default `perNode`. */
+  readonly routeMode?: RouteMode;
+  /** The first route query of an unknown topic creates it. */
+  readonly autoCreateTopics: boolean;
+  /** What clients are told; the leader enforces its own. Left out: the default. */
+  readonly bodySizeBytesMax?: number;
+  /** Left out: everybody may do everything. */
+  readonly access?: AccessGate;
+  /** Left out: no quotas on users or connections. */
+  readonly quotas?: QuotaGate;
+  /** Left out: they are expanded on this thread. */
+  readonly bodies?: ReadableBodies;
+  /** Where the broker finds producers. Left out: nobody asks them. */
+  readonly producers?: ProducerStreams;
+  readonly consumers?: ConnectedConsumers;
+  /** Where the broker finds consumers of lite topics. Left out: nobody tells them what they have lost. */
+  readonly liteLosses?: LiteLosses;
+}
+
+export interface MessagingEndpoint {
+  /** `host:port` with the real port. */
+  readonly address: string;
+  readonly counts: EndpointCounts;
+  /** Clients that this node knows, and their open telemetry streams. */
+  clients(): { readonly clientCount: number; readonly streamCount: number };
+  /** Whether clients still need this node, once it is drained or stopping. */
+  departure(): Departure;
+  /** Answers what is in progress, then cuts what takes longer than a bound. Idempotent. */
+  close(): Promise<void>;
+}
+
+/** @throws FatalError when the address cannot be listened on. */
+export async function startMessagingEndpoint(
+  options: MessagingEndpointOptions,
+): Promise<MessagingEndpoint> {
+  const listen = addressOf(options.listenAddress, 'listening');
+  if (options.advertisedAddress !== null) addressOf(options.advertisedAddress, 'clients');
+  const directMethods = new Map<string, DirectMethod>();
+  const connections = new OpenConnections();
+  const server = createGrpcServer({
+    ...SERVER_OPTIONS,
+    onSession: (session) => connections.add(session),
+    directMethods,
+    door: options.door ?? null,
+  });
+  const inherited = options.inherited ?? null;
+  const address =
+    inherited === null
+      ? await listenAt(server, listen.host, options.listenAddress)
+      : await takeOver(server, inherited);
+
+  const environment = environmentOf(options, address, connections);
+  const { counters, clientDrain, clients } = environment;
+  // In the turn in which the port opened: no call can have arrived yet.
+  addService(server, directMethods, environment);
+
+  let closed: Promise<void> | null = null;
+  return {
+    address,
+    counts: counters,
+    departure: () => clientDrain.departure(),
+    clients: () => ({ clientCount: clients.clientCount, streamCount: clients.streamCount }),
+    close: () => {
+      inherited?.close();
+      closed ??= closeAll(server, environment);
+      return closed;
+    },
+  };
+}
+
+/** Also tells the broker where it finds the clients of this endpoint. */
+export function environmentOf(
+  options: MessagingEndpointOptions,
+  address: string,
+  connections: OpenConnections,
+): Environment {
+  const counters = new EndpointCounters();
+  const background = new BackgroundCalls(options.gateway, options.clock, counters);
+  const clients = new ClientRegistry(options.clock, background);
+  options.consumers?.add(grpcConsumers(clients));
+  options.producers?.add(new TransactionProducers(clients));
+  options.liteLosses?.add(({ clientId, liteTopic }) => clients.lostLiteTopic(clientId, liteTopic));
+  const inFlight = new InFlightCalls();
+  const closing = new Closing();
+  const { isLeaving } = options.gateway.local;
+  const clientDrain = new ClientDrain({ clock: options.clock, clients, isLeaving });
+  return {
+    gateway: options.gateway,
+    access: options.access ?? openGate(),
+    quotas: options.quotas,
+    bodies: options.bodies ?? new ReadableBodies(),
+    connections,
+    clock: options.clock,
+    logger: options.logger ?? SILENT_LOGGER,
+    counters,
+    background,
+    clients,
+    inFlight,
+    closing,
+    clientDrain,
+    clusterName: options.clusterName,
+    groupId: options.groupId,
+    nodeId: options.nodeId,
+    advertisedAddress: options.advertisedAddress ?? address,
+    routeMode: options.routeMode ?? 'perNode',
+    autoCreateTopics: options.autoCreateTopics,
+    bodySizeBytesMax: options.bodySizeBytesMax,
+  };
+}
+
+const SERVER_OPTIONS: GrpcServerOptions = {
+  'grpc.max_receive_message_length': REQUEST_SIZE_BYTES_MAX,
+  'grpc.keepalive_time_ms': KEEPALIVE_TIME_MS,
+  'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MS,
+  flowWindowSizeBytes: FLOW_WINDOW_SIZE_BYTES,
+};
+
+function addService(
+  server: Server,
+  direct: Map<string, DirectMethod>,
+  environment: Environment,
+): void {
+  const [definition, handlers] = [serviceDefinition(SERVICE), implementation(environment)];
+  server.addService(definition, handlers as UntypedServiceImplementation);
+  for (const name of DIRECT_CALLS) {
+    const method = definition[name];
+    assert(method !== undefined, 'a direct call is a method of the service');
+    // The definition decodes the type of request that the handler takes.
+    direct.set(method.path, { ...method, serve: handlers[name] as DirectMethod['serve'] });
+  }
+}
+
+/** The handler of each method. */
+export function implementation(environment: Environment) {
+  const e = environment;
+  const unaryCalls = {
+    queryRoute: unary(e, 'QueryRoute', queryRoute, usesTopic),
+    queryAssignment: unary(e, 'QueryAssignment', queryAssignment, consumesTopic),
+    sendMessage: unary(e, 'SendMessage', asGuest(sendMessage)),
+    ackMessage: unary(e, 'AckMessage', asGuest(ackMessage)),
+    changeInvisibleDuration: unary(e, 'ChangeInvisibleDuration', asGuest(changeInvisibleDuration)),
+    forwardMessageToDeadLetterQueue: unary(
+      e,
+      'ForwardMessageToDeadLetterQueue',
+      asGuest(forwardToDeadLetterQueue),
+    ),
+    heartbeat: unary(e, 'Heartbeat', heartbeat),
+    notifyClientTermination: unary(e, 'NotifyClientTermination', notifyClientTermination),
+    updateOffset: unary(e, 'UpdateOffset', updateOffset),
+    getOffset: unary(e, 'GetOffset', getOffset),
+    queryOffset: unary(e, 'QueryOffset', queryOffset),
+    endTransaction: unary(e, 'EndTransaction', endTransaction),
+    recallMessage: unary(e, 'RecallMessage', recallMessage),
+    syncLiteSubscription: unary(e, 'SyncLiteSubscription', syncLiteSubscription),
+  };
+  const streams = {
+    receiveMessage: receiveMessage(e),
+    pullMessage: pullMessage(e),
+    telemetry: telemetry(e),
+  };
+  return { ...unaryCalls, ...streams };
+}
+
+function addressOf(text: string, purpose: string): { readonly host: string } {
+  const parsed = parseHostPort(text);
+  if (parsed !== null) return parsed;
+  throw new FatalError(
+    'badConfiguration',
+    `The gRPC address for ${purpose} is not of the form host:port: "${text}"`,
+  );
+}
+
+async function listenAt(server: Server, host: string, listenAddress: string): Promise<string> {
+  const port = await bind(server, listenAddress);
+  return `${host.includes(':') ? `[${host}]` : host}:${port}`;
+}
+
+function takeOver(server: Server, inherited: InheritedSocket): Promise<string> {
+  const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
+  return inherited.accept((connection) => injector.injectConnection(connection));
+}
+
+function bind(server: Server, listenAddress: string): Promise<number> {
+  return new Promise((resolve, reject) => {
+    server.bindAsync(listenAddress, ServerCredentials.createInsecure(), (error, port) => {
+      if (error === null) {
+        resolve(port);
+        return;
+      }
+      const isTaken = error.message.includes('EADDRINUSE');
+      const message = isTaken
+        ? `Cannot serve RocketMQ 5 clients on ${listenAddress}: the port is taken by another process`
+        : `Cannot serve RocketMQ 5 clients on ${listenAddress}: ${error.message}`;
+      const reason = isTaken ? 'addressInUse' : 'badConfiguration';
+      reject(new FatalError(reason, message, { cause: error }));
+    });
+  });
+}
+
+/**
+ * Polls end at once and work in progress is answered, while GOAWAY keeps new calls away. The
+ * telemetry streams end last, with OK: clients keep them as long as they can.
+ */
+async function closeAll(server: Server, environment: Environment): Promise<void> {
+  environment.closing.begin();
+  const quiet = new Promise<void>((resolve) => server.tryShutdown(() => resolve()));
+  const drained = environment.inFlight.idle().then(() => environment.clients.close());
+  await within(environment.clock, Promise.all([quiet, drained]));
+  environment.clients.close();
+  server.forceShutdown();
+  await environment.background.close();
+}
+
+function within(clock: Clock, work: Promise<unknown>): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const timer = clock.setTimer(CLOSE_GRACE_MS, resolve);
+    work.then(() => {
+      timer.cancel();
+      resolve();
+    }, reject);
+  });
+}

@@ -1,0 +1,47 @@
+/** What every RPC of the endpoint works with; one per endpoint, built in endpoint.ts. */
+import type { NodeId } from '../../../base/units.ts';
+import type { Clock } from '../../../io/clock.ts';
+import type { BrokerGateway } from '../../common/broker-api.ts';
+import type { AccessGate } from '../access/access-gate.ts';
+import type { ReadableBodies } from '../bodies/readable-bodies.ts';
+import type { QuotaGate } from '../quotas/quota-gate.ts';
+import type { BackgroundCalls } from './background-calls.ts';
+import type { ClientDrain } from './client-drain.ts';
+import type { ClientRegistry } from './client-registry.ts';
+import type { Closing } from './closing.ts';
+import type { EndpointCounters } from './counters.ts';
+import type { InFlightCalls } from './in-flight-calls.ts';
+import type { EndpointLogger } from './logger.ts';
+import type { OpenConnections } from './open-connections.ts';
+
+/**
+ * `perNode`: routes list every live node under its own address. `accessPoint`: routes repeat the
+ * address that the client was configured with, for deployments behind one name or port mapping.
+ */
+export type RouteMode = 'perNode' | 'accessPoint';
+
+export interface Environment {
+  /** Of a call: that of its caller, who may not ask for everything. */
+  readonly gateway: BrokerGateway;
+  readonly access: AccessGate;
+  readonly quotas?: QuotaGate | undefined;
+  readonly connections: OpenConnections;
+  readonly bodies: ReadableBodies;
+  readonly clock: Clock;
+  readonly logger: EndpointLogger;
+  readonly counters: EndpointCounters;
+  readonly background: BackgroundCalls;
+  readonly clients: ClientRegistry;
+  readonly inFlight: InFlightCalls;
+  readonly closing: Closing;
+  readonly clientDrain: ClientDrain;
+  readonly clusterName: string;
+  /** The broker group of this node. */
+  readonly groupId: string;
+  readonly nodeId: NodeId;
+  readonly advertisedAddress: string;
+  readonly routeMode: RouteMode;
+  /** The first route query of an unknown topic creates it. */
+  readonly autoCreateTopics: boolean;
+  readonly bodySizeBytesMax: number | undefined;
+}

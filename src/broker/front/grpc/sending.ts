@@ -1,0 +1,84 @@
+/** SendMessage: one answer per message, in order; OK means committed and durable on a majority. */
+import { assert } from '../../../base/assert.ts';
+import type {
+  RecallMessageRequest,
+  SendMessageRequest,
+  Status,
+} from '../../../protocol/grpc-v2-types.ts';
+import { ask, type CallContext, type SendReceipt } from '../../common/broker-api.ts';
+import type { Caller } from './caller.ts';
+import type { Environment } from './environment.ts';
+import { toOutgoingMessage } from './incoming-message.ts';
+import { storageName } from './resource-names.ts';
+import { OK } from './status-codes.ts';
+import type { UnaryResponse } from './unary.ts';
+
+export interface SendMessageResponse extends UnaryResponse {
+  readonly entries: readonly SendResultEntry[];
+}
+
+interface SendResultEntry {
+  readonly status: Status;
+  readonly messageId: string;
+  /**
+   * Of a held message its name. RocketMQ answers the message id for every type, and its own client tests look for
+   * that; but producers that are started alike give equal ids to different messages.
+   */
+  readonly transactionId: string;
+  readonly offset: number;
+  /** Only of a message that waits for its time. */
+  readonly recallHandle: string;
+}
+
+export async function sendMessage(
+  environment: Environment,
+  request: SendMessageRequest,
+  caller: Caller,
+  context: CallContext,
+): Promise<SendMessageResponse> {
+  const { clients, clock, gateway, clientDrain } = environment;
+  clientDrain.turnAway(caller.clientId);
+  const nowMs = clock.wallMs();
+  const messages = request.messages.map((message) => toOutgoingMessage(message, caller, nowMs));
+  const response = await ask(
+    gateway,
+    { kind: 'send', clientId: clients.senderOf(caller), messages, isGrpc: true },
+    context,
+  );
+  assert(response.receipts.length === messages.length, 'each message has a receipt');
+  for (const { isTransactional, topic } of messages) {
+    if (isTransactional === true) clients.sentInTransaction(caller.clientId, topic);
+  }
+  return {
+    status: OK,
+    entries: response.receipts.map((receipt, at) =>
+      toEntry(receipt, messages[at]?.isTransactional === true),
+    ),
+  };
+}
+
+export interface RecallMessageResponse extends UnaryResponse {
+  readonly messageId: string;
+}
+
+export async function recallMessage(
+  { gateway }: Environment,
+  request: RecallMessageRequest,
+  caller: Caller,
+  context: CallContext,
+): Promise<RecallMessageResponse> {
+  const topic = storageName(request.topic, caller.namespace);
+  const handle = request.recallHandle;
+  const { messageId } = await ask(gateway, { kind: 'recall', topic, handle }, context);
+  return { status: OK, messageId };
+}
+
+function toEntry(receipt: SendReceipt, isTransactional: boolean): SendResultEntry {
+  return {
+    status: OK,
+    messageId: receipt.messageId,
+    transactionId: isTransactional ? (receipt.recallHandle ?? '') : receipt.messageId,
+    offset: receipt.queueOffset,
+    recallHandle: isTransactional ? '' : (receipt.recallHandle ?? ''),
+  };
+}

@@ -1,0 +1,286 @@
+/**
+ * Telemetry: the stream that a client keeps open to every node it talks to. It carries settings, and
+ * tells that the client lives. The only RPC that may end with a gRPC error: clients wait here for
+ * their settings, and some would wait for ever.
+ *
+ * Commands are handled one at a time: reading pauses meanwhile, so a client cannot queue work.
+ */
+
+import { status as GRPC_STATUS, Metadata, type ServerDuplexStream } from '@grpc/grpc-js';
+import { assert } from '../../../base/assert.ts';
+import type { Timer } from '../../../io/clock.ts';
+import { consumes, type Needs, onGroup, onTopic } from '../../../protocol/access.ts';
+import { FILTER_TYPE, LANGUAGE } from '../../../protocol/grpc-v2-enums.ts';
+import type {
+  Settings,
+  Status,
+  TelemetryCommand,
+  WireMessage,
+} from '../../../protocol/grpc-v2-types.ts';
+import { checkGroupName } from '../../common/names.ts';
+import { parseSqlFilter } from '../../common/parse-sql-filter.ts';
+import type { Asker } from '../access/access-gate.ts';
+import { askerOfCall } from '../access/grpc-asker.ts';
+import { type Caller, callerOf } from './caller.ts';
+import type { ClientStream } from './client-registry.ts';
+import type { Environment } from './environment.ts';
+import { SETTINGS_REPEAT_MS } from './limits.ts';
+import { isLiteClient } from './lite.ts';
+import { storageName } from './resource-names.ts';
+import { answerSettings, DEFAULT_GROUP_TRAITS, type GroupTraits, languageOf } from './settings.ts';
+import { CODE, isRequestFault, OK, statusOf } from './status-codes.ts';
+import { writeAll } from './writing.ts';
+
+export interface TelemetryReply {
+  readonly status: Status;
+  readonly settings?: Settings;
+  readonly recoverOrphanedTransactionCommand?: OrphanedTransaction;
+  readonly notifyUnsubscribeLiteCommand?: { readonly liteTopic: string };
+}
+
+/** The client looks up how it ended, and answers with EndTransaction. */
+export interface OrphanedTransaction {
+  readonly message: WireMessage;
+  readonly transactionId: string;
+}
+
+export type TelemetryCall = ServerDuplexStream<TelemetryCommand, TelemetryReply>;
+
+export function telemetry(environment: Environment): (call: TelemetryCall) => void {
+  return (call) => {
+    // The Rust client waits for headers before it says anything.
+    call.sendMetadata(new Metadata());
+    try {
+      const caller = callerOf(call);
+      const stream = new TelemetryStream(environment, call, caller, askerIn(environment, call));
+      environment.clients.streamOpened(caller.clientId, stream);
+      stream.start();
+    } catch (error) {
+      const refusal = statusOf(error);
+      if (refusal === null) throw error;
+      environment.counters.countRejection(refusal.code);
+      call.write({ status: refusal });
+      call.end();
+    }
+  };
+}
+
+const TELEMETRY = { kind: 'Telemetry' };
+
+function askerIn({ access }: Environment, call: TelemetryCall): Asker {
+  const asker = askerOfCall(access, call);
+  access.require(asker, 'anyUser', TELEMETRY);
+  return asker;
+}
+
+/** Producers are asked about transactions of their topics, and see the messages. */
+function needsOf({ subscription, publishing }: Settings, { namespace }: Caller): Needs {
+  const group = subscription?.group ?? null;
+  const topics = publishing?.topics ?? [];
+  return [
+    ...(group === null ? [] : [onGroup(storageName(group, namespace), 'sub')]),
+    ...topics.map((topic) => onTopic(storageName(topic, namespace), 'pub')),
+  ];
+}
+
+/** A consumer whose SQL is broken shall not start. @throws BrokerError that names the fault */
+function checkFilters({ subscription }: Settings): void {
+  for (const { expression } of subscription?.subscriptions ?? []) {
+    if (expression?.type === FILTER_TYPE.sql) parseSqlFilter(expression.expression);
+  }
+}
+
+class TelemetryStream implements ClientStream {
+  readonly #environment: Environment;
+  readonly #call: TelemetryCall;
+  readonly #caller: Caller;
+  readonly #asker: Asker;
+  #closed = false;
+  #lastReply: TelemetryReply | null = null;
+  #answered: { readonly settings: Settings; readonly traits: GroupTraits } | null = null;
+  #repeatTimer: Timer | null = null;
+  #repeatOnHeartbeat = false;
+
+  constructor(environment: Environment, call: TelemetryCall, caller: Caller, asker: Asker) {
+    this.#environment = environment;
+    this.#call = call;
+    this.#caller = caller;
+    this.#asker = asker;
+  }
+
+  start(): void {
+    this.#call.on('data', (command: TelemetryCommand) => {
+      this.#call.pause();
+      this.#environment.inFlight.track(this.#handle(command).then(() => this.#resume()));
+    });
+    this.#call.on('end', () => this.end());
+    this.#call.on('cancelled', () => this.#release());
+    // Bytes that are no command; grpc-js has answered already.
+    this.#call.on('error', () => this.#release());
+  }
+
+  get peer(): string {
+    return this.#caller.peer;
+  }
+
+  get wanted(): string {
+    return this.#call.getHost();
+  }
+
+  get version(): string {
+    return this.#caller.software.version;
+  }
+
+  get namespace(): string {
+    return this.#caller.namespace;
+  }
+
+  /** The right may be gone since the settings, and another user's stream may have the same client id. */
+  askAbout(topic: string, transaction: OrphanedTransaction): boolean {
+    const { access } = this.#environment;
+    if (!access.allows(this.#asker, [onTopic(topic, 'pub')], TELEMETRY)) return false;
+    return this.#tell({ status: OK, recoverOrphanedTransactionCommand: transaction });
+  }
+
+  unsubscribeLite(liteTopic: string): boolean {
+    return this.#tell({ status: OK, notifyUnsubscribeLiteCommand: { liteTopic } });
+  }
+
+  #tell(reply: TelemetryReply): boolean {
+    // Nobody reads at the other end, or not yet: clients expect their settings first.
+    if (this.#closed || this.#lastReply === null || this.#call.writableNeedDrain) return false;
+    this.#call.write(reply);
+    return true;
+  }
+
+  onHeartbeat(): void {
+    const isChanged = this.#renewReply();
+    if (!this.#repeatOnHeartbeat && !isChanged) return;
+    this.#repeatOnHeartbeat = false;
+    this.#repeat();
+  }
+
+  end(): void {
+    if (this.#closed) return;
+    this.#release();
+    this.#call.end();
+  }
+
+  #resume(): void {
+    if (!this.#closed) this.#call.resume();
+  }
+
+  #release(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#repeatTimer?.cancel();
+    this.#environment.clients.streamClosed(this.#caller.clientId, this);
+  }
+
+  /** Producers answer a question about a transaction with a call of its own. */
+  async #handle({ settings }: TelemetryCommand): Promise<void> {
+    if (settings === null) return;
+    try {
+      const needs = needsOf(settings, this.#caller);
+      this.#environment.access.require(this.#asker, needs, TELEMETRY);
+      checkFilters(settings);
+      const traits = this.#traitsFor(settings);
+      const answer = answerSettings(settings, traits, this.#environment.bodySizeBytesMax);
+      if (answer === null) {
+        this.#refuse({
+          code: CODE.badRequest,
+          message: 'The settings are neither those of a producer nor those of a consumer',
+        });
+        return;
+      }
+      this.#environment.clients.settingsChanged(this.#caller.clientId, settings);
+      this.#announce(settings);
+      this.#answered = { settings, traits };
+      await this.#reply(settings, { status: OK, settings: answer });
+    } catch (error) {
+      const refusal = statusOf(error);
+      if (refusal === null) throw error;
+      this.#refuse(refusal);
+    }
+  }
+
+  /** The group has a lag in its topics from now on, also if this consumer never polls. */
+  #announce(settings: Settings): void {
+    const { access, background } = this.#environment;
+    const { namespace } = this.#caller;
+    const { group: resource = null, subscriptions = [] } = settings.subscription ?? {};
+    if (resource === null || isLiteClient(settings) === true) return;
+    const group = storageName(resource, namespace);
+    const mayConsume = (topic: string): boolean =>
+      access.mode !== 'enforce' ||
+      access.objectionTo(this.#asker, consumes({ group, topic })) === null;
+    const topics = subscriptions
+      .map(({ topic }) => storageName(topic, namespace))
+      .filter(mayConsume);
+    if (topics.length === 0) return;
+    background.submit(`subscriptions ${group} ${topics.join(' ')}`, {
+      kind: 'subscribe',
+      group,
+      topics,
+    });
+  }
+
+  async #reply(settings: Settings, reply: TelemetryReply): Promise<void> {
+    if (this.#closed) return;
+    const isFirst = this.#lastReply === null;
+    this.#lastReply = reply;
+    await writeAll(this.#call, [reply]);
+    if (isFirst && !this.#closed && languageOf(settings) === LANGUAGE.nodeJs) {
+      this.#repeatOnHeartbeat = true;
+      this.#repeatTimer = this.#environment.clock.setTimer(SETTINGS_REPEAT_MS, () =>
+        this.#repeat(),
+      );
+    }
+  }
+
+  /** Sends the new settings of a changed group to its running consumers. @returns whether */
+  #renewReply(): boolean {
+    if (this.#answered === null) return false;
+    const { settings, traits: before } = this.#answered;
+    const traits = this.#traitsFor(settings);
+    if (isSame(traits, before)) return false;
+    const answer = answerSettings(settings, traits, this.#environment.bodySizeBytesMax);
+    assert(answer !== null, 'settings that were answered have an answer');
+    this.#answered = { settings, traits };
+    this.#lastReply = { status: OK, settings: answer };
+    return true;
+  }
+
+  #repeat(): void {
+    if (this.#closed || this.#lastReply === null) return;
+    // A client that does not read gets no repetition.
+    if (!this.#call.writableNeedDrain) this.#call.write(this.#lastReply);
+  }
+
+  /** Both ways to say no, since Node looks at the status and Java and Go at the end of the stream. */
+  #refuse(refusal: Status): void {
+    if (this.#closed) return;
+    this.#environment.counters.countRejection(refusal.code);
+    this.#release();
+    this.#call.write({ status: refusal });
+    const code = isRequestFault(refusal) ? GRPC_STATUS.INVALID_ARGUMENT : GRPC_STATUS.INTERNAL;
+    // grpc-js ends the stream with the code of an emitted error.
+    this.#call.emit('error', { code, details: refusal.message });
+  }
+
+  /** As this node knows it, so that settings never wait for an election; what is late comes with a heartbeat. */
+  #traitsFor({ subscription }: Settings): GroupTraits {
+    const resource = subscription?.group ?? null;
+    if (resource === null) return DEFAULT_GROUP_TRAITS;
+    const group = storageName(resource, this.#caller.namespace);
+    checkGroupName(group);
+    return this.#environment.gateway.local.group(group) ?? DEFAULT_GROUP_TRAITS;
+  }
+}
+
+/** Compares everything that a consumer is told about its group. */
+function isSame(a: GroupTraits, b: GroupTraits): boolean {
+  const told = ({ maxAttempts, fifo, retry }: GroupTraits) =>
+    `${maxAttempts} ${fifo} ${retry?.firstMs} ${retry?.lastMs}`;
+  return told(a) === told(b);
+}

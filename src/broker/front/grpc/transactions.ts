@@ -1,0 +1,81 @@
+/**
+ * Transactions of RocketMQ 5 producers: EndTransaction, and the question over the telemetry stream of a producer how
+ * one ended that was left without a decision.
+ */
+
+import { RESOLUTION } from '../../../protocol/grpc-v2-enums.ts';
+import type { EndTransactionRequest } from '../../../protocol/grpc-v2-types.ts';
+import {
+  ask,
+  type CallContext,
+  type ProducersOfTopic,
+  type TransactionCheckRequest,
+} from '../../common/broker-api.ts';
+import type { ProducerSource } from '../sessions/producer-streams.ts';
+import type { Caller } from './caller.ts';
+import type { ClientRegistry, ClientStream } from './client-registry.ts';
+import { toWireMessage } from './delivery.ts';
+import type { Environment } from './environment.ts';
+import { clientName, storageName } from './resource-names.ts';
+import { CODE, OK, StatusError } from './status-codes.ts';
+import type { UnaryResponse } from './unary.ts';
+
+export async function endTransaction(
+  { gateway }: Environment,
+  { topic, transactionId, resolution }: EndTransactionRequest,
+  caller: Caller,
+  context: CallContext,
+): Promise<UnaryResponse> {
+  if (transactionId.trim() === '') {
+    throw new StatusError(
+      CODE.invalidTransactionId,
+      'The transaction id is blank. Use the one from the receipt of the send',
+    );
+  }
+  // The producer does not know yet: it is asked again later.
+  if (resolution === RESOLUTION.unspecified) return { status: OK };
+  if (resolution !== RESOLUTION.commit && resolution !== RESOLUTION.rollback) {
+    throw new StatusError(CODE.badRequest, `The transaction resolution ${resolution} is unknown`);
+  }
+  const decision = resolution === RESOLUTION.commit ? 'commit' : 'rollback';
+  const name = storageName(topic, caller.namespace);
+  await ask(gateway, { kind: 'transactionEnd', topic: name, transactionId, decision }, context);
+  return { status: OK };
+}
+
+/** Which producer has a way to look up a transaction is not known here, so each has its turn. */
+export class TransactionProducers implements ProducerSource {
+  readonly #clients: ClientRegistry;
+  #turn = 0;
+
+  constructor(clients: ClientRegistry) {
+    this.#clients = clients;
+  }
+
+  producersOf(topic: string): ProducersOfTopic | null {
+    let isFound = false;
+    for (const { isProven } of this.#clients.producersOf(topic)) {
+      if (isProven) return { topic, isProven };
+      isFound = true;
+    }
+    return isFound ? { topic, isProven: false } : null;
+  }
+
+  check({ message, onlyProven, transactionId }: TransactionCheckRequest): boolean {
+    // Only its group knows.
+    if (message.producerGroup !== undefined) return false;
+    const producers = [...this.#clients.producersOf(message.topic)].filter(
+      ({ isProven }) => isProven || !onlyProven,
+    );
+    this.#turn++;
+    const askAbout = (stream: ClientStream): boolean => {
+      const { namespace } = stream;
+      const topic = { resourceNamespace: namespace, name: clientName(message.topic, namespace) };
+      const wire = toWireMessage(message, topic, namespace);
+      return stream.askAbout(message.topic, { message: wire, transactionId });
+    };
+    return producers.some((_, at) =>
+      producers[(this.#turn + at) % producers.length]?.streams.some(askAbout),
+    );
+  }
+}

@@ -1,0 +1,162 @@
+/**
+ * The frame around every unary RPC: find the caller, give the work its deadline, and turn whatever
+ * happens into a response with a status. Work is one function per RPC, in the files beside this one.
+ */
+
+import { InvariantError } from '../../../base/assert.ts';
+import type { RequestCall } from '../../../io/grpc-direct-call.ts';
+import type { Needs } from '../../../protocol/access.ts';
+import type { Status } from '../../../protocol/grpc-v2-types.ts';
+import type { BrokerGateway, CallContext } from '../../common/broker-api.ts';
+import type { Asker } from '../access/access-gate.ts';
+import { askerOfCall } from '../access/grpc-asker.ts';
+import { remainingMs, workMs } from './budgets.ts';
+import { type Caller, callerOf, type IncomingCall } from './caller.ts';
+import type { Environment } from './environment.ts';
+import { CODE, statusOf } from './status-codes.ts';
+
+export interface UnaryResponse {
+  readonly status: Status;
+}
+
+export type UnaryWork<Request> = (
+  environment: Environment,
+  request: Request,
+  caller: Caller,
+  context: CallContext,
+) => Promise<UnaryResponse>;
+
+/**
+ * What a caller needs besides the rights of the requests that his call makes: those are looked at one by one. `anyUser`:
+ * nothing more.
+ */
+export type RpcNeeds<Request> = 'anyUser' | ((request: Request, caller: Caller) => Needs);
+
+/** @returns what the call may work with. @throws BrokerError unauthenticated, forbidden */
+export function admitted<Request>(
+  environment: Environment,
+  rpc: string,
+  call: IncomingCall & { readonly request: Request },
+  needs: RpcNeeds<Request> = 'anyUser',
+): Environment {
+  const { access, quotas } = environment;
+  if (!access.isOn) {
+    return quotas?.isOn
+      ? { ...environment, gateway: metered(environment, null, call) }
+      : environment;
+  }
+  const asker = askerOfCall(access, call);
+  const needed = needs === 'anyUser' ? needs : needs(call.request, callerOf(call));
+  access.require(asker, needed, { kind: rpc });
+  return { ...environment, gateway: access.behind(asker, metered(environment, asker, call)) };
+}
+
+function metered(
+  { connections, gateway, quotas }: Environment,
+  asker: Asker | null,
+  call: IncomingCall,
+): BrokerGateway {
+  return quotas?.isOn
+    ? quotas.behind(asker, connections.signalOf(call.getPeer()), gateway)
+    : gateway;
+}
+
+export type UnaryHandler<Request> = (
+  call: RequestCall<Request>,
+  answer: (error: null, response: UnaryResponse) => void,
+) => void;
+
+export function unary<Request>(
+  environment: Environment,
+  rpc: string,
+  work: UnaryWork<Request>,
+  needs: RpcNeeds<Request> = 'anyUser',
+): UnaryHandler<Request> {
+  return (call, answer) => {
+    const budgetMs = workMs(remainingMs(call.getDeadline(), environment.clock));
+    const context = new UnaryContext(call, environment.clock.monotonicMs() + budgetMs);
+    const served = serve(environment, rpc, call, () =>
+      work(admitted(environment, rpc, call, needs), call.request, callerOf(call), context),
+    ).then((response) => {
+      context.isAnswered = true;
+      answer(null, response);
+    });
+    environment.inFlight.track(served);
+  };
+}
+
+/** Makes the signal on first use: it costs more than a send, and sends that share a call never use it. */
+class UnaryContext implements CallContext {
+  readonly deadlineAtMonotonicMs: number;
+  isAnswered = false;
+  readonly #call: RequestCall<unknown>;
+  #signal: AbortSignal | null = null;
+
+  constructor(call: RequestCall<unknown>, deadlineAtMonotonicMs: number) {
+    this.#call = call;
+    this.deadlineAtMonotonicMs = deadlineAtMonotonicMs;
+  }
+
+  get signal(): AbortSignal {
+    if (this.#signal !== null) return this.#signal;
+    const gone = new AbortController();
+    if (this.#call.cancelled) gone.abort();
+    // grpc-js emits the event at the end of answered calls too.
+    this.#call.on('cancelled', () => {
+      if (!this.isAnswered) gone.abort();
+    });
+    this.#signal = gone.signal;
+    return gone.signal;
+  }
+}
+
+/** Work for which the client needs this very node. */
+export function asGuest<Request>(work: UnaryWork<Request>): UnaryWork<Request> {
+  return async (environment, request, caller, context) => {
+    const end = environment.clientDrain.begin(caller.clientId);
+    try {
+      return await work(environment, request, caller, context);
+    } finally {
+      end();
+    }
+  };
+}
+
+/** @returns the response, or one that holds nothing but the reason why there is none. */
+export async function serve<Response extends UnaryResponse>(
+  environment: Environment,
+  rpc: string,
+  call: IncomingCall & { readonly request: unknown },
+  work: () => Promise<Response>,
+): Promise<UnaryResponse> {
+  try {
+    const response = await work();
+    if (response.status.code !== CODE.ok) {
+      environment.counters.countRejection(response.status.code);
+    }
+    return response;
+  } catch (error) {
+    const status = statusOf(error) ?? unexpected(environment, rpc, error);
+    environment.counters.countRejection(status.code);
+    const failed = { peer: call.getPeer(), request: call.request };
+    await environment.access.pacer.delayFor(error, failed, environment.clock);
+    return { status };
+  }
+}
+
+/**
+ * The border between one request and the process. A broken invariant ends the process. All other
+ * errors that nobody declared end the request, loudly, so that one odd request cannot stop a node.
+ */
+function unexpected(environment: Environment, rpc: string, error: unknown): Status {
+  if (error instanceof InvariantError) throw error;
+  environment.counters.unexpectedErrors++;
+  environment.logger.error(
+    { event: 'grpc.unexpected', rpc, err: error },
+    'Request failed on a bug',
+  );
+  return {
+    code: CODE.internalServerError,
+    message: `${rpc} failed on this broker for an unexpected reason; its log has the details`,
+  };
+}

@@ -1,0 +1,77 @@
+/**
+ * Browser-specific checks: cross-site requests, DNS rebinding, and the CSRF token. They apply even on the broker's own
+ * machine, because another site's script runs in the same browser. Permissions are in http-access.ts.
+ */
+
+import { timingSafeEqual } from 'node:crypto';
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import { isIP } from 'node:net';
+import { isLoopback } from '../../../../protocol/address-range.ts';
+
+export type Right = 'look' | 'change';
+
+export const TOKEN_HEADER = 'x-mq-raft-token';
+
+export interface Door {
+  /** The caller may make changes from another machine. */
+  readonly isGuarded: boolean;
+  /** The CSRF token that this caller was given. */
+  readonly token: string;
+  /** Names under which clients know this node. */
+  readonly hostNames: readonly string[];
+}
+
+type Request = Pick<IncomingMessage, 'headers' | 'socket'>;
+
+/** @returns why not, in a sentence; null: the caller may */
+export function refusalOf(request: Request, right: Right, door: Door): string | null {
+  const { headers } = request;
+  if (!isNameOfNode(hostOf(headers), door)) {
+    return `This node is not known as ${headers.host}: open the page by the address that the node advertises, or by its IP address.`;
+  }
+  if (isFromOtherSite(headers)) return 'This is for the page of this node only.';
+  if (right === 'look') return null;
+  if (!door.isGuarded && !isOnThisMachine(request)) {
+    return 'Changes are made on the machine of the broker: open the page there, or sign in as a super user.';
+  }
+  return hasToken(headers, door.token) ? null : 'The page is of an earlier start: load it again.';
+}
+
+/** The address of such a request is the proxy's, and says nothing about the caller. */
+export function isProxied({ headers }: Request): boolean {
+  return ['forwarded', 'x-forwarded-for', 'x-real-ip', 'via'].some(
+    (name) => headers[name] !== undefined,
+  );
+}
+
+function isOnThisMachine(request: Request): boolean {
+  return !isProxied(request) && isLoopback(request.socket.remoteAddress ?? '');
+}
+
+/** Without its port. */
+function hostOf({ host = '' }: IncomingHttpHeaders): string {
+  return host
+    .replace(/:\d+$/, '')
+    .replace(/^\[|\]$/g, '')
+    .toLowerCase();
+}
+
+/**
+ * A site can let its name point to this machine, and then it is the same site to the browser. Such names have dots;
+ * an address is no name, and those without a dot are given by the own network.
+ */
+function isNameOfNode(host: string, { hostNames }: Door): boolean {
+  return isIP(host) !== 0 || !host.includes('.') || hostNames.includes(host);
+}
+
+function isFromOtherSite({ host, origin, ...headers }: IncomingHttpHeaders): boolean {
+  const site = headers['sec-fetch-site'];
+  if (site !== undefined && site !== 'same-origin' && site !== 'none') return true;
+  return origin !== undefined && origin.replace(/^https?:\/\//, '') !== host;
+}
+
+function hasToken(headers: IncomingHttpHeaders, token: string): boolean {
+  const given = Buffer.from(String(headers[TOKEN_HEADER] ?? ''));
+  const wanted = Buffer.from(token);
+  return given.length === wanted.length && timingSafeEqual(given, wanted);
+}

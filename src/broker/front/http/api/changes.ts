@@ -1,0 +1,131 @@
+/**
+ * What the page changes, through the services that the command line uses, and with the same plans: nothing is done
+ * that was not shown before. What comes from the browser is checked here, field by field.
+ */
+import * as z from 'zod';
+import { NodeId, QueueOffset } from '../../../../base/units.ts';
+import type { Changes } from '../../../../page/api.ts';
+import { ALLOWANCES } from '../../../../protocol/admin-plan.ts';
+import { readHandle } from '../../../../protocol/named-handle.ts';
+import { BrokerError, DECISIONS, type ResetTarget } from '../../../common/broker-api.ts';
+import { API_LIMITS } from '../limits.ts';
+import type { PageSources } from './page-sources.ts';
+
+/** @param actor who is named in the group's lock and events */
+export type AnyChange = (order: unknown, actor: string) => Promise<object>;
+
+/** A topic has so many queues at most. */
+const QUEUES_MAX = 1_024;
+const REPLAYED_MAX = 64;
+
+const nodeId = z
+  .string()
+  .regex(/^[A-Za-z0-9_-]{1,64}$/)
+  .transform(NodeId);
+const count = z.number().int().nonnegative();
+const offset = count.transform(QueueOffset);
+const aboutNode = (kind: 'drain' | 'undrain' | 'snapshot' | 'scrub') =>
+  z.object({ kind: z.literal(kind), nodeId });
+const aboutNodes = (kind: 'promote' | 'remove') =>
+  z.object({ kind: z.literal(kind), nodeIds: z.array(nodeId).min(1) });
+
+const operation = z.object({
+  group: z.string(),
+  change: z.union([
+    z.object({ kind: z.literal('transfer'), to: nodeId.nullable() }),
+    aboutNode('drain'),
+    aboutNode('undrain'),
+    aboutNode('snapshot'),
+    aboutNode('scrub'),
+    aboutNodes('promote'),
+    aboutNodes('remove'),
+    z.object({ kind: z.literal('unlock') }),
+  ]),
+  dryRun: z.boolean(),
+  ifPlan: z.string().nullable(),
+  allow: z.array(z.enum(ALLOWANCES)),
+});
+
+const replay = z.object({
+  group: z.string(),
+  brokerGroup: z.string(),
+  offsets: z.array(offset).min(1).max(REPLAYED_MAX),
+  runId: z.string().min(1).max(64),
+});
+
+const resetWish = z.object({
+  group: z.string(),
+  topic: z.string(),
+  to: z.union([z.enum(['earliest', 'latest']), z.object({ atMs: count })]),
+});
+
+const resetOrder = z.object({
+  group: z.string(),
+  topic: z.string(),
+  queues: z
+    .array(z.object({ queueId: count, to: count, brokerGroup: z.string().optional() }))
+    .min(1)
+    .max(QUEUES_MAX),
+});
+
+const decision = z.object({
+  topic: z.string(),
+  transactionId: z.string(),
+  decision: z.enum(DECISIONS),
+});
+
+export function changeHandlers(sources: PageSources): Readonly<Record<keyof Changes, AnyChange>> {
+  const { administer, cluster } = sources;
+  const { callMs, changeMs: timeoutMs } = API_LIMITS;
+  return {
+    operate: change<'operate', typeof operation>(operation, (order, actor) => {
+      const { allow, change: wish, dryRun, group, ifPlan } = order;
+      const how = { actor, ifConfig: null, steal: false };
+      const options = { ...how, allow, dryRun, ifPlan };
+      return administer(group, wish, { timeoutMs, change: options });
+    }),
+    replay: change<'replay', typeof replay>(replay, async ({ brokerGroup, ...order }) => {
+      const rest = { copyTo: null, isRepeated: false };
+      const request = { kind: 'deadLetterReplay', ...order, ...rest } as const;
+      return { outcomes: (await cluster.ask(brokerGroup, request, timeoutMs)).outcomes };
+    }),
+    planReset: change<'planReset', typeof resetWish>(resetWish, async ({ to, ...wish }) => {
+      const place: ResetTarget =
+        typeof to === 'string' ? { kind: to } : { kind: 'time', atMs: to.atMs };
+      const request = { kind: 'resetOffset', ...wish, queueId: null, to: place, dryRun: true };
+      const { answer, silent } = await cluster.askAll({ ...request, kind: 'resetOffset' }, callMs);
+      const [away] = silent;
+      if (away === undefined) return { queues: answer.queues };
+      throw new BrokerError('timeout', `Broker group ${away.group} does not answer: ${away.why}`);
+    }),
+    reset: change<'reset', typeof resetOrder>(resetOrder, async ({ queues, ...order }) => {
+      const [only = ''] = cluster.groups;
+      const done = [];
+      for (const { brokerGroup = only, queueId, to } of queues) {
+        const place = { queueId, to: { kind: 'offset', offset: to }, dryRun: false } as const;
+        const request = { kind: 'resetOffset', ...order, ...place } as const;
+        const answer = await cluster.ask(brokerGroup, request, timeoutMs);
+        done.push(...answer.queues.map((queue) => ({ ...queue, brokerGroup })));
+      }
+      return { queues: done };
+    }),
+    decide: change<'decide', typeof decision>(decision, async ({ transactionId, ...order }) => {
+      const [only = ''] = cluster.groups;
+      const { group, handle } = readHandle(transactionId, cluster.groups);
+      const request = { kind: 'transactionEnd', ...order, transactionId: handle } as const;
+      return { repeated: (await cluster.ask(group ?? only, request, timeoutMs)).repeated };
+    }),
+  };
+}
+
+/** @throws BrokerError badRequest, which names the field */
+function change<Name extends keyof Changes, Form extends z.ZodType>(
+  form: Form,
+  act: (order: z.output<Form>, actor: string) => Promise<Changes[Name]['answer']>,
+): AnyChange {
+  return async (order, actor) => {
+    const checked = form.safeParse(order);
+    if (checked.success) return act(checked.data, actor);
+    throw new BrokerError('badRequest', z.prettifyError(checked.error));
+  };
+}

@@ -1,0 +1,228 @@
+/** Messages as the page shows them: found, browsed, dead, or waiting. Nothing is consumed by looking. */
+
+import { QueueOffset } from '../../../../base/units.ts';
+import { readTrace } from '../../../../client/read-trace.ts';
+import type {
+  BodyView,
+  LetterPage,
+  LetterView,
+  MessagePage,
+  MessageView,
+  TopicRow,
+} from '../../../../page/api.ts';
+import { SYS_FLAG } from '../../../../protocol/message-record.ts';
+import {
+  BrokerError,
+  type DeadLetter,
+  type DeliveredMessage,
+  type MessageContents,
+} from '../../../common/broker-api.ts';
+import { API_LIMITS } from '../limits.ts';
+import type { PageSources } from './page-sources.ts';
+import type { QuestionHandlers, Rows } from './questions.ts';
+
+type Kind = 'find' | 'trace' | 'browse' | 'letters' | 'waiting';
+
+const { callMs, lettersMax, messagesMax, rowsMax, transactionsMax } = API_LIMITS;
+/** Queues of one topic that are read for the latest messages: those that got some last. */
+const BROWSED_QUEUES_MAX = 32;
+
+export function messageQuestions(
+  sources: PageSources,
+  topics: () => Promise<Rows<TopicRow>>,
+): Pick<QuestionHandlers, Kind> {
+  const { cluster } = sources;
+  return {
+    find: async ({ id, topic = '' }) => {
+      const request = {
+        kind: 'messageFind',
+        topic,
+        id: String(id),
+        countMax: messagesMax,
+      } as const;
+      const { answer, silent } = await cluster.askAll(request, callMs);
+      return { messages: await withViews(sources, answer.messages.slice(0, messagesMax)), silent };
+    },
+    trace: ({
+      bornAtMs,
+      bornHost = '',
+      brokerGroup = cluster.groups[0] ?? '',
+      messageId = '',
+      topic = '',
+    }) => {
+      const request = {
+        kind: 'messageTrace',
+        topic,
+        messageId,
+        bornHost,
+        bornTimestampMs: numberOf(bornAtMs) ?? 0,
+      } as const;
+      const budget = { scannedBytesMax: API_LIMITS.tracedBytesMax, stopsWhenExplained: true };
+      return readTrace(
+        (position) => cluster.ask(brokerGroup, { ...request, ...position }, callMs),
+        budget,
+      );
+    },
+    browse: ({ atMs, topic }) => browse(sources, String(topic), numberOf(atMs)),
+    letters: ({ group, ...asks }) => {
+      const [only = ''] = cluster.groups;
+      return letters(sources, String(group), asks.brokerGroup ?? only, numberOf(asks.before));
+    },
+    waiting: async () => {
+      const asked = { topic: '', id: '', onlyParked: false, countMax: transactionsMax };
+      const [{ rows, silent }, open] = await Promise.all([
+        topics(),
+        cluster.askAll({ kind: 'transactionList', ...asked }, callMs),
+      ]);
+      const delayed = rows
+        .filter(({ delayedCount }) => delayedCount > 0)
+        .map(({ delayedCount: count, nextDeliveryAtMs: nextMs, topic }) => {
+          return { topic, count, nextMs };
+        })
+        .sort((a, b) => (a.nextMs ?? 0) - (b.nextMs ?? 0));
+      const { openCount, parkedCount } = open.answer;
+      const transactions = await withViews(
+        sources,
+        open.answer.transactions.slice(0, transactionsMax),
+      );
+      return {
+        ...{ delayed: delayed.slice(0, rowsMax), delayedTopicCount: delayed.length },
+        ...{ transactions, openCount, parkedCount, silent },
+      };
+    },
+  };
+}
+
+/** null: not given. @throws BrokerError */
+function numberOf(text: string | undefined): number | null {
+  if (text === undefined) return null;
+  const value = Number(text);
+  if (text !== '' && Number.isSafeInteger(value) && value >= 0) return value;
+  throw new BrokerError('badRequest', `"${text.slice(0, 40)}" is no whole number.`);
+}
+
+interface Place {
+  readonly brokerGroup: string;
+  readonly queueId: number;
+  readonly minOffset: number;
+  readonly nextOffset: number;
+  readonly lastStoredMs: number;
+}
+
+/** From a time on, or the latest; the newest first. */
+async function browse(
+  sources: PageSources,
+  topic: string,
+  atMs: number | null,
+): Promise<MessagePage> {
+  const { cluster } = sources;
+  const { answer, silent } = await cluster.askAll({ kind: 'topicDescribe', topic }, callMs);
+  const inGroup = (queue: object): string =>
+    'brokerGroup' in queue ? String(queue.brokerGroup) : (cluster.groups[0] ?? '');
+  const having = [...new Set(answer.topic.queues.map(inGroup))];
+  const request = { kind: 'queueProgress', topic, group: null } as const;
+  const places = await Promise.all(
+    having.map(async (brokerGroup): Promise<readonly Place[]> => {
+      const { queues } = await cluster.ask(brokerGroup, request, callMs);
+      return queues.map((queue) => ({ ...queue, brokerGroup }));
+    }),
+  );
+  const chosen = places
+    .flat()
+    .filter((place) => place.nextOffset > place.minOffset && place.lastStoredMs >= (atMs ?? 0))
+    .sort((a, b) => b.lastStoredMs - a.lastStoredMs)
+    .slice(0, BROWSED_QUEUES_MAX);
+  const pages = await Promise.all(
+    chosen.map(async ({ brokerGroup, minOffset, nextOffset, queueId }) => {
+      const place = { topic, queueId };
+      const from =
+        atMs === null
+          ? Math.max(minOffset, nextOffset - messagesMax)
+          : (await cluster.ask(brokerGroup, { kind: 'offsetAtTime', ...place, atMs }, callMs))
+              .queueOffset;
+      const page = { ...place, queueOffset: QueueOffset(from), countMax: messagesMax };
+      const found = await cluster.ask(brokerGroup, { kind: 'messageBrowse', ...page }, callMs);
+      return found.messages.map((message) => ({ brokerGroup, message }));
+    }),
+  );
+  const byTime = pages
+    .flat()
+    .sort((a, b) => a.message.storeTimestampMs - b.message.storeTimestampMs);
+  const shown = atMs === null ? byTime.slice(-messagesMax).reverse() : byTime.slice(0, messagesMax);
+  const found = shown.map((each) => ({ ...each, heldUntilMs: null, groups: [] }));
+  return { messages: await withViews(sources, found), silent };
+}
+
+/** The newest first. Between them may lie many of other groups: a page may have few. */
+async function letters(
+  sources: PageSources,
+  group: string,
+  brokerGroup: string,
+  before: number | null,
+): Promise<LetterPage> {
+  const { cluster } = sources;
+  const ask = (from: number, countMax: number) => {
+    const request = { group, from: QueueOffset(from), countMax } as const;
+    return cluster.ask(brokerGroup, { kind: 'deadLetterList', ...request }, callMs);
+  };
+  const to = before ?? (await ask(0, 1)).end;
+  const from = Math.max(0, to - lettersMax);
+  const found: LetterView[] = [];
+  // An answer ends early when its letters are large.
+  for (let at = from; at < to; ) {
+    const page = await ask(at, to - at);
+    for (const letter of page.letters.filter(({ letterOffset }) => letterOffset < to)) {
+      found.push(await letterView(sources, letter));
+    }
+    at = page.next < page.end ? page.next : to;
+  }
+  return {
+    ...{ brokerGroup, brokerGroups: cluster.groups },
+    letters: found.toReversed(),
+    before: from === 0 || found.length === 0 ? null : from,
+  };
+}
+
+async function letterView(sources: PageSources, letter: DeadLetter): Promise<LetterView> {
+  const { death, diedAtMs, keys, letterOffset, messageId, replayedAtMs, tag, topic } = letter;
+  const facts = { death, diedAtMs, keys, letterOffset, messageId, replayedAtMs, tag, topic };
+  return { ...facts, body: await bodyView(sources, letter) };
+}
+
+/** One after the other, so that only one body is held expanded. */
+async function withViews<Row extends { readonly message: DeliveredMessage }>(
+  sources: PageSources,
+  rows: readonly Row[],
+): Promise<(Omit<Row, 'message'> & { readonly message: MessageView })[]> {
+  const views = [];
+  for (const { message, ...row } of rows) {
+    const { body: _body, bodyEncoding: _encoding, handle: _handle, ...shown } = message;
+    views.push({ ...row, message: { ...shown, body: await bodyView(sources, message) } });
+  }
+  return views;
+}
+
+async function bodyView(
+  { bodies }: PageSources,
+  { body, bodyEncoding }: MessageContents,
+): Promise<BodyView> {
+  const sysFlag = bodyEncoding === 'gzip' ? SYS_FLAG.bodyCompressed : 0;
+  const plain = await bodies.plain({ body, sysFlag });
+  const { shownBodyBytesMax, shownHexBytesMax } = API_LIMITS;
+  const text = textOf(plain.subarray(0, shownBodyBytesMax), plain.length > shownBodyBytesMax);
+  const hex =
+    text === null ? Buffer.from(plain.subarray(0, shownHexBytesMax)).toString('hex') : null;
+  const shownBytes = text === null ? shownHexBytesMax : shownBodyBytesMax;
+  return { text, hex, sizeBytes: plain.length, isCut: plain.length > shownBytes };
+}
+
+/** @param isCut perhaps within a character */
+function textOf(bytes: Uint8Array, isCut: boolean): string | null {
+  try {
+    const text = new TextDecoder('utf-8', { fatal: true }).decode(bytes, { stream: isCut });
+    return text.includes('\u0000') ? null : text;
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error;
+    return null;
+  }
+}

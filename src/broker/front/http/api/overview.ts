@@ -1,0 +1,115 @@
+/** What matters most: how safe the messages are, who keeps them, and who is behind. */
+import type { GroupStatus, MemberStatus } from '../../../../client/cluster-status.ts';
+import { failuresSurvived, majority } from '../../../../client/failures-survived.ts';
+import { lagOf, leaderOf, shownState } from '../../../../client/node-state.ts';
+import type {
+  BrokerGroupView,
+  GroupRow,
+  NodeRow,
+  Overview,
+  TopicRow,
+} from '../../../../page/api.ts';
+import { AdminError } from '../../../../protocol/admin.ts';
+import type { MembersReport } from '../../../../protocol/admin-report.ts';
+import type { NodeReport } from '../../../common/broker-api.ts';
+import { askAdmin } from './ask-admin.ts';
+import type { PageSources } from './page-sources.ts';
+
+const BEHIND_MAX = 5;
+
+export interface Lists {
+  topics(): Promise<{ readonly rows: readonly TopicRow[] }>;
+  /** The one with the largest lag first. */
+  groups(): Promise<{ readonly rows: readonly GroupRow[] }>;
+}
+
+export async function overview(sources: PageSources, lists: Lists): Promise<Overview> {
+  const status = await sources.status();
+  const views = status.groups.map(async (group) => {
+    return groupView(group, await membersOf(sources, group));
+  });
+  const groups = await Promise.all(views);
+  // Without a leader anywhere, lists would wait for one.
+  const hasLeader = groups.some(({ leader }) => leader !== null);
+  const parkedCount = status.groups
+    .map((group) => leaderOf(group)?.transactions?.parkedCount ?? 0)
+    .reduce((sum, count) => sum + count, 0);
+  const messaging = hasLeader ? { ...(await messagingOf(lists)), parkedCount } : null;
+  return { groups, nameServers: status.nameServers, messaging, atMs: sources.clock.wallMs() };
+}
+
+async function messagingOf(lists: Lists) {
+  const [topics, groups] = await Promise.all([lists.topics(), lists.groups()]);
+  const shown = topics.rows.filter(({ topic }) => !topic.startsWith('%'));
+  return {
+    topicCount: shown.length,
+    messageCount: sum(shown, ({ messageCount }) => messageCount),
+    storedCount: sum(shown, ({ storedCount }) => storedCount),
+    delayedCount: sum(shown, ({ delayedCount }) => delayedCount),
+    groupCount: groups.rows.length,
+    lag: sum(groups.rows, ({ lag }) => lag),
+    deadLetterCount: sum(groups.rows, ({ deadLetters }) => deadLetters?.messageCount ?? 0),
+    behind: groups.rows.slice(0, BEHIND_MAX).filter(({ lag }) => lag > 0),
+  };
+}
+
+function sum<Row>(rows: readonly Row[], of: (row: Row) => number): number {
+  return rows.reduce((total, row) => total + of(row), 0);
+}
+
+/** null: nobody says. */
+async function membersOf(
+  sources: PageSources,
+  { group, leader }: GroupStatus,
+): Promise<MembersReport | null> {
+  try {
+    return (await askAdmin(sources, group, { kind: 'members' }, leader === null)).report;
+  } catch (error) {
+    // An election, or nodes without administration: they have said what they know.
+    if (!(error instanceof AdminError)) throw error;
+    return null;
+  }
+}
+
+function groupView(status: GroupStatus, members: MembersReport | null): BrokerGroupView {
+  const { cluster, group, leader, nodes } = status;
+  const report = leaderOf(status);
+  const voters = members?.voters ?? nodes.map(({ nodeId }) => nodeId);
+  const live = members?.members.filter(({ isLive, nodeId }) => isLive && voters.includes(nodeId));
+  const lock = members?.lock ?? null;
+  return {
+    ...{ cluster, group, leader, voters },
+    term: report?.term ?? null,
+    survives: members === null || leader === null ? null : failuresSurvived(members),
+    needed: majority(voters.length),
+    liveVoterCount: live?.length ?? 0,
+    underWay: lock === null ? null : { action: lock.action, owner: lock.owner },
+    nodes: nodes.map((node) => nodeRow(node, report, members)),
+  };
+}
+
+function nodeRow(
+  node: MemberStatus,
+  leader: NodeReport | null,
+  members: MembersReport | null,
+): NodeRow {
+  const { grpc, http, nodeId, raft, report } = node;
+  const member = members?.members.find((each) => each.nodeId === nodeId);
+  const isLearner = member?.role === 'learner' && report?.role !== 'leader';
+  const trouble = report?.checkpoints.divergence ?? report?.scrub?.damage ?? '';
+  return {
+    ...{ grpc, http, nodeId, raft },
+    role: isLearner ? 'learner' : (report?.role ?? member?.role ?? ''),
+    state: shownState(node, leader),
+    why: report === null ? node.why : trouble,
+    exposure: report?.exposure ?? null,
+    certificateEndsAtMs:
+      report?.certificate?.isEnding === true ? report.certificate.expiresAtMs : null,
+    isDrained: member?.isDrained ?? false,
+    zone: member?.zone ?? '',
+    lag: lagOf(report, leader),
+    syncMsP99: report?.disk.syncMsP99 ?? null,
+    disk: report?.disk.room ?? null,
+    logBytes: report?.log?.keptBytes ?? null,
+  };
+}

@@ -1,0 +1,154 @@
+/**
+ * The page's questions and changes over HTTP: `GET /api/NAME` and `POST /api/NAME` (src/page/api.ts declares them). Who may ask
+ * is decided in visitors.ts and callers.ts; what is answered is in questions.ts and changes.ts.
+ */
+
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { AdminError } from '../../../../protocol/admin.ts';
+import { BrokerError } from '../../../common/broker-api.ts';
+import type { AccessGate } from '../../access/access-gate.ts';
+import { outcomeOf } from '../../access/outcome.ts';
+import { needsOfPage, peerOf } from '../http-access.ts';
+import { API_LIMITS } from '../limits.ts';
+import { type Right, refusalOf } from './callers.ts';
+import { type AnyChange, changeHandlers } from './changes.ts';
+import type { PageSources } from './page-sources.ts';
+import { type AnyQuestion, questionHandlers } from './questions.ts';
+import { SharedAnswers } from './shared-answers.ts';
+import { type Visitor, Visitors } from './visitors.ts';
+
+export const API_PREFIX = '/api/';
+
+interface Answer {
+  readonly statusCode: number;
+  readonly body: object;
+  readonly cookie?: string;
+}
+
+export class PageApi {
+  readonly #sources: PageSources;
+  readonly #access: AccessGate;
+  readonly #visitors: Visitors;
+  readonly #shared: SharedAnswers;
+  readonly #questions: ReadonlyMap<string, AnyQuestion>;
+  readonly #changes: ReadonlyMap<string, AnyChange>;
+
+  constructor(sources: PageSources, access: AccessGate) {
+    this.#sources = sources;
+    this.#access = access;
+    this.#visitors = new Visitors(sources, access);
+    this.#shared = new SharedAnswers(sources.clock);
+    const questions: object = questionHandlers(sources, this.#shared);
+    // All that they are asked with is text, or missing: they look themselves.
+    this.#questions = new Map(Object.entries(questions as Readonly<Record<string, AnyQuestion>>));
+    this.#changes = new Map(Object.entries(changeHandlers(sources)));
+  }
+
+  async respond(request: IncomingMessage, response: ServerResponse, url: URL): Promise<void> {
+    const { statusCode, body, cookie } = await this.#answer(request, url).catch(
+      async (error: unknown) => {
+        const failed = { peer: peerOf(request), request: request.headers };
+        await this.#access.pacer.delayFor(error, failed, this.#sources.clock);
+        return troubleOf(error);
+      },
+    );
+    const text = JSON.stringify(body);
+    if (response.destroyed) return;
+    response.writeHead(statusCode, {
+      'content-type': 'application/json; charset=utf-8',
+      'content-length': String(Buffer.byteLength(text)),
+      'cache-control': 'no-store',
+      'x-content-type-options': 'nosniff',
+      'cross-origin-resource-policy': 'same-origin',
+      ...(cookie !== undefined && { 'set-cookie': cookie }),
+    });
+    response.end(request.method === 'HEAD' ? undefined : text);
+  }
+
+  async #answer(request: IncomingMessage, url: URL): Promise<Answer> {
+    const name = url.pathname.slice(API_PREFIX.length);
+    const { method = '' } = request;
+    const visitor = this.#visitors.of(request);
+    const named = { kind: `${method} ${url.pathname}` };
+    const checkBrowser = (right: Right): void => {
+      const door = {
+        hostNames: this.#sources.hostNames,
+        isGuarded: visitor.mayChange,
+        token: visitor.csrfToken,
+      };
+      const why = refusalOf(request, right, door);
+      if (why !== null)
+        this.#access.refuse(visitor.asker, named, new BrokerError('forbidden', why));
+    };
+    checkBrowser('look');
+    this.#access.require(visitor.asker, needsOfPage(method, url.pathname), named);
+    if (method !== 'POST') {
+      const ask = this.#questions.get(name);
+      if (ask === undefined) return trouble(404, `There is no question ${name}`);
+      return { statusCode: 200, body: await ask(Object.fromEntries(url.searchParams), visitor) };
+    }
+    const done = { statusCode: 200, body: {} };
+    if (name === 'signIn')
+      return { ...done, cookie: await this.#visitors.signIn(request, await jsonOf(request)) };
+    if (name === 'signOut')
+      return { ...done, cookie: await this.#visitors.signOut(request, visitor) };
+    checkBrowser('change');
+    return this.#change(name, request, visitor);
+  }
+
+  async #change(
+    name: string,
+    request: IncomingMessage,
+    { asker, session }: Visitor,
+  ): Promise<Answer> {
+    const change = this.#changes.get(name);
+    if (change === undefined) return trouble(404, `There is no change ${name}`);
+    const order = await jsonOf(request);
+    if (typeof order !== 'object') return trouble(400, 'A change is an object in JSON');
+    const named = { ...order, kind: `POST ${API_PREFIX}${name}` };
+    const act = () => change(order, `${session.user ?? 'page'}@${session.nodeId}`);
+    try {
+      return {
+        statusCode: 200,
+        body: await this.#access.judged(asker, 'operator', named, act, outcomeOf),
+      };
+    } finally {
+      this.#shared.forget();
+    }
+  }
+}
+
+/** undefined: there is none, or it is too long. */
+async function jsonOf(request: IncomingMessage): Promise<unknown> {
+  const parts: Buffer[] = [];
+  let sizeBytes = 0;
+  for await (const part of request) {
+    // Without an encoding, a request brings buffers.
+    const bytes = part as Buffer;
+    sizeBytes += bytes.length;
+    if (sizeBytes > API_LIMITS.bodySizeBytesMax) return undefined;
+    parts.push(bytes);
+  }
+  try {
+    return JSON.parse(Buffer.concat(parts).toString('utf8'));
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+    return undefined;
+  }
+}
+
+function trouble(statusCode: number, error: string): Answer {
+  return { statusCode, body: { error } };
+}
+
+const STATUS_CODES: Readonly<Record<string, number>> = {
+  ...{ topicNotFound: 404, groupNotFound: 404, invalidTransaction: 404 },
+  ...{ forbidden: 403, busy: 503, timeout: 503, underRepair: 503, diskFull: 507 },
+  ...{ unauthenticated: 401, unsupported: 501, internal: 500 },
+};
+
+/** @throws what is no answer to the caller: a bug */
+function troubleOf(error: unknown): Answer {
+  if (!(error instanceof BrokerError) && !(error instanceof AdminError)) throw error;
+  return trouble(STATUS_CODES[error.code] ?? 400, error.message);
+}

@@ -1,0 +1,192 @@
+/** What the page shows, from the services that the command line asks too. Nothing here changes anything. */
+
+import type {
+  GroupRow,
+  LagSample,
+  Operations,
+  Questions,
+  TopicRow,
+  TopicView,
+} from '../../../../page/api.ts';
+import type { SilentGroup } from '../../../cluster/whole-cluster.ts';
+import { BrokerError, type TopicDescription } from '../../../common/broker-api.ts';
+import { API_LIMITS } from '../limits.ts';
+import { askAdmin } from './ask-admin.ts';
+import { messageQuestions } from './message-questions.ts';
+import { overview } from './overview.ts';
+import type { PageSources } from './page-sources.ts';
+import type { SharedAnswers } from './shared-answers.ts';
+import type { Visitor } from './visitors.ts';
+
+export type QuestionHandlers = {
+  readonly [Name in keyof Questions]: (
+    asks: Questions[Name]['asks'],
+    visitor: Visitor,
+  ) => Promise<Questions[Name]['answer']> | Questions[Name]['answer'];
+};
+/** Whatever an address asks with. */
+export type AnyQuestion = (
+  asks: Readonly<Record<string, string>>,
+  visitor: Visitor,
+) => Promise<object> | object;
+
+const { callMs, listMs, restPerWork, rowsMax } = API_LIMITS;
+
+export interface Rows<Row> {
+  readonly rows: readonly Row[];
+  readonly silent: readonly SilentGroup[];
+  readonly atMs: number;
+}
+
+export function questionHandlers(sources: PageSources, shared: SharedAnswers): QuestionHandlers {
+  const { cluster } = sources;
+  const topics = () => shared.get('topics', () => topicRows(sources), restPerWork);
+  const groups = () => shared.get('groups', () => groupRows(sources), restPerWork);
+  return {
+    session: (_asks, { session }) => session,
+    audit: ({ find = '', only = '' }, { mayChange }) => {
+      if (mayChange) return sources.audit({ find, only });
+      throw new BrokerError(
+        'forbidden',
+        "The audit trail is shown to super users, and on the broker's machine.",
+      );
+    },
+    overview: () => shared.get('overview', () => overview(sources, { topics, groups })),
+    topics: async ({ find = '', from, sort = 'topic', system }) => {
+      const { rows, ...rest } = await topics();
+      const isShown = ({ topic }: TopicRow) => system !== undefined || !topic.startsWith('%');
+      const fitting = rows.filter((row) => isShown(row) && fits(row.topic, find));
+      return { ...pageOf(sorted(fitting, TOPIC_ORDERS[sort]), from), ...rest };
+    },
+    topic: ({ name }) =>
+      shared.get(`topic ${name}`, () => topicView(sources, String(name), groups), restPerWork),
+    groups: async ({ find = '', from, sort = 'lag' }) => {
+      const { rows, ...rest } = await groups();
+      const fitting = rows.filter(({ group }) => fits(group, find));
+      return { ...pageOf(sorted(fitting, GROUP_ORDERS[sort]), from), ...rest };
+    },
+    group: async ({ name }) => {
+      const group = String(name);
+      const { answer, silent } = await cluster.askAll({ kind: 'groupDescribe', group }, callMs);
+      const speaking = cluster.groups.filter((each) => !silent.some((away) => away.group === each));
+      const request = { kind: 'lagHistory', group } as const;
+      const parts = await Promise.all(speaking.map((each) => cluster.ask(each, request, callMs)));
+      return { group: answer.group, silent, history: added(parts.map(({ samples }) => samples)) };
+    },
+    ...messageQuestions(sources, topics),
+    operations: ({ group }) =>
+      shared.get(`operations ${group}`, () => operations(sources, String(group))),
+  };
+}
+
+async function topicView(
+  { cluster }: PageSources,
+  name: string,
+  groups: () => Promise<Rows<GroupRow>>,
+): Promise<TopicView> {
+  const request = { kind: 'topicDescribe', topic: name } as const;
+  const [{ answer, silent }, lags] = await Promise.all([cluster.askAll(request, callMs), groups()]);
+  const { topic } = answer;
+  const ofTopic = await Promise.all(
+    cluster.groups.map(async (group) => {
+      if (silent.some((each) => each.group === group)) return [];
+      const consumers = { kind: 'groupsOfTopic', topic: topic.topic } as const;
+      const having = queuesIn(topic, group);
+      return having ? (await cluster.ask(group, consumers, callMs)).groups : [];
+    }),
+  );
+  const names = new Set(ofTopic.flat());
+  const rows = lags.rows.filter(({ group }) => names.has(group));
+  return { topic, silent, groups: rows.slice(0, rowsMax), groupCount: rows.length };
+}
+
+/** Samples are taken at nearly the same times everywhere; the last ones belong together. */
+function added(parts: readonly (readonly LagSample[])[]): readonly LagSample[] {
+  const length = Math.min(...parts.map((part) => part.length));
+  const [first = [], ...others] = parts.map((part) => part.slice(part.length - length));
+  return first.map(({ atMs, lag }, i) => {
+    return { atMs, lag: others.reduce((sum, part) => sum + (part[i]?.lag ?? 0), lag) };
+  });
+}
+
+function queuesIn({ queues }: TopicDescription, group: string): boolean {
+  return queues.some((queue) => !('brokerGroup' in queue) || queue.brokerGroup === group);
+}
+
+async function topicRows({ clock, cluster }: PageSources): Promise<Rows<TopicRow>> {
+  const { answer, silent } = await cluster.askAll({ kind: 'topicList' }, listMs);
+  const rows = answer.topics.map((topic): TopicRow => {
+    const { messageTypes, nextDeliveryAtMs = null, permission, queueCount, queues } = topic;
+    let [messageCount, storedCount] = [0, 0];
+    for (const { minOffset, nextOffset } of queues) {
+      messageCount += nextOffset - minOffset;
+      storedCount += nextOffset;
+    }
+    const counts = { queueCount, messageCount, storedCount, delayedCount: topic.delayedCount ?? 0 };
+    return { topic: topic.topic, ...counts, nextDeliveryAtMs, messageTypes, permission };
+  });
+  return { rows, silent, atMs: clock.wallMs() };
+}
+
+async function groupRows({ clock, cluster }: PageSources): Promise<Rows<GroupRow>> {
+  const [lags, list] = await Promise.all([
+    cluster.askAll({ kind: 'groupLags' }, listMs),
+    cluster.askAll({ kind: 'groupList' }, listMs),
+  ]);
+  const lagOf = new Map(lags.answer.groups.map((each) => [each.group, each]));
+  const rows = list.answer.groups.map(({ deadLetters, group, maxAttempts }): GroupRow => {
+    const lag = lagOf.get(group) ?? { group, ...NO_LAG };
+    return { ...lag, maxAttempts, deadLetters };
+  });
+  rows.sort(GROUP_ORDERS['lag']);
+  return { rows, silent: list.silent, atMs: clock.wallMs() };
+}
+
+const NO_LAG = { lag: 0, inFlightCount: 0, oldestMs: null, topicCount: 0, topics: [] };
+
+async function operations(sources: PageSources, group: string): Promise<Operations> {
+  const { eventsMax } = API_LIMITS;
+  const events = (afterSequence: number) =>
+    askAdmin(sources, group, { kind: 'events', afterSequence, countMax: eventsMax });
+  const [members, check, first] = await Promise.all([
+    askAdmin(sources, group, { kind: 'members' }),
+    askAdmin(sources, group, { kind: 'check' }),
+    events(0),
+  ]);
+  const { lastSequence } = first.report;
+  const latest = lastSequence > eventsMax ? await events(lastSequence - eventsMax) : first;
+  const newestFirst = latest.report.events.toReversed();
+  return { group, members: members.report, check: check.report, events: newestFirst };
+}
+
+function fits(name: string, find: string): boolean {
+  return name.toLowerCase().includes(find.trim().toLowerCase());
+}
+
+type Order<Row> = (a: Row, b: Row) => number;
+
+const byTopic: Order<TopicRow> = (a, b) => (a.topic < b.topic ? -1 : 1);
+const byGroup: Order<GroupRow> = (a, b) => (a.group < b.group ? -1 : 1);
+
+const TOPIC_ORDERS: Readonly<Record<string, Order<TopicRow>>> = {
+  topic: byTopic,
+  messages: (a, b) => b.messageCount - a.messageCount || byTopic(a, b),
+};
+const GROUP_ORDERS: Readonly<Record<string, Order<GroupRow>>> = {
+  group: byGroup,
+  lag: (a, b) => b.lag - a.lag || byGroup(a, b),
+  oldest: (a, b) => (a.oldestMs ?? Infinity) - (b.oldestMs ?? Infinity) || byGroup(a, b),
+  letters: (a, b) =>
+    (b.deadLetters?.messageCount ?? 0) - (a.deadLetters?.messageCount ?? 0) || byGroup(a, b),
+};
+
+/** In the order that it has, if none is known by the name. */
+function sorted<Row>(rows: readonly Row[], order: Order<Row> | undefined): readonly Row[] {
+  return order === undefined ? rows : rows.toSorted(order);
+}
+
+function pageOf<Row>(rows: readonly Row[], asked: string | undefined) {
+  const wanted = Math.trunc(Number(asked ?? 0));
+  const from = wanted > 0 && wanted < rows.length ? wanted : 0;
+  return { rows: rows.slice(from, from + rowsMax), count: rows.length, from };
+}

@@ -1,0 +1,95 @@
+/** Who is using the page: signing in and out, and what the visitor may do. */
+import type { IncomingMessage } from 'node:http';
+import * as z from 'zod';
+import type { Session } from '../../../../page/api.ts';
+import { onCluster } from '../../../../protocol/access.ts';
+import { parseToken } from '../../../../protocol/access-token.ts';
+import { signatureOfSecret } from '../../../../protocol/signature.ts';
+import { BrokerError } from '../../../common/broker-api.ts';
+import type { AccessGate, Asker } from '../../access/access-gate.ts';
+import { ipOfPeer } from '../../access/authenticator.ts';
+import { askerOfRequest, peerOf } from '../http-access.ts';
+import { isProxied } from './callers.ts';
+import type { PageSources } from './page-sources.ts';
+import { Sessions } from './sessions.ts';
+
+export interface Visitor {
+  readonly asker: Asker;
+  readonly mayChange: boolean;
+  readonly csrfToken: string;
+  /** What the page is told about it. */
+  readonly session: Session;
+}
+
+const SIGN_IN = { kind: 'signIn' };
+const signInForm = z.object({ user: z.string().trim(), secret: z.string() });
+
+export class Visitors {
+  readonly #sources: PageSources;
+  readonly #access: AccessGate;
+  readonly #sessions: Sessions;
+
+  constructor(sources: PageSources, access: AccessGate) {
+    const { clusterId, groupId, nodeId } = sources.identity;
+    this.#sources = sources;
+    this.#access = access;
+    this.#sessions = new Sessions(sources.clock, `${clusterId}.${groupId}.${nodeId}`);
+  }
+
+  /** Permissions are evaluated for each request, so a session ends as soon as its user is disabled. */
+  of(request: IncomingMessage): Visitor {
+    const [access, { identity, token }] = [this.#access, this.#sources];
+    const from = ipOfPeer(peerOf(request));
+    const session = this.#sessions.use(request);
+    const asker = session === null ? askerOfRequest(access, request) : { ...session.user, from };
+    const isKnown = access.objectionTo(asker, 'anyUser') === null;
+    if (!isKnown) this.#sessions.close(request);
+    const isEnforced = access.mode === 'enforce';
+    const isTrustedAddress = !isEnforced && !isProxied(request) && access.isAdminNetwork(from);
+    const mayChange = isTrustedAddress || access.objectionTo(asker, 'operator') === null;
+    const csrfToken = session?.csrfToken ?? token;
+    const mustSignIn = isEnforced && !isKnown;
+    return {
+      ...{ asker, mayChange, csrfToken },
+      session: {
+        ...identity,
+        version: mustSignIn ? '' : identity.version,
+        token: mayChange ? csrfToken : null,
+        user: isKnown && asker.kind === 'user' ? asker.name : null,
+        hasAccessControl: access.mode !== 'off',
+        mustSignIn,
+        maySignOut: isKnown && session !== null,
+      },
+    };
+  }
+
+  /** @returns the Set-Cookie header. @throws BrokerError badRequest, unauthenticated, forbidden */
+  async signIn(request: IncomingMessage, body: unknown): Promise<string> {
+    const access = this.#access;
+    const form = signInForm.safeParse(body);
+    if (!form.success) throw new BrokerError('badRequest', z.prettifyError(form.error));
+    // A token pasted into the name field must not reach the audit trail as an unknown user.
+    const proof =
+      parseToken(form.data.secret.trim()) ??
+      parseToken(form.data.user) ??
+      signatureOfSecret(form.data);
+    const asker = access.askerOf(proof, peerOf(request));
+    const objection = access.objectionTo(asker, [onCluster('get')]);
+    if (objection !== null || asker.kind !== 'user') {
+      return access.refuse(
+        asker,
+        SIGN_IN,
+        objection ?? new BrokerError('forbidden', 'Nodes cannot sign in.'),
+      );
+    }
+    await access.record(asker, SIGN_IN, 'done');
+    return this.#sessions.open(request, asker);
+  }
+
+  /** @returns the Set-Cookie header */
+  async signOut(request: IncomingMessage, { asker, session }: Visitor): Promise<string> {
+    const cookie = this.#sessions.close(request);
+    if (session.maySignOut) await this.#access.record(asker, { kind: 'signOut' }, 'done');
+    return cookie;
+  }
+}

@@ -1,0 +1,35 @@
+/**
+ * The live producers of this node, through whichever protocol they are connected. Endpoints say who is there; the
+ * leader of the group asks one of them how a transaction ended.
+ */
+import type { ProducersOfTopic, TransactionCheckRequest } from '../../common/broker-api.ts';
+
+export interface ProducerSource {
+  /** null: none publishes to the topic. */
+  producersOf(topic: string): ProducersOfTopic | null;
+  /** Groups whose producers do not say their topics. */
+  groups?(): readonly string[];
+  /** @returns false when nobody could be asked */
+  check(request: TransactionCheckRequest): boolean;
+}
+
+export class ProducerStreams implements ProducerSource {
+  readonly #sources: ProducerSource[] = [];
+
+  add(source: ProducerSource): void {
+    this.#sources.push(source);
+  }
+
+  producersOf(topic: string): ProducersOfTopic | null {
+    const found = this.#sources.flatMap((source) => source.producersOf(topic) ?? []);
+    return found.find(({ isProven }) => isProven) ?? found[0] ?? null;
+  }
+
+  groups(): readonly string[] {
+    return [...new Set(this.#sources.flatMap((source) => source.groups?.() ?? []))];
+  }
+
+  check(request: TransactionCheckRequest): boolean {
+    return this.#sources.some((source) => source.check(request));
+  }
+}

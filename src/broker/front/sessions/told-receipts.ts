@@ -1,0 +1,178 @@
+/**
+ * Which receipts this node has given to classic producers, and whether they can have missed them. On the wire a library's
+ * retry looks like an application that sends one message object again: only the fate of the first answer tells them apart.
+ *
+ * Invariant: a sender is taken to have heard at most one OK for a stored copy. A node notes a receipt before it asks the
+ * others about it, so of two nodes that want to give the same one, at least one learns of the other.
+ */
+import type { PhysicalOffset } from '../../../base/units.ts';
+import type { Clock } from '../../../io/clock.ts';
+import { LruCache } from '../../../store/state/kv/lru-cache.ts';
+import { CLASSIC_REPEATS as LIMITS } from '../../common/limits.ts';
+import { decided, type Handlers } from '../../group/leader/handlers.ts';
+import type { GroupNodes } from '../../group/transactions/group-nodes.ts';
+
+const CHUNK_LENGTH = 1_024;
+
+/** The connection of a producer. */
+export interface Recipient {
+  /** `content`: it waits for no answer, or has taken its leave. `cut`: the last answers may be lost. */
+  readonly state: 'open' | 'content' | 'cut';
+  /** Whether the client still responds on it. */
+  responds(): Promise<boolean>;
+}
+
+/** A send, and the place of the message whose receipt it would get. */
+export interface ReceiptUse {
+  readonly physicalOffset: PhysicalOffset;
+  /** By the clock of the producer. */
+  readonly bornTimestampMs: number;
+}
+
+interface Telling {
+  readonly recipient: Recipient;
+  readonly bornTimestampMs: number;
+  readonly toldAtMs: number;
+}
+
+/** Tellings in columns: each send adds one, and hardly any is read. */
+class Chunk {
+  readonly offsets = new Float64Array(CHUNK_LENGTH);
+  readonly bornTimestampsMs = new Float64Array(CHUNK_LENGTH);
+  readonly toldAtMs = new Float64Array(CHUNK_LENGTH);
+  readonly recipients: Recipient[] = [];
+  offsetMin = Number.POSITIVE_INFINITY;
+  offsetMax = -1;
+}
+
+export class ToldReceipts {
+  readonly #nodes: Pick<GroupNodes, 'ask' | 'others'>;
+  readonly #clock: Clock;
+  /** Oldest first. */
+  readonly #chunks: Chunk[] = [];
+  /** Receipts that a second send has asked for. `heard` is final, and all nodes learn it. */
+  readonly #contested = new LruCache<number, 'asked' | 'heard'>(LIMITS.contestedMax);
+  #contestedOffsetMax = -1;
+
+  constructor(nodes: Pick<GroupNodes, 'ask' | 'others'>, clock: Clock) {
+    this.#nodes = nodes;
+    this.#clock = clock;
+  }
+
+  /**
+   * For the send that has just stored the message.
+   * @param nowMs monotonic
+   * @returns false: another send has asked for the receipt meanwhile, so {@link claim} must decide
+   */
+  tryTell(offset: PhysicalOffset, bornMs: number, recipient: Recipient, nowMs: number): boolean {
+    if (offset <= this.#contestedOffsetMax && this.#contested.get(offset) !== undefined)
+      return false;
+    this.#add(offset, bornMs, recipient, nowMs);
+    return true;
+  }
+
+  /**
+   * @param isOwnCopy the message came from this connection in the same millisecond, so no other node has told it unasked
+   * @returns whether the send may have the receipt: nobody is known to have heard it
+   */
+  async claim(use: ReceiptUse, recipient: Recipient, isOwnCopy: boolean): Promise<boolean> {
+    const { physicalOffset, bornTimestampMs } = use;
+    const contest = this.#contested.get(physicalOffset);
+    if (contest === 'heard') return false;
+    const asksOthers = !isOwnCopy || contest !== undefined;
+    const hearing = this.#wasHeardHere(use, recipient);
+    this.#add(physicalOffset, bornTimestampMs, recipient, this.#clock.monotonicMs());
+    if (!(await hearing) && !(asksOthers && (await this.#askOthers(use, false)))) return true;
+    if (this.#contested.get(physicalOffset) !== 'heard') {
+      this.#contest(physicalOffset, 'heard');
+      // The knowledge must outlive the node that gave the receipt.
+      void this.#askOthers(use, true); // rejects only on a bug, which ends the process
+    }
+    return false;
+  }
+
+  handlers(): Handlers<'receiptHeard'> {
+    return {
+      receiptHeard: decided(async (request) => {
+        if (request.isKnownHeard) this.#contest(request.physicalOffset, 'heard');
+        return { kind: 'receiptFate', isHeard: await this.#wasHeardHere(request, null) };
+      }),
+    };
+  }
+
+  /** A node that does not answer has taken its connections with it. The first yes ends the wait for such a node. */
+  #askOthers(use: ReceiptUse, isKnownHeard: boolean): Promise<boolean> {
+    const request = { kind: 'receiptHeard', ...use, isKnownHeard } as const;
+    return new Promise((resolve, reject) => {
+      const asked = this.#nodes.others().map(async (node) => {
+        if ((await this.#nodes.ask(node, request))?.isHeard === true) resolve(true);
+      });
+      Promise.all(asked).then(() => resolve(false), reject);
+    });
+  }
+
+  /** Looks before its first wait. @param asker the connection of the second send, if it is at this node */
+  async #wasHeardHere(use: ReceiptUse, asker: Recipient | null): Promise<boolean> {
+    if (this.#contested.get(use.physicalOffset) === 'heard') return true;
+    this.#contest(use.physicalOffset, 'asked');
+    const tellings = this.#tellingsOf(use.physicalOffset);
+    return (await Promise.all(tellings.map((each) => this.#wasHeard(each, use, asker)))).includes(
+      true,
+    );
+  }
+
+  async #wasHeard(telling: Telling, use: ReceiptUse, asker: Recipient | null): Promise<boolean> {
+    const { recipient } = telling;
+    if (recipient.state !== 'open') return recipient.state === 'content';
+    // On an open connection a library gives up only after its timeout.
+    const gapMs = use.bornTimestampMs - telling.bornTimestampMs;
+    if (gapMs < LIMITS.patienceMs) return true;
+    const answeredAfterMs = gapMs - (this.#clock.monotonicMs() - telling.toldAtMs);
+    if (answeredAfterMs >= LIMITS.patienceMs) return false;
+    // A network that drops packets leaves a connection open.
+    return recipient === asker || recipient.responds();
+  }
+
+  #contest(offset: PhysicalOffset, state: 'asked' | 'heard'): void {
+    this.#contested.set(offset, state);
+    this.#contestedOffsetMax = Math.max(this.#contestedOffsetMax, offset);
+  }
+
+  #tellingsOf(offset: PhysicalOffset): readonly Telling[] {
+    const found: Telling[] = [];
+    for (const chunk of this.#chunks) {
+      if (offset < chunk.offsetMin || offset > chunk.offsetMax) continue;
+      for (const [at, recipient] of chunk.recipients.entries()) {
+        if (chunk.offsets[at] !== offset) continue;
+        // One of each for a recipient.
+        const [bornTimestampMs, toldAtMs] = [chunk.bornTimestampsMs[at]!, chunk.toldAtMs[at]!];
+        found.push({ recipient, bornTimestampMs, toldAtMs });
+      }
+    }
+    return found;
+  }
+
+  #add(offset: PhysicalOffset, bornMs: number, recipient: Recipient, nowMs: number): void {
+    const last = this.#chunks.at(-1);
+    const hasRoom = last !== undefined && last.recipients.length < CHUNK_LENGTH;
+    const chunk = hasRoom ? last : this.#nextChunk(nowMs);
+    const at = chunk.recipients.push(recipient) - 1;
+    chunk.offsets[at] = offset;
+    chunk.bornTimestampsMs[at] = bornMs;
+    chunk.toldAtMs[at] = nowMs;
+    if (offset < chunk.offsetMin) chunk.offsetMin = offset;
+    if (offset > chunk.offsetMax) chunk.offsetMax = offset;
+  }
+
+  #nextChunk(nowMs: number): Chunk {
+    const chunks = this.#chunks;
+    const isOld = ({ toldAtMs }: Chunk) => nowMs - toldAtMs[CHUNK_LENGTH - 1]! > LIMITS.keptMs; // it is full
+    while (chunks[0] !== undefined) {
+      if (chunks.length * CHUNK_LENGTH < LIMITS.toldMax && !isOld(chunks[0])) break;
+      chunks.shift();
+    }
+    const chunk = new Chunk();
+    chunks.push(chunk);
+    return chunk;
+  }
+}

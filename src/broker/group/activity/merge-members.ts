@@ -1,0 +1,60 @@
+/** Builds the member list of a group from three views: sessions at the nodes, polls at the leader, and deliveries. */
+import type { ConnectedConsumer, GroupMember } from '../../../protocol/requests/activity.ts';
+import type { ReceiveRequest } from '../../common/broker-api.ts';
+import { topicOfLiteHome } from '../../common/names.ts';
+import { filterText } from '../../front/sessions/connected-consumers.ts';
+
+export type Poller = Pick<ReceiveRequest, 'group' | 'topic' | 'clientId' | 'filter'>;
+
+export interface MemberViews {
+  /** A client appears once for each node that it is connected to. */
+  readonly sessions: readonly ConnectedConsumer[];
+  readonly pollers: readonly Poller[];
+  /** By client id. */
+  readonly inFlightCounts: ReadonlyMap<string, number>;
+}
+
+type Queue = GroupMember['queues'][number];
+
+/** Sorted by client id. */
+export function mergeMembers({ sessions, pollers, inFlightCounts }: MemberViews): GroupMember[] {
+  const connected = new Map(sessions.map((session) => [session.clientId, session]));
+  // A poll is more recent than the subscriptions that the client announced when it started.
+  for (const { clientId, filter, topic: polled } of pollers) {
+    const topic = topicOfLiteHome(polled) ?? polled;
+    const known = connected.get(clientId) ?? withoutSession(clientId);
+    const others = known.subscriptions.filter((each) => each.topic !== topic);
+    const subscriptions = [...others, { topic, filter: filterText(filter) }];
+    connected.set(clientId, { ...known, subscriptions });
+  }
+  const queues = queuesByOwner(sessions);
+  const clientIds = new Set([...connected.keys(), ...inFlightCounts.keys()]);
+  // Replayed and handed-over messages are in flight without a client.
+  clientIds.delete('');
+  return [...clientIds].sort().map((clientId) => ({
+    ...(connected.get(clientId) ?? withoutSession(clientId)),
+    queues: queues.get(clientId) ?? [],
+    isConnected: connected.has(clientId),
+    inFlightCount: inFlightCounts.get(clientId) ?? 0,
+  }));
+}
+
+/** Classic clients rebalance without telling the broker, so a queue belongs to the member that pulled it last. */
+function queuesByOwner(sessions: readonly ConnectedConsumer[]): ReadonlyMap<string, Queue[]> {
+  const latest = new Map<string, { readonly clientId: string; readonly queue: Queue }>();
+  for (const { clientId, isBroadcasting, queues } of sessions) {
+    for (const queue of queues) {
+      const key = `${queue.topic} ${queue.queueId} ${isBroadcasting ? clientId : ''}`;
+      if (queue.idleMs <= (latest.get(key)?.queue.idleMs ?? Infinity))
+        latest.set(key, { clientId, queue });
+    }
+  }
+  const owned = new Map(sessions.map(({ clientId }): [string, Queue[]] => [clientId, []]));
+  for (const { clientId, queue } of latest.values()) owned.get(clientId)?.push(queue);
+  return owned;
+}
+
+function withoutSession(clientId: string): ConnectedConsumer {
+  const unknown = { protocol: 'unknown', address: '', language: '', version: '' } as const;
+  return { clientId, ...unknown, isBroadcasting: false, subscriptions: [], queues: [] };
+}

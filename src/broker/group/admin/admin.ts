@@ -1,0 +1,271 @@
+/**
+ * Administration of the group on one node: answers what this node can say or do, and sends everything
+ * else to the leader. Every try of one call is safe to repeat, because a change is a wish for a state.
+ *
+ * A call is forwarded once at most: a node that was asked by another one and does not lead says so.
+ */
+
+import type { LogIndex, NodeId } from '../../../base/units.ts';
+import { BrokerCallFailure } from '../../../client/broker-call-client.ts';
+import type { Clock } from '../../../io/clock.ts';
+import {
+  ADMIN_CALLS,
+  type AdminCall,
+  AdminError,
+  type AdminReply,
+  type AdminRequest,
+  type AdminResponse,
+  type ChangeOptions,
+  isChange,
+  NO_OPTIONS,
+} from '../../../protocol/admin.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import { LeadershipLost } from '../../common/leadership-lost.ts';
+import { LeaderTime } from '../leader/leader-time.ts';
+import { Proposer } from '../leader/proposer.ts';
+import { AdminLog } from './admin-log.ts';
+import type { AdminOptions } from './admin-ports.ts';
+import { CatchupMeter } from './catchup-meter.ts';
+import { ChangeRunner } from './change-runner.ts';
+import { ClockKeeper } from './clock-keeper.ts';
+import { DrainKeeper } from './drain-keeper.ts';
+import { FeatureKeeper } from './feature-keeper.ts';
+import { JoinDesk } from './join-desk.ts';
+import { ADMIN_CALL_MS_MAX, ADMIN_CALLS_MAX, ADMIN_RETRY_MS } from './limits.ts';
+import { localHealth } from './local-health.ts';
+import { MembershipRunner } from './membership-runner.ts';
+import { NodeWork } from './node-work.ts';
+import { bestHeir } from './plan.ts';
+import { type QuestionHandler, type QuestionHandlers, questionHandlers } from './questions.ts';
+import { RequirementKeeper } from './requirement-keeper.ts';
+import { Situation } from './situation.ts';
+
+export interface Admin {
+  /** A call that came in over the port for peers and administration. Never rejects but for bugs. */
+  answer(call: AdminCall, signal: AbortSignal): Promise<AdminReply>;
+  /** Hands leadership over where this node has it and somebody is fit; as well as that goes. */
+  stepAside(): Promise<void>;
+  /** Ends its timers. Idempotent. */
+  close(): void;
+}
+
+export function createAdmin(options: AdminOptions): Admin {
+  return new GroupAdmin(options);
+}
+
+/** `again`: in a moment, of whoever leads then. */
+type TryResult =
+  | { readonly kind: 'reply'; readonly reply: AdminReply }
+  /** `interrupted`: a leader may have acted on it. */
+  | { readonly kind: 'again' | 'interrupted' };
+
+const INTERRUPTED: TryResult = { kind: 'interrupted' };
+
+/** The leader, in the audit trail. */
+const BY_ITSELF: ChangeOptions = { ...NO_OPTIONS, actor: 'mq-raft' };
+
+class GroupAdmin implements Admin {
+  readonly #options: AdminOptions;
+  readonly #self: NodeId;
+  readonly #situation: Situation;
+  readonly #work: NodeWork;
+  readonly #runner: ChangeRunner;
+  readonly #questions: QuestionHandlers;
+  readonly #keeper: DrainKeeper;
+  readonly #features: FeatureKeeper;
+  readonly #requirement: RequirementKeeper;
+  readonly #clocks: ClockKeeper | null;
+  #openCount = 0;
+  #isClosed = false;
+
+  constructor(options: AdminOptions) {
+    const { replica, clock, transport, founders, tasks, randomBytes } = options;
+    this.#options = options;
+    this.#self = replica.status().nodeId;
+    const ownHealth = () => localHealth(options);
+    this.#situation = new Situation({ replica, clock, transport, ownHealth });
+    const situation = this.#situation;
+    const proposer = new Proposer(replica);
+    const { time = new LeaderTime(clock), onClockOff = () => undefined } = options;
+    const watched = { replica, clock, transport, ownHealth, time, onClockOff };
+    this.#clocks = options.time === undefined ? null : new ClockKeeper(watched);
+    const log = new AdminLog({ replica, proposer, time, randomBytes });
+    const meter = new CatchupMeter(clock);
+    this.#work = new NodeWork({ replica, clock, transport, tasks });
+    const { adminFrom = [], security } = options;
+    const members = new MembershipRunner({ replica, situation, log, meter, adminFrom, security });
+    this.#runner = new ChangeRunner({ replica, situation, log, members, work: this.#work });
+    const known = () => options.security?.().required ?? null;
+    this.#requirement = new RequirementKeeper({
+      ...{ replica, clock, known },
+      run: (change) => this.#runner.run(change, BY_ITSELF),
+    });
+    const desk = new JoinDesk({ replica, founders, situation, log, security: options.security });
+    this.#questions = questionHandlers(options, { situation, meter, desk, time });
+    this.#keeper = new DrainKeeper(replica, clock, situation);
+    this.#features = new FeatureKeeper({
+      ...{ replica, clock, situation, levelMax: options.featureLevelMax ?? null },
+      raise: (level) => this.#runner.run({ kind: 'finalizeFeatures', level }, BY_ITSELF),
+    });
+  }
+
+  async answer(call: AdminCall, signal: AbortSignal): Promise<AdminReply> {
+    if (this.#openCount >= ADMIN_CALLS_MAX) {
+      return failure('busy', `${this.#openCount} calls of administration are open. Ask again.`);
+    }
+    this.#openCount += 1;
+    try {
+      return await this.#untilAnswered(call, signal);
+    } finally {
+      this.#openCount -= 1;
+    }
+  }
+
+  async stepAside(): Promise<void> {
+    const { replica } = this.#options;
+    if (replica.leadership() === null) return;
+    const heir = bestHeir(this.#situation.glance(), [this.#self]);
+    // It never rejects; when it fails, the others elect somebody after this node is gone.
+    if (heir !== null) await replica.transferLeadership(heir);
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#keeper.close();
+    this.#features.close();
+    this.#requirement.close();
+    this.#clocks?.close();
+    this.#options.transport.close();
+  }
+
+  async #untilAnswered(call: AdminCall, signal: AbortSignal): Promise<AdminReply> {
+    const { clock, replica } = this.#options;
+    const configIndex = replica.status().membership.index;
+    let wasInterrupted = false;
+    const budgetMs = Math.min(call.remainingMs, ADMIN_CALL_MS_MAX);
+    const untilMs = clock.monotonicMs() + budgetMs;
+    for (;;) {
+      const remainingMs = Math.max(0, untilMs - clock.monotonicMs());
+      const result = await this.#tryOnce({ ...call, remainingMs }, signal);
+      if (result.kind === 'reply')
+        return wasInterrupted ? afterInterruption(call, result.reply, configIndex) : result.reply;
+      if (result.kind === 'interrupted') wasInterrupted = true;
+      if (this.#isClosed) return failure('timeout', 'This node is shutting down. Ask another one.');
+      if (signal.aborted || clock.monotonicMs() + ADMIN_RETRY_MS >= untilMs) {
+        return failure('timeout', sentenceOfTimeout(call.request, replica.leader()));
+      }
+      await pause(clock);
+    }
+  }
+
+  async #tryOnce(call: AdminCall, signal: AbortSignal): Promise<TryResult> {
+    const { replica } = this.#options;
+    const { request } = call;
+    try {
+      const own = await this.#answerAlone(call);
+      if (own !== null) return answered(own);
+      if (replica.leadership() !== null) return answered(await this.#answerAsLeader(call));
+      const leader = replica.leader();
+      if (call.hops > 0) return { kind: 'reply', reply: this.#notLeader() };
+      if (leader === null || leader === this.#self) return { kind: 'again' };
+      return await this.#forward(call, leader, signal);
+    } catch (error) {
+      if (error instanceof LeadershipLost) {
+        return call.hops > 0 ? { kind: 'reply', reply: this.#notLeader() } : INTERRUPTED;
+      }
+      return { kind: 'reply', reply: failureOf(error, request) };
+    }
+  }
+
+  /** What the asked node says or does by itself, leader or not; null: it is for the leader. */
+  async #answerAlone({ request, stale, hops }: AdminCall): Promise<AdminResponse | null> {
+    if (request.kind === 'snapshot' || request.kind === 'scrub') {
+      return stale && hops > 0 && request.nodeId === this.#self ? this.#doWork(request) : null;
+    }
+    if (isChange(request)) return null;
+    const handler: QuestionHandler<AdminRequest, AdminResponse> = this.#questions[request.kind];
+    const isOwn = ADMIN_CALLS.formOf(request).answeredBy === 'askedNode';
+    if (isOwn) return handler.answer(request);
+    return stale ? (handler.alone?.(request) ?? null) : null;
+  }
+
+  async #doWork(request: Parameters<NodeWork['doHere']>[0]): Promise<AdminResponse> {
+    const sentence = await this.#work.doHere(request);
+    const { index: configIndex } = this.#options.replica.status().membership;
+    const plan = { hash: '', configIndex, action: `${request.kind} ${request.nodeId}`, steps: [] };
+    const nothing = { phase: '', checks: [], progress: null, ticket: null };
+    return { kind: 'changed', state: 'done', sentence, configIndex, plan, ...nothing };
+  }
+
+  async #answerAsLeader({ request, options }: AdminCall): Promise<AdminResponse> {
+    if (isChange(request)) return this.#runner.run(request, options);
+    const handler: QuestionHandler<AdminRequest, AdminResponse> = this.#questions[request.kind];
+    return handler.answer(request);
+  }
+
+  async #forward(call: AdminCall, leader: NodeId, signal: AbortSignal): Promise<TryResult> {
+    const { replica, transport } = this.#options;
+    const { members } = replica.status().membership.membership;
+    const address =
+      replica.addressesOf(leader)?.raft ??
+      members.find(({ nodeId }) => nodeId === leader)?.raftAddress;
+    if (address === undefined) return { kind: 'again' };
+    try {
+      const reply = await transport.call(address, { ...call, hops: call.hops + 1 }, signal);
+      return reply.kind === 'notLeader' ? INTERRUPTED : { kind: 'reply', reply };
+    } catch (error) {
+      if (!(error instanceof BrokerCallFailure)) throw error;
+      return INTERRUPTED;
+    }
+  }
+
+  #notLeader(): AdminReply {
+    const { replica } = this.#options;
+    return { kind: 'notLeader', term: replica.status().term, leader: replica.leader() };
+  }
+}
+
+/**
+ * A refusal says that nothing was changed. That is not known when an earlier attempt may have changed the members, and
+ * somebody else has changed them again since.
+ */
+function afterInterruption(call: AdminCall, reply: AdminReply, configIndex: LogIndex): AdminReply {
+  if (call.options.dryRun || reply.kind !== 'answer') return reply;
+  const { response } = reply;
+  if (response.kind !== 'refused' || response.plan.configIndex === configIndex) return reply;
+  return failure(
+    'timeout',
+    'The request was interrupted, and the members have changed meanwhile. Whether it changed them is unknown: `mq-raft status` shows them.',
+  );
+}
+
+function answered(response: AdminResponse): TryResult {
+  return { kind: 'reply', reply: { kind: 'answer', response } };
+}
+
+/** What is not for the caller's eyes goes on as it is: a bug. */
+function failureOf(error: unknown, request: AdminRequest): AdminReply {
+  if (error instanceof AdminError) return failure(error.code, error.message);
+  if (error instanceof BrokerError && error.code === 'busy') return failure('busy', error.message);
+  if (error instanceof BrokerError)
+    return failure('badRequest', `${request.kind}: ${error.message}`);
+  throw error;
+}
+
+function failure(code: AdminError['code'], message: string): AdminReply {
+  return { kind: 'failure', code, message };
+}
+
+function sentenceOfTimeout(request: AdminRequest, leader: NodeId | null): string {
+  const why =
+    leader === null ? 'The group has no leader: no majority answers.' : `${leader} did not answer.`;
+  if (!isChange(request)) return `${why} Ask with stale for what one node knows.`;
+  return `${why} Whether anything was changed is unknown: ask for the same again, it goes on where it is.`;
+}
+
+function pause(clock: Clock): Promise<void> {
+  return new Promise((resolve) => {
+    clock.setTimer(ADMIN_RETRY_MS, resolve);
+  });
+}

@@ -1,0 +1,101 @@
+/**
+ * What a node answers to each question of an operator, and to a new process that asks to be taken in. A change
+ * has no handler of its own: it is a plan (plan.ts), and change-runner.ts carries it out.
+ */
+import type { NodeId } from '../../../base/units.ts';
+import {
+  AdminError,
+  type AdminForms,
+  type AdminQuestion,
+  type AdminRequest,
+  type AdminResponse,
+  type JoinRequest,
+} from '../../../protocol/admin.ts';
+import type { AnswerOf, RequestOf } from '../../../protocol/requests/define-request.ts';
+import { freshAnswer } from '../leader/fresh-answer.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import type { AdminOptions } from './admin-ports.ts';
+import type { CatchupMeter } from './catchup-meter.ts';
+import { isKnown } from './desired-membership.ts';
+import { examine } from './doctor.ts';
+import type { GroupView } from './group-view.ts';
+import type { JoinDesk } from './join-desk.ts';
+import { localHealth } from './local-health.ts';
+import { transactionCounts } from './node-report.ts';
+import { eventsReport, featuresReport, membersReport } from './reports.ts';
+import type { Situation } from './situation.ts';
+
+/** Methods, not functions: admin.ts dispatches by kind. */
+export interface QuestionHandler<R extends AdminRequest, A extends AdminResponse> {
+  /** Of the leader; of any node where the request is declared so. */
+  answer(request: R): Promise<A> | A;
+  /** Of the asked node, as far as it knows (`stale`). Left out: only the leader can tell. */
+  alone?(request: R): Promise<A> | A;
+}
+
+type Kind = AdminQuestion['kind'] | JoinRequest['kind'];
+export type QuestionHandlers = {
+  readonly [K in Kind]: QuestionHandler<RequestOf<AdminForms[K]>, AnswerOf<AdminForms[K]>>;
+};
+
+export interface QuestionParts {
+  readonly situation: Situation;
+  readonly meter: CatchupMeter;
+  readonly desk: JoinDesk;
+  readonly time: LeaderTime;
+}
+
+export function questionHandlers(
+  options: AdminOptions,
+  { situation, meter, desk, time }: QuestionParts,
+): QuestionHandlers {
+  const { replica, facts, mixedSubscriptions } = options;
+  const { nodeId: self } = replica.status();
+  const fresh = <A>(answer: () => A): Promise<A> => freshAnswer(replica, answer, () => true);
+  const features = async () =>
+    ({ kind: 'features', report: featuresReport(replica, await situation.answers()) }) as const;
+  return {
+    health: { answer: () => ({ kind: 'health', health: localHealth(options) }) },
+    members: {
+      answer: async () => {
+        const zones = await situation.zones();
+        return fresh(() => ({ kind: 'members', report: membersReport(replica, zones) }));
+      },
+      // Who answers alone asks nobody.
+      alone: () => {
+        const zones = new Map<NodeId, string>([[self, facts().zone]]);
+        return { kind: 'members', report: membersReport(replica, zones) };
+      },
+    },
+    events: {
+      answer: (request) =>
+        fresh(() => ({ kind: 'events', report: eventsReport(replica, request) })),
+      alone: (request) => ({ kind: 'events', report: eventsReport(replica, request) }),
+    },
+    check: {
+      answer: async () => {
+        const answers = await situation.answers();
+        const view = situation.viewWith(answers);
+        const { parkedCount } = transactionCounts(replica);
+        const trouble = { mixed: mixedSubscriptions(), parkedCount };
+        const own = { nodeId: self, nowMs: time.nowMs(), wallAheadMs: time.wallAheadMs() };
+        const report = examine(view, answers, own, trouble);
+        return fresh(() => ({ kind: 'check', report }));
+      },
+    },
+    catchup: {
+      answer: ({ nodeId }) => {
+        const view = situation.glance();
+        if (!isKnown(view, nodeId)) throw stranger(nodeId, view);
+        return { kind: 'catchup', report: meter.report(nodeId, view) };
+      },
+    },
+    features: { answer: features, alone: features },
+    join: { answer: async (request) => ({ kind: 'granted', grant: await desk.admit(request) }) },
+  };
+}
+
+function stranger(nodeId: NodeId, { membership }: GroupView): AdminError {
+  const names = membership.members.map((member) => member.nodeId).join(', ');
+  return new AdminError('badRequest', `${nodeId} is not a member of this group: ${names} are.`);
+}

@@ -1,0 +1,89 @@
+/**
+ * Where a group goes on in a queue, for members that keep count themselves. It is the offset that members have who receive
+ * message by message: what those had in flight when they left is consumed when the others have passed it.
+ */
+import { QueueOffset } from '../../../base/units.ts';
+import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
+import type { Command } from '../../../store/state/tables/commands.ts';
+import { BrokerError, type OffsetPutRequest } from '../../common/broker-api.ts';
+import { checkGroupName, checkTopicName } from '../../common/names.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import { commandRecord, type Proposer } from '../leader/proposer.ts';
+import { traceTime } from '../message-trace/trace-time.ts';
+import { groupNotFound, topicNotFound } from '../metadata/metadata.ts';
+import { firstLeftOf, resetOf } from '../pull/pull-scan.ts';
+import type { GroupQueue, PullTurns } from '../pull/pull-turns.ts';
+
+export interface GroupOffsetsOptions {
+  readonly state: DerivedState;
+  readonly proposer: Proposer;
+  readonly time: LeaderTime;
+  readonly turns: PullTurns;
+}
+
+export class GroupOffsets {
+  readonly #options: GroupOffsetsOptions;
+
+  constructor(options: GroupOffsetsOptions) {
+    this.#options = options;
+  }
+
+  /** null: the group has never been there. */
+  get(queue: GroupQueue): QueueOffset | null {
+    const { state, turns } = this.#options;
+    checkGroupName(queue.group);
+    queueOf(state, queue);
+    if (!turns.isKnown(queue)) return resetOf(state, queue);
+    return state.progress(queue.group, queue.topic, queue.queueId).consumerOffset;
+  }
+
+  /** Writes nothing where it changes nothing. */
+  async put(request: OffsetPutRequest): Promise<void> {
+    const { proposer, state } = this.#options;
+    checkGroupName(request.group);
+    queueOf(state, request);
+    if (state.group(request.group) === null) throw groupNotFound(request.group);
+    // Saved by a member that has not seen the reset yet, or that the topic was deleted and created again.
+    if ((resetOf(state, request) ?? request.queueOffset) !== request.queueOffset) return;
+    const commands = commandsOf(state, request);
+    if (commands.length === 0) return;
+    const when = traceTime(state, this.#options.time);
+    const records = commands.map((command) => commandRecord({ ...command, ...when }));
+    await proposer.propose(proposer.requireTerm(), records);
+  }
+}
+
+function commandsOf(state: DerivedState, request: OffsetPutRequest): readonly Command[] {
+  const { group, topic, queueId } = request;
+  const { min, next } = state.queueRange(topic, queueId);
+  const queueOffset = QueueOffset(Math.max(min, Math.min(request.queueOffset, next)));
+  const held = state.heldOf(group, topic, queueId);
+  const save: Command = { kind: 'offsetSave', group, topic, queueId, queueOffset };
+  const firstLeft = firstLeftOf(state, request, held);
+  if (firstLeft === Number.POSITIVE_INFINITY) return held.nextOffset === queueOffset ? [] : [save];
+  // A deliberate move backwards.
+  if (queueOffset < firstLeft) return [save];
+  const passed = [...held.deliveries].filter((delivery) => delivery.queueOffset < queueOffset);
+  const deliveries = passed.map((delivery) => ({ ...delivery, queueId }));
+  const acknowledge: Command = { kind: 'acknowledge', group, topic, deliveries };
+  return [
+    ...(deliveries.length > 0 ? [acknowledge] : []),
+    // Also where the offset stays: only a save ends the wait of ordered messages that were never delivered.
+    ...(queueOffset >= held.nextOffset ? [save] : []),
+  ];
+}
+
+/** @throws BrokerError topicNotFound, badRequest */
+export function queueOf(
+  state: DerivedState,
+  { topic: name, queueId }: Pick<GroupQueue, 'topic' | 'queueId'>,
+): TopicConfig {
+  checkTopicName(name);
+  const topic = state.topic(name);
+  if (topic === null) throw topicNotFound(name);
+  if (queueId < topic.queueCount) return topic;
+  throw new BrokerError(
+    'badRequest',
+    `Topic "${name}" has no queue ${queueId}: they are 0 to ${topic.queueCount - 1}.`,
+  );
+}

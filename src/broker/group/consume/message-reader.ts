@@ -1,0 +1,103 @@
+/** Reads the message that an entry of a consume queue points to. */
+import { assert } from '../../../base/assert.ts';
+import { viewOf } from '../../../base/bytes.ts';
+import type { PhysicalOffset } from '../../../base/units.ts';
+import {
+  decodeMessageRecord,
+  type StoredMessage,
+  TOTAL_SIZE_AT,
+} from '../../../protocol/message-record.ts';
+import { recordPlaceAt } from '../../../protocol/records.ts';
+import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import { type CommitLog, EntriesGone } from '../../../store/log/commit-log.ts';
+import type { QueueUnit } from '../../../store/state/derived-state.ts';
+
+const SIZE_FIELD_END = TOTAL_SIZE_AT + 4;
+
+/** null when retention has taken the message while it was looked for. */
+export async function readMessage(
+  log: Pick<CommitLog, 'readRecord'>,
+  unit: QueueUnit,
+): Promise<StoredMessage | null> {
+  const bytes = await readRecordUnlessGone(log, unit);
+  if (bytes === null) return null;
+  const message = decodeMessageRecord(bytes);
+  assert(message.physicalOffset === unit.physicalOffset, 'the record knows its place', () => ({
+    unit,
+    found: message.physicalOffset,
+  }));
+  return message;
+}
+
+/**
+ * The same, when only its place is known.
+ * @throws CorruptionError when there is no message that is whole
+ */
+export async function readMessageAt(
+  log: Pick<CommitLog, 'readRecord'>,
+  physicalOffset: PhysicalOffset,
+): Promise<StoredMessage | null> {
+  const sizePlace = { physicalOffset, sizeBytes: SIZE_FIELD_END };
+  const size = await readRecordUnlessGone(log, sizePlace);
+  if (size === null) return null;
+  const sizeBytes = viewOf(size).getUint32(TOTAL_SIZE_AT);
+  const bytes = await readRecordUnlessGone(log, { physicalOffset, sizeBytes });
+  return bytes === null ? null : decodeMessageRecord(bytes);
+}
+
+/** The message that a client says is at this place; null: there is none, or retention has taken it. */
+export async function findMessageAt(
+  { log, state }: Pick<Replica, 'log' | 'state'>,
+  physicalOffset: PhysicalOffset,
+): Promise<StoredMessage | null> {
+  const index = log.entryAt(physicalOffset);
+  if (index === null || index > state.appliedIndex) return null;
+  try {
+    const [entry] = await log.readEntries(index, index, 1);
+    if (entry?.desc.type !== 'data') return null;
+    const end = ENTRY_HEADER_SIZE_BYTES + entry.desc.payloadSizeBytes;
+    const view = viewOf(entry.bytes.subarray(0, end));
+    const wanted = physicalOffset - entry.desc.physicalOffset;
+    for (let at: number = ENTRY_HEADER_SIZE_BYTES; at < end && at <= wanted; ) {
+      const { kind, sizeBytes } = recordPlaceAt(view, at);
+      if (at === wanted) return kind === 'message' ? decodeMessageRecord(entry.bytes, at) : null;
+      at += sizeBytes;
+    }
+    return null;
+  } catch (error) {
+    if (!(error instanceof EntriesGone)) throw error;
+    return null;
+  }
+}
+
+export async function readRecordUnlessGone(
+  log: Pick<CommitLog, 'readRecord'>,
+  { physicalOffset, sizeBytes }: Pick<QueueUnit, 'physicalOffset' | 'sizeBytes'>,
+): Promise<Uint8Array | null> {
+  try {
+    return await log.readRecord(physicalOffset, sizeBytes);
+  } catch (error) {
+    if (!(error instanceof EntriesGone)) throw error;
+    return null;
+  }
+}
+
+/** One record or null for each unit. Adjacent records share an entry, so one read serves them all. */
+export async function readRecordsUnlessGone(
+  log: Pick<CommitLog, 'readRecord'>,
+  units: readonly Pick<QueueUnit, 'physicalOffset' | 'sizeBytes'>[],
+): Promise<readonly (Uint8Array | null)[]> {
+  const runs: { readonly physicalOffset: PhysicalOffset; sizeBytes: number }[] = [];
+  const places = units.map(({ physicalOffset, sizeBytes }) => {
+    let run = runs.at(-1);
+    if (run === undefined || run.physicalOffset + run.sizeBytes !== physicalOffset) {
+      run = { physicalOffset, sizeBytes: 0 };
+      runs.push(run);
+    }
+    run.sizeBytes += sizeBytes;
+    return { runNumber: runs.length - 1, from: run.sizeBytes - sizeBytes, to: run.sizeBytes };
+  });
+  const read = await Promise.all(runs.map((run) => readRecordUnlessGone(log, run)));
+  return places.map(({ runNumber, from, to }) => read[runNumber]?.subarray(from, to) ?? null);
+}

@@ -1,0 +1,113 @@
+/**
+ * Records which topics a group consumes, and whether by broadcast (tables/consumers/subscribed-topics.ts). Writes only
+ * when that changes. Members that share the messages count for more than members that broadcast: the lag is theirs.
+ */
+import { QueueOffset } from '../../../base/units.ts';
+import type { Clock } from '../../../io/clock.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { LruCache } from '../../../store/state/kv/lru-cache.ts';
+import { SUBSCRIBED_LEVEL } from '../../../store/state/tables/consumers/subscribed-topics.ts';
+import { PULL_LIMITS as LIMITS } from '../../common/limits.ts';
+import { checkGroupName, retryTopicOf } from '../../common/names.ts';
+import type { Proposer } from '../leader/proposer.ts';
+import type { Metadata } from '../metadata/metadata.ts';
+import type { GroupQueue } from '../pull/pull-turns.ts';
+import type { MessageLocks } from './message-locks.ts';
+
+/** mqadmin and the dashboard browse queues as this group. An offset for it would show as lag and hold back retention. */
+export const TOOLS_GROUP = 'TOOLS_CONSUMER';
+
+export interface SubscribersOptions {
+  readonly state: DerivedState;
+  readonly clock: Clock;
+  readonly proposer: Proposer;
+  readonly metadata: Metadata;
+  readonly locks: MessageLocks;
+}
+
+interface BroadcastPull extends GroupQueue {
+  readonly queueOffset: QueueOffset;
+  /** Monotonic. */
+  readonly atMs: number;
+}
+
+export class Subscribers {
+  readonly #options: SubscribersOptions;
+  /** By group and topic: when a member that shares the messages was last heard. */
+  readonly #sharedAtMs = new LruCache<string, number>(LIMITS.rememberedMax);
+  /** The last pull of each broadcasting member and queue, the oldest first. */
+  readonly #broadcastPulls = new Map<string, BroadcastPull>();
+
+  constructor(options: SubscribersOptions) {
+    this.#options = options;
+  }
+
+  /** A client has named its subscriptions. Topics that do not exist are left out. */
+  async announce(group: string, topics: readonly string[]): Promise<void> {
+    const { metadata, state } = this.#options;
+    checkGroupName(group);
+    const known = topics.filter((each) => each !== retryTopicOf(group) && state.topic(each));
+    if (known.length === 0 || group === TOOLS_GROUP) return;
+    await metadata.groupForReceive(group);
+    await Promise.all(known.map((topic) => this.share(group, topic)));
+  }
+
+  /** A member that shares the messages with the others asks for the topic. */
+  async share(group: string, topic: string): Promise<void> {
+    this.#sharedAtMs.set(`${group} ${topic}`, this.#options.clock.monotonicMs());
+    await this.#put(group, topic, false);
+  }
+
+  /** A member saves an offset of the group. Members that broadcast never do. */
+  async savesOffset(queue: GroupQueue): Promise<void> {
+    const { group, topic } = queue;
+    const { clock, state } = this.#options;
+    this.#sharedAtMs.set(`${group} ${topic}`, clock.monotonicMs());
+    // The offset itself says that the group consumes the topic, unless it was dropped for a reset.
+    const isDropped = state.pulling.reset(queue) !== null;
+    if (isDropped || state.pulling.isBroadcasting(group, topic) === true)
+      await this.#put(group, topic, false);
+  }
+
+  async broadcast(clientId: string, queue: GroupQueue, queueOffset: QueueOffset): Promise<void> {
+    const { group, topic, queueId } = queue;
+    const atMs = this.#options.clock.monotonicMs();
+    const key = `${queueId} ${group} ${topic} ${clientId}`;
+    this.#broadcastPulls.delete(key);
+    this.#broadcastPulls.set(key, { group, topic, queueId, queueOffset, atMs });
+    for (const oldest of this.#broadcastPulls.keys()) {
+      if (this.#broadcastPulls.size <= LIMITS.broadcastQueuesMax) break;
+      this.#broadcastPulls.delete(oldest);
+    }
+    const sharedAtMs = this.#sharedAtMs.get(`${group} ${topic}`) ?? Number.NEGATIVE_INFINITY;
+    if (atMs - sharedAtMs >= LIMITS.silenceMsMax) await this.#put(group, topic, true);
+  }
+
+  /** Physical offset of the oldest message that a running broadcasting member has still to pull; infinite: none. */
+  firstUnpulledOffset(): number {
+    const { clock, state } = this.#options;
+    const sinceMs = clock.monotonicMs() - LIMITS.silenceMsMax;
+    let first = Number.POSITIVE_INFINITY;
+    for (const [key, { topic, queueId, queueOffset, atMs }] of this.#broadcastPulls) {
+      if (atMs < sinceMs) this.#broadcastPulls.delete(key);
+      else {
+        const { min } = state.queueRange(topic, queueId);
+        const unit = state.queueUnit(topic, queueId, QueueOffset(Math.max(queueOffset, min)));
+        first = Math.min(first, unit?.physicalOffset ?? first);
+      }
+    }
+    return first;
+  }
+
+  async #put(group: string, topic: string, isBroadcasting: boolean): Promise<void> {
+    const { locks, proposer, state } = this.#options;
+    const isSo = () => state.pulling.isBroadcasting(group, topic) === isBroadcasting;
+    if (state.featureLevel < SUBSCRIBED_LEVEL || isSo()) return;
+    // Members that start together share one command.
+    await locks.withLock(`subscription of ${group} ${topic}`, async () => {
+      if (isSo()) return;
+      const command = { kind: 'subscriptionPut', group, topic, isBroadcasting } as const;
+      await proposer.proposeCommand(proposer.requireTerm(), command);
+    });
+  }
+}

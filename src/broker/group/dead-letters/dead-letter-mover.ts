@@ -1,0 +1,154 @@
+/**
+ * Moves a message that a group cannot consume to the group's dead-letter topic: one entry holds the
+ * copy and the acknowledgement, so that the message is in exactly one of the two places.
+ *
+ * The copy cannot be refused by apply, so the message is locked and looked at again before the move.
+ */
+
+import { assert } from '../../../base/assert.ts';
+import type { Term } from '../../../base/units.ts';
+import type { StoredMessage } from '../../../protocol/message-record.ts';
+import type { DeathReason } from '../../../protocol/requests/dead-letters.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import type {
+  GroupConfig,
+  HandleOutcome,
+  InFlight,
+  TopicConfig,
+} from '../../../store/state/derived-state.ts';
+import type { BrokerCounters } from '../../common/counters.ts';
+import { deadLetterOf } from '../../common/message-contents.ts';
+import { deadLetterTopicOf } from '../../common/names.ts';
+import { type MessageLocks, messageKey } from '../consume/message-locks.ts';
+import { readMessage } from '../consume/message-reader.ts';
+import type { Background } from '../leader/background.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import { commandRecord, type Proposer } from '../leader/proposer.ts';
+import { roughSizeOf } from '../leader/record-batch.ts';
+import type { Metadata } from '../metadata/metadata.ts';
+import { type DeliveryName, deliveryOf, hasSuccessor } from '../pop/in-flight.ts';
+import type { QueueAppender } from '../produce/queue-appender.ts';
+
+export interface DeadLetterMoverOptions {
+  readonly replica: Replica;
+  readonly time: LeaderTime;
+  readonly proposer: Proposer;
+  readonly appender: QueueAppender;
+  readonly metadata: Metadata;
+  readonly locks: MessageLocks;
+  readonly background: Background;
+  readonly counters: BrokerCounters;
+  readonly storeHost: string;
+  /** A message of the group and topic may be deliverable. */
+  readonly wake: (group: string, topic: string) => void;
+}
+
+export interface ExpiredDelivery {
+  readonly group: GroupConfig;
+  readonly topic: TopicConfig;
+  readonly queueId: number;
+  readonly inFlight: InFlight;
+}
+
+/** What only the message itself can tell. */
+export interface MoveConditions {
+  readonly reason: DeathReason;
+  readonly mayMove: (message: StoredMessage) => boolean;
+  readonly onMoved: (message: StoredMessage) => void;
+}
+
+/** Attempts of a delivery do not change. */
+const OUT_OF_ATTEMPTS: MoveConditions = {
+  reason: 'expired',
+  mayMove: () => true,
+  onMoved: () => undefined,
+};
+
+export class DeadLetterMover {
+  readonly #options: DeadLetterMoverOptions;
+
+  constructor(options: DeadLetterMoverOptions) {
+    this.#options = options;
+  }
+
+  /** On behalf of the holder of the delivery. */
+  async move(name: DeliveryName, reason: DeathReason): Promise<HandleOutcome> {
+    const { locks, proposer, replica } = this.#options;
+    return locks.withLock(keyOf(name), async () => {
+      const term = proposer.requireTerm();
+      const held = deliveryOf(replica.state, name);
+      if (typeof held === 'string') return held;
+      const message = await this.#read(name);
+      return message === null ? 'gone' : this.#moveLocked(term, name, message, { held, reason });
+    });
+  }
+
+  /** For a delivery that expired. Does nothing while someone else decides about it. */
+  moveInBackground(
+    { group, topic, queueId, inFlight }: ExpiredDelivery,
+    { reason, mayMove, onMoved }: MoveConditions = OUT_OF_ATTEMPTS,
+  ): void {
+    const { background, locks, proposer, replica, time } = this.#options;
+    const { queueOffset, deliveryId } = inFlight;
+    const name = { group: group.group, topic: topic.topic, queueId, queueOffset, deliveryId };
+    const release = locks.tryLock(keyOf(name));
+    if (release === null) return;
+    background.run(async () => {
+      try {
+        const term = proposer.requireTerm();
+        const held = deliveryOf(replica.state, name);
+        if (typeof held === 'string' || held.invisibleUntilMs > time.nowMs()) return;
+        const message = await this.#read(name);
+        if (message === null || !mayMove(message)) return;
+        const outcome = await this.#moveLocked(term, name, message, { held, reason });
+        if (outcome === 'ok') onMoved(message);
+      } finally {
+        release();
+      }
+    });
+  }
+
+  async #moveLocked(
+    term: Term,
+    name: DeliveryName,
+    message: StoredMessage,
+    { held, reason }: { readonly held: InFlight; readonly reason: DeathReason },
+  ): Promise<HandleOutcome> {
+    const { appender, counters, metadata, replica, storeHost, wake } = this.#options;
+    const { group, topic, queueId, queueOffset, deliveryId } = name;
+    // A group that was deleted meanwhile has no settings: its letters go to the usual topic.
+    const config = replica.state.group(group) ?? { group, deadLetterTopic: null };
+    const target = (await metadata.deadLetterTopic(deadLetterTopicOf(config))).topic;
+    const { attempt: attempts, clientId } = held;
+    const death = { group, topic, queueId, queueOffset, attempts, reason, clientId };
+    const { others } = await appender.append(target, 0, {
+      term,
+      messages: [(place) => deadLetterOf(message, death, target, place, storeHost)],
+      commands: [
+        commandRecord({
+          kind: 'acknowledge',
+          group,
+          topic,
+          deliveries: [{ queueId, queueOffset, deliveryId }],
+        }),
+      ],
+      sizeBytes: roughSizeOf(message),
+    });
+    const [result] = others;
+    assert(result?.kind === 'acknowledged', 'an acknowledgement has its own result');
+    counters.deadLettered++;
+    if (hasSuccessor(replica.state, name)) wake(group, topic);
+    return result.outcomes[0] ?? 'gone';
+  }
+
+  /** null when retention has taken the message. */
+  async #read({ topic, queueId, queueOffset }: DeliveryName): Promise<StoredMessage | null> {
+    const { log, state } = this.#options.replica;
+    const unit = state.queueUnit(topic, queueId, queueOffset);
+    return unit === null ? null : readMessage(log, unit);
+  }
+}
+
+function keyOf({ group, topic, queueId, queueOffset }: DeliveryName): string {
+  return messageKey(group, topic, queueId, queueOffset);
+}

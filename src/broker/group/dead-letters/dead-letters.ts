@@ -1,0 +1,321 @@
+/**
+ * Dead letters as an operator works with them: read, and replayed when the reason of their death is mended.
+ *
+ * A replay gives the message itself to the group again, where it lies in its own queue: it keeps its id and place,
+ * no other group sees it, and nothing is stored twice. Members that pull do not come back to a place that they have
+ * passed: they get a copy in the retry topic of their group. A copy in another topic is for what retention has taken, or
+ * for somebody else: there every group gets it.
+ *
+ * The note that a dead letter was replayed is applied with the replay, so a run that broke off goes on with the rest.
+ */
+
+import { assert } from '../../../base/assert.ts';
+import { PhysicalOffset, QueueOffset, type Term } from '../../../base/units.ts';
+import { MESSAGE_PROPERTY } from '../../../protocol/message-properties.ts';
+import { messageIdOf, type StoredMessage } from '../../../protocol/message-record.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import type { GroupConfig, QueueUnit } from '../../../store/state/derived-state.ts';
+import { replays } from '../../../store/state/tables/dead-letters/replay-table.ts';
+import {
+  type AnswerTo,
+  BrokerError,
+  type DeadLetter,
+  type DeadLetterListRequest,
+  type DeadLetterReplayRequest,
+  type Death,
+  type ReplayOutcome,
+} from '../../common/broker-api.ts';
+import { DEAD_LETTERS } from '../../common/limits.ts';
+import { contentsOf, isOrderedType } from '../../common/message-contents.ts';
+import { checkGroupName, deadLetterTopicOf, groupOfReservedTopic } from '../../common/names.ts';
+import type { ReadableBodies } from '../../front/bodies/readable-bodies.ts';
+import { type MessageLocks, messageKey } from '../consume/message-locks.ts';
+import { readMessage } from '../consume/message-reader.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import { commandRecord, type Proposer } from '../leader/proposer.ts';
+import { roughSizeOf } from '../leader/record-batch.ts';
+import type { RoomGate } from '../leader/room-gate.ts';
+import { groupNotFound, type Metadata } from '../metadata/metadata.ts';
+import type { QueueAppender } from '../produce/queue-appender.ts';
+import type { SendMessage } from '../produce/send-message.ts';
+import type { PullTurns } from '../pull/pull-turns.ts';
+import { consumedTopicOf, formatDescent, originalOf } from '../pull/retry-copy.ts';
+import { type DeathInGroup, parseDeath } from './death.ts';
+
+export interface DeadLettersOptions {
+  readonly replica: Replica;
+  readonly bodies: ReadableBodies;
+  readonly proposer: Proposer;
+  readonly time: LeaderTime;
+  readonly locks: MessageLocks;
+  readonly appender: QueueAppender;
+  readonly metadata: Metadata;
+  readonly gate: RoomGate;
+  readonly storeHost: string;
+  readonly send: SendMessage;
+  readonly turns: PullTurns;
+  readonly wake: (group: string, topic: string) => void;
+}
+
+/** Dead letters lie in the first queue of their topic. */
+const QUEUE_ID = 0;
+
+type DeadLetterPage = AnswerTo<DeadLetterListRequest>;
+
+interface Letter {
+  readonly topic: string;
+  readonly unit: QueueUnit;
+  readonly queueOffset: QueueOffset;
+  readonly message: StoredMessage;
+  readonly death: DeathInGroup | null;
+}
+
+export class DeadLetters {
+  readonly #options: DeadLettersOptions;
+
+  constructor(options: DeadLettersOptions) {
+    this.#options = options;
+  }
+
+  /** @throws BrokerError groupNotFound, illegalGroup */
+  async list({ group, from, countMax }: DeadLetterListRequest): Promise<DeadLetterPage> {
+    const { state } = this.#options.replica;
+    const topic = deadLetterTopicOf(this.#groupNamed(group));
+    const { min, next: end } = state.queueRange(topic, QUEUE_ID);
+    const letters: DeadLetter[] = [];
+    let at = QueueOffset(Math.min(Math.max(from, min), end));
+    let sizeBytes = 0;
+    const last = at + DEAD_LETTERS.readPerPageMax;
+    while (at < end && at < last && letters.length < Math.min(countMax, DEAD_LETTERS.perPageMax)) {
+      const letter = await this.#read(topic, group, at);
+      sizeBytes += letter?.unit.sizeBytes ?? 0;
+      if (letters.length > 0 && sizeBytes > DEAD_LETTERS.pageSizeBytesMax) break;
+      if (letter !== null) letters.push(this.#describe(letter));
+      at = QueueOffset(at + 1);
+    }
+    return { kind: 'deadLetters', letters, next: at, end };
+  }
+
+  /**
+   * One after the other: what the first ones came to is true also when a later one fails.
+   * @returns an outcome for each offset
+   */
+  async replay(order: DeadLetterReplayRequest): Promise<readonly ReplayOutcome[]> {
+    const { group, offsets } = order;
+    if (offsets.length > DEAD_LETTERS.perReplayMax) {
+      throw new BrokerError(
+        'badRequest',
+        `The replay names ${offsets.length} dead letters, the most is ${DEAD_LETTERS.perReplayMax}. Ask for them in parts.`,
+      );
+    }
+    const topic = deadLetterTopicOf(this.#groupNamed(group));
+    const outcomes: ReplayOutcome[] = [];
+    for (const offset of offsets) {
+      const key = messageKey(group, topic, QUEUE_ID, offset);
+      outcomes.push(
+        await this.#options.locks.withLock(key, () => this.#replay(topic, offset, order)),
+      );
+    }
+    return outcomes;
+  }
+
+  async #replay(
+    topic: string,
+    offset: QueueOffset,
+    order: DeadLetterReplayRequest,
+  ): Promise<ReplayOutcome> {
+    const { proposer, time } = this.#options;
+    const term = proposer.requireTerm();
+    const letter = await this.#read(topic, order.group, offset);
+    if (letter === null) return 'gone';
+    const before = this.#replayOf(topic, offset);
+    if (before?.runId === order.runId) return 'replayed';
+    if (before !== null && !order.isRepeated) return 'before';
+    const note = {
+      ...{ deadLetterTopic: topic, letterQueueId: QUEUE_ID, letterOffset: offset },
+      ...{ atMs: time.nowMs(), runId: order.runId },
+    };
+    if (order.copyTo === null) return this.#redeliver(term, letter, order.group, note);
+    // Its transaction is committed and its time has come. Every group of the topic gets the copy.
+    const { isTransactional, producerGroup, deliverAtMs, liteTopic, ...contents } = contentsOf(
+      letter.message,
+    );
+    await this.#options.send.copy(
+      term,
+      { ...contents, topic: order.copyTo },
+      { kind: 'deadLetterCopied', ...note },
+    );
+    return 'replayed';
+  }
+
+  async #redeliver(
+    term: Term,
+    letter: Letter,
+    group: string,
+    note: ReplayNote,
+  ): Promise<ReplayOutcome> {
+    return this.#options.turns.whileReceiving(group, () =>
+      this.#redeliverInTurn(term, letter, group, note),
+    );
+  }
+
+  async #redeliverInTurn(
+    term: Term,
+    letter: Letter,
+    group: string,
+    note: ReplayNote,
+  ): Promise<ReplayOutcome> {
+    const { proposer, replica, wake } = this.#options;
+    const topic = topicOfDeath(letter);
+    const original = await this.#originalOf(letter, group, topic);
+    if (replica.state.pulling.queues(group, topic).size > 0) {
+      await this.#sendAgain(term, replayedOf(letter.message, topic, original), group, note);
+      return 'replayed';
+    }
+    if (original === null) return 'originalGone';
+    const { queueId, queueOffset, physicalOffset } = original;
+    const place = { group, topic, queueId, queueOffset, physicalOffset };
+    const result = await proposer.proposeCommand(term, {
+      ...{ kind: 'redeliver', ...note, ...place },
+      attempts: 0,
+    });
+    assert(result.kind === 'redelivered', 'a redelivery has its own result');
+    if (result.outcome === 'ok') wake(group, topic);
+    return OUTCOMES[result.outcome];
+  }
+
+  /** As if for the first time, to members that pull. */
+  async #sendAgain(
+    term: Term,
+    message: StoredMessage,
+    group: string,
+    note: ReplayNote,
+  ): Promise<void> {
+    const { appender, gate, metadata, storeHost } = this.#options;
+    gate.requireRoom();
+    const { topic } = await metadata.retryTopic(group);
+    await appender.append(topic, 0, {
+      term,
+      messages: [(place) => ({ ...message, ...place, topic, storeHost })],
+      commands: [commandRecord({ kind: 'deadLetterCopied', ...note })],
+      sizeBytes: roughSizeOf(message),
+    });
+  }
+
+  /** The message that died, if it is still in the log; not another one in the place of it. */
+  async #originalOf(
+    { message, death }: Letter,
+    group: string,
+    topic: string,
+  ): Promise<StoredMessage | null> {
+    const { replica } = this.#options;
+    if (death?.topic === topic) {
+      const unit = replica.state.queueUnit(topic, death.queueId, death.queueOffset);
+      const found = unit === null ? null : await readMessage(replica.log, unit);
+      if (found !== null && isOriginal(found, message)) return found;
+      // A member that receives had the message at that very place. Others with its id and body are other messages.
+      if (death.clientId !== '') return null;
+    }
+    // What died was a copy, which is not what the group has to get again.
+    return originalOf(this.#options, { group, topic }, message);
+  }
+
+  /** null: nothing is there, or it is no dead letter of the group. */
+  async #read(topic: string, group: string, queueOffset: QueueOffset): Promise<Letter | null> {
+    const { log, state } = this.#options.replica;
+    const unit = state.queueUnit(topic, QUEUE_ID, queueOffset);
+    const message = unit === null ? null : await readMessage(log, unit);
+    if (unit === null || message === null) return null;
+    if (!message.properties.has(MESSAGE_PROPERTY.deadLetterOriginTopic)) return null;
+    const death = parseDeath(message.properties.get(MESSAGE_PROPERTY.death));
+    // A letter of the first release does not say whose it is, but its topic does.
+    if ((death?.group ?? groupOfReservedTopic(topic) ?? group) !== group) return null;
+    return { topic, unit, queueOffset, message: asItWas(message, death), death };
+  }
+
+  #describe({ topic, queueOffset, message, death }: Letter): DeadLetter {
+    return {
+      ...contentsOf(message),
+      topic: originTopicOf(message),
+      letterOffset: queueOffset,
+      diedAtMs: message.storeTimestampMs,
+      death: death === null ? null : withoutGroup(death),
+      replayedAtMs: this.#replayOf(topic, queueOffset)?.atMs ?? null,
+    };
+  }
+
+  #replayOf(topic: string, queueOffset: QueueOffset) {
+    const { state } = this.#options.replica;
+    const topicNumber = state.topicNumber(topic);
+    return state.rows(replays).get({ topicNumber, queueId: QUEUE_ID, queueOffset });
+  }
+
+  #groupNamed(group: string): GroupConfig {
+    checkGroupName(group);
+    const config = this.#options.replica.state.group(group);
+    if (config === null) throw groupNotFound(group);
+    return config;
+  }
+}
+
+interface ReplayNote {
+  readonly deadLetterTopic: string;
+  readonly letterQueueId: number;
+  readonly letterOffset: QueueOffset;
+  readonly atMs: number;
+  readonly runId: string;
+}
+
+const OUTCOMES = { ok: 'replayed', held: 'held', gone: 'originalGone' } as const;
+
+function isOriginal(found: StoredMessage, letter: StoredMessage): boolean {
+  return (
+    messageIdOf(found) === messageIdOf(letter) &&
+    found.bornTimestampMs === letter.bornTimestampMs &&
+    Buffer.compare(found.body, letter.body) === 0
+  );
+}
+
+/** Which the producer chose. */
+function originTopicOf({ properties }: StoredMessage): string {
+  return properties.get(MESSAGE_PROPERTY.deadLetterOriginTopic) ?? '';
+}
+
+/** Which the group consumed: not the producer's, if it consumes the dead letters of another group. */
+function topicOfDeath({ death, message }: Letter): string {
+  if (death === null) return originTopicOf(message);
+  return consumedTopicOf(death.group, { ...message, topic: death.topic });
+}
+
+/** For the retry topic; it was never tried. */
+function replayedOf(
+  message: StoredMessage,
+  topic: string,
+  original: StoredMessage | null,
+): StoredMessage {
+  const properties = new Map(message.properties);
+  properties.set(MESSAGE_PROPERTY.retryTopic, topic);
+  const descent = formatDescent({ source: message.physicalOffset, original });
+  properties.set(MESSAGE_PROPERTY.descent, descent);
+  properties.set(MESSAGE_PROPERTY.originMessageId, messageIdOf(message) ?? '');
+  const { deadLetterOriginTopic, deadLetterOriginMessageId, death, messageType } = MESSAGE_PROPERTY;
+  for (const name of [deadLetterOriginTopic, deadLetterOriginMessageId, death]) {
+    properties.delete(name);
+  }
+  if (isOrderedType(properties.get(messageType))) properties.delete(messageType);
+  return { ...message, properties, physicalOffset: PhysicalOffset(0), reconsumeTimes: 0 };
+}
+
+/** A letter waits for no other message, so it has no message group; the message that died may have one. */
+function asItWas(message: StoredMessage, death: DeathInGroup | null): StoredMessage {
+  if (death === null || death.messageType === null) return message;
+  const properties = new Map(message.properties);
+  return {
+    ...message,
+    properties: properties.set(MESSAGE_PROPERTY.messageType, death.messageType),
+  };
+}
+
+function withoutGroup({ group: _, messageType: __, ...death }: DeathInGroup): Death {
+  return death;
+}

@@ -1,0 +1,49 @@
+/** When a message is to be delivered: a time of its own, or one of RocketMQ's delay levels, which comes first. */
+import type { OutgoingMessage } from '../../common/broker-api.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+
+const SECOND_MS = 1_000;
+const MINUTE_MS = 60 * SECOND_MS;
+const DAY_MS = 24 * 60 * MINUTE_MS;
+
+/** RocketMQ's `messageDelayLevel`; level 1 is the first. */
+export const DELAY_LEVELS_MS: readonly number[] = [
+  ...[1, 5, 10, 30].map((seconds) => seconds * SECOND_MS),
+  ...[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 20, 30, 60, 120].map((minutes) => minutes * MINUTE_MS),
+];
+
+export interface DelayLimits {
+  /** How far ahead a message may be sent. */
+  readonly aheadMsMax: number;
+  /** Messages of the group that wait; null: as many as there are. */
+  readonly waitingCountMax: number | null;
+}
+
+export const DELAY_LIMITS: DelayLimits = { aheadMsMax: 40 * DAY_MS, waitingCountMax: null };
+
+/** It has a time, if only one that is over. */
+export function isDelayed({ delayLevel = 0, delayMs, deliverAtMs }: OutgoingMessage): boolean {
+  return deliverAtMs !== undefined || delayMs !== undefined || delayLevel > 0;
+}
+
+/**
+ * @returns null: at once, as for a time that is over
+ * @throws BrokerError illegalDeliveryTime
+ */
+export function deliveryTimeOf(
+  { delayLevel = 0, delayMs, ...message }: OutgoingMessage,
+  nowMs: number,
+  { aheadMsMax }: DelayLimits,
+): number | null {
+  // As in RocketMQ a level beyond the last one means the last one.
+  const levelMs = DELAY_LEVELS_MS[Math.min(delayLevel, DELAY_LEVELS_MS.length) - 1];
+  if (levelMs !== undefined) return nowMs + levelMs;
+  const deliverAtMs = delayMs === undefined ? message.deliverAtMs : nowMs + delayMs;
+  if (deliverAtMs === undefined || deliverAtMs <= nowMs) return null;
+  if (deliverAtMs - nowMs <= aheadMsMax) return deliverAtMs;
+  const [days, daysMax] = [deliverAtMs - nowMs, aheadMsMax].map((ms) => (ms / DAY_MS).toFixed(1));
+  throw new BrokerError(
+    'illegalDeliveryTime',
+    `The message is to be delivered in ${days} days, the most is ${daysMax}. Send it later, or let the broker hold it longer (setting delay-days-max).`,
+  );
+}

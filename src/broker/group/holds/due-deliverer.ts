@@ -1,0 +1,189 @@
+/**
+ * Delivers messages whose time has come: the real message in its queue and the end of the hold are one entry, so it
+ * is delivered once, whoever leads. Never early by the leader's clock.
+ *
+ * A message that cannot be read here, because a sector rots, holds up no other one: it is tried again later.
+ */
+import { readU64, viewOf } from '../../../base/bytes.ts';
+import { CorruptionError } from '../../../base/errors.ts';
+import type { Term } from '../../../base/units.ts';
+import {
+  messageLayoutAt,
+  QUEUE_ID_AT,
+  QUEUE_OFFSET_AT,
+  queuedRecordOf,
+  verifyBody,
+} from '../../../protocol/message-record.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import { type CommitLog, EntriesGone } from '../../../store/log/commit-log.ts';
+import type { TopicConfig } from '../../../store/state/derived-state.ts';
+import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
+import type { BrokerCounters } from '../../common/counters.ts';
+import { HOLDS } from '../../common/limits.ts';
+import type { MessageLocks, ReleaseLock } from '../consume/message-locks.ts';
+import { isExpected } from '../leader/background.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import { commandRecord, type Proposer } from '../leader/proposer.ts';
+import type { QueueAppender } from '../produce/queue-appender.ts';
+import { plainQueueOf } from '../produce/queue-choice.ts';
+import { holdKey } from './hold-key.ts';
+import { queueOfHeld } from './hold-records.ts';
+
+export interface DueDelivererOptions {
+  readonly replica: Replica;
+  readonly time: LeaderTime;
+  readonly proposer: Proposer;
+  readonly appender: QueueAppender;
+  readonly locks: MessageLocks;
+  readonly counters: BrokerCounters;
+}
+
+interface DueMessage {
+  readonly hold: Hold;
+  readonly record: Uint8Array;
+}
+
+export class DueDeliverer {
+  readonly #options: DueDelivererOptions;
+  #nextQueue = 0;
+
+  constructor(options: DueDelivererOptions) {
+    this.#options = options;
+  }
+
+  /** Some of what is due in each topic. It has failed if no topic got on: one that is stuck slows no other. */
+  async deliver(): Promise<'done' | 'failed'> {
+    const { replica, time } = this.#options;
+    let outcome: 'done' | 'failed' = 'failed';
+    for (const topic of replica.state.holds.topicsDue(HOLD_KIND.delivery, time.nowMs())) {
+      try {
+        if (await this.#deliverFirst(topic)) outcome = 'done';
+      } catch (error) {
+        if (!isExpected(error)) throw error;
+      }
+    }
+    return outcome;
+  }
+
+  /** The first batch of which anything can be delivered. @returns false when there is none */
+  async #deliverFirst(topic: string): Promise<boolean> {
+    const { replica, time } = this.#options;
+    const nowMs = time.nowMs();
+    // Ends: each batch lies behind the last one.
+    for (let after: Hold | null = null; ; ) {
+      const due = firstEntryOf(
+        replica.state.holds.due(topic, HOLD_KIND.delivery, nowMs, HOLDS.batchCountMax, after),
+      );
+      after = due.at(-1) ?? null;
+      if (after === null) return false;
+      if (await this.#deliverOf(topic, due)) return true;
+    }
+  }
+
+  /** @returns false when nothing could be delivered */
+  async #deliverOf(topic: string, due: readonly Hold[]): Promise<boolean> {
+    const { locks, proposer, replica } = this.#options;
+    const term = proposer.requireTerm();
+    const releases: ReleaseLock[] = [];
+    try {
+      const ours = due.filter(({ holdId }) => {
+        const release = locks.tryLock(holdKey({ topic, holdId }));
+        if (release !== null) releases.push(release);
+        return release !== null;
+      });
+      const messages = await this.#read(ours);
+      const config = replica.state.topic(topic);
+      if (config === null || messages.length === 0) return false;
+      await this.#append(term, config, messages);
+      return true;
+    } finally {
+      for (const release of releases) release();
+    }
+  }
+
+  /** Each in the queue that its producer chose; the others together in any. */
+  async #append(term: Term, config: TopicConfig, due: readonly DueMessage[]): Promise<void> {
+    const anyQueueId = plainQueueOf(config, this.#nextQueue++);
+    const byQueue = new Map<number, DueMessage[]>();
+    for (const message of due) {
+      const view = viewOf(message.record);
+      const place = {
+        queueId: view.getUint32(QUEUE_ID_AT),
+        queueOffset: readU64(view, QUEUE_OFFSET_AT),
+      };
+      const queueId = queueOfHeld(config, place) ?? anyQueueId;
+      const messages = byQueue.get(queueId) ?? [];
+      messages.push(message);
+      byQueue.set(queueId, messages);
+    }
+    const appends = [...byQueue].map(([queueId, each]) =>
+      this.#appendTo(term, config, queueId, each),
+    );
+    // The holds stay locked until every outcome is known.
+    await Promise.allSettled(appends);
+    await Promise.all(appends);
+  }
+
+  async #appendTo(
+    term: Term,
+    config: TopicConfig,
+    queueId: number,
+    due: readonly DueMessage[],
+  ): Promise<void> {
+    const { appender, counters, time } = this.#options;
+    const { topic } = config;
+    const holds = due.map(({ hold: { holdId } }) => ({ holdId }));
+    const end = { kind: 'holdEnd', topic, holds, outcome: 'delivered', knownUntilMs: 0 } as const;
+    await appender.append(topic, queueId, {
+      term,
+      messages: due.map(
+        ({ record }) =>
+          (place) =>
+            queuedRecordOf(record, place),
+      ),
+      commands: [commandRecord(end)],
+      sizeBytes: due.reduce((sum, { hold }) => sum + hold.sizeBytes, 0),
+    });
+    counters.deliveredLater += due.length;
+    const earliestMs = Math.min(...due.map(({ hold: { dueMs } }) => dueMs));
+    counters.deliveryLateMs = time.nowMs() - earliestMs;
+  }
+
+  /** In the order of their times. */
+  async #read(batch: readonly Hold[]): Promise<readonly DueMessage[]> {
+    const { log } = this.#options.replica;
+    // In the order of the log, which then needs few reads.
+    const places = [...batch].sort((a, b) => a.physicalOffset - b.physicalOffset);
+    const reading = places.map(async (hold) => [hold, await readRecordOf(log, hold)] as const);
+    const recordOf = new Map(await Promise.all(reading));
+    return batch.flatMap((hold) => {
+      const record = recordOf.get(hold) ?? null;
+      return record === null ? [] : [{ hold, record }];
+    });
+  }
+}
+
+/** As many as fit in one entry. */
+function firstEntryOf(holds: readonly Hold[]): readonly Hold[] {
+  let sizeBytes = 0;
+  return holds.filter((hold, at) => {
+    sizeBytes += hold.sizeBytes;
+    return at === 0 || sizeBytes <= HOLDS.batchSizeBytesMax;
+  });
+}
+
+/** @returns null when it cannot be read here, or the topic was deleted meanwhile and its messages are gone */
+async function readRecordOf(
+  log: Pick<CommitLog, 'readRecord'>,
+  { physicalOffset, sizeBytes }: Hold,
+): Promise<Uint8Array | null> {
+  try {
+    const record = await log.readRecord(physicalOffset, sizeBytes);
+    const view = viewOf(record);
+    verifyBody(record, view, messageLayoutAt(view, 0));
+    return record;
+  } catch (error) {
+    if (!(error instanceof CorruptionError || error instanceof EntriesGone)) throw error;
+    return null;
+  }
+}

@@ -1,0 +1,95 @@
+/**
+ * Wakes the leader when a held message of some kind is due. One timer for all of them, whatever their number, and
+ * none while nothing waits.
+ */
+
+import type { Clock, Timer } from '../../../io/clock.ts';
+import type { Pause } from '../../../protocol/pause.ts';
+import type { DerivedState, RecordResult } from '../../../store/state/derived-state.ts';
+import type { HoldKind } from '../../../store/state/tables/holds/hold-table.ts';
+import { HOLDS } from '../../common/limits.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+
+export interface DueTimesOptions {
+  readonly state: DerivedState;
+  readonly clock: Clock;
+  readonly time: LeaderTime;
+  readonly kind: HoldKind;
+  /** Nothing is due while the group has this pause. */
+  readonly pause: Pause;
+  /** Called again until nothing is due; a pause follows what has failed. */
+  readonly work: () => Promise<'done' | 'failed'>;
+}
+
+/** `adminApplied` may be the end of a pause. */
+const WAKING_RESULTS = new Set<RecordResult['kind']>([
+  'held',
+  'holdPostponed',
+  'holdsEnded',
+  'adminApplied',
+]);
+
+export class DueTimes {
+  readonly #options: DueTimesOptions;
+  #timer: Timer | null = null;
+  #timerAtMs = Number.POSITIVE_INFINITY;
+  #isLeading = false;
+  #isWorking = false;
+
+  constructor(options: DueTimesOptions) {
+    this.#options = options;
+  }
+
+  /** While this node leads. */
+  start(): void {
+    this.#isLeading = true;
+    this.#sleep();
+  }
+
+  stop(): void {
+    this.#isLeading = false;
+    this.#cancel();
+  }
+
+  /** After each entry: it may bring something that is due earlier. */
+  onApplied(results: readonly RecordResult[]): void {
+    if (!this.#isLeading) return;
+    if (results.some(({ kind }) => WAKING_RESULTS.has(kind))) this.#sleep();
+  }
+
+  /** @param pauseMs at least so long */
+  #sleep(pauseMs = 0): void {
+    if (this.#isWorking || !this.#isLeading) return;
+    const { clock, kind, pause, state, time } = this.#options;
+    const earliestMs = state.admin.paused.includes(pause) ? null : state.holds.earliestMs(kind);
+    if (earliestMs !== null && earliestMs >= this.#timerAtMs && pauseMs === 0) return;
+    this.#cancel();
+    if (earliestMs === null) return;
+    this.#timerAtMs = earliestMs;
+    // The wall clock may be set meanwhile, so nobody sleeps for long.
+    const leftMs = Math.max(pauseMs, Math.min(earliestMs - time.nowMs(), HOLDS.sleepMsMax));
+    this.#timer = clock.setTimer(Math.max(0, leftMs), () => {
+      this.#timerAtMs = Number.POSITIVE_INFINITY;
+      this.#wake();
+    });
+  }
+
+  #wake(): void {
+    const { kind, state, time, work } = this.#options;
+    if (state.holds.topicsDue(kind, time.nowMs()).length === 0) {
+      this.#sleep();
+      return;
+    }
+    this.#isWorking = true;
+    // `work` fails for nothing that is expected.
+    void work().then((outcome) => {
+      this.#isWorking = false;
+      this.#sleep(outcome === 'failed' ? HOLDS.failurePauseMs : 0);
+    });
+  }
+
+  #cancel(): void {
+    this.#timer?.cancel();
+    this.#timerAtMs = Number.POSITIVE_INFINITY;
+  }
+}

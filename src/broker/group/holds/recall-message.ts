@@ -1,0 +1,75 @@
+/**
+ * Recall: a message that waits for its time is taken back. The log decides between it and the delivery, so whoever
+ * hears OK can rely on it, also when the leader dies in the same moment: the outcome stays known for a while, and a
+ * repeated recall gets it again.
+ */
+import { assert } from '../../../base/assert.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import type { BrokerCounters } from '../../common/counters.ts';
+import { HOLDS } from '../../common/limits.ts';
+import type { MessageLocks } from '../consume/message-locks.ts';
+import { freshAnswer } from '../leader/fresh-answer.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import type { Proposer } from '../leader/proposer.ts';
+import { decodeHoldHandle, type HoldName } from './hold-handle.ts';
+import { holdKey } from './hold-key.ts';
+
+const RECALLED = 'recalled';
+
+export interface RecallMessageOptions {
+  readonly replica: Replica;
+  readonly proposer: Proposer;
+  readonly time: LeaderTime;
+  readonly locks: MessageLocks;
+  readonly counters: BrokerCounters;
+}
+
+/** @returns the id of the message, which nobody will get */
+export async function recallMessage(
+  options: RecallMessageOptions,
+  request: {
+    readonly topic: string;
+    readonly handle: string;
+    readonly isDryRun?: boolean | undefined;
+  },
+): Promise<string> {
+  const name = decodeHoldHandle(request.topic, request.handle);
+  if (name === null) {
+    throw new BrokerError(
+      'invalidHandle',
+      `The recall handle is none of a message of topic "${request.topic}". Take it from the receipt of the send.`,
+    );
+  }
+  const recalled = () =>
+    options.locks.withLock(holdKey(name), () => recall(options, name, request.isDryRun === true));
+  await freshAnswer(options.replica, recalled, ({ isNew }) => !isNew);
+  return name.messageId;
+}
+
+/** @throws BrokerError when it is too late */
+async function recall(
+  { replica, proposer, time, counters }: RecallMessageOptions,
+  { topic, holdId, messageId }: HoldName,
+  isDryRun: boolean,
+): Promise<{ readonly isNew: boolean }> {
+  const held = replica.state.holds.get(topic, holdId);
+  if (held?.outcome === RECALLED) return { isNew: false };
+  if (held?.holdKind === HOLD_KIND.delivery) {
+    if (isDryRun) return { isNew: false };
+    const result = await proposer.proposeCommand(proposer.requireTerm(), {
+      ...{ kind: 'holdEnd', topic, holds: [{ holdId }], outcome: RECALLED },
+      knownUntilMs: time.nowMs() + HOLDS.outcomeKnownMs,
+    });
+    assert(result.kind === 'holdsEnded', 'the end of a hold has its own result');
+    if (result.before[0] === null) {
+      counters.recalled++;
+      return { isNew: true };
+    }
+  }
+  throw new BrokerError(
+    'invalidHandle',
+    `Message ${messageId} does not wait any more: it was delivered, or recalled some time ago.`,
+  );
+}

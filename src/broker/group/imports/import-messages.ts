@@ -1,0 +1,165 @@
+/**
+ * Takes messages over from a queue of RocketMQ: as they are, in their order, each once. Nobody sends them here, so the
+ * rules for producers do not hold: a message keeps its id, its times and its properties, and its delay is over.
+ */
+
+import { CorruptionError } from '../../../base/errors.ts';
+import { PhysicalOffset, QueueOffset } from '../../../base/units.ts';
+import {
+  FIFO_TYPE,
+  MESSAGE_GROUP_PROPERTY,
+  MESSAGE_PROPERTY,
+} from '../../../protocol/message-properties.ts';
+import { decodeMessageRecord, type StoredMessage } from '../../../protocol/message-record.ts';
+import { MESSAGE_TYPES } from '../../../protocol/message-types.ts';
+import { SEND_FLAG } from '../../../protocol/remoting/requests.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import type { Command } from '../../../store/state/tables/commands.ts';
+import { EVEN, importProgress } from '../../../store/state/tables/imports/import-progress.ts';
+import {
+  BrokerError,
+  type ImportMessagesRequest,
+  type ImportProgress,
+} from '../../common/broker-api.ts';
+import { IMPORT_LIMITS } from '../../common/limits.ts';
+import { groupOfRetryTopic } from '../../common/names.ts';
+import { recordProblemOf } from '../../common/request-bounds.ts';
+import { queueOf } from '../consume/group-offsets.ts';
+import type { MessageLocks } from '../consume/message-locks.ts';
+import { commandRecord, type Proposer } from '../leader/proposer.ts';
+import type { RoomGate } from '../leader/room-gate.ts';
+import type { Metadata } from '../metadata/metadata.ts';
+import type { QueueAppender } from '../produce/queue-appender.ts';
+
+export interface ImportMessagesOptions {
+  readonly state: DerivedState;
+  readonly proposer: Proposer;
+  readonly appender: QueueAppender;
+  readonly metadata: Metadata;
+  readonly gate: RoomGate;
+  readonly locks: MessageLocks;
+  readonly storeHost: string;
+  readonly bodySizeBytesMax: number;
+}
+
+/** @returns whether they are stored; not when the progress is elsewhere than the request expects */
+export function importMessages(
+  options: ImportMessagesOptions,
+  request: ImportMessagesRequest,
+): Promise<boolean> {
+  const { topic, source, sourceQueueId } = request;
+  const key = `import ${topic} ${sourceQueueId} ${source}`;
+  return options.locks.withLock(key, () => store(options, request));
+}
+
+async function store(
+  { state, proposer, appender, metadata, gate, storeHost, bodySizeBytesMax }: ImportMessagesOptions,
+  request: ImportMessagesRequest,
+): Promise<boolean> {
+  const { topic, queueId, source, sourceQueueId, expected, sourceNext } = request;
+  if (source.length > IMPORT_LIMITS.sourceLengthMax) {
+    throw new BrokerError(
+      'badRequest',
+      `The name of the source has ${source.length} characters, the most is ${IMPORT_LIMITS.sourceLengthMax}.`,
+    );
+  }
+  const { messageTypes } = queueOf(state, request);
+  const isOrdered = messageTypes.length === 1 && messageTypes[0] === MESSAGE_TYPES.fifo;
+  const messages = messagesOf(request.records).map((each) => importedOf(each, topic, isOrdered));
+  for (const message of messages) checkStorable(message, bodySizeBytesMax);
+  if (isOrdered) await metadata.beginOrder(topic);
+  const term = proposer.requireTerm();
+  const known = progressOf(state, topic).find(
+    (each) => each.source === source && each.sourceQueueId === sourceQueueId,
+  );
+  if (known !== undefined && known.sourceNext !== expected) return false;
+  gate.requireRoom();
+  // RocketMQ lost messages that are here already: its offsets begin again before `expected`.
+  const sourceFrom = Math.min(expected, sourceNext - messages.length);
+  const advance: Command = {
+    kind: 'importAdvance',
+    ...{ topic, queueId, source, sourceQueueId },
+    ...{ sourceFrom, sourceNext, count: messages.length },
+  };
+  await appender.append(topic, queueId, {
+    term,
+    messages: messages.map((message) => (place) => ({ ...message, ...place, storeHost })),
+    commands: [commandRecord(advance)],
+    sizeBytes: request.records.length,
+  });
+  return true;
+}
+
+export function progressOf(state: DerivedState, topic: string): readonly ImportProgress[] {
+  const topicNumber = state.topicNumber(topic);
+  return [...state.rows(importProgress).rows({ topicNumber })].map((row) => {
+    const { topicNumber: _, unevenFrom, first, next, ...rest } = row;
+    return {
+      ...{ ...rest, first: QueueOffset(first), next: QueueOffset(next) },
+      ...(unevenFrom !== EVEN && { unevenFrom: QueueOffset(unevenFrom) }),
+    };
+  });
+}
+
+/** @throws BrokerError badRequest */
+function messagesOf(records: Uint8Array): readonly StoredMessage[] {
+  const messages: StoredMessage[] = [];
+  const view = Buffer.from(records.buffer, records.byteOffset, records.length);
+  try {
+    for (let at = 0; at < records.length; at += view.readUInt32BE(at)) {
+      if (messages.length === IMPORT_LIMITS.messagesMax) {
+        throw new CorruptionError(`more than ${IMPORT_LIMITS.messagesMax} messages`);
+      }
+      messages.push(decodeMessageRecord(records, at));
+    }
+  } catch (error) {
+    if (!(error instanceof CorruptionError)) throw error;
+    throw new BrokerError(
+      'badRequest',
+      `The messages to be imported cannot be read: ${error.message}.`,
+    );
+  }
+  return messages;
+}
+
+/** @throws BrokerError bodyTooLarge, which tells the importer that it may leave this message out */
+function checkStorable(message: StoredMessage, sizeBytesMax: number): void {
+  const { body, queueOffset, topic } = message;
+  const problem =
+    body.length > sizeBytesMax
+      ? `a body of ${body.length} bytes, the most is ${sizeBytesMax}`
+      : recordProblemOf(message);
+  if (problem === null) return;
+  throw new BrokerError(
+    'bodyTooLarge',
+    `The message at ${queueOffset} of "${topic}" has ${problem}.`,
+  );
+}
+
+const COMPRESSION = SEND_FLAG.compressed | SEND_FLAG.compressionType;
+/** RocketMQ has these names and we give them a meaning of our own; the others are about a delay that is over. */
+const DROPPED = [
+  ...[MESSAGE_PROPERTY.sender, MESSAGE_PROPERTY.death, MESSAGE_PROPERTY.delayLevel],
+  ...[MESSAGE_PROPERTY.delayMs, MESSAGE_PROPERTY.deliverAtMs, MESSAGE_PROPERTY.descent],
+];
+
+function importedOf(message: StoredMessage, topic: string, isOrdered: boolean): StoredMessage {
+  const properties = new Map(message.properties);
+  for (const name of DROPPED) properties.delete(name);
+  if (isOrdered && properties.has(MESSAGE_GROUP_PROPERTY)) {
+    properties.set(MESSAGE_PROPERTY.messageType, FIFO_TYPE);
+  }
+  // Where a group received message by message, RocketMQ 5 says it in the name of the retry topic alone.
+  if (groupOfRetryTopic(topic) !== null && !properties.has(MESSAGE_PROPERTY.retryTopic)) {
+    properties.set(MESSAGE_PROPERTY.retryTopic, message.topic.slice(topic.length + 1));
+  }
+  const origin = properties.get(MESSAGE_PROPERTY.retryTopic);
+  const { deadLetterOriginTopic, deadLetterOriginMessageId, originMessageId } = MESSAGE_PROPERTY;
+  // RocketMQ 4 says it of dead letters as it does of retries.
+  if (topic.startsWith('%DLQ%') && origin !== undefined && !properties.has(deadLetterOriginTopic)) {
+    properties.set(deadLetterOriginTopic, origin);
+    properties.set(deadLetterOriginMessageId, properties.get(originMessageId) ?? '');
+  }
+  const sysFlag = message.sysFlag & COMPRESSION;
+  return { ...message, topic, properties, sysFlag, physicalOffset: PhysicalOffset(0) };
+}

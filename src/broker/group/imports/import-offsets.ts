@@ -1,0 +1,66 @@
+/**
+ * Where a group goes on here that has consumed at RocketMQ.
+ *
+ * Invariant: it passes over no message that it has not consumed there. Where messages of other producers lie between
+ * those that were taken over, it begins at the first of them, and gets some messages once more.
+ */
+import { QueueOffset } from '../../../base/units.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import type { AnswerTo, ImportOffsetsRequest, ImportProgress } from '../../common/broker-api.ts';
+import { checkGroupName } from '../../common/names.ts';
+import type { GroupOffsets } from '../consume/group-offsets.ts';
+import type { Proposer } from '../leader/proposer.ts';
+import { groupNotFound } from '../metadata/metadata.ts';
+import { progressOf } from './import-messages.ts';
+
+export interface ImportOffsetsOptions {
+  readonly state: DerivedState;
+  readonly proposer: Proposer;
+  readonly offsets: GroupOffsets;
+}
+
+type MovedQueue = AnswerTo<ImportOffsetsRequest>['queues'][number];
+
+export async function importOffsets(
+  { state, proposer, offsets }: ImportOffsetsOptions,
+  { group, topic, queues }: ImportOffsetsRequest,
+): Promise<readonly MovedQueue[]> {
+  checkGroupName(group);
+  if (state.group(group) === null) throw groupNotFound(group);
+  const moved: MovedQueue[] = [];
+  const isNew = !state.topicsOf(group).includes(topic);
+  for (const { source, sourceQueueId, sourceOffset } of queues) {
+    const known = progressOf(state, topic).find(
+      (each) => each.source === source && each.sourceQueueId === sourceQueueId,
+    );
+    if (known === undefined) continue;
+    const { queueId } = known;
+    const place = placeOf(known, sourceOffset);
+    const queue = { group, topic, queueId };
+    const before = state.heldOf(group, topic, queueId).nextOffset;
+    const isAhead = before > place.queueOffset;
+    if (isNew && place.queueOffset === before) {
+      // Its members must not take it for a new group, which may begin at the end.
+      const command = { kind: 'offsetSave', ...queue, queueOffset: before } as const;
+      await proposer.proposeCommand(proposer.requireTerm(), command);
+    } else if (!isAhead && before !== place.queueOffset) {
+      await offsets.put({ kind: 'offsetPut', ...queue, queueOffset: place.queueOffset });
+    }
+    moved.push({ source, sourceQueueId, queueId, ...place, isAhead });
+  }
+  return moved;
+}
+
+/** @param sourceOffset the next one that the group would consume there */
+export function placeOf(
+  { sourceFirst, sourceNext, first, next, unevenFrom = next }: ImportProgress,
+  sourceOffset: number,
+): Pick<MovedQueue, 'queueOffset' | 'repeatedCount' | 'missingCount'> {
+  const consumed = Math.max(0, Math.min(sourceOffset, sourceNext) - sourceFirst);
+  const queueOffset = QueueOffset(Math.min(first + consumed, unevenFrom, next));
+  return {
+    queueOffset,
+    repeatedCount: Math.max(0, consumed - Math.max(0, queueOffset - first)),
+    missingCount: Math.max(0, sourceOffset - sourceNext),
+  };
+}

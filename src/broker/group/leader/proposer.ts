@@ -1,0 +1,118 @@
+/**
+ * Puts records into the log and turns what can happen into values and errors of this layer.
+ *
+ * Invariant: what was decided in one leadership is proposed in that leadership or not at all; what
+ * the decision looked at may be outdated in the next one.
+ */
+
+import { assert } from '../../../base/assert.ts';
+import type { Term } from '../../../base/units.ts';
+import { UnstorableValue } from '../../../protocol/protobuf-bytes.ts';
+import type { RefusalReason, Replica } from '../../../replica/replica.ts';
+import type { RecordResult } from '../../../store/state/derived-state.ts';
+import { type Command, encodeCommandRecord } from '../../../store/state/tables/commands.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import { LeadershipLost } from '../../common/leadership-lost.ts';
+import { checkNameSizes } from '../../common/request-bounds.ts';
+import { type EncodedRecord, RecordBatch } from './record-batch.ts';
+
+export type { EncodedRecord };
+
+/** The group has members whose program does not know what was asked for, or has not agreed on it yet. */
+export class FeatureNotYet extends BrokerError {
+  constructor() {
+    super(
+      'unsupported',
+      'Not yet: the group has not raised its feature level so far. `mq-raft cluster features` names the nodes that run an older program.',
+    );
+  }
+}
+
+/**
+ * Services validate their requests. This is the last barrier: a command that cannot be applied would stop every replica,
+ * again at each start.
+ *
+ * @throws BrokerError
+ */
+export function commandRecord(command: Command): EncodedRecord {
+  checkNameSizes(command);
+  try {
+    return { kind: 'command', bytes: encodeCommandRecord(command) };
+  } catch (error) {
+    if (!(error instanceof UnstorableValue)) throw error;
+    throw new BrokerError('badRequest', `Cannot store ${command.kind}: ${error.message}.`, {
+      cause: error,
+    });
+  }
+}
+
+export class Proposer {
+  readonly #replica: Replica;
+
+  constructor(replica: Replica) {
+    this.#replica = replica;
+  }
+
+  /** @throws LeadershipLost when this node may not serve. */
+  requireTerm(): Term {
+    const leadership = this.#replica.leadership();
+    if (leadership === null) throw new LeadershipLost();
+    return leadership.term;
+  }
+
+  /**
+   * @param term the leadership in which the records were decided
+   * @param onQueued see {@link Replica.propose}
+   * @returns one result per record, after all are applied here
+   * @throws LeadershipLost when the outcome is unknown or nothing was appended for lack of leadership
+   * @throws BrokerError busy, before anything was appended
+   */
+  propose(
+    term: Term,
+    records: readonly EncodedRecord[],
+    onQueued?: () => void,
+  ): Promise<readonly [RecordResult, ...RecordResult[]]> {
+    const batch = new RecordBatch(records.reduce((sum, { bytes }) => sum + bytes.length, 0));
+    for (const record of records) batch.add(record);
+    return this.proposeBatch(term, batch, onQueued);
+  }
+
+  async proposeBatch(
+    term: Term,
+    batch: RecordBatch,
+    onQueued?: () => void,
+  ): Promise<readonly [RecordResult, ...RecordResult[]]> {
+    if (this.#replica.leadership()?.term !== term) throw new LeadershipLost();
+    const proposal = batch.proposal();
+    const outcome = await this.#replica.propose(proposal, onQueued);
+    if (outcome.kind === 'unknown') throw new LeadershipLost();
+    if (outcome.kind === 'rejected') throw rejection(outcome.why, proposal.records.length);
+    const [first, ...others] = outcome.results;
+    assert(first !== undefined, 'a proposal has results');
+    assert(outcome.results.length === batch.count, 'each record has one result', () => ({
+      records: batch.count,
+      results: outcome.results.length,
+    }));
+    return [first, ...others];
+  }
+
+  async proposeCommand(term: Term, command: Command): Promise<RecordResult> {
+    const [result] = await this.propose(term, [commandRecord(command)]);
+    return result;
+  }
+}
+
+function rejection(why: 'notLeader' | RefusalReason, sizeBytes: number): Error {
+  if (why === 'notLeader') return new LeadershipLost();
+  if (why === 'busy') {
+    return new BrokerError(
+      'busy',
+      'The log has as many uncommitted bytes as it may. Send slower, or try again in a moment.',
+    );
+  }
+  if (why === 'levelTooLow') return new FeatureNotYet();
+  return new BrokerError(
+    'badRequest',
+    `The request needs ${sizeBytes} bytes of log, more than one entry holds. Send it in parts.`,
+  );
+}

@@ -1,0 +1,113 @@
+/** Records of one proposal, each written where it will be proposed from. */
+import { viewOf } from '../../../base/bytes.ts';
+import { KIB } from '../../../base/sizes.ts';
+import { Slab } from '../../../base/slab.ts';
+import {
+  type DraftPlace,
+  placedSizeOf,
+  writePlacedDraft,
+} from '../../../protocol/message-draft.ts';
+import {
+  MESSAGE_OVERHEAD_BYTES,
+  type MessageLayout,
+  recordFormOf,
+  type StoredMessage,
+  writeMessageRecord,
+} from '../../../protocol/message-record.ts';
+import type { RecordsProposal } from '../../../replica/replica.ts';
+import type { OutgoingMessage } from '../../common/broker-api.ts';
+
+/** For those that the broker adds. */
+const PROPERTIES_ROUGH_SIZE_BYTES = 256;
+
+/** A proposal is dropped when its entry is applied, or when the leadership ends. */
+const slab = new Slab(128 * KIB);
+
+/** Good enough to bound what waits, and to make room for it. */
+export function roughSizeOf(message: OutgoingMessage | StoredMessage): number {
+  const { body, topic } = message;
+  const sizeBytes =
+    MESSAGE_OVERHEAD_BYTES + body.length + topic.length + PROPERTIES_ROUGH_SIZE_BYTES;
+  if (!('properties' in message)) return sizeBytes + textsLengthOf(message);
+  let length = 0;
+  for (const [name, value] of message.properties) length += name.length + value.length + 2;
+  return sizeBytes + length;
+}
+
+/** Of tag, keys, properties and trace context with their separators, in UTF-16 units. They can outweigh the body by far. */
+export function textsLengthOf(message: OutgoingMessage): number {
+  const { classicProperties, keys, tag, traceContext, userProperties } = message;
+  let length = (tag?.length ?? 0) + (traceContext?.length ?? 0) + lengthOf(userProperties);
+  for (const key of keys) length += key.length + 1;
+  return classicProperties === undefined ? length : length + lengthOf(classicProperties);
+}
+
+function lengthOf(properties: Readonly<Record<string, string>>): number {
+  let length = 0;
+  for (const name in properties) length += name.length + (properties[name]?.length ?? 0) + 2;
+  return length;
+}
+
+export interface EncodedRecord {
+  readonly kind: 'message' | 'command';
+  readonly bytes: Uint8Array;
+}
+
+export class RecordBatch {
+  readonly #messageRecordAt: number[] = [];
+  #bytes: Uint8Array;
+  #view: DataView;
+  #at = 0;
+  #count = 0;
+
+  /** @param sizeBytes that they will have, or about: what is missing costs a copy */
+  constructor(sizeBytes: number) {
+    this.#bytes = slab.take(sizeBytes);
+    this.#view = viewOf(this.#bytes);
+  }
+
+  get count(): number {
+    return this.#count;
+  }
+
+  addMessage(message: StoredMessage): void {
+    const form = recordFormOf(message);
+    this.#reserve(form.sizeBytes);
+    writeMessageRecord(this.#bytes, this.#view, this.#at, message, form);
+    this.#messageRecordAt.push(this.#at);
+    this.#at += form.sizeBytes;
+    this.#count++;
+  }
+
+  addDraft(drafts: DataView, draft: MessageLayout, place: DraftPlace): void {
+    const sizeBytes = placedSizeOf(draft, place.storeHost);
+    this.#reserve(sizeBytes);
+    writePlacedDraft({ bytes: this.#bytes, view: this.#view }, this.#at, drafts, draft, place);
+    this.#messageRecordAt.push(this.#at);
+    this.#at += sizeBytes;
+    this.#count++;
+  }
+
+  add({ kind, bytes }: EncodedRecord): void {
+    this.#reserve(bytes.length);
+    this.#bytes.set(bytes, this.#at);
+    if (kind === 'message') this.#messageRecordAt.push(this.#at);
+    this.#at += bytes.length;
+    this.#count++;
+  }
+
+  /** Nothing is added afterwards. */
+  proposal(): RecordsProposal {
+    const bytes = this.#bytes;
+    const records = this.#at === bytes.length ? bytes : bytes.subarray(0, this.#at);
+    return { records, messageRecordAt: this.#messageRecordAt };
+  }
+
+  #reserve(sizeBytes: number): void {
+    if (this.#bytes.length - this.#at >= sizeBytes) return;
+    const larger = slab.take(2 * (this.#at + sizeBytes));
+    larger.set(this.#bytes.subarray(0, this.#at));
+    this.#bytes = larger;
+    this.#view = viewOf(larger);
+  }
+}

@@ -1,0 +1,94 @@
+/**
+ * Gives up quiet lite topics: groups go on behind their messages, so that these wait for nobody, and the log may lose
+ * them when it is large enough. Without a chosen time only those are given up that nobody subscribes to.
+ *
+ * What a consumer holds at the moment keeps its lite topic.
+ */
+import type { QueueOffset } from '../../../base/units.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import type { Command } from '../../../store/state/tables/commands.ts';
+import { liteExpiries } from '../../../store/state/tables/lite/lite-choices.ts';
+import {
+  LITE_QUEUE_ID,
+  liteGroups,
+  liteTopics,
+} from '../../../store/state/tables/lite/lite-topics.ts';
+import { LITE_LIMITS as LIMITS } from '../../common/limits.ts';
+import { topicOfLiteHome } from '../../common/names.ts';
+import { firstStoredFrom } from '../consume/reset-offset.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import { commandRecord, type Proposer } from '../leader/proposer.ts';
+
+export interface LiteExpiryOptions {
+  readonly state: DerivedState;
+  readonly time: LeaderTime;
+  readonly proposer: Proposer;
+  /** The group has looked at every message of the topic when it settles. */
+  readonly passAll: (group: string, home: string) => Promise<void>;
+}
+
+export class LiteExpiry {
+  readonly #options: LiteExpiryOptions;
+
+  constructor(options: LiteExpiryOptions) {
+    this.#options = options;
+  }
+
+  /** Looks at the next lite topics by name, as many as one sweep does. */
+  async lookAt(home: string, fromName: string): Promise<void> {
+    const { passAll, proposer, state } = this.#options;
+    const rows = state.rows(liteGroups).rows({ topicNumber: state.topicNumber(home) });
+    const groups = [...rows].flatMap(({ group }) => (state.group(group) === null ? [] : group));
+    const { min } = state.queueRange(home, LITE_QUEUE_ID);
+    if (groups.length === 0 || this.#quietFrom(home).queueOffset === min) return;
+    for (const group of groups) {
+      // A group has a place in a lite topic only behind what it has looked at.
+      const { nextOffset } = state.heldOf(group, home, LITE_QUEUE_ID);
+      if (nextOffset < this.#quietFrom(home).queueOffset) await passAll(group, home);
+    }
+    const moves = this.#movesOf(home, fromName, groups);
+    for (let at = 0; at < moves.length; at += LIMITS.movesPerEntryMax) {
+      const part = moves.slice(at, at + LIMITS.movesPerEntryMax);
+      await proposer.propose(proposer.requireTerm(), part.map(commandRecord));
+    }
+  }
+
+  /** Messages from there on are young. */
+  #quietFrom(home: string): { readonly queueOffset: QueueOffset; readonly isChosen: boolean } {
+    const { state, time } = this.#options;
+    const topicNumber = state.topicNumber(topicOfLiteHome(home) ?? '');
+    const chosenMs = state.rows(liteExpiries).get({ topicNumber })?.expiryMs;
+    const beforeMs = time.nowMs() - (chosenMs ?? LIMITS.unwantedMsMax);
+    const queueOffset = firstStoredFrom(state, home, LITE_QUEUE_ID, beforeMs);
+    return { queueOffset, isChosen: chosenMs !== undefined };
+  }
+
+  #movesOf(home: string, fromName: string, groups: readonly string[]): readonly Command[] {
+    const { state } = this.#options;
+    const { queueOffset, isChosen } = this.#quietFrom(home);
+    const topicNumber = state.topicNumber(home);
+    const moves: Command[] = [];
+    let lookedAtCount = 0;
+    const rows = state.rows(liteTopics).rows({ topicNumber }, { topicNumber, liteTopic: fromName });
+    for (const { liteTopic, orderKey, subscriberCount } of rows) {
+      if (lookedAtCount++ === LIMITS.lookedAtPerSweepMax) break;
+      if (subscriberCount > 0 && !isChosen) continue;
+      if (state.nextInOrder(home, LITE_QUEUE_ID, orderKey, queueOffset) !== null) continue;
+      for (const group of groups) {
+        if (!this.#isWaiting(group, home, orderKey)) continue;
+        moves.push({ kind: 'liteMove', topic: home, group, liteTopic, queueOffset });
+      }
+    }
+    return moves;
+  }
+
+  /** The group has messages of it to consume, and no consumer holds one. */
+  #isWaiting(group: string, home: string, orderKey: number): boolean {
+    const { state, time } = this.#options;
+    const { deliveries, order } = state.heldOf(group, home, LITE_QUEUE_ID);
+    const inFlight = order.inFlight(orderKey);
+    const nowMs = time.nowMs();
+    const isHeld = inFlight.some((at) => (deliveries.at(at)?.invisibleUntilMs ?? 0) > nowMs);
+    return !isHeld && (inFlight.length > 0 || order.waiting(orderKey) !== null);
+  }
+}

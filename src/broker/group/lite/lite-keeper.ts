@@ -1,0 +1,135 @@
+/**
+ * What nobody uses any more: consumers of lite topics that are gone, and lite topics without messages and subscribers.
+ * A lite topic is there as long as the log has a message of it.
+ */
+import type { Clock, Timer } from '../../../io/clock.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import {
+  LITE_QUEUE_ID,
+  liteClients,
+  liteTopics,
+} from '../../../store/state/tables/lite/lite-topics.ts';
+import { LITE_LIMITS as LIMITS } from '../../common/limits.ts';
+import { isLiteHome } from '../../common/names.ts';
+import type { ClientTable } from '../consume/clients.ts';
+import type { Background } from '../leader/background.ts';
+import type { Proposer } from '../leader/proposer.ts';
+import type { LiteExpiry } from './lite-expiry.ts';
+import type { LiteUses } from './lite-uses.ts';
+
+/** A consumer of lite topics, by the topic in which they lie. */
+export interface LiteClient {
+  readonly home: string;
+  readonly group: string;
+  readonly clientId: string;
+}
+
+export interface LiteKeeperOptions {
+  readonly state: DerivedState;
+  readonly clock: Clock;
+  readonly proposer: Proposer;
+  readonly clients: ClientTable;
+  readonly background: Background;
+  readonly uses: LiteUses;
+  readonly expiry: Pick<LiteExpiry, 'lookAt'>;
+  /** Ends its subscriptions. */
+  readonly leave: (client: LiteClient) => Promise<unknown>;
+}
+
+export class LiteKeeper {
+  readonly #options: LiteKeeperOptions;
+  #timer: Timer | null = null;
+  #isSweeping = false;
+  /** Not alive at the last sweep. One that only moves to another node is at the next. */
+  #silent: ReadonlySet<string> = new Set();
+  /** By home: where the next sweep goes on. */
+  readonly #nextOf = new Map<string, string>();
+
+  constructor(options: LiteKeeperOptions) {
+    this.#options = options;
+  }
+
+  /** While this node leads. */
+  start(): void {
+    this.#timer?.cancel();
+    this.#timer = this.#options.clock.setTimer(LIMITS.sweepPeriodMs, () => {
+      this.sweep();
+      this.start();
+    });
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+    this.#silent = new Set();
+    this.#nextOf.clear();
+  }
+
+  sweep(): void {
+    const { background, state } = this.#options;
+    const homes = state.topics().filter(({ topic }) => isLiteHome(topic));
+    if (this.#isSweeping || homes.length === 0) return;
+    this.#isSweeping = true;
+    background.run(async () => {
+      try {
+        await this.#endSilent(homes.map(({ topic }) => topic));
+        if (state.admin.paused.includes('deletion')) return;
+        for (const { topic } of homes) {
+          const from = this.#nextOf.get(topic) ?? '';
+          await this.#options.expiry.lookAt(topic, from);
+          await this.#forgetUnused(topic);
+        }
+      } finally {
+        this.#isSweeping = false;
+      }
+    });
+  }
+
+  async #endSilent(homes: readonly string[]): Promise<void> {
+    const { clients, leave, state } = this.#options;
+    const silent: LiteClient[] = homes.flatMap((home) => {
+      const rows = state.rows(liteClients).rows({ topicNumber: state.topicNumber(home) });
+      return [...rows]
+        .filter(({ clientId }) => !clients.isAlive(clientId))
+        .map(({ group, clientId }) => ({ home, group, clientId }));
+    });
+    const before = this.#silent;
+    this.#silent = new Set(silent.map(({ clientId }) => clientId));
+    for (const client of silent) if (before.has(client.clientId)) await leave(client);
+  }
+
+  async #forgetUnused(home: string): Promise<void> {
+    const { proposer, state, uses } = this.#options;
+    const names = this.#unusedOf(home);
+    if (names.length === 0 || state.topic(home) === null) return;
+    await uses.forget(home, async () => {
+      const command = { kind: 'liteForget', topic: home, liteTopics: names } as const;
+      await proposer.proposeCommand(proposer.requireTerm(), command);
+    });
+  }
+
+  /** Among the next ones of the topic. */
+  #unusedOf(home: string): readonly { readonly liteTopic: string }[] {
+    const { state, uses } = this.#options;
+    const { min } = state.queueRange(home, LITE_QUEUE_ID);
+    const topicNumber = state.topicNumber(home);
+    const from = { topicNumber, liteTopic: this.#nextOf.get(home) ?? '' };
+    this.#nextOf.delete(home);
+    const unused: { liteTopic: string }[] = [];
+    let lookedAtCount = 0;
+    for (const { liteTopic, orderKey, subscriberCount } of state
+      .rows(liteTopics)
+      .rows({ topicNumber }, from)) {
+      if (lookedAtCount === LIMITS.lookedAtPerSweepMax) {
+        this.#nextOf.set(home, liteTopic);
+        break;
+      }
+      lookedAtCount++;
+      if (subscriberCount > 0 || uses.isUsed(home, liteTopic)) continue;
+      if (state.nextInOrder(home, LITE_QUEUE_ID, orderKey, min) === null) {
+        unused.push({ liteTopic });
+      }
+    }
+    return unused;
+  }
+}

@@ -1,0 +1,277 @@
+/**
+ * Lite topics: a topic has any number of them, and a consumer gets the messages of those that it subscribes to, each
+ * in its order. The messages of all of them are in the only queue of a topic next to it, their home, where a group passes
+ * what nobody asks for and finds it again when somebody does (consume/turn-order.ts).
+ *
+ * Subscriptions are stored in the log, so they survive a leader change.
+ */
+
+import { assert } from '../../../base/assert.ts';
+import type { QueueOffset } from '../../../base/units.ts';
+import type { Clock } from '../../../io/clock.ts';
+import { MESSAGE_TYPES } from '../../../protocol/message-types.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { LruCache } from '../../../store/state/kv/lru-cache.ts';
+import {
+  LITE_ORDER_KEY_MAX,
+  liteClients,
+  liteCounts,
+  liteSubscriptions,
+  liteTopics,
+  NO_COUNTS,
+} from '../../../store/state/tables/lite/lite-topics.ts';
+import {
+  BrokerError,
+  type LiteLostRequest,
+  type LitePlace,
+  type LiteSyncRequest,
+  type ReceiveRequest,
+  type Send,
+  type SendReceipt,
+} from '../../common/broker-api.ts';
+import { LITE_LIMITS as LIMITS } from '../../common/limits.ts';
+import {
+  checkGroupName,
+  checkLiteTopic,
+  checkTopicName,
+  isLiteHome,
+  isOfLiteTopics,
+  liteHomeOf,
+} from '../../common/names.ts';
+import type { LiteLosses } from '../../front/sessions/lite-losses.ts';
+import type { ClientTable } from '../consume/clients.ts';
+import type { Subscribers } from '../consume/subscribers.ts';
+import type { Background } from '../leader/background.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import type { Proposer } from '../leader/proposer.ts';
+import type { Metadata } from '../metadata/metadata.ts';
+import { checkType } from '../produce/message-type.ts';
+import { checkWritable } from '../produce/send-message.ts';
+import { checkSend } from '../produce/send-validation.ts';
+import type { GroupNodes } from '../transactions/group-nodes.ts';
+import { liteChangeOf } from './lite-change.ts';
+import { LiteExpiry } from './lite-expiry.ts';
+import { type LiteClient, LiteKeeper } from './lite-keeper.ts';
+import { placeInHome } from './lite-place.ts';
+import { LiteUses } from './lite-uses.ts';
+
+export interface LiteTopicsOptions {
+  readonly state: DerivedState;
+  readonly clock: Clock;
+  readonly background: Background;
+  readonly proposer: Proposer;
+  readonly time: LeaderTime;
+  readonly metadata: Metadata;
+  readonly clients: ClientTable;
+  readonly subscribers: Subscribers;
+  readonly wake: (group: string, topic: string) => void;
+  /** The group has looked at every message of the topic when it settles. */
+  readonly passAll: (group: string, home: string) => Promise<void>;
+  readonly losses: LiteLosses;
+  readonly nodes: GroupNodes;
+}
+
+export class LiteTopics {
+  readonly losses: LiteLosses;
+  readonly #options: LiteTopicsOptions;
+  readonly #uses = new LiteUses();
+  readonly #keeper: LiteKeeper;
+  /** By home, group and client: numbers of the lite topics that it subscribes to. */
+  readonly #orderKeys = new LruCache<string, ReadonlySet<number>>(LIMITS.clientsKnownMax);
+
+  constructor(options: LiteTopicsOptions) {
+    this.#options = options;
+    this.losses = options.losses;
+    this.#keeper = new LiteKeeper({
+      ...{ ...options, uses: this.#uses, expiry: new LiteExpiry(options) },
+      leave: (client) => this.#leave(client),
+    });
+  }
+
+  /** While this node leads. What an earlier leader has changed is in the state. */
+  start(): void {
+    this.#orderKeys.clear();
+    this.#keeper.start();
+  }
+
+  stop(): void {
+    this.#keeper.stop();
+  }
+
+  /** @param send stores what it is given */
+  async send(
+    request: Send,
+    send: (request: Send) => Promise<readonly SendReceipt[]>,
+  ): Promise<readonly SendReceipt[]> {
+    const [first] = request.messages;
+    const liteTopic = first?.liteTopic;
+    if (first === undefined || liteTopic === undefined) return send(request);
+    if (isLiteHome(first.topic)) throw isOfLiteTopics(first.topic);
+    const { metadata } = this.#options;
+    const topic = checkSend(request);
+    const config = await metadata.topicForSend(topic);
+    checkWritable(config);
+    checkType(config, MESSAGE_TYPES.lite);
+    const home = await metadata.liteHome(topic);
+    const messages = request.messages.map((message) => ({ ...message, topic: home }));
+    return this.#uses.use(home, [liteTopic], async () => {
+      await this.#begin(home, liteTopic);
+      return send({ ...request, messages });
+    });
+  }
+
+  /** Consumers of lite topics name the topic itself, and poll its home. */
+  async pollOf(request: ReceiveRequest): Promise<ReceiveRequest> {
+    const { metadata, state } = this.#options;
+    const { clientId, group, topic } = request;
+    const topicNumber = state.topicNumber(liteHomeOf(topic));
+    const isKnown = () => state.rows(liteClients).get({ topicNumber, group, clientId }) !== null;
+    const isLite = request.isLite ?? (topicNumber > 0 && isKnown());
+    if (!isLite) return { ...request, isLite };
+    return { ...request, isLite, topic: await metadata.liteHome(topic) };
+  }
+
+  /** null: everything, in a poll of another consumer. */
+  orderKeysFor({ topic, group, clientId, isLite }: ReceiveRequest): ReadonlySet<number> | null {
+    if (isLite !== true) return null;
+    const { state } = this.#options;
+    const subscriber = { topicNumber: state.topicNumber(topic), group, clientId };
+    const key = keyOf(subscriber);
+    const known = this.#orderKeys.get(key);
+    if (known !== undefined) return known;
+    const topics = state.rows(liteTopics);
+    const orderKeys = new Set<number>();
+    for (const { topicNumber, liteTopic } of state.rows(liteSubscriptions).rows(subscriber)) {
+      const row = topics.get({ topicNumber, liteTopic });
+      assert(row !== null, 'a lite topic with a subscriber exists');
+      orderKeys.add(row.orderKey);
+    }
+    this.#orderKeys.set(key, orderKeys);
+    return orderKeys;
+  }
+
+  /** @returns false when everything was so already */
+  async sync(request: LiteSyncRequest): Promise<boolean> {
+    const { clients, metadata } = this.#options;
+    const { clientId, group, topic, action } = request;
+    checkTopicName(topic);
+    checkGroupName(group);
+    for (const liteTopic of request.liteTopics) checkLiteTopic(liteTopic);
+    if (action === 'leave') return this.#leave({ home: liteHomeOf(topic), group, clientId });
+    clients.seen(clientId);
+    checkType(await metadata.topicForSend(topic), MESSAGE_TYPES.lite);
+    await metadata.groupForReceive(group);
+    const home = await metadata.liteHome(topic);
+    await this.#options.subscribers.share(group, home);
+    return this.#uses.use(home, request.liteTopics, () => this.#change(home, request));
+  }
+
+  /** The consumer is no more. @returns false when it was not known */
+  async #leave({ home: topic, group, clientId }: LiteClient): Promise<boolean> {
+    const { proposer, state } = this.#options;
+    const subscriber = { topicNumber: state.topicNumber(topic), group, clientId };
+    if (state.rows(liteClients).get(subscriber) === null) return false;
+    const names = { topic, group, clientId, added: [], removed: [] };
+    const fate = { isGone: true, isExclusive: false } as const;
+    const command = { kind: 'liteSubscribe', ...names, ...fate } as const;
+    await proposer.proposeCommand(proposer.requireTerm(), command);
+    this.#orderKeys.delete(keyOf(subscriber));
+    return true;
+  }
+
+  async #change(home: string, request: LiteSyncRequest): Promise<boolean> {
+    const { proposer, state, wake } = this.#options;
+    const { clientId, group, from } = request;
+    // Before it subscribes: it would get messages that it does not want.
+    if (from !== null) await this.#move(home, request, from);
+    const subscriber = { topicNumber: state.topicNumber(home), group, clientId };
+    const change = liteChangeOf(state, subscriber, request);
+    const { added, removed, isExclusive } = change;
+    for (const liteTopic of change.lost) this.#tellLoss({ clientId, liteTopic });
+    const isKnown = state.rows(liteClients).get(subscriber) !== null;
+    const hasChanged = !isKnown || added.length > 0 || removed.length > 0;
+    if (hasChanged) {
+      this.#checkRoom(home, request.topic, added, change.countAfter);
+      const result = await proposer.proposeCommand(proposer.requireTerm(), {
+        ...{ kind: 'liteSubscribe', topic: home, group, clientId, isGone: false, isExclusive },
+        added: added.map((liteTopic) => ({ liteTopic })),
+        removed: removed.map((liteTopic) => ({ liteTopic })),
+      });
+      assert(result.kind === 'liteSubscribed', 'a subscription has its own result');
+      this.#orderKeys.delete(keyOf(subscriber));
+      for (const loss of result.taken) {
+        this.#orderKeys.delete(keyOf({ ...subscriber, clientId: loss.clientId }));
+        this.#tellLoss(loss);
+      }
+    }
+    if (hasChanged || from !== null) wake(group, home);
+    return hasChanged || from !== null;
+  }
+
+  async #move(home: string, { group, liteTopics: names }: LiteSyncRequest, from: LitePlace) {
+    const { passAll, proposer, state } = this.#options;
+    // A group has a place in a lite topic only behind what it has looked at.
+    await passAll(group, home);
+    for (const liteTopic of names) {
+      const queueOffset: QueueOffset = placeInHome(state, home, liteTopic, from);
+      const command = { kind: 'liteMove', topic: home, group, liteTopic, queueOffset } as const;
+      await proposer.proposeCommand(proposer.requireTerm(), command);
+    }
+  }
+
+  /** Another consumer of its group has taken the lite topic from the client. */
+  #tellLoss(loss: Omit<LiteLostRequest, 'kind'>): void {
+    const { background, nodes } = this.#options;
+    background.run(() => this.losses.tell(nodes, { kind: 'liteLost', ...loss }));
+  }
+
+  async #begin(home: string, liteTopic: string): Promise<void> {
+    const { proposer, state } = this.#options;
+    const topicNumber = state.topicNumber(home);
+    if (state.rows(liteTopics).get({ topicNumber, liteTopic }) !== null) return;
+    this.#checkRoom(home, home, [liteTopic], 0);
+    const command = { kind: 'liteBegin', topic: home, liteTopic } as const;
+    await proposer.proposeCommand(proposer.requireTerm(), command);
+  }
+
+  #checkRoom(home: string, topic: string, added: readonly string[], ownCount: number): void {
+    const { state } = this.#options;
+    const topicNumber = state.topicNumber(home);
+    const counts = state.rows(liteCounts).get({ topicNumber }) ?? NO_COUNTS;
+    const known = state.rows(liteTopics);
+    const isNew = (liteTopic: string) => known.get({ topicNumber, liteTopic }) === null;
+    const topicCount = counts.liteTopicCount + added.filter(isNew).length;
+    const hasNumbers = counts.lastOrderKey < LITE_ORDER_KEY_MAX - LIMITS.numbersLeftMin;
+    if (topicCount > counts.liteTopicCount && (topicCount > LIMITS.topicsMax || !hasNumbers)) {
+      throw new BrokerError(
+        'tooManyLiteTopics',
+        hasNumbers
+          ? `Topic "${topic}" has ${counts.liteTopicCount} lite topics, the most is ${LIMITS.topicsMax}. One is forgotten when it has neither messages nor subscribers; use those that are there, or another topic.`
+          : `Topic "${topic}" has had ${counts.lastOrderKey} lite topics, and can have no new ones. Use another topic.`,
+      );
+    }
+    if (added.length === 0 || ownCount === 0) return;
+    const allCount = counts.subscriptionCount + added.length;
+    const isOwn = ownCount > LIMITS.subscriptionsPerClientMax;
+    if (!isOwn && allCount <= LIMITS.subscriptionsMax) return;
+    throw new BrokerError(
+      'tooManyLiteSubscriptions',
+      isOwn
+        ? `The consumer would subscribe to ${ownCount} lite topics, the most is ${LIMITS.subscriptionsPerClientMax}. Unsubscribe from some, or use more consumers.`
+        : `Topic "${topic}" has ${counts.subscriptionCount} subscriptions to lite topics, the most is ${LIMITS.subscriptionsMax}. Unsubscribe from some.`,
+    );
+  }
+}
+
+function keyOf({
+  topicNumber,
+  group,
+  clientId,
+}: {
+  readonly topicNumber: number;
+  readonly group: string;
+  readonly clientId: string;
+}): string {
+  // Numbers and names of groups have no blanks.
+  return `${topicNumber} ${group} ${clientId}`;
+}

@@ -1,0 +1,159 @@
+/**
+ * The history of a message. Every delivery and acknowledgement is a command in the log, so nothing is recorded for
+ * traces: a trace reads the log from the message on, one bounded page per request.
+ */
+import { assert } from '../../../base/assert.ts';
+import { viewOf } from '../../../base/bytes.ts';
+import { advance, LogIndex, PhysicalOffset } from '../../../base/units.ts';
+import type { Clock } from '../../../io/clock.ts';
+import { messageIndexFieldsAt } from '../../../protocol/message-index-fields.ts';
+import type { StoredMessage } from '../../../protocol/message-record.ts';
+import { recordPlaceAt } from '../../../protocol/records.ts';
+import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import { EntriesGone, type StoredEntry } from '../../../store/log/commit-log.ts';
+import { COMMANDS } from '../../../store/state/tables/commands.ts';
+import {
+  type AnswerTo,
+  BrokerError,
+  type MessageTraceRequest,
+  type TraceCursor,
+  type TraceEvent,
+} from '../../common/broker-api.ts';
+import { isHeld } from '../holds/hold-records.ts';
+import { type Handlers, read } from '../leader/handlers.ts';
+import { topicNotFound } from '../metadata/metadata.ts';
+import { groupsOf } from '../query/message-views.ts';
+import { isPurged } from '../retention/topic-purger.ts';
+import { CommandEvents } from './command-events.ts';
+import { copiesOf, eventsOfCopies } from './copies.ts';
+import { TRACE_LIMITS as LIMITS } from './limits.ts';
+
+export interface TracerOptions {
+  readonly replica: Pick<Replica, 'log' | 'state'>;
+  readonly clock: Clock;
+}
+
+type Page = Omit<AnswerTo<MessageTraceRequest>, 'kind'>;
+
+const PAST_THE_LOG = PhysicalOffset(Number.MAX_SAFE_INTEGER);
+const NO_MESSAGE: Page = { events: [], groups: [], isPurged: false, scannedBytes: 0, next: null };
+
+export function traceHandlers(options: TracerOptions): Handlers<'messageTrace'> {
+  let runningCount = 0;
+  return {
+    messageTrace: read(async (request) => {
+      if (runningCount >= LIMITS.concurrentMax) {
+        throw new BrokerError('busy', `${runningCount} traces are running. Try again in a moment.`);
+      }
+      runningCount++;
+      try {
+        return { kind: 'messageTraced', ...(await pageOf(options, request)) };
+      } catch (error) {
+        if (!(error instanceof EntriesGone)) throw error;
+        throw new BrokerError('busy', 'Retention removed the log being traced. Try again.');
+      } finally {
+        runningCount--;
+      }
+    }),
+  };
+}
+
+async function pageOf(options: TracerOptions, request: MessageTraceRequest): Promise<Page> {
+  const { state } = options.replica;
+  if (state.topic(request.topic) === null) throw topicNotFound(request.topic);
+  const copies = await copiesOf(options.replica, request);
+  const [first] = copies;
+  if (first === undefined) return NO_MESSAGE;
+  const known = eventsOfCopies(copies);
+  const cursor = request.cursor ?? (await startOf(options, first, request.fromMs ?? 0));
+  const commands = new CommandEvents(state, copies, cursor);
+  const { scannedBytes, index } = await scan(options, commands, cursor.index);
+  const found = commands.events.filter((event) => !isPartOfDeath(options, event, known));
+  const events = request.cursor === undefined ? [...known, ...found] : found;
+  const queued = copies.findLast((copy) => copy.topic === first.topic && !isHeld(copy));
+  const isGone = queued !== undefined && isPurged(state, queued);
+  return {
+    events: events.sort((a, b) => a.physicalOffset - b.physicalOffset),
+    groups: queued === undefined || isGone ? [] : groupsOf(state, queued),
+    isPurged: isGone,
+    scannedBytes,
+    next: index === null ? null : { ...commands.cursor, index },
+  };
+}
+
+/** The entry that stores a dead letter also acknowledges the original. No consumer did that. */
+function isPartOfDeath(
+  { replica: { log } }: TracerOptions,
+  ack: TraceEvent,
+  known: readonly TraceEvent[],
+): boolean {
+  if (ack.event !== 'acknowledged') return false;
+  return known
+    .filter(({ event, group }) => event === 'dead' && group === ack.group)
+    .some((death) => log.entryAt(death.physicalOffset) === log.entryAt(ack.physicalOffset));
+}
+
+/** The entry of the message, or, by binary search, the one after the last message stored before `fromMs`. */
+async function startOf(
+  { replica: { log, state } }: TracerOptions,
+  first: StoredMessage,
+  fromMs: number,
+): Promise<TraceCursor> {
+  const start = log.entryAt(first.physicalOffset) ?? state.logStart.index;
+  // Only messages are indexed by time, so the commands after the newest one are always read.
+  const targetMs = Math.min(fromMs, state.storeTimeFrom(PAST_THE_LOG) ?? 0);
+  let low = start;
+  let high = targetMs > first.storeTimestampMs ? state.appliedIndex : start;
+  while (low < high) {
+    const middle = LogIndex(Math.floor((low + high) / 2));
+    const [entry] = await log.readEntries(middle, middle, 1);
+    assert(entry !== undefined, 'a read returns at least one entry');
+    if ((state.storeTimeFrom(entry.desc.physicalOffset) ?? 0) >= targetMs) high = middle;
+    else low = advance(middle, 1);
+  }
+  return { index: low, atMs: first.storeTimestampMs, hasGap: low > start, tracks: [] };
+}
+
+/** @returns the index to continue at; null at the end of the log */
+async function scan(
+  { clock, replica: { log, state } }: TracerOptions,
+  commands: CommandEvents,
+  from: LogIndex,
+) {
+  const last = state.appliedIndex;
+  const beganAtMs = clock.monotonicMs();
+  let sliceAtMs = beganAtMs;
+  let scannedBytes = 0;
+  for (let index = LogIndex(Math.max(from, state.logStart.index)); index <= last; ) {
+    const isFull =
+      scannedBytes >= LIMITS.scannedBytesMax || commands.events.length >= LIMITS.eventsMax;
+    if (isFull || sliceAtMs - beganAtMs >= LIMITS.pageMsMax) return { scannedBytes, index };
+    for (const entry of await log.readEntries(index, last, LIMITS.readSizeBytes)) {
+      if (entry.desc.type === 'data') readEntry(entry, commands);
+      scannedBytes += entry.bytes.length;
+      index = advance(entry.desc.index, 1);
+    }
+    if (clock.monotonicMs() - sliceAtMs < LIMITS.sliceMsMax) continue;
+    await new Promise<void>((resolve) => void clock.setTimer(0, resolve));
+    sliceAtMs = clock.monotonicMs();
+  }
+  return { scannedBytes, index: null };
+}
+
+function readEntry({ desc, bytes }: StoredEntry, commands: CommandEvents): void {
+  const end = ENTRY_HEADER_SIZE_BYTES + desc.payloadSizeBytes;
+  const entry = Buffer.from(bytes.buffer, bytes.byteOffset, end);
+  const view = viewOf(entry);
+  let hasTime = false;
+  for (let at: number = ENTRY_HEADER_SIZE_BYTES; at < end; ) {
+    const { kind, sizeBytes } = recordPlaceAt(view, at);
+    if (kind === 'command')
+      commands.add(COMMANDS.decode(entry, at, view), advance(desc.physicalOffset, at));
+    if (kind === 'message' && !hasTime) {
+      commands.noteTime(messageIndexFieldsAt(entry, view, at).storeTimestampMs);
+      hasTime = true;
+    }
+    at += sizeBytes;
+  }
+}

@@ -1,0 +1,55 @@
+/** What a consumer group is, and how far it is, from derived state. */
+import type { QueueOffset } from '../../../base/units.ts';
+import type { DerivedState, GroupConfig } from '../../../store/state/derived-state.ts';
+import { replays } from '../../../store/state/tables/dead-letters/replay-table.ts';
+import { exclusiveGroups } from '../../../store/state/tables/lite/lite-choices.ts';
+import type { GroupDescription } from '../../common/broker-api.ts';
+import { DEAD_LETTERS } from '../../common/limits.ts';
+import { deadLetterTopicOf } from '../../common/names.ts';
+
+/** Without its queues. */
+export function describeGroup(state: DerivedState, config: GroupConfig): GroupDescription {
+  const deadLetterTopic = deadLetterTopicOf(config);
+  const deadLetters = countDeadLetters(state, deadLetterTopic);
+  const isExclusive = state.rows(exclusiveGroups).get(config) !== null;
+  const choice = isExclusive ? { isExclusive } : {};
+  return { ...config, ...choice, deadLetterTopic, deadLetters, queues: [] };
+}
+
+/** They lie in the first queue of their topic. null: there are none. */
+function countDeadLetters(state: DerivedState, topic: string): GroupDescription['deadLetters'] {
+  const queueId = 0;
+  const { min, next } = state.queueRange(topic, queueId);
+  if (min === next) return null;
+  const lastAtMs =
+    state.queueUnit(topic, queueId, (next - 1) as QueueOffset)?.storeTimestampMs ?? 0;
+  const topicNumber = state.topicNumber(topic);
+  let replayedCount = 0;
+  for (const { queueOffset } of state.rows(replays).rows({ topicNumber, queueId })) {
+    if (queueOffset >= min) replayedCount++;
+    if (replayedCount === DEAD_LETTERS.countedReplaysMax) break;
+  }
+  return { messageCount: next - min, replayedCount, lastAtMs };
+}
+
+/** The lag counts what the group has still to consume: never delivered, or not acknowledged. */
+export function describeQueues(
+  state: DerivedState,
+  { group }: GroupConfig,
+  topic: string,
+): GroupDescription['queues'] {
+  const queueCount = state.topic(topic)?.queueCount ?? 0;
+  return Array.from({ length: queueCount }, (_, queueId) => {
+    const { min, next } = state.queueRange(topic, queueId);
+    const progress = state.progress(group, topic, queueId);
+    const { consumerOffset, nextOffset, inFlight, waitingCount } = progress;
+    return {
+      topic,
+      queueId,
+      consumerOffset,
+      nextOffset,
+      inFlightCount: inFlight.length,
+      lag: next - Math.max(nextOffset, min) + inFlight.length + waitingCount,
+    };
+  });
+}

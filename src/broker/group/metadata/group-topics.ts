@@ -1,0 +1,20 @@
+/** Which topics a group consumes. Its lag, and what retention by size keeps for it, are counted in these. */
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { subscribedTopics } from '../../../store/state/tables/consumers/subscribed-topics.ts';
+import { retryTopicOf } from '../../common/names.ts';
+
+/** Where it has an offset, has subscribed, or has retries; without those that it consumes by broadcast. */
+export function topicsConsumedBy(state: DerivedState, group: string): readonly string[] {
+  const topics = new Set(state.topicsOf(group));
+  if (state.queueRange(retryTopicOf(group), 0).next > 0) topics.add(retryTopicOf(group));
+  for (const { topic, isBroadcasting } of state.rows(subscribedTopics).rows({ group })) {
+    if (isBroadcasting) topics.delete(topic);
+    else topics.add(topic);
+  }
+  return [...topics].sort();
+}
+
+export function topicsBroadcastTo(state: DerivedState, group: string): readonly string[] {
+  const rows = [...state.rows(subscribedTopics).rows({ group })];
+  return rows.filter(({ isBroadcasting }) => isBroadcasting).map(({ topic }) => topic);
+}

@@ -1,0 +1,72 @@
+/** The requests about topics and consumer groups. */
+
+import { type RouteOptions, routeOf } from '../../cluster/topic-route.ts';
+import { changed, decided, type Handlers, read } from '../leader/handlers.ts';
+import { Groups, type GroupsOptions } from './groups.ts';
+import { Topics, type TopicsOptions } from './topics.ts';
+
+type GroupKind = 'groupPut' | 'groupChange' | 'groupDelete' | 'groupDescribe' | 'groupList';
+type TopicKind =
+  | 'topicChange'
+  | 'topicPut'
+  | 'topicSet'
+  | 'topicDelete'
+  | 'topicDescribe'
+  | 'topicList';
+
+export function metadataHandlers(
+  options: TopicsOptions & GroupsOptions & RouteOptions,
+): Handlers<TopicKind | GroupKind | 'topicRoute'> {
+  const [topics, groups] = [new Topics(options), new Groups(options)];
+  return {
+    topicPut: changed(
+      async ({ topic, queueCount }) => ({
+        kind: 'topicPut',
+        created: await topics.put(topic, queueCount),
+      }),
+      ({ created }) => created,
+    ),
+    topicChange: read(async (request) => {
+      if (request.isDryRun === true) {
+        return { kind: 'topicChanged', created: false, topic: topics.preview(request) };
+      }
+      const created = await topics.change(request);
+      return { kind: 'topicChanged', created, topic: topics.describe(request.topic) };
+    }),
+    topicSet: read(async ({ topic, minRetentionMs }) => ({
+      kind: 'topic',
+      topic: await topics.setMinRetention(topic, minRetentionMs),
+    })),
+    topicDelete: changed(
+      async ({ topic }) => ({ kind: 'topicDeleted', existed: await topics.delete(topic) }),
+      ({ existed }) => existed,
+    ),
+    topicDescribe: read(({ topic }) => ({ kind: 'topic', topic: topics.describe(topic) })),
+    topicRoute: decided(({ topic }) => ({ kind: 'topicRoute', route: routeOf(options, topic) })),
+    topicList: read(async () => ({ kind: 'topicList', topics: await topics.list() })),
+    groupPut: changed(
+      async ({ group, maxAttempts }) => ({
+        kind: 'groupPut',
+        created: await groups.put(group, maxAttempts),
+      }),
+      ({ created }) => created,
+    ),
+    groupChange: read(async (request) => {
+      if (request.dryRun === true) return { kind: 'groupChanged', ...groups.preview(request) };
+      const created = await groups.change(request);
+      return { kind: 'groupChanged', created, group: await groups.describe(request.group) };
+    }),
+    groupDelete: changed(
+      async (request) => ({
+        kind: 'groupDeleted',
+        existed: await groups.delete(request, topics),
+      }),
+      ({ existed }) => existed,
+    ),
+    groupList: read(async () => ({ kind: 'groupList', groups: await groups.list() })),
+    groupDescribe: read(async ({ group }) => ({
+      kind: 'group',
+      group: await groups.describe(group),
+    })),
+  };
+}

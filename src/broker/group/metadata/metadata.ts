@@ -1,0 +1,209 @@
+/**
+ * Topics and groups that come into being: by command, by a first send, by a first poll, or because a
+ * message dies. Creation goes through the log before first use, and those who need the same name at
+ * the same time share one creation.
+ */
+import { assert } from '../../../base/assert.ts';
+import type { Term } from '../../../base/units.ts';
+import { MESSAGE_TYPES } from '../../../protocol/message-types.ts';
+import type { DerivedState, GroupConfig, TopicConfig } from '../../../store/state/derived-state.ts';
+import type { Command } from '../../../store/state/tables/commands.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import { DEFAULT_MAX_ATTEMPTS, DEFAULT_QUEUE_COUNT, METADATA_LIMITS } from '../../common/limits.ts';
+import { isReservedKind, liteHomeOf, retryTopicOf } from '../../common/names.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import type { Proposer } from '../leader/proposer.ts';
+import type { RoomGate } from '../leader/room-gate.ts';
+
+/** RocketMQ permission bits. */
+export const PERMISSION = { read: 4, write: 2 } as const;
+/** In each `topicPut`, where it has no meaning: `topicTypesPut` says what a topic accepts. */
+const FIRST_TYPES: readonly number[] = [MESSAGE_TYPES.normal];
+
+export interface MetadataOptions {
+  readonly state: DerivedState;
+  readonly proposer: Proposer;
+  readonly time: LeaderTime;
+  readonly gate: RoomGate;
+  readonly autoCreateTopics: boolean;
+}
+
+export class Metadata {
+  readonly #state: DerivedState;
+  readonly #proposer: Proposer;
+  readonly #time: LeaderTime;
+  readonly #gate: RoomGate;
+  readonly #autoCreateTopics: boolean;
+  /** By `t`, `o` or `g`, then the name. */
+  readonly #creating = new Map<string, Promise<void>>();
+
+  constructor(options: MetadataOptions) {
+    this.#state = options.state;
+    this.#proposer = options.proposer;
+    this.#time = options.time;
+    this.#gate = options.gate;
+    this.#autoCreateTopics = options.autoCreateTopics;
+  }
+
+  /** @throws BrokerError topicNotFound, unless it may be created */
+  async topicForSend(topic: string): Promise<TopicConfig> {
+    const known = this.#state.topic(topic);
+    if (known !== null) return known;
+    if (!this.#autoCreateTopics || isReservedKind(topic)) throw topicNotFound(topic);
+    this.#gate.requireRoom();
+    await this.#createOnce(`t${topic}`, (term) => this.putTopic(term, topic, DEFAULT_QUEUE_COUNT));
+    return this.#createdTopic(topic);
+  }
+
+  /** One queue: dead letters are few, and their order is worth more than their spread. */
+  async deadLetterTopic(topic: string): Promise<TopicConfig> {
+    const known = this.#state.topic(topic);
+    if (known !== null) return known;
+    await this.#createOnce(`t${topic}`, (term) => this.putTopic(term, topic, 1));
+    return this.#createdTopic(topic);
+  }
+
+  /** In the first use of a lite topic. @returns its name; one queue, because all lite topics share their order */
+  async liteHome(topic: string): Promise<string> {
+    return (await this.deadLetterTopic(liteHomeOf(topic))).topic;
+  }
+
+  async retryTopic(group: string): Promise<TopicConfig> {
+    return this.deadLetterTopic(retryTopicOf(group));
+  }
+
+  /** From here on its message groups have the queues that it has now. @throws BrokerError topicNotFound */
+  async beginOrder(topic: string): Promise<void> {
+    await this.#createOnce(`o${topic}`, async (term) => {
+      const command = { kind: 'orderBegin', topic } as const;
+      const result = await this.#proposer.proposeCommand(term, command);
+      assert(result.kind === 'orderBegun', 'the beginning of an order has its own result');
+      if (result.queueCount === 0) throw topicNotFound(topic);
+      return true;
+    });
+  }
+
+  /** From here on the topic has a queue for it. @throws BrokerError topicNotFound, badRequest */
+  async beginPriority(topic: string, priority: number): Promise<void> {
+    const known = this.#state.topic(topic)?.priorityQueues ?? [];
+    const { prioritiesMax } = METADATA_LIMITS;
+    if (known.length >= prioritiesMax) {
+      const lowest = Math.min(...known.map((queue) => queue.priority));
+      throw new BrokerError(
+        'badRequest',
+        `Topic "${topic}" has messages of ${known.length} priorities, the most there are. Use one of them, such as ${lowest}.`,
+      );
+    }
+    await this.#createOnce(`p${priority} ${topic}`, async (term) => {
+      const command = { kind: 'priorityBegin', topic, priority } as const;
+      const result = await this.#proposer.proposeCommand(term, command);
+      assert(result.kind === 'priorityBegun', 'the beginning of a priority has its own result');
+      if (result.queueId === null) throw topicNotFound(topic);
+      return true;
+    });
+  }
+
+  async groupForReceive(group: string): Promise<GroupConfig> {
+    const known = this.#state.group(group);
+    if (known !== null) return known;
+    await this.#createOnce(`g${group}`, (term) => this.putGroup(term, group, DEFAULT_MAX_ATTEMPTS));
+    const created = this.#state.group(group);
+    assert(created !== null, 'a created group is there');
+    return created;
+  }
+
+  /** @returns whether it is new */
+  async putTopic(term: Term, topic: string, queueCount: number): Promise<boolean> {
+    const command = this.topicPut(topic, queueCount);
+    return command === null ? false : this.#put(term, command);
+  }
+
+  /**
+   * @param wantedPermission absent: an existing topic keeps its own
+   * @returns null if nothing would change
+   */
+  topicPut(topic: string, queueCount: number, wantedPermission?: number): Command | null {
+    const known = this.#state.topic(topic);
+    if (known === null) {
+      requireRoom('topics', this.#state.topicCount(), METADATA_LIMITS.topicCountMax);
+    }
+    const permission = wantedPermission ?? known?.permission ?? PERMISSION.read | PERMISSION.write;
+    if (known !== null && known.queueCount >= queueCount && known.permission === permission) {
+      return null;
+    }
+    const [messageTypes, atMs] = [FIRST_TYPES, this.#time.nowMs()];
+    return { kind: 'topicPut', topic, queueCount, permission, messageTypes, atMs };
+  }
+
+  /** @returns whether it is new */
+  async putGroup(term: Term, group: string, maxAttempts: number): Promise<boolean> {
+    const command = this.groupPut(group, maxAttempts);
+    return command === null ? false : this.#put(term, command);
+  }
+
+  /** @returns null when the group is so already */
+  groupPut(group: string, maxAttempts: number): Command | null {
+    const known = this.#state.group(group);
+    if (known === null) {
+      requireRoom('groups', this.#state.groupCount(), METADATA_LIMITS.groupCountMax);
+    }
+    if (known?.maxAttempts === maxAttempts) return null;
+    const [fifo, atMs] = [known?.fifo ?? false, this.#time.nowMs()];
+    return { kind: 'groupPut', group, maxAttempts, fifo, atMs };
+  }
+
+  async #put(term: Term, command: Command): Promise<boolean> {
+    const result = await this.#proposer.proposeCommand(term, command);
+    assert(result.kind === 'topicPut' || result.kind === 'groupPut', 'a put has its own result');
+    return result.created;
+  }
+
+  async #createOnce(key: string, create: (term: Term) => Promise<boolean>): Promise<void> {
+    const term = this.#proposer.requireTerm();
+    const running = this.#creating.get(key);
+    if (running !== undefined) return running;
+    const creation = create(term).then(() => {});
+    this.#creating.set(key, creation);
+    try {
+      await creation;
+    } finally {
+      this.#creating.delete(key);
+    }
+  }
+
+  #createdTopic(topic: string): TopicConfig {
+    const created = this.#state.topic(topic);
+    // Someone else's delete may have come right after our put.
+    if (created === null) throw topicNotFound(topic);
+    return created;
+  }
+}
+
+export function topicNotFound(topic: string): BrokerError {
+  return new BrokerError(
+    'topicNotFound',
+    `Topic "${topic}" does not exist. Create it with: mq-raft topic create ${topic}`,
+  );
+}
+
+export function topicNotReadable(topic: string): BrokerError {
+  return new BrokerError(
+    'forbidden',
+    `Topic "${topic}" may not be read. Allow it with: mq-raft topic set ${topic} --permission read+write`,
+  );
+}
+
+export function groupNotFound(group: string): BrokerError {
+  return new BrokerError(
+    'groupNotFound',
+    `Consumer group "${group}" does not exist. Its first poll creates it, and so does: mq-raft group create ${group}`,
+  );
+}
+
+function requireRoom(what: string, count: number, countMax: number): void {
+  if (count < countMax) return;
+  throw new BrokerError(
+    'forbidden',
+    `There are ${count} ${what}, the most is ${countMax}. Delete what is not used.`,
+  );
+}

@@ -1,0 +1,134 @@
+/**
+ * Acknowledge: the group is done with a message. Repeating it is harmless: what is gone was
+ * acknowledged before. A delivery that expired may still be acknowledged as long as nobody else got
+ * the message. Acknowledgements that arrive together travel in one command.
+ *
+ * What the state already answers is not proposed; a majority confirms instead that the state is current.
+ */
+import { assert, unreachable } from '../../../base/assert.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import type { HandleOutcome } from '../../../store/state/derived-state.ts';
+import type { AcknowledgedDelivery } from '../../../store/state/tables/consumers/commands.ts';
+import { type AckOutcome, type AckRequest, BrokerError } from '../../common/broker-api.ts';
+import type { BrokerCounters } from '../../common/counters.ts';
+import { CONSUME_LIMITS } from '../../common/limits.ts';
+import type { ReceiptHandle } from '../../common/receipt-handle.ts';
+import { type MessageLocks, messageKey } from '../consume/message-locks.ts';
+import { freshAnswer } from '../leader/fresh-answer.ts';
+import { GroupCommitQueue } from '../leader/group-commit-queue.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import type { Proposer } from '../leader/proposer.ts';
+import { traceTime } from '../message-trace/trace-time.ts';
+import { handleFor } from './handles.ts';
+import { deliveryOf, hasSuccessor } from './in-flight.ts';
+
+export interface AckMessageOptions {
+  readonly replica: Replica;
+  readonly proposer: Proposer;
+  readonly time: LeaderTime;
+  readonly locks: MessageLocks;
+  readonly counters: BrokerCounters;
+  /** A message of the group and topic may be deliverable again. */
+  readonly wake: (group: string, topic: string) => void;
+}
+
+interface AckEnd {
+  readonly outcome: AckOutcome;
+  /** Nothing went through the log for it. */
+  readonly isRead: boolean;
+}
+
+type Lane = GroupCommitQueue<AcknowledgedDelivery, HandleOutcome>;
+
+/** In a command; only bounds the batches. */
+const DELIVERY_SIZE_BYTES = 48;
+
+export class AckMessage {
+  readonly #options: AckMessageOptions;
+  readonly #lanes = new Map<string, Lane>();
+
+  constructor(options: AckMessageOptions) {
+    this.#options = options;
+  }
+
+  async acknowledge(request: AckRequest): Promise<readonly AckOutcome[]> {
+    checkCount(request.handles.length);
+    const ends = await freshAnswer(
+      this.#options.replica,
+      () => Promise.all(request.handles.map((text) => this.#acknowledgeOne(request, text))),
+      (made) => made.some(({ isRead }) => isRead),
+    );
+    return ends.map(({ outcome }) => outcome);
+  }
+
+  async #acknowledgeOne(request: AckRequest, text: string): Promise<AckEnd> {
+    const { replica, locks, counters, wake } = this.#options;
+    const handle = handleFor(replica.state, request, text);
+    if (handle === null) return { outcome: 'invalidHandle', isRead: false };
+    const { group, topic, queueId, queueOffset, deliveryId } = handle;
+    if (replica.state.topic(topic) === null) return { outcome: 'invalidHandle', isRead: true };
+    const key = messageKey(group, topic, queueId, queueOffset);
+    return locks.withLock(key, async () => {
+      const held = deliveryOf(replica.state, handle);
+      if (typeof held === 'string') return { outcome: ackOutcomeOf(held), isRead: true };
+      try {
+        const delivery = { queueId, queueOffset, deliveryId };
+        const outcome = await this.#laneOf(handle).run(delivery, DELIVERY_SIZE_BYTES);
+        if (outcome === 'ok') counters.acknowledged++;
+        if (hasSuccessor(replica.state, handle)) wake(group, topic);
+        return { outcome: ackOutcomeOf(outcome), isRead: false };
+      } catch (error) {
+        // While we held the lock a poll may have passed the message over.
+        wake(group, topic);
+        throw error;
+      }
+    });
+  }
+
+  #laneOf({ group, topic }: ReceiptHandle): Lane {
+    const key = `${group} ${topic}`;
+    let lane = this.#lanes.get(key);
+    if (lane === undefined) {
+      lane = new GroupCommitQueue(
+        (deliveries) => this.#flush(group, topic, deliveries),
+        () => this.#lanes.delete(key),
+      );
+      this.#lanes.set(key, lane);
+    }
+    return lane;
+  }
+
+  async #flush(
+    group: string,
+    topic: string,
+    deliveries: readonly AcknowledgedDelivery[],
+  ): Promise<readonly HandleOutcome[]> {
+    const { proposer, replica, time } = this.#options;
+    const when = traceTime(replica.state, time);
+    const command = { kind: 'acknowledge', group, topic, deliveries, ...when } as const;
+    const result = await proposer.proposeCommand(proposer.requireTerm(), command);
+    assert(result.kind === 'acknowledged', 'an acknowledgement has its own result');
+    assert(result.outcomes.length === deliveries.length, 'each delivery has its outcome');
+    return result.outcomes;
+  }
+}
+
+function ackOutcomeOf(outcome: HandleOutcome): AckOutcome {
+  switch (outcome) {
+    case 'ok':
+    case 'gone':
+      return 'ok';
+    case 'stale':
+      return 'staleHandle';
+    default:
+      return unreachable(outcome);
+  }
+}
+
+function checkCount(count: number): void {
+  if (count > 0 && count <= CONSUME_LIMITS.handlesPerAckMax) return;
+  throw new BrokerError(
+    'badRequest',
+    `The acknowledgement names ${count} messages, from 1 to ${CONSUME_LIMITS.handlesPerAckMax} are allowed. Send it in parts.`,
+  );
+}

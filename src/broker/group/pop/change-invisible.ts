@@ -1,0 +1,125 @@
+/**
+ * Change the invisible time: prolong a delivery, or give the message back (0 ms). The handle is
+ * replaced; the old one is void.
+ *
+ * A push consumer says in this way that it failed, and when it wants to try again. After the last attempt
+ * there is no again: the message becomes a dead letter at once. Its deliveries are told by their automatic
+ * renewal, which leaves it no reason to prolong them; a simple consumer that prolongs its work keeps it.
+ *
+ * A lite consumer may put a message off instead (`suspend`): that is no failure, so it is not counted.
+ *
+ * A repeated call whose first answer was lost finds the successor of its handle in force: that was
+ * its own doing, so it gets the answer that was lost.
+ */
+import { assert } from '../../../base/assert.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { BrokerError, type ChangeInvisibleRequest } from '../../common/broker-api.ts';
+import { CONSUME_LIMITS } from '../../common/limits.ts';
+import { deadLetterTopicOf } from '../../common/names.ts';
+import {
+  encodeReceiptHandle,
+  type ReceiptHandle,
+  successorOf,
+} from '../../common/receipt-handle.ts';
+import { type MessageLocks, messageKey } from '../consume/message-locks.ts';
+import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import type { Proposer } from '../leader/proposer.ts';
+import { traceTime } from '../message-trace/trace-time.ts';
+import { isExhausted } from './delivery-plan.ts';
+import { handleFor, invalidHandle } from './handles.ts';
+import { deliveryOf } from './in-flight.ts';
+
+/** From then on the log can say it. */
+const SUSPEND_LEVEL = 2;
+
+export interface ChangeInvisibleOptions {
+  readonly state: DerivedState;
+  readonly deadLetterMover: DeadLetterMover;
+  readonly proposer: Proposer;
+  readonly locks: MessageLocks;
+  readonly time: LeaderTime;
+  /** The deadline of a delivery of the group and topic has moved. */
+  readonly wake: (group: string, topic: string) => void;
+}
+
+export class ChangeInvisible {
+  readonly #options: ChangeInvisibleOptions;
+
+  constructor(options: ChangeInvisibleOptions) {
+    this.#options = options;
+  }
+
+  /** @returns the new handle */
+  async change(request: ChangeInvisibleRequest, isRetry: boolean): Promise<string> {
+    const { deadLetterMover, locks, state, wake } = this.#options;
+    checkInvisibleMs(request.invisibleMs);
+    const handle = handleFor(state, request, request.handle);
+    if (handle === null || state.topic(handle.topic) === null) {
+      throw invalidHandle('is not one of this group and topic');
+    }
+    const { group, topic, queueId, queueOffset } = handle;
+    const successor = { ...handle, deliveryId: successorOf(handle.deliveryId) };
+    try {
+      const isSuspended = request.isSuspended === true && state.featureLevel >= SUSPEND_LEVEL;
+      if (!isSuspended && this.#isLastFailure(handle)) {
+        const outcome = await deadLetterMover.move(handle, 'failed');
+        if (outcome !== 'ok') throw noLongerHeld(outcome);
+        return encodeReceiptHandle(successor);
+      }
+      await locks.withLock(messageKey(group, topic, queueId, queueOffset), async () => {
+        if (isRetry && typeof deliveryOf(state, successor) !== 'string') return;
+        const held = deliveryOf(state, handle);
+        if (typeof held === 'string') throw noLongerHeld(held);
+        const change = { newDeliveryId: successor.deliveryId, isSuspended };
+        await this.#propose(handle, change, request.invisibleMs);
+      });
+    } finally {
+      wake(group, topic);
+    }
+    return encodeReceiptHandle(successor);
+  }
+
+  #isLastFailure(handle: ReceiptHandle): boolean {
+    const { state } = this.#options;
+    const held = deliveryOf(state, handle);
+    const group = state.group(handle.group);
+    if (typeof held === 'string' || group === null || !held.autoRenew) return false;
+    return isExhausted(held, group, handle.topic === deadLetterTopicOf(group));
+  }
+
+  async #propose(
+    handle: ReceiptHandle,
+    change: { readonly newDeliveryId: string; readonly isSuspended: boolean },
+    invisibleMs: number,
+  ): Promise<void> {
+    const { proposer, time } = this.#options;
+    const result = await proposer.proposeCommand(proposer.requireTerm(), {
+      kind: 'changeInvisible',
+      ...handle,
+      ...change,
+      ...traceTime(this.#options.state, time),
+      invisibleUntilMs: time.nowMs() + invisibleMs,
+    });
+    assert(result.kind === 'invisibleChanged', 'a change has its own result');
+    if (result.outcome !== 'ok') throw noLongerHeld(result.outcome);
+  }
+}
+
+function noLongerHeld(why: 'gone' | 'stale'): BrokerError {
+  return invalidHandle(
+    why === 'gone'
+      ? 'belongs to a message that was acknowledged'
+      : 'was replaced by a later delivery',
+  );
+}
+
+function checkInvisibleMs(invisibleMs: number): void {
+  const { invisibleMsMax } = CONSUME_LIMITS;
+  if (Number.isSafeInteger(invisibleMs) && invisibleMs >= 0 && invisibleMs <= invisibleMsMax)
+    return;
+  throw new BrokerError(
+    'illegalInvisibleTime',
+    `The invisible time is ${invisibleMs} ms, from 0 to ${invisibleMsMax} ms are allowed. Prolong again before it ends if more is needed.`,
+  );
+}

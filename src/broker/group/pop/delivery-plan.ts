@@ -1,0 +1,401 @@
+/**
+ * Which messages a poll gets: a pure decision over the applied state. Nothing is handed out before
+ * the decision is in the log.
+ *
+ * Order: what came back (its invisible time is over), then what waited for its message group
+ * (turn-order.ts), then what is new, oldest first; among queues whose heads are equally old, the start
+ * rotates. All of that of the highest priority first, then of the next. New messages that the filter leaves out count as consumed; redeliveries that it leaves out stay
+ * for a consumer with another filter.
+ *
+ * Polls of one turn are planned one after the other over the same views, so that each sees what the
+ * former took.
+ */
+import { advance, QueueOffset } from '../../../base/units.ts';
+import { NO_ORDER } from '../../../protocol/message-group.ts';
+import type {
+  DerivedState,
+  GroupConfig,
+  InFlight,
+  PriorityQueue,
+  QueueUnit,
+  TopicConfig,
+} from '../../../store/state/derived-state.ts';
+import { nextAttemptOf } from '../../../store/state/tables/consumers/deliveries.ts';
+import type { WaitingMessages } from '../../../store/state/tables/consumers/waiting-messages.ts';
+import { CONSUME_LIMITS } from '../../common/limits.ts';
+import type { Matcher } from '../consume/matcher.ts';
+import { type Taker, TurnOrder } from './turn-order.ts';
+
+/** One queue as the polls of one turn see it. */
+export interface QueueView {
+  readonly queueId: number;
+  /** Never delivered from here on; moves as polls take messages. */
+  nextOffset: QueueOffset;
+  /** One past the last message. */
+  readonly end: QueueOffset;
+  /** Expired deliveries with attempts left, ascending; shrinks as polls take them. */
+  due: InFlight[];
+  /** Unacknowledged deliveries that are not in `due`; grows as polls take messages. */
+  busyCount: number;
+  readonly order: TurnOrder;
+  /** Messages may wait for their message group. */
+  hasWaiting: boolean;
+}
+
+export function mayDeliver({ due, nextOffset, end, hasWaiting }: QueueView): boolean {
+  return due.length > 0 || nextOffset < end || hasWaiting;
+}
+
+export interface QueueSurvey {
+  /** Without the queues that have nothing to deliver. */
+  readonly views: readonly QueueView[];
+  /** Expired, and out of attempts: dead letters. */
+  readonly exhausted: readonly { readonly queueId: number; readonly inFlight: InFlight }[];
+  /** When the next delivery expires; null: none is in flight. */
+  readonly nextExpiryMs: number | null;
+}
+
+export interface PickedMessage {
+  readonly queueId: number;
+  readonly queueOffset: QueueOffset;
+  readonly unit: QueueUnit;
+  readonly attempt: number;
+  /** It was delivered before. */
+  readonly isAgain: boolean;
+}
+
+export interface DeliveryPlan {
+  readonly picks: readonly PickedMessage[];
+  /**
+   * Where each queue that the plan touches goes on: it gives messages, or moves past those that the
+   * filter left out. Empty when there is nothing to do.
+   */
+  readonly nextOffsets: ReadonlyMap<number, QueueOffset>;
+  /** How many messages each of these queues goes on, if any. */
+  readonly passedCounts: ReadonlyMap<number, number>;
+  /** What waits in them of each message group, where that changes. */
+  readonly waiting: ReadonlyMap<number, readonly WaitingMessages[]>;
+  /** Without a look at these the plan ends early. */
+  readonly unread: readonly QueueUnit[];
+}
+
+export interface SurveyOptions {
+  readonly state: DerivedState;
+  readonly topic: TopicConfig;
+  readonly group: GroupConfig;
+  readonly nowMs: number;
+  readonly isDeadLetterTopic: boolean;
+  /** Someone else is deciding about the message right now. */
+  readonly isLocked: (queueId: number, queueOffset: QueueOffset) => boolean;
+}
+
+export function surveyQueues(options: SurveyOptions): QueueSurvey {
+  const { state, topic, group, nowMs } = options;
+  const views: QueueView[] = [];
+  const exhausted: { queueId: number; inFlight: InFlight }[] = [];
+  let nextExpiryMs: number | null = null;
+  const pulled = state.pulling.queues(group.group, topic.topic);
+  for (let queueId = 0; queueId < topic.queueCount; queueId++) {
+    if (pulled.has(queueId)) continue;
+    const range = state.queueRange(topic.topic, queueId);
+    const held = state.heldOf(group.group, topic.topic, queueId);
+    const due: InFlight[] = [];
+    for (const inFlight of held.deliveries.dueUntil(nowMs)) {
+      if (options.isLocked(queueId, inFlight.queueOffset)) continue;
+      if (isExhausted(inFlight, group, options.isDeadLetterTopic)) {
+        exhausted.push({ queueId, inFlight });
+      } else due.push(inFlight);
+    }
+    due.sort((a, b) => a.queueOffset - b.queueOffset);
+    const nextMs = held.deliveries.nextDueAfter(nowMs);
+    if (nextMs !== null) nextExpiryMs = Math.min(nextExpiryMs ?? Infinity, nextMs);
+    // Retention may have passed what the group never read.
+    const nextOffset = QueueOffset(Math.max(held.nextOffset, range.min));
+    const hasWaiting = held.order.waitingCount > 0;
+    if (due.length === 0 && nextOffset >= range.next && !hasWaiting) continue;
+    const order = new TurnOrder(state, topic.topic, queueId, held.order, (at) => {
+      return (held.deliveries.at(at)?.invisibleUntilMs ?? 0) > nowMs;
+    });
+    const busyCount = held.deliveries.length - due.length;
+    views.push({ queueId, nextOffset, end: range.next, due, busyCount, order, hasWaiting });
+  }
+  return { views, exhausted, nextExpiryMs };
+}
+
+/** A message of the group's own dead-letter topic has nowhere left to go: it is tried for ever. */
+export function isExhausted(
+  inFlight: InFlight,
+  group: GroupConfig,
+  isDeadLetterTopic: boolean,
+): boolean {
+  return !isDeadLetterTopic && nextAttemptOf(inFlight) > group.maxAttempts;
+}
+
+const FIRST = { attempt: 1, isAgain: false } as const;
+
+function again(inFlight: InFlight) {
+  return { attempt: nextAttemptOf(inFlight), isAgain: true };
+}
+
+export interface PlanOptions {
+  readonly state: DerivedState;
+  readonly topic: string;
+  readonly priorityQueues: readonly PriorityQueue[];
+  readonly matcher: Matcher;
+  /** Of queues whose next message is unread, about so many are asked for. */
+  readonly lookAhead: number;
+  readonly countMax: number;
+  readonly taker: Taker;
+  /** A queue gives only its oldest unacknowledged message, and only if none is in flight. */
+  readonly isInQueueOrder: boolean;
+  /** Order keys of the messages that the poll wants; null: it has no choice, and nearly always so. */
+  readonly only: ReadonlySet<number> | null;
+  /** Rotates among queues with equally old heads. */
+  readonly startQueue: number;
+  /** A message that came back was read for this poll, and its tag is another one with the same hash. */
+  readonly isPassedOver: (queueId: number, queueOffset: QueueOffset) => boolean;
+}
+
+export function planDelivery(views: readonly QueueView[], options: PlanOptions): DeliveryPlan {
+  const planner = new Planner(views.length, options);
+  for (const equals of byPriority(views, options.priorityQueues)) {
+    planner.take(equals);
+    // What does not fit waits for the next answer, and with it what comes after.
+    if (planner.isFull) break;
+  }
+  return planner.plan();
+}
+
+/** The highest first; nearly always all queues have none. */
+function byPriority(
+  views: readonly QueueView[],
+  priorityQueues: readonly PriorityQueue[],
+): readonly (readonly QueueView[])[] {
+  if (priorityQueues.length === 0) return [views];
+  const priorities = new Map(priorityQueues.map(({ queueId, priority }) => [queueId, priority]));
+  const ofPriority = views.filter(({ queueId }) => priorities.has(queueId));
+  const priorityOf = ({ queueId }: QueueView): number => priorities.get(queueId) ?? 0;
+  ofPriority.sort((a, b) => priorityOf(b) - priorityOf(a));
+  const others = views.filter(({ queueId }) => !priorities.has(queueId));
+  return [...ofPriority.map((view) => [view]), others];
+}
+
+class Planner {
+  readonly #viewCount: number;
+  /** The queues of the priority that is being planned. */
+  #views: readonly QueueView[] = [];
+  readonly #options: PlanOptions;
+  readonly #picks: PickedMessage[] = [];
+  readonly #touched = new Set<QueueView>();
+  readonly #passedCounts = new Map<number, number>();
+  /** Message groups of which more or less waits than before. */
+  readonly #reordered = new Map<QueueView, Set<number>>();
+  readonly #unread: QueueUnit[] = [];
+  #pickedBytes = 0;
+  #scansLeft: number = CONSUME_LIMITS.scannedUnitsMax;
+  /** A message did not fit. */
+  isFull = false;
+
+  constructor(viewCount: number, options: PlanOptions) {
+    this.#viewCount = viewCount;
+    this.#options = options;
+  }
+
+  take(views: readonly QueueView[]): void {
+    const start = views.length === 0 ? 0 : this.#options.startQueue % views.length;
+    this.#views = [...views.slice(start), ...views.slice(0, start)];
+    this.#takeDue();
+    this.#takeReady();
+    this.#takeNew();
+  }
+
+  #takeDue(): void {
+    let looksLeft = this.#options.matcher.dueMax;
+    for (const view of this.#views) {
+      const kept: InFlight[] = [];
+      for (const inFlight of view.due) {
+        const { queueOffset } = inFlight;
+        const unit = this.#unit(view, queueOffset);
+        looksLeft--;
+        const taken =
+          unit !== null &&
+          looksLeft >= 0 &&
+          !this.#isBlocked(view, kept) &&
+          this.#isWanted(unit) &&
+          view.order.mayTakeAgain(unit.orderKey, inFlight) &&
+          this.#mayMatch(unit) === true &&
+          !this.#options.isPassedOver(view.queueId, queueOffset) &&
+          this.#pick(view, { queueId: view.queueId, queueOffset, unit, ...again(inFlight) });
+        if (taken) this.#touched.add(view);
+        else kept.push(inFlight);
+      }
+      view.due = kept;
+    }
+  }
+
+  /** One after the other of each message group, as far as the consumer may have them at once. */
+  #takeReady(): void {
+    const { taker, only } = this.#options;
+    for (const view of this.#views) {
+      for (const { orderKey } of view.order.ready(only)) {
+        while (!this.#isBlocked(view, view.due) && view.order.mayTake(orderKey, taker)) {
+          const waiting = view.order.waiting(orderKey);
+          if (waiting === null || this.#isUnread(view, waiting)) break;
+          if (!this.#takeWaiting(view, waiting)) return;
+        }
+      }
+    }
+  }
+
+  #takeNew(): void {
+    const heads = new Map<QueueView, QueueUnit>();
+    for (const view of this.#views) this.#findHead(view, heads);
+    for (;;) {
+      const view = oldest(heads);
+      if (view === null) return;
+      const unit = heads.get(view)!; // oldest() gives a key of the map
+      const { queueId, nextOffset } = view;
+      if (!this.#pick(view, { queueId, queueOffset: nextOffset, unit, ...FIRST })) return;
+      view.order.take(unit.orderKey, this.#options.taker);
+      this.#advance(view);
+      heads.delete(view);
+      this.#findHead(view, heads);
+    }
+  }
+
+  plan(): DeliveryPlan {
+    return {
+      picks: this.#picks,
+      nextOffsets: new Map([...this.#touched].map((view) => [view.queueId, view.nextOffset])),
+      passedCounts: this.#passedCounts,
+      waiting: new Map(
+        [...this.#reordered].map(([view, keys]) => [view.queueId, view.order.changed(keys)]),
+      ),
+      unread: this.#unread,
+    };
+  }
+
+  #isUnread(view: QueueView, { firstOffset }: WaitingMessages): boolean {
+    const unit = this.#unit(view, firstOffset);
+    return unit !== null && this.#mayMatch(unit) === null;
+  }
+
+  /** Gives the first one, or leaves it out. @returns false when the answer is full, or enough was looked at */
+  #takeWaiting(view: QueueView, waiting: WaitingMessages): boolean {
+    if (this.#scansLeft === 0) return false;
+    this.#scansLeft--;
+    const { queueId, order } = view;
+    const { orderKey, firstOffset: queueOffset } = waiting;
+    const unit = this.#unit(view, queueOffset);
+    if (unit !== null && this.#mayMatch(unit) === true) {
+      if (!this.#pick(view, { queueId, queueOffset, unit, ...FIRST })) return false;
+      order.take(orderKey, this.#options.taker);
+    }
+    order.leaveFirst(waiting);
+    this.#noteOrder(view, orderKey);
+    return true;
+  }
+
+  /** Moves the view to the next message that may match. */
+  #findHead(view: QueueView, heads: Map<QueueView, QueueUnit>): void {
+    if (this.#isBlocked(view, view.due)) return;
+    while (view.nextOffset < view.end && this.#scansLeft > 0) {
+      this.#scansLeft--;
+      const unit = this.#unit(view, view.nextOffset);
+      if (unit !== null && this.#hasToWait(view, unit)) {
+        view.order.hold(unit.orderKey, view.nextOffset);
+        view.hasWaiting = true;
+        this.#noteOrder(view, unit.orderKey);
+        this.#advance(view);
+        continue;
+      }
+      const mayMatch = unit !== null && this.#mayMatch(unit);
+      if (mayMatch === null) {
+        this.#lookAhead(view);
+        return;
+      }
+      if (unit !== null && mayMatch) {
+        heads.set(view, unit);
+        return;
+      }
+      this.#advance(view);
+    }
+  }
+
+  /** The next message of the queue is unread: those behind it will be asked for soon. */
+  #lookAhead(view: QueueView): void {
+    const count = Math.ceil(this.#options.lookAhead / this.#viewCount);
+    const end = Math.min(view.end, view.nextOffset + count);
+    for (let at = advance(view.nextOffset, 1); at < end; at = advance(at, 1)) {
+      const unit = this.#unit(view, at);
+      if (unit !== null) this.#mayMatch(unit);
+    }
+  }
+
+  /** @param dueBefore expired deliveries that precede the message in question */
+  #isBlocked(view: QueueView, dueBefore: readonly InFlight[]): boolean {
+    return this.#options.isInQueueOrder && view.busyCount + dueBefore.length > 0;
+  }
+
+  #isWanted({ orderKey }: QueueUnit): boolean {
+    const { only } = this.#options;
+    return only === null || orderKey === NO_ORDER || only.has(orderKey);
+  }
+
+  #hasToWait({ order }: QueueView, unit: QueueUnit): boolean {
+    const { orderKey } = unit;
+    if (orderKey === NO_ORDER) return false;
+    if (!this.#isWanted(unit)) return true;
+    return order.waiting(orderKey) !== null || !order.mayTake(orderKey, this.#options.taker);
+  }
+
+  #noteOrder(view: QueueView, orderKey: number): void {
+    this.#touched.add(view);
+    const keys = this.#reordered.get(view);
+    if (keys === undefined) this.#reordered.set(view, new Set([orderKey]));
+    else keys.add(orderKey);
+  }
+
+  #advance(view: QueueView): void {
+    view.nextOffset = advance(view.nextOffset, 1);
+    this.#touched.add(view);
+    const { queueId } = view;
+    this.#passedCounts.set(queueId, (this.#passedCounts.get(queueId) ?? 0) + 1);
+  }
+
+  #mayMatch(unit: QueueUnit): boolean | null {
+    const mayMatch = this.#options.matcher.glance(unit);
+    if (mayMatch === null) this.#unread.push(unit);
+    return mayMatch;
+  }
+
+  /** @returns false when the answer is full */
+  #pick(view: QueueView, message: PickedMessage): boolean {
+    const sizeBytes = this.#pickedBytes + message.unit.sizeBytes;
+    const isTooLarge = this.#picks.length > 0 && sizeBytes > CONSUME_LIMITS.batchSizeBytesMax;
+    if (isTooLarge || this.#picks.length >= this.#options.countMax) {
+      this.isFull = true;
+      return false;
+    }
+    this.#pickedBytes = sizeBytes;
+    this.#picks.push(message);
+    view.busyCount++;
+    return true;
+  }
+
+  #unit(view: QueueView, at: QueueOffset): QueueUnit | null {
+    return this.#options.state.queueUnit(this.#options.topic, view.queueId, at);
+  }
+}
+
+/** The first in rotation order among equally old ones: a Map keeps the order of insertion. */
+function oldest(heads: ReadonlyMap<QueueView, QueueUnit>): QueueView | null {
+  let found: QueueView | null = null;
+  let foundMs = Infinity;
+  for (const [view, { storeTimestampMs }] of heads) {
+    if (storeTimestampMs >= foundMs) continue;
+    found = view;
+    foundMs = storeTimestampMs;
+  }
+  return found;
+}

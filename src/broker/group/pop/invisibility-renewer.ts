@@ -1,0 +1,275 @@
+/**
+ * What the leader does about deliveries without being asked, every few seconds:
+ * - renews those under auto-renew while their client lives, for the first time only if it must have them;
+ * - moves those that expired out of attempts to the dead-letter topic, also when nobody polls;
+ * - and those that came back and that the group does not ask for any more (`subscriptions.ts`);
+ * - when a client says goodbye, gives back what it held under auto-renew;
+ * - and, when the time is set back, sets all deadlines back with it.
+ *
+ * Timers only propose; what happens is in the log.
+ */
+import { assert } from '../../../base/assert.ts';
+import type { Clock, Timer } from '../../../io/clock.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import type {
+  DerivedState,
+  GroupConfig,
+  InFlight,
+  TopicConfig,
+} from '../../../store/state/derived-state.ts';
+import {
+  type ChangeInvisibleCommand,
+  RELAY_LEVEL,
+} from '../../../store/state/tables/consumers/commands.ts';
+import type { BrokerCounters } from '../../common/counters.ts';
+import { AUTO_RENEW, DEAD_LETTERS_PER_SWEEP_MAX, SUBSCRIPTIONS } from '../../common/limits.ts';
+import { deadLetterTopicOf } from '../../common/names.ts';
+import type { ClientTable } from '../consume/clients.ts';
+import { type MessageLocks, messageKey } from '../consume/message-locks.ts';
+import type { Subscriptions } from '../consume/subscriptions.ts';
+import type { DeadLetterMover, MoveConditions } from '../dead-letters/dead-letter-mover.ts';
+import type { Background } from '../leader/background.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import { commandRecord, type Proposer } from '../leader/proposer.ts';
+import { isExhausted } from './delivery-plan.ts';
+import { allInFlight } from './in-flight.ts';
+
+export interface InvisibilityRenewerOptions {
+  readonly replica: Replica;
+  readonly state: DerivedState;
+  readonly clock: Clock;
+  readonly time: LeaderTime;
+  readonly proposer: Proposer;
+  readonly locks: MessageLocks;
+  readonly clients: ClientTable;
+  readonly deadLetterMover: DeadLetterMover;
+  readonly background: Background;
+  readonly counters: BrokerCounters;
+  readonly subscriptions: Subscriptions;
+  readonly wake: (group: string, topic: string) => void;
+}
+
+interface HeldMessage {
+  readonly group: GroupConfig;
+  readonly topic: TopicConfig;
+  readonly queueId: number;
+  readonly inFlight: InFlight;
+}
+
+export class InvisibilityRenewer {
+  readonly #options: InvisibilityRenewerOptions;
+  #timer: Timer | null = null;
+  #renewing = false;
+  #knownBoots: ReadonlySet<string> = new Set();
+  /** Deliveries whose answer may have been lost with a node; see `#noteLostNodes`. */
+  #doubtfulIds: ReadonlySet<string> = new Set();
+  /** Deliveries that an earlier sweep of this round tried to move; those that stay must not keep others waiting. */
+  #triedIds: ReadonlySet<string> = new Set();
+
+  constructor(options: InvisibilityRenewerOptions) {
+    this.#options = options;
+    options.time.onSetBack((byMs) => this.#bringForward(byMs));
+  }
+
+  /** While this node leads. */
+  start(): void {
+    // A correction from before this leadership is noticed now, while it changes no deadline: the last leader did that.
+    this.#options.time.nowMs();
+    this.#knownBoots = this.#liveBoots();
+    this.#timer?.cancel();
+    this.#timer = this.#options.clock.setTimer(AUTO_RENEW.scanPeriodMs, () => {
+      this.scan();
+      this.start();
+    });
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+  }
+
+  scan(): void {
+    const nowMs = this.#options.time.nowMs();
+    const boots = this.#liveBoots();
+    this.#noteLostNodes(boots);
+    const renewals: ChangeInvisibleCommand[] = [];
+    const triedIds = new Set<string>();
+    let deadLetters = 0;
+    for (const held of this.#messagesDue(nowMs, nowMs + AUTO_RENEW.renewBelowMs)) {
+      const { group, topic, inFlight } = held;
+      if (inFlight.invisibleUntilMs > nowMs) {
+        if (this.#needsRenewal(inFlight, nowMs, boots) && !this.#isLocked(held)) {
+          renewals.push(changeOf(held, nowMs + AUTO_RENEW.invisibleMs));
+        }
+        continue;
+      }
+      // A dead letter has nowhere left to go.
+      if (topic.topic === deadLetterTopicOf(group)) continue;
+      if (this.#triedIds.has(inFlight.deliveryId)) {
+        triedIds.add(inFlight.deliveryId);
+        continue;
+      }
+      if (deadLetters >= DEAD_LETTERS_PER_SWEEP_MAX) continue;
+      const conditions = isExhausted(inFlight, group, false)
+        ? undefined
+        : this.#ifUnwanted(held, nowMs);
+      if (conditions === null) continue;
+      deadLetters++;
+      triedIds.add(inFlight.deliveryId);
+      this.#options.deadLetterMover.moveInBackground(held, conditions);
+    }
+    this.#triedIds = deadLetters < DEAD_LETTERS_PER_SWEEP_MAX ? new Set() : triedIds;
+    this.#renew(renewals);
+  }
+
+  /** Its late answers may still land: the handles stay valid, only the time is cut short. */
+  release(clientId: string): void {
+    const untilMs = this.#options.time.nowMs() + AUTO_RENEW.releaseDelayMs;
+    const changes: ChangeInvisibleCommand[] = [];
+    for (const held of this.#heldMessages()) {
+      const { inFlight } = held;
+      if (!inFlight.autoRenew || inFlight.clientId !== clientId) continue;
+      if (inFlight.invisibleUntilMs > untilMs) changes.push(changeOf(held, untilMs));
+    }
+    this.#shorten(changes);
+  }
+
+  /** Else each delivery, and every message in order behind it, would wait longer by so much. */
+  #bringForward(byMs: number): void {
+    if (this.#timer === null) return;
+    const free = [...this.#heldMessages()].filter((held) => !this.#isLocked(held));
+    this.#shorten(
+      free.map((held) => changeOf(held, Math.max(0, held.inFlight.invisibleUntilMs - byMs))),
+    );
+  }
+
+  #shorten(changes: readonly ChangeInvisibleCommand[]): void {
+    this.#options.background.run(async () => {
+      await this.#change(changes);
+      for (const { group, topic } of changes) this.#options.wake(group, topic);
+    });
+  }
+
+  /** null: it stays for a member that comes for it. */
+  #ifUnwanted({ group, topic, inFlight }: HeldMessage, nowMs: number): MoveConditions | null {
+    if (nowMs - inFlight.invisibleUntilMs < SUBSCRIPTIONS.absenceMsMax) return null;
+    const { subscriptions } = this.#options;
+    const isUnwanted = subscriptions.unwanted(group.group, topic.topic);
+    if (isUnwanted === null) return null;
+    return {
+      reason: 'unwanted',
+      mayMove: isUnwanted,
+      onMoved: (message) => subscriptions.gaveUp(group.group, topic.topic, message),
+    };
+  }
+
+  /**
+   * A client that got no answer asks again at the node that it asked before (`AUTO_RENEW.renewBelowMs`). If
+   * that has died, it may ask nobody, and never hear of the message: then the message comes again.
+   */
+  #needsRenewal(inFlight: InFlight, nowMs: number, liveBoots: ReadonlySet<string>): boolean {
+    const { relay } = inFlight;
+    return (
+      (relay === '' || liveBoots.has(relay)) &&
+      !this.#doubtfulIds.has(inFlight.deliveryId) &&
+      inFlight.autoRenew &&
+      inFlight.invisibleUntilMs - nowMs < AUTO_RENEW.renewBelowMs &&
+      nowMs - inFlight.firstDeliveredAtMs < AUTO_RENEW.totalMsMax &&
+      this.#options.clients.isAlive(inFlight.clientId)
+    );
+  }
+
+  /** While a group is being upgraded its log names no relay, so a lost node may have been that of any delivery. */
+  #noteLostNodes(liveBoots: ReadonlySet<string>): void {
+    if (this.#options.state.featureLevel >= RELAY_LEVEL) return;
+    if ([...this.#knownBoots].every((boot) => liveBoots.has(boot))) return;
+    this.#doubtfulIds = new Set(
+      Array.from(this.#heldMessages(), ({ inFlight }) => inFlight.deliveryId),
+    );
+  }
+
+  /** Nodes that are heard, by their present start. */
+  #liveBoots(): ReadonlySet<string> {
+    const { bootId, peers } = this.#options.replica.status();
+    const heard = peers.filter(({ isActive }) => isActive !== false);
+    return new Set([bootId, ...heard.flatMap((peer) => peer.bootId ?? [])]);
+  }
+
+  #isLocked({ group, topic, queueId, inFlight }: HeldMessage): boolean {
+    const key = messageKey(group.group, topic.topic, queueId, inFlight.queueOffset);
+    return this.#options.locks.isLocked(key);
+  }
+
+  #renew(renewals: readonly ChangeInvisibleCommand[]): void {
+    // A round that takes longer than the period is not doubled; the next one finds what is left.
+    if (this.#renewing || renewals.length === 0) return;
+    this.#renewing = true;
+    this.#options.background.run(async () => {
+      try {
+        this.#options.counters.renewed += await this.#change(renewals);
+      } finally {
+        this.#renewing = false;
+      }
+    });
+  }
+
+  /** @returns how many took effect */
+  async #change(changes: readonly ChangeInvisibleCommand[]): Promise<number> {
+    const { proposer } = this.#options;
+    let count = 0;
+    for (let at = 0; at < changes.length; at += AUTO_RENEW.renewalsPerProposalMax) {
+      const part = changes.slice(at, at + AUTO_RENEW.renewalsPerProposalMax);
+      const results = await proposer.propose(proposer.requireTerm(), part.map(commandRecord));
+      for (const result of results) {
+        assert(result.kind === 'invisibleChanged', 'a change has its own result');
+        if (result.outcome === 'ok') count++;
+      }
+    }
+    return count;
+  }
+
+  /** What is over, and what soon will be. */
+  *#messagesDue(nowMs: number, untilMs: number): Generator<HeldMessage> {
+    const { state } = this.#options;
+    for (const { group: groupName, topic: topicName, queueId } of state.queuesDue(untilMs)) {
+      const [group, topic] = [state.group(groupName), state.topic(topicName)];
+      if (group === null || topic === null) continue;
+      // Members that pull get what is over, and nobody else.
+      const isPulled = state.pulling.queues(groupName, topicName).has(queueId);
+      const { deliveries } = state.heldOf(groupName, topicName, queueId);
+      for (const inFlight of deliveries.dueUntil(untilMs)) {
+        if (isPulled && inFlight.invisibleUntilMs <= nowMs) continue;
+        yield { group, topic, queueId, inFlight };
+      }
+    }
+  }
+
+  *#heldMessages(): Generator<HeldMessage> {
+    const { state } = this.#options;
+    for (const group of state.groups()) {
+      for (const name of state.topicsOf(group.group)) {
+        const topic = state.topic(name);
+        if (topic === null) continue;
+        for (const held of allInFlight(state, group.group, topic)) yield { group, topic, ...held };
+      }
+    }
+  }
+}
+
+/** Keeps the handle. */
+function changeOf(
+  { group, topic, queueId, inFlight }: HeldMessage,
+  invisibleUntilMs: number,
+): ChangeInvisibleCommand {
+  return {
+    kind: 'changeInvisible',
+    group: group.group,
+    topic: topic.topic,
+    queueId,
+    queueOffset: inFlight.queueOffset,
+    deliveryId: inFlight.deliveryId,
+    invisibleUntilMs,
+    newDeliveryId: null,
+    isSuspended: false,
+  };
+}

@@ -1,0 +1,208 @@
+/**
+ * Answers to polls that never arrived. A client that got no answer asks again under the same attempt id,
+ * and gets what it was given then: nobody else can have it, and nobody would give it back.
+ *
+ * Who was given what is in the log; here it is only found, without a look at everything in flight for
+ * each poll. A client that asks again and again cannot read something of the answer: each further one has
+ * half of the messages, and the rest goes to whoever polls, so that one bad message stays alone.
+ */
+import type { Term } from '../../../base/units.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import type { InFlight, TopicConfig } from '../../../store/state/derived-state.ts';
+import { LruCache } from '../../../store/state/kv/lru-cache.ts';
+import type { DeliveredMessage, ReceiveRequest } from '../../common/broker-api.ts';
+import { AUTO_RENEW, LOST_ANSWERS } from '../../common/limits.ts';
+import { deliveredMessageOf } from '../../common/message-contents.ts';
+import {
+  encodeReceiptHandle,
+  isFirstOfDelivery,
+  successorOf,
+} from '../../common/receipt-handle.ts';
+import { isForeign, type ReadableBodies } from '../../front/bodies/readable-bodies.ts';
+import type { Matcher } from '../consume/matcher.ts';
+import { type MessageLocks, messageKey } from '../consume/message-locks.ts';
+import { readMessage } from '../consume/message-reader.ts';
+import { freshAnswer } from '../leader/fresh-answer.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import type { Proposer } from '../leader/proposer.ts';
+import { allInFlight, type DeliveryName, deliveryOf } from './in-flight.ts';
+import { readerOf } from './poll.ts';
+
+export interface LostAnswersOptions {
+  readonly replica: Replica;
+  readonly time: LeaderTime;
+  readonly proposer: Proposer;
+  readonly locks: MessageLocks;
+  readonly bodies: ReadableBodies;
+  /** Messages of the group and topic have become visible. */
+  readonly wake: (group: string, topic: string) => void;
+}
+
+/** What one poll was given. */
+interface Attempt {
+  readonly deliveries: readonly DeliveryName[];
+  /** How often it was asked for again. */
+  readonly askCount: number;
+}
+
+/** Of one group and topic, in one leadership. */
+interface Attempts {
+  readonly term: Term;
+  readonly byName: Map<string, Attempt>;
+  /** Beyond it most are forgotten by everybody else. */
+  readonly countMax: number;
+}
+
+export class LostAnswers {
+  readonly #options: LostAnswersOptions;
+  readonly #attempts = new LruCache<string, Attempts>(LOST_ANSWERS.lanesMax);
+
+  constructor(options: LostAnswersOptions) {
+    this.#options = options;
+  }
+
+  /** The poll is about to be answered with these. */
+  given(request: ReceiveRequest, deliveries: readonly DeliveryName[]): void {
+    if (request.attemptId === '') return;
+    const known = this.#attempts.get(laneOf(request));
+    known?.byName.set(nameOf(request), { deliveries, askCount: 0 });
+  }
+
+  /** @returns null when the client names an attempt for the first time, or nothing is left of it */
+  find(request: ReceiveRequest, topic: TopicConfig): Attempt | null {
+    if (request.attemptId === '') return null;
+    return this.#attemptsOf(request, topic).byName.get(nameOf(request)) ?? null;
+  }
+
+  /** Empty when nothing is left: then the attempt is forgotten, and the client may poll. */
+  async repeat(
+    request: ReceiveRequest,
+    matcher: Matcher,
+    attempt: Attempt,
+  ): Promise<readonly DeliveredMessage[]> {
+    const { deliveries, askCount } = attempt;
+    const count = askCount === 0 ? deliveries.length : Math.floor(deliveries.length / 2);
+    const next = { deliveries: deliveries.slice(0, count), askCount: askCount + 1 };
+    this.#replace(request, attempt, next);
+    const pauseMs = deliveries.length === 1 ? LOST_ANSWERS.pauseMs : 0;
+    const repeated = await freshAnswer(
+      this.#options.replica,
+      async () => {
+        await Promise.all(deliveries.slice(count).map((name) => this.#giveBack(name, pauseMs)));
+        return Promise.all(next.deliveries.map((name) => this.#repeatOne(request, matcher, name)));
+      },
+      (made) => made.some((message) => message !== null),
+    );
+    const messages = repeated.filter((message) => message !== null);
+    if (messages.length === 0) this.#replace(request, next, null);
+    return messages;
+  }
+
+  /** Unless somebody else has done so meanwhile. */
+  #replace(request: ReceiveRequest, attempt: Attempt, next: Attempt | null): void {
+    const byName = this.#attempts.get(laneOf(request))?.byName;
+    const name = nameOf(request);
+    if (byName?.get(name) !== attempt) return;
+    if (next === null) byName.delete(name);
+    else byName.set(name, next);
+  }
+
+  #attemptsOf(request: ReceiveRequest, topic: TopicConfig): Attempts {
+    const { replica, proposer } = this.#options;
+    const term = proposer.requireTerm();
+    const lane = laneOf(request);
+    const known = this.#attempts.get(lane);
+    if (known?.term === term && known.byName.size <= known.countMax) return known;
+    const byName = new Map<string, { deliveries: DeliveryName[]; askCount: number }>();
+    const { group } = request;
+    for (const { queueId, inFlight } of allInFlight(replica.state, group, topic)) {
+      if (!isAnswer(inFlight)) continue;
+      const { queueOffset, deliveryId } = inFlight;
+      const delivery = { group, topic: topic.topic, queueId, queueOffset, deliveryId };
+      const attempt = byName.get(nameOf(inFlight));
+      if (attempt === undefined) {
+        byName.set(nameOf(inFlight), { deliveries: [delivery], askCount: 0 });
+      } else attempt.deliveries.push(delivery);
+    }
+    const countMax = 2 * byName.size + LOST_ANSWERS.attemptsMin;
+    const attempts = { term, byName, countMax };
+    this.#attempts.set(lane, attempts);
+    return attempts;
+  }
+
+  async #repeatOne(
+    request: ReceiveRequest,
+    matcher: Matcher,
+    name: DeliveryName,
+  ): Promise<DeliveredMessage | null> {
+    const { bodies, replica, time, locks } = this.#options;
+    const { group, topic, queueId, queueOffset } = name;
+    return locks.withLock(messageKey(group, topic, queueId, queueOffset), async () => {
+      const held = deliveryOf(replica.state, name);
+      const unit = replica.state.queueUnit(topic, queueId, queueOffset);
+      if (typeof held === 'string' || unit === null) return null;
+      const stored = await readMessage(replica.log, unit);
+      if (stored === null) return null;
+      const reader = readerOf(request);
+      const message = isForeign(stored, reader) ? await bodies.one(stored, reader) : stored;
+      const leftMs = held.invisibleUntilMs - time.nowMs();
+      if (!matcher.matches(message)) {
+        if (leftMs > 0) await this.#change(name, 0);
+        return null;
+      }
+      const fullMs = request.autoRenew ? AUTO_RENEW.invisibleMs : request.invisibleMs;
+      const isNearlyOver = leftMs < fullMs / 2;
+      if (isNearlyOver) await this.#change(name, fullMs);
+      return deliveredMessageOf(message, {
+        attempt: held.attempt,
+        handle: encodeReceiptHandle(name),
+        invisibleMs: isNearlyOver ? fullMs : leftMs,
+      });
+    });
+  }
+
+  async #giveBack(name: DeliveryName, pauseMs: number): Promise<void> {
+    const { replica, locks } = this.#options;
+    const { group, topic, queueId, queueOffset } = name;
+    await locks.withLock(messageKey(group, topic, queueId, queueOffset), async () => {
+      if (typeof deliveryOf(replica.state, name) === 'string') return;
+      // A new handle ends the renewals.
+      await this.#change(name, pauseMs, successorOf(name.deliveryId));
+    });
+  }
+
+  async #change(
+    name: DeliveryName,
+    invisibleMs: number,
+    newDeliveryId: string | null = null,
+  ): Promise<void> {
+    const { proposer, time, wake } = this.#options;
+    const invisibleUntilMs = time.nowMs() + invisibleMs;
+    await proposer.proposeCommand(proposer.requireTerm(), {
+      kind: 'changeInvisible',
+      ...{ ...name, invisibleUntilMs, newDeliveryId, isSuspended: false },
+    });
+    wake(name.group, name.topic);
+  }
+}
+
+/** Whoever has changed a delivery has received it. */
+function isAnswer({ attemptId, deliveryId }: InFlight): boolean {
+  return attemptId !== '' && isFirstOfDelivery(deliveryId);
+}
+
+function laneOf({ group, topic }: ReceiveRequest): string {
+  // Names have no blanks.
+  return `${group} ${topic}`;
+}
+
+/** The same for every poll that the client takes for the same attempt. */
+export function nameOf({
+  clientId,
+  attemptId,
+}: {
+  readonly clientId: string;
+  readonly attemptId: string;
+}): string {
+  return JSON.stringify([clientId, attemptId]);
+}

@@ -1,0 +1,448 @@
+/**
+ * Deliveries of one group from one topic. Polls wait here; a turn plans for all of them at once, puts
+ * the decisions into the log as one proposal and answers when that is applied.
+ *
+ * Invariants:
+ * - One turn at a time, so two polls never get the same message.
+ * - A message is handed out only after its delivery is applied, and only if apply accepted it.
+ * - A poll that has gone away before the proposal costs nothing; after it, what it was given becomes
+ *   visible again at once.
+ */
+import { assert } from '../../../base/assert.ts';
+import type { QueueOffset, Term } from '../../../base/units.ts';
+import type { Clock, Timer } from '../../../io/clock.ts';
+import type { StoredMessage } from '../../../protocol/message-record.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import type { GroupConfig, TopicConfig } from '../../../store/state/derived-state.ts';
+import {
+  type Delivery,
+  type QueueDeliveries,
+  RELAY_LEVEL,
+} from '../../../store/state/tables/consumers/commands.ts';
+import type { DeliveredMessage } from '../../common/broker-api.ts';
+import type { BrokerCounters } from '../../common/counters.ts';
+import { AUTO_RENEW } from '../../common/limits.ts';
+import { deliveredMessageOf } from '../../common/message-contents.ts';
+import { deadLetterTopicOf } from '../../common/names.ts';
+import { encodeReceiptHandle } from '../../common/receipt-handle.ts';
+import { EXPANDING } from '../../front/bodies/limits.ts';
+import { isForeign, type ReadableBodies } from '../../front/bodies/readable-bodies.ts';
+import { type MessageLocks, messageKey, type ReleaseLock } from '../consume/message-locks.ts';
+import { readMessage } from '../consume/message-reader.ts';
+import { RecordScan, type UnreadMessage } from '../consume/record-scan.ts';
+import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
+import { type Background, isExpected } from '../leader/background.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import { commandRecord, type EncodedRecord, type Proposer } from '../leader/proposer.ts';
+import type { LiteTopics } from '../lite/lite-topics.ts';
+import { groupNotFound, topicNotFound } from '../metadata/metadata.ts';
+import {
+  type DeliveryPlan,
+  mayDeliver,
+  type PickedMessage,
+  planDelivery,
+  type QueueSurvey,
+  surveyQueues,
+} from './delivery-plan.ts';
+import type { DeliveryName } from './in-flight.ts';
+import { type LostAnswers, nameOf } from './lost-answers.ts';
+import { type Poll, readerOf } from './poll.ts';
+
+/** Since then a delivery says how far it moves its queue. */
+const ORDER_LEVEL = 2;
+
+export interface PopDispatcherOptions {
+  readonly group: string;
+  readonly topic: string;
+  readonly replica: Replica;
+  readonly clock: Clock;
+  readonly time: LeaderTime;
+  readonly proposer: Proposer;
+  readonly locks: MessageLocks;
+  readonly deadLetterMover: DeadLetterMover;
+  readonly lostAnswers: LostAnswers;
+  readonly lite: Pick<LiteTopics, 'orderKeysFor'>;
+  readonly bodies: ReadableBodies;
+  readonly background: Background;
+  readonly counters: BrokerCounters;
+  readonly nextDeliveryId: (term: Term) => string;
+  /** Nothing waits here any more. */
+  readonly onIdle: () => void;
+}
+
+/** A poll with what it is about to get. */
+interface PlannedPoll {
+  readonly poll: Poll;
+  readonly plan: DeliveryPlan;
+  messages: readonly PlannedMessage[];
+  /** As the command lists them. */
+  queues: readonly QueueDeliveries[];
+}
+
+interface PlannedMessage {
+  readonly pick: PickedMessage;
+  readonly message: StoredMessage;
+  readonly deliveryId: string;
+}
+
+/** What a turn is about to do. */
+interface Decision {
+  readonly term: Term;
+  readonly planned: PlannedPoll[];
+  /** Without a look at these the plans end early. */
+  readonly unread: UnreadMessage[];
+}
+
+export class PopDispatcher {
+  readonly #options: PopDispatcherOptions;
+  readonly #scan: RecordScan;
+  readonly #polls = new Set<Poll>();
+  /** The last poll of each attempt: whoever names one again has given up the polls before. */
+  readonly #latestByName = new Map<string, Poll>();
+  #running = false;
+  /** Something changed since the running turn looked. */
+  #dirty = false;
+  #expiryTimer: Timer | null = null;
+  #startQueue = 0;
+
+  constructor(options: PopDispatcherOptions) {
+    this.#options = options;
+    this.#scan = new RecordScan(options.replica.log, options.clock);
+  }
+
+  add(poll: Poll): void {
+    this.#polls.add(poll);
+    if (poll.request.attemptId !== '') this.#latestByName.set(nameOf(poll.request), poll);
+    this.wake();
+  }
+
+  remove(poll: Poll): void {
+    this.#polls.delete(poll);
+    if (this.#latestOf(poll) === poll) this.#latestByName.delete(nameOf(poll.request));
+    this.#endIfIdle();
+  }
+
+  failAll(error: unknown): void {
+    for (const poll of [...this.#polls]) poll.fail(error);
+  }
+
+  *clientIds(): Generator<string> {
+    for (const { isGone, request } of this.#polls) if (!isGone) yield request.clientId;
+  }
+
+  /** There may be something to deliver. */
+  wake(): void {
+    this.#dirty = true;
+    // Failures become the answers of the polls; a rejection of the promise is a bug and ends us.
+    if (!this.#running && this.#polls.size > 0) void this.#run();
+  }
+
+  #latestOf(poll: Poll): Poll {
+    return this.#latestByName.get(nameOf(poll.request)) ?? poll;
+  }
+
+  async #run(): Promise<void> {
+    this.#running = true;
+    while (this.#dirty && this.#polls.size > 0) {
+      this.#dirty = false;
+      try {
+        await this.#turn();
+      } catch (error) {
+        if (!isExpected(error)) throw error;
+        this.failAll(error);
+      }
+    }
+    this.#running = false;
+    this.#endIfIdle();
+  }
+
+  #endIfIdle(): void {
+    if (this.#running || this.#polls.size > 0) return;
+    this.#expiryTimer?.cancel();
+    this.#expiryTimer = null;
+    this.#options.onIdle();
+  }
+
+  async #turn(): Promise<void> {
+    this.#scan.beginTurn();
+    let decision = this.#decide();
+    while (decision.unread.length > 0 && !this.#scan.isOver) {
+      await this.#scan.read(decision.unread);
+      decision = this.#decide();
+    }
+    // Nobody else has done anything since the last survey: its redeliveries can be locked.
+    const { term, planned, unread } = decision;
+    // Polls that are still here are looked at again.
+    if (planned.length > 0 || unread.length > 0) this.#dirty = true;
+    if (planned.length === 0) return;
+    this.#startQueue += planned.length;
+    const releases = this.#lockRedeliveries(planned);
+    try {
+      await this.#deliver(term, planned);
+    } finally {
+      for (const release of releases) release();
+    }
+  }
+
+  #decide(): Decision {
+    const { proposer, replica, deadLetterMover } = this.#options;
+    const term = proposer.requireTerm();
+    const topic = replica.state.topic(this.#options.topic);
+    if (topic === null) throw topicNotFound(this.#options.topic);
+    const group = replica.state.group(this.#options.group);
+    if (group === null) throw groupNotFound(this.#options.group);
+
+    const survey = this.#survey(topic, group);
+    for (const { queueId, inFlight } of survey.exhausted) {
+      deadLetterMover.moveInBackground({ group, topic, queueId, inFlight });
+    }
+    this.#armExpiryTimer(survey.nextExpiryMs);
+    return { term, ...this.#plan(survey) };
+  }
+
+  #survey(topic: TopicConfig, group: GroupConfig): QueueSurvey {
+    const { replica, time, locks } = this.#options;
+    return surveyQueues({
+      state: replica.state,
+      topic,
+      group,
+      nowMs: time.nowMs(),
+      isDeadLetterTopic: topic.topic === deadLetterTopicOf(group),
+      isLocked: (queueId, at) => locks.isLocked(this.#keyOf(queueId, at)),
+    });
+  }
+
+  #plan(survey: QueueSurvey): Omit<Decision, 'term'> {
+    const { replica } = this.#options;
+    const planned: PlannedPoll[] = [];
+    const unread: UnreadMessage[] = [];
+    for (const poll of [...this.#polls]) {
+      if (poll.isGone) continue;
+      if (!survey.views.some(mayDeliver) || this.#latestOf(poll) !== poll) {
+        poll.onNothingFound();
+        continue;
+      }
+      const { matcher } = poll;
+      const plan = planDelivery(survey.views, {
+        state: replica.state,
+        topic: this.#options.topic,
+        priorityQueues: replica.state.topic(this.#options.topic)?.priorityQueues ?? [],
+        matcher,
+        lookAhead: this.#scan.lookAhead,
+        countMax: poll.countMax,
+        taker: poll,
+        isInQueueOrder: poll.request.isInQueueOrder === true,
+        only: this.#options.lite.orderKeysFor(poll.request),
+        startQueue: this.#startQueue + planned.length,
+        isPassedOver: (queueId, queueOffset) => poll.hasPassedOver(queueId, queueOffset),
+      });
+      for (const unit of plan.unread) unread.push({ matcher, unit });
+      if (plan.nextOffsets.size === 0 && plan.unread.length === 0) {
+        poll.onNothingFound();
+        continue;
+      }
+      poll.onFound();
+      if (plan.nextOffsets.size > 0) planned.push({ poll, plan, messages: [], queues: [] });
+    }
+    return { planned, unread };
+  }
+
+  #lockRedeliveries(planned: readonly PlannedPoll[]): ReleaseLock[] {
+    const releases: ReleaseLock[] = [];
+    for (const { queueId, queueOffset, isAgain } of planned.flatMap(({ plan }) => plan.picks)) {
+      if (!isAgain) continue;
+      const release = this.#options.locks.tryLock(this.#keyOf(queueId, queueOffset));
+      assert(release !== null, 'the survey leaves locked messages out');
+      releases.push(release);
+    }
+    return releases;
+  }
+
+  async #deliver(term: Term, all: readonly PlannedPoll[]): Promise<void> {
+    const { clock, replica } = this.#options;
+    const lateAtMs = clock.monotonicMs() + EXPANDING.answerMsMax;
+    const planned: PlannedPoll[] = [];
+    for (const each of all) {
+      each.messages = await this.#read(term, each);
+      const reader = readerOf(each.poll.request);
+      const hasForeign = each.messages.some(({ message }) => isForeign(message, reader));
+      if (hasForeign && !(await this.#expand(each))) break;
+      each.queues = queuesOf(each, replica.state.featureLevel >= ORDER_LEVEL);
+      planned.push(each);
+      if (hasForeign && clock.monotonicMs() >= lateAtMs) break;
+    }
+    // The next turn plans for the other polls, from the same queue on.
+    this.#startQueue -= all.length - planned.length;
+    // Later plans build on the offsets of earlier ones: when one falls, all are made again.
+    if (planned.some(({ poll }) => poll.isGone)) return;
+    const { proposer, time } = this.#options;
+    const atMs = time.nowMs();
+    const changing = planned.filter(({ queues }) => queues.length > 0);
+    if (changing.length === 0) return;
+    const results = await proposer.propose(
+      term,
+      changing.map((each) => this.#record(each, atMs)),
+    );
+    for (const [at, each] of changing.entries()) {
+      const result = results[at];
+      assert(result?.kind === 'delivered', 'a delivery has its own result');
+      this.#answer(term, each, result.accepted);
+    }
+  }
+
+  /** The hash of a tag let pass what the tag itself may not; and retention may take what was planned. */
+  async #read(term: Term, { poll, plan }: PlannedPoll): Promise<readonly PlannedMessage[]> {
+    const messages: PlannedMessage[] = [];
+    for (const pick of plan.picks) {
+      const message = await readMessage(this.#options.replica.log, pick.unit);
+      if (message === null || !poll.matcher.matches(message)) {
+        // A new one counts as consumed; one that came back is left for others.
+        if (pick.isAgain) poll.passOver(pick.queueId, pick.queueOffset);
+        continue;
+      }
+      messages.push({ pick, message, deliveryId: this.#options.nextDeliveryId(term) });
+    }
+    return messages;
+  }
+
+  /** @returns false when they do not fit in one answer: the poll needs a smaller plan */
+  async #expand(each: PlannedPoll): Promise<boolean> {
+    const { messages, plan, poll } = each;
+    const stored = messages.map(({ message }) => message);
+    const fitting =
+      poll.expandedBefore(stored) ??
+      (await this.#options.bodies.fit(stored, readerOf(poll.request)));
+    const firstLeft = messages[fitting.length];
+    if (firstLeft !== undefined) {
+      poll.shrink(plan.picks.indexOf(firstLeft.pick), fitting);
+      return false;
+    }
+    each.messages = messages.map((planned, at) => ({ ...planned, message: fitting[at]! })); // all fit
+    return true;
+  }
+
+  #record({ poll, queues }: PlannedPoll, atMs: number): EncodedRecord {
+    const { group, topic, replica } = this.#options;
+    const { clientId, attemptId, autoRenew, relay = '' } = poll.request;
+    const isRelayKept = autoRenew && replica.state.featureLevel >= RELAY_LEVEL;
+    return commandRecord({
+      kind: 'deliver',
+      group,
+      topic,
+      clientId,
+      autoRenew,
+      attemptId,
+      atMs,
+      invisibleUntilMs: atMs + invisibleMsOf(poll),
+      queues,
+      relay: isRelayKept ? relay : '',
+    });
+  }
+
+  #answer(term: Term, { poll, messages, queues }: PlannedPoll, accepted: readonly boolean[]): void {
+    const inOrder = queues.flatMap(({ deliveries }) => deliveries);
+    assert(inOrder.length === accepted.length, 'each delivery has its verdict');
+    const refused = new Set(
+      inOrder.filter((_, at) => accepted[at] === false).map(({ deliveryId }) => deliveryId),
+    );
+    const given = messages.filter(({ deliveryId }) => !refused.has(deliveryId));
+    if (given.length === 0) return;
+    this.#options.lostAnswers.given(
+      poll.request,
+      given.map((each) => this.#nameOf(each)),
+    );
+    // It may have been asked for again while it was on its way.
+    const latest = this.#latestOf(poll);
+    if (latest.isGone) {
+      this.#takeBack(term, given);
+      return;
+    }
+    const { counters, group, topic } = this.#options;
+    counters.received += given.length;
+    const sizeBytes = given.reduce((sum, { pick }) => sum + pick.unit.sizeBytes, 0);
+    counters.traffic.deliver(
+      group,
+      topic,
+      given.length,
+      sizeBytes,
+      this.#options.clock.monotonicMs(),
+    );
+    counters.redelivered += given.filter(({ pick }) => pick.isAgain).length;
+    latest.deliver(given.map((each) => this.#delivered(poll, each)));
+  }
+
+  #delivered(poll: Poll, each: PlannedMessage): DeliveredMessage {
+    return deliveredMessageOf(each.message, {
+      attempt: each.pick.attempt,
+      handle: encodeReceiptHandle(this.#nameOf(each)),
+      invisibleMs: invisibleMsOf(poll),
+    });
+  }
+
+  #nameOf({ pick, deliveryId }: PlannedMessage): DeliveryName {
+    const { group, topic } = this.#options;
+    return { group, topic, queueId: pick.queueId, queueOffset: pick.queueOffset, deliveryId };
+  }
+
+  #takeBack(term: Term, given: readonly PlannedMessage[]): void {
+    const { background, time } = this.#options;
+    const nowMs = time.nowMs();
+    background.run(async () => {
+      await this.#options.proposer.propose(
+        term,
+        given.map((each) =>
+          commandRecord({
+            kind: 'changeInvisible',
+            ...this.#nameOf(each),
+            invisibleUntilMs: nowMs,
+            newDeliveryId: null,
+            isSuspended: false,
+          }),
+        ),
+      );
+      this.wake();
+    });
+  }
+
+  #armExpiryTimer(nextExpiryMs: number | null): void {
+    const { clock, time } = this.#options;
+    this.#expiryTimer?.cancel();
+    this.#expiryTimer =
+      nextExpiryMs === null
+        ? null
+        : clock.setTimer(Math.max(1, nextExpiryMs - time.nowMs()), () => this.wake());
+  }
+
+  #keyOf(queueId: number, queueOffset: QueueOffset): string {
+    return messageKey(this.#options.group, this.#options.topic, queueId, queueOffset);
+  }
+}
+
+/** Only those in which something changes. */
+function queuesOf(
+  { plan, messages }: PlannedPoll,
+  maySayMoves: boolean,
+): readonly QueueDeliveries[] {
+  const deliveriesByQueue = new Map<number, Delivery[]>();
+  for (const { pick, deliveryId } of messages) {
+    const deliveries = deliveriesByQueue.get(pick.queueId) ?? [];
+    deliveries.push({ queueOffset: pick.queueOffset, attempt: pick.attempt, deliveryId });
+    deliveriesByQueue.set(pick.queueId, deliveries);
+  }
+  return [...plan.nextOffsets]
+    .map(([queueId, nextOffset]) => ({
+      queueId,
+      nextOffset,
+      deliveries: deliveriesByQueue.get(queueId) ?? [],
+      passedCount: plan.passedCounts.get(queueId) ?? 0,
+      waiting: plan.waiting.get(queueId) ?? [],
+    }))
+    .filter(({ deliveries, passedCount, waiting }) => {
+      return deliveries.length > 0 || passedCount > 0 || waiting.length > 0;
+    })
+    .map((queue) => (maySayMoves ? queue : { ...queue, passedCount: 0 }));
+}
+
+function invisibleMsOf(poll: Poll): number {
+  return poll.request.autoRenew ? AUTO_RENEW.invisibleMs : poll.request.invisibleMs;
+}

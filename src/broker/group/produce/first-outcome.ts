@@ -1,0 +1,97 @@
+/**
+ * Whether an earlier copy of a message is still what its receipt promised. Only then may a repeated send get that receipt
+ * and store nothing. A copy that was rolled back, recalled, purged or deleted with its topic promises nothing any more.
+ */
+import type { StoredMessage } from '../../../protocol/message-record.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
+import { idTermOf } from '../../../store/state/tables/messages/index-terms.ts';
+import type { OutgoingMessage } from '../../common/broker-api.ts';
+import { RECENT_SENDS } from '../../common/limits.ts';
+import { originOf } from '../../common/message-identity.ts';
+import { heldPlaceOf, isHeld } from '../holds/hold-records.ts';
+import { OUTCOMES } from '../transactions/end-transaction.ts';
+import type { TransactionSettings } from '../transactions/transaction-limits.ts';
+import type { MessagePlace } from './recent-sends.ts';
+
+export interface OutcomeJudge {
+  readonly state: DerivedState;
+  readonly nowMs: number;
+  readonly transactions: TransactionSettings;
+}
+
+/**
+ * @param copies records with the sender and contents of the message, oldest first
+ * @returns the receipts that still hold, oldest first
+ */
+export function firstOutcomesOf(
+  message: OutgoingMessage,
+  copies: readonly StoredMessage[],
+  judge: OutcomeJudge,
+): readonly MessagePlace[] {
+  const { state } = judge;
+  const { topic, messageId } = message;
+  const queued = copies.filter((copy) => !isHeld(copy) && isInQueue(state, topic, copy));
+  const outcomes: MessagePlace[] = [];
+  for (const copy of copies) {
+    const { queueId, queueOffset, physicalOffset, bornTimestampMs } = copy;
+    const isSameRequest = originOf(copy) === originOf(message);
+    const born = isSameRequest ? {} : { firstBornTimestampMs: bornTimestampMs };
+    if (isHeld(copy)) {
+      // A hold that retention copied forward keeps its original offset as its id.
+      const holdId = state.holds.nameOf(topic, physicalOffset) ?? physicalOffset;
+      const hold = state.holds.get(topic, holdId);
+      const stands =
+        hold === null
+          ? wasDelivered(copy, queued) && (isSameRequest || !mayBeCarried(state, message))
+          : holdStands(hold, message, isSameRequest, judge);
+      if (stands) outcomes.push({ ...heldPlaceOf({ topic, messageId, holdId }, queueId), ...born });
+    } else if (queued.includes(copy) && (isSameRequest || !wasHeld(message, copy))) {
+      outcomes.push({ queueId, queueOffset, physicalOffset, ...born });
+    }
+  }
+  return outcomes;
+}
+
+function isInQueue(state: DerivedState, topic: string, place: MessagePlace): boolean {
+  const { queueId, queueOffset, physicalOffset } = place;
+  return state.queueUnit(topic, queueId, queueOffset)?.physicalOffset === physicalOffset;
+}
+
+function placesOfId(state: DerivedState, { topic, messageId }: OutgoingMessage) {
+  return state.placesOfId(topic, idTermOf(messageId), RECENT_SENDS.sameIdMax);
+}
+
+/** A delivered hold is forgotten at once, and so is a purged one: only the copy in the queue tells them apart. */
+function wasDelivered(held: StoredMessage, queued: readonly StoredMessage[]): boolean {
+  return queued.some((copy) => originOf(copy) === originOf(held));
+}
+
+/** Then the place that the receipt named is not known any more. */
+function mayBeCarried(state: DerivedState, message: OutgoingMessage): boolean {
+  const start = state.logStart.offset;
+  return placesOfId(state, message).some(({ physicalOffset }) => physicalOffset < start);
+}
+
+/** Then no producer has a receipt that names this place. */
+function wasHeld(message: OutgoingMessage, { bornTimestampMs }: StoredMessage): boolean {
+  const { delayLevel = 0, delayMs = 0, deliverAtMs = 0 } = message;
+  return delayLevel > 0 || delayMs > 0 || deliverAtMs > bornTimestampMs;
+}
+
+function holdStands(
+  { holdId, holdKind, outcome, rounds, dueMs }: Hold,
+  message: OutgoingMessage,
+  isSameRequest: boolean,
+  { state, nowMs, transactions }: OutcomeJudge,
+): boolean {
+  if (holdKind === HOLD_KIND.ended) {
+    const isCommittedCopy = (place: MessagePlace) =>
+      place.physicalOffset > holdId && isInQueue(state, message.topic, place);
+    return outcome === OUTCOMES.commit && placesOfId(state, message).some(isCommittedCopy);
+  }
+  if (holdKind === HOLD_KIND.delivery || isSameRequest) return true;
+  // The local transaction begins after this answer. A check that comes before its end finds nothing, and rolls back.
+  const leftMsMin = (message.firstCheckAfterMs ?? transactions.firstCheckMs) / 2;
+  return holdKind === HOLD_KIND.transaction && rounds === 0 && dueMs - nowMs >= leftMsMin;
+}

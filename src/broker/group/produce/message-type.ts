@@ -1,0 +1,75 @@
+/**
+ * Which types of messages a topic accepts. The fields of a message say its type, as in RocketMQ: each kind of
+ * message adds the line for its field to `messageTypeOf`, and takes its refusal out of grpc/incoming-message.ts.
+ */
+import {
+  ANY_TYPE,
+  EVERY_TYPE,
+  MESSAGE_TYPES,
+  messageTypeName,
+} from '../../../protocol/message-types.ts';
+import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
+import { CLASSIC_EXEMPTION, topicTypes } from '../../../store/state/tables/topics/topic-types.ts';
+import { BrokerError, type OutgoingMessage } from '../../common/broker-api.ts';
+import { isDelayed } from '../holds/delivery-time.ts';
+
+/** The first that applies: transaction, delay, fifo, priority, lite, normal. */
+export function messageTypeOf(message: OutgoingMessage): number {
+  if (message.isTransactional === true) return MESSAGE_TYPES.transaction;
+  if (isDelayed(message)) return MESSAGE_TYPES.delay;
+  if (message.messageGroup !== undefined) return MESSAGE_TYPES.fifo;
+  if (message.priority !== undefined) return MESSAGE_TYPES.priority;
+  return message.liteTopic === undefined ? MESSAGE_TYPES.normal : MESSAGE_TYPES.lite;
+}
+
+/** Of a topic for which nobody chose: every type. */
+export function acceptedTypes({
+  messageTypes,
+}: Pick<TopicConfig, 'messageTypes'>): readonly number[] {
+  return messageTypes.length === 0 ? EVERY_TYPE : messageTypes;
+}
+
+/**
+ * As the log says it: ascending, each once, and none for every type.
+ * @throws BrokerError badRequest
+ */
+export function chosenTypes(types: readonly number[]): readonly number[] {
+  const unknown = types.find((type) => type !== ANY_TYPE && !EVERY_TYPE.includes(type));
+  if (unknown !== undefined) {
+    throw new BrokerError('badRequest', `There is no type ${unknown} of messages.`);
+  }
+  return types.includes(ANY_TYPE) ? [] : [...new Set(types)].sort((a, b) => a - b);
+}
+
+export function isClassicExempt(state: DerivedState, topic: string): boolean {
+  const key = { topicNumber: state.topicNumber(topic), messageType: CLASSIC_EXEMPTION };
+  return state.rows(topicTypes).get(key) !== null;
+}
+
+/** @throws BrokerError typeNotAccepted */
+export function checkTypeOf(
+  state: DerivedState,
+  config: TopicConfig,
+  message: OutgoingMessage,
+): void {
+  // Only the classic port marks its messages as traced.
+  if (message.isTraced === true) checkClassicType(state, config, messageTypeOf(message));
+  else checkType(config, messageTypeOf(message));
+}
+
+/** @throws BrokerError typeNotAccepted */
+export function checkClassicType(state: DerivedState, config: TopicConfig, type: number): void {
+  if (acceptedTypes(config).includes(type) || isClassicExempt(state, config.topic)) return;
+  checkType(config, type);
+}
+
+/** @throws BrokerError typeNotAccepted */
+export function checkType(config: TopicConfig, type: number): void {
+  if (acceptedTypes(config).includes(type)) return;
+  const names = config.messageTypes.map(messageTypeName);
+  const [topic, name] = [config.topic, messageTypeName(type)];
+  throw new BrokerError(
+    'typeNotAccepted',
+    `Topic "${topic}" accepts messages of type ${names.join(', ')}, this one is of type ${name}. Allow it with: mq-raft topic set ${topic} --type ${[...names, name].join(',')}`,
+  );
+}

@@ -1,0 +1,212 @@
+/**
+ * Tells a message that is sent again from another one with the same id. The log says it: what may be
+ * the same message is read and compared. Once an id is sent a second time, its messages are indexed by
+ * sender and contents, so that a thousand producers with equal ids do not read each other's messages.
+ *
+ * Whatever cannot be read any more, or is one of too many, is taken for another message: a message is
+ * stored twice rather than not at all.
+ */
+import { CorruptionError } from '../../../base/errors.ts';
+import type { PhysicalOffset } from '../../../base/units.ts';
+import type { StoredMessage } from '../../../protocol/message-record.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import type { MessagePlace as QueuedPlace } from '../../../store/state/derived-state.ts';
+import { LruCache } from '../../../store/state/kv/lru-cache.ts';
+import { idTermOf } from '../../../store/state/tables/messages/index-terms.ts';
+import type { OutgoingMessage } from '../../common/broker-api.ts';
+import { RECENT_SENDS as LIMITS } from '../../common/limits.ts';
+import {
+  identityOf,
+  identityOfStored,
+  isSameMessage,
+  type MessageIdentity,
+  originOf,
+  printOf,
+} from '../../common/message-identity.ts';
+import { readMessageAt } from '../consume/message-reader.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import type { TransactionSettings } from '../transactions/transaction-limits.ts';
+import { firstOutcomesOf } from './first-outcome.ts';
+import { PlaceIndex } from './place-index.ts';
+
+/** Where a message is. */
+export interface MessagePlace extends QueuedPlace {
+  /** Of a message that is held: it is in no queue. */
+  readonly recallHandle?: string;
+  /** Born time of the stored copy, if an earlier send had another born time or host. */
+  readonly firstBornTimestampMs?: number;
+}
+
+/** A message of a send on its way. */
+export class Attempt {
+  readonly message: OutgoingMessage;
+  readonly sender: string | null;
+  /** The sender, or what stands for it. */
+  readonly who: string;
+  /** Another message of the window has its id, or the same one. */
+  isIdKnown = false;
+  /** Its first attempt had success. */
+  first: MessagePlace | null = null;
+  /** There are other messages here. */
+  others: Set<PhysicalOffset> | null = null;
+  /** The earlier copies that messages of its send repeat: a message that is twice in a send has two. */
+  readonly taken: Set<PhysicalOffset> | null;
+  #print: number | null = null;
+  #identity: MessageIdentity | null = null;
+
+  constructor(
+    message: OutgoingMessage,
+    sender: string | null,
+    taken: Set<PhysicalOffset> | null = null,
+  ) {
+    this.taken = taken;
+    this.message = message;
+    this.sender = sender;
+    this.who = sender ?? originOf(message);
+  }
+
+  get print(): number {
+    this.#print ??= printOf(this.message, this.who);
+    return this.#print;
+  }
+
+  get idKey(): string {
+    // A topic has no blanks.
+    return `${this.message.topic} ${this.message.messageId}`;
+  }
+
+  get identity(): MessageIdentity {
+    this.#identity ??= identityOf(this.message, this.sender);
+    return this.#identity;
+  }
+}
+
+/**
+ * The messages of a send that may find an earlier copy. Only so many copies with one print are compared, and each stands for
+ * one message: a search for the others would read them all again, in vain.
+ */
+export function worthLookingFor(attempts: readonly Attempt[]): readonly Attempt[] {
+  if (attempts.length <= LIMITS.comparedMax) return attempts;
+  const countByPrint = new Map<number, number>();
+  return attempts.filter(({ print }) => {
+    const count = (countByPrint.get(print) ?? 0) + 1;
+    countByPrint.set(print, count);
+    return count <= LIMITS.comparedMax;
+  });
+}
+
+export interface RecentSendsOptions {
+  readonly replica: Replica;
+  readonly time: LeaderTime;
+  readonly transactions: TransactionSettings;
+}
+
+export class RecentSends {
+  readonly #options: RecentSendsOptions;
+  readonly #replica: Replica;
+  readonly #places = new PlaceIndex(LIMITS.indexedMax);
+  /** By id: its newest message that is in the index, or the reading of more. */
+  readonly #indexed = new LruCache<string, PhysicalOffset | Promise<void>>(LIMITS.loadedIdsMax);
+  /** Messages that are in the index, although they lie after that newest one. */
+  readonly #added = new Set<PhysicalOffset>();
+
+  constructor(options: RecentSendsOptions) {
+    this.#options = options;
+    this.#replica = options.replica;
+  }
+
+  /** @returns null: `first` holds in this turn; else what to wait for, and to ask again after */
+  find(attempt: Attempt): Promise<void> | null {
+    if (attempt.first !== null) return null;
+    const { topic, messageId } = attempt.message;
+    const [newest] = this.#replica.state.placesOfId(topic, idTermOf(messageId), 1);
+    attempt.isIdKnown = newest !== undefined;
+    if (newest === undefined) return null;
+    const indexedUpTo = this.#indexed.get(attempt.idKey) ?? -1;
+    if (typeof indexedUpTo !== 'number') return indexedUpTo;
+    const loading =
+      indexedUpTo < newest.physicalOffset
+        ? this.#load(attempt, indexedUpTo, newest.physicalOffset)
+        : null;
+    if (loading !== null) return loading;
+    const places = this.#placesOf(attempt);
+    return places.length === 0 ? null : this.#compare(attempt, places);
+  }
+
+  /** Spares `find` the read of a message that was just stored. */
+  add(attempt: Attempt, { physicalOffset }: MessagePlace): void {
+    if (!attempt.isIdKnown) return;
+    if (this.#added.size === LIMITS.loadedIdsMax) this.#added.clear();
+    this.#added.add(physicalOffset);
+    this.#places.add(attempt.print, physicalOffset);
+  }
+
+  /** That may hold the message, oldest first. */
+  #placesOf(attempt: Attempt): readonly PhysicalOffset[] {
+    const places = this.#places;
+    const { message, others, print, sender } = attempt;
+    const { dedupWindowStart } = this.#replica.state;
+    const found = new Set(places.find(print, LIMITS.comparedMax));
+    if (sender !== null) {
+      // Nodes of the first release did not write down who sent a message.
+      const nameless = printOf(message, originOf(message));
+      for (const place of places.find(nameless, LIMITS.comparedMax)) found.add(place);
+    }
+    return [...found]
+      .filter((place) => place >= dedupWindowStart && others?.has(place) !== true)
+      .sort((a, b) => a - b);
+  }
+
+  async #compare(attempt: Attempt, places: readonly PhysicalOffset[]): Promise<void> {
+    const copies: StoredMessage[] = [];
+    for (const place of places) {
+      const stored = await this.#read(place);
+      const identity = stored === null ? null : identityOfStored(stored);
+      if (stored !== null && identity !== null && isSameMessage(attempt.identity, identity))
+        copies.push(stored);
+    }
+    const { taken } = attempt;
+    const { time, transactions } = this.#options;
+    const judge = { state: this.#replica.state, nowMs: time.nowMs(), transactions };
+    const outcomes = firstOutcomesOf(attempt.message, copies, judge);
+    attempt.first = outcomes.find(({ physicalOffset }) => !taken?.has(physicalOffset)) ?? null;
+    if (attempt.first !== null) taken?.add(attempt.first.physicalOffset);
+    attempt.others = new Set([...(attempt.others ?? []), ...places]);
+  }
+
+  /** Indexes the messages with the id that lie after the offset. @returns null: none had to be read */
+  #load({ idKey, message }: Attempt, after: number, newest: PhysicalOffset): Promise<void> | null {
+    const newer = this.#replica.state
+      .placesOfId(message.topic, idTermOf(message.messageId), LIMITS.sameIdMax, after)
+      .filter(({ physicalOffset }) => !this.#added.delete(physicalOffset));
+    if (newer.length === 0) {
+      this.#indexed.set(idKey, newest);
+      return null;
+    }
+    const loading = this.#index(newer).then(() => this.#indexed.set(idKey, newest));
+    this.#indexed.set(idKey, loading);
+    return loading;
+  }
+
+  async #index(messages: readonly MessagePlace[]): Promise<void> {
+    let sizeBytes = 0;
+    for (const { physicalOffset: place } of messages) {
+      if (sizeBytes > LIMITS.loadSizeBytesMax) return;
+      const stored = await this.#read(place);
+      const identity = stored === null ? null : identityOfStored(stored);
+      if (identity === null) continue;
+      sizeBytes += identity.body.length;
+      this.#places.add(printOf(identity, identity.sender ?? identity.origin), place);
+    }
+  }
+
+  /** null: it is gone or damaged. Damage is for the scrubber to report, not for a producer to meet. */
+  async #read(place: PhysicalOffset): Promise<StoredMessage | null> {
+    try {
+      return await readMessageAt(this.#replica.log, place);
+    } catch (error) {
+      if (!(error instanceof CorruptionError)) throw error;
+      return null;
+    }
+  }
+}

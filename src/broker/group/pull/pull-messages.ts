@@ -1,0 +1,218 @@
+/**
+ * Pull: reads a queue for a member that keeps its own offset, and waits at its end for a message. Nothing is written but the
+ * first time (pull-turns.ts): how far the group is, its members save themselves (group-offsets.ts).
+ */
+
+import { assert } from '../../../base/assert.ts';
+import { joinBytes } from '../../../base/bytes.ts';
+import type { QueueOffset } from '../../../base/units.ts';
+import type { Clock } from '../../../io/clock.ts';
+import type { AnswerTo } from '../../../protocol/broker-api.ts';
+import { decodeMessageRecord, encodePlacedRecord } from '../../../protocol/message-record.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import { BrokerError, type PullOutcome, type PullRequest } from '../../common/broker-api.ts';
+import type { BrokerCounters } from '../../common/counters.ts';
+import { CONSUME_LIMITS, PULL_LIMITS as LIMITS } from '../../common/limits.ts';
+import { checkGroupName } from '../../common/names.ts';
+import { queueOf } from '../consume/group-offsets.ts';
+import { type Matcher, Matchers } from '../consume/matcher.ts';
+import { readRecordsUnlessGone } from '../consume/message-reader.ts';
+import { type Subscribers, TOOLS_GROUP } from '../consume/subscribers.ts';
+import type { ServeContext } from '../leader/handlers.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import { type Metadata, PERMISSION, topicNotReadable } from '../metadata/metadata.ts';
+import { type FoundUnit, resetOf, scanQueue } from './pull-scan.ts';
+import type { PullTurns } from './pull-turns.ts';
+
+export interface PullMessagesOptions {
+  readonly replica: Replica;
+  readonly clock: Clock;
+  readonly time: LeaderTime;
+  readonly metadata: Metadata;
+  readonly turns: PullTurns;
+  readonly subscribers: Subscribers;
+  readonly counters: BrokerCounters;
+}
+
+type Pulled = AnswerTo<PullRequest>;
+
+export class PullMessages {
+  readonly #options: PullMessagesOptions;
+  readonly #matchers = new Matchers();
+  /** By topic: the waiting pulls, each with a test of whether its queue has grown. */
+  readonly #waiting = new Map<string, Map<(error?: Error) => void, () => boolean>>();
+  #waitingCount = 0;
+
+  constructor(options: PullMessagesOptions) {
+    this.#options = options;
+  }
+
+  get waitingCount(): number {
+    return this.#waitingCount;
+  }
+
+  async pull(request: PullRequest, context: ServeContext): Promise<Pulled> {
+    const { clock, metadata, replica } = this.#options;
+    const matcher = this.#matchers.of(request);
+    checkGroupName(request.group);
+    if (request.group !== TOOLS_GROUP) await metadata.groupForReceive(request.group);
+    const waitMs = Math.min(request.waitMs, context.remainingMs - CONSUME_LIMITS.answerMarginMs);
+    const untilMs = clock.monotonicMs() + waitMs;
+    let from = request.queueOffset;
+    for (;;) {
+      const { permission } = queueOf(replica.state, request);
+      if ((permission & PERMISSION.read) === 0) {
+        throw topicNotReadable(request.topic);
+      }
+      const elsewhere = await this.#redirect(request, from);
+      if (elsewhere !== null) return elsewhere;
+      const { nextOffset, records, heldUntilMs } = await this.#look(request, matcher, from);
+      if (records.length > 0) return this.#answer(request, 'found', nextOffset, records);
+      from = nextOffset;
+      // No await between this read and the wait below, so no new message is missed.
+      const end = replica.state.queueRange(request.topic, request.queueId).next;
+      const sentTo = resetOf(replica.state, request);
+      if (sentTo !== null && sentTo !== from) return this.#answer(request, 'moved', sentTo);
+      const leftMs = untilMs - clock.monotonicMs();
+      if (leftMs <= 0 || context.signal.aborted) {
+        const outcome = from > request.queueOffset ? 'passed' : 'nothingNew';
+        return this.#answer(request, outcome, from);
+      }
+      let pauseMs = leftMs;
+      if (heldUntilMs !== null) pauseMs = Math.min(leftMs, LIMITS.heldPauseMs);
+      // The scan was cut at its limit: continue without a pause, after other requests.
+      else if (from < end) pauseMs = 0;
+      await this.#somethingNew(request, pauseMs, context.signal);
+    }
+  }
+
+  wakeTopic(topic: string): void {
+    for (const wake of [...(this.#waiting.get(topic)?.keys() ?? [])]) wake();
+  }
+
+  /** Leaves the pulls of other queues asleep: a topic may have a thousand for each group. */
+  onStored(topic: string): void {
+    for (const [wake, hasGrown] of this.#waiting.get(topic) ?? []) if (hasGrown()) wake();
+  }
+
+  failAll(error: Error): void {
+    for (const waiting of [...this.#waiting.values()]) {
+      for (const wake of [...waiting.keys()]) wake(error);
+    }
+  }
+
+  /** @returns the answer that sends the member to another offset; null: it may read at this one */
+  async #redirect(request: PullRequest, from: QueueOffset): Promise<Pulled | null> {
+    const { replica, subscribers, turns } = this.#options;
+    const { state } = replica;
+    const { broadcaster, topic, topicNumber } = request;
+    const { min, next } = state.queueRange(topic, request.queueId);
+    if (broadcaster !== undefined) {
+      const isOfFormerTopic =
+        from > next ||
+        (from > min && (topicNumber ?? state.topicNumber(topic)) !== state.topicNumber(topic));
+      // Not `moved`: after that the Java client reads the old offset from its file again.
+      if (isOfFormerTopic) return this.#answer(request, 'passed', min);
+      await subscribers.broadcast(broadcaster, request, from);
+    }
+    const [reset, sentTo] = [state.pulling.reset(request), resetOf(state, request)];
+    if (sentTo === null && from > next) return this.#answer(request, 'moved', next);
+    turns.note(request);
+    // Also for a member that is sent elsewhere: members that receive would move that offset on, and a new group would be
+    // told again that it has no offset, start at 0 again and be moved again.
+    const start = sentTo ?? (from < min ? min : from);
+    const back = request.group === TOOLS_GROUP ? null : await turns.begin(request, start);
+    const to = back ?? start;
+    if (reset !== null && sentTo === from) await turns.arrived(request, reset);
+    return to === from ? null : this.#answer(request, 'moved', to);
+  }
+
+  async #look(request: PullRequest, matcher: Matcher, from: QueueOffset) {
+    const { replica, time } = this.#options;
+    const scan = scanQueue({
+      state: replica.state,
+      queue: request,
+      from,
+      nowMs: time.nowMs(),
+      countMax: Math.max(1, Math.min(request.countMax, LIMITS.countMax)),
+      mayMatch: (unit) => matcher.glance(unit) !== false,
+    });
+    const read = await readRecordsUnlessGone(
+      replica.log,
+      scan.units.map(({ unit }) => unit),
+    );
+    const records: Uint8Array[] = [];
+    scan.units.forEach((found, at) => {
+      const record = read[at] ?? null;
+      if (record === null || !isMatch(matcher, found, record)) return;
+      records.push(found.attempts === 0 ? record : withAttempts(record, found.attempts));
+    });
+    return { records, nextOffset: scan.nextOffset, heldUntilMs: scan.heldUntilMs };
+  }
+
+  #answer(
+    { broadcaster, group, topic, queueId }: PullRequest,
+    outcome: PullOutcome,
+    nextOffset: QueueOffset,
+    records: readonly Uint8Array[] = [],
+  ): Pulled {
+    const { clock, counters, replica } = this.#options;
+    const { min, next } = replica.state.queueRange(topic, queueId);
+    const bytes = joinBytes(records);
+    if (records.length > 0) {
+      counters.received += records.length;
+      counters.traffic.deliver(group, topic, records.length, bytes.length, clock.monotonicMs());
+    }
+    const range = { queueMin: min, queueEnd: next };
+    const numbered = broadcaster !== undefined && { topicNumber: replica.state.topicNumber(topic) };
+    return { kind: 'pulled', outcome, nextOffset, ...range, ...numbered, records: bytes };
+  }
+
+  /** Resolves on a new message in the queue, on timeout, or if the client has gone. */
+  #somethingNew(
+    { topic, queueId }: PullRequest,
+    leftMs: number,
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (this.#waitingCount >= CONSUME_LIMITS.pollsMax) {
+      throw new BrokerError(
+        'busy',
+        `${this.#waitingCount} pulls are waiting, the most is ${CONSUME_LIMITS.pollsMax}. Use fewer consumers or queues.`,
+      );
+    }
+    const waiting = this.#waiting.get(topic) ?? new Map();
+    const endOf = () => this.#options.replica.state.queueRange(topic, queueId).next;
+    const end = endOf();
+    this.#waiting.set(topic, waiting);
+    this.#waitingCount++;
+    return new Promise((resolve, reject) => {
+      const wake = (error?: Error): void => {
+        assert(waiting.delete(wake), 'a pull is woken once');
+        if (waiting.size === 0 && this.#waiting.get(topic) === waiting) this.#waiting.delete(topic);
+        this.#waitingCount--;
+        timer.cancel();
+        signal.removeEventListener('abort', onAbort);
+        if (error === undefined) resolve();
+        else reject(error);
+      };
+      const onAbort = (): void => wake();
+      const timer = this.#options.clock.setTimer(leftMs, wake);
+      signal.addEventListener('abort', onAbort, { once: true });
+      waiting.set(wake, () => endOf() !== end);
+    });
+  }
+}
+
+function isMatch(matcher: Matcher, { unit }: FoundUnit, record: Uint8Array): boolean {
+  if (matcher.glance(unit) === true) return true;
+  const matches = matcher.matches(decodeMessageRecord(record));
+  matcher.learn(unit, matches);
+  return matches;
+}
+
+/** Members that received message by message have had it so often. */
+function withAttempts(record: Uint8Array, attempts: number): Uint8Array {
+  const message = decodeMessageRecord(record);
+  const reconsumeTimes = message.reconsumeTimes + attempts;
+  return encodePlacedRecord({ ...message, reconsumeTimes });
+}

@@ -1,0 +1,151 @@
+/**
+ * Which members of a group a queue belongs to: those that pull at offsets of their own, or those that receive message by
+ * message. The log says it (tables/consumers/pulled-queues.ts), so it survives a change of leaders.
+ *
+ * Members that pull come first: they divide all queues among themselves and know of no others. When none has pulled for a
+ * while and somebody else polls, the others have them again, from where the group is.
+ *
+ * Invariant: who begins to pull a queue begins at the first message that the group has left there, or before it. What is
+ * behind him counts as consumed when he saves his offset.
+ */
+import { QueueOffset } from '../../../base/units.ts';
+import type { Clock } from '../../../io/clock.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { LruCache } from '../../../store/state/kv/lru-cache.ts';
+import type { Command } from '../../../store/state/tables/commands.ts';
+import { PULL_LIMITS as LIMITS } from '../../common/limits.ts';
+import type { MessageLocks } from '../consume/message-locks.ts';
+import type { Background } from '../leader/background.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import { commandRecord, type Proposer } from '../leader/proposer.ts';
+import { firstLeftOf } from './pull-scan.ts';
+
+export interface PullTurnsOptions {
+  readonly state: DerivedState;
+  readonly clock: Clock;
+  readonly time: LeaderTime;
+  readonly proposer: Proposer;
+  readonly background: Background;
+  readonly locks: MessageLocks;
+  readonly wake: (group: string, topic: string) => void;
+}
+
+export interface GroupQueue {
+  readonly group: string;
+  readonly topic: string;
+  readonly queueId: number;
+}
+
+export class PullTurns {
+  readonly #options: PullTurnsOptions;
+  /** By group and topic: when somebody pulled last. */
+  #pulledAtMs = new LruCache<string, number>(LIMITS.rememberedMax);
+  readonly #givingBack = new Set<string>();
+  #leadingSinceMs: number;
+
+  constructor(options: PullTurnsOptions) {
+    this.#options = options;
+    this.#leadingSinceMs = options.clock.monotonicMs();
+  }
+
+  /** A new leader does not know who pulls, so it waits before it gives queues away. */
+  reset(): void {
+    this.#pulledAtMs = new LruCache(LIMITS.rememberedMax);
+    this.#leadingSinceMs = this.#options.clock.monotonicMs();
+  }
+
+  /** Somebody pulls. */
+  note({ group, topic }: GroupQueue): void {
+    this.#pulledAtMs.set(keyOf(group, topic), this.#options.clock.monotonicMs());
+  }
+
+  /** Whether the group has a place in the queue of which its members know. */
+  isKnown({ group, topic, queueId }: GroupQueue): boolean {
+    const { state } = this.#options;
+    const pulled = state.pulling.queues(group, topic);
+    if (pulled.size === 0) return state.topicsOf(group).includes(topic);
+    if (pulled.has(queueId)) return true;
+    // Others may have received from it meanwhile.
+    return state.heldOf(group, topic, queueId).nextOffset > state.queueRange(topic, queueId).min;
+  }
+
+  /**
+   * From here on the queue gives nothing to members that receive.
+   * @param from where the first pull begins
+   * @returns where it has to begin instead; null: it may begin there
+   */
+  async begin(queue: GroupQueue, from: QueueOffset): Promise<QueueOffset | null> {
+    const { state } = this.#options;
+    if (state.pulling.isPulled(queue)) return null;
+    return this.whileReceiving(queue.group, () => this.#begin(queue, from));
+  }
+
+  /** Nobody begins to pull before the action has ended. */
+  whileReceiving<T>(group: string, act: () => Promise<T>): Promise<T> {
+    return this.#options.locks.withLock(`turns of ${group}`, act);
+  }
+
+  async #begin(queue: GroupQueue, from: QueueOffset): Promise<QueueOffset | null> {
+    const { proposer, state, time } = this.#options;
+    const { group, topic, queueId } = queue;
+    const pulled = state.pulling.queues(group, topic);
+    if (pulled.has(queueId)) return null;
+    const firstLeft = firstLeftOf(state, queue, state.heldOf(group, topic, queueId));
+    if (firstLeft < from) return QueueOffset(firstLeft);
+    const isKnown = this.isKnown(queue);
+    // The group has a place in all queues of a topic from which its members received.
+    const queueIds = isKnown && pulled.size === 0 ? allQueues(state, topic) : [queueId];
+    const atMs = time.nowMs();
+    const commands: Command[] = [
+      { kind: 'pullSwitch', group, topic, queueIds, isPulled: true, atMs },
+    ];
+    if (!isKnown) commands.push({ kind: 'offsetSave', group, topic, queueId, queueOffset: from });
+    await proposer.propose(proposer.requireTerm(), commands.map(commandRecord));
+    return null;
+  }
+
+  /** A member is where an operator has sent it. */
+  async arrived({ group, topic, queueId }: GroupQueue, queueOffset: QueueOffset): Promise<void> {
+    const { proposer } = this.#options;
+    const queues = [{ queueId, queueOffset }];
+    const command = { kind: 'queueReset', group, topic, queues, isDone: true } as const;
+    await proposer.proposeCommand(proposer.requireTerm(), command);
+  }
+
+  /** A consumer polls for messages. Gives it the queues if no consumer has pulled for a while. */
+  giveBackIfSilent(group: string, topic: string): void {
+    const { background, clock, proposer, state, time, wake } = this.#options;
+    const pulled = state.pulling.queues(group, topic);
+    const key = keyOf(group, topic);
+    if (pulled.size === 0 || this.#givingBack.has(key)) return;
+    const sinceMs = Math.max(this.#leadingSinceMs, this.#pulledAtMs.get(key) ?? 0);
+    if (clock.monotonicMs() - sinceMs < LIMITS.silenceMsMax) return;
+    this.#givingBack.add(key);
+    background.run(async () => {
+      try {
+        const [queueIds, atMs] = [[...pulled], time.nowMs()];
+        const command = {
+          kind: 'pullSwitch',
+          group,
+          topic,
+          queueIds,
+          isPulled: false,
+          atMs,
+        } as const;
+        await proposer.proposeCommand(proposer.requireTerm(), command);
+        wake(group, topic);
+      } finally {
+        this.#givingBack.delete(key);
+      }
+    });
+  }
+}
+
+function allQueues(state: DerivedState, topic: string): readonly number[] {
+  return Array.from({ length: state.topic(topic)?.queueCount ?? 0 }, (_, queueId) => queueId);
+}
+
+/** Names have no blanks. */
+function keyOf(group: string, topic: string): string {
+  return `${group} ${topic}`;
+}

@@ -1,0 +1,128 @@
+/** Members that divide the queues of their group among themselves and pull them, as RocketMQ 4 has it: all services for them. */
+
+import { groupOfRetryTopic } from '../../common/names.ts';
+import { GroupOffsets, type GroupOffsetsOptions, queueOf } from '../consume/group-offsets.ts';
+import { firstStoredFrom } from '../consume/reset-offset.ts';
+import { decided, type Handlers, read } from '../leader/handlers.ts';
+import { popMode } from '../pop/pop-mode.ts';
+import { type GroupMembersOptions, GroupMemberTable } from './group-members.ts';
+import { PullMessages, type PullMessagesOptions } from './pull-messages.ts';
+import { PullTurns, type PullTurnsOptions } from './pull-turns.ts';
+import { lockQueues, type QueueLocksOptions } from './queue-locks.ts';
+import { RetryHandOver, type RetryHandOverOptions } from './retry-hand-over.ts';
+import { SendBack, type SendBackOptions } from './send-back.ts';
+
+export type PullingOptions = GroupMembersOptions &
+  Omit<GroupOffsetsOptions & PullMessagesOptions, 'turns'> &
+  PullTurnsOptions &
+  QueueLocksOptions &
+  Omit<RetryHandOverOptions, 'turns'> &
+  SendBackOptions;
+
+type Kind =
+  | 'pull'
+  | 'subscribe'
+  | 'offsetGet'
+  | 'offsetPut'
+  | 'offsetAtTime'
+  | 'membersReport'
+  | 'sendBack'
+  | 'queueLock'
+  | 'popMode';
+
+export class Pulling {
+  readonly turns: PullTurns;
+  readonly retries: RetryHandOver;
+  readonly sendingBack: SendBack;
+  readonly #options: PullingOptions;
+  readonly #pulls: PullMessages;
+  readonly #members: GroupMemberTable;
+
+  constructor(options: PullingOptions) {
+    this.#options = options;
+    this.turns = new PullTurns({
+      ...options,
+      wake: (group, topic) => {
+        options.wake(group, topic);
+        this.retries.begin(group);
+      },
+    });
+    this.retries = new RetryHandOver({ ...options, turns: this.turns });
+    this.sendingBack = new SendBack(options);
+    this.#pulls = new PullMessages({ ...options, turns: this.turns });
+    this.#members = new GroupMemberTable(options);
+  }
+
+  get waitingCount(): number {
+    return this.#pulls.waitingCount;
+  }
+
+  /** Members that divide the queues of the group. */
+  clientsOf(group: string): readonly string[] {
+    return this.#members.clientsOf(group);
+  }
+
+  handlers(): Handlers<Kind> {
+    const { state, subscribers } = this.#options;
+    const offsets = new GroupOffsets({ ...this.#options, turns: this.turns });
+    return {
+      // Messages are committed and need no confirmation. A former leader may not know the end of the queue, so a
+      // majority has to confirm `moved`.
+      pull: {
+        answer: (request, context) => this.#pulls.pull(request, context),
+        isOnlyRead: ({ outcome }) => outcome === 'moved',
+      },
+      subscribe: decided(async ({ group, topics }) => {
+        await subscribers.announce(group, topics);
+        return { kind: 'subscribed' };
+      }),
+      offsetGet: read((request) => ({ kind: 'offsetOfGroup', queueOffset: offsets.get(request) })),
+      offsetPut: read(async (request) => {
+        await offsets.put(request);
+        await subscribers.savesOffset(request);
+        return { kind: 'offsetKept' };
+      }),
+      offsetAtTime: read(({ topic, queueId, atMs }) => {
+        queueOf(state, { topic, queueId });
+        return { kind: 'offsetOfTime', queueOffset: firstStoredFrom(state, topic, queueId, atMs) };
+      }),
+      membersReport: decided(({ bootId, groups }) => ({
+        kind: 'members',
+        groups: this.#members.report(bootId, groups),
+      })),
+      sendBack: decided(async (request) => ({
+        kind: 'sentBack',
+        isDead: await this.sendingBack.sendBack(request),
+      })),
+      popMode: read(async (request) => ({
+        kind: 'popMode',
+        isPop: await popMode(request, this.#options),
+      })),
+      queueLock: read(async (request) => ({
+        kind: 'queuesLocked',
+        queueIds: await lockQueues(request, this.#options),
+      })),
+    };
+  }
+
+  /** With each change of the leadership. */
+  reset(): void {
+    this.turns.reset();
+    this.#members.reset();
+  }
+
+  wakeTopic(topic: string): void {
+    this.#pulls.wakeTopic(topic);
+    this.onStored(topic);
+  }
+
+  onStored(topic: string): void {
+    this.#pulls.onStored(topic);
+    const group = groupOfRetryTopic(topic);
+    if (group !== null) this.retries.begin(group);
+  }
+
+  failAll(error: Error): void {
+    this.#pulls.failAll(error);
+  }
+}

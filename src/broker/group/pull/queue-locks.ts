@@ -1,0 +1,74 @@
+/** Locks of queues (tables/consumers/queue-locks.ts): who has none must not consume them. */
+import { assert } from '../../../base/assert.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { BrokerError, type QueueLockRequest } from '../../common/broker-api.ts';
+import { CLOCKS, QUEUE_LOCKS as LIMITS, NAME_LIMITS } from '../../common/limits.ts';
+import { checkGroupName } from '../../common/names.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import { commandRecord, type Proposer } from '../leader/proposer.ts';
+import { topicNotFound } from '../metadata/metadata.ts';
+
+export interface QueueLocksOptions {
+  readonly state: DerivedState;
+  readonly proposer: Proposer;
+  readonly time: LeaderTime;
+}
+
+/** @returns the queues that the member has now, or that it has no more */
+export async function lockQueues(
+  { clientId, group, isLocked, queueIds, topic }: QueueLockRequest,
+  { proposer, state, time }: QueueLocksOptions,
+): Promise<readonly number[]> {
+  checkGroupName(group);
+  if (clientId === '' || clientId.length > NAME_LIMITS.clientIdLengthMax) {
+    throw new BrokerError(
+      'badRequest',
+      `A client id has ${clientId.length} characters, from 1 to ${NAME_LIMITS.clientIdLengthMax} are allowed.`,
+    );
+  }
+  if (state.topic(topic) === null) throw topicNotFound(topic);
+  const term = proposer.requireTerm();
+  await shortenLocks({ group, topic }, { proposer, state, time });
+  const atMs = time.nowMs();
+  const locks = state.pulling.locks(group, topic);
+  const free = [...new Set(queueIds)].filter((queueId) => {
+    const lock = locks.get(queueId);
+    return lock === undefined || lock.clientId === clientId || lock.untilMs <= atMs;
+  });
+  const changing = free.filter((queueId) => {
+    const lock = locks.get(queueId);
+    return isLocked
+      ? lock?.clientId !== clientId || lock.untilMs < atMs + LIMITS.renewBelowMs
+      : lock?.clientId === clientId;
+  });
+  if (changing.length === 0) return free;
+  const untilMs = isLocked ? atMs + LIMITS.lockMs : 0;
+  const command = { kind: 'queueLock', group, topic, queueIds: changing, clientId } as const;
+  const result = await proposer.proposeCommand(term, { ...command, atMs, untilMs });
+  assert(result.kind === 'queueLocked', 'a lock has its own result');
+  const refused = changing.filter((queueId) => !result.queueIds.includes(queueId));
+  return free.filter((queueId) => !refused.includes(queueId));
+}
+
+/** Locks that were given before the time was set back: their holders keep them, for the usual time from now. */
+async function shortenLocks(
+  { group, topic }: Pick<QueueLockRequest, 'group' | 'topic'>,
+  { proposer, state, time }: QueueLocksOptions,
+): Promise<void> {
+  const atMs = time.nowMs();
+  const untilMs = atMs + LIMITS.lockMs;
+  const records = [...state.pulling.locks(group, topic)]
+    .filter(([, lock]) => lock.untilMs > untilMs + CLOCKS.standStillMsMax)
+    .map(([queueId, { clientId }]) =>
+      commandRecord({
+        kind: 'queueLock',
+        group,
+        topic,
+        queueIds: [queueId],
+        clientId,
+        atMs,
+        untilMs,
+      }),
+    );
+  if (records.length > 0) await proposer.propose(proposer.requireTerm(), records);
+}

@@ -1,0 +1,95 @@
+/**
+ * Where a retry or a dead letter comes from, in one property of the copy: `source [queue offset place]`. The id cannot say
+ * it: one message object may be sent many times, and one record may fail again after a reset.
+ */
+import { PhysicalOffset, QueueOffset } from '../../../base/units.ts';
+import { MESSAGE_PROPERTY } from '../../../protocol/message-properties.ts';
+import { messageIdOf, type StoredMessage } from '../../../protocol/message-record.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import { RETRY_HAND_OVER as LIMITS } from '../../common/limits.ts';
+import { retryTopicOf } from '../../common/names.ts';
+import type { ReadableBodies } from '../../front/bodies/readable-bodies.ts';
+import { readMessage, readMessageAt } from '../consume/message-reader.ts';
+import { isHeld } from '../holds/hold-records.ts';
+
+export type OriginalPlace = Pick<StoredMessage, 'queueId' | 'queueOffset' | 'physicalOffset'>;
+
+interface Sources {
+  readonly replica: Pick<Replica, 'log' | 'state'>;
+  readonly bodies: ReadableBodies;
+}
+
+export interface Descent {
+  /** The record that was copied: the original, an earlier retry or a dead letter. */
+  readonly source: PhysicalOffset;
+  /** In the topic that the group consumes; null: unknown. */
+  readonly original: OriginalPlace | null;
+}
+
+export function formatDescent({ source, original }: Descent): string {
+  if (original === null) return String(source);
+  return [source, original.queueId, original.queueOffset, original.physicalOffset].join(' ');
+}
+
+/** null: a client or version 0.2.0 made the copy. */
+export function descentOf({ properties }: StoredMessage): Descent | null {
+  const text = properties.get(MESSAGE_PROPERTY.descent) ?? '';
+  const found = /^(\d{1,16})(?: (\d{1,9}) (\d{1,15}) (\d{1,16}))?$/.exec(text);
+  if (found === null) return null;
+  const source = PhysicalOffset(Number(found[1]));
+  if (found[2] === undefined) return { source, original: null };
+  const original = {
+    queueId: Number(found[2]),
+    queueOffset: QueueOffset(Number(found[3])),
+    physicalOffset: PhysicalOffset(Number(found[4])),
+  };
+  return { source, original };
+}
+
+/** The topic from which the group first got the message. A dead letter that it consumes names that of another group. */
+export function consumedTopicOf(
+  group: string,
+  { properties, topic }: Pick<StoredMessage, 'properties' | 'topic'>,
+): string {
+  if (topic !== retryTopicOf(group)) return topic;
+  return properties.get(MESSAGE_PROPERTY.retryTopic) ?? topic;
+}
+
+/** The messages of the topic from which the copy may come: one at most if it names its original. */
+export async function originalsOf(
+  { bodies, replica: { log, state } }: Sources,
+  topic: string,
+  copy: StoredMessage,
+): Promise<readonly StoredMessage[]> {
+  const named = descentOf(copy)?.original ?? null;
+  if (named !== null) {
+    const unit = state.queueUnit(topic, named.queueId, named.queueOffset);
+    const isThere = unit?.physicalOffset === named.physicalOffset;
+    const original = isThere ? await readMessage(log, unit) : null;
+    return original === null ? [] : [original];
+  }
+  const body = await bodies.plain(copy);
+  const found: StoredMessage[] = [];
+  for (const at of state.findByKey(topic, messageIdOf(copy) ?? '', LIMITS.sameIdMax)) {
+    const candidate = await readMessageAt(log, at);
+    if (candidate === null || isHeld(candidate)) continue;
+    // A copy that the member made itself has another time and may be compressed in another way.
+    if (Buffer.compare(await bodies.plain(candidate), body) === 0) found.push(candidate);
+  }
+  const bornAlike = found.filter(({ bornTimestampMs }) => bornTimestampMs === copy.bornTimestampMs);
+  return bornAlike.length > 0 ? bornAlike : found;
+}
+
+/** Of equal messages, rather one that the group has done with: a retry merges with one that it still has. */
+export async function originalOf(
+  sources: Sources,
+  { group, topic }: { readonly group: string; readonly topic: string },
+  copy: StoredMessage,
+): Promise<StoredMessage | null> {
+  const found = await originalsOf(sources, topic, copy);
+  const isDone = ({ queueId, queueOffset }: StoredMessage): boolean => {
+    const { deliveries, nextOffset } = sources.replica.state.heldOf(group, topic, queueId);
+    return queueOffset < nextOffset && deliveries.at(queueOffset) === null;
+  };
+  return found.find(isDone) ?? found[0] ?? null;
+}

@@ -1,0 +1,197 @@
+/**
+ * Members that pull get what they gave back as copies in the retry topic of their group. When none of them is there any more,
+ * the members that receive message by message get the messages themselves, each in its own queue, and their deliveries are
+ * counted on.
+ *
+ * Invariants:
+ * - A copy is settled once: the note about it is applied with what becomes of it.
+ * - Nobody begins to pull meanwhile (PullTurns.whileReceiving).
+ */
+
+import { assert } from '../../../base/assert.ts';
+import { advance, QueueOffset } from '../../../base/units.ts';
+import type { StoredMessage } from '../../../protocol/message-record.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import { replays } from '../../../store/state/tables/dead-letters/replay-table.ts';
+import type { BrokerCounters } from '../../common/counters.ts';
+import { RETRY_HAND_OVER as LIMITS } from '../../common/limits.ts';
+import { deadLetterOf } from '../../common/message-contents.ts';
+import { deadLetterTopicOf, retryTopicOf } from '../../common/names.ts';
+import type { ReadableBodies } from '../../front/bodies/readable-bodies.ts';
+import { readMessage } from '../consume/message-reader.ts';
+import type { Background } from '../leader/background.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import { commandRecord, type Proposer } from '../leader/proposer.ts';
+import { roughSizeOf } from '../leader/record-batch.ts';
+import type { Metadata } from '../metadata/metadata.ts';
+import type { QueueAppender } from '../produce/queue-appender.ts';
+import type { GroupQueue, PullTurns } from './pull-turns.ts';
+import { consumedTopicOf, descentOf, originalOf } from './retry-copy.ts';
+
+export interface RetryHandOverOptions {
+  readonly replica: Replica;
+  readonly bodies: ReadableBodies;
+  readonly time: LeaderTime;
+  readonly proposer: Proposer;
+  readonly appender: QueueAppender;
+  readonly metadata: Metadata;
+  readonly background: Background;
+  readonly counters: BrokerCounters;
+  readonly turns: PullTurns;
+  readonly storeHost: string;
+  readonly wake: (group: string, topic: string) => void;
+}
+
+/** In the retry topic. */
+interface Copy {
+  readonly group: string;
+  readonly queueOffset: QueueOffset;
+  readonly message: StoredMessage;
+  /** From which the group first got it; the retry topic if the copy names none. */
+  readonly origin: string;
+}
+
+/** Marks the notes. */
+const RUN_ID = 'retry';
+
+export class RetryHandOver {
+  readonly #options: RetryHandOverOptions;
+  readonly #running = new Set<string>();
+
+  constructor(options: RetryHandOverOptions) {
+    this.#options = options;
+  }
+
+  /** A member of the group receives, or there is something new in its retry topic. */
+  begin(group: string): void {
+    const { background, replica, turns } = this.#options;
+    const topic = retryTopicOf(group);
+    if (replica.leadership() === null || this.#running.has(group)) return;
+    if (replica.state.topic(topic) === null) return;
+    turns.giveBackIfSilent(group, topic);
+    if (this.#next(group) === null) return;
+    this.#running.add(group);
+    background.run(async () => {
+      try {
+        for (let next = this.#next(group); next !== null; next = this.#next(group)) {
+          const queue = next;
+          if (!(await turns.whileReceiving(group, () => this.#handOver(queue)))) return;
+        }
+      } finally {
+        this.#running.delete(group);
+      }
+    });
+  }
+
+  /** The first queue of the retry topic with something new in it; null while members pull. */
+  #next(group: string): GroupQueue | null {
+    const { state } = this.#options.replica;
+    const topic = retryTopicOf(group);
+    if (state.group(group) === null || state.pulling.queues(group, topic).size > 0) return null;
+    for (let queueId = 0; queueId < (state.topic(topic)?.queueCount ?? 0); queueId++) {
+      const queue = { group, topic, queueId };
+      if (this.#firstOf(queue) < state.queueRange(topic, queueId).next) return queue;
+    }
+    return null;
+  }
+
+  #firstOf({ group, topic, queueId }: GroupQueue): QueueOffset {
+    const { state } = this.#options.replica;
+    const { min } = state.queueRange(topic, queueId);
+    const { nextOffset } = state.heldOf(group, topic, queueId);
+    return QueueOffset(Math.max(min, nextOffset));
+  }
+
+  /** @returns false when the next one has to wait */
+  async #handOver(queue: GroupQueue): Promise<boolean> {
+    const { proposer, replica } = this.#options;
+    if (this.#next(queue.group) === null) return false;
+    const term = proposer.requireTerm();
+    const { group, topic, queueId } = queue;
+    const { next: end } = replica.state.queueRange(topic, queueId);
+    const copies: Copy[] = [];
+    let at = this.#firstOf(queue);
+    for (; at < end && copies.length < LIMITS.countMax; at = advance(at, 1)) {
+      const copy = await this.#read(queue, at);
+      if (copy === null) continue;
+      if (replica.state.pulling.queues(group, copy.origin).size > 0) {
+        // Nobody may ever poll that topic again, and this copy would hold up those of all others.
+        this.#options.turns.giveBackIfSilent(group, copy.origin);
+        break;
+      }
+      copies.push(copy);
+    }
+    if (at === this.#firstOf(queue)) return false;
+    await Promise.all(copies.filter(namesOriginal).map((copy) => this.#settle(copy)));
+    // One after the other, or copies of equal messages would all choose the same original.
+    for (const copy of copies) if (!namesOriginal(copy)) await this.#settle(copy);
+    await proposer.proposeCommand(term, { kind: 'offsetSave', ...queue, queueOffset: at });
+    return true;
+  }
+
+  /** null: retention has taken it, or its topic was deleted. */
+  async #read({ group, topic, queueId }: GroupQueue, queueOffset: QueueOffset) {
+    const { log, state } = this.#options.replica;
+    const unit = state.queueUnit(topic, queueId, queueOffset);
+    const message = unit === null ? null : await readMessage(log, unit);
+    if (message === null) return null;
+    const copy = { group, queueOffset, message, origin: consumedTopicOf(group, message) };
+    // A member sends a copy of its own to any broker group, also to one that never had the topic.
+    return namesOriginal(copy) && state.topic(copy.origin) === null ? null : copy;
+  }
+
+  async #settle(copy: Copy): Promise<void> {
+    const { proposer, replica, time, wake } = this.#options;
+    const { group, message, origin: topic } = copy;
+    const { queueId: letterQueueId, queueOffset: letterOffset } = message;
+    const topicNumber = replica.state.topicNumber(message.topic);
+    const place = { topicNumber, queueId: letterQueueId, queueOffset: letterOffset };
+    // The leader before this one came so far.
+    if (replica.state.rows(replays).get(place) !== null) return;
+    const note = {
+      ...{ deadLetterTopic: message.topic, letterQueueId, letterOffset },
+      ...{ atMs: time.nowMs(), runId: RUN_ID },
+    };
+    const original =
+      topic === message.topic ? null : await originalOf(this.#options, { group, topic }, message);
+    if (original !== null) {
+      const { physicalOffset, queueId, queueOffset } = original;
+      const result = await proposer.proposeCommand(proposer.requireTerm(), {
+        ...{ kind: 'redeliver', ...note, group, topic, queueId, queueOffset, physicalOffset },
+        attempts: Math.max(1, message.reconsumeTimes),
+      });
+      assert(result.kind === 'redelivered', 'a redelivery has its own result');
+      wake(group, topic);
+      if (result.outcome !== 'gone') return;
+    }
+    await this.#bury(copy, commandRecord({ kind: 'deadLetterCopied', ...note }));
+  }
+
+  /** The original is not in this log, and its copy is in a topic that nobody reads any more. */
+  async #bury(
+    { group, message, origin }: Copy,
+    note: ReturnType<typeof commandRecord>,
+  ): Promise<void> {
+    const { appender, counters, metadata, proposer, replica, storeHost } = this.#options;
+    const config = replica.state.group(group);
+    if (config === null) return;
+    const { topic } = await metadata.deadLetterTopic(deadLetterTopicOf(config));
+    const { queueId, queueOffset, reconsumeTimes: attempts } = message;
+    const death = {
+      ...{ group, topic: message.topic, queueId, queueOffset, attempts, clientId: '' },
+      reason: 'failed' as const,
+    };
+    const letter = { ...message, topic: origin };
+    await appender.append(topic, 0, {
+      term: proposer.requireTerm(),
+      messages: [(place) => deadLetterOf(letter, death, topic, place, storeHost)],
+      commands: [note],
+      sizeBytes: roughSizeOf(message),
+    });
+    counters.deadLettered++;
+  }
+}
+
+function namesOriginal({ message }: Copy): boolean {
+  return (descentOf(message)?.original ?? null) !== null;
+}

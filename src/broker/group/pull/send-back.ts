@@ -1,0 +1,242 @@
+/**
+ * A member that pulls could not consume a message. As in RocketMQ, the group gets a copy later, in a topic of its own that
+ * all its members read, and the member goes on behind the message; after the last attempt the copy is a dead letter.
+ *
+ * A request is a repetition only if the same group gave back the same record before, and that copy is still what the answer
+ * promised: a retry that waits for its time, or a recent dead letter. In doubt there are two copies.
+ */
+
+import { type LogIndex, PhysicalOffset } from '../../../base/units.ts';
+import type { Clock } from '../../../io/clock.ts';
+import { MESSAGE_PROPERTY } from '../../../protocol/message-properties.ts';
+import { messageIdOf, type StoredMessage } from '../../../protocol/message-record.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import type { GroupConfig } from '../../../store/state/derived-state.ts';
+import { LruCache } from '../../../store/state/kv/lru-cache.ts';
+import { replays } from '../../../store/state/tables/dead-letters/replay-table.ts';
+import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
+import { BrokerError, type DeathReason, type SendBackRequest } from '../../common/broker-api.ts';
+import type { BrokerCounters } from '../../common/counters.ts';
+import { SEND_BACK } from '../../common/limits.ts';
+import { deadLetterOf, isOrderedType, storedMessageOf } from '../../common/message-contents.ts';
+import {
+  checkGroupName,
+  checkTopicName,
+  deadLetterTopicOf,
+  retryTopicOf,
+} from '../../common/names.ts';
+import type { MessageLocks } from '../consume/message-locks.ts';
+import { findMessageAt, readMessageAt } from '../consume/message-reader.ts';
+import { parseDeath } from '../dead-letters/death.ts';
+import { DELAY_LEVELS_MS } from '../holds/delivery-time.ts';
+import { holdRecordsOf, isHeld, unqueuedAt } from '../holds/hold-records.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import type { Proposer } from '../leader/proposer.ts';
+import { roughSizeOf } from '../leader/record-batch.ts';
+import type { RoomGate } from '../leader/room-gate.ts';
+import type { Metadata } from '../metadata/metadata.ts';
+import type { QueueAppender } from '../produce/queue-appender.ts';
+import { checkMessage } from '../produce/send-validation.ts';
+import { consumedTopicOf, descentOf, formatDescent } from './retry-copy.ts';
+import { isSkippedRetry } from './skipped-retries.ts';
+
+/** A record keeps the count as a signed 32-bit number. */
+const RECONSUME_TIMES_MAX = 2 ** 30;
+
+export interface SendBackOptions {
+  readonly replica: Replica;
+  readonly clock: Clock;
+  readonly time: LeaderTime;
+  readonly proposer: Proposer;
+  readonly appender: QueueAppender;
+  readonly metadata: Metadata;
+  readonly gate: RoomGate;
+  readonly locks: MessageLocks;
+  readonly counters: BrokerCounters;
+  readonly storeHost: string;
+}
+
+export class SendBack {
+  readonly #options: SendBackOptions;
+  /** By group: the applied index at its last reset. */
+  readonly #resets = new LruCache<string, LogIndex>(SEND_BACK.resetsMax);
+
+  constructor(options: SendBackOptions) {
+    this.#options = options;
+  }
+
+  /** What fails from here on is a new death, also if the message has a dead letter already. */
+  noteReset(group: string): void {
+    this.#resets.set(group, this.#options.replica.state.appliedIndex);
+  }
+
+  /** @returns whether it is a dead letter now */
+  async sendBack(request: SendBackRequest): Promise<boolean> {
+    const { gate, locks, metadata, replica } = this.#options;
+    checkGroupName(request.group);
+    if (request.copy !== null) {
+      checkTopicName(request.copy.topic);
+      checkMessage(request.copy);
+    }
+    gate.requireRoom();
+    const group = await metadata.groupForReceive(request.group);
+    const message = await this.#messageOf(request);
+    // The member had it in its hands during the reset.
+    if (request.copy === null && isSkippedRetry(replica.state, group.group, message)) return false;
+    const isDead = request.isGivenUp || message.reconsumeTimes >= this.#retriesMax(group, request);
+    const { topic } = isDead
+      ? await metadata.deadLetterTopic(deadLetterTopicOf(group))
+      : await metadata.retryTopic(group.group);
+    await locks.withLock(`${topic} ${messageIdOf(message)}`, async () => {
+      // A copy made by the member has no id to detect a repeated request by: it may be stored twice, but is never lost.
+      if (request.copy === null && (await this.#isRepeated(topic, message, group.group))) return;
+      if (isDead) await this.#bury(topic, message, request);
+      else await this.#hold(topic, copyOf(message, request), delayMsOf(group, message, request));
+      this.#count(group.group, message);
+    });
+    return isDead;
+  }
+
+  #count(group: string, message: StoredMessage): void {
+    const { clock, counters } = this.#options;
+    const flow = { kind: 'sentBack', group, topic: consumedTopicOf(group, message) } as const;
+    counters.traffic.recent.add(flow, 1, message.body.length, clock.monotonicMs());
+  }
+
+  async #messageOf({ copy, group, physicalOffset, reconsumeTimes }: SendBackRequest) {
+    const { replica, storeHost, time } = this.#options;
+    if (copy !== null) {
+      const place = unqueuedAt(time.nowMs());
+      return { ...storedMessageOf(copy, null, place, storeHost), reconsumeTimes };
+    }
+    const message = await findMessageAt(replica, physicalOffset);
+    // No consumer was given a record that waits for its time or its producer, and a copy of it would be in no queue.
+    if (message !== null && !isHeld(message)) {
+      const { queueId, queueOffset, topic } = message;
+      const { deliveries } = replica.state.heldOf(group, topic, queueId);
+      // Members that receive have had it before.
+      const attempts = deliveries.at(queueOffset)?.attempt ?? 0;
+      return { ...message, reconsumeTimes: message.reconsumeTimes + attempts };
+    }
+    throw new BrokerError(
+      'badRequest',
+      `No message is at ${physicalOffset} in the log. It was removed, or the offset is from another group of brokers.`,
+    );
+  }
+
+  /**
+   * Clients send their default number of retries if none was configured. It does not override the policy of the group,
+   * except for an orderly member: that one has made all its attempts, and a retry would come behind later messages.
+   */
+  #retriesMax({ maxAttempts }: GroupConfig, request: SendBackRequest): number {
+    const { retriesMax } = request;
+    if (retriesMax === undefined) return maxAttempts - 1;
+    const isAsked = retriesMax !== SEND_BACK.retriesMaxOfClients || this.#isOrderly(request);
+    return isAsked ? retriesMax : maxAttempts - 1;
+  }
+
+  #isOrderly({ copy, group }: SendBackRequest): boolean {
+    if (copy === null) return false;
+    const { replica, time } = this.#options;
+    const locks = replica.state.pulling.locks(group, copy.topic);
+    return [...locks.values()].some(({ untilMs }) => untilMs > time.nowMs());
+  }
+
+  async #isRepeated(topic: string, message: StoredMessage, group: string): Promise<boolean> {
+    const { log, state } = this.#options.replica;
+    const places = state.findByKey(topic, messageIdOf(message) ?? '', SEND_BACK.comparedMax);
+    for (const place of places) {
+      const copy = await readMessageAt(log, place);
+      if (copy === null || descentOf(copy)?.source !== message.physicalOffset) continue;
+      const isOpen =
+        topic === retryTopicOf(group)
+          ? state.holds.nameOf(topic, place) !== null
+          : this.#isRecentLetter(copy, group);
+      if (isOpen) return true;
+    }
+    return false;
+  }
+
+  /** A new leader knows no resets. At worst a message that died twice within a minute then has one dead letter. */
+  #isRecentLetter(letter: StoredMessage, group: string): boolean {
+    const { replica, time } = this.#options;
+    const { log, state } = replica;
+    const { topic, queueId, queueOffset } = letter;
+    const place = { topicNumber: state.topicNumber(topic), queueId, queueOffset };
+    return (
+      parseDeath(letter.properties.get(MESSAGE_PROPERTY.death))?.group === group &&
+      Math.abs(time.nowMs() - letter.storeTimestampMs) <= SEND_BACK.repeatMsMax &&
+      (log.entryAt(letter.physicalOffset) ?? 0) > (this.#resets.get(group) ?? 0) &&
+      queueOffset >= state.queueRange(topic, queueId).min &&
+      state.rows(replays).get(place) === null
+    );
+  }
+
+  async #hold(topic: string, copy: StoredMessage, delayMs: number): Promise<void> {
+    const { appender, proposer, storeHost, time } = this.#options;
+    const nowMs = time.nowMs();
+    const held = { ...copy, ...unqueuedAt(nowMs), topic, storeHost };
+    // By way of the appender: a hold that follows the deletion of its topic would stop every replica.
+    await appender.append(topic, 0, {
+      term: proposer.requireTerm(),
+      messages: [],
+      commands: holdRecordsOf(held, HOLD_KIND.delivery, nowMs + delayMs),
+      sizeBytes: copy.body.length,
+    });
+  }
+
+  async #bury(topic: string, message: StoredMessage, request: SendBackRequest): Promise<void> {
+    const { appender, counters, proposer, storeHost } = this.#options;
+    const { group, isGivenUp } = request;
+    const copy = { ...copyOf(message, request), topic: consumedTopicOf(group, message) };
+    const { queueId, queueOffset } = message;
+    const reason: DeathReason = isGivenUp ? 'givenUp' : 'failed';
+    const death = {
+      ...{ group, topic: message.topic, queueId, queueOffset, clientId: '' },
+      ...{ attempts: copy.reconsumeTimes, reason },
+    };
+    await appender.append(topic, 0, {
+      term: proposer.requireTerm(),
+      messages: [(place) => deadLetterOf(copy, death, topic, place, storeHost)],
+      commands: [],
+      sizeBytes: roughSizeOf(message),
+    });
+    counters.deadLettered++;
+  }
+}
+
+/** The delay level of the request, else the policy of the group, else RocketMQ's delays. */
+function delayMsOf(
+  { retry }: GroupConfig,
+  { reconsumeTimes }: StoredMessage,
+  { delayLevel }: SendBackRequest,
+): number {
+  if (delayLevel === 0 && retry !== null) {
+    return Math.min(retry.firstMs * 2 ** reconsumeTimes, retry.lastMs);
+  }
+  const level = delayLevel > 0 ? delayLevel : SEND_BACK.firstDelayLevel + reconsumeTimes;
+  return DELAY_LEVELS_MS[Math.min(level, DELAY_LEVELS_MS.length) - 1] ?? 0;
+}
+
+/** The copy waits only for its delivery time. It has no message group any more, only the property. */
+function copyOf(message: StoredMessage, { copy, group }: SendBackRequest): StoredMessage {
+  const properties = new Map(message.properties);
+  if (isOrderedType(properties.get(MESSAGE_PROPERTY.messageType))) {
+    properties.delete(MESSAGE_PROPERTY.messageType);
+  }
+  properties.set(MESSAGE_PROPERTY.retryTopic, consumedTopicOf(group, message));
+  if (copy === null) {
+    const isRetry = message.topic === retryTopicOf(group);
+    const original = isRetry ? (descentOf(message)?.original ?? null) : message;
+    const descent = formatDescent({ source: message.physicalOffset, original });
+    properties.set(MESSAGE_PROPERTY.descent, descent);
+  }
+  if (!properties.has(MESSAGE_PROPERTY.originMessageId)) {
+    properties.set(MESSAGE_PROPERTY.originMessageId, messageIdOf(message) ?? '');
+  }
+  const { reconsumeTimes } = message;
+  return {
+    ...{ ...message, properties, physicalOffset: PhysicalOffset(0) },
+    reconsumeTimes: Math.min(reconsumeTimes, RECONSUME_TIMES_MAX) + 1,
+  };
+}

@@ -1,0 +1,158 @@
+/**
+ * A reset that skips messages skips their retries too. The retry topic of a group mixes all topics that it consumes, so its
+ * offset cannot simply move: a copy that waits for its time loses its hold, and one in the queue gets a note, for which pulls
+ * and the hand-over pass it.
+ */
+import { advance, PhysicalOffset, QueueOffset } from '../../../base/units.ts';
+import type { StoredMessage } from '../../../protocol/message-record.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import type { Command } from '../../../store/state/tables/commands.ts';
+import { replays } from '../../../store/state/tables/dead-letters/replay-table.ts';
+import { holdsByTime } from '../../../store/state/tables/holds/hold-forms.ts';
+import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
+import { RESET as LIMITS } from '../../common/limits.ts';
+import { retryTopicOf } from '../../common/names.ts';
+import type { ReadableBodies } from '../../front/bodies/readable-bodies.ts';
+import type { MessageLocks, ReleaseLock } from '../consume/message-locks.ts';
+import { readMessage, readMessageAt } from '../consume/message-reader.ts';
+import { holdKey } from '../holds/hold-key.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import { commandRecord, type Proposer } from '../leader/proposer.ts';
+import { consumedTopicOf, originalsOf } from './retry-copy.ts';
+
+export interface SkipRetriesOptions {
+  readonly replica: Replica;
+  readonly bodies: ReadableBodies;
+  readonly proposer: Proposer;
+  readonly time: LeaderTime;
+  readonly locks: MessageLocks;
+  readonly turns: { whileReceiving<T>(group: string, act: () => Promise<T>): Promise<T> };
+}
+
+export interface Skip {
+  readonly group: string;
+  readonly topic: string;
+  /** By queue: the messages before this offset are skipped. */
+  readonly ends: ReadonlyMap<number, QueueOffset>;
+  /** Copies stored until then go even if their original is not in this log; null: such copies stay. */
+  readonly allUntilMs: number | null;
+}
+
+type Place = Pick<StoredMessage, 'topic' | 'queueId' | 'queueOffset'>;
+
+/** Marks the notes, and is the outcome of the holds. */
+export const SKIPPED_BY_RESET = 'reset';
+
+export function isSkippedRetry(state: DerivedState, group: string, place: Place): boolean {
+  const { topic, queueId, queueOffset } = place;
+  if (topic !== retryTopicOf(group)) return false;
+  const key = { topicNumber: state.topicNumber(topic), queueId, queueOffset };
+  return state.rows(replays).get(key)?.runId === SKIPPED_BY_RESET;
+}
+
+/** Held copies first: one that becomes due meanwhile is found in the queue. */
+export async function skipRetries(options: SkipRetriesOptions, skip: Skip): Promise<void> {
+  const { replica, turns } = options;
+  const config = replica.state.topic(retryTopicOf(skip.group));
+  if (config === null || skip.ends.size === 0) return;
+  const { topic, queueCount } = config;
+  await skipHeld(options, skip, topic);
+  for (let queueId = 0; queueId < queueCount; queueId++) {
+    const { next: end } = replica.state.queueRange(topic, queueId);
+    let from = replica.state.heldOf(skip.group, topic, queueId).nextOffset;
+    for (; from < end; from = advance(from, LIMITS.batchCountMax)) {
+      const first = { topic, queueId, queueOffset: from };
+      await turns.whileReceiving(skip.group, () => skipQueued(options, skip, first));
+    }
+  }
+}
+
+async function skipHeld(options: SkipRetriesOptions, skip: Skip, topic: string): Promise<void> {
+  const { log, state } = options.replica;
+  const waiting = { topicNumber: state.topicNumber(topic), holdKind: HOLD_KIND.delivery };
+  let from = { ...waiting, dueMs: 0, holdId: PhysicalOffset(0) };
+  // Ends with the last hold.
+  for (;;) {
+    const holdIds: PhysicalOffset[] = [];
+    for (const { dueMs, holdId } of state.rows(holdsByTime).rows(waiting, from)) {
+      from = { ...waiting, dueMs, holdId: PhysicalOffset(holdId + 1) };
+      if (holdIds.push(holdId) === LIMITS.batchCountMax) break;
+    }
+    if (holdIds.length === 0) return;
+    const skipped: PhysicalOffset[] = [];
+    for (const holdId of holdIds) {
+      const hold = state.holds.get(topic, holdId);
+      const copy = hold === null ? null : await readMessageAt(log, hold.physicalOffset);
+      if (copy !== null && (await isSkipped(options, skip, copy))) skipped.push(holdId);
+    }
+    await endHolds(options, topic, skipped);
+  }
+}
+
+/** Locks in the order of due times, as a purge does, so the two cannot deadlock. */
+async function endHolds(
+  { locks, proposer, replica }: SkipRetriesOptions,
+  topic: string,
+  holdIds: readonly PhysicalOffset[],
+): Promise<void> {
+  const releases: ReleaseLock[] = [];
+  try {
+    for (const holdId of holdIds) releases.push(await locks.lock(holdKey({ topic, holdId })));
+    const holds = holdIds
+      .filter((holdId) => replica.state.holds.get(topic, holdId) !== null)
+      .map((holdId) => ({ holdId }));
+    if (holds.length === 0) return;
+    const end = { topic, holds, outcome: SKIPPED_BY_RESET, knownUntilMs: 0 };
+    await proposer.proposeCommand(proposer.requireTerm(), { kind: 'holdEnd', ...end });
+  } finally {
+    for (const release of releases) release();
+  }
+}
+
+/** One batch. The offset of the group moves over skipped copies that no other one precedes, so that they are no lag. */
+async function skipQueued(
+  options: SkipRetriesOptions,
+  skip: Skip,
+  { topic, queueId, queueOffset: first }: Place,
+): Promise<void> {
+  const { proposer, replica, time } = options;
+  const { log, state } = replica;
+  const { group } = skip;
+  const term = proposer.requireTerm();
+  const end = Math.min(first + LIMITS.batchCountMax, state.queueRange(topic, queueId).next);
+  const isNoted = (queueOffset: QueueOffset): boolean =>
+    isSkippedRetry(state, group, { topic, queueId, queueOffset });
+  const skipped = new Set<QueueOffset>();
+  for (let at = first; at < end; at = advance(at, 1)) {
+    const unit = isNoted(at) ? null : state.queueUnit(topic, queueId, at);
+    const copy = unit === null ? null : await readMessage(log, unit);
+    if (copy !== null && (await isSkipped(options, skip, copy))) skipped.add(at);
+  }
+  const note = { deadLetterTopic: topic, letterQueueId: queueId, runId: SKIPPED_BY_RESET };
+  const commands = [...skipped].map((letterOffset): Command => {
+    return { kind: 'deadLetterCopied', ...note, letterOffset, atMs: time.nowMs() };
+  });
+  const { nextOffset } = state.heldOf(group, topic, queueId);
+  let queueOffset = QueueOffset(nextOffset);
+  while (queueOffset < end && (skipped.has(queueOffset) || isNoted(queueOffset))) {
+    queueOffset = advance(queueOffset, 1);
+  }
+  if (queueOffset > nextOffset) {
+    commands.push({ kind: 'offsetSave', group, topic, queueId, queueOffset });
+  }
+  if (commands.length > 0) await proposer.propose(term, commands.map(commandRecord));
+}
+
+/** Where the copy may come from several messages, all of them must be skipped. */
+async function isSkipped(
+  options: SkipRetriesOptions,
+  skip: Skip,
+  copy: StoredMessage,
+): Promise<boolean> {
+  const { allUntilMs, ends, group, topic } = skip;
+  if (consumedTopicOf(group, copy) !== topic) return false;
+  const originals = await originalsOf(options, topic, copy);
+  if (originals.length === 0) return allUntilMs !== null && copy.storeTimestampMs <= allUntilMs;
+  return originals.every(({ queueId, queueOffset }) => queueOffset < (ends.get(queueId) ?? 0));
+}

@@ -1,0 +1,130 @@
+/** Looks messages up for people and their tools. What waits for its time or its producer is in no queue, and not shown. */
+
+import { concatBytes } from '../../../base/bytes.ts';
+import { advance, QueueOffset } from '../../../base/units.ts';
+import { encodePlacedRecord, type StoredMessage } from '../../../protocol/message-record.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import type { FindByKeyRequest, QueueStats } from '../../common/broker-api.ts';
+import { FOUND } from '../../common/limits.ts';
+import { findMessageAt, readMessageAt } from '../consume/message-reader.ts';
+import { isHeld } from '../holds/hold-records.ts';
+import { type Handlers, read } from '../leader/handlers.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import { topicsBroadcastTo, topicsConsumedBy } from '../metadata/group-topics.ts';
+import { topicNotFound } from '../metadata/metadata.ts';
+import { SameQuestions } from '../pop/same-questions.ts';
+import type { GroupQueue } from '../pull/pull-turns.ts';
+import { isPurged } from '../retention/topic-purger.ts';
+import { messageViewHandlers } from './message-views.ts';
+
+type Source = Pick<Replica, 'log' | 'state'>;
+
+export function findHandlers({
+  replica,
+  time,
+}: {
+  readonly replica: Source;
+  readonly time: LeaderTime;
+}): Handlers<
+  'findByKey' | 'findByPlace' | 'groupsOfTopic' | 'queueProgress' | 'messageFind' | 'messageBrowse'
+> {
+  const sameQuestions = new SameQuestions();
+  return {
+    ...messageViewHandlers({ replica }),
+    findByKey: read(async (request) => {
+      const isAnswered = sameQuestions.isAnsweredElsewhere(request, time.nowMs());
+      const found = isAnswered ? [] : await findByKey(replica, request);
+      return { kind: 'found', records: recordsOf(found) };
+    }),
+    findByPlace: read(async ({ physicalOffset }) => {
+      const message = await findMessageAt(replica, physicalOffset);
+      const isGone = message === null || isPurged(replica.state, message);
+      return { kind: 'foundAt', records: recordsOf(isGone ? [] : [message]) };
+    }),
+    groupsOfTopic: read(({ topic }) => {
+      const { state } = replica;
+      if (state.topic(topic) === null) throw topicNotFound(topic);
+      const groups = state.groups().map(({ group }) => group);
+      return {
+        kind: 'groupsOfTopic',
+        groups: groups.filter((group) =>
+          [...topicsConsumedBy(state, group), ...topicsBroadcastTo(state, group)].includes(topic),
+        ),
+      };
+    }),
+    queueProgress: read(({ group, topic }) => ({
+      kind: 'queueProgress',
+      queues: queuesOf(replica.state, topic, group, time.nowMs()),
+    })),
+  };
+}
+
+async function findByKey(
+  { log, state }: Source,
+  { countMax, fromMs, key, toMs, topic }: FindByKeyRequest,
+): Promise<readonly StoredMessage[]> {
+  if (state.topic(topic) === null) throw topicNotFound(topic);
+  const found: StoredMessage[] = [];
+  let sizeBytes = 0;
+  for (const place of state.findByKey(topic, key, FOUND.lookedAtMax)) {
+    if (found.length >= Math.min(countMax, FOUND.countMax) || sizeBytes > FOUND.sizeBytesMax) break;
+    const message = await readMessageAt(log, place);
+    if (message === null || isHeld(message) || isPurged(state, message)) continue;
+    const { storeTimestampMs } = message;
+    if (storeTimestampMs < fromMs || storeTimestampMs > toMs) continue;
+    found.push(message);
+    sizeBytes += message.body.length;
+  }
+  return found;
+}
+
+function queuesOf(
+  state: DerivedState,
+  topic: string,
+  group: string | null,
+  nowMs: number,
+): readonly QueueStats[] {
+  const config = state.topic(topic);
+  if (config === null) throw topicNotFound(topic);
+  // Such a group has no offset, and tools would show the whole queue as its lag.
+  const isBroadcasting = group !== null && state.pulling.isBroadcasting(group, topic) === true;
+  return Array.from({ length: config.queueCount }, (_, queueId) => {
+    const { min: minOffset, next: nextOffset } = state.queueRange(topic, queueId);
+    const storedBefore = (offset: QueueOffset): number =>
+      offset > minOffset
+        ? (state.queueUnit(topic, queueId, advance(offset, -1))?.storeTimestampMs ?? 0)
+        : 0;
+    const saved =
+      group === null ? QueueOffset(0) : state.progress(group, topic, queueId).consumerOffset;
+    const consumerOffset = isBroadcasting ? nextOffset : saved;
+    const first = state.queueUnit(topic, queueId, minOffset);
+    const waitingOffset = QueueOffset(Math.max(minOffset, consumerOffset));
+    const waiting = group === null ? null : state.queueUnit(topic, queueId, waitingOffset);
+    return {
+      ...(first !== null && { firstStoredMs: first.storeTimestampMs }),
+      ...(waiting !== null && { waitingStoredMs: waiting.storeTimestampMs }),
+      ...{ queueId, minOffset, nextOffset, consumerOffset },
+      lastStoredMs: storedBefore(nextOffset),
+      consumedStoredMs: storedBefore(consumerOffset),
+      hasMessage: group !== null && hasMessage(state, { group, topic, queueId }, nowMs),
+    };
+  });
+}
+
+/** Never delivered, delivered in vain, or held up by one of its message group that is done. */
+function hasMessage(
+  state: DerivedState,
+  { group, topic, queueId }: GroupQueue,
+  nowMs: number,
+): boolean {
+  if (state.pulling.queues(group, topic).has(queueId)) return false;
+  const { deliveries, nextOffset, order } = state.heldOf(group, topic, queueId);
+  const [due] = deliveries.dueUntil(nowMs);
+  const { next } = state.queueRange(topic, queueId);
+  return nextOffset < next || due !== undefined || order.ready.length > 0;
+}
+
+function recordsOf(messages: readonly StoredMessage[]): Uint8Array {
+  return concatBytes(messages.filter((each) => !isHeld(each)).map(encodePlacedRecord));
+}

@@ -1,0 +1,170 @@
+/**
+ * How far all consumer groups are behind, for overviews. Derived state is read in slices, so that messages do not wait
+ * for it, and the more there is to read, the less often that happens. Every node can tell, also without a leader.
+ */
+
+import type { Clock, Timer } from '../../../io/clock.ts';
+import type { GroupLag } from '../../../protocol/requests/lag.ts';
+import type { DerivedState, GroupConfig } from '../../../store/state/derived-state.ts';
+import { LAG_WATCH as LIMITS } from '../../common/limits.ts';
+import { decided, type Handlers } from '../leader/handlers.ts';
+import { describeQueues } from '../metadata/group-description.ts';
+import { topicsConsumedBy } from '../metadata/group-topics.ts';
+
+export interface LagWatchOptions {
+  readonly state: DerivedState;
+  readonly clock: Clock;
+}
+
+/** How far a group is behind in one topic. */
+export interface TopicLag {
+  readonly group: string;
+  readonly topic: string;
+  readonly lag: number;
+  readonly inFlightCount: number;
+  /** Store time of the oldest message that is not consumed; infinity: there is none. */
+  readonly oldestMs: number;
+}
+
+interface Look {
+  readonly groups: readonly GroupLag[];
+  readonly topics: readonly TopicLag[];
+  readonly appliedIndex: number;
+  /** Monotonic: until then nobody looks again. */
+  readonly untilMs: number;
+  readonly workMs: number;
+}
+
+interface Sample {
+  readonly atMs: number;
+  /** Groups that are not named have consumed everything. */
+  readonly lags: ReadonlyMap<string, number>;
+}
+
+export class LagWatch {
+  readonly #options: LagWatchOptions;
+  #look: Look | null = null;
+  #looking: Promise<Look> | null = null;
+  #samples: readonly Sample[] = [];
+  #timer: Timer | null = null;
+  #isClosed = false;
+
+  constructor(options: LagWatchOptions) {
+    this.#options = options;
+  }
+
+  handlers(): Handlers<'groupLags' | 'lagHistory'> {
+    return {
+      groupLags: decided(async () => ({ kind: 'groupLags', groups: await this.groups() })),
+      lagHistory: decided(({ group }) => ({ kind: 'lagHistory', samples: this.history(group) })),
+    };
+  }
+
+  /** By name. */
+  async groups(): Promise<readonly GroupLag[]> {
+    return (await this.#latest()).groups;
+  }
+
+  async topics(): Promise<readonly TopicLag[]> {
+    return (await this.#latest()).topics;
+  }
+
+  #latest(): Promise<Look> {
+    const { clock, state } = this.#options;
+    const known = this.#look;
+    const isOfNow =
+      known !== null &&
+      (known.appliedIndex === state.appliedIndex || clock.monotonicMs() < known.untilMs);
+    if (isOfNow) return Promise.resolve(known);
+    this.#looking ??= this.#lookAtAll().finally(() => {
+      this.#looking = null;
+    });
+    // A long scan goes on in the background, and the caller gets the result of the last one.
+    return known !== null && known.workMs > LIMITS.awaitedWorkMsMax
+      ? Promise.resolve(known)
+      : this.#looking;
+  }
+
+  /** From now on, until it is closed. */
+  record(): void {
+    if (this.#isClosed) return;
+    void this.groups().then((groups) => this.#keep(groups));
+    this.#timer = this.#options.clock.setTimer(LIMITS.samplePeriodMs, () => this.record());
+  }
+
+  history(group: string): readonly { readonly atMs: number; readonly lag: number }[] {
+    return this.#samples.map(({ atMs, lags }) => ({ atMs, lag: lags.get(group) ?? 0 }));
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  #keep(groups: readonly GroupLag[]): void {
+    const behind = groups.filter(({ lag }) => lag > 0).sort((a, b) => b.lag - a.lag);
+    const kept = behind.slice(0, LIMITS.sampledGroupsMax);
+    const lags = new Map(kept.map(({ group, lag }) => [group, lag]));
+    const sample = { atMs: this.#options.clock.wallMs(), lags };
+    this.#samples = [...this.#samples, sample].slice(-LIMITS.samplesMax);
+  }
+
+  async #lookAtAll(): Promise<Look> {
+    const { clock, state } = this.#options;
+    const { appliedIndex } = state;
+    const groups: GroupLag[] = [];
+    const topics: TopicLag[] = [];
+    let workMs = 0;
+    let sliceAtMs = clock.monotonicMs();
+    for (const config of state.groups()) {
+      if (this.#isClosed) break;
+      const ofGroup = topicLagsOf(state, config);
+      topics.push(...ofGroup);
+      groups.push(sumOf(config.group, ofGroup));
+      const spentMs = clock.monotonicMs() - sliceAtMs;
+      if (spentMs < LIMITS.sliceMsMax) continue;
+      workMs += spentMs;
+      await new Promise<void>((resolve) => void clock.setTimer(0, resolve));
+      sliceAtMs = clock.monotonicMs();
+    }
+    const nowMs = clock.monotonicMs();
+    workMs += nowMs - sliceAtMs;
+    const untilMs = nowMs + Math.max(LIMITS.ageMsMin, workMs / LIMITS.workShareMax);
+    this.#look = { groups, topics, appliedIndex, untilMs, workMs };
+    return this.#look;
+  }
+}
+
+function topicLagsOf(state: DerivedState, config: GroupConfig): readonly TopicLag[] {
+  const { group } = config;
+  return topicsConsumedBy(state, group).map((topic) => {
+    const queues = describeQueues(state, config, topic);
+    const lag = queues.reduce((sum, queue) => sum + queue.lag, 0);
+    const inFlightCount = queues.reduce((sum, queue) => sum + queue.inFlightCount, 0);
+    const oldest = queues.filter((queue) => queue.lag > 0).map((queue) => oldestOf(state, queue));
+    return { group, topic, lag, inFlightCount, oldestMs: Math.min(...oldest) };
+  });
+}
+
+function sumOf(group: string, topics: readonly TopicLag[]): GroupLag {
+  const oldestMs = Math.min(...topics.map((topic) => topic.oldestMs));
+  return {
+    group,
+    lag: topics.reduce((sum, { lag }) => sum + lag, 0),
+    inFlightCount: topics.reduce((sum, { inFlightCount }) => sum + inFlightCount, 0),
+    oldestMs: oldestMs === Number.POSITIVE_INFINITY ? null : oldestMs,
+    topicCount: topics.length,
+    topics: topics
+      .toSorted((a, b) => b.lag - a.lag)
+      .slice(0, LIMITS.namedTopicsMax)
+      .map(({ topic }) => topic),
+  };
+}
+
+type Queue = ReturnType<typeof describeQueues>[number];
+
+function oldestOf(state: DerivedState, { topic, queueId, consumerOffset }: Queue): number {
+  const { min } = state.queueRange(topic, queueId);
+  const first = consumerOffset > min ? consumerOffset : min;
+  return state.queueUnit(topic, queueId, first)?.storeTimestampMs ?? Number.POSITIVE_INFINITY;
+}

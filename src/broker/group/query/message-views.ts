@@ -1,0 +1,170 @@
+/** Shows messages to operators, and where each group stands with them. Nothing is consumed, and nothing is written. */
+
+import { type PhysicalOffset, QueueOffset } from '../../../base/units.ts';
+import { keysOf, messageIdOf, type StoredMessage } from '../../../protocol/message-record.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
+import type {
+  DeliveredMessage,
+  FoundMessage,
+  MessageBrowseRequest,
+  MessageFindRequest,
+  MessageInGroup,
+} from '../../common/broker-api.ts';
+import { FOUND } from '../../common/limits.ts';
+import { deliveredMessageOf } from '../../common/message-contents.ts';
+import { queueOf } from '../consume/group-offsets.ts';
+import { readMessage, readMessageAt } from '../consume/message-reader.ts';
+import { firstStoredFrom } from '../consume/reset-offset.ts';
+import { isHeld } from '../holds/hold-records.ts';
+import { type Handlers, read } from '../leader/handlers.ts';
+import { topicsConsumedBy } from '../metadata/group-topics.ts';
+import { topicNotFound } from '../metadata/metadata.ts';
+import { isPurged } from '../retention/topic-purger.ts';
+
+type Source = Pick<Replica, 'log' | 'state'>;
+
+/** Fields of a delivery for a message that is only shown. */
+const NO_DELIVERY = { attempt: 1, handle: '', invisibleMs: 0 };
+const NOT_HELD = { attempt: 0, clientId: '', visibleAtMs: 0 };
+
+export function messageViewHandlers({
+  replica,
+}: {
+  readonly replica: Source;
+}): Handlers<'messageFind' | 'messageBrowse'> {
+  return {
+    messageFind: read(async (request) => ({
+      kind: 'messagesFound',
+      messages: await find(replica, request),
+    })),
+    messageBrowse: read(async (request) => ({
+      kind: 'messagesBrowsed',
+      ...(await browse(replica, request)),
+    })),
+  };
+}
+
+async function find(
+  { log, state }: Source,
+  request: MessageFindRequest,
+): Promise<readonly FoundMessage[]> {
+  const { by, countMax, id, topic } = request;
+  if (topic !== '' && state.topic(topic) === null) throw topicNotFound(topic);
+  const isByTime = id === '' && request.fromMs !== undefined;
+  const places = isByTime ? placesByTime(state, request) : placesByKey(state, request);
+  const found: FoundMessage[] = [];
+  let sizeBytes = 0;
+  for (const place of places.sort((a, b) => b - a).slice(0, FOUND.lookedAtMax)) {
+    if (found.length >= Math.min(countMax, FOUND.countMax) || sizeBytes > FOUND.sizeBytesMax) break;
+    const stored = await readMessageAt(log, place);
+    if (stored === null) continue;
+    if (by === 'id' && messageIdOf(stored) !== id) continue;
+    if (by === 'key' && !keysOf(stored).includes(id)) continue;
+    const heldUntilMs = isHeld(stored) ? heldUntil(state, stored.topic, place) : null;
+    // A held message that was delivered since is found in its queue.
+    if (isHeld(stored) ? heldUntilMs === null : isPurged(state, stored)) {
+      if (request.withRemoved === true) found.push(removedMessageOf(stored));
+      continue;
+    }
+    const groups = heldUntilMs === null ? groupsOf(state, stored) : [];
+    found.push({ message: deliveredMessageOf(stored, NO_DELIVERY), heldUntilMs, groups });
+    sizeBytes += stored.body.length;
+  }
+  return found;
+}
+
+function removedMessageOf(stored: StoredMessage): FoundMessage {
+  const empty = { ...stored, sysFlag: 0, body: new Uint8Array(0) };
+  const message = { ...deliveredMessageOf(empty, NO_DELIVERY), userProperties: {} };
+  return { message, heldUntilMs: null, groups: [] };
+}
+
+function placesByKey(
+  state: DerivedState,
+  { id, topic, fromMs, toMs }: MessageFindRequest,
+): PhysicalOffset[] {
+  const names = topic === '' ? state.topics().map((config) => config.topic) : [topic];
+  if (fromMs === undefined && toMs === undefined) {
+    return names.flatMap((name) => state.findByKey(name, id, FOUND.countMax));
+  }
+  const places = names.flatMap((name) => state.findByKey(name, id, FOUND.lookedAtMax));
+  return places
+    .sort((a, b) => b - a)
+    .slice(0, FOUND.lookedAtMax)
+    .filter((place) => {
+      const storedAtMs = state.storeTimeFrom(place) ?? 0;
+      return storedAtMs >= (fromMs ?? 0) && storedAtMs <= (toMs ?? storedAtMs);
+    });
+}
+
+/** The newest of each queue in the range. */
+function placesByTime(state: DerivedState, request: MessageFindRequest): PhysicalOffset[] {
+  const { topic, fromMs = 0, toMs = Number.POSITIVE_INFINITY } = request;
+  const countMax = Math.min(request.countMax, FOUND.countMax);
+  const places: PhysicalOffset[] = [];
+  for (let queueId = 0; queueId < (state.topic(topic)?.queueCount ?? 0); queueId++) {
+    const end = firstStoredFrom(state, topic, queueId, toMs + 1);
+    const start = Math.max(firstStoredFrom(state, topic, queueId, fromMs), end - countMax);
+    for (let at = start; at < end; at++) {
+      const unit = state.queueUnit(topic, queueId, QueueOffset(at));
+      if (unit !== null) places.push(unit.physicalOffset);
+    }
+  }
+  return places;
+}
+
+/** @returns 0 while its producer has to decide; null: it waits no more */
+function heldUntil(
+  state: DerivedState,
+  topic: string,
+  place: Parameters<DerivedState['holds']['nameOf']>[1],
+): number | null {
+  const holdId = state.holds.nameOf(topic, place);
+  const held = holdId === null ? null : state.holds.get(topic, holdId);
+  if (held === null || held.holdKind === HOLD_KIND.ended) return null;
+  return held.holdKind === HOLD_KIND.delivery ? held.dueMs : 0;
+}
+
+export function groupsOf(state: DerivedState, message: StoredMessage): readonly MessageInGroup[] {
+  const { queueId, queueOffset, topic } = message;
+  const orderKey = state.queueUnit(topic, queueId, queueOffset)?.orderKey ?? 0;
+  const ofTopic = state
+    .groups()
+    .filter(({ group }) => topicsConsumedBy(state, group).includes(topic));
+  return ofTopic.map(({ group }) => {
+    const { deliveries, nextOffset, order } = state.heldOf(group, topic, queueId);
+    const delivery = deliveries.at(queueOffset);
+    if (delivery !== null) {
+      const { attempt, clientId, invisibleUntilMs: visibleAtMs } = delivery;
+      return { group, state: 'inFlight', attempt, clientId, visibleAtMs };
+    }
+    // Behind one of its message group that is in flight.
+    const waitsFrom = order.waiting(orderKey)?.firstOffset ?? nextOffset;
+    const isWaiting = queueOffset >= Math.min(waitsFrom, nextOffset);
+    return { group, state: isWaiting ? 'waiting' : 'passed', ...NOT_HELD };
+  });
+}
+
+async function browse(
+  { log, state }: Source,
+  request: MessageBrowseRequest,
+): Promise<{ readonly messages: readonly DeliveredMessage[]; readonly next: QueueOffset }> {
+  queueOf(state, request);
+  const { topic, queueId } = request;
+  const { min, next: end } = state.queueRange(topic, queueId);
+  const messages: DeliveredMessage[] = [];
+  let sizeBytes = 0;
+  let at: number = Math.max(min, request.queueOffset);
+  for (; at < end; at++) {
+    if (messages.length >= Math.min(request.countMax, FOUND.countMax)) break;
+    if (sizeBytes > FOUND.sizeBytesMax) break;
+    const unit = state.queueUnit(topic, queueId, QueueOffset(at));
+    const stored = unit === null ? null : await readMessage(log, unit);
+    if (stored === null) continue;
+    messages.push(deliveredMessageOf(stored, NO_DELIVERY));
+    sizeBytes += stored.body.length;
+  }
+  return { messages, next: QueueOffset(at) };
+}

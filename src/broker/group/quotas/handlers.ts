@@ -1,0 +1,79 @@
+/** Quotas in the broker: the requests that set and list them, and the rate limits around sends and polls. */
+import { DEFAULT_QUOTA, type Quota, quotaId } from '../../../protocol/quota.ts';
+import {
+  BrokerError,
+  type BrokerRequest,
+  type QuotaDescription,
+  type QuotaPutRequest,
+} from '../../common/broker-api.ts';
+import { checkGroupName, checkTopicName } from '../../common/names.ts';
+import { type Handlers, read } from '../leader/handlers.ts';
+import { commandRecord } from '../leader/proposer.ts';
+import { checkUserName } from '../users/users.ts';
+import { QUOTA_LIMITS as LIMITS } from './limits.ts';
+import { RateLimiter, type RateLimiterOptions } from './rate-limiter.ts';
+
+const NAME_CHECKS = { user: checkUserName, topic: checkTopicName, group: checkGroupName };
+
+export function withQuotas(
+  options: RateLimiterOptions,
+  others: Handlers<Exclude<BrokerRequest['kind'], 'quotaPut' | 'quotaList'>>,
+): Handlers {
+  return new RateLimiter(options).around({
+    ...others,
+    quotaPut: read(async (request) => {
+      await put(options, request);
+      return { kind: 'quotaPut' };
+    }),
+    quotaList: read(() => ({ kind: 'quotas', quotas: list(options) })),
+  });
+}
+
+async function put(
+  { state, proposer }: RateLimiterOptions,
+  { quotas, isDryRun }: QuotaPutRequest,
+): Promise<void> {
+  if (quotas.length > LIMITS.perRequestMax) {
+    throw new BrokerError(
+      'badRequest',
+      `The request has ${quotas.length} quotas, the most is ${LIMITS.perRequestMax}. Send it in parts.`,
+    );
+  }
+  for (const quota of quotas) check(quota);
+  const limitOf = ({ scope, name, measure }: Quota): number =>
+    state.quotas.limitsOf(scope, name)?.get(measure) ?? 0;
+  const lastOfEach = new Map(quotas.map((quota) => [quotaId(quota), quota]));
+  const changes = [...lastOfEach.values()].filter((quota) => quota.limit !== limitOf(quota));
+  const addedCount = changes.filter((quota) => limitOf(quota) === 0).length;
+  if (addedCount > 0 && state.quotas.count + addedCount > LIMITS.countMax) {
+    throw new BrokerError(
+      'badRequest',
+      `There can be at most ${LIMITS.countMax} quotas. Replace some by a default, with the name *.`,
+    );
+  }
+  if (isDryRun || changes.length === 0) return;
+  const records = changes.map((quota) => commandRecord({ kind: 'quotaPut', ...quota }));
+  await proposer.propose(proposer.requireTerm(), records);
+}
+
+function check({ scope, name, measure, limit }: Quota): void {
+  if (name !== DEFAULT_QUOTA) NAME_CHECKS[scope](name);
+  if (scope === 'group' && limit > 0 && measure.startsWith('send')) {
+    throw new BrokerError(
+      'badRequest',
+      `A consumer group does not send. Set ${measure} for a user or a topic.`,
+    );
+  }
+}
+
+function list({ state, meters }: RateLimiterOptions): readonly QuotaDescription[] {
+  const quotas = new Map(
+    state.quotas.all().map((quota) => [quotaId(quota), { ...quota, throttledCount: 0 }]),
+  );
+  for (const meter of meters.all()) {
+    const quota =
+      quotas.get(quotaId(meter)) ?? quotas.get(quotaId({ ...meter, name: DEFAULT_QUOTA }));
+    if (quota !== undefined) quota.throttledCount += meter.throttledCount;
+  }
+  return [...quotas.values()];
+}

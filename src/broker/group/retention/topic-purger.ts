@@ -1,0 +1,246 @@
+/**
+ * Removes the oldest messages of one topic, on request or by its maximum retention. Queue offsets keep counting, and
+ * the topic's lite topics are purged with it. Open transactions stay: their producers still decide them.
+ */
+
+import { assert } from '../../../base/assert.ts';
+import { advance, PhysicalOffset, type QueueOffset } from '../../../base/units.ts';
+import type { StoredMessage } from '../../../protocol/message-record.ts';
+import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { holdsByTime } from '../../../store/state/tables/holds/hold-forms.ts';
+import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
+import { maxRetentions } from '../../../store/state/tables/topics/topic-start.ts';
+import {
+  BrokerError,
+  type PurgePlan,
+  type TopicPurgePlanRequest,
+  type TopicPurgeRequest,
+} from '../../common/broker-api.ts';
+import type { BrokerCounters } from '../../common/counters.ts';
+import { HOLDS, RETENTION } from '../../common/limits.ts';
+import { checkTopicName, liteHomeOf } from '../../common/names.ts';
+import type { MessageLocks, ReleaseLock } from '../consume/message-locks.ts';
+import { firstStoredFrom } from '../consume/reset-offset.ts';
+import { holdKey } from '../holds/hold-key.ts';
+import { isHeld } from '../holds/hold-records.ts';
+import { type Handlers, read } from '../leader/handlers.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import { commandRecord, type Proposer } from '../leader/proposer.ts';
+import { topicsConsumedBy } from '../metadata/group-topics.ts';
+import { topicNotFound } from '../metadata/metadata.ts';
+
+export interface TopicPurgerOptions {
+  readonly replica: Pick<Replica, 'log'>;
+  readonly state: DerivedState;
+  readonly proposer: Proposer;
+  readonly time: LeaderTime;
+  readonly locks: MessageLocks;
+  readonly counters: BrokerCounters;
+  /** Wakes the consumers of the topic: a purged delivery no longer blocks its message group. */
+  readonly wakeTopic: (topic: string) => void;
+}
+
+interface Cut {
+  readonly topic: string;
+  readonly beforeOffset: PhysicalOffset;
+}
+
+/** The messages of a queue in [min, end). */
+interface QueuePrefix {
+  readonly topic: string;
+  readonly queueId: number;
+  readonly min: QueueOffset;
+  readonly end: QueueOffset;
+}
+
+export class TopicPurger {
+  readonly #options: TopicPurgerOptions;
+
+  constructor(options: TopicPurgerOptions) {
+    this.#options = options;
+  }
+
+  handlers(): Handlers<'topicPurgePlan' | 'topicPurge'> {
+    return {
+      topicPurgePlan: read(async (request) => ({
+        kind: 'topicPurgePlanned',
+        plans: [await this.#plan(request)],
+      })),
+      topicPurge: read(async (request, { signal }) => {
+        await this.#purge(request, signal);
+        return { kind: 'topicPurged' };
+      }),
+    };
+  }
+
+  /** Purges what is past its topic's maximum retention. Proposes nothing if there is no such message. */
+  async expire(nowMs: number): Promise<void> {
+    const { counters, state } = this.#options;
+    const rows = [...state.rows(maxRetentions).rows()];
+    if (rows.length === 0) return;
+    const ages = new Map(rows.map((row) => [row.topicNumber, row.maxRetentionMs]));
+    const cuts = state.topics().flatMap(({ topic }) => {
+      const ageMsMax = ages.get(state.topicNumber(topic));
+      if (ageMsMax === undefined) return [];
+      const beforeOffset = endOf(state, prefixesOf(state, topic, nowMs - ageMsMax));
+      return cutsOf(state, { topic, beforeOffset });
+    });
+    for (let at = 0; at < cuts.length; at += RETENTION.purgesPerEntryMax) {
+      for (const result of await this.#cut(cuts.slice(at, at + RETENTION.purgesPerEntryMax))) {
+        counters.expired += result.messageCount;
+        counters.expiredInFlight += result.deliveryCount;
+      }
+    }
+  }
+
+  async #plan({ topic, storedBeforeMs }: TopicPurgePlanRequest): Promise<PurgePlan> {
+    const { state } = this.#options;
+    requireTopic(state, topic);
+    const prefixes = prefixesOf(state, topic, storedBeforeMs ?? Number.POSITIVE_INFINITY);
+    const { holds } = state;
+    const counts = {
+      messageCount: prefixes.reduce((sum, { min, end }) => sum + end - min, 0),
+      delayedCount: holds.count(topic, HOLD_KIND.delivery),
+      openTransactionCount:
+        holds.count(topic, HOLD_KIND.transaction) + holds.count(topic, HOLD_KIND.parked),
+      groups: lossesOf(state, prefixes),
+    };
+    const beforeOffset =
+      storedBeforeMs === undefined ? await this.#appliedEnd() : endOf(state, prefixes);
+    return { beforeOffset, ...counts };
+  }
+
+  async #appliedEnd(): Promise<PhysicalOffset> {
+    const { replica, state } = this.#options;
+    const [entry] = await replica.log.readEntries(state.appliedIndex, state.appliedIndex, 1);
+    assert(entry !== undefined, 'a leader has its last applied entry');
+    const { physicalOffset, payloadSizeBytes } = entry.desc;
+    return PhysicalOffset(physicalOffset + ENTRY_HEADER_SIZE_BYTES + payloadSizeBytes);
+  }
+
+  async #purge(request: TopicPurgeRequest, signal: AbortSignal): Promise<void> {
+    const { state } = this.#options;
+    requireTopic(state, request.topic);
+    const cuts = cutsOf(state, request);
+    if (cuts.length > 0) await this.#cut(cuts);
+    if (request.withDelayed) await this.#purgeDelayed(request, signal);
+  }
+
+  async #cut(cuts: readonly Cut[]) {
+    const { proposer, time, wakeTopic } = this.#options;
+    const atMs = time.nowMs();
+    const records = cuts.map((cut) => commandRecord({ kind: 'topicPurge', ...cut, atMs }));
+    const results = await proposer.propose(proposer.requireTerm(), records);
+    for (const { topic } of cuts) wakeTopic(topic);
+    return results.filter((result) => result.kind === 'topicPurged');
+  }
+
+  /** In batches, the earliest due first. A repeated request continues with what is left. */
+  async #purgeDelayed({ topic, beforeOffset }: Cut, signal: AbortSignal): Promise<void> {
+    const { state } = this.#options;
+    const delayed = { topicNumber: state.topicNumber(topic), holdKind: HOLD_KIND.delivery };
+    let from = { ...delayed, dueMs: 0, holdId: PhysicalOffset(0) };
+    while (!signal.aborted) {
+      const holdIds: PhysicalOffset[] = [];
+      for (const { dueMs, holdId } of state.rows(holdsByTime).rows(delayed, from)) {
+        from = { ...delayed, dueMs, holdId: PhysicalOffset(holdId + 1) };
+        if (holdId < beforeOffset && holdIds.push(holdId) === HOLDS.batchCountMax) break;
+      }
+      if (holdIds.length === 0) return;
+      await this.#endHolds(topic, holdIds);
+    }
+    throw new BrokerError('timeout', `Topic "${topic}" is purged only in part. Repeat the purge.`);
+  }
+
+  /** Locks in the order of due times, so two purges cannot deadlock. */
+  async #endHolds(topic: string, holdIds: readonly PhysicalOffset[]): Promise<void> {
+    const { locks, proposer, state } = this.#options;
+    const releases: ReleaseLock[] = [];
+    try {
+      for (const holdId of holdIds) releases.push(await locks.lock(holdKey({ topic, holdId })));
+      const holds = holdIds
+        .filter((holdId) => state.holds.get(topic, holdId)?.holdKind === HOLD_KIND.delivery)
+        .map((holdId) => ({ holdId }));
+      if (holds.length === 0) return;
+      const end = { kind: 'holdEnd', topic, holds, outcome: 'purged', knownUntilMs: 0 } as const;
+      await proposer.proposeCommand(proposer.requireTerm(), end);
+    } finally {
+      for (const release of releases) release();
+    }
+  }
+}
+
+/** The key index still leads to a purged message, until the log loses its segment. */
+export function isPurged(state: DerivedState, message: StoredMessage): boolean {
+  const { topic, queueId, queueOffset } = message;
+  return !isHeld(message) && queueOffset < state.queueRange(topic, queueId).min;
+}
+
+function requireTopic(state: DerivedState, topic: string): void {
+  checkTopicName(topic);
+  if (state.topic(topic) === null) throw topicNotFound(topic);
+}
+
+function queueIdsOf(state: DerivedState, topic: string): readonly number[] {
+  return Array.from({ length: state.topic(topic)?.queueCount ?? 0 }, (_, queueId) => queueId);
+}
+
+function prefixesOf(
+  state: DerivedState,
+  parent: string,
+  storedBeforeMs: number,
+): readonly QueuePrefix[] {
+  return [parent, liteHomeOf(parent)].flatMap((topic) =>
+    queueIdsOf(state, topic).map((queueId) => {
+      const { min } = state.queueRange(topic, queueId);
+      return { topic, queueId, min, end: firstStoredFrom(state, topic, queueId, storedBeforeMs) };
+    }),
+  );
+}
+
+/** Just past the prefixes, but never past a message outside them: a new leader's clock may be behind. */
+function endOf(state: DerivedState, prefixes: readonly QueuePrefix[]): PhysicalOffset {
+  let pastPurged = 0;
+  let firstKept = Number.POSITIVE_INFINITY;
+  for (const { topic, queueId, min, end } of prefixes) {
+    const last = end > min ? state.queueUnit(topic, queueId, advance(end, -1)) : null;
+    if (last !== null) pastPurged = Math.max(pastPurged, last.physicalOffset + 1);
+    const kept = state.queueUnit(topic, queueId, end);
+    if (kept !== null) firstKept = Math.min(firstKept, kept.physicalOffset);
+  }
+  return PhysicalOffset(Math.min(pastPurged, firstKept));
+}
+
+/** The cut for the topic and for its lite topics, each only if it removes a message. */
+function cutsOf(state: DerivedState, { topic: parent, beforeOffset }: Cut): readonly Cut[] {
+  return [parent, liteHomeOf(parent)].flatMap((topic) => {
+    const removesAny = queueIdsOf(state, topic).some((queueId) => {
+      const first = state.queueUnit(topic, queueId, state.queueRange(topic, queueId).min);
+      return first !== null && first.physicalOffset < beforeOffset;
+    });
+    return removesAny ? [{ topic, beforeOffset }] : [];
+  });
+}
+
+/** An upper bound where only some of the messages that wait for their message group are purged. */
+function lossesOf(state: DerivedState, prefixes: readonly QueuePrefix[]): PurgePlan['groups'] {
+  return state.groups().flatMap(({ group }) => {
+    const topics = topicsConsumedBy(state, group);
+    const loss = { group, unconsumedCount: 0, inFlightCount: 0 };
+    for (const { topic, queueId, end } of prefixes) {
+      if (!topics.includes(topic)) continue;
+      const { consumerOffset, inFlight, nextOffset, waitingCount } = state.progress(
+        group,
+        topic,
+        queueId,
+      );
+      const inFlightCount = inFlight.filter(({ queueOffset }) => queueOffset < end).length;
+      const openCount = Math.max(0, end - nextOffset) + inFlightCount + waitingCount;
+      loss.inFlightCount += inFlightCount;
+      loss.unconsumedCount += Math.min(openCount, Math.max(0, end - consumerOffset));
+    }
+    return loss.unconsumedCount > 0 ? [loss] : [];
+  });
+}

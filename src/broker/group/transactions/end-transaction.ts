@@ -1,0 +1,143 @@
+/**
+ * A producer, or an operator in its place, decides about a transaction. The first decision stands: it is one entry of
+ * the log, which for a commit holds the real message too. Its outcome stays known for a while, so a repeated decision
+ * has the same answer, and one that contradicts it is told so.
+ */
+import { assert } from '../../../base/assert.ts';
+import type { PhysicalOffset } from '../../../base/units.ts';
+import {
+  CHECK_TIMES_PROPERTY,
+  TRANSACTION_ID_PROPERTY,
+} from '../../../protocol/message-properties.ts';
+import type { StoredMessage } from '../../../protocol/message-record.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import type { TopicConfig } from '../../../store/state/derived-state.ts';
+import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
+import { BrokerError, type Decision, type TransactionEndRequest } from '../../common/broker-api.ts';
+import type { BrokerCounters } from '../../common/counters.ts';
+import { HOLDS } from '../../common/limits.ts';
+import type { MessageLocks } from '../consume/message-locks.ts';
+import { readMessageAt } from '../consume/message-reader.ts';
+import { decodeHoldHandle } from '../holds/hold-handle.ts';
+import { holdKey } from '../holds/hold-key.ts';
+import { deliveredAt, queueOfHeld } from '../holds/hold-records.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import { commandRecord, type Proposer } from '../leader/proposer.ts';
+import type { RoomGate } from '../leader/room-gate.ts';
+import { topicNotFound } from '../metadata/metadata.ts';
+import type { QueueAppender } from '../produce/queue-appender.ts';
+import { plainQueueOf } from '../produce/queue-choice.ts';
+
+/** In the log: for ever. */
+export const OUTCOMES: Readonly<Record<Decision, string>> = {
+  commit: 'committed',
+  rollback: 'rolled back',
+};
+
+export interface EndTransactionOptions {
+  readonly replica: Replica;
+  readonly proposer: Proposer;
+  readonly appender: QueueAppender;
+  readonly time: LeaderTime;
+  readonly gate: RoomGate;
+  readonly locks: MessageLocks;
+  readonly counters: BrokerCounters;
+  readonly storeHost: string;
+}
+
+export class EndTransaction {
+  readonly #options: EndTransactionOptions;
+  #nextQueue = 0;
+
+  constructor(options: EndTransactionOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * @returns whether the same was decided before
+   * @throws BrokerError invalidTransaction
+   */
+  async end(request: TransactionEndRequest): Promise<{ readonly repeated: boolean }> {
+    const { topic, transactionId, decision } = request;
+    const name = decodeHoldHandle(topic, transactionId);
+    if (name === null) throw unknown(request);
+    const { locks, replica } = this.#options;
+    return locks.withLock(holdKey(name), async () => {
+      const config = replica.state.topic(topic);
+      if (config === null) throw topicNotFound(topic);
+      const held = replica.state.holds.get(topic, name.holdId);
+      if (held === null || held.holdKind === HOLD_KIND.delivery) throw unknown(request);
+      const outcome =
+        held.holdKind === HOLD_KIND.ended
+          ? held.outcome
+          : await this.#decide(config, held, request);
+      if (outcome === null) return { repeated: false };
+      if (outcome === OUTCOMES[decision]) return { repeated: true };
+      throw new BrokerError(
+        'invalidTransaction',
+        `The transaction of message ${name.messageId} was ${outcome} before: the first decision stands, and this ${decision} changes nothing.`,
+      );
+    });
+  }
+
+  /** @returns null when this decision counts, else the one before it */
+  async #decide(
+    config: TopicConfig,
+    { holdId, physicalOffset, rounds, sizeBytes }: Hold,
+    { decision, transactionId }: TransactionEndRequest,
+  ): Promise<string | null> {
+    const { appender, counters, gate, proposer, storeHost } = this.#options;
+    const term = proposer.requireTerm();
+    const end = this.#endOf(config.topic, holdId, decision);
+    if (decision === 'rollback') {
+      const result = await proposer.proposeCommand(term, end);
+      assert(result.kind === 'holdsEnded', 'the end of a hold has its own result');
+      counters.rolledBack++;
+      return result.before[0] ?? null;
+    }
+    // The message is in the log twice until retention takes the first one.
+    gate.requireRoom();
+    const message = await readMessageAt(this.#options.replica.log, physicalOffset);
+    assert(message !== null, 'the log does not lose a message that is held');
+    const queueId = queueOfHeld(config, message) ?? plainQueueOf(config, this.#nextQueue++);
+    const { others } = await appender.append(config.topic, queueId, {
+      ...{ term, sizeBytes, commands: [commandRecord(end)] },
+      messages: [
+        (place) => committed(deliveredAt(message, place, storeHost), transactionId, rounds),
+      ],
+    });
+    const [result] = others;
+    assert(result?.kind === 'holdsEnded', 'the end of a hold has its own result');
+    assert(result.before[0] === null, 'nobody else decides about a locked transaction');
+    counters.committed++;
+    return null;
+  }
+
+  #endOf(topic: string, holdId: PhysicalOffset, decision: Decision) {
+    const knownUntilMs = this.#options.time.nowMs() + HOLDS.outcomeKnownMs;
+    const outcome = OUTCOMES[decision];
+    return { kind: 'holdEnd', topic, holds: [{ holdId }], outcome, knownUntilMs } as const;
+  }
+}
+
+function committed(
+  message: StoredMessage,
+  transactionId: string,
+  checkCount: number,
+): StoredMessage {
+  const properties = new Map(message.properties);
+  properties.set(TRANSACTION_ID_PROPERTY, transactionId);
+  if (checkCount > 0) properties.set(CHECK_TIMES_PROPERTY, String(checkCount));
+  return { ...message, properties };
+}
+
+function unknown({ topic, transactionId }: TransactionEndRequest): BrokerError {
+  const what =
+    transactionId === ''
+      ? 'The transaction id is empty.'
+      : `No transaction of topic "${topic}" with this id waits for a decision, and none was decided lately.`;
+  return new BrokerError(
+    'invalidTransaction',
+    `${what} Use the id from the receipt of the send; decisions are known for ${HOLDS.outcomeKnownMs / 60_000} minutes.`,
+  );
+}

@@ -1,0 +1,101 @@
+/** Transactions without a decision, as operators look for them: all, of a topic, or by an id or a key. */
+import { CorruptionError } from '../../../base/errors.ts';
+import type { StoredMessage } from '../../../protocol/message-record.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import {
+  HOLD_KIND,
+  type Hold,
+  type HoldKind,
+} from '../../../store/state/tables/holds/hold-table.ts';
+import type { HoldOfTopic } from '../../../store/state/tables/holds/holds-view.ts';
+import type { AnswerTo, OpenTransaction, TransactionListRequest } from '../../common/broker-api.ts';
+import { FOUND } from '../../common/limits.ts';
+import { deliveredMessageOf } from '../../common/message-contents.ts';
+import { readMessageAt } from '../consume/message-reader.ts';
+import { decodeHoldHandle, encodeHoldHandle } from '../holds/hold-handle.ts';
+import { topicNotFound } from '../metadata/metadata.ts';
+import { TRANSACTIONS } from './transaction-limits.ts';
+
+const NO_BODY = new Uint8Array(0);
+
+/** @throws BrokerError topicNotFound */
+export async function openTransactions(
+  { state, log }: Replica,
+  request: TransactionListRequest,
+): Promise<AnswerTo<TransactionListRequest>> {
+  const { topic, id, onlyParked } = request;
+  if (topic !== '' && state.topic(topic) === null) throw topicNotFound(topic);
+  const topics = topic === '' ? state.topics().map((config) => config.topic) : [topic];
+  const countMax = Math.min(request.countMax || TRANSACTIONS.listedDefault, TRANSACTIONS.listedMax);
+  const kinds = onlyParked ? [HOLD_KIND.parked] : [HOLD_KIND.parked, HOLD_KIND.transaction];
+  const found: HoldOfTopic[] = [];
+  for (const kind of kinds) {
+    for (const name of topics) {
+      const holds = id === '' ? ofKind(name, kind) : byId(name, id).filter(isOf(kind));
+      found.push(...holds.map((hold) => ({ topic: name, ...hold })));
+      if (found.length >= countMax) break;
+    }
+  }
+  const transactions = await Promise.all(found.slice(0, countMax).map(describe));
+  const parkedCount = state.holds.total(HOLD_KIND.parked);
+  return {
+    kind: 'transactions',
+    transactions: withinOneAnswer(transactions.flatMap((each) => each ?? [])),
+    openCount: parkedCount + state.holds.total(HOLD_KIND.transaction),
+    parkedCount,
+  };
+
+  function ofKind(name: string, kind: HoldKind): readonly Hold[] {
+    return state.holds.due(name, kind, Number.MAX_SAFE_INTEGER, countMax - found.length);
+  }
+
+  function byId(name: string, wanted: string): readonly Hold[] {
+    const transaction = decodeHoldHandle(name, wanted);
+    const holdIds =
+      transaction === null
+        ? state
+            .findByKey(name, wanted, TRANSACTIONS.listedMax)
+            .flatMap((place) => state.holds.nameOf(name, place) ?? [])
+        : [transaction.holdId];
+    return [...new Set(holdIds)].flatMap((holdId) => state.holds.get(name, holdId) ?? []);
+  }
+
+  /** null: it was decided while the list was made, and is gone. */
+  async function describe(hold: HoldOfTopic): Promise<OpenTransaction | null> {
+    const stored = await read(hold);
+    if (stored === null) return null;
+    const message = deliveredMessageOf(stored, { attempt: 1, handle: '', invisibleMs: 0 });
+    const isParked = hold.holdKind === HOLD_KIND.parked;
+    return {
+      transactionId: encodeHoldHandle({ ...hold, messageId: message.messageId }),
+      checkCount: hold.rounds,
+      nextCheckMs: isParked ? null : hold.dueMs,
+      message: id === '' ? { ...message, body: NO_BODY } : message,
+    };
+  }
+
+  async function read({ physicalOffset }: Hold): Promise<StoredMessage | null> {
+    try {
+      return await readMessageAt(log, physicalOffset);
+    } catch (error) {
+      // Damage is for the scrubber to report and to repair.
+      if (!(error instanceof CorruptionError)) throw error;
+      return null;
+    }
+  }
+}
+
+/** Many may have one key: those behind the first few are listed without their bodies. */
+function withinOneAnswer(transactions: readonly OpenTransaction[]): readonly OpenTransaction[] {
+  let sizeBytes = 0;
+  return transactions.map((each) => {
+    if (sizeBytes > FOUND.sizeBytesMax)
+      return { ...each, message: { ...each.message, body: NO_BODY } };
+    sizeBytes += each.message.body.length;
+    return each;
+  });
+}
+
+function isOf(kind: HoldKind): (hold: Hold) => boolean {
+  return ({ holdKind }) => holdKind === kind;
+}

@@ -1,0 +1,262 @@
+/**
+ * Asks producers about transactions that they left undecided. The leader decides who is asked and when; the node that
+ * has the producer's stream tells it, and the producer answers with a decision like any other.
+ *
+ * - A check is in the log before anybody is asked, so none begins after a decision, or under a leader of the past.
+ * - Without a live producer nothing is counted: a transaction outlives an outage of its application.
+ * - Transactions that nobody can be asked about hold up no others (check-order.ts).
+ * - When the checks are used up, the message is parked: it stays, and an operator or a late producer decides.
+ */
+import { assert } from '../../../base/assert.ts';
+import { CorruptionError } from '../../../base/errors.ts';
+import type { NodeId } from '../../../base/units.ts';
+import type { Clock, Timer } from '../../../io/clock.ts';
+import { CHECK_TIMES_PROPERTY } from '../../../protocol/message-properties.ts';
+import { messageIdOf } from '../../../protocol/message-record.ts';
+import type { Replica } from '../../../replica/replica.ts';
+import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
+import type { HoldOfTopic } from '../../../store/state/tables/holds/holds-view.ts';
+import type { ProducersOfTopic, TransactionCheckRequest } from '../../common/broker-api.ts';
+import type { BrokerCounters } from '../../common/counters.ts';
+import { deliveredMessageOf } from '../../common/message-contents.ts';
+import type { ProducerStreams } from '../../front/sessions/producer-streams.ts';
+import type { MessageLocks } from '../consume/message-locks.ts';
+import { readMessageAt } from '../consume/message-reader.ts';
+import { encodeHoldHandle } from '../holds/hold-handle.ts';
+import { holdKey } from '../holds/hold-key.ts';
+import type { Background } from '../leader/background.ts';
+import type { LeaderTime } from '../leader/leader-time.ts';
+import type { Proposer } from '../leader/proposer.ts';
+import { CheckOrder } from './check-order.ts';
+import type { GroupNodes } from './group-nodes.ts';
+import { TRANSACTIONS, type TransactionSettings } from './transaction-limits.ts';
+
+/** Its producers were asked as often as they may be. */
+export interface TransactionParked {
+  readonly topic: string;
+  readonly messageId: string;
+}
+
+export interface TransactionCheckerOptions {
+  readonly replica: Replica;
+  readonly clock: Clock;
+  readonly time: LeaderTime;
+  readonly proposer: Proposer;
+  readonly locks: MessageLocks;
+  readonly background: Background;
+  readonly counters: BrokerCounters;
+  readonly transactions: TransactionSettings;
+  readonly producers: ProducerStreams;
+  readonly nodes: GroupNodes;
+  readonly onTransactionParked: (parked: TransactionParked) => void;
+}
+
+/** null: this node. */
+type Place = NodeId | null;
+
+interface PlaceOfProducers extends Omit<ProducersOfTopic, 'topic'> {
+  readonly place: Place;
+}
+
+interface FoundProducers {
+  readonly ofTopic: ReadonlyMap<string, readonly PlaceOfProducers[]>;
+  readonly ofGroup: ReadonlyMap<string, readonly PlaceOfProducers[]>;
+}
+
+/** Of a message that is told to its producer, and to no consumer. */
+const NO_DELIVERY = { attempt: 1, handle: '', invisibleMs: 0 };
+
+export class TransactionChecker {
+  readonly #options: TransactionCheckerOptions;
+  #timer: Timer | null = null;
+  #isChecking = false;
+  readonly #order: CheckOrder;
+
+  constructor(options: TransactionCheckerOptions) {
+    this.#options = options;
+    this.#order = new CheckOrder(options.replica.state, options.clock);
+  }
+
+  /** While this node leads. */
+  start(): void {
+    this.#timer?.cancel();
+    this.#timer = this.#options.clock.setTimer(TRANSACTIONS.scanPeriodMs, () => {
+      this.scan();
+      this.start();
+    });
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+    this.#order.clear();
+  }
+
+  scan(): void {
+    const { background, replica, time } = this.#options;
+    if (this.#isChecking || replica.state.admin.paused.includes('timers')) return;
+    const nowMs = time.nowMs();
+    const topics = replica.state.holds.topicsDue(HOLD_KIND.transaction, nowMs);
+    this.#order.keepOnly(topics, nowMs);
+    const batches = topics
+      .map((topic) => {
+        const again = this.#order.takeAgain(topic);
+        return { topic, holds: [...this.#order.takeNew(topic, nowMs), ...again] };
+      })
+      .filter(({ holds }) => holds.length > 0);
+    if (batches.length === 0) return;
+    this.#isChecking = true;
+    background.run(async () => {
+      try {
+        const found = await this.#findProducers(batches.map(({ topic }) => topic));
+        for (const { topic, holds } of batches) await this.#checkTopic(topic, holds, found);
+      } finally {
+        this.#isChecking = false;
+      }
+    });
+  }
+
+  /** Goes on past those without a producer, until it has enough checks for one look. */
+  async #checkTopic(topic: string, first: readonly Hold[], found: FoundProducers): Promise<void> {
+    let [askedCount, passedCount] = [0, 0];
+    for (let holds = first; holds.length > 0; ) {
+      const count = await this.#checkAll(
+        holds.map((hold) => ({ topic, ...hold })),
+        found,
+      );
+      askedCount += count;
+      passedCount += holds.length - count;
+      if (askedCount >= TRANSACTIONS.checksPerScanMax) return;
+      if (passedCount >= TRANSACTIONS.passedPerScanMax) return;
+      holds = this.#order.takeNew(topic, this.#options.time.nowMs());
+    }
+  }
+
+  /** @returns how many had a producer */
+  async #checkAll(due: readonly HoldOfTopic[], found: FoundProducers): Promise<number> {
+    const isOver = ({ rounds }: Hold): boolean => rounds >= this.#options.transactions.checksMax;
+    for (const hold of due.filter(isOver)) await this.#park(hold);
+    const open = due.filter(
+      (hold) => !isOver(hold) && (found.ofTopic.has(hold.topic) || found.ofGroup.size > 0),
+    );
+    let count = 0;
+    for (let at = 0; at < open.length; at += TRANSACTIONS.checksOpenMax) {
+      const part = open.slice(at, at + TRANSACTIONS.checksOpenMax);
+      const asked = await Promise.all(part.map((hold) => this.#checkOne(hold, found)));
+      count += asked.filter((isAsked) => isAsked).length;
+    }
+    return count;
+  }
+
+  async #findProducers(topics: readonly string[]): Promise<FoundProducers> {
+    const { nodes, producers } = this.#options;
+    const request = { kind: 'transactionProducers', topics } as const;
+    const here = {
+      place: null,
+      topics: topics.flatMap((topic) => producers.producersOf(topic) ?? []),
+      groups: producers.groups(),
+    };
+    const elsewhere = nodes.others().map(async (place) => {
+      const answer = await nodes.ask(place, request);
+      return { place, topics: answer?.topics ?? [], groups: answer?.groups ?? [] };
+    });
+    const ofTopic = new Map<string, PlaceOfProducers[]>();
+    const ofGroup = new Map<string, PlaceOfProducers[]>();
+    for (const { place, ...found } of [here, ...(await Promise.all(elsewhere))]) {
+      for (const { topic, isProven } of found.topics) addTo(ofTopic, topic, { place, isProven });
+      for (const group of found.groups) addTo(ofGroup, group, { place, isProven: true });
+    }
+    return { ofTopic, ofGroup };
+  }
+
+  /** @returns false if no producer could be asked; such a check is not counted */
+  async #checkOne(due: HoldOfTopic, { ofGroup, ofTopic }: FoundProducers): Promise<boolean> {
+    const { counters, replica } = this.#options;
+    const { topic, holdId } = due;
+    const message = await this.#read(due);
+    if (message === null) return false;
+    const { messageId, producerGroup } = message;
+    const places = producerGroup === undefined ? ofTopic.get(topic) : ofGroup.get(producerGroup);
+    if (places === undefined) return false;
+    const round = await this.#countCheck(due);
+    // Since it was counted nothing else has run: no decision is applied here yet.
+    if (round === 0 || replica.leadership() === null) return true;
+    // Every other time also those are asked who have never sent in transactions, and may be able to answer.
+    const proven = round % 2 === 1 ? places.filter(({ isProven }) => isProven) : [];
+    const among = proven.length > 0 ? proven : places;
+    const first = Math.floor(round / 2);
+    const transactionId = encodeHoldHandle({ topic, holdId, messageId });
+    const onlyProven = proven.length > 0;
+    const userProperties = { ...message.userProperties, [CHECK_TIMES_PROPERTY]: String(round) };
+    const request: TransactionCheckRequest = {
+      ...{ kind: 'transactionCheck', transactionId, onlyProven },
+      message: { ...message, userProperties },
+    };
+    for (const [at] of among.entries()) {
+      const place = among[(first + at) % among.length]?.place ?? null;
+      if (!(await this.#tell(place, request))) continue;
+      counters.transactionChecks++;
+      return true;
+    }
+    return true;
+  }
+
+  async #tell(place: Place, request: TransactionCheckRequest): Promise<boolean> {
+    const { nodes, producers } = this.#options;
+    if (place === null) return producers.check(request);
+    return (await nodes.ask(place, request))?.isAsked ?? false;
+  }
+
+  /** @returns which check it is; 0: somebody decides, or has decided */
+  async #countCheck({ topic, holdId }: HoldOfTopic): Promise<number> {
+    const { locks, proposer, replica, time, transactions } = this.#options;
+    const release = locks.tryLock(holdKey({ topic, holdId }));
+    if (release === null) return 0;
+    try {
+      const held = replica.state.holds.get(topic, holdId);
+      if (held?.holdKind !== HOLD_KIND.transaction) return 0;
+      const dueMs = time.nowMs() + transactions.checkIntervalMs;
+      const postpone = { kind: 'holdPostpone', topic, holdId, dueMs } as const;
+      const result = await proposer.proposeCommand(proposer.requireTerm(), postpone);
+      assert(result.kind === 'holdPostponed', 'another time has its own result');
+      return result.rounds;
+    } finally {
+      release();
+    }
+  }
+
+  async #park(due: HoldOfTopic): Promise<void> {
+    const { locks, onTransactionParked, proposer, time } = this.#options;
+    const { topic, holdId } = due;
+    const release = locks.tryLock(holdKey(due));
+    if (release === null) return;
+    try {
+      const park = { kind: 'holdPark', topic, holdId, atMs: time.nowMs() } as const;
+      const result = await proposer.proposeCommand(proposer.requireTerm(), park);
+      assert(result.kind === 'holdParked', 'a parked message has its own result');
+      if (!result.isParked) return;
+    } finally {
+      release();
+    }
+    const message = await this.#read(due);
+    onTransactionParked({ topic, messageId: message?.messageId ?? '' });
+  }
+
+  /** null: it cannot be read here, or was decided meanwhile and is gone. */
+  async #read({ physicalOffset }: Hold) {
+    try {
+      const stored = await readMessageAt(this.#options.replica.log, physicalOffset);
+      if (stored === null || messageIdOf(stored) === null) return null;
+      return deliveredMessageOf(stored, NO_DELIVERY);
+    } catch (error) {
+      if (!(error instanceof CorruptionError)) throw error;
+      return null;
+    }
+  }
+}
+
+function addTo<T>(lists: Map<string, T[]>, name: string, item: T): void {
+  const list = lists.get(name);
+  if (list === undefined) lists.set(name, [item]);
+  else list.push(item);
+}

@@ -1,0 +1,29 @@
+/** The thread of expander.ts: answers each expansion, in their order. */
+import { parentPort } from 'node:worker_threads';
+import { EXPANDING } from '../../broker/front/bodies/limits.ts';
+import { type ExpandedBody, type Expansion, expandBodies } from '../../protocol/compressed-body.ts';
+import { ZSTD_TIMEOUT_MS } from '../../protocol/zstd-frame.ts';
+
+const US_PER_MS = 1_000;
+
+parentPort?.on('message', (expansion: Expansion) => {
+  // Copies: a body may be a view of pooled memory, which cannot be handed over.
+  const own = expand(expansion).map(({ body, isGzip }) => ({ body: new Uint8Array(body), isGzip }));
+  parentPort?.postMessage(
+    own,
+    own.map(({ body }) => body.buffer),
+  );
+});
+
+/** On an overloaded machine a good body can run out of time. It gets twice as long, until the process has had its share. */
+function expand(expansion: Expansion): readonly ExpandedBody[] {
+  for (let timeoutMs = ZSTD_TIMEOUT_MS; ; timeoutMs *= 2) {
+    const [beganMs, cpuBefore] = [performance.now(), process.cpuUsage()];
+    const tookMs = (): number => performance.now() - beganMs;
+    const isLate = (): boolean => tookMs() >= EXPANDING.answerMsMax;
+    const expanded = expandBodies(expansion, { isLate, timeoutMs });
+    if (expanded.length > 0 || tookMs() < timeoutMs / 2) return expanded;
+    const { system, user } = process.cpuUsage(cpuBefore);
+    if (system + user >= EXPANDING.bodyCpuMsMax * US_PER_MS) return expanded;
+  }
+}

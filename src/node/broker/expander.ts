@@ -1,0 +1,74 @@
+/**
+ * Expands compressed bodies on a thread of its own: on the main thread a few hundred bytes could hold up Raft for longer than
+ * an election takes. The thread starts with the first body that needs it.
+ */
+import { Worker } from 'node:worker_threads';
+import { totalSizeBytes } from '../../base/bytes.ts';
+import { BrokerError } from '../../broker/common/broker-api.ts';
+import { EXPANDING } from '../../broker/front/bodies/limits.ts';
+import type { Expander } from '../../broker/front/bodies/readable-bodies.ts';
+import type { ExpandedBody, Expansion } from '../../protocol/compressed-body.ts';
+import type { Logger } from '../process/logger.ts';
+
+interface Waiting {
+  readonly resolve: (expanded: readonly ExpandedBody[]) => void;
+  readonly reject: (error: Error) => void;
+}
+
+export function threadExpander(logger: Pick<Logger, 'error'>): Expander {
+  const thread = new ExpanderThread((err) =>
+    logger.error({ event: 'expander.failed', err }, 'The next compressed body starts a new thread'),
+  );
+  return (expansion) => thread.expand(expansion);
+}
+
+class ExpanderThread {
+  readonly #onFailure: (error: Error) => void;
+  /** In the order in which the thread answers. */
+  readonly #waiting: Waiting[] = [];
+  #waitingBytes = 0;
+  #worker: Worker | null = null;
+
+  constructor(onFailure: (error: Error) => void) {
+    this.#onFailure = onFailure;
+  }
+
+  async expand(expansion: Expansion): Promise<readonly ExpandedBody[]> {
+    const sizeBytes = totalSizeBytes(expansion.bodies);
+    if (this.#waitingBytes + sizeBytes > EXPANDING.waitingSizeBytesMax) {
+      throw new BrokerError(
+        'busy',
+        `${this.#waitingBytes} bytes of compressed bodies wait to be expanded on this node, the most is ${EXPANDING.waitingSizeBytesMax}. Ask again later.`,
+      );
+    }
+    this.#worker ??= this.#start();
+    // Posting a view would copy all the memory that it is a view of.
+    const bodies = expansion.bodies.map((body) => new Uint8Array(body));
+    this.#worker.postMessage(
+      { ...expansion, bodies },
+      bodies.map(({ buffer }) => buffer),
+    );
+    this.#worker.ref();
+    this.#waitingBytes += sizeBytes;
+    try {
+      return await new Promise((resolve, reject) => this.#waiting.push({ resolve, reject }));
+    } finally {
+      this.#waitingBytes -= sizeBytes;
+    }
+  }
+
+  #start(): Worker {
+    const worker = new Worker(new URL('./expander-thread.js', import.meta.url), { execArgv: [] });
+    worker.on('message', (expanded: readonly ExpandedBody[]) => {
+      this.#waiting.shift()?.resolve(expanded);
+      if (this.#waiting.length === 0) worker.unref();
+    });
+    worker.on('error', this.#onFailure);
+    worker.on('exit', () => {
+      this.#worker = null;
+      const error = new BrokerError('internal', 'The thread that expands bodies has failed.');
+      for (const { reject } of this.#waiting.splice(0)) reject(error);
+    });
+    return worker;
+  }
+}

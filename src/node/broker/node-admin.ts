@@ -1,0 +1,141 @@
+/** Administration on this node, with what only the process knows of itself. */
+
+import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { KIB } from '../../base/sizes.ts';
+import type { NodeSecurity } from '../../broker/front/access/node-security.ts';
+import { type Admin, createAdmin } from '../../broker/group/admin/admin.ts';
+import {
+  createGrpcAdminTransport,
+  type NodeFacts,
+  type NodeTasks,
+} from '../../broker/group/admin/admin-ports.ts';
+import type { Broker } from '../../broker/group/broker.ts';
+import type { Clock } from '../../io/clock.ts';
+import { AdminError } from '../../protocol/admin.ts';
+import type { Departure } from '../../protocol/admin-report.ts';
+import type { RoomReport } from '../../protocol/broker-api.ts';
+import type { NameConflict } from '../../protocol/requests/status.ts';
+import type { RunningReplica } from '../../replica/replica-options.ts';
+import type { Logger } from '../process/logger.ts';
+import { VERSION } from '../process/version.ts';
+import type { BrokerOptions } from './broker-options.ts';
+import type { Integrity } from './integrity.ts';
+import { exposureOf } from './node-access.ts';
+
+const NS_PER_MS = 1e6;
+const MS_PER_SECOND = 1_000;
+/** Delays of long ago say nothing about now. */
+const DELAY_WINDOW_MS = 60_000;
+
+export interface NodeAdminOptions {
+  readonly replica: RunningReplica;
+  readonly clock: Clock;
+  readonly diskRoom: () => RoomReport;
+  readonly integrity: Pick<Integrity, 'report' | 'scrubNow'>;
+  readonly departure: () => Departure;
+  readonly nameConflict: () => NameConflict | undefined;
+  readonly broker: Pick<Broker, 'mixedSubscriptions' | 'time'>;
+  readonly logger: Logger;
+  readonly security: NodeSecurity;
+}
+
+export function startAdmin(
+  options: BrokerOptions,
+  { replica, clock, diskRoom, integrity, departure, broker, logger, ...told }: NodeAdminOptions,
+): Admin {
+  const { nameConflict, security } = told;
+  const { members, zone, featureLevelMax } = options;
+  const delays = monitorEventLoopDelay();
+  delays.enable();
+  const reset = setInterval(() => delays.reset(), DELAY_WINDOW_MS);
+  reset.unref();
+  const facts = (): NodeFacts => ({
+    version: VERSION,
+    zone: zone ?? '',
+    uptimeMs: process.uptime() * MS_PER_SECOND,
+    loopDelayMsP99: delays.count === 0 ? null : delays.percentile(99) / NS_PER_MS,
+    swapUsedBytes: swapUsedBytes(),
+    scrubFinishedAtMs: integrity.report().scrub?.lastFinishedAtMs ?? null,
+    // Damage that is found and not mended: nobody else may leave meanwhile.
+    repair: integrity.report().scrub?.damage ?? '',
+    departure: departure(),
+    nameConflict: nameConflict(),
+    exposure: exposureOf(options, security),
+  });
+  const admin = createAdmin({
+    ...{ replica, clock, diskRoom, facts, randomBytes, featureLevelMax },
+    transport: createGrpcAdminTransport(),
+    time: broker.time,
+    onClockOff: (aheadMs) => logClock(logger, aheadMs),
+    founders: members,
+    security: () => security.report(),
+    adminFrom: options.access.adminFrom,
+    tasks: nodeTasks(replica, integrity),
+    mixedSubscriptions: () => broker.mixedSubscriptions(),
+  });
+  security.onChange(() => {
+    if (security.refusal !== null) void admin.stepAside();
+  });
+  return {
+    answer: (call, signal) => admin.answer(call, signal),
+    stepAside: () => admin.stepAside(),
+    close: () => {
+      clearInterval(reset);
+      delays.disable();
+      admin.close();
+    },
+  };
+}
+
+function logClock(logger: Logger, aheadMs: number): void {
+  if (aheadMs === 0) logger.info({ event: 'clock.trusted' }, 'Goes by its own clock again');
+  else {
+    logger.warn(
+      { event: 'clock.distrusted', aheadMs },
+      'The clock has jumped, or is far from those of the other members: timers do not go by it',
+    );
+  }
+}
+
+/** Of this process. null where the system does not tell. */
+function swapUsedBytes(): number | null {
+  try {
+    const kib = /^VmSwap:\s+(\d+) kB$/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1];
+    return kib === undefined ? null : Number(kib) * KIB;
+  } catch (error) {
+    if (!(error instanceof Error && 'code' in error)) throw error;
+    return null;
+  }
+}
+
+export function nodeTasks(
+  { snapshotKeeper }: Pick<RunningReplica, 'snapshotKeeper'>,
+  { scrubNow }: Pick<Integrity, 'scrubNow'>,
+): NodeTasks {
+  return {
+    takeSnapshot: async () => {
+      if (snapshotKeeper === null) {
+        throw new AdminError(
+          'unsupported',
+          'This node keeps its whole log and takes no snapshots.',
+        );
+      }
+      const outcome = await snapshotKeeper.take();
+      if (outcome.kind === 'failed') {
+        throw new AdminError('internal', `No snapshot was taken: ${outcome.why}.`);
+      }
+      const { appliedIndex, chunkCount } = outcome.info;
+      return `The snapshot after entry ${appliedIndex} is durable, in ${chunkCount} chunks.`;
+    },
+    scrub: async () => {
+      const sentence = scrubNow();
+      if (sentence !== null) return sentence;
+      throw new AdminError(
+        'unsupported',
+        'Scrubbing is switched off in the settings of this node.',
+      );
+    },
+  };
+}

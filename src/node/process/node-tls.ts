@@ -1,0 +1,259 @@
+/** TLS of a server process, as its settings say: at its ports, and on its way to other nodes. */
+
+import { X509Certificate } from 'node:crypto';
+import type { Socket } from 'node:net';
+import { join } from 'node:path';
+import { createSecureContext, rootCertificates, type SecureContext } from 'node:tls';
+import { unreachable } from '../../base/assert.ts';
+import { FatalError } from '../../base/errors.ts';
+import { hostOf } from '../../config/broker-settings.ts';
+import type { TlsValues } from '../../config/common-settings.ts';
+import { identityInAltNames } from '../../io/certificate-identity.ts';
+import type { Clock } from '../../io/clock.ts';
+import type { ConnectionDoor } from '../../io/grpc-server.ts';
+import { AuthorityKeeper } from '../../io/node/authority-keeper.ts';
+import {
+  type CertificateEvent,
+  CertificateKeeper,
+  type CertificateOrigin,
+  EXPIRY_WARNING_MS,
+} from '../../io/node/certificate-keeper.ts';
+import { CertificateProblem } from '../../io/node/certificate-pair.ts';
+import { tlsChannelCredentials } from '../../io/node/tls-channel.ts';
+import { createTlsDoor } from '../../io/node/tls-door.ts';
+import { setNodeCredentials } from '../../io/node-channel.ts';
+import type { CertificateReport } from '../../protocol/broker-api.ts';
+import type { Security, SecurityReport } from '../../protocol/security.ts';
+import type { Logger } from './logger.ts';
+
+const FOLDER = 'tls';
+
+export interface TlsOptions {
+  readonly mode: TlsValues['tls-mode'];
+  /** null: the process makes one. */
+  readonly files: { readonly certPath: string; readonly keyPath: string } | null;
+  /** null: the own certificate and public authorities are trusted. */
+  readonly caPath: string | null;
+  readonly clientAuth: TlsValues['tls-client-auth'];
+}
+
+export function tlsOptionsOf(values: TlsValues): TlsOptions {
+  const { 'tls-mode': mode, 'tls-cert': certPath, 'tls-key': keyPath } = values;
+  const files = certPath === null || keyPath === null ? null : { certPath, keyPath };
+  return { mode, files, caPath: values['tls-ca'], clientAuth: values['tls-client-auth'] };
+}
+
+export interface NodeTlsOptions {
+  readonly tls: TlsOptions;
+  /** Data directory of a broker; null for a name server. */
+  readonly directory: string | null;
+  /** `host:port` under which others reach this process. */
+  readonly addresses: readonly string[];
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+export interface NodeTls {
+  /** For the ports; null: they know no TLS. */
+  readonly door: ConnectionDoor | null;
+  /** null: there is none. */
+  certificate(): CertificateReport | null;
+  /** Once the data directory is there: a self-made certificate is kept in it. */
+  keep(): void;
+  means(): Pick<SecurityReport, 'hasCertificate' | 'isNodeCertificate' | 'plainTo'>;
+  /** Takes the place of the settings, for connections from now on. */
+  require(modes: TlsModes): void;
+  /** Ends the connections in plain text that would no longer be admitted. */
+  endPlainText(): void;
+  close(): void;
+}
+
+type TlsModes = Pick<Security, 'tlsMode' | 'tlsClientAuth'>;
+
+/** What changes while the process runs. */
+interface Live {
+  modes: TlsModes;
+  /** By address: why the last handshake failed. */
+  readonly plainTo: Map<string, string>;
+}
+
+const NO_TLS: NodeTls = {
+  door: null,
+  certificate: () => null,
+  keep: () => {},
+  means: () => ({ hasCertificate: false, isNodeCertificate: false, plainTo: [] }),
+  require: () => {},
+  endPlainText: () => {},
+  close: () => {},
+};
+
+/** @throws FatalError when a file cannot be used */
+export function openNodeTls(options: NodeTlsOptions): NodeTls {
+  const { tls, clock, logger } = options;
+  if (tls.mode === 'off') return NO_TLS;
+  const live: Live = {
+    modes: { tlsMode: tls.mode, tlsClientAuth: tls.clientAuth },
+    plainTo: new Map(),
+  };
+  const plainConnections = new Set<Socket>();
+  try {
+    const certificate = new CertificateKeeper({
+      origin: originOf(options),
+      clock,
+      onEvent: (event) => logCertificateEvent(logger, event),
+    });
+    if (tls.clientAuth === 'nodes' && options.directory !== null) requireNodeIdentity(certificate);
+    const authorities = openAuthorities(options);
+    if (tls.files !== null) speakTls(options, certificate, authorities, live);
+    return {
+      door: createTlsDoor({
+        certificate,
+        clientAuthorities: tls.clientAuth === 'off' ? null : authorities,
+        get takesPlainText() {
+          return live.modes.tlsMode !== 'required';
+        },
+        onPlainText: (connection) => {
+          plainConnections.add(connection);
+          connection.once('close', () => plainConnections.delete(connection));
+        },
+        onRefusedHandshake: (from, why) =>
+          logger.debug({ event: 'tls.handshake_failed', from, why }, 'A TLS handshake failed'),
+      }),
+      certificate: () => {
+        const { expiresAtMs } = certificate.current;
+        return { expiresAtMs, isEnding: expiresAtMs - clock.wallMs() < EXPIRY_WARNING_MS };
+      },
+      keep: () => certificate.keep(),
+      means: () => ({
+        hasCertificate: tls.files !== null,
+        isNodeCertificate: tls.files !== null && namesNode(certificate),
+        plainTo: [...live.plainTo.keys()],
+      }),
+      require: (modes) => {
+        live.modes = modes;
+      },
+      endPlainText: () => {
+        if (live.modes.tlsMode !== 'required') return;
+        for (const connection of plainConnections) connection.destroy();
+      },
+      close: () => {
+        certificate.close();
+        authorities?.close();
+      },
+    };
+  } catch (error) {
+    if (!(error instanceof CertificateProblem)) throw error;
+    throw new FatalError('badConfiguration', `Cannot serve TLS: ${error.message}`, {
+      cause: error,
+    });
+  }
+}
+
+function originOf({ tls, directory, addresses }: NodeTlsOptions): CertificateOrigin {
+  if (tls.files !== null) return { kind: 'files', ...tls.files };
+  const folder = directory === null ? null : join(directory, FOLDER);
+  const hosts = addresses.map((address) => hostOf(address).replace(/^\[(.*)\]$/, '$1'));
+  return { kind: 'selfMade', folder, hosts };
+}
+
+function namesNode({ current }: CertificateKeeper): boolean {
+  return identityInAltNames(new X509Certificate(current.cert).subjectAltName)?.role === 'node';
+}
+
+/** Fails at the start, because otherwise every peer would refuse this node. */
+function requireNodeIdentity(certificate: CertificateKeeper): void {
+  if (namesNode(certificate)) return;
+  throw new CertificateProblem(
+    'tls-client-auth is nodes, but tls-cert is not a node certificate (no URI name mq-raft:node:NAME). Create one with: mq-raft cert issue NAME --host HOST',
+  );
+}
+
+function openAuthorities({ tls, clock, logger }: NodeTlsOptions): AuthorityKeeper | null {
+  if (tls.caPath === null) return null;
+  const onRefused = (why: string): void =>
+    logger.error(
+      { event: 'tls.authorities_refused', why },
+      'Cannot use the changed tls-ca: the previous authorities stay trusted',
+    );
+  const keeper = new AuthorityKeeper({ path: tls.caPath, clock, onRefused });
+  keeper.onChange(() => {
+    const authorities = keeper.current.map((pem) => new X509Certificate(pem).subject);
+    logger.info({ event: 'tls.authorities_changed', authorities }, 'Reloaded tls-ca');
+  });
+  return keeper;
+}
+
+/** Outgoing connections. During a migration they fall back to plain text for nodes that have no TLS yet. */
+function speakTls(
+  { logger }: NodeTlsOptions,
+  certificate: CertificateKeeper,
+  authorities: AuthorityKeeper | null,
+  live: Live,
+): void {
+  const plain = live.plainTo;
+  const onPlainText = (address: string, why: string): void => {
+    if (plain.get(address) === why) return;
+    plain.set(address, why);
+    logger.warn({ event: 'tls.plain_text', address, why }, 'Speaks plain text to a node');
+  };
+  let cached: SecureContext | null = null;
+  for (const source of [certificate, authorities]) {
+    source?.onChange(() => {
+      cached = null;
+    });
+  }
+  const context = (): SecureContext => {
+    // The peer may already use a certificate from an authority added since the last poll.
+    authorities?.refresh();
+    const { cert, key } = certificate.current;
+    cached ??= createSecureContext({
+      cert,
+      key,
+      ca: [...(authorities?.current ?? [cert, ...rootCertificates])],
+    });
+    return cached;
+  };
+  setNodeCredentials(
+    tlsChannelCredentials({
+      context,
+      onSecured: (address) => plain.delete(address),
+      get onPlainText() {
+        const { tlsMode, tlsClientAuth } = live.modes;
+        return tlsMode === 'required' || tlsClientAuth === 'nodes' ? null : onPlainText;
+      },
+    }),
+  );
+}
+
+function logCertificateEvent(logger: Logger, event: CertificateEvent): void {
+  switch (event.kind) {
+    case 'made': {
+      const { folder, hosts } = event;
+      logger.info({ event: 'tls.certificate_made', folder, hosts }, 'Made a certificate for TLS');
+      return;
+    }
+    case 'notKept': {
+      const { folder, why } = event;
+      const fields = { event: 'tls.certificate_not_kept', folder, why };
+      logger.warn(fields, 'The certificate that was made lasts until the next start only');
+      return;
+    }
+    case 'changed': {
+      const expiresAt = new Date(event.expiresAtMs);
+      logger.info({ event: 'tls.certificate_changed', expiresAt }, 'Uses another certificate');
+      return;
+    }
+    case 'refused': {
+      const fields = { event: 'tls.certificate_refused', why: event.why };
+      logger.error(fields, 'The changed certificate cannot be used: the old one stays in use');
+      return;
+    }
+    case 'expiring': {
+      const expiresAt = new Date(event.expiresAtMs);
+      logger.warn({ event: 'tls.certificate_expiring', expiresAt }, 'The certificate ends soon');
+      return;
+    }
+    default:
+      unreachable(event);
+  }
+}

@@ -1,0 +1,49 @@
+/** The user's small files for src/cli. */
+import { createReadStream, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { dirname } from 'node:path';
+import { UserFileError, type UserFiles, type UserInput } from '../../cli/environment.ts';
+import { readText } from '../../io/node/read-text.ts';
+
+export const userFiles: UserFiles = {
+  read: (path) => {
+    try {
+      return readText(path);
+    } catch (error) {
+      const code = codeOf(error);
+      if (code === 'ENOENT') return null;
+      throw new UserFileError(`Cannot read ${path}: ${code}`, { cause: error });
+    }
+  },
+  write: (path, text, mode) => {
+    const temporary = `${path}.${process.pid}.tmp`;
+    try {
+      mkdirSync(dirname(path), { recursive: true });
+      writeFileSync(temporary, text, { mode });
+      renameSync(temporary, path);
+    } catch (error) {
+      throw new UserFileError(`Cannot write ${path}: ${codeOf(error)}`, { cause: error });
+    }
+  },
+};
+
+export const userInput: UserInput = {
+  open: async function* (path) {
+    try {
+      yield* path === null ? process.stdin : createReadStream(expanded(path));
+    } catch (error) {
+      const name = path ?? 'standard input';
+      throw new UserFileError(`Cannot read ${name}: ${codeOf(error)}`, { cause: error });
+    }
+  },
+};
+
+/** No shell expands the tilde in `@~/order.xml`. */
+function expanded(path: string): string {
+  return path.startsWith('~/') ? homedir() + path.slice(1) : path;
+}
+
+function codeOf(error: unknown): string {
+  if (error instanceof Error && 'code' in error) return String(error.code);
+  throw error;
+}

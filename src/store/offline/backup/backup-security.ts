@@ -1,0 +1,33 @@
+/** What the snapshot and the log of a backup say about the security of their cluster, gathered while they are read. */
+import type { Requirement } from '../../../protocol/security.ts';
+import type { KvRow } from '../../state/kv/kv-store.ts';
+import { users } from '../../state/tables/access/access-forms.ts';
+import { requirementIn } from '../../state/tables/admin/admin-table.ts';
+import { COMMANDS } from '../../state/tables/commands.ts';
+
+export class BackupSecurity {
+  /** null: never given. */
+  required: Requirement | null = null;
+  /** Also if they were deleted later. */
+  hasUsers = false;
+
+  onRow(row: KvRow): void {
+    this.hasUsers ||= row.key.startsWith(users.letter);
+    this.#take(requirementIn(row));
+  }
+
+  /** Most commands are deliveries, which are not decoded. */
+  onCommand(payload: Uint8Array, at: number): void {
+    const kind = COMMANDS.kindAt(payload, at);
+    this.hasUsers ||= kind === 'userPut';
+    if (kind !== 'admin') return;
+    const command = COMMANDS.decode(payload, at);
+    if (command.kind === 'admin' && command.deed.kind === 'require') this.#take(command.deed);
+  }
+
+  /** The log begins before the snapshot. */
+  #take(requirement: Requirement | null): void {
+    if (requirement !== null && requirement.version >= (this.required?.version ?? 0))
+      this.required = requirement;
+  }
+}

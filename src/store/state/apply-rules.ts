@@ -1,0 +1,16 @@
+/**
+ * Where a test may make one replica apply something else than its log says, to prove that the others find out
+ * (store-rules.ts is the same for the log). Production never passes anything but `standardApplyRules`.
+ */
+import type { CommandSet } from './tables/command-set.ts';
+import type { Command, CommandResult } from './tables/commands.ts';
+import type { TableSet } from './tables/table-forms.ts';
+
+export interface ApplyRules {
+  readonly commandOf: (written: Command) => Command;
+  /** Of a program with fewer feature levels, or with commands of a later one. */
+  readonly commands?: CommandSet<Command, CommandResult>;
+  readonly tables?: TableSet;
+}
+
+export const standardApplyRules: ApplyRules = { commandOf: (written) => written };

@@ -1,0 +1,95 @@
+/**
+ * What must be true before LMDB is let near a file: the package ends the whole process, by a
+ * segmentation fault, whenever opening fails (lmdb 3.5), and LMDB itself trusts every page it maps.
+ *
+ * So the header is looked at first, and each attempt to open leaves a mark until it has succeeded. A
+ * directory whose last attempts never came to an end is not tried again: no crash at every start.
+ *
+ * A damaged page can also end a running process, by a signal that leaves no trace. So the pages are checked:
+ * those of a small database always, those of a large one only in a crash loop.
+ */
+import type { Clock } from '../../../io/clock.ts';
+import type { Disk } from '../../../io/disk.ts';
+import {
+  ALWAYS_CHECKED_SIZE_BYTES_MAX,
+  CRASH_LOOP_RUN_COUNT,
+  CRASH_LOOP_WINDOW_MS,
+} from '../limits.ts';
+import { hasSignature, META_SIZE_BYTES } from './lmdb-format.ts';
+import { checkPages } from './page-check.ts';
+
+/** A kill during start-up may interrupt one attempt, hardly two in a row. */
+const OPEN_ATTEMPTS_MAX = 2;
+
+const META_PAGE_COUNT = 2;
+const PAGE_SIZE_BYTES_MIN = 4096;
+
+export class DatabaseGuard {
+  readonly #disk: Disk;
+  readonly #dataPath: string;
+  readonly #markPath: string;
+  readonly #runsPath: string;
+  readonly #clock: Pick<Clock, 'wallMs'> | null;
+
+  /**
+   * @param directory of the LMDB environment
+   * @param clock null: crash loops are not noticed
+   */
+  constructor(disk: Disk, directory: string, clock: Pick<Clock, 'wallMs'> | null) {
+    this.#disk = disk;
+    this.#clock = clock;
+    this.#dataPath = `${directory}/data.mdb`;
+    this.#markPath = `${directory}.opening`;
+    this.#runsPath = `${directory}.unclosed`;
+  }
+
+  /** @returns why the database must not be opened, or null after noting that it is being opened. */
+  async begin(): Promise<string | null> {
+    const damage = await this.#damage();
+    if (damage !== null) return damage;
+    const attemptCount = (await this.#disk.sizeOf(this.#markPath)) ?? 0;
+    if (attemptCount >= OPEN_ATTEMPTS_MAX) return 'the last attempts to open it did not end';
+    // The count is the size of the file: nothing in it can be misread.
+    await this.#disk.writeFile(this.#markPath, new Uint8Array(attemptCount + 1));
+    return null;
+  }
+
+  /** The attempt came to an end, good or bad. */
+  async end(): Promise<void> {
+    await this.#disk.remove(this.#markPath);
+  }
+
+  /** The run ends in order. */
+  async closed(): Promise<void> {
+    if ((await this.#disk.sizeOf(this.#runsPath)) !== null) await this.#disk.remove(this.#runsPath);
+  }
+
+  async #damage(): Promise<string | null> {
+    const sizeBytes = await this.#disk.sizeOf(this.#dataPath);
+    // An empty file is what a crash leaves when the environment had just been created.
+    if (sizeBytes === null || sizeBytes === 0) return null;
+    if (sizeBytes < META_PAGE_COUNT * PAGE_SIZE_BYTES_MIN) return `${sizeBytes} bytes are too few`;
+    const header = await this.#disk.read(this.#dataPath, 0, META_SIZE_BYTES);
+    if (!hasSignature(header)) return 'the file is not one of LMDB';
+    const isChecked = sizeBytes <= ALWAYS_CHECKED_SIZE_BYTES_MAX || (await this.#countRun());
+    return isChecked ? checkPages({ disk: this.#disk, path: this.#dataPath, sizeBytes }) : null;
+  }
+
+  /**
+   * The count starts again before the check, not after it: a supervisor that kills a slow start must not cause
+   * another one.
+   * @returns whether this run follows a crash loop
+   */
+  async #countRun(): Promise<boolean> {
+    if (this.#clock === null) return false;
+    const nowMs = this.#clock.wallMs();
+    const sizeBytes = (await this.#disk.sizeOf(this.#runsPath)) ?? 0;
+    const noted = sizeBytes === 0 ? [] : await this.#disk.read(this.#runsPath, 0, sizeBytes);
+    const startsMs = Buffer.from(noted).toString().split('\n').map(Number.parseFloat);
+    const recentMs = startsMs.filter((atMs) => Math.abs(nowMs - atMs) <= CRASH_LOOP_WINDOW_MS);
+    const isLoop = recentMs.length >= CRASH_LOOP_RUN_COUNT;
+    const keptMs = isLoop ? [nowMs] : [...recentMs, nowMs];
+    await this.#disk.writeFile(this.#runsPath, Buffer.from(keptMs.join('\n')));
+    return isLoop;
+  }
+}

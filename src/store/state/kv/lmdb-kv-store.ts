@@ -1,0 +1,262 @@
+/**
+ * A {@link KvStore} in one LMDB environment. Commits run on LMDB's own thread: neither page faults nor
+ * fdatasync stop the event loop.
+ *
+ * `overlappingSync` makes a commit visible before it is durable; `safeRestore` opens the last commit
+ * that was flushed as a whole, even when the machine did not restart in between: after a power cut of
+ * the device alone the boot id is the old one.
+ */
+
+import { type Key, open, type RangeOptions, type RootDatabase, type Transaction } from 'lmdb';
+import { assert } from '../../../base/assert.ts';
+import { ByteBuilder } from '../../../base/byte-builder.ts';
+import { GIB } from '../../../base/sizes.ts';
+import { AUTO_FLUSH_CHANGES } from '../limits.ts';
+import { END_KEY, FIRST_KEY, writeBinary } from './key-codec.ts';
+import {
+  type KvChanges,
+  type KvKey,
+  type KvRow,
+  type KvStore,
+  type KvView,
+  ViewRevoked,
+} from './kv-store.ts';
+import { type FailureOptions, LmdbFailures } from './lmdb-failures.ts';
+
+/** Keys are binary strings (kv-store.ts): one byte per character, no other encoding. */
+const keyEncoder = {
+  writeKey(key: Key | ByteBuilder, target: Buffer, start: number): number {
+    if (key instanceof ByteBuilder) {
+      const { bytes, length } = key;
+      for (let i = 0; i < length; i++) target[start + i] = bytes[i]!; // below the length
+      return start + length;
+    }
+    assert(typeof key === 'string', 'a key is a binary string');
+    return writeBinary(target, start, key);
+  },
+  readKey(target: Buffer, start: number, end?: number): string {
+    return target.toString('latin1', start, end);
+  },
+};
+
+/** A constant of its own because the package's types lack some of its options. */
+const OPTIONS = {
+  encoding: 'binary',
+  keyEncoder,
+  overlappingSync: true,
+  safeRestore: true,
+  // Every commit is an explicit batch. Batching by event turn makes promises that nobody owns, and a
+  // failed commit would end the process through them.
+  eventTurnBatching: false,
+  // The writing thread starts when a batch is complete. By default it starts after five rows, overtakes the event loop
+  // and has to be woken again and again.
+  txnStartThreshold: 4 * AUTO_FLUSH_CHANGES,
+  // For the owner only, like all that is stored: rows hold keys of messages and sealed secrets.
+  permissionsMode: 0o600,
+  // Address space only. When the file outgrows its map, LMDB adds a larger one and keeps the old, so that the same pages
+  // count as resident several times.
+  mapSize: 16 * GIB,
+  // The directory name may contain a dot, which would make it a file.
+  noSubdir: false,
+} as const;
+
+export interface LmdbOptions extends FailureOptions {
+  /**
+   * A commit is durable when it resolves. For a database that must be durable as a whole before it is
+   * used; slower by an fsync for each commit.
+   */
+  readonly durableCommits: boolean;
+  /** Part of `close`. */
+  readonly afterClose?: () => Promise<void>;
+}
+
+type Database = RootDatabase<Uint8Array, string>;
+
+export class LmdbKvStore implements KvStore {
+  readonly #options: LmdbOptions;
+  readonly #failures: LmdbFailures;
+  readonly #database: Database;
+  readonly #views = new Set<LmdbView>();
+  #hasLastCommitFailed = false;
+  #closing: Promise<void> | null = null;
+
+  /** Creates the directory when it is missing. Throws when LMDB cannot make sense of what is there. */
+  constructor(directory: string, options: LmdbOptions = { durableCommits: false }) {
+    this.#options = options;
+    this.#failures = new LmdbFailures(directory, options);
+    const overlappingSync = OPTIONS.overlappingSync && !options.durableCommits;
+    this.#database = open<Uint8Array, string>({ ...OPTIONS, overlappingSync, path: directory });
+  }
+
+  get(key: KvKey): Uint8Array | null {
+    this.#failures.requireNone();
+    try {
+      return this.#database.getBinary(key) ?? null;
+    } catch (error) {
+      throw this.#failures.ofRead(error);
+    }
+  }
+
+  range(from: KvKey, to: KvKey): Generator<KvRow> {
+    return rowsOf(this.#database, { from, to, within: {} }, this.#failures);
+  }
+
+  async commit(changes: KvChanges): Promise<void> {
+    assert(this.#closing === null, 'a closed database takes no commit');
+    const before = this.#lastTransaction();
+    // A batch is one transaction, and the promise of the batch is the one of its commit.
+    const committed = this.#database.batch(() => {
+      changes.forEach((value, key) => {
+        // Only `keyEncoder` looks at the key, and it takes both forms.
+        if (value === null) this.#database.remove(key as KvKey);
+        else this.#database.put(key as KvKey, value);
+      });
+    });
+    try {
+      await committed;
+      this.#hasLastCommitFailed = false;
+    } catch (error) {
+      this.#hasLastCommitFailed = true;
+      throw await this.#failures.ofCommit(error, () => this.#lastTransaction() === before);
+    }
+  }
+
+  /**
+   * Also proves that LMDB can begin a transaction. It cannot once it has failed to write a meta page, even in a
+   * commit that resolved, and the package then never settles a batch.
+   */
+  #lastTransaction(): number {
+    this.#failures.requireNone();
+    try {
+      this.#database.resetReadTxn();
+      this.#database.doesExist(FIRST_KEY);
+      const stats: { readonly lastTxnId?: number } = this.#database.getStats();
+      assert(stats.lastTxnId !== undefined, 'LMDB names its last transaction');
+      return stats.lastTxnId;
+    } catch (error) {
+      throw this.#failures.ofRead(error);
+    }
+  }
+
+  view(): KvView {
+    assert(this.#closing === null, 'a closed database has no view');
+    this.#failures.requireNone();
+    // Else it may be the one that reads of this turn began with, older than the last commit.
+    try {
+      this.#database.resetReadTxn();
+      const view = new LmdbView(this.#database, this.#failures, () => this.#views.delete(view));
+      this.#views.add(view);
+      return view;
+    } catch (error) {
+      throw this.#failures.ofRead(error);
+    }
+  }
+
+  damaged(details: string): Error {
+    return this.#failures.damaged(details);
+  }
+
+  async clear(): Promise<void> {
+    const rows = [...this.range(FIRST_KEY, END_KEY)];
+    await this.commit(new Map(rows.map(({ key }) => [key, null])));
+  }
+
+  close(): Promise<void> {
+    if (this.#closing !== null) return this.#closing;
+    // A read transaction must not outlive its database: LMDB would read what is not mapped any more.
+    for (const view of [...this.#views]) view.revoke();
+    // This method waits for the sync of the last commit, and for ever if that commit failed (write.js of lmdb 3.5).
+    if (this.#hasLastCommitFailed) Object.assign(this.#database, { _endWrites: null });
+    this.#closing = this.#database.close().then(this.#options.afterClose);
+    return this.#closing;
+  }
+}
+
+/** A read transaction: pages that it can see are not used again before it ends. */
+class LmdbView implements KvView {
+  readonly #database: Database;
+  readonly #failures: LmdbFailures;
+  readonly #onClosed: () => void;
+  #transaction: Transaction | null;
+  #isRevoked = false;
+
+  constructor(database: Database, failures: LmdbFailures, onClosed: () => void) {
+    this.#database = database;
+    this.#failures = failures;
+    this.#transaction = database.useReadTransaction();
+    this.#onClosed = onClosed;
+  }
+
+  get(key: KvKey): Uint8Array | null {
+    const transaction = this.#open();
+    try {
+      return this.#database.get(key, { transaction }) ?? null;
+    } catch (error) {
+      throw this.#failures.ofRead(error);
+    }
+  }
+
+  *range(from: KvKey, to: KvKey): Generator<KvRow> {
+    const within = { transaction: this.#open() };
+    yield* rowsOf(this.#database, { from, to, within }, this.#failures);
+  }
+
+  close(): void {
+    this.#transaction?.done();
+    this.#transaction = null;
+    this.#onClosed();
+  }
+
+  revoke(): void {
+    this.#isRevoked = true;
+    this.close();
+  }
+
+  #open(): Transaction {
+    if (this.#isRevoked) throw new ViewRevoked();
+    assert(this.#transaction !== null, 'a closed view is not read');
+    this.#failures.requireNone();
+    return this.#transaction;
+  }
+}
+
+interface Range {
+  readonly from: KvKey;
+  readonly to: KvKey;
+  readonly within: Pick<RangeOptions, 'transaction'>;
+}
+
+/**
+ * The package ends an iteration without an error at a key of no bytes, which is what a zeroed sector holds. So it
+ * is not told where to stop: a range is complete only at a key beyond it, or at the last key of the database.
+ */
+function* rowsOf(database: Database, range: Range, failures: LmdbFailures): Generator<KvRow> {
+  failures.requireNone();
+  const { from, to, within } = range;
+  try {
+    let previous: KvKey | null = null;
+    for (const row of database.getRange({ start: from, ...within })) {
+      const isInOrder = previous === null ? row.key >= from : row.key > previous;
+      if (!isInOrder) throw failures.damaged('its keys are out of order');
+      if (row.key >= to) return;
+      previous = row.key;
+      yield row;
+    }
+    if (!endsAt(database, range, previous)) throw failures.damaged('a range of rows breaks off');
+  } catch (error) {
+    throw failures.ofRead(error);
+  }
+}
+
+/** @param previous the last key that the range had */
+function endsAt(database: Database, { from, within }: Range, previous: KvKey | null): boolean {
+  // The package's default for `end` is a key of another encoding.
+  const backwards: object = { reverse: true, end: undefined };
+  const [last] = database.getKeys({ ...backwards, ...within, limit: 1 });
+  if (last === undefined) return previous === null;
+  if (previous === null ? last < from : last <= previous) return true;
+  // The rows that follow may be of a commit that finished meanwhile; then they can be read.
+  const rest = { start: previous ?? from, exclusiveStart: previous !== null };
+  const [next] = database.getKeys({ ...rest, ...within, limit: 1 });
+  return next !== undefined;
+}

@@ -1,0 +1,141 @@
+/**
+ * Changes that the database does not have yet, on top of it: reads see them at once.
+ *
+ * Invariant: a row's value is the one in `active`, else in `frozen` (being committed), else in the
+ * store. `freeze` happens only when the last commit has finished.
+ */
+
+import { assert, fail } from '../../../base/assert.ts';
+import { ByteBuilder } from '../../../base/byte-builder.ts';
+import { AUTO_FLUSH_CHANGES } from '../limits.ts';
+import { keyHash } from './key-hash.ts';
+import type { KvChange, KvChanges, KvKey, KvRow, KvStore } from './kv-store.ts';
+import { byKey, PendingChanges } from './pending-changes.ts';
+
+/** The memory of a larger commit is given back. */
+const REUSED_CHANGES_MAX = 4 * AUTO_FLUSH_CHANGES;
+
+const TABLE_COUNT_MAX = 256;
+
+/** @param value null: the row is gone */
+export type ChangeListener = (key: KvKey, value: Uint8Array | null) => void;
+
+export class Overlay {
+  readonly #store: KvStore;
+  #active = new PendingChanges();
+  #frozen: PendingChanges | null = null;
+  /** Empty; the next `active`. */
+  #spare = new PendingChanges();
+  readonly #key = new ByteBuilder();
+  /** By first byte of the key. */
+  readonly #versions = new Float64Array(TABLE_COUNT_MAX);
+  /** Hears of each change while somebody listens. */
+  #listener: ChangeListener | null = null;
+
+  constructor(store: KvStore) {
+    this.#store = store;
+  }
+
+  get changeCount(): number {
+    return this.#active.size;
+  }
+
+  /** The caller must not modify the value. */
+  get(key: KvKey): Uint8Array | null {
+    const pending = this.#pending(this.#key.clear().binary(key));
+    return pending === undefined ? this.#store.get(key) : pending;
+  }
+
+  /** A row that other rows imply is absent, or has another size. LMDB reports no error for some damaged pages. */
+  failOnLostRow(what: string): never {
+    const details = `${what} is missing or incomplete`;
+    throw this.#store.damaged?.(details) ?? fail(details);
+  }
+
+  /** The value must not change afterwards. */
+  put(key: KvKey, value: Uint8Array): void {
+    this.#change(key, value);
+  }
+
+  delete(key: KvKey): void {
+    this.#change(key, null);
+  }
+
+  /** Rises with each `put` and `delete` in the table. */
+  versionOf(letter: string): number {
+    return this.#versions[letter.charCodeAt(0)] ?? 0;
+  }
+
+  /** As `get`, for a key that is no string yet. */
+  getIndexRow(key: ByteBuilder): Uint8Array | null {
+    const pending = this.#pending(key);
+    return pending === undefined ? this.#store.get(key.toString()) : pending;
+  }
+
+  /** As `put` or `delete`, but the listener is not told. */
+  setIndexRow(key: ByteBuilder, value: Uint8Array | null): void {
+    this.#active.set(key, keyHash(key.view, key.length), value);
+  }
+
+  /** Tells the listener of every change that `work` makes. */
+  listenDuring<T>(listener: ChangeListener, work: () => T): T {
+    this.#listener = listener;
+    try {
+      return work();
+    } finally {
+      this.#listener = null;
+    }
+  }
+
+  /** Rows with from <= key < to, ascending, both of one table. Write nothing while iterating. */
+  *range(from: KvKey, to: KvKey): Generator<KvRow> {
+    const pending = this.#pendingIn(from, to);
+    let next = 0;
+    for (const row of this.#store.range(from, to)) {
+      for (; next < pending.length; next++) {
+        const [key, value] = pending[next]!; // below the length
+        if (key >= row.key) break;
+        if (value !== null) yield { key, value };
+      }
+      if (pending[next]?.[0] !== row.key) yield row;
+    }
+    for (; next < pending.length; next++) {
+      const [key, value] = pending[next]!; // below the length
+      if (value !== null) yield { key, value };
+    }
+  }
+
+  /** Hands out what is to be committed; reads go on seeing it until `thaw`. */
+  freeze(): KvChanges {
+    assert(this.#frozen === null, 'one commit at a time');
+    this.#frozen = this.#active;
+    this.#active = this.#spare;
+    return this.#frozen;
+  }
+
+  /** The database has what was frozen. */
+  thaw(): void {
+    assert(this.#frozen !== null, 'only what is frozen can be thawed');
+    this.#spare = this.#frozen.size <= REUSED_CHANGES_MAX ? this.#frozen : new PendingChanges();
+    this.#spare.clear();
+    this.#frozen = null;
+  }
+
+  #change(key: KvKey, value: Uint8Array | null): void {
+    this.setIndexRow(this.#key.clear().binary(key), value);
+    this.#versions[key.charCodeAt(0)] = this.versionOf(key) + 1;
+    this.#listener?.(key, value);
+  }
+
+  #pending(key: ByteBuilder): Uint8Array | null | undefined {
+    const hash = keyHash(key.view, key.length);
+    const active = this.#active.get(key, hash);
+    return active === undefined ? this.#frozen?.get(key, hash) : active;
+  }
+
+  #pendingIn(from: KvKey, to: KvKey): readonly KvChange[] {
+    const active = this.#active.range(from, to);
+    const frozen = this.#frozen?.range(from, to) ?? [];
+    return frozen.length === 0 ? active : [...new Map([...frozen, ...active])].sort(byKey);
+  }
+}

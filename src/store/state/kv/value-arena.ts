@@ -1,0 +1,37 @@
+/**
+ * Reused memory for the large values of one commit. In buffers of their own they would wait long enough to reach V8's old
+ * generation, which frees dead buffers only after tens of MiB have gathered.
+ */
+import { KIB, MIB } from '../../../base/sizes.ts';
+
+/** Smaller values share the blocks of a RowWriter, and are read too often to be copied for each read. */
+export const ARENA_VALUE_SIZE_BYTES_MIN = KIB;
+/** What does not fit stays in its own buffer. Only the part that has been used is resident. */
+export const ARENA_SIZE_BYTES = 8 * MIB;
+
+export class ValueArena {
+  #memory: ArrayBufferLike | null = null;
+  #usedBytes = 0;
+
+  /** @returns the same bytes, valid until `clear` */
+  keep(value: Uint8Array): Uint8Array {
+    const { length } = value;
+    if (length < ARENA_VALUE_SIZE_BYTES_MIN || this.#usedBytes + length > ARENA_SIZE_BYTES)
+      return value;
+    this.#memory ??= Buffer.allocUnsafeSlow(ARENA_SIZE_BYTES).buffer;
+    const kept = new Uint8Array(this.#memory, this.#usedBytes, length);
+    kept.set(value);
+    this.#usedBytes += length;
+    return kept;
+  }
+
+  /** @returns the same bytes, valid after `clear` too */
+  lasting(value: Uint8Array): Uint8Array {
+    const isKept = value.length >= ARENA_VALUE_SIZE_BYTES_MIN && value.buffer === this.#memory;
+    return isKept ? value.slice() : value;
+  }
+
+  clear(): void {
+    this.#usedBytes = 0;
+  }
+}

@@ -1,0 +1,448 @@
+/**
+ * Derived state over a key-value store: applies entries to the tables, and commits them in batches
+ * together with the applied index (H19).
+ *
+ * Invariants:
+ * - Entries are applied in order, each exactly once; a commit never splits one.
+ * - The rows at an index are the same bytes on every replica, whenever it flushed or restarted; but for
+ *   dead rows, which nobody sees and which go with time, also on one that began with a snapshot.
+ */
+import { assert } from '../../base/assert.ts';
+import { viewOf } from '../../base/bytes.ts';
+import { crc32 } from '../../base/crc32.ts';
+import { FatalError } from '../../base/errors.ts';
+import {
+  advance,
+  type LogIndex,
+  type PhysicalOffset,
+  type QueueOffset,
+  type Term,
+} from '../../base/units.ts';
+import { messageIndexFieldsAt } from '../../protocol/message-index-fields.ts';
+import { FIRST_LEVEL } from '../../protocol/record-fields.ts';
+import { isMessageAt, newerRecordAt, recordPlaceAt } from '../../protocol/records.ts';
+import { ApplyDigest } from './apply-digest.ts';
+import { type ApplyRules, standardApplyRules } from './apply-rules.ts';
+import type {
+  CommittedEntry,
+  DerivedState,
+  GroupConfig,
+  HeldMessages,
+  MessagePlace,
+  QueueOfGroup,
+  QueueProgress,
+  QueueUnit,
+  RecordResult,
+  TopicConfig,
+} from './derived-state.ts';
+import { binaryOf, indexedKey, TABLE } from './kv/key-codec.ts';
+import type { KvStore, KvView } from './kv/kv-store.ts';
+import { type ChangeListener, Overlay } from './kv/overlay.ts';
+import { RowWriter } from './kv/row-codec.ts';
+import { AUTO_FLUSH_CHANGES, DERIVED_FORMAT_VERSION } from './limits.ts';
+import type { LogStart } from './log-start.ts';
+import { encodeMeta, type Meta } from './meta-row.ts';
+import { commitWithRoom, type RoomWait } from './room-wait.ts';
+import { type StateSnapshot, snapshotOf } from './snapshot/state-snapshot.ts';
+import type { AccessView } from './tables/access/access-table.ts';
+import type { AdminView } from './tables/admin/admin-view.ts';
+import type { Checkpoint } from './tables/checkpoints/checkpoint-table.ts';
+import { COMMANDS, type Command, type CommandResult } from './tables/commands.ts';
+import { PullingView } from './tables/consumers/pulling-view.ts';
+import type { CommandDeclaration } from './tables/define-command.ts';
+import type { Columns, RowForm } from './tables/define-table.ts';
+import { HoldsView } from './tables/holds/holds-view.ts';
+import { applyMessage, digestMessage } from './tables/messages/apply-message.ts';
+import type { DedupWindowBounds } from './tables/messages/dedup-window.ts';
+import type { IndexTerms } from './tables/messages/index-terms.ts';
+import type { QuotaView } from './tables/quotas/quota-table.ts';
+import type { RowTableView } from './tables/row-table.ts';
+import { openTables, type Tables } from './tables/tables.ts';
+import { orderedTopics } from './tables/topics/ordered-topics.ts';
+
+export interface StateMachineOptions {
+  readonly store: KvStore;
+  /** What the store was found at. */
+  readonly meta: Meta;
+  readonly windowBounds: DedupWindowBounds;
+  /** Runs once, when a commit fails; the next `flush` throws. */
+  readonly onCommitFailed: (error: Error) => void;
+  /** null: a commit that finds no room has failed. */
+  readonly roomWait: RoomWait | null;
+  /** For tests: production leaves it out. */
+  readonly rules?: ApplyRules | undefined;
+  /** Runs when a commit begins to wait for room. */
+  readonly onCommitWaits: () => void;
+}
+
+interface AppliedRecords {
+  readonly results: RecordResult[];
+  /** The declaration of each command in the entry, in order. Messages have none. */
+  readonly rules: CommandDeclaration<Command, CommandResult>[];
+}
+
+interface ViewWaiter {
+  readonly resolve: (view: KvView) => void;
+  readonly reject: (error: Error) => void;
+}
+
+export class StateMachine implements DerivedState {
+  readonly #store: KvStore;
+  readonly #overlay: Overlay;
+  readonly #rows = new RowWriter();
+  readonly #tables: Tables;
+  readonly holds: HoldsView;
+  readonly pulling: PullingView;
+  readonly #options: StateMachineOptions;
+  readonly #digest: ApplyDigest;
+  readonly #onChange: ChangeListener = (key, value) => this.#digest.addChange(key, value);
+  /** Wait for a commit of what is applied. */
+  #viewWaiters: ViewWaiter[] = [];
+  #appliedIndex: LogIndex;
+  #appliedTerm: Term;
+  /** Applied index of the last finished commit. */
+  #committedIndex: LogIndex;
+  /** Owns the running commit; never rejects. */
+  #commit: Promise<void> | null = null;
+  #flushAgain = false;
+  #commitFailure: Error | null = null;
+  /** The process stops, because there is no room or no way to apply the next entry: no commit begins any more. */
+  #hasGivenUp = false;
+  #closing: Promise<void> | null = null;
+
+  constructor(options: StateMachineOptions) {
+    const { store, meta, windowBounds } = options;
+    this.#options = options;
+    this.#store = store;
+    this.#overlay = new Overlay(store);
+    this.#appliedIndex = meta.appliedIndex;
+    this.#appliedTerm = meta.appliedTerm;
+    this.#committedIndex = meta.appliedIndex;
+    this.#digest = new ApplyDigest(meta.digest.high, meta.digest.low, options.rules?.tables);
+    this.#tables = openTables(this.#overlay, this.#rows, meta, windowBounds, options.rules?.tables);
+    this.holds = new HoldsView(this.#tables);
+    this.pulling = new PullingView(this.#tables);
+  }
+
+  get appliedIndex(): LogIndex {
+    return this.#appliedIndex;
+  }
+
+  get appliedTerm(): Term {
+    return this.#appliedTerm;
+  }
+
+  get logStart(): LogStart {
+    return this.#tables.logStart;
+  }
+
+  get admin(): AdminView {
+    return this.#tables.admin;
+  }
+
+  get quotas(): QuotaView {
+    return this.#tables.quotas;
+  }
+
+  get access(): AccessView {
+    return this.#tables.access;
+  }
+
+  rows<Key extends Columns, Value extends Columns>(
+    form: RowForm<Key, Value>,
+  ): RowTableView<Key, Value> {
+    return this.#tables.of(form);
+  }
+
+  get featureLevel(): number {
+    return Math.max(FIRST_LEVEL, this.#tables.admin.featureLevel);
+  }
+
+  get featureLevelMax(): number {
+    return (this.#options.rules?.commands ?? COMMANDS).levelMax;
+  }
+
+  digest(): string {
+    return this.#digest.toString();
+  }
+
+  storeTimeFrom(offset: PhysicalOffset): number | null {
+    return this.#tables.journal.storeTimeFrom(offset);
+  }
+
+  get unflushedEntries(): number {
+    return this.#appliedIndex - this.#committedIndex;
+  }
+
+  apply(entry: CommittedEntry): readonly RecordResult[] {
+    assert(this.#closing === null, 'a closed state takes no entry');
+    assert(entry.index === this.#appliedIndex + 1, 'entries are applied in order', () => ({
+      index: entry.index,
+      appliedIndex: this.#appliedIndex,
+    }));
+    assert(entry.term >= this.#appliedTerm, 'terms do not decrease');
+    const messagesBefore = this.#tables.journal.next;
+    const applied: AppliedRecords = { results: [], rules: [] };
+    // The checksum comes first, because its sequential read brings the records into the processor's cache.
+    const payloadCrc = crc32(entry.payload);
+    if (entry.type === 'data') this.#applyWhole(entry, applied);
+    this.#tables.purge.step();
+    this.#tables.trim.step(this.#tables.journal.next - messagesBefore);
+    this.#tables.hashes.trim();
+    this.#digest.addEntry(entry, payloadCrc);
+    let commandCount = 0;
+    for (const result of applied.results) {
+      if (result.kind === 'messageStored' || result.kind === 'messageHeld')
+        digestMessage(this.#digest, result);
+      else applied.rules[commandCount++]?.digest(this.#digest, result);
+    }
+    this.#appliedIndex = entry.index;
+    this.#appliedTerm = entry.term;
+    if (this.#overlay.changeCount >= AUTO_FLUSH_CHANGES && this.#commit === null) this.flush();
+    return applied.results;
+  }
+
+  flush(): void {
+    if (this.#commitFailure !== null) throw failureOf(this.#commitFailure);
+    if (this.#commit !== null) {
+      this.#flushAgain = true;
+      return;
+    }
+    if (this.unflushedEntries === 0 || this.#hasGivenUp) return;
+    this.#commit = this.#commitApplied();
+  }
+
+  async flushed(): Promise<void> {
+    while (this.#commit !== null) await this.#commit;
+  }
+
+  async takeSnapshot(): Promise<StateSnapshot> {
+    return snapshotOf(await this.takeView(), this.#options.rules?.tables);
+  }
+
+  async takeView(): Promise<KvView> {
+    assert(this.#closing === null, 'a closed state is not looked at');
+    assert(this.#appliedIndex > 0, 'a view is taken of something');
+    if (this.#commitFailure !== null) throw failureOf(this.#commitFailure);
+    if (this.#hasGivenUp) throw failureOf(new Error('The process stops'));
+    if (this.unflushedEntries === 0) return this.#store.view();
+    const taken = new Promise<KvView>((resolve, reject) => {
+      this.#viewWaiters.push({ resolve, reject });
+    });
+    this.flush();
+    return taken;
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#flushAndClose();
+    return this.#closing;
+  }
+
+  topic(name: string): TopicConfig | null {
+    return this.#tables.topics.get(name)?.config ?? null;
+  }
+
+  topics(): readonly TopicConfig[] {
+    return this.#tables.topics.all().map(({ config }) => config);
+  }
+
+  group(name: string): GroupConfig | null {
+    return this.#tables.groups.get(name);
+  }
+
+  groups(): readonly GroupConfig[] {
+    return this.#tables.groups.all();
+  }
+
+  topicCount(): number {
+    return this.#tables.topics.count;
+  }
+
+  groupCount(): number {
+    return this.#tables.groups.count;
+  }
+
+  queueRange(topic: string, queueId: number) {
+    return this.#tables.queues.range(this.topicNumber(topic), queueId);
+  }
+
+  queueUnit(topic: string, queueId: number, at: QueueOffset): QueueUnit | null {
+    return this.#tables.queues.unit(this.topicNumber(topic), queueId, at);
+  }
+
+  orderedQueueCount(topic: string): number | null {
+    const row = this.#tables.of(orderedTopics).get({ topicNumber: this.topicNumber(topic) });
+    return row?.queueCount ?? null;
+  }
+
+  nextInOrder(
+    topic: string,
+    queueId: number,
+    orderKey: number,
+    from: QueueOffset,
+  ): QueueOffset | null {
+    const topicNumber = this.topicNumber(topic);
+    const { next } = this.#tables.queues.range(topicNumber, queueId);
+    const offsets = this.#tables.order.offsets({ topicNumber, queueId }, orderKey, from, next);
+    for (const queueOffset of offsets) return queueOffset;
+    return null;
+  }
+
+  findByKey(topic: string, key: string, countMax: number): readonly PhysicalOffset[] {
+    const { keys, logStart } = this.#tables;
+    return keys.find(this.topicNumber(topic), indexedKey(binaryOf(key)), countMax, logStart.offset);
+  }
+
+  progress(group: string, topic: string, queueId: number): QueueProgress {
+    const topicNumber = this.topicNumber(topic);
+    const { min } = this.#tables.queues.range(topicNumber, queueId);
+    return this.#tables.progress.progress({ group, topicNumber, queueId }, min);
+  }
+
+  heldOf(group: string, topic: string, queueId: number): HeldMessages {
+    const topicNumber = this.topicNumber(topic);
+    const key = { group, topicNumber, queueId };
+    const { min } = this.#tables.queues.range(topicNumber, queueId);
+    return this.#tables.progress.held(key, min);
+  }
+
+  queuesDue(atMs: number): readonly QueueOfGroup[] {
+    return this.#tables.progress.queuesDue(atMs).flatMap(({ group, topicNumber, queueId }) => {
+      const topic = this.#tables.topics.byNumber(topicNumber)?.config.topic;
+      return topic === undefined ? [] : [{ group, topic, queueId }];
+    });
+  }
+
+  topicsOf(group: string): readonly string[] {
+    const numbers = this.#tables.progress.topicNumbersOf(group);
+    const topics = numbers.map((number) => this.#tables.topics.byNumber(number));
+    return topics.flatMap((topic) => (topic === null ? [] : [topic.config.topic])).sort();
+  }
+
+  placesOfId(
+    topic: string,
+    id: IndexTerms,
+    countMax: number,
+    afterOffset = -1,
+  ): readonly MessagePlace[] {
+    return this.#tables.recentIds.find(this.topicNumber(topic), id, countMax, afterOffset);
+  }
+
+  maybeKnownIds(topic: string, idHashes: readonly number[]): readonly number[] {
+    return this.#tables.recentIds.maybeKnown(this.topicNumber(topic), idHashes);
+  }
+
+  get dedupWindowStart(): number {
+    return this.#tables.window.startOffset;
+  }
+
+  checkpoints(): readonly Checkpoint[] {
+    return this.#tables.checkpoints.all();
+  }
+
+  topicNumber(topic: string): number {
+    return this.#tables.topics.get(topic)?.number ?? 0;
+  }
+
+  /** An entry is applied whole or not at all: of one that cannot be, nothing may reach the database. */
+  #applyWhole(entry: CommittedEntry, applied: AppliedRecords): void {
+    try {
+      this.#overlay.listenDuring(this.#onChange, () => this.#applyRecords(entry, applied));
+    } catch (error) {
+      // A record of a newer program, or a bug: half of the entry is in memory, and stays there.
+      this.#hasGivenUp = true;
+      throw error;
+    }
+  }
+
+  #applyRecords({ index, payload, payloadOffset }: CommittedEntry, applied: AppliedRecords): void {
+    const bytes = Buffer.from(payload.buffer, payload.byteOffset, payload.byteLength);
+    const view = viewOf(payload);
+    const { commandOf, commands = COMMANDS } = this.#options.rules ?? standardApplyRules;
+    for (let at = 0; at < payload.length; ) {
+      const offset = advance(payloadOffset, at);
+      if (isMessageAt(view, at)) {
+        const message = messageIndexFieldsAt(bytes, view, at);
+        applied.results.push(applyMessage(this.#tables, bytes, view, message, offset));
+        at += message.sizeBytes;
+        continue;
+      }
+      const { kind, sizeBytes } = recordPlaceAt(view, at);
+      if (kind === 'newer') throw newerRecordAt(view, at);
+      const command = commandOf(commands.decode(bytes, at, view));
+      const rules = commands.rulesOf(command);
+      const end = advance(offset, sizeBytes);
+      const { levelMax } = commands;
+      const place = { index, offset, end, digestBefore: this.#digest, levelMax };
+      applied.results.push(rules.apply(this.#tables, command, place));
+      applied.rules.push(rules);
+      at += sizeBytes;
+    }
+    this.#tables.holds.settle();
+  }
+
+  async #commitApplied(): Promise<void> {
+    const index = this.#appliedIndex;
+    const viewWaiters = this.#takeViewWaiters();
+    this.#flushAgain = false;
+    this.#tables.queues.writeDirty();
+    this.#tables.journal.writeDirty();
+    this.#tables.window.writeDirty();
+    this.#tables.trim.writeDirty();
+    const meta = encodeMeta(this.#rows, {
+      version: DERIVED_FORMAT_VERSION,
+      appliedIndex: index,
+      appliedTerm: this.#appliedTerm,
+      nextTopicNumber: this.#tables.topics.nextNumber,
+      digest: this.#digest.words,
+      logStart: this.#tables.logStart,
+    });
+    this.#overlay.put(TABLE.meta, meta);
+    try {
+      const isCommitted = await commitWithRoom(this.#options, this.#overlay.freeze());
+      if (!isCommitted) {
+        this.#hasGivenUp = true;
+        this.#commit = null;
+        this.#failViews(viewWaiters, new Error('No room, and the process stops'));
+        return;
+      }
+    } catch (error) {
+      // Whatever the database says, nothing after this point is committed; `flush` rethrows it.
+      this.#commitFailure = error instanceof Error ? error : new Error(String(error));
+      this.#commit = null;
+      this.#failViews(viewWaiters, this.#commitFailure);
+      this.#options.onCommitFailed(this.#commitFailure);
+      return;
+    }
+    this.#overlay.thaw();
+    this.#committedIndex = index;
+    this.#commit = null;
+    // Who came while it ran is content with it, if nothing was applied meanwhile.
+    if (this.unflushedEntries === 0) viewWaiters.push(...this.#takeViewWaiters());
+    // Before the next commit begins: the view is of this index.
+    for (const { resolve } of viewWaiters) resolve(this.#store.view());
+    if (this.#flushAgain) this.flush();
+  }
+
+  #failViews(waiting: readonly ViewWaiter[], cause: Error): void {
+    const failed = [...waiting, ...this.#takeViewWaiters()];
+    for (const { reject } of failed) reject(failureOf(cause));
+  }
+
+  #takeViewWaiters(): ViewWaiter[] {
+    const waiters = this.#viewWaiters;
+    this.#viewWaiters = [];
+    return waiters;
+  }
+
+  async #flushAndClose(): Promise<void> {
+    await this.flushed();
+    if (this.#commitFailure === null) this.flush();
+    await this.flushed();
+    await this.#store.close();
+  }
+}
+
+function failureOf(cause: Error): FatalError {
+  return new FatalError('diskFailed', 'The database of derived state cannot be written', { cause });
+}

@@ -1,0 +1,133 @@
+/**
+ * Users with their rules, all in memory: each request asks for one. A user is a new object after every change, so that
+ * what others have worked out about the old one is not found any more.
+ */
+import type { Overlay } from '../../kv/overlay.ts';
+import type { RowWriter } from '../../kv/row-codec.ts';
+import type { RowOf } from '../define-table.ts';
+import { RowTable } from '../row-table.ts';
+import { accessRules, oldSecrets, users } from './access-forms.ts';
+
+export type AccessRule = RowOf<typeof accessRules.keyColumns & typeof accessRules.valueColumns>;
+export type OldSecret = RowOf<typeof oldSecrets.keyColumns & typeof oldSecrets.valueColumns>;
+type UserRow = RowOf<typeof users.keyColumns & typeof users.valueColumns>;
+
+export interface User extends UserRow {
+  readonly rules: readonly AccessRule[];
+  /** The oldest first; some may have expired. Left out: there are none. */
+  readonly oldSecrets?: readonly OldSecret[];
+}
+
+export function validOldSecrets({ oldSecrets = [] }: User, nowMs: number): readonly OldSecret[] {
+  return oldSecrets.filter(({ validUntilMs }) => validUntilMs > nowMs);
+}
+
+export interface AccessView {
+  user(name: string): User | null;
+  /** By name. */
+  users(): readonly User[];
+}
+
+/** The rules of a resource, or with an empty pattern those of all. */
+export interface RuleChoice {
+  readonly user: string;
+  readonly resource: number;
+  readonly pattern: string;
+}
+
+export class AccessTable implements AccessView {
+  readonly #users: RowTable<typeof users.keyColumns, typeof users.valueColumns>;
+  readonly #rules: RowTable<typeof accessRules.keyColumns, typeof accessRules.valueColumns>;
+  readonly #oldSecrets: RowTable<typeof oldSecrets.keyColumns, typeof oldSecrets.valueColumns>;
+  readonly #byName = new Map<string, User>();
+
+  constructor(overlay: Overlay, rows: RowWriter) {
+    this.#users = new RowTable(users, overlay, rows);
+    this.#rules = new RowTable(accessRules, overlay, rows);
+    this.#oldSecrets = new RowTable(oldSecrets, overlay, rows);
+    for (const row of [...this.#users.rows()]) this.#keep(row);
+  }
+
+  user(name: string): User | null {
+    return this.#byName.get(name) ?? null;
+  }
+
+  users(): readonly User[] {
+    return [...this.#byName.values()].sort((a, b) => (a.user < b.user ? -1 : 1));
+  }
+
+  put(row: UserRow): void {
+    this.#users.put(row);
+    this.#keep(row);
+  }
+
+  /** No other secret stays valid. */
+  putSecret(user: User, sealedSecret: string): void {
+    this.#oldSecrets.clear({ user: user.user });
+    this.put({ ...user, sealedSecret });
+  }
+
+  /** The present secret becomes an old one, and those that have expired go. */
+  rotateSecret(user: User, sealedSecret: string, atMs: number, validUntilMs: number): void {
+    const { oldSecrets: before = [] } = user;
+    for (const old of before) if (old.validUntilMs <= atMs) this.#oldSecrets.delete(old);
+    const number = (before.at(-1)?.number ?? 0) + 1;
+    this.#oldSecrets.put({
+      user: user.user,
+      number,
+      sealedSecret: user.sealedSecret,
+      validUntilMs,
+    });
+    this.put({ ...user, sealedSecret });
+  }
+
+  /** With the rules. @returns whether the user was there */
+  delete(name: string): boolean {
+    const user = this.user(name);
+    if (user === null) return false;
+    for (const rule of user.rules) this.#rules.delete(rule);
+    this.#oldSecrets.clear({ user: name });
+    this.#users.delete(user);
+    this.#byName.delete(name);
+    return true;
+  }
+
+  /** Adds the actions. @returns whether the user is there */
+  putRule(rule: AccessRule): boolean {
+    const user = this.user(rule.user);
+    if (user === null) return false;
+    const known = this.#rules.get(rule)?.actions ?? 0;
+    this.#rules.put({ ...rule, actions: known | rule.actions });
+    this.#keep(user);
+    return true;
+  }
+
+  /** Takes the actions away; a rule without any is gone. @returns how many rules were changed */
+  takeFromRules(choice: RuleChoice, actions: number): number {
+    const user = this.user(choice.user);
+    if (user === null) return 0;
+    const chosen = user.rules.filter(
+      (rule) => isChosen(rule, choice) && (rule.actions & actions) !== 0,
+    );
+    for (const rule of chosen) {
+      const left = rule.actions & ~actions;
+      if (left === 0) this.#rules.delete(rule);
+      else this.#rules.put({ ...rule, actions: left });
+    }
+    this.#keep(user);
+    return chosen.length;
+  }
+
+  #keep({ user, sealedSecret, isSuper, isEnabled, createdAtMs }: UserRow): void {
+    const old = [...this.#oldSecrets.rows({ user })];
+    this.#byName.set(user, {
+      ...{ user, sealedSecret, isSuper, isEnabled, createdAtMs },
+      rules: [...this.#rules.rows({ user })],
+      ...(old.length > 0 && { oldSecrets: old }),
+    });
+  }
+}
+
+function isChosen({ resource, pattern }: AccessRule, choice: RuleChoice): boolean {
+  return choice.pattern === '' || (resource === choice.resource && pattern === choice.pattern);
+}

@@ -1,0 +1,438 @@
+/**
+ * What each group has consumed of each queue: the next offset, the deliveries in flight below it, and the messages
+ * that wait for one of their message group.
+ * Rows are the truth; what polls read is kept in memory in a bounded cache.
+ *
+ * Invariant: what is in flight or waits is below the next offset and not below the queue's first, and the next
+ * offset is at most the queue's. A group whose row is before the queue's first offset, or is not there,
+ * is at the first.
+ */
+
+import { assert } from '../../../../base/assert.ts';
+import { advance, QueueOffset } from '../../../../base/units.ts';
+import type { HandleOutcome, HeldMessages, InFlight, QueueProgress } from '../../derived-state.ts';
+import {
+  prefixEnd,
+  readU32Key,
+  readU64Key,
+  TABLE,
+  textKey,
+  u32Key,
+  u64Key,
+} from '../../kv/key-codec.ts';
+import { LruCache } from '../../kv/lru-cache.ts';
+import type { Overlay } from '../../kv/overlay.ts';
+import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
+import { PROGRESS_CACHE_MAX } from '../../limits.ts';
+import { DueOrder } from '../due-order.ts';
+import type { AdvancedQueue, QueueRange } from '../messages/consume-queues.ts';
+import type { MessageOrder } from '../messages/message-order.ts';
+import { RowTable } from '../row-table.ts';
+import type {
+  AcknowledgedDelivery,
+  ChangeInvisibleCommand,
+  DeliverCommand,
+  QueueDeliveries,
+} from './commands.ts';
+import { Deliveries, nextAttemptOf } from './deliveries.ts';
+import { decodeInFlight, encodeInFlight, invisibleUntilIn } from './in-flight-row.ts';
+import { keyOf, type ProgressKey, QUEUE_ID_SIZE_BYTES, suffixOf } from './progress-key.ts';
+import { QueueOrder } from './queue-order.ts';
+import { type WaitingMessages, waitingMessages } from './waiting-messages.ts';
+
+interface State {
+  /** Key without the table letter: topic number, group, queue id. */
+  readonly suffix: string;
+  /** False before the group's first command for the queue. */
+  stored: boolean;
+  nextOffset: QueueOffset;
+  readonly inFlight: Deliveries;
+  readonly order: QueueOrder;
+  /** What readers hold; made again after a change. */
+  published: QueueProgress | null;
+}
+
+interface GivenAgain {
+  readonly queueOffset: QueueOffset;
+  readonly attempts: number;
+  readonly atMs: number;
+}
+
+const OFFSET_ROW_SIZE_BYTES = 8;
+/** At the end of the key of a row in flight. */
+const QUEUE_OFFSET_SIZE_BYTES = 8;
+const PRESENT = Uint8Array.of(1);
+/** Id of a delivery that no consumer has: those of consumers have a dot. */
+const NOBODY = 'replay';
+
+export class ConsumerOffsetTable {
+  readonly #overlay: Overlay;
+  readonly #rows: RowWriter;
+  readonly #cache = new LruCache<string, State>(PROGRESS_CACHE_MAX);
+  /** By suffix: when a delivery may end, or earlier. */
+  readonly #due = new DueOrder();
+  readonly #messages: MessageOrder;
+  readonly #waiting: RowTable<
+    typeof waitingMessages.keyColumns,
+    typeof waitingMessages.valueColumns
+  >;
+
+  constructor(overlay: Overlay, rows: RowWriter, messages: MessageOrder) {
+    this.#overlay = overlay;
+    this.#rows = rows;
+    this.#messages = messages;
+    this.#waiting = new RowTable(waitingMessages, overlay, rows);
+    for (const { key, value } of overlay.range(TABLE.inFlight, prefixEnd(TABLE.inFlight))) {
+      const suffix = key.slice(TABLE.inFlight.length, key.length - QUEUE_OFFSET_SIZE_BYTES);
+      this.#due.expect(suffix, invisibleUntilIn(value));
+    }
+  }
+
+  /** @param queueMin the queue's first offset */
+  progress(key: ProgressKey, queueMin: QueueOffset): QueueProgress {
+    const state = this.#stateOf(key);
+    const nextOffset = nextIn(state, queueMin);
+    if (state.published?.nextOffset !== nextOffset) state.published = null;
+    state.published ??= {
+      nextOffset,
+      inFlight: [...state.inFlight],
+      waitingCount: state.order.waitingCount,
+      consumerOffset: QueueOffset(
+        Math.min(nextOffset, state.inFlight.first ?? nextOffset, state.order.first ?? nextOffset),
+      ),
+    };
+    return state.published;
+  }
+
+  /** The same without a copy. */
+  held(key: ProgressKey, queueMin: QueueOffset): HeldMessages {
+    const state = this.#stateOf(key);
+    return {
+      nextOffset: nextIn(state, queueMin),
+      deliveries: state.inFlight,
+      order: state.order,
+    };
+  }
+
+  /** Queues of groups in which a delivery ends at this moment or before, also of deleted topics. */
+  queuesDue(atMs: number): readonly ProgressKey[] {
+    return this.#due.until(atMs).flatMap((suffix) => {
+      const dueMs = this.#stateAt(suffix).inFlight.firstDueMs;
+      this.#due.set(suffix, dueMs);
+      return dueMs === null || dueMs > atMs ? [] : [keyOf(suffix)];
+    });
+  }
+
+  /** Numbers of the topics that the group has received from, also of deleted ones not yet purged. */
+  topicNumbersOf(group: string): readonly number[] {
+    const prefix = TABLE.subscription + textKey(group);
+    const rows = this.#overlay.range(prefix, prefixEnd(prefix));
+    return [...rows].map(({ key }) => readU32Key(key, prefix.length));
+  }
+
+  /**
+   * A delivery takes effect when its message was never delivered, or is in flight with one attempt
+   * less. Offsets below the new next offset that are not in flight and do not wait were left out by the
+   * filter and count as consumed.
+   *
+   * @returns for each delivery whether it took effect
+   */
+  deliver(
+    key: ProgressKey,
+    command: DeliverCommand,
+    queue: QueueDeliveries,
+    { min, next: queueNext }: QueueRange,
+  ): readonly boolean[] {
+    const state = this.#stateOf(key);
+    const firstNew = nextIn(state, min);
+    const { passedCount, waiting } = queue;
+    const isOutdated = queue.nextOffset - passedCount !== firstNew;
+    if (isOutdated && (passedCount > 0 || waiting.length > 0)) {
+      return queue.deliveries.map(() => false);
+    }
+    let nextOffset = QueueOffset(Math.max(firstNew, Math.min(queue.nextOffset, queueNext)));
+    const accepted: boolean[] = [];
+    for (const { queueOffset, attempt, deliveryId } of queue.deliveries) {
+      const earlier = state.inFlight.at(queueOffset);
+      const isNew =
+        earlier === null &&
+        queueOffset < queueNext &&
+        (queueOffset >= firstNew || this.#isWaiting(key, state, queueOffset));
+      const isRedelivery = earlier !== null && attempt === nextAttemptOf(earlier);
+      accepted.push(isNew || isRedelivery);
+      if (!isNew && !isRedelivery) continue;
+      const delivery: InFlight = {
+        queueOffset,
+        deliveryId,
+        attempt,
+        invisibleUntilMs: command.invisibleUntilMs,
+        clientId: command.clientId,
+        autoRenew: command.autoRenew,
+        attemptId: command.attemptId,
+        firstDeliveredAtMs: earlier?.firstDeliveredAtMs ?? command.atMs,
+        relay: command.relay,
+        isSuspended: false,
+      };
+      this.#putInFlight(state, delivery);
+      if (isNew) state.order.begin(queueOffset, this.#messages.keyAt(key, queueOffset));
+      if (nextOffset <= queueOffset) nextOffset = advance(queueOffset, 1);
+    }
+    this.#setNextOffset(key, state, nextOffset);
+    for (const each of waiting) {
+      const isGone = each.firstOffset < min;
+      this.#setWaiting(key, state, isGone ? this.#waitingIn(key, each, min, nextOffset) : each);
+    }
+    return accepted;
+  }
+
+  /**
+   * A message that the group has done with is in flight again, and due at once. Its deliveries are counted on from
+   * `attempts`.
+   *
+   * @returns false when the group has it, or is still to get it
+   */
+  giveAgain(
+    key: ProgressKey,
+    { attempts, atMs, queueOffset }: GivenAgain,
+    queueMin: QueueOffset,
+  ): boolean {
+    const state = this.#stateOf(key);
+    const held = state.inFlight.at(queueOffset);
+    if (held !== null && held.attempt < attempts) {
+      this.#putInFlight(state, { ...held, attempt: attempts });
+    }
+    if (held !== null || queueOffset >= nextIn(state, queueMin)) return false;
+    if (this.#isWaiting(key, state, queueOffset)) return false;
+    this.#putInFlight(state, {
+      ...{ queueOffset, attempt: attempts, deliveryId: NOBODY, clientId: '', attemptId: '' },
+      ...{ invisibleUntilMs: atMs, autoRenew: false, firstDeliveredAtMs: atMs },
+      ...{ relay: '', isSuspended: false },
+    });
+    state.order.begin(queueOffset, this.#messages.keyAt(key, queueOffset));
+    return true;
+  }
+
+  acknowledge(key: ProgressKey, handle: AcknowledgedDelivery): HandleOutcome {
+    const state = this.#stateOf(key);
+    const delivery = state.inFlight.at(handle.queueOffset);
+    if (delivery === null) return 'gone';
+    if (delivery.deliveryId !== handle.deliveryId) return 'stale';
+    this.#end(state, delivery);
+    return 'ok';
+  }
+
+  changeInvisible(key: ProgressKey, command: ChangeInvisibleCommand): HandleOutcome {
+    const state = this.#stateOf(key);
+    const delivery = state.inFlight.at(command.queueOffset);
+    if (delivery === null) return 'gone';
+    if (delivery.deliveryId !== command.deliveryId) return 'stale';
+    const changed: InFlight = {
+      ...delivery,
+      deliveryId: command.newDeliveryId ?? delivery.deliveryId,
+      invisibleUntilMs: command.invisibleUntilMs,
+      // The consumer has taken the deadline into its own hands: a renewal would undo what it asked
+      // for, such as giving the message back in a second.
+      autoRenew: delivery.autoRenew && command.newDeliveryId === null,
+      // Whoever changes it knows that the client has the message.
+      relay: '',
+      isSuspended: command.newDeliveryId === null ? delivery.isSuspended : command.isSuspended,
+    };
+    this.#putInFlight(state, changed);
+    return 'ok';
+  }
+
+  /**
+   * A reset: everything from the offset on is as if never delivered. Deliveries below it stay in flight.
+   * An offset beyond the queue means its end: messages to come must not count as consumed; one before
+   * the queue means its first. Messages that wait are skipped with the others when the group goes forward.
+   */
+  reset(key: ProgressKey, offset: QueueOffset, { min, next }: QueueRange): void {
+    const state = this.#stateOf(key);
+    for (const delivery of state.inFlight.between(offset, Number.POSITIVE_INFINITY)) {
+      this.#end(state, delivery);
+    }
+    const nextOffset = QueueOffset(Math.max(min, Math.min(offset, next)));
+    const end = nextOffset < nextIn(state, min) ? nextOffset : min;
+    for (const waiting of state.order.all()) {
+      this.#setWaiting(key, state, this.#waitingIn(key, waiting, min, end));
+    }
+    this.#setNextOffset(key, state, nextOffset);
+  }
+
+  /**
+   * The group goes on with one message group at its first message from the offset on, of those that it has passed.
+   *
+   * @returns how many it is to get now
+   */
+  moveOrder(
+    key: ProgressKey,
+    { orderKey, from }: { readonly orderKey: number; readonly from: QueueOffset },
+    queueMin: QueueOffset,
+  ): number {
+    const state = this.#stateOf(key);
+    for (const queueOffset of state.order.inFlight(orderKey)) {
+      const delivery = state.inFlight.at(queueOffset);
+      assert(delivery !== null, 'what order knows in flight is in flight');
+      this.#end(state, delivery);
+    }
+    const waiting = { orderKey, firstOffset: from, messageCount: 0 };
+    const left = this.#waitingIn(key, waiting, queueMin, nextIn(state, queueMin));
+    this.#setWaiting(key, state, left);
+    return left.messageCount;
+  }
+
+  /**
+   * The first messages of some queues of the topic are gone, and deliveries of them too. All at once; that
+   * is rare, and rows of progress are few. A stored next offset before the first means the first.
+   *
+   * @returns how many deliveries are gone
+   */
+  advanceMin(topicNumber: number, queues: readonly AdvancedQueue[]): number {
+    const minOf = new Map(queues.map(({ queueId, min }) => [queueId, min]));
+    const prefix = TABLE.progress + u32Key(topicNumber);
+    const keys = [...this.#overlay.range(prefix, prefixEnd(prefix))].map(({ key }) => key);
+    let goneCount = 0;
+    for (const key of keys) {
+      const min = minOf.get(readU32Key(key, key.length - QUEUE_ID_SIZE_BYTES));
+      if (min === undefined) continue;
+      const state = this.#stateAt(key.slice(TABLE.progress.length));
+      const gone = state.inFlight.between(QueueOffset(0), min);
+      for (const delivery of gone) this.#end(state, delivery);
+      goneCount += gone.length;
+      const progressKey = keyOf(state.suffix);
+      for (const waiting of state.order.all()) {
+        if (waiting.firstOffset >= min) continue;
+        const left = this.#waitingIn(progressKey, waiting, min, state.nextOffset);
+        this.#setWaiting(progressKey, state, left);
+      }
+      state.published = null;
+    }
+    return goneCount;
+  }
+
+  /** The group is gone, with all that it has consumed of the topic. */
+  forgetGroup(group: string, topicNumber: number): void {
+    const prefix = TABLE.progress + u32Key(topicNumber) + textKey(group);
+    const keys = [...this.#overlay.range(prefix, prefixEnd(prefix))].map(({ key }) => key);
+    for (const key of keys) {
+      const suffix = key.slice(TABLE.progress.length);
+      const state = this.#stateAt(suffix);
+      for (const delivery of [...state.inFlight]) this.#end(state, delivery);
+      for (const waiting of state.order.all()) {
+        this.#setWaiting(keyOf(suffix), state, { ...waiting, messageCount: 0 });
+      }
+      this.#cache.delete(suffix);
+      this.forget(key);
+    }
+  }
+
+  /** Removes what is left of a deleted topic's row of {@link TABLE.progress}. */
+  forget(progressKey: string): void {
+    const groupAt = TABLE.progress.length + 4;
+    const group = progressKey.slice(groupAt, progressKey.length - QUEUE_ID_SIZE_BYTES);
+    const topicNumber = progressKey.slice(TABLE.progress.length, groupAt);
+    this.#overlay.delete(progressKey);
+    this.#overlay.delete(TABLE.subscription + group + topicNumber);
+    this.#due.set(progressKey.slice(TABLE.progress.length), null);
+  }
+
+  #setNextOffset(key: ProgressKey, state: State, nextOffset: QueueOffset): void {
+    state.published = null;
+    if (state.stored && state.nextOffset === nextOffset) return;
+    state.nextOffset = nextOffset;
+    const row = this.#rows.begin(OFFSET_ROW_SIZE_BYTES).u64(nextOffset).finish();
+    this.#overlay.put(TABLE.progress + state.suffix, row);
+    if (state.stored) return;
+    state.stored = true;
+    const subscription = TABLE.subscription + textKey(key.group) + u32Key(key.topicNumber);
+    this.#overlay.put(subscription, PRESENT);
+  }
+
+  #isWaiting(key: ProgressKey, state: State, queueOffset: QueueOffset): boolean {
+    const waiting = state.order.waiting(this.#messages.keyAt(key, queueOffset));
+    return waiting !== null && queueOffset >= waiting.firstOffset;
+  }
+
+  #setWaiting(key: ProgressKey, state: State, next: WaitingMessages): void {
+    state.order.setWaiting(next);
+    state.published = null;
+    const { orderKey, firstOffset, messageCount } = next;
+    const rowKey = { ...key, orderKey };
+    if (messageCount === 0) this.#waiting.delete(rowKey);
+    else this.#waiting.put({ ...rowKey, firstOffset, messageCount });
+  }
+
+  /** What is left of them between two offsets. Looks at each: this is for what hardly ever happens. */
+  #waitingIn(
+    key: ProgressKey,
+    { orderKey, firstOffset }: WaitingMessages,
+    from: QueueOffset,
+    to: QueueOffset,
+  ): WaitingMessages {
+    const start = firstOffset < from ? from : firstOffset;
+    const left = [...this.#messages.offsets(key, orderKey, start, to)];
+    return { orderKey, firstOffset: left[0] ?? start, messageCount: left.length };
+  }
+
+  #end(state: State, delivery: InFlight): void {
+    state.inFlight.remove(delivery);
+    state.order.end(delivery.queueOffset);
+    state.published = null;
+    this.#overlay.delete(inFlightKey(state, delivery.queueOffset));
+  }
+
+  #putInFlight(state: State, delivery: InFlight): void {
+    state.inFlight.put(delivery);
+    state.published = null;
+    this.#due.expect(state.suffix, delivery.invisibleUntilMs);
+    this.#overlay.put(
+      inFlightKey(state, delivery.queueOffset),
+      encodeInFlight(this.#rows, delivery),
+    );
+  }
+
+  #stateOf(key: ProgressKey): State {
+    return this.#stateAt(suffixOf(key));
+  }
+
+  #stateAt(suffix: string): State {
+    const cached = this.#cache.get(suffix);
+    if (cached !== undefined) return cached;
+    const state = this.#load(suffix);
+    this.#cache.set(suffix, state);
+    return state;
+  }
+
+  #load(suffix: string): State {
+    const progressRow = this.#overlay.get(TABLE.progress + suffix);
+    const order = new QueueOrder();
+    if (progressRow === null) {
+      const nothing = { inFlight: new Deliveries(), order, published: null };
+      return { suffix, stored: false, nextOffset: QueueOffset(0), ...nothing };
+    }
+    const reader = new RowReader(progressRow);
+    const nextOffset = QueueOffset(reader.u64());
+    reader.end();
+    const prefix = TABLE.inFlight + suffix;
+    const inFlight = new Deliveries();
+    const key = keyOf(suffix);
+    for (const row of this.#overlay.range(prefix, prefixEnd(prefix))) {
+      const queueOffset = QueueOffset(readU64Key(row.key, prefix.length));
+      assert(queueOffset < nextOffset, 'in flight is below next');
+      inFlight.put(decodeInFlight(row.value, queueOffset));
+      order.begin(queueOffset, this.#messages.keyAt(key, queueOffset));
+    }
+    for (const { orderKey, firstOffset, messageCount } of this.#waiting.rows(key)) {
+      order.setWaiting({ orderKey, firstOffset: QueueOffset(firstOffset), messageCount });
+    }
+    return { suffix, stored: true, nextOffset, inFlight, order, published: null };
+  }
+}
+
+function nextIn(state: State, queueMin: QueueOffset): QueueOffset {
+  return state.nextOffset < queueMin ? queueMin : state.nextOffset;
+}
+
+function inFlightKey(state: State, queueOffset: QueueOffset): string {
+  return TABLE.inFlight + state.suffix + u64Key(queueOffset);
+}

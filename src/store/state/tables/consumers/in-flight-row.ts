@@ -1,0 +1,49 @@
+/** The row of a delivery that is not acknowledged; its queue offset is in the key. */
+import { readU64, viewOf } from '../../../../base/bytes.ts';
+import type { QueueOffset } from '../../../../base/units.ts';
+import type { InFlight } from '../../derived-state.ts';
+import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
+
+const ATTEMPT_SIZE_BYTES = 4;
+const FIXED_SIZE_BYTES = ATTEMPT_SIZE_BYTES + 8 + 1 + 8 + 1;
+
+export function encodeInFlight(rows: RowWriter, delivery: InFlight): Uint8Array {
+  const { deliveryId, clientId, attemptId, relay, isSuspended } = delivery;
+  const row = rows
+    .begin(FIXED_SIZE_BYTES, deliveryId, clientId, attemptId, relay)
+    .text(deliveryId)
+    .u32(delivery.attempt)
+    .u64(delivery.invisibleUntilMs)
+    .text(clientId)
+    .u8(delivery.autoRenew ? 1 : 0)
+    .text(attemptId)
+    .u64(delivery.firstDeliveredAtMs);
+  // Rows of level 1 end here.
+  if (relay !== '' || isSuspended) row.text(relay);
+  if (isSuspended) row.u8(1);
+  return row.finish();
+}
+
+export function decodeInFlight(value: Uint8Array, queueOffset: QueueOffset): InFlight {
+  const row = new RowReader(value);
+  const delivery: InFlight = {
+    queueOffset,
+    deliveryId: row.text(),
+    attempt: row.u32(),
+    invisibleUntilMs: row.u64(),
+    clientId: row.text(),
+    autoRenew: row.u8() === 1,
+    attemptId: row.text(),
+    firstDeliveredAtMs: row.u64(),
+    relay: row.isAtEnd ? '' : row.text(),
+    isSuspended: !row.isAtEnd && row.u8() === 1,
+  };
+  row.end();
+  return delivery;
+}
+
+/** Without the rest, for a look at all rows. */
+export function invisibleUntilIn(value: Uint8Array): number {
+  const view = viewOf(value);
+  return readU64(view, 2 + view.getUint16(0) + ATTEMPT_SIZE_BYTES);
+}

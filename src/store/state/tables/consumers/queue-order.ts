@@ -1,0 +1,99 @@
+/**
+ * The order that a consumer group keeps in one queue: which message groups are in flight, and what waits for them.
+ * Made from rows: deliveries are the locks, and nothing else is.
+ */
+import type { QueueOffset } from '../../../../base/units.ts';
+import { NO_ORDER } from '../../../../protocol/message-group.ts';
+import { SortedList } from '../sorted-list.ts';
+import type { WaitingMessages } from './waiting-messages.ts';
+
+/** Valid until the next entry is applied. */
+export interface QueueOrderView {
+  /** Offsets in flight of a message group, ascending. */
+  inFlight(orderKey: number): readonly QueueOffset[];
+  waiting(orderKey: number): WaitingMessages | null;
+  /** What waits for nothing any more, oldest first. */
+  readonly ready: Iterable<WaitingMessages> & { readonly length: number };
+  /** All messages that wait. */
+  readonly waitingCount: number;
+}
+
+const NONE: readonly QueueOffset[] = [];
+
+export class QueueOrder implements QueueOrderView {
+  readonly #keyByOffset = new Map<QueueOffset, number>();
+  readonly #inFlight = new Map<number, QueueOffset[]>();
+  readonly #waiting = new Map<number, WaitingMessages>();
+  /** Two never have the same first offset: it is that of one message. */
+  readonly ready = new SortedList<WaitingMessages>((a, b) => a.firstOffset - b.firstOffset);
+  #waitingCount = 0;
+
+  get waitingCount(): number {
+    return this.#waitingCount;
+  }
+
+  /** The lowest offset that waits. */
+  get first(): QueueOffset | null {
+    let first: QueueOffset | null = null;
+    for (const { firstOffset } of this.#waiting.values()) {
+      if (first === null || firstOffset < first) first = firstOffset;
+    }
+    return first;
+  }
+
+  inFlight(orderKey: number): readonly QueueOffset[] {
+    return this.#inFlight.get(orderKey) ?? NONE;
+  }
+
+  waiting(orderKey: number): WaitingMessages | null {
+    return this.#waiting.get(orderKey) ?? null;
+  }
+
+  all(): readonly WaitingMessages[] {
+    return [...this.#waiting.values()];
+  }
+
+  /** A message is in flight that was not. */
+  begin(queueOffset: QueueOffset, orderKey: number): void {
+    if (orderKey === NO_ORDER) return;
+    const waiting = this.waiting(orderKey);
+    const offsets = this.#inFlight.get(orderKey);
+    this.#keyByOffset.set(queueOffset, orderKey);
+    if (offsets === undefined) {
+      this.#inFlight.set(orderKey, [queueOffset]);
+      if (waiting !== null) this.ready.remove(waiting);
+      return;
+    }
+    offsets.push(queueOffset);
+    offsets.sort((a, b) => a - b);
+  }
+
+  end(queueOffset: QueueOffset): void {
+    const orderKey = this.#keyByOffset.get(queueOffset);
+    if (orderKey === undefined) return;
+    this.#keyByOffset.delete(queueOffset);
+    const left = this.inFlight(orderKey).filter((offset) => offset !== queueOffset);
+    if (left.length > 0) {
+      this.#inFlight.set(orderKey, left);
+      return;
+    }
+    this.#inFlight.delete(orderKey);
+    const waiting = this.waiting(orderKey);
+    if (waiting !== null) this.ready.add(waiting);
+  }
+
+  /** Takes the place of what was known to wait with the key; without messages nothing does. */
+  setWaiting(next: WaitingMessages): void {
+    const { orderKey, messageCount } = next;
+    const before = this.waiting(orderKey);
+    const isReady = !this.#inFlight.has(orderKey);
+    if (before !== null && isReady) this.ready.remove(before);
+    this.#waitingCount += messageCount - (before?.messageCount ?? 0);
+    if (messageCount === 0) {
+      this.#waiting.delete(orderKey);
+      return;
+    }
+    this.#waiting.set(orderKey, next);
+    if (isReady) this.ready.add(next);
+  }
+}

@@ -1,0 +1,104 @@
+/**
+ * The form of a table: one declaration says its letter, its columns, whether snapshots carry its rows, whether
+ * replicas compare them, and whether they go with a topic. Snapshot, digest, purge and the page of formats follow
+ * from it. A feature declares its tables in its own folder and names them in table-forms.ts;
+ * docs/compatibility.md has the steps.
+ */
+import { assert } from '../../../base/assert.ts';
+import type { PhysicalOffset } from '../../../base/units.ts';
+import { readU32Key, readU64Key, textKey, textOf, u32Key, u64Key } from '../kv/key-codec.ts';
+import type { KvKey } from '../kv/kv-store.ts';
+import type { RowReader, RowWriter } from '../kv/row-codec.ts';
+
+export interface TableForm {
+  /** First byte of its keys: for ever. */
+  readonly letter: string;
+  readonly name: string;
+  readonly since: number;
+  /** For the page of formats: what follows the letter, and the value. */
+  readonly key: string;
+  readonly value: string;
+  /**
+   * `state`: rows that nothing but the log before the snapshot tells. `part`: some rows of it, chosen in
+   * live-rows.ts. `derived`: made again from the entries that the log still has, or from other tables.
+   */
+  readonly snapshot: 'state' | 'part' | 'derived';
+  /** Whether a row that a record changes counts in the digest of the state. */
+  readonly isCompared: boolean;
+  /** Where the key has the number of a topic: its rows are dead with the topic, and purged. null: nowhere. */
+  readonly topicAt: 'first' | 'last' | null;
+}
+
+/** Writes and reads one column, in keys so that their order is that of the values. */
+export interface Column<T> {
+  readonly name: string;
+  toKey(value: T): string;
+  fromKey(key: KvKey, at: number): { readonly value: T; readonly next: number };
+  write(rows: RowWriter, value: T): void;
+  read(row: RowReader): T;
+  /** Beside its text, if it is one. */
+  readonly sizeBytes: number;
+}
+
+export const u32Column: Column<number> = {
+  ...{ name: 'u32', sizeBytes: 4, toKey: u32Key },
+  fromKey: (key, at) => ({ value: readU32Key(key, at), next: at + 4 }),
+  write: (rows, value) => void rows.u32(value),
+  read: (row) => row.u32(),
+};
+export const u64Column: Column<number> = {
+  ...{ name: 'u64', sizeBytes: 8, toKey: u64Key },
+  fromKey: (key, at) => ({ value: readU64Key(key, at), next: at + 8 }),
+  write: (rows, value) => void rows.u64(value),
+  read: (row) => row.u64(),
+};
+/** A u64 that was one when it was written. */
+export const physicalOffsetColumn = u64Column as Column<PhysicalOffset>;
+export const flagColumn: Column<boolean> = {
+  ...{ name: 'bool u8', sizeBytes: 1, toKey: (value) => String.fromCharCode(value ? 1 : 0) },
+  fromKey: (key, at) => ({ value: key.charCodeAt(at) === 1, next: at + 1 }),
+  write: (rows, value) => void rows.u8(value ? 1 : 0),
+  read: (row) => row.u8() === 1,
+};
+export const textColumn: Column<string> = {
+  ...{ name: 'text', sizeBytes: 0, toKey: textKey },
+  fromKey: (key, at) => {
+    const next = at + 2 + ((key.charCodeAt(at) << 8) | key.charCodeAt(at + 1));
+    return { value: textOf(key.slice(at + 2, next)), next };
+  },
+  write: (rows, value) => void rows.text(value),
+  read: (row) => row.text(),
+};
+
+export type Columns = Readonly<Record<string, Column<unknown>>>;
+export type RowOf<C extends Columns> = {
+  readonly [Name in keyof C]: C[Name] extends Column<infer T> ? T : never;
+};
+
+/** A table whose rows have columns and nothing special: row-table.ts reads and writes them. */
+export interface RowForm<Key extends Columns, Value extends Columns> extends TableForm {
+  readonly keyColumns: Key;
+  readonly valueColumns: Value;
+}
+
+export function defineTable<Key extends Columns, Value extends Columns>(
+  declared: Omit<TableForm, 'key' | 'value' | 'snapshot' | 'isCompared'> & {
+    readonly keyColumns: Key;
+    readonly valueColumns: Value;
+  },
+): RowForm<Key, Value> {
+  const { keyColumns, valueColumns, letter, topicAt } = declared;
+  assert(letter.length === 1, 'a table has one letter');
+  const first = Object.values(keyColumns)[0];
+  assert(topicAt !== 'first' || first === u32Column, 'the number of a topic is a u32');
+  const key = namesOf(keyColumns) || '-';
+  const value = namesOf(valueColumns) || '`01`';
+  return { ...declared, key, value, snapshot: 'state', isCompared: true };
+}
+
+function namesOf(columns: Columns): string {
+  const words = Object.entries(columns).map(([name, column]) => {
+    return `${name.replace(/[A-Z]/g, (letter) => ` ${letter.toLowerCase()}`)} ${column.name}`;
+  });
+  return words.join(', ');
+}

@@ -1,0 +1,105 @@
+/** The consumer groups, all in memory. */
+
+import type { GroupConfig } from '../../derived-state.ts';
+import { prefixEnd, TABLE, textKey } from '../../kv/key-codec.ts';
+import type { Overlay } from '../../kv/overlay.ts';
+import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
+import { RowTable } from '../row-table.ts';
+import type { GroupPolicyPutCommand, GroupPutCommand } from './commands.ts';
+import { groupPolicies } from './group-policies.ts';
+
+const FIXED_SIZE_BYTES = 4 + 1 + 8;
+
+export class GroupTable {
+  readonly #overlay: Overlay;
+  readonly #rows: RowWriter;
+  readonly #policies: RowTable<typeof groupPolicies.keyColumns, typeof groupPolicies.valueColumns>;
+  readonly #byName = new Map<string, GroupConfig>();
+
+  constructor(overlay: Overlay, rows: RowWriter) {
+    this.#overlay = overlay;
+    this.#rows = rows;
+    this.#policies = new RowTable(groupPolicies, overlay, rows);
+    for (const { value } of overlay.range(TABLE.group, prefixEnd(TABLE.group))) {
+      const config = decodeGroup(value);
+      const policy = this.#policies.get(config);
+      this.#byName.set(config.group, policy === null ? config : { ...config, ...policyOf(policy) });
+    }
+  }
+
+  get count(): number {
+    return this.#byName.size;
+  }
+
+  get(name: string): GroupConfig | null {
+    return this.#byName.get(name) ?? null;
+  }
+
+  /** By name. */
+  all(): readonly GroupConfig[] {
+    return [...this.#byName.values()].sort((a, b) => (a.group < b.group ? -1 : 1));
+  }
+
+  put(command: GroupPutCommand): { readonly created: boolean } {
+    const before = this.get(command.group);
+    const config: GroupConfig = {
+      group: command.group,
+      maxAttempts: command.maxAttempts,
+      fifo: command.fifo,
+      createdAtMs: before?.createdAtMs ?? command.atMs,
+      retry: before?.retry ?? null,
+      deadLetterTopic: before?.deadLetterTopic ?? null,
+    };
+    this.#byName.set(config.group, config);
+    const value = this.#rows
+      .begin(FIXED_SIZE_BYTES, config.group)
+      .text(config.group)
+      .u32(config.maxAttempts)
+      .u8(config.fifo ? 1 : 0)
+      .u64(config.createdAtMs)
+      .finish();
+    this.#overlay.put(TABLE.group + textKey(config.group), value);
+    return { created: before === null };
+  }
+
+  /** @returns whether the group was there */
+  delete(group: string): boolean {
+    if (!this.#byName.delete(group)) return false;
+    this.#overlay.delete(TABLE.group + textKey(group));
+    this.#policies.delete({ group });
+    return true;
+  }
+
+  /** @returns whether the group is there */
+  putPolicy(command: GroupPolicyPutCommand): boolean {
+    const config = this.get(command.group);
+    if (config === null) return false;
+    this.#policies.put(command);
+    this.#byName.set(config.group, { ...config, ...policyOf(command) });
+    return true;
+  }
+}
+
+function policyOf(
+  policy: Omit<GroupPolicyPutCommand, 'kind' | 'group'>,
+): Pick<GroupConfig, 'retry' | 'deadLetterTopic'> {
+  const { firstDelayMs: firstMs, lastDelayMs: lastMs, deadLetterTopic } = policy;
+  return {
+    retry: firstMs === 0 ? null : { firstMs, lastMs },
+    deadLetterTopic: deadLetterTopic || null,
+  };
+}
+
+function decodeGroup(value: Uint8Array): GroupConfig {
+  const row = new RowReader(value);
+  const config = {
+    group: row.text(),
+    maxAttempts: row.u32(),
+    fifo: row.u8() === 1,
+    createdAtMs: row.u64(),
+    retry: null,
+    deadLetterTopic: null,
+  };
+  row.end();
+  return config;
+}

@@ -1,0 +1,112 @@
+/**
+ * The id and the keys under which one message is indexed, one after the other as `indexedKey` (key-codec.ts) encodes
+ * them. One object is reused for all messages.
+ */
+import { ByteBuilder, commonSizeBytes } from '../../../../base/byte-builder.ts';
+import { indexOfByte } from '../../../../base/byte-scan.ts';
+import { NO_ORDER } from '../../../../protocol/message-group.ts';
+import type { ByteSpan, MessageIndexFields } from '../../../../protocol/message-index-fields.ts';
+import { splitKeys } from '../../../../protocol/message-properties.ts';
+import { binaryOf, indexedKey } from '../../kv/key-codec.ts';
+import { keyHash } from '../../kv/key-hash.ts';
+import { HASHED_KEYS_MAX, INDEX_KEY_SIZE_BYTES_MAX } from '../../limits.ts';
+import { ORDER_MARK_BYTE, orderIndexKey } from './message-order.ts';
+
+const BLANK = 0x20;
+/** A term is its kind, its length, and that many bytes. */
+const EXACT_KIND = 0;
+const LENGTH_AT = 1;
+const HEADER_SIZE_BYTES = 2;
+
+export function termSizeBytesAt(view: DataView, at: number): number {
+  return HEADER_SIZE_BYTES + view.getUint8(at + LENGTH_AT);
+}
+
+export class IndexTerms {
+  readonly encoded = new ByteBuilder();
+  /** 0 without an id. The keys follow it. */
+  idSizeBytes = 0;
+  keyCount = 0;
+
+  /** @param bytes in which the message's record lies */
+  read(bytes: Buffer, view: DataView, message: MessageIndexFields): this {
+    const { id, keys, orderKey } = message;
+    this.encoded.clear();
+    this.keyCount = 0;
+    if (id !== null) this.#add(bytes, view, id);
+    this.idSizeBytes = this.encoded.length;
+    if (keys !== null && keys.to > keys.from) this.#addKeys(bytes, view, keys);
+    if (orderKey !== NO_ORDER) this.#addEncodedKey(orderIndexKey(message));
+    return this;
+  }
+
+  /** Takes one id, to look it up. */
+  readId(bytes: Buffer, view: DataView, id: ByteSpan): this {
+    this.encoded.clear();
+    this.keyCount = 0;
+    this.#add(bytes, view, id);
+    this.idSizeBytes = this.encoded.length;
+    return this;
+  }
+
+  /** Whether the hash index takes the term. Order keys need sorted rows, and many keys would overfill a block. */
+  isHashed(at: number): boolean {
+    if (at < this.idSizeBytes) return true;
+    const isOrderKey = this.encoded.bytes[at + HEADER_SIZE_BYTES] === ORDER_MARK_BYTE;
+    return this.keyCount <= HASHED_KEYS_MAX && !isOrderKey;
+  }
+
+  has(term: ByteBuilder): boolean {
+    const { view, length } = this.encoded;
+    for (let at = 0; at < length; at += termSizeBytesAt(view, at)) {
+      const isAsLong = termSizeBytesAt(view, at) === term.length;
+      if (isAsLong && commonSizeBytes(term, view, at) === term.length) return true;
+    }
+    return false;
+  }
+
+  /** Takes terms that are encoded already. */
+  load(view: DataView, from: number, hasId: boolean, keyCount: number): void {
+    this.idSizeBytes = hasId ? termSizeBytesAt(view, from) : 0;
+    this.keyCount = keyCount;
+    let to = from + this.idSizeBytes;
+    for (let i = 0; i < keyCount; i++) to += termSizeBytesAt(view, to);
+    this.encoded.clear().copy(view, from, to - from);
+  }
+
+  #addKeys(bytes: Buffer, view: DataView, keys: ByteSpan): void {
+    const { from, to } = keys;
+    if (indexOfByte(view, BLANK, from, to) === to) {
+      this.#add(bytes, view, keys);
+      this.keyCount++;
+      return;
+    }
+    for (const key of splitKeys(bytes.toString('latin1', from, to)))
+      this.#addEncodedKey(indexedKey(key));
+  }
+
+  #addEncodedKey(key: string): void {
+    this.encoded.binary(key);
+    this.keyCount++;
+  }
+
+  #add(bytes: Buffer, view: DataView, { from, to }: ByteSpan): void {
+    const sizeBytes = to - from;
+    if (sizeBytes <= INDEX_KEY_SIZE_BYTES_MAX)
+      this.encoded.u8(EXACT_KIND).u8(sizeBytes).copy(view, from, sizeBytes);
+    else this.encoded.binary(indexedKey(bytes.toString('latin1', from, to)));
+  }
+}
+
+/** For tables in memory only: it differs from process to process. */
+export function idHashOf({ encoded, idSizeBytes }: IndexTerms): number {
+  return keyHash(encoded.view, idSizeBytes);
+}
+
+const lookedUp = new IndexTerms();
+
+/** The term under which an id is looked up. Valid until the next call. */
+export function idTermOf(messageId: string): IndexTerms {
+  lookedUp.idSizeBytes = lookedUp.encoded.clear().binary(indexedKey(binaryOf(messageId))).length;
+  return lookedUp;
+}

@@ -1,0 +1,168 @@
+/**
+ * The ids of the de-duplication window, in memory: every send asks for its id, and nearly every id is new. Followers
+ * keep the table too, so that a new leader does not have to read a million journal units first.
+ *
+ * A ring holds the hash of each message by its number. Messages with the same low bits are chained, newest first.
+ * A match is confirmed in the journal. The table takes 12 bytes for each message.
+ */
+import { commonSizeBytes } from '../../../../base/byte-builder.ts';
+import type { DedupWindow } from './dedup-window.ts';
+import { IndexTerms, idHashOf } from './index-terms.ts';
+import type { JournalHead, MessageCatalog } from './message-catalog.ts';
+
+const FIRST_CAPACITY = 1024;
+/** Far above the size of the window. A chain that is older still leads to messages that fail the comparison. */
+const DISTANCE_MASK = 2 ** 30 - 1;
+/** Nearly each link misses the processor's cache. In a tight loop those misses overlap. */
+const UNLINKED_MAX = 512;
+const NO_ID = -1;
+const NONE: readonly JournalHead[] = [];
+
+export class RecentIds {
+  readonly #journal: MessageCatalog;
+  readonly #window: DedupWindow;
+  readonly #candidate = new IndexTerms();
+  /** Number of the next message. */
+  #next: number;
+  /** Messages below are in their chains. */
+  #linkedEnd = 0;
+  #mask = 0;
+  /** Two words for each message: its hash, and how far back the next one of its chain is; 0 ends the chain. */
+  #ring = new Int32Array(0);
+  /** By low bits of the hash: the low bits of the newest message's number, plus one; 0 for none. */
+  #newest = new Int32Array(0);
+
+  constructor(journal: MessageCatalog, window: DedupWindow) {
+    this.#journal = journal;
+    this.#window = window;
+    this.#next = journal.next;
+    this.#allocate(this.#next);
+    for (let number = window.head; number < this.#next; number++) {
+      const { topicNumber } = journal.read(number, this.#candidate);
+      this.#ring[hashAt(number, this.#mask)] = hashOf(topicNumber, this.#candidate);
+    }
+    this.#link(this.#next);
+  }
+
+  /** Call it after the window has followed an append to the journal. */
+  follow(topicNumber: number, terms: IndexTerms): void {
+    if (this.#next - this.#window.head > this.#mask) this.#resize(this.#next);
+    this.#ring[hashAt(this.#next++, this.#mask)] = hashOf(topicNumber, terms);
+    if (this.#next - this.#linkedEnd >= UNLINKED_MAX) this.#link(this.#next);
+  }
+
+  /** Messages of the window with the id of the terms, newest first. */
+  find(
+    topicNumber: number,
+    id: IndexTerms,
+    countMax: number,
+    afterOffset: number,
+  ): readonly JournalHead[] {
+    const next = this.#next;
+    if (this.#linkedEnd < next) this.#link(next);
+    const hash = hashOf(topicNumber, id);
+    const { head } = this.#window;
+    let found: JournalHead[] | null = null;
+    let number = next;
+    for (let back = this.#distanceTo(hash, next); back > 0 && number - back >= head; ) {
+      number -= back;
+      // Indices in this file are masked. Bit operators keep the low bits of numbers above 2^32.
+      back = this.#ring[hashAt(number, this.#mask) + 1]!;
+      if (this.#ring[hashAt(number, this.#mask)] !== hash) continue;
+      const unit = this.#journal.read(number, this.#candidate);
+      if (unit.topicNumber !== topicNumber || !hasSameId(id, this.#candidate)) continue;
+      if (unit.physicalOffset <= afterOffset) break;
+      found ??= [];
+      if (found.push(unit) === countMax) break;
+    }
+    return found ?? NONE;
+  }
+
+  /**
+   * Looks up many ids at once. The loops that read the table have no branches that depend on it, so their cache misses overlap.
+   * @param idHashes see {@link idHashOf} @returns the indices of those that the window may have; it has none of the others
+   */
+  maybeKnown(topicNumber: number, idHashes: readonly number[]): readonly number[] {
+    const next = this.#next;
+    if (this.#linkedEnd < next) this.#link(next);
+    const windowCount = next - this.#window.head;
+    const topicHash = topicHashOf(topicNumber);
+    const [ring, mask] = [this.#ring, this.#mask];
+    const found: number[] = [];
+    let walks = idHashes.map((idHash, at) => ({
+      at,
+      hash: idHash ^ topicHash,
+      back: 0,
+      seen: NO_ID,
+      step: 0,
+    }));
+    for (const walk of walks) walk.step = this.#distanceTo(walk.hash, next);
+    while (walks.length > 0) {
+      const open: typeof walks = [];
+      for (const walk of walks) {
+        walk.back += walk.step;
+        if (walk.seen === walk.hash) found.push(walk.at);
+        else if (walk.step > 0 && walk.back <= windowCount) open.push(walk);
+      }
+      for (const walk of open) {
+        const at = hashAt(next - walk.back, mask);
+        walk.seen = ring[at]!;
+        walk.step = ring[at + 1]!;
+      }
+      walks = open;
+    }
+    return found;
+  }
+
+  #resize(next: number): void {
+    const [ring, mask] = [this.#ring, this.#mask];
+    this.#allocate(next);
+    for (let number = this.#window.head; number < next; number++) {
+      this.#ring[hashAt(number, this.#mask)] = ring[hashAt(number, mask)]!;
+    }
+  }
+
+  #allocate(next: number): void {
+    let capacity = FIRST_CAPACITY;
+    while (capacity <= next - this.#window.head) capacity *= 2;
+    this.#mask = capacity - 1;
+    this.#linkedEnd = this.#window.head;
+    this.#ring = new Int32Array(2 * capacity);
+    this.#newest = new Int32Array(capacity);
+  }
+
+  #link(end: number): void {
+    for (let number = Math.max(this.#linkedEnd, this.#window.head); number < end; number++) {
+      const hash = this.#ring[hashAt(number, this.#mask)]!;
+      if (hash === NO_ID) continue;
+      this.#ring[hashAt(number, this.#mask) + 1] = this.#distanceTo(hash, number);
+      this.#newest[hash & this.#mask] = (number & DISTANCE_MASK) + 1;
+    }
+    this.#linkedEnd = end;
+  }
+
+  /** From a message back to the newest one in the chain of the hash; 0 if the chain is empty. */
+  #distanceTo(hash: number, from: number): number {
+    const newest = this.#newest[hash & this.#mask]!;
+    return newest === 0 ? 0 : (from + 1 - newest) & DISTANCE_MASK;
+  }
+}
+
+function hashAt(number: number, mask: number): number {
+  return 2 * (number & mask);
+}
+
+function hashOf(topicNumber: number, terms: IndexTerms): number {
+  return terms.idSizeBytes === 0 ? NO_ID : idHashOf(terms) ^ topicHashOf(topicNumber);
+}
+
+function topicHashOf(topicNumber: number): number {
+  return Math.imul(topicNumber, 0x9e3779b1) >>> 2;
+}
+
+function hasSameId(id: IndexTerms, other: IndexTerms): boolean {
+  return (
+    id.idSizeBytes === other.idSizeBytes &&
+    commonSizeBytes(id.encoded, other.encoded.view, 0) === id.idSizeBytes
+  );
+}

@@ -1,0 +1,37 @@
+/** The records of one entry's payload, decoded. */
+import { viewOf } from '../../../base/bytes.ts';
+import { decodeMessageRecord, type StoredMessage } from '../../../protocol/message-record.ts';
+import { newerRecordAt, recordPlaceAt } from '../../../protocol/records.ts';
+import { type Command, decodeCommandRecord } from './commands.ts';
+
+export type LogRecord =
+  | {
+      readonly kind: 'message';
+      /** Place in the payload. */
+      readonly at: number;
+      readonly sizeBytes: number;
+      readonly message: StoredMessage;
+    }
+  | {
+      readonly kind: 'command';
+      readonly at: number;
+      readonly sizeBytes: number;
+      readonly command: Command;
+    };
+
+/**
+ * @throws CorruptionError at the first byte that belongs to no record
+ * @throws NewerRecord at the first record that a newer program wrote
+ */
+export function* recordsOf(payload: Uint8Array): Generator<LogRecord> {
+  const view = viewOf(payload);
+  let at = 0;
+  while (at < payload.length) {
+    const place = recordPlaceAt(view, at);
+    if (place.kind === 'newer') throw newerRecordAt(view, at);
+    yield place.kind === 'message'
+      ? { ...place, kind: 'message', message: decodeMessageRecord(payload, at) }
+      : { ...place, kind: 'command', command: decodeCommandRecord(payload, at) };
+    at += place.sizeBytes;
+  }
+}

@@ -1,0 +1,98 @@
+/** All tables over one overlay, as the rows are found. */
+
+import { assert } from '../../../base/assert.ts';
+import type { Overlay } from '../kv/overlay.ts';
+import type { RowWriter } from '../kv/row-codec.ts';
+import type { LogStart } from '../log-start.ts';
+import type { Meta } from '../meta-row.ts';
+import { AccessTable } from './access/access-table.ts';
+import { AdminTable } from './admin/admin-table.ts';
+import { CheckpointTable } from './checkpoints/checkpoint-table.ts';
+import { ConsumerOffsetTable } from './consumers/consumer-offset-table.ts';
+import type { Columns, RowForm } from './define-table.ts';
+import { GroupTable } from './groups/group-table.ts';
+import { HoldTable } from './holds/hold-table.ts';
+import { LiteTopicTable } from './lite/lite-topics.ts';
+import { ConsumeQueues } from './messages/consume-queues.ts';
+import { DedupWindow, type DedupWindowBounds } from './messages/dedup-window.ts';
+import { HashIndex } from './messages/hash-index.ts';
+import { KeyIndex } from './messages/key-index.ts';
+import { MessageCatalog } from './messages/message-catalog.ts';
+import { MessageOrder } from './messages/message-order.ts';
+import { RecentIds } from './messages/recent-ids.ts';
+import { RowTrim } from './messages/row-trim.ts';
+import { QuotaTable } from './quotas/quota-table.ts';
+import { RowTable } from './row-table.ts';
+import { TABLES, type TableSet } from './table-forms.ts';
+import { Purge } from './topics/purge.ts';
+import { TopicTable } from './topics/topic-table.ts';
+
+export interface Tables {
+  readonly topics: TopicTable;
+  readonly groups: GroupTable;
+  readonly queues: ConsumeQueues;
+  readonly order: MessageOrder;
+  readonly keys: KeyIndex;
+  readonly hashes: HashIndex;
+  readonly recentIds: RecentIds;
+  readonly window: DedupWindow;
+  readonly progress: ConsumerOffsetTable;
+  readonly holds: HoldTable;
+  readonly lite: LiteTopicTable;
+  readonly purge: Purge;
+  readonly journal: MessageCatalog;
+  readonly trim: RowTrim;
+  readonly admin: AdminTable;
+  readonly access: AccessTable;
+  readonly quotas: QuotaTable;
+  readonly checkpoints: CheckpointTable;
+  logStart: LogStart;
+  /** The rows of a table that was declared by its columns. */
+  of<Key extends Columns, Value extends Columns>(form: RowForm<Key, Value>): RowTable<Key, Value>;
+}
+
+export function openTables(
+  overlay: Overlay,
+  rows: RowWriter,
+  meta: Meta,
+  windowBounds: DedupWindowBounds,
+  forms: TableSet = TABLES,
+): Tables {
+  const journal = new MessageCatalog(overlay, rows);
+  const window = new DedupWindow(overlay, rows, journal, windowBounds);
+  const hashes = new HashIndex(overlay, rows, journal);
+  const keys = new KeyIndex(overlay, rows, journal, hashes);
+  const queues = new ConsumeQueues(overlay, rows);
+  const order = new MessageOrder(overlay, queues);
+  const progress = new ConsumerOffsetTable(overlay, rows, order);
+  const topics = new TopicTable(overlay, rows, meta.nextTopicNumber);
+  const rowTables = new Map<object, unknown>();
+  return {
+    topics,
+    groups: new GroupTable(overlay, rows),
+    checkpoints: new CheckpointTable(overlay, rows),
+    queues,
+    order,
+    keys,
+    hashes,
+    recentIds: new RecentIds(journal, window),
+    journal,
+    window,
+    trim: new RowTrim(overlay, rows, { journal, window, keys, queues }),
+    progress,
+    holds: new HoldTable(overlay, rows, topics),
+    lite: new LiteTopicTable(overlay, rows),
+    purge: new Purge(overlay, progress, forms),
+    admin: new AdminTable(overlay, rows),
+    access: new AccessTable(overlay, rows),
+    quotas: new QuotaTable(overlay, rows),
+    logStart: meta.logStart,
+    of: <Key extends Columns, Value extends Columns>(form: RowForm<Key, Value>) => {
+      if (!rowTables.has(form)) {
+        assert(forms.has(form), 'a table is among those of the state', () => ({ name: form.name }));
+        rowTables.set(form, new RowTable(form, overlay, rows));
+      }
+      return rowTables.get(form) as RowTable<Key, Value>; // made from this form
+    },
+  };
+}

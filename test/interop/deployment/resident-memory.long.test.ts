@@ -1,0 +1,31 @@
+/** The built broker, a bundle, finds the optional package that keeps its resident memory small (ADR-17). */
+import { doesNotMatch } from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { test } from 'node:test';
+import { ClassicSender } from '../../../bench/classic-sender.ts';
+import { TestCluster, waitFor } from '../helpers/test-cluster.ts';
+
+const skip = process.platform !== 'linux' && 'it needs Linux';
+
+test('a busy broker releases its database pages and goes on storing', { skip }, async (t) => {
+  const cluster = await TestCluster.start();
+  t.after(() => cluster.close());
+  const leader = await cluster.leader();
+  const sender = await ClassicSender.open([cluster.node(leader).remoting], 'busy', 1024);
+  t.after(() => sender.close());
+  await sender.untilStored();
+  const maps = () => readFileSync(`/proc/${cluster.pidOf(leader)}/maps`, 'latin1');
+  await waitFor(
+    'the package',
+    async () => {
+      await sender.run(256, 0.5);
+      return maps().includes('koffi.node') || null;
+    },
+    120_000,
+  );
+  await sender.run(256, 1);
+  doesNotMatch(
+    cluster.logOf(leader),
+    /process\.memory_kept|log\.fills_segments|unrecognized flag|illegal value/,
+  );
+});

@@ -1,0 +1,41 @@
+/** Downloads and builds the clients, servers and released programs of the tests, so that this does not count against a test's time limit. */
+import { buildReleasedPrograms } from '../../upgrade/released-program.ts';
+import {
+  classicCppProgram,
+  classicGoProgram,
+  classicJavaProgram,
+  goProgram,
+  javaProgram,
+  mqadmin,
+  pythonProgram,
+  rocketMqServer,
+  rustProgram,
+  springProgram,
+} from './foreign-programs.ts';
+
+for (const prepare of [
+  () => javaProgram('5.2.2'),
+  () => classicJavaProgram('4.9.8'),
+  () => classicJavaProgram('5.5.0'),
+  () => javaProgram('5.0.5'),
+  () => mqadmin('5.5.0'),
+  () => aRocketMq('4.9.7'),
+  () => aRocketMq('5.5.0'),
+  springProgram,
+  pythonProgram,
+  classicCppProgram,
+  classicGoProgram,
+  goProgram,
+  rustProgram,
+]) {
+  const program = await prepare();
+  process.stdout.write(
+    typeof program === 'string' ? `skipped: ${program}\n` : `ready: ${program.name}\n`,
+  );
+}
+buildReleasedPrograms();
+
+async function aRocketMq(version: string): Promise<{ readonly name: string } | string> {
+  const server = await rocketMqServer(version);
+  return typeof server === 'string' ? server : { name: `RocketMQ ${version}` };
+}

@@ -1,0 +1,172 @@
+/** Sends 1 KiB messages over either client protocol, with any combination of TLS, client certificate and signature. */
+
+import { createHmac, randomBytes } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import { connect as connectTls, createSecureContext, type SecureContextOptions } from 'node:tls';
+import { Client, credentials as channels, Metadata } from '@grpc/grpc-js';
+import { tlsChannelCredentials } from '../../../src/io/node/tls-channel.ts';
+import { createAuthority, issueCertificate } from '../../../src/io/x509.ts';
+import { REQUEST_CODE } from '../../../src/protocol/remoting/codes.ts';
+import { serviceDefinition } from '../../../src/protocol/schema.ts';
+import { type Credentials, signedHeaders } from '../../../src/protocol/signature.ts';
+
+const BODY = Buffer.alloc(1_024, 'm');
+const GRPC_OK = 20_000;
+
+export interface SenderOptions {
+  readonly topic: string;
+  readonly tls: SecureContextOptions | null;
+  readonly credentials: Credentials | null;
+}
+
+export interface Sender {
+  /** @returns the broker's refusal; null if the message is stored */
+  send(): Promise<string | null>;
+  close(): void;
+}
+
+export function openSender(
+  port: 'grpc' | 'remoting',
+  address: string,
+  options: SenderOptions,
+): Sender {
+  const prefix = randomBytes(10).toString('hex').toUpperCase();
+  let count = 0;
+  const newId = () => prefix + String(count++).padStart(12, '0');
+  return (port === 'grpc' ? grpcSender : classicSender)(address, options, newId);
+}
+
+/** One node certificate for all servers on loopback. @returns their flags, and the authority for clients */
+export function writeCertificates(directory: string) {
+  const validity = { validFromMs: 0, validToMs: Date.UTC(2100, 0) };
+  const authority = createAuthority(validity);
+  const { cert, key } = issueCertificate(authority, {
+    ...validity,
+    identity: { role: 'node', name: 'any' },
+    hosts: ['127.0.0.1'],
+  });
+  const [pem, ca] = [join(directory, 'node.pem'), join(directory, 'ca.crt')];
+  writeFileSync(pem, cert + key);
+  writeFileSync(ca, authority.cert);
+  return { flags: ['--tls-cert', pem, '--tls-key', pem, '--tls-ca', ca], ca: authority.cert };
+}
+
+function grpcSender(
+  address: string,
+  { topic, tls, credentials }: SenderOptions,
+  newId: () => string,
+): Sender {
+  const channel =
+    tls === null
+      ? channels.createInsecure()
+      : tlsChannelCredentials({ context: () => createSecureContext(tls), onPlainText: null });
+  const client = new Client(address, channel, { 'grpc.use_local_subchannel_pool': 1 });
+  const { path, requestSerialize, responseDeserialize } = serviceDefinition(
+    'apache.rocketmq.v2.MessagingService',
+  )['sendMessage']!;
+  const metadata = Metadata.fromHttp2Headers({
+    'x-mq-client-id': newId(),
+    ...(credentials !== null && signedHeaders(credentials, Date.now())),
+  });
+  const common = {
+    messageType: 1,
+    bodyEncoding: 1,
+    bornHost: 'test',
+    bornTimestamp: { seconds: 1, nanos: 0 },
+  };
+  return {
+    close: () => client.close(),
+    send: () =>
+      new Promise((resolve, reject) => {
+        const messages = [
+          {
+            topic: { name: topic },
+            body: BODY,
+            systemProperties: { ...common, messageId: newId() },
+          },
+        ];
+        client.makeUnaryRequest(
+          path,
+          requestSerialize,
+          responseDeserialize,
+          { messages },
+          metadata,
+          (error, reply) => {
+            if (error !== null) return reject(error);
+            const { status } = reply as { status: { code: number; message: string } };
+            resolve(status.code === GRPC_OK ? null : status.message);
+          },
+        );
+      }),
+  };
+}
+
+function classicSender(address: string, options: SenderOptions, newId: () => string): Sender {
+  const [host = '', port] = address.split(':');
+  const at = { host, port: Number(port) };
+  const socket = (
+    options.tls === null ? connect(at) : connectTls({ ...at, ...options.tls })
+  ).setNoDelay();
+  const waiting = new Map<number, (refusal: string | null) => void>();
+  let lastId = 0;
+  let rest = Buffer.alloc(0);
+  socket.on('data', (piece: Buffer) => {
+    rest = Buffer.concat([rest, piece]);
+    while (rest.length >= 4 && rest.length >= 4 + rest.readUInt32BE()) {
+      const { code, opaque, remark } = JSON.parse(
+        rest.toString('utf8', 8, 8 + rest.readUInt32BE(4)),
+      );
+      waiting.get(opaque)?.(code === 0 ? null : String(remark));
+      waiting.delete(opaque);
+      rest = rest.subarray(4 + rest.readUInt32BE());
+    }
+  });
+  socket.on('error', ({ message }) => {
+    for (const answer of waiting.values()) answer(message);
+  });
+  socket.on('close', () => {
+    for (const answer of waiting.values()) answer('the connection was closed');
+  });
+  return {
+    close: () => void socket.destroy(),
+    send: () =>
+      new Promise((resolve) => {
+        waiting.set(++lastId, resolve);
+        socket.cork();
+        process.nextTick(() => socket.uncork());
+        socket.write(frameOf(options, lastId, newId()));
+      }),
+  };
+}
+
+function frameOf({ credentials, topic }: SenderOptions, opaque: number, id: string): Buffer {
+  // In the order of their names, in which they are signed.
+  const extFields: Record<string, string> = {
+    ...(credentials !== null && { AccessKey: credentials.user }),
+    ...{ a: 'test', b: topic, c: 'TBW102', d: '4', e: String(opaque % 4), f: '0', g: '1', h: '0' },
+    i: `UNIQ_KEY\x01${id}\x02`,
+  };
+  if (credentials !== null) {
+    extFields['Signature'] = createHmac('sha1', credentials.secret)
+      .update(Object.values(extFields).join(''))
+      .update(BODY)
+      .digest('base64');
+  }
+  const header = Buffer.from(
+    JSON.stringify({
+      code: REQUEST_CODE.sendMessageV2,
+      extFields,
+      flag: 0,
+      language: 'JAVA',
+      opaque,
+      serializeTypeCurrentRPC: 'JSON',
+      version: 479,
+    }),
+  );
+  const sizes = Buffer.alloc(8);
+  sizes.writeUInt32BE(4 + header.length + BODY.length);
+  sizes.writeUInt32BE(header.length, 4);
+  return Buffer.concat([sizes, header, BODY]);
+}

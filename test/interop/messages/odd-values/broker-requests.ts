@@ -1,0 +1,63 @@
+/** A plausible request of each kind of the raft port, made from its declaration. */
+import type { FieldType } from '../../../../src/protocol/record-fields.ts';
+import { BROKER_CALLS } from '../../../../src/protocol/requests/broker-requests.ts';
+import type { Scene } from './variants.ts';
+
+export function messageTo(topic: string, messageId = 'id') {
+  return {
+    ...{
+      topic,
+      messageId,
+      body: Buffer.from('b'),
+      bodyEncoding: 'identity',
+      tag: 't',
+      keys: ['k'],
+    },
+    ...{
+      userProperties: { own: 'v' },
+      bornTimestampMs: 1,
+      bornHost: '10.0.0.1:1',
+      traceContext: null,
+    },
+  };
+}
+
+export function brokerRequests(scene: Scene): (readonly [string, object])[] {
+  const known: Record<string, unknown> = {
+    ...{ ...scene, handles: [scene.handle], queueId: 0, queueIds: [0], queueOffset: 0 },
+    ...{ invisibleMs: 20_000, waitMs: 0, permission: 6 },
+    ...{ decision: 'commit', resource: 'topic', to: { kind: 'offset', offset: 1 } },
+    ...{
+      messages: [{ ...messageTo(scene.topic), delayMs: 1, userFlag: 1 }],
+      copy: messageTo(scene.topic),
+    },
+    filter: { tags: ['t'] },
+    groups: [{ group: scene.group, clientIds: ['c'] }],
+    quotas: [{ scope: 'topic', name: scene.topic, measure: 'send-bytes', limit: 1_000_000 }],
+    queues: [{ source: 'a', sourceQueueId: 0, sourceOffset: 0 }],
+    cursor: {
+      index: 1,
+      atMs: 1,
+      hasGap: false,
+      tracks: [{ copy: 1, group: 'g', isPast: false, client: 'c' }],
+    },
+  };
+  return BROKER_CALLS.requests.flatMap(({ kind, fields }) => {
+    const required = Object.entries(fields).filter(([, { type }]) => !type.isOptional);
+    const values = required.map(([name, { type }]) => [name, known[name] ?? valueFor(type)]);
+    // Left out: transactionCheck, accessExplain, and liteSync, which the gRPC port covers.
+    if (values.some(([, value]) => value === undefined)) return [];
+    const all = Object.entries(fields).map(([name, { type }]) => [
+      name,
+      known[name] ?? valueFor(type),
+    ]);
+    const forms = all.length === values.length ? [values] : [values, all];
+    return forms.map((form) => [kind, Object.fromEntries(form)] as const);
+  });
+}
+
+function valueFor({ name, absent }: FieldType<unknown>): unknown {
+  if (name.startsWith('text')) return 'a';
+  if (name === 'list of text') return ['a'];
+  return /^(u32|u64|\w+ offset)(?! list)/.test(name) ? 1 : absent;
+}

@@ -1,0 +1,87 @@
+/** Brokers without identities on separate machines, and an outsider on another (ADR-12). */
+import { match } from 'node:assert/strict';
+import { test } from 'node:test';
+import { whyNoContainers } from '../helpers/containers.ts';
+import { type Owner, owning } from '../helpers/owner.ts';
+import { Site } from '../helpers/site.ts';
+
+const skip = whyNoContainers() ?? false;
+const [OTHER_GROUP, OUTSIDER] = [4, 5];
+const NAMESRV = '10.0.0.1:9876';
+const REFUSED = /Administration\s+from\s+10\.0\.0\.5\s+is\s+refused/;
+const PURGE = 'mq-raft topic purge orders --yes';
+
+/** Group broker-a on machines 1 to 3, and broker-b on machine 4. */
+async function twoGroups(owner: Owner, initFlags = '') {
+  const site = await Site.open(owner);
+  Object.assign(site.variables, {
+    MQ_RAFT_NAMESRV: NAMESRV,
+    MQ_RAFT_BROKER_SEGMENT_SIZE_BYTES: '8388608',
+  });
+  const init = `mq-raft init ${initFlags} --cluster-id c --namesrv ${NAMESRV} --voters`;
+  await site.run(1, `${init} n1=10.0.0.1:10912,n2=mq2.example.com:10912,n3=10.0.0.3:10912`);
+  await site.run(1, `${init} n4=mq4.example.com:10912 --group-id broker-b`);
+  // Machine 3 connects from an address that it does not advertise.
+  await site.run(
+    3,
+    'ip addr add 10.0.0.33/24 dev eth0 && ip route replace 10.0.0.0/24 dev eth0 src 10.0.0.33',
+  );
+  await site.serve(1, `mq-raft-namesrv --listen ${NAMESRV}`);
+  const [first] = await Promise.all(
+    [1, 2, 3, 4].map((n) => site.serve(n, `mq-raft-broker --config n${n}.yaml`)),
+  );
+  await site.until(1, 'mq-raft topic create orders && mq-raft group create billing --backoff 1s');
+  return { site, log: first?.stdout ?? '' };
+}
+
+/** At least two of the members have to forward to the leader. */
+async function brokersAdminister(site: Site): Promise<void> {
+  for (const n of [1, 2, 3])
+    await site.run(n, `mq-raft group set billing --attempts ${n} --endpoints 127.0.0.1:10912`);
+  await site.run(OTHER_GROUP, 'mq-raft group set billing --attempts 9 --endpoints 10.0.0.2:10912');
+}
+
+test('by default, an outsider has only the administration of the first release', { skip }, () =>
+  owning(async (owner) => {
+    const { site, log } = await twoGroups(owner);
+    match(log, /close with admin-from: brokers/);
+    const groupA = '--endpoints 10.0.0.1:10912,10.0.0.2:10912,10.0.0.3:10912';
+    match(
+      (await site.start(OUTSIDER, `mq-raft check ${groupA}`).end()).stdout,
+      /admin-from:\s+brokers/,
+    );
+    for (const words of [
+      'topic create old --queues 2',
+      'topic set old --min-retention 1h',
+      'send old hello',
+      'consume old --group readers --max 1',
+      'group reset-offset readers --topic old --to earliest',
+      'topic list',
+      'topic describe old',
+      'node snapshot n2',
+      'backup copy',
+      'topic delete old --yes',
+    ])
+      await site.run(OUTSIDER, `mq-raft ${words} ${groupA}`);
+    for (const line of ['mq-raft user add mallory --super', 'mq-raft user list', PURGE])
+      match(await site.run(OUTSIDER, `! ${line}`), REFUSED);
+    await brokersAdminister(site);
+  }),
+);
+
+test(
+  'after init --admin-from brokers, an outsider can only use messages and read status',
+  { skip },
+  () =>
+    owning(async (owner) => {
+      const { site } = await twoGroups(owner, '--admin-from brokers');
+      site.variables['MQ_RAFT_ENDPOINTS'] = '10.0.0.1:10912,10.0.0.2:10912,10.0.0.3:10912';
+      site.variables['MQ_RAFT_NAMESRV'] = '';
+      for (const words of ['topic delete orders --yes', 'drain n2 --yes', 'backup copy'])
+        match(await site.run(OUTSIDER, `! mq-raft ${words}`), REFUSED);
+      await brokersAdminister(site);
+      await site.run(3, 'mq-raft backup copy --node 10.0.0.2:10912');
+      await site.run(OUTSIDER, 'mq-raft status && mq-raft send orders hello');
+      match(await site.run(OUTSIDER, 'mq-raft consume orders --group billing --max 1'), /hello/);
+    }),
+);
