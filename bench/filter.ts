@@ -76,8 +76,15 @@ async function fill(client: MqClient): Promise<void> {
 
 function aMessage(properties: Readonly<Record<string, string>>, tag: string): OutgoingMessage {
   return {
-    ...{ topic: TOPIC, messageId: randomUUID(), body: BODY, bodyEncoding: 'identity', tag },
-    ...{ keys: [], bornTimestampMs: Date.now(), bornHost: '127.0.0.1:1', traceContext: null },
+    topic: TOPIC,
+    messageId: randomUUID(),
+    body: BODY,
+    bodyEncoding: 'identity',
+    tag,
+    keys: [],
+    bornTimestampMs: Date.now(),
+    bornHost: '127.0.0.1:1',
+    traceContext: null,
     userProperties: { customer: 'c-17', currency: 'EUR', ...properties },
   };
 }
@@ -88,8 +95,15 @@ async function costOf(client: MqClient, filter: MessageFilter): Promise<number> 
   const group = randomUUID();
   const messages = await client.receive(
     {
-      ...{ group, topic: TOPIC, filter, clientId: group, attemptId: randomUUID() },
-      ...{ batchSize: 1, invisibleMs: TIMEOUT_MS, autoRenew: false, waitMs: TIMEOUT_MS },
+      group,
+      topic: TOPIC,
+      filter,
+      clientId: group,
+      attemptId: randomUUID(),
+      batchSize: 1,
+      invisibleMs: TIMEOUT_MS,
+      autoRenew: false,
+      waitMs: TIMEOUT_MS,
     },
     { timeoutMs: TIMEOUT_MS },
   );

@@ -26,9 +26,16 @@ function heartbeatOf(opaque: number): Uint8Array {
     producerDataSet: [{ groupName: 'producers' }],
   });
   const frame: Frame = {
-    ...{ code: REQUEST_CODE.heartbeat, opaque, isResponse: false, isOneway: false },
-    ...{ form: 'json', language: 'JAVA', version: 479, remark: null },
-    ...{ fields: new Map(), body: Buffer.from(body) },
+    code: REQUEST_CODE.heartbeat,
+    opaque,
+    isResponse: false,
+    isOneway: false,
+    form: 'json',
+    language: 'JAVA',
+    version: 479,
+    remark: null,
+    fields: new Map(),
+    body: Buffer.from(body),
   };
   return Buffer.concat(encodeFrames([frame]));
 }

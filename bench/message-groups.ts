@@ -157,8 +157,15 @@ function send(mq: MqClient, topic: string, count: number, messageGroup?: string)
 
 function receive(mq: MqClient, topic: string, batchSize: number) {
   return mq.receive({
-    ...{ group: GROUP, topic, filter: { tags: [] }, batchSize, invisibleMs: HOUR_MS },
-    ...{ waitMs: 30_000, autoRenew: false, clientId: 'bench', attemptId: '' },
+    group: GROUP,
+    topic,
+    filter: { tags: [] },
+    batchSize,
+    invisibleMs: HOUR_MS,
+    waitMs: 30_000,
+    autoRenew: false,
+    clientId: 'bench',
+    attemptId: '',
   });
 }
 
@@ -168,9 +175,16 @@ function acknowledge(mq: MqClient, topic: string, messages: readonly DeliveredMe
 
 function aMessage(topic: string, messageGroup?: string): OutgoingMessage {
   return {
-    ...{ topic, messageId: randomUUID(), body: BODY, bodyEncoding: 'identity' },
-    ...{ tag: null, keys: [], userProperties: {}, traceContext: null },
-    ...{ bornTimestampMs: Date.now(), bornHost: '127.0.0.1:1' },
+    topic,
+    messageId: randomUUID(),
+    body: BODY,
+    bodyEncoding: 'identity',
+    tag: null,
+    keys: [],
+    userProperties: {},
+    traceContext: null,
+    bornTimestampMs: Date.now(),
+    bornHost: '127.0.0.1:1',
     ...(messageGroup !== undefined && { messageGroup }),
   };
 }

@@ -19,9 +19,17 @@ let count = 0;
 
 async function send(isTransactional: boolean): Promise<string> {
   const message: OutgoingMessage = {
-    ...{ topic: TOPIC, messageId: `m${count++}`, body: BODY, bodyEncoding: 'identity', tag: null },
-    ...{ keys: [], userProperties: {}, bornTimestampMs: Date.now(), bornHost: '127.0.0.1:1' },
-    ...{ traceContext: null, isTransactional },
+    topic: TOPIC,
+    messageId: `m${count++}`,
+    body: BODY,
+    bodyEncoding: 'identity',
+    tag: null,
+    keys: [],
+    userProperties: {},
+    bornTimestampMs: Date.now(),
+    bornHost: '127.0.0.1:1',
+    traceContext: null,
+    isTransactional,
   };
   const [receipt] = await client.send([message], { clientId: 'bench' });
   return receipt?.recallHandle ?? '';

@@ -36,8 +36,13 @@ export async function startRocketMqGroup(owner: Owner) {
   await start('namesrv.NamesrvStartup', firstPort, {});
   const starting = ports.map((port, id) =>
     start('broker.BrokerStartup', port, {
-      ...{ brokerClusterName: CLUSTER, brokerName: CLUSTER, brokerIP1: HOST, namesrvAddr: address },
-      ...{ enableDLegerCommitLog: true, dLegerGroup: CLUSTER, dLegerSelfId: `n${id}` },
+      brokerClusterName: CLUSTER,
+      brokerName: CLUSTER,
+      brokerIP1: HOST,
+      namesrvAddr: address,
+      enableDLegerCommitLog: true,
+      dLegerGroup: CLUSTER,
+      dLegerSelfId: `n${id}`,
       dLegerPeers: ports.map((each, at) => `n${at}-${HOST}:${each - 1}`).join(';'),
     }),
   );

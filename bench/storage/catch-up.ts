@@ -60,7 +60,9 @@ export async function measureCatchUp(
     const toCaughtUpMs = performance.now() - beganMs;
     sender.close();
     return {
-      ...{ sizeBytes, toCaughtUpMs, mibPerSecond: mibPerSecond(sizeBytes, toCaughtUpMs) },
+      sizeBytes,
+      toCaughtUpMs,
+      mibPerSecond: mibPerSecond(sizeBytes, toCaughtUpMs),
       peakResidentMib: {
         replica: peakResidentBytesOf(cluster.pidOf(empty!.nodeId)) / MIB,
         leader: peakResidentBytesOf(cluster.pidOf(leader)) / MIB,

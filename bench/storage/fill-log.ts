@@ -65,7 +65,9 @@ export async function fillLog(
   const log = await openCommitLog(disk, {
     directory,
     identity: {
-      ...{ clusterId: 'test', groupId: 'broker-a', nodeId: NodeId(nodeId) },
+      clusterId: 'test',
+      groupId: 'broker-a',
+      nodeId: NodeId(nodeId),
       segmentSizeBytes,
     },
     mintUuid: randomUUID,
@@ -168,7 +170,11 @@ class LogFiller {
   ): StoredEntry {
     const index = LogIndex(++this.lastIndex);
     const desc = {
-      ...{ index, term: TERM, type, physicalOffset, sizeBytes },
+      index,
+      term: TERM,
+      type,
+      physicalOffset,
+      sizeBytes,
       payloadSizeBytes: payload.length,
       payloadCrc: crc32(payload),
     };
@@ -204,14 +210,19 @@ function newestLevel(atMs: number): Uint8Array {
     details: '',
   };
   return encodeCommandRecord({
-    ...{ kind: 'admin', deed: { kind: 'setFeatureLevel', level: COMMANDS.levelMax } },
+    kind: 'admin',
+    deed: { kind: 'setFeatureLevel', level: COMMANDS.levelMax },
     line: { ...line, configIndex: LogIndex(0) },
   });
 }
 
 function topicPut(atMs: number): Uint8Array {
   return encodeCommandRecord({
-    ...{ kind: 'topicPut', topic: BENCH_TOPIC, queueCount: QUEUE_COUNT },
-    ...{ permission: 6, messageTypes: [1], atMs },
+    kind: 'topicPut',
+    topic: BENCH_TOPIC,
+    queueCount: QUEUE_COUNT,
+    permission: 6,
+    messageTypes: [1],
+    atMs,
   });
 }

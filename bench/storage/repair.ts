@@ -84,7 +84,11 @@ export async function measureRepair(
     const filledSizeBytes = (entryCount / lastIndex) * sizeBytes;
     const fillMs = lastAtMs - beganAtMs;
     return {
-      ...{ ...lost, entryCount, filledSizeBytes, fillMs, peakResidentMib },
+      ...lost,
+      entryCount,
+      filledSizeBytes,
+      fillMs,
+      peakResidentMib,
       toRepairMs: beganAtMs - startedAtMs,
       mibPerSecond: mibPerSecond(filledSizeBytes, fillMs),
       toReadyMs: doneAtMs === null ? null : doneAtMs - startedAtMs,

@@ -4,21 +4,41 @@
  */
 
 const DURATION_UNITS_MS: Readonly<Record<string, number>> = {
-  ...{ ms: 1, msec: 1, millisecond: 1 },
-  ...{ s: 1_000, sec: 1_000, second: 1_000 },
-  ...{ m: 60_000, min: 60_000, minute: 60_000 },
-  ...{ h: 3_600_000, hr: 3_600_000, hour: 3_600_000 },
-  ...{ d: 86_400_000, day: 86_400_000 },
-  ...{ w: 604_800_000, week: 604_800_000 },
+  ms: 1,
+  msec: 1,
+  millisecond: 1,
+  s: 1_000,
+  sec: 1_000,
+  second: 1_000,
+  m: 60_000,
+  min: 60_000,
+  minute: 60_000,
+  h: 3_600_000,
+  hr: 3_600_000,
+  hour: 3_600_000,
+  d: 86_400_000,
+  day: 86_400_000,
+  w: 604_800_000,
+  week: 604_800_000,
 };
 
 /** As GNU tools have it: `k` and `KiB` are 1024, `kB` is 1000. */
 const SIZE_UNITS_BYTES: Readonly<Record<string, number>> = {
-  ...{ b: 1, byte: 1, bytes: 1 },
-  ...{ k: 1024, kib: 1024, kb: 1e3 },
-  ...{ m: 1024 ** 2, mib: 1024 ** 2, mb: 1e6 },
-  ...{ g: 1024 ** 3, gib: 1024 ** 3, gb: 1e9 },
-  ...{ t: 1024 ** 4, tib: 1024 ** 4, tb: 1e12 },
+  b: 1,
+  byte: 1,
+  bytes: 1,
+  k: 1024,
+  kib: 1024,
+  kb: 1e3,
+  m: 1024 ** 2,
+  mib: 1024 ** 2,
+  mb: 1e6,
+  g: 1024 ** 3,
+  gib: 1024 ** 3,
+  gb: 1e9,
+  t: 1024 ** 4,
+  tib: 1024 ** 4,
+  tb: 1e12,
 };
 
 const COUNT_UNITS: Readonly<Record<string, number>> = { k: 1e3, m: 1e6 };

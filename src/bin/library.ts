@@ -56,7 +56,11 @@ export function connect(endpoints: string, options: ConnectOptions = {}): Messag
   if (odd !== null) throw new RangeError(`connect: '${endpoints}' has ${odd}`);
   const newId = (): string => `01${randomBytes(16).toString('hex').toUpperCase()}`;
   return new MessagingClient({
-    ...{ seeds, timeoutMs, newId, clock, warn: warnOnce },
+    seeds,
+    timeoutMs,
+    newId,
+    clock,
+    warn: warnOnce,
     credentials: channelCredentialsOf(options, clock),
     sign: signerOf(options, clock),
     onHandlerError: (error, { id, topic }) => {

@@ -97,7 +97,11 @@ class TestCluster implements Cluster {
   static async make({ nodes = 1, autoCreateTopics = true }: ClusterOptions): Promise<TestCluster> {
     const directory = mkdtempSync(join(tmpdir(), 'mq-raft-cluster-'));
     const plan = await planDev({
-      ...{ directory, nodeCount: nodes, groupCount: 1, basePort: null, record: null },
+      directory,
+      nodeCount: nodes,
+      groupCount: 1,
+      basePort: null,
+      record: null,
       choosePorts: (wishes) => freePorts(HOST, wishes.length),
     });
     // Tests cannot kill a name server, so a second one would only slow the start.
@@ -113,7 +117,9 @@ class TestCluster implements Cluster {
     this.endpoint = plan.nodes[0]!.grpc; // at least one
     this.nameServers = plan.nameServers.join(';');
     this.#processes = new LocalCluster({
-      ...{ plan, autoCreateTopics, clock },
+      plan,
+      autoCreateTopics,
+      clock,
       logFolder: join(directory, 'logs'),
       segmentSizeBytes: SEGMENT_SIZE_BYTES,
       // The test notices it through its clients, and the process log says why.

@@ -60,7 +60,11 @@ class ReplayRun {
   readonly #options: ReplayOptions;
   readonly #runId: string;
   readonly #tally: Record<ReplayOutcome, number> = {
-    ...{ replayed: 0, before: 0, held: 0, originalGone: 0, gone: 0 },
+    replayed: 0,
+    before: 0,
+    held: 0,
+    originalGone: 0,
+    gone: 0,
   };
   readonly #pace: Pace;
 

@@ -127,7 +127,10 @@ export class AdminClient {
     const { signal, stale = false, timeoutMs = this.#options.timeoutMs } = options;
     const attemptMs = isChange(request) ? CHANGE_ATTEMPT_TIMEOUT_MS : ATTEMPT_TIMEOUT_MS;
     const outcome = await inRounds<AdminResponse, AdminError>({
-      ...{ directory, clock, timeoutMs, signal },
+      directory,
+      clock,
+      timeoutMs,
+      signal,
       findGroup: () => this.group(),
       attempt: (node, { leftMs }) => {
         const remainingMs = Math.ceil(Math.min(leftMs, attemptMs));

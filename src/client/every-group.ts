@@ -137,7 +137,8 @@ function joinedLag(a: GroupLag, b: GroupLag): GroupLag {
   const oldestMs = Math.min(a.oldestMs ?? Infinity, b.oldestMs ?? Infinity);
   const topics = [...new Set([...a.topics, ...b.topics])];
   return {
-    ...{ group: a.group, topics },
+    group: a.group,
+    topics,
     lag: a.lag + b.lag,
     inFlightCount: a.inFlightCount + b.inFlightCount,
     oldestMs: oldestMs === Infinity ? null : oldestMs,

@@ -417,7 +417,11 @@ export class MqClient {
     const timeoutMs = options.timeoutMs ?? this.#options.timeoutMs;
     const signal = options.signal ?? new AbortController().signal;
     const outcome = await inRounds<BrokerResponse, BrokerError>({
-      ...{ directory, clock, timeoutMs, signal, findGroup },
+      directory,
+      clock,
+      timeoutMs,
+      signal,
+      findGroup,
       ...(options.waitOut && { waitOut: options.waitOut }),
       attempt: (node, how) => this.#attempt(node, request, how, signal, group),
     });

@@ -7,7 +7,9 @@ import { type KnownGroup, NoNodesKnown } from './node-directory.ts';
 import { attemptsText, inRounds } from './rounds.ts';
 
 const aGroup = (names: readonly string[], master: string | null): KnownGroup => ({
-  ...{ cluster: 'c', group: 'g', master },
+  cluster: 'c',
+  group: 'g',
+  master,
   nodes: names.map((nodeId) => ({ nodeId, raft: `${nodeId}:1`, grpc: null, http: null })),
 });
 
@@ -26,7 +28,9 @@ function aCall({ timeoutMs, names, attemptMs, answersAtMs }: Scene) {
   let forgotten = 0;
   const outcome = inRounds<string, Error>({
     directory: { forget: () => void forgotten++ },
-    ...{ clock, timeoutMs, signal: new AbortController().signal },
+    clock,
+    timeoutMs,
+    signal: new AbortController().signal,
     findGroup: async () => {
       if (names.length === 0) throw new NoNodesKnown('nobody is known');
       return aGroup(names, names.at(-1) ?? null);
@@ -75,7 +79,10 @@ test('every round asks each node once, the leader first, and none is begun after
 
 test('nobody to ask, all the time, is said as such: nothing can have had an effect', async () => {
   const { clock, made, outcome } = aCall({
-    ...{ timeoutMs: 300, names: [], attemptMs: 1, answersAtMs: 0 },
+    timeoutMs: 300,
+    names: [],
+    attemptMs: 1,
+    answersAtMs: 0,
   });
   const end = rejects(outcome, NoNodesKnown);
   await clock.advanceSettling(300);
@@ -88,7 +95,9 @@ test('name servers that fall silent after an attempt do not hide it', async () =
   let isKnown = true;
   const outcome = inRounds<string, Error>({
     directory: { forget: () => {} },
-    ...{ clock, timeoutMs: RETRY_DELAY_MS_MIN, signal: new AbortController().signal },
+    clock,
+    timeoutMs: RETRY_DELAY_MS_MIN,
+    signal: new AbortController().signal,
     findGroup: async () => {
       if (!isKnown) throw new NoNodesKnown('nobody is known any more');
       isKnown = false;

@@ -142,8 +142,12 @@ test('a call tells how its client connects, whatever the client says in that pla
   try {
     for (const scheme of ['http', 'https']) {
       const stream = session.request({
-        ...{ ':method': 'POST', ':path': ECHO_PATH, ':scheme': scheme },
-        ...{ 'content-type': 'application/grpc', te: 'trailers', [SCHEME_HEADER]: 'other' },
+        ':method': 'POST',
+        ':path': ECHO_PATH,
+        ':scheme': scheme,
+        'content-type': 'application/grpc',
+        te: 'trailers',
+        [SCHEME_HEADER]: 'other',
       });
       stream.resume();
       stream.end(Buffer.alloc(5));

@@ -9,8 +9,14 @@ let sequence = 0;
 
 function registration(nodeId: string, term: number, more: Partial<Registration> = {}) {
   return {
-    ...{ cluster: 'c', group: 'broker-a', nodeId: NodeId(nodeId), storeUuid: `uuid-${nodeId}` },
-    ...{ term: Term(term), claimsLeadership: false, topicsVersion: 1, sequence: ++sequence },
+    cluster: 'c',
+    group: 'broker-a',
+    nodeId: NodeId(nodeId),
+    storeUuid: `uuid-${nodeId}`,
+    term: Term(term),
+    claimsLeadership: false,
+    topicsVersion: 1,
+    sequence: ++sequence,
     addresses: { grpc: `${nodeId}:8081`, raft: `${nodeId}:10912`, http: `${nodeId}:9910` },
     topics: ['pay', 'log'],
     classic: {

@@ -11,10 +11,16 @@ const TIMEOUT_MS = 5_000;
 
 function aNode(cluster: string, nodeId: string, uuidVersion: number): Registration {
   return {
-    ...{ cluster, group: 'broker-a', nodeId: NodeId(nodeId), term: Term(7), sequence: 0 },
+    cluster,
+    group: 'broker-a',
+    nodeId: NodeId(nodeId),
+    term: Term(7),
+    sequence: 0,
     storeUuid: `00000000-0000-${uuidVersion}000-8000-${nodeId}`,
     addresses: { raft: `${nodeId}:10912`, grpc: `${nodeId}:8081`, http: '' },
-    ...{ claimsLeadership: true, topics: ['orders'], topicsVersion: 12 },
+    claimsLeadership: true,
+    topics: ['orders'],
+    topicsVersion: 12,
   };
 }
 
@@ -33,7 +39,8 @@ async function aNameServer(t: TestContext, serveOnly = new Map<string, string>()
   });
   let sequence = 0;
   return {
-    ...{ clock, events },
+    clock,
+    events,
     /** @param standing left out: as a broker of 0.1.0 or 0.2.0 */
     register: (node: Registration, standing?: Standing) =>
       client.register({ ...node, sequence: ++sequence, ...(standing && { standing }) }, TIMEOUT_MS),

@@ -19,8 +19,15 @@ const KEY = Buffer.alloc(32, 1);
 const VALID = { validFromMs: 0, validToMs: Date.UTC(2100, 0) };
 const [OURS, OTHER] = [createAuthority(VALID), createAuthority(VALID)];
 const N1: Registration = {
-  ...{ cluster: 'c', group: 'g', nodeId: NodeId('n1'), storeUuid: 'u', term: Term(1), sequence: 1 },
-  ...{ claimsLeadership: true, topics: [], topicsVersion: 0 },
+  cluster: 'c',
+  group: 'g',
+  nodeId: NodeId('n1'),
+  storeUuid: 'u',
+  term: Term(1),
+  sequence: 1,
+  claimsLeadership: true,
+  topics: [],
+  topicsVersion: 0,
   addresses: { grpc: 'n1:1', raft: 'n1:2', http: 'n1:3' },
 };
 

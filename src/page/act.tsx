@@ -27,7 +27,8 @@ export function useAct(): Act {
   const [isBusy, setBusy] = useState(false);
   const [trouble, setTrouble] = useState<string | null>(null);
   return {
-    ...{ isBusy, trouble },
+    isBusy,
+    trouble,
     mayChange: token !== null,
     make: async (name, order) => {
       if (token === null) return null;

@@ -250,7 +250,9 @@ const IS_DISK_KNOWN = 8 * 8 + VARINT;
 
 /** Two fields: a number, and whether it is known. */
 const diskFree: FieldType<number | null> = {
-  ...{ name: 'u64, in 8 bool: known', wireType: VARINT, absent: null },
+  name: 'u64, in 8 bool: known',
+  wireType: VARINT,
+  absent: null,
   tags: [DISK_FREE, IS_DISK_KNOWN],
   write: (writer, _tag, value) => {
     u64.write(writer, DISK_FREE, value ?? 0);
@@ -384,8 +386,11 @@ export const ADMIN_CALLS = new CallCodec<
   typeof envelope,
   AdminFailureCode
 >({
-  ...{ service: 'mqraft.Admin', requests: REQUESTS, envelope },
-  ...{ failureCodes: ADMIN_FAILURES, otherFailure: 'internal' },
+  service: 'mqraft.Admin',
+  requests: REQUESTS,
+  envelope,
+  failureCodes: ADMIN_FAILURES,
+  otherFailure: 'internal',
 });
 
 export type AdminAnswerTo<R extends AdminRequest> = AnswerOf<AdminForms[R['kind']]>;

@@ -112,7 +112,11 @@ export function decodeBackupOffer(bytes: Uint8Array): BackupOffer {
   if (decoded.kind === 'problem') throw new CodecError(`Backup message: ${decoded.problem}`);
   const index = LogIndex(wire.foundationIndex);
   return {
-    ...{ clusterId, groupId, nodeId, segmentSizeBytes, version },
+    clusterId,
+    groupId,
+    nodeId,
+    segmentSizeBytes,
+    version,
     base: readBase(wire.base ?? null),
     snapshot: readFile(wire.snapshot),
     committedIndex: LogIndex(committedIndex),

@@ -61,7 +61,9 @@ const memberships: fc.Arbitrary<Membership> = fc
     const described = all
       .filter(({ place }) => place !== 'removed')
       .map(({ nodeId, storeUuid, raftAddress, priority }) => ({
-        ...{ nodeId, raftAddress, priority },
+        nodeId,
+        raftAddress,
+        priority,
         storeUuid: storeUuid ? `store-${nodeId}` : null,
       }));
     const first = { nodeId: NodeId('n0'), storeUuid: null, raftAddress: 'x', priority: 0 };

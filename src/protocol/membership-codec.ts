@@ -114,7 +114,10 @@ function encode({ members, voters, outgoing, learners, removed }: Membership): U
   return codec.encode({
     formatVersion: MEMBERSHIP_FORMAT_VERSION,
     members: members.map(wireMember),
-    ...{ voters, outgoing, learners, removed },
+    voters,
+    outgoing,
+    learners,
+    removed,
   });
 }
 

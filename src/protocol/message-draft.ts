@@ -35,10 +35,19 @@ const UNUSED_WORDS = 3;
 /** Everything before the body, for the drafts of one connection. @param bornHost valid */
 export function draftHeadOf(bornHost: string): Uint8Array {
   const record = encodeMessageRecord({
-    ...{ topic: '-', queueId: 0, queueOffset: QueueOffset(0), physicalOffset: PhysicalOffset(0) },
-    ...{ flag: 0, sysFlag: 0, bornTimestampMs: 0, bornHost, reconsumeTimes: 0 },
-    ...{ storeTimestampMs: 0, storeHost: '0.0.0.0:0' },
-    ...{ body: new Uint8Array(0), properties: new Map() },
+    topic: '-',
+    queueId: 0,
+    queueOffset: QueueOffset(0),
+    physicalOffset: PhysicalOffset(0),
+    flag: 0,
+    sysFlag: 0,
+    bornTimestampMs: 0,
+    bornHost,
+    reconsumeTimes: 0,
+    storeTimestampMs: 0,
+    storeHost: '0.0.0.0:0',
+    body: new Uint8Array(0),
+    properties: new Map(),
   });
   return record.subarray(0, messageLayoutAt(viewOf(record), 0).bodyAt);
 }

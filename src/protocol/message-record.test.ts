@@ -176,7 +176,11 @@ test('the index fields are those of the whole message', () => {
       assert.deepEqual(splitKeys(textAt(bytes, keys)), keysOf(message));
       const { topic, queueId, queueOffset, physicalOffset, storeTimestampMs } = message;
       assert.deepEqual(fields, {
-        ...{ topic, queueId, queueOffset, physicalOffset, storeTimestampMs },
+        topic,
+        queueId,
+        queueOffset,
+        physicalOffset,
+        storeTimestampMs,
         sizeBytes: encodeMessageRecord(message).length,
         isHeld: (message.sysFlag & SYS_FLAG.held) !== 0,
         orderKey: 0,

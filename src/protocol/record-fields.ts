@@ -79,7 +79,10 @@ function scalar<T>(
   read: (reader: ByteReader) => T,
 ): FieldType<T> {
   return {
-    ...{ name, wireType, absent, read },
+    name,
+    wireType,
+    absent,
+    read,
     write: (writer, tag, value) => {
       writer.varint(tag);
       write(writer, value);
@@ -164,7 +167,10 @@ export function digest(sizeBytes: number): FieldType<string> {
 
 /** Numbers in one field, one after the other. */
 export const u32List: FieldType<readonly number[]> = {
-  ...{ name: 'u32 list', wireType: SIZED, absent: [], isList: true },
+  name: 'u32 list',
+  wireType: SIZED,
+  absent: [],
+  isList: true,
   write: (writer, tag, values) => {
     if (values.length === 0) return;
     writer.varint(tag);
@@ -183,7 +189,9 @@ export const u32List: FieldType<readonly number[]> = {
 export function message<F extends Fields>(fields: F): FieldType<ValueOf<F>> {
   const shape = new MessageShape(fields);
   return {
-    ...{ name: nameOf(fields), wireType: SIZED, absent: undefined },
+    name: nameOf(fields),
+    wireType: SIZED,
+    absent: undefined,
     ...(shape.hasLevels && { levelOf: (value) => shape.levelOf(value) }),
     levelMax: shape.levelMax,
     write: (writer, tag, value) => shape.write(writer, tag, value),
@@ -194,7 +202,10 @@ export function message<F extends Fields>(fields: F): FieldType<ValueOf<F>> {
 export function list<F extends Fields>(fields: F): FieldType<readonly ValueOf<F>[]> {
   const shape = new MessageShape(fields);
   return {
-    ...{ name: `list of ${nameOf(fields)}`, wireType: SIZED, absent: [], isList: true },
+    name: `list of ${nameOf(fields)}`,
+    wireType: SIZED,
+    absent: [],
+    isList: true,
     ...(shape.hasLevels && {
       levelOf: (values) =>
         values.reduce(
@@ -259,7 +270,9 @@ export function oneOf<V extends Readonly<Record<string, Variant<Fields>>>>(
     ([kind, { number, fields, since }]) => `${number} ${kind} ${nameOf(fields)}${sinceOf(since)}`,
   );
   const type: FieldType<VariantOf<V>> = {
-    ...{ name: `one of ${names.join(', ')}`, wireType: SIZED, absent: undefined },
+    name: `one of ${names.join(', ')}`,
+    wireType: SIZED,
+    absent: undefined,
     tags: [...byTag.keys()],
     levelMax: Math.max(
       ...[...byKind.values()].map(({ since, shape }) => Math.max(since, shape.levelMax)),

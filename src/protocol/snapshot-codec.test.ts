@@ -19,8 +19,13 @@ const big = fc.maxSafeNat();
 const word = fc.string({ maxLength: 20 });
 const caller = fc.record(
   {
-    ...{ clusterId: word, groupId: word, nodeId: word, storeUuid: word, bootId: word },
-    ...{ segmentSizeBytes: big, toNodeId: word },
+    clusterId: word,
+    groupId: word,
+    nodeId: word,
+    storeUuid: word,
+    bootId: word,
+    segmentSizeBytes: big,
+    toNodeId: word,
   },
   { noNullPrototype: true },
 );
@@ -54,7 +59,9 @@ test('what is said about snapshots comes back as it was', () => {
   fc.assert(
     fc.property(caller, snapshot, base, big, (from, file, stood, term) => {
       const offer = {
-        ...{ caller: from, snapshot: file, term: Term(term) },
+        caller: from,
+        snapshot: file,
+        term: Term(term),
         base:
           stood === null
             ? { desc: null, headerCrc: 0 }

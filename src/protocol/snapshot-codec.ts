@@ -188,8 +188,10 @@ export function snapshotMethods(): SnapshotMethods {
 
 export function wireFile({ logStart, sha256, ...more }: OfferedSnapshot): WireFile {
   return {
-    ...{ appliedIndex: more.appliedIndex, appliedTerm: more.appliedTerm },
-    ...{ logStartIndex: logStart.index, logStartOffset: logStart.offset },
+    appliedIndex: more.appliedIndex,
+    appliedTerm: more.appliedTerm,
+    logStartIndex: logStart.index,
+    logStartOffset: logStart.offset,
     sha256: Buffer.from(sha256, 'hex'),
     chunkCount: more.chunkCount,
   };

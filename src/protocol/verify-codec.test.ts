@@ -27,15 +27,23 @@ const big = fc.maxSafeNat();
 const standing = fc.record({ index, headerCrc: fc.nat(2 ** 32 - 1), digest: word }, plain);
 const log = fc.record(
   {
-    ...{ firstIndex: index, goodIndex: index, lastIndex: index, readBytes: big },
-    ...{ isFromDevice: fc.boolean(), damageCount: big, damages: words },
+    firstIndex: index,
+    goodIndex: index,
+    lastIndex: index,
+    readBytes: big,
+    isFromDevice: fc.boolean(),
+    damageCount: big,
+    damages: words,
   },
   plain,
 );
 const state = fc.record(
   {
-    ...{ outcome: fc.constantFrom(...STATE_OUTCOMES), index, rowCount: big },
-    ...{ differenceCount: big, details: words },
+    outcome: fc.constantFrom(...STATE_OUTCOMES),
+    index,
+    rowCount: big,
+    differenceCount: big,
+    details: words,
   },
   plain,
 );

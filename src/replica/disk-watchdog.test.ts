@@ -7,7 +7,9 @@ function aWatchdog() {
   const disk = { pendingMs: 0, waitsForRoom: false };
   const events: ReplicaEvent[] = [];
   const stats = {
-    ...{ syncCount: 0, writtenBytes: 0, syncSecondsSum: 0 },
+    syncCount: 0,
+    writtenBytes: 0,
+    syncSecondsSum: 0,
     oldestPendingMs: () => disk.pendingMs,
     waitsForRoom: () => disk.waitsForRoom,
     syncMsAt: () => null,

@@ -100,23 +100,32 @@ export class RaftLoop {
       (effect) => this.#onDurable(effect),
     );
     this.packer = new Packer({
-      ...{ core, proposals, mayServe },
+      core,
+      proposals,
+      mayServe,
       isTransferring: () => core.transferTo !== null,
       logIsFree: () => this.#persistRunner.pendingCount < LOG_WRITES_PENDING_MAX,
       propose: (proposal, proposed) =>
         this.#step({ kind: 'propose', proposals: [proposal] }, { received: NONE, proposed }),
     });
     this.#sender = new EntrySender({
-      ...{ log, transport, clock, onFatal },
+      log,
+      transport,
+      clock,
+      onFatal,
       currentTerm: () => core.term,
       onUnreachable: (peer) => this.feed({ kind: 'peerUnreachable', peer }),
     });
     this.#promises = new PeerPromises({
-      ...{ core, log },
+      core,
+      log,
       storeOf: (peer) => transport.linkOf(peer).storeUuid,
     });
     this.#applyLoop = new ApplyLoop({
-      ...{ log, state, clock, onFatal },
+      log,
+      state,
+      clock,
+      onFatal,
       onEntry: events.onEntryApplied,
       onReady: () => this.#turn(),
     });
@@ -266,7 +275,10 @@ export class RaftLoop {
     if (snapshots === undefined) return null;
     const { files, home } = snapshots;
     return new StateRebuilder({
-      ...{ log, state, home, files },
+      log,
+      state,
+      home,
+      files,
       beforeSwitch: () => this.#desk.quiet(),
       onRebuilt: ({ appliedIndex }) => {
         onEvent({ kind: 'stateRebuilt', index: appliedIndex });
@@ -285,7 +297,13 @@ export class RaftLoop {
     const rebuilder = this.#rebuilder;
     if (parts === undefined || rebuilder === null) return null;
     return new SnapshotCoordinator({
-      ...{ parts, log, state, core, clock, rebuilder, onEvent },
+      parts,
+      log,
+      state,
+      core,
+      clock,
+      rebuilder,
+      onEvent,
       linkOf: (peer) => transport.linkOf(peer),
       feed: (input) => this.feed(input),
       send: (to, message) => this.#sender.send(to, message),

@@ -112,7 +112,8 @@ export class ReplicaDriver implements RunningReplica {
     const linkOf = (peer: NodeId) => options.transport.linkOf(peer);
     const { nodeId: self, storeUuid } = log.identity;
     this.#standing = new PeerRefusals({
-      ...{ self, linkOf },
+      self,
+      linkOf,
       nowMs: () => clock.monotonicMs(),
       onRefused: (refusedBy) => options.onEvent({ kind: 'refusedByGroup', refusedBy }),
     });
@@ -126,7 +127,9 @@ export class ReplicaDriver implements RunningReplica {
       },
     });
     this.#pins = new MemberStoreIds({
-      ...{ self, storeUuid, linkOf },
+      self,
+      storeUuid,
+      linkOf,
       change: (steps, index) => this.#operations.change(steps, index),
       onRefused: (problems) => options.onEvent({ kind: 'storesNotPinned', problems }),
     });
@@ -293,15 +296,13 @@ export class ReplicaDriver implements RunningReplica {
     const { snapshots } = this.#turns;
     if (snapshots === null || parts === undefined) return null;
     return new BackupDesk({
-      ...{
-        log,
-        core: this.#core,
-        files: parts.files,
-        pins: snapshots.pins,
-        clock,
-        version,
-        onEvent,
-      },
+      log,
+      core: this.#core,
+      files: parts.files,
+      pins: snapshots.pins,
+      clock,
+      version,
+      onEvent,
       isHelpless: () => snapshots.install !== null,
       wantSnapshot: () => snapshots.wantSnapshot(),
       readBarrier: () => this.readBarrier(),

@@ -99,7 +99,10 @@ async function rebuild(options: ReplicaParts, commitIndex: LogIndex): Promise<vo
   const failures: unknown[] = [];
   const { files, home } = snapshots;
   const rebuilder = new StateRebuilder({
-    ...{ log, state, home, files },
+    log,
+    state,
+    home,
+    files,
     beforeSwitch: async () => {},
     onRebuilt: ({ appliedIndex }) => onEvent({ kind: 'stateRebuilt', index: appliedIndex }),
     onFatal: (error) => failures.push(error),

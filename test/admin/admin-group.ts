@@ -54,7 +54,10 @@ const FACTS: NodeFacts = {
 /** A node without any security setting. */
 export const LAX: Omit<SecurityReport, 'required'> = {
   settings: NOTHING_REQUIRED,
-  ...{ keyId: '', hasCertificate: false, isNodeCertificate: false, plainTo: [] },
+  keyId: '',
+  hasCertificate: false,
+  isNodeCertificate: false,
+  plainTo: [],
 };
 /** A node without clients. */
 function departureOf(replica: Replica): Departure {
@@ -116,8 +119,10 @@ export class AdminGroup {
     this.securities.set(nodeId, security);
     const admin = createAdmin({
       replica,
-      ...{ security: () => security.report(), featureLevelMax: this.featureLevelMax },
-      ...{ clock, time: this.timeOf(node, clock) },
+      security: () => security.report(),
+      featureLevelMax: this.featureLevelMax,
+      clock,
+      time: this.timeOf(node, clock),
       transport: this.#transportOf(nodeId),
       founders: this.group.nodeIds.map((id) => ({ nodeId: id, raftAddress: addressOf(id) })),
       facts: () => ({ ...FACTS, departure: departureOf(replica), ...this.facts.get(nodeId) }),
@@ -203,8 +208,14 @@ export class AdminGroup {
   async join(ticket: JoinTicket): Promise<void> {
     const { nodeId, raftAddress, token } = ticket;
     await this.ask({
-      ...{ kind: 'join', token, nodeId, raftAddress, storeUuid: `store-${nodeId}` },
-      ...{ clusterId: 'c', groupId: 'g', diskFreeBytes: 100 * GIB },
+      kind: 'join',
+      token,
+      nodeId,
+      raftAddress,
+      storeUuid: `store-${nodeId}`,
+      clusterId: 'c',
+      groupId: 'g',
+      diskFreeBytes: 100 * GIB,
     });
     await this.startJoiner(nodeId);
   }

@@ -43,7 +43,10 @@ async function started() {
     return ids(response.messages);
   };
   return {
-    ...{ admins, group, leader, receive },
+    admins,
+    group,
+    leader,
+    receive,
     send: (messageId: string, delayMs: number) =>
       serve({ kind: 'send', messages: [outgoing({ messageId, delayMs })] }),
     /** Of each running node, from the true time, in whole seconds. */

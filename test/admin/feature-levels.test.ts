@@ -96,12 +96,16 @@ function aKeeper({ firstStoredAtMs }: { firstStoredAtMs: number | null }) {
   const raised: number[] = [];
   const health = { featureLevelMax: LATER_LEVEL };
   const state = {
-    ...{ featureLevel: 1, featureLevelMax: LATER_LEVEL, firstStoredAtMs },
+    featureLevel: 1,
+    featureLevelMax: LATER_LEVEL,
+    firstStoredAtMs,
     storeTimeFrom: () => state.firstStoredAtMs,
   };
   const members = [{ nodeId: n(1) }];
   const replica = {
-    ...{ state, onLeadership: () => {}, leadership: () => ({ term: 1 }) },
+    state,
+    onLeadership: () => {},
+    leadership: () => ({ term: 1 }),
     status: () => ({ membership: { membership: { members } } }),
   };
   const keeper = new FeatureKeeper({

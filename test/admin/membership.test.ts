@@ -274,7 +274,11 @@ test('a removed id is refused for ever, also with a new directory', async () => 
   deepEqual(await admins.refused(add(4)), ['nodeIdUnused']);
   const join = { kind: 'join', nodeId: n(4), token: 'x', storeUuid: 'y' } as const;
   const reply = await admins.call({
-    ...{ ...join, raftAddress: addressOf(n(4)), clusterId: '', groupId: '', diskFreeBytes: null },
+    ...join,
+    raftAddress: addressOf(n(4)),
+    clusterId: '',
+    groupId: '',
+    diskFreeBytes: null,
   });
   ok(reply.kind === 'failure' && reply.code === 'joinRefused');
   match(reply.message, /was removed from this group/);
@@ -287,8 +291,14 @@ test('a token works once, for one directory, for a day', async () => {
   ok(ticket);
   const joinAs = (storeUuid: string, token: string, more: object = {}) =>
     admins.call({
-      ...{ kind: 'join', token, nodeId: n(4), storeUuid, raftAddress: addressOf(n(4)) },
-      ...{ clusterId: '', groupId: '', diskFreeBytes: 2 ** 40 },
+      kind: 'join',
+      token,
+      nodeId: n(4),
+      storeUuid,
+      raftAddress: addressOf(n(4)),
+      clusterId: '',
+      groupId: '',
+      diskFreeBytes: 2 ** 40,
       ...more,
     });
   const sentenceOf = async (...args: Parameters<typeof joinAs>) => {

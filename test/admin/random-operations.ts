@@ -236,8 +236,14 @@ class Run {
     const { nodeId, raftAddress, token } = ticket;
     const at = this.#pick([...this.#admins.admins.keys()]);
     const request: JoinRequest = {
-      ...{ kind: 'join', nodeId, raftAddress, token, storeUuid: `store-${nodeId}` },
-      ...{ clusterId: 'c', groupId: 'g', diskFreeBytes: null },
+      kind: 'join',
+      nodeId,
+      raftAddress,
+      token,
+      storeUuid: `store-${nodeId}`,
+      clusterId: 'c',
+      groupId: 'g',
+      diskFreeBytes: null,
     };
     const admin = this.#admins.admins.get(at);
     ok(admin);

@@ -9,7 +9,10 @@ type Own = Omit<SecurityReport, 'required'>;
 
 const ABLE: Own = {
   settings: { ...LAX.settings, tlsClientAuth: 'optional' },
-  ...{ keyId: 'aaaaaaaa', hasCertificate: true, isNodeCertificate: true, plainTo: [] },
+  keyId: 'aaaaaaaa',
+  hasCertificate: true,
+  isNodeCertificate: true,
+  plainTo: [],
 };
 const STRICT = { accessMode: 'enforce', tlsMode: 'required', tlsClientAuth: 'nodes' } as const;
 const REQUIRE = { kind: 'require', mayLower: false } as const;
@@ -35,8 +38,11 @@ function everywhere(admins: AdminGroup, version: number): Promise<unknown> {
 
 async function addSuperUser({ group }: AdminGroup): Promise<void> {
   const records = encodeCommandRecord({
-    ...{ kind: 'userPut', user: 'admin', atMs: 1 },
-    ...{ isSuper: true, isEnabled: true },
+    kind: 'userPut',
+    user: 'admin',
+    atMs: 1,
+    isSuper: true,
+    isEnabled: true,
   });
   await group.outcomeOf((await group.leader()).replica.propose({ records, messageRecordAt: [] }));
 }
@@ -105,8 +111,14 @@ test('founders with require-security need no command, and take in only who can c
   const { ticket } = await admins.change({ kind: 'add', nodeId, raftAddress });
   const join = (own: Own | null) =>
     admins.call({
-      ...{ kind: 'join', token: ticket?.token ?? '', nodeId, raftAddress, storeUuid: 'store-n4' },
-      ...{ clusterId: '', groupId: '', diskFreeBytes: null },
+      kind: 'join',
+      token: ticket?.token ?? '',
+      nodeId,
+      raftAddress,
+      storeUuid: 'store-n4',
+      clusterId: '',
+      groupId: '',
+      diskFreeBytes: null,
       ...(own !== null && { security: { ...own, required: null } }),
     });
   match(JSON.stringify(await join(LAX)), /joinRefused.*needs access-key-file.*needs tls-cert/);

@@ -105,7 +105,10 @@ test('who only observes refuses nothing, and lists it', async () => {
   const [{ sentence = '', ...refusal } = {}, ...others] = access.refusals();
   match(sentence, /access key/);
   deepEqual(refusal, {
-    ...{ user: '', from: '2001:db8::1', request: 'topicDelete', count: 3 },
+    user: '',
+    from: '2001:db8::1',
+    request: 'topicDelete',
+    count: 3,
     lastAtMs: (refusal as { lastAtMs?: number }).lastAtMs,
   });
   deepEqual(others, []);

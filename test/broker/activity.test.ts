@@ -67,8 +67,15 @@ for (const [messageModel, want] of [
       await client.ask(REQUEST_CODE.heartbeat, {}, JSON.stringify({ clientID, consumerDataSet }));
       for (const queueId of queueIds) {
         await client.ask(REQUEST_CODE.pullMessage, {
-          ...{ consumerGroup: GROUP, topic: TOPIC, queueId, queueOffset: 0, maxMsgNums: 1 },
-          ...{ sysFlag: 0, commitOffset: 0, subVersion: 0, suspendTimeoutMillis: 0 },
+          consumerGroup: GROUP,
+          topic: TOPIC,
+          queueId,
+          queueOffset: 0,
+          maxMsgNums: 1,
+          sysFlag: 0,
+          commitOffset: 0,
+          subVersion: 0,
+          suspendTimeoutMillis: 0,
         });
       }
       await fixture.clock.advanceSettling(100);

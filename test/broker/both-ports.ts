@@ -30,12 +30,15 @@ export function classicSend(
 
 export function classicPull(client: ClassicClient, topic = TOPIC, consumerGroup = GROUP) {
   return client.ask(REQUEST.pullMessage, {
-    ...{ consumerGroup, topic, queueId: 0, queueOffset: 0, maxMsgNums: 32, commitOffset: 0 },
-    ...{
-      sysFlag: PULL_FLAG.subscription,
-      subscription: '*',
-      subVersion: 0,
-      suspendTimeoutMillis: 0,
-    },
+    consumerGroup,
+    topic,
+    queueId: 0,
+    queueOffset: 0,
+    maxMsgNums: 32,
+    commitOffset: 0,
+    sysFlag: PULL_FLAG.subscription,
+    subscription: '*',
+    subVersion: 0,
+    suspendTimeoutMillis: 0,
   });
 }

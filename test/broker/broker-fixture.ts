@@ -78,20 +78,28 @@ export async function openBroker(
   const clock = new ManualClock();
   const accessEvents: AccessEvent[] = [];
   const access = new AccessGate({
-    ...{ mode: options.accessMode ?? 'off', state: replica.state, clock, keys: CLUSTER_KEYS },
+    mode: options.accessMode ?? 'off',
+    state: replica.state,
+    clock,
+    keys: CLUSTER_KEYS,
     onEvent: (event) => void accessEvents.push(event),
     ...options.gate,
   });
   // The clock stands still, so a delayed refusal would never be answered.
   access.pacer.close();
   const broker = createBroker({
-    ...{ autoCreateTopics: true, ...options, access },
-    ...{ replica, clock, storeHost: '10.0.0.9:10911' },
+    autoCreateTopics: true,
+    ...options,
+    access,
+    replica,
+    clock,
+    storeHost: '10.0.0.9:10911',
   });
   replica.lead();
   await replica.raiseLevel(options.featureLevel ?? replica.state.featureLevelMax);
   const fixture: Fixture = {
-    ...{ access, accessEvents },
+    access,
+    accessEvents,
     broker,
     replica,
     clock,

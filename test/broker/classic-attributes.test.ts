@@ -17,7 +17,8 @@ async function start(t: TestContext, options: Parameters<typeof openClassic>[1] 
   const fixture = await openClassic(t, options);
   const client = await fixture.connect();
   return {
-    ...{ ...fixture, client },
+    ...fixture,
+    client,
     putTopic: (attributes: string, more = {}) =>
       client.ask(REQUEST.putTopic, { topic: TOPIC, ...QUEUES, attributes, ...more }),
     putGroup: (config: object) =>

@@ -41,17 +41,29 @@ export async function openClassic(
   const fixture = await openBroker(options);
   const { access, broker, clock, replica } = fixture;
   const alone = createGateway({
-    ...{ broker, clock, replica, transport: NO_OTHER_NODES },
+    broker,
+    clock,
+    replica,
+    transport: NO_OTHER_NODES,
     ownAddresses: { raft: 'self:1', grpc: 'self:2', http: 'self:3' },
     memberRaftAddress: () => null,
   });
   const gateway = withOverrides(alone, { elsewhere: async () => options.elsewhere ?? [] });
   const served = options.around?.(gateway) ?? gateway;
   const portOptions: RemotingEndpointOptions = {
-    ...{ access, gateway: served, clock, door: null, bootId: replica.bootId },
-    ...{ producers: broker.producers, consumers: broker.consumers, counters: broker.counters },
-    ...{ brokerName: 'broker-a', clusterName: 'test', version: '1.2.3' },
-    ...{ replyTakers: broker.replyTakers, told: broker.told },
+    access,
+    gateway: served,
+    clock,
+    door: null,
+    bootId: replica.bootId,
+    producers: broker.producers,
+    consumers: broker.consumers,
+    counters: broker.counters,
+    brokerName: 'broker-a',
+    clusterName: 'test',
+    version: '1.2.3',
+    replyTakers: broker.replyTakers,
+    told: broker.told,
     quotas: broker.quotas,
     listenAddress: '127.0.0.1:0',
     secondPort: options.secondPort ?? null,
@@ -184,16 +196,14 @@ export class ClassicClient {
     const opaque = ++this.#lastOpaque;
     const texts = Object.entries(fields).map(([name, value]) => [name, String(value)] as const);
     const frame: Frame = {
-      ...{
-        form: this.form,
-        code,
-        opaque,
-        isResponse: false,
-        isOneway,
-        language: this.language,
-        version: 479,
-        remark: null,
-      },
+      form: this.form,
+      code,
+      opaque,
+      isResponse: false,
+      isOneway,
+      language: this.language,
+      version: 479,
+      remark: null,
       fields: new Map(texts),
       body: Buffer.from(body),
     };

@@ -33,8 +33,12 @@ export class ClassicMember {
   constructor(client: ClassicClient, options: MemberOptions = {}) {
     this.client = client;
     this.#options = {
-      ...{ clientId: 'member', group: GROUP, topic: TOPIC, queueId: 0 },
-      ...{ messageModel: 'CLUSTERING', consumeFromWhere: 'CONSUME_FROM_LAST_OFFSET' },
+      clientId: 'member',
+      group: GROUP,
+      topic: TOPIC,
+      queueId: 0,
+      messageModel: 'CLUSTERING',
+      consumeFromWhere: 'CONSUME_FROM_LAST_OFFSET',
       ...options,
     };
     if (options.messageModel === 'BROADCASTING') this.offset = 0;
@@ -67,8 +71,13 @@ export class ClassicMember {
     for (let count = 0; count < PULLS_MAX; count++) {
       this.offset ??= numberIn(await this.askOffset(), 'offset');
       const answer = await this.client.ask(REQUEST.pullMessage, {
-        ...{ ...this.#queue, queueOffset: this.offset, maxMsgNums: 32, commitOffset: 0 },
-        ...{ sysFlag: PULL_FLAG.subscription, subscription: '*', subVersion: 1 },
+        ...this.#queue,
+        queueOffset: this.offset,
+        maxMsgNums: 32,
+        commitOffset: 0,
+        sysFlag: PULL_FLAG.subscription,
+        subscription: '*',
+        subVersion: 1,
         suspendTimeoutMillis: 0,
       });
       if (answer.fields.get('nextBeginOffset') === undefined) return ids;

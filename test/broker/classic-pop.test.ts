@@ -143,7 +143,7 @@ test('a group gets a topic by POP when it is set so, and its retry topic never',
 });
 
 test('the queues of all broker groups are divided, or popped', async (t) => {
-  const described = { ...{ topic: TOPIC, queueCount: 3, permission: 6, messageTypes: [1] } };
+  const described = { topic: TOPIC, queueCount: 3, permission: 6, messageTypes: [1] };
   const more = { createdAtMs: 0, minRetentionMs: 0, queues: [] };
   const other = { group: 'broker-b', topic: { ...described, ...more }, nodes: [], hasLeader: true };
   const without = { ...other, group: 'broker-c', topic: null };

@@ -51,7 +51,9 @@ export async function openTwoNodes(
   };
   return {
     ...fixture,
-    ...{ a: await openNode(NodeId('a')), b: await openNode(NodeId('b')), fieldsOf },
+    a: await openNode(NodeId('a')),
+    b: await openNode(NodeId('b')),
+    fieldsOf,
     send: async (client: ClassicClient, queueId = 0, properties: Properties = {}) =>
       accepted(await client.ask(REQUEST_CODE.sendMessageV2, fieldsOf(queueId, properties), 'pay')),
     /** The body of each message is its id. */

@@ -10,8 +10,17 @@ import { openTwoNodes } from './classic-producers.ts';
 
 const pop = (client: ClassicClient) =>
   client.ask(REQUEST_CODE.popMessage, {
-    ...{ consumerGroup: 'popping', topic: TOPIC, queueId: -1, maxMsgNums: 32, pollTime: 0 },
-    ...{ invisibleTime: 30_000, bornTime: 0, initMode: 0, exp: '*', expType: 'TAG', order: false },
+    consumerGroup: 'popping',
+    topic: TOPIC,
+    queueId: -1,
+    maxMsgNums: 32,
+    pollTime: 0,
+    invisibleTime: 30_000,
+    bornTime: 0,
+    initMode: 0,
+    exp: '*',
+    expType: 'TAG',
+    order: false,
   });
 
 const WAITS = {

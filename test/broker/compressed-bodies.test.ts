@@ -68,8 +68,15 @@ async function start(t: TestContext, bodies: readonly Uint8Array[]) {
   let queueOffset = 0;
   const pull = async () => {
     const answer = await client.ask(REQUEST.pullMessage, {
-      ...{ ...names, queueId: 0, queueOffset, maxMsgNums: 32, commitOffset: 0, subVersion: 0 },
-      ...{ sysFlag: PULL_FLAG.subscription, subscription: '*', suspendTimeoutMillis: 0 },
+      ...names,
+      queueId: 0,
+      queueOffset,
+      maxMsgNums: 32,
+      commitOffset: 0,
+      subVersion: 0,
+      sysFlag: PULL_FLAG.subscription,
+      subscription: '*',
+      suspendTimeoutMillis: 0,
     });
     queueOffset = numberIn(answer, 'nextBeginOffset');
     return decodeMessageRecords(answer.body);

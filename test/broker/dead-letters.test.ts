@@ -44,8 +44,12 @@ test('a dead letter says where its message lies, how often it was tried, by whom
   const [letter, ...others] = await letters(fixture);
   deepEqual(others, []);
   deepEqual(letter?.death, {
-    ...{ topic: TOPIC, queueId: 0, queueOffset: 0, attempts: 1 },
-    ...{ reason: 'expired', clientId: 'pay 1' },
+    topic: TOPIC,
+    queueId: 0,
+    queueOffset: 0,
+    attempts: 1,
+    reason: 'expired',
+    clientId: 'pay 1',
   });
   deepEqual([letter?.topic, letter?.messageId, letter?.replayedAtMs], [TOPIC, 'a', null]);
 });
@@ -184,8 +188,13 @@ test('members that pull get a replayed message in the retry topic of their group
   equal((await pull(TOPIC))?.topic, TOPIC);
   const { isDead } = await serve(
     {
-      ...{ kind: 'sendBack', group: GROUP, physicalOffset: receipt!.physicalOffset },
-      ...{ copy: null, reconsumeTimes: 0, delayLevel: 0, isGivenUp: true },
+      kind: 'sendBack',
+      group: GROUP,
+      physicalOffset: receipt!.physicalOffset,
+      copy: null,
+      reconsumeTimes: 0,
+      delayLevel: 0,
+      isGivenUp: true,
     },
     'sentBack',
   );

@@ -33,14 +33,26 @@ export class RequestDrawer {
     const message = () => outgoing({ topic: this.#topic() });
     const handle = () => this.#one(names.handles);
     this.#byName = {
-      ...{ topic: () => this.#topic(), topics: () => [this.#topic()] },
-      ...{ group: () => this.#one(GROUPS), handle, transactionId: handle },
-      ...{ handles: () => [handle()], messages: () => [message()], copy: message },
-      ...{ sends: () => [{ messages: [message()] }], drafts: () => this.#draft() },
-      ...{ filter: () => ({ tags: [] }), liteTopics: () => ['a'], cursor: () => undefined },
-      ...{ queueId: () => 0, waitMs: () => 0, invisibleMs: () => 30_000 },
+      topic: () => this.#topic(),
+      topics: () => [this.#topic()],
+      group: () => this.#one(GROUPS),
+      handle,
+      transactionId: handle,
+      handles: () => [handle()],
+      messages: () => [message()],
+      copy: message,
+      sends: () => [{ messages: [message()] }],
+      drafts: () => this.#draft(),
+      filter: () => ({ tags: [] }),
+      liteTopics: () => ['a'],
+      cursor: () => undefined,
+      queueId: () => 0,
+      waitMs: () => 0,
+      invisibleMs: () => 30_000,
       // The delays are valid only together.
-      ...{ firstDelayMs: () => 0, lastDelayMs: () => 0, toMs: () => Number.MAX_SAFE_INTEGER },
+      firstDelayMs: () => 0,
+      lastDelayMs: () => 0,
+      toMs: () => Number.MAX_SAFE_INTEGER,
       id: () => this.#one(['', this.#one(names.ids), handle()]),
       to: () => ({ kind: this.#one(['earliest', 'latest']) }),
     };

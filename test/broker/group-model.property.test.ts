@@ -74,7 +74,9 @@ class Model {
   /** Some member asked for something else while they were there. */
   readonly skippable = new Set<string>();
   readonly #members: readonly Member[] = [0, 1, 2].map(() => ({
-    ...{ attempt: 0, lost: null, hasLost: false },
+    attempt: 0,
+    lost: null,
+    hasLost: false,
   }));
   readonly #fixture: Fixture;
 
@@ -107,8 +109,11 @@ class Model {
     const { clock, receive } = this.#fixture;
     const member = this.#members[client]!;
     const messages = await receive({
-      ...{ clientId: `c${client}`, attemptId: `${client}-${member.attempt}`, batchSize },
-      ...{ filter: isSql ? inSql(filter) : { tags: filter }, autoRenew: true },
+      clientId: `c${client}`,
+      attemptId: `${client}-${member.attempt}`,
+      batchSize,
+      filter: isSql ? inSql(filter) : { tags: filter },
+      autoRenew: true,
     });
     this.sawFilter(filter);
     const { lost } = member;

@@ -36,8 +36,14 @@ async function start(t: TestContext) {
   const fixture = await openClassic(t);
   const { clock, gateway } = fixture;
   const endpoint = await startMessagingEndpoint({
-    ...{ gateway, clock, listenAddress: '127.0.0.1:0', advertisedAddress: null },
-    ...{ clusterName: 'test', groupId: 'broker-a', nodeId: NodeId('n1'), autoCreateTopics: false },
+    gateway,
+    clock,
+    listenAddress: '127.0.0.1:0',
+    advertisedAddress: null,
+    clusterName: 'test',
+    groupId: 'broker-a',
+    nodeId: NodeId('n1'),
+    autoCreateTopics: false,
   });
   const client = new RawClient(endpoint.address, 'puller');
   t.after(async () => {

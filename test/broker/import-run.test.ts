@@ -41,7 +41,12 @@ async function runOnce(fixture: Fixture, there: MemoryRocketMq): Promise<boolean
     }
     const plan = planImport(brokers, source.clusterNames, [], 'unconsumed');
     const importer = new Importer({
-      ...{ source, client: clientOf(fixture), brokerGroup: '', plan, clock, signal: dead.signal },
+      source,
+      client: clientOf(fixture),
+      brokerGroup: '',
+      plan,
+      clock,
+      signal: dead.signal,
       leavesOutLarge: false,
       pace: async () => {},
       note: () => dead.abort(new SourceTrouble('killed')),

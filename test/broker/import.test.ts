@@ -10,10 +10,18 @@ const SOURCE = { source: 'broker-a', sourceQueueId: 3 };
 
 function atRocketMq(queueOffset: number, more: Partial<StoredMessage> = {}): StoredMessage {
   return {
-    ...{ topic: 'there', queueId: 3, queueOffset: QueueOffset(queueOffset), flag: 7, sysFlag: 8 },
-    ...{ physicalOffset: PhysicalOffset(99), bornTimestampMs: 1_500_000_000_000 },
-    ...{ bornHost: '10.1.1.1:4', storeTimestampMs: 1_500_000_000_001, storeHost: '10.1.1.2:10911' },
-    ...{ reconsumeTimes: 0, body: Buffer.from(`body ${queueOffset}`) },
+    topic: 'there',
+    queueId: 3,
+    queueOffset: QueueOffset(queueOffset),
+    flag: 7,
+    sysFlag: 8,
+    physicalOffset: PhysicalOffset(99),
+    bornTimestampMs: 1_500_000_000_000,
+    bornHost: '10.1.1.1:4',
+    storeTimestampMs: 1_500_000_000_001,
+    storeHost: '10.1.1.2:10911',
+    reconsumeTimes: 0,
+    body: Buffer.from(`body ${queueOffset}`),
     properties: new Map([['UNIQ_KEY', `s${queueOffset}`]]),
     ...more,
   };

@@ -54,12 +54,14 @@ const aStep = fc.oneof(
   { weight: 3, arbitrary: fc.record({ kind: fc.constant('send' as const), name: aLiteTopic }) },
   fc.record({
     kind: fc.constantFrom('add' as const, 'remove' as const, 'replace' as const),
-    ...{ client: aClient, name: aLiteTopic },
+    client: aClient,
+    name: aLiteTopic,
   }),
   {
     weight: 3,
     arbitrary: fc.record({
-      ...{ kind: fc.constant('receive' as const), client: aClient },
+      kind: fc.constant('receive' as const),
+      client: aClient,
       count: fc.integer({ min: 1, max: 3 }),
     }),
   },

@@ -5,7 +5,8 @@ import type { DeliveredMessage, ReceiveRequest } from '../../src/broker/common/b
 import { GROUP, ids, openBroker, TOPIC } from './broker-fixture.ts';
 
 const push = (attemptId: string, request: Partial<ReceiveRequest> = {}) => ({
-  ...{ autoRenew: true, attemptId },
+  autoRenew: true,
+  attemptId,
   ...request,
 });
 const handles = (messages: readonly DeliveredMessage[]) => messages.map(({ handle }) => handle);

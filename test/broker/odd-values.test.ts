@@ -88,14 +88,16 @@ const DISTINCT_KEYS = [...LETTERS, ...LETTERS.flatMap((a) => LETTERS.map((b) => 
   8_239,
 );
 const largest = (keys: readonly string[]): OutgoingMessage => ({
-  ...{
-    topic: 't'.repeat(127),
-    messageId: '語'.repeat(128),
-    body: Buffer.from('b'),
-    bodyEncoding: 'identity',
-  },
-  ...{ tag: null, keys, userProperties: {}, traceContext: 't'.repeat(4_096) },
-  ...{ bornTimestampMs: 1, bornHost: '10.0.0.1:1' },
+  topic: 't'.repeat(127),
+  messageId: '語'.repeat(128),
+  body: Buffer.from('b'),
+  bodyEncoding: 'identity',
+  tag: null,
+  keys,
+  userProperties: {},
+  traceContext: 't'.repeat(4_096),
+  bornTimestampMs: 1,
+  bornHost: '10.0.0.1:1',
 });
 
 test('any keys within their limit are stored once, and leave room for a dead letter', async (t) => {

@@ -35,8 +35,14 @@ async function pulled({ serve }: Fixture): Promise<readonly StoredMessage[]> {
       const { physicalOffset } = message;
       await serve(
         {
-          ...{ kind: 'sendBack', group: GROUP, physicalOffset, copy: null, reconsumeTimes: 0 },
-          ...{ delayLevel: 0, isGivenUp: false, retriesMax: DEFAULT_RETRIES },
+          kind: 'sendBack',
+          group: GROUP,
+          physicalOffset,
+          copy: null,
+          reconsumeTimes: 0,
+          delayLevel: 0,
+          isGivenUp: false,
+          retriesMax: DEFAULT_RETRIES,
         },
         'sentBack',
       );

@@ -14,14 +14,17 @@ import {
 import { openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 
 const CONTEXT: CallContext = {
-  ...{ deadlineAtMonotonicMs: Number.MAX_SAFE_INTEGER, signal: new AbortController().signal },
+  deadlineAtMonotonicMs: Number.MAX_SAFE_INTEGER,
+  signal: new AbortController().signal,
 };
 const NO_OTHER_NODES = { call: () => Promise.reject(new Error('no other node')), close: () => {} };
 
 async function aGroup(t: TestContext, groupId: string) {
   const fixture = await openBroker({ featureLevel: 2 });
   const own = createGateway({
-    ...{ ...fixture, transport: NO_OTHER_NODES, memberRaftAddress: () => null },
+    ...fixture,
+    transport: NO_OTHER_NODES,
+    memberRaftAddress: () => null,
     ownAddresses: { raft: 'self:1', grpc: 'self:2', http: 'self:3' },
   });
   t.after(() => {
@@ -54,7 +57,8 @@ function aDoor(here: Group, there: Group) {
       const topic = view.isSilent || view.isRouteOld ? null : there.own.local.topic(name);
       return [{ group: there.groupId, topic, nodes: [], hasLeader: !view.isSilent }];
     },
-    ...{ forget: () => undefined, close: () => undefined },
+    forget: () => undefined,
+    close: () => undefined,
   };
   const gateway = new ClusterGateway({ ...here, others });
   const send = (message: Partial<OutgoingMessage>) =>

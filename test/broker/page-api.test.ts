@@ -58,7 +58,10 @@ async function openPage(t: TestContext): Promise<Page> {
   const broker = await openBroker();
   const api = new PageApi(
     {
-      ...{ clock: broker.clock, cluster: clusterOf(broker), token: TOKEN, hostNames: [] },
+      clock: broker.clock,
+      cluster: clusterOf(broker),
+      token: TOKEN,
+      hostNames: [],
       identity: { nodeId: 'n1', groupId: 'g1', clusterId: 'shop', version: '0' },
       status: async () => ({ groups: [], nameServers: [] }),
       administer: () => Promise.reject(new AdminError('timeout', 'No node leads.')),
@@ -87,7 +90,8 @@ async function openPage(t: TestContext): Promise<Page> {
     return answer;
   };
   return {
-    ...{ broker, raw },
+    broker,
+    raw,
     ask: async (name, asks) => (await told(`${name}?${new URLSearchParams({ ...asks })}`)) as never,
     change: async (name, order) => (await told(name, posted(order))) as never,
   };

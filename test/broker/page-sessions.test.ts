@@ -20,7 +20,10 @@ async function openPage(t: TestContext) {
   await broker.serve({ kind: 'userChange', mayCreate: true, isSuper: true, ...ADMIN }, 'user');
   const clock = new ManualClock();
   const sources = {
-    ...{ clock, token: 'of the process', hostNames: [], audit: async () => ({}) },
+    clock,
+    token: 'of the process',
+    hostNames: [],
+    audit: async () => ({}),
     identity: { nodeId: 'n1', groupId: 'g1', clusterId: 'shop', version: '0' },
     cluster: { groups: ['g1'], ask: async () => ({ repeated: false }) },
   };

@@ -183,8 +183,12 @@ test('a send whose time is over is refused, and after any other failure it takes
 function draftOf(id: string, bornHost = '10.0.0.1:5000'): Buffer {
   const properties = new ByteBuilder().binary(`UNIQ_KEY\x01${id}\x02KEYS\x01k\x02`);
   const parts = {
-    ...{ head: draftHeadOf(bornHost), queueId: 1, bornTimestampMs: 17, body: Uint8Array.of(1, 2) },
-    ...{ topic: TOPIC, properties },
+    head: draftHeadOf(bornHost),
+    queueId: 1,
+    bornTimestampMs: 17,
+    body: Uint8Array.of(1, 2),
+    topic: TOPIC,
+    properties,
   };
   const draft = Buffer.alloc(draftSizeOf(parts));
   writeDraft(draft, viewOf(draft), 0, parts);

@@ -81,21 +81,19 @@ function planned({ replica }: Fixture, hasForgotten: boolean): readonly string[]
   const { state } = replica;
   const [topic, group] = [state.topic(TOPIC)!, state.group(GROUP)!]; // both are there
   const open = { isDeadLetterTopic: false, isLocked: () => false };
-  const { views } = surveyQueues({ ...{ state, topic, group, nowMs: 0 }, ...open });
+  const { views } = surveyQueues({ state, topic, group, nowMs: 0, ...open });
   const { picks } = planDelivery(views, {
-    ...{ state, topic: TOPIC, priorityQueues: hasForgotten ? [] : topic.priorityQueues },
-    ...{
-      matcher: new Matchers().of({ ...{ group: GROUP, topic: TOPIC }, filter: { tags: [] } }),
-      lookAhead: 1,
-      countMax: 2,
-    },
-    ...{
-      taker: { consumesInOrder: false },
-      isInQueueOrder: false,
-      only: null,
-      startQueue: 0,
-      isPassedOver: () => false,
-    },
+    state,
+    topic: TOPIC,
+    priorityQueues: hasForgotten ? [] : topic.priorityQueues,
+    matcher: new Matchers().of({ group: GROUP, topic: TOPIC, filter: { tags: [] } }),
+    lookAhead: 1,
+    countMax: 2,
+    taker: { consumesInOrder: false },
+    isInQueueOrder: false,
+    only: null,
+    startQueue: 0,
+    isPassedOver: () => false,
   });
   return picks.map(({ queueId }) => {
     return `p${topic.priorityQueues.find((queue) => queue.queueId === queueId)?.priority ?? 0}`;

@@ -47,8 +47,15 @@ export class PullingMember {
   async fail(message: StoredMessage, more: Partial<SendBackRequest> = {}): Promise<boolean> {
     const { physicalOffset } = message;
     const request: SendBackRequest = {
-      ...{ kind: 'sendBack', group: this.#group, physicalOffset, copy: null, reconsumeTimes: 0 },
-      ...{ delayLevel: 1, isGivenUp: false, retriesMax: 1, ...more },
+      kind: 'sendBack',
+      group: this.#group,
+      physicalOffset,
+      copy: null,
+      reconsumeTimes: 0,
+      delayLevel: 1,
+      isGivenUp: false,
+      retriesMax: 1,
+      ...more,
     };
     return (await this.#fixture.serve(request, 'sentBack')).isDead;
   }

@@ -16,7 +16,8 @@ async function open(t: TestContext, options: Parameters<typeof openClassic>[1] =
     serve({ kind: 'topicPut', topic: TOPIC, queueCount }, 'topicPut');
   await create();
   return {
-    ...{ ...fixture, create },
+    ...fixture,
+    create,
     remove: () => serve({ kind: 'topicDelete', topic: TOPIC }, 'topicDeleted'),
     sendMany: async (prefix: string, count: number) => {
       for (let i = 0; i < count; i++) await fixture.send({ messageId: `${prefix}${i}` });

@@ -38,8 +38,12 @@ class Stage {
     this.replica = replica;
     const retentionBounds: RetentionBounds = () => this.extent;
     this.broker = createBroker({
-      ...{ replica, clock: this.clock, autoCreateTopics: true, storeHost: '10.0.0.9:10911' },
-      ...{ retention, retentionBounds },
+      replica,
+      clock: this.clock,
+      autoCreateTopics: true,
+      storeHost: '10.0.0.9:10911',
+      retention,
+      retentionBounds,
     });
     replica.onApplied(({ index, payloadOffset, payload }) => {
       const physicalOffset = advance(payloadOffset, -ENTRY_HEADER_SIZE_BYTES);

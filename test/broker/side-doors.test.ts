@@ -70,7 +70,8 @@ class Rules {
       return (['fresh', 'failed'] as const)
         .filter((state) => text.includes(secretOf(tenant, state)))
         .map((state) => ({
-          ...{ secret: secretOf(tenant, state), homes: homes[state] },
+          secret: secretOf(tenant, state),
+          homes: homes[state],
           isReadable: homes[state].some((home) => this.onTopic(home, 'sub')),
         }));
     });

@@ -64,7 +64,10 @@ export async function openTenants(
   // The retries come into their queues.
   await clock.advanceSettling(2_000);
   const gateway = createGateway({
-    ...{ broker, clock, replica, memberRaftAddress: () => null },
+    broker,
+    clock,
+    replica,
+    memberRaftAddress: () => null,
     transport: { call: () => Promise.reject(new Error('no other node')), close: () => {} },
     ownAddresses: { raft: 'self:1', grpc: 'self:2', http: 'self:3' },
   });

@@ -39,8 +39,13 @@ function askAs(
 
 function sendBack(physicalOffset: number): BrokerRequest {
   return {
-    ...{ kind: 'sendBack', group: 'billing', physicalOffset: PhysicalOffset(physicalOffset) },
-    ...{ copy: null, reconsumeTimes: 0, delayLevel: 0, isGivenUp: true },
+    kind: 'sendBack',
+    group: 'billing',
+    physicalOffset: PhysicalOffset(physicalOffset),
+    copy: null,
+    reconsumeTimes: 0,
+    delayLevel: 0,
+    isGivenUp: true,
   };
 }
 
@@ -68,7 +73,9 @@ test('the port for nodes judges an offset too, also of a call that says it was f
   const outcomeOf = async (topic: string, hops: number) => {
     const request = sendBack((await scene.send({ topic }))[0]!.physicalOffset);
     const call = {
-      ...{ on: () => undefined, off: () => undefined, getPeer: () => '10.0.0.1:1' },
+      on: () => undefined,
+      off: () => undefined,
+      getPeer: () => '10.0.0.1:1',
       metadata: { get: (name: string) => (name in headers ? [headers[name]] : []) },
       request: { request, remainingMs: 1_000, hops, retried: false },
     };

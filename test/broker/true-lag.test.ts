@@ -38,7 +38,8 @@ async function open(t: TestContext) {
     await serve({ kind: 'ack', group, topic, handles }, 'acked');
   };
   return {
-    ...{ ...fixture, consumeAll },
+    ...fixture,
+    consumeAll,
     /** Traffic of another topic, all consumed; then the leader looks at the retention. */
     churn: async () => {
       await send({ topic: BUSY, body: new Uint8Array(10_000) });

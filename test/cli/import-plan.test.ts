@@ -4,12 +4,18 @@ import { type GroupState, nextStep, phaseOf } from '../../src/cli/import/advice.
 import { planImport, type SourceBroker } from '../../src/cli/import/plan.ts';
 
 const topic = (name: string, queueCount = 2, messageType: string | null = null) => ({
-  ...{ topic: name, queueCount, messageType },
+  topic: name,
+  queueCount,
+  messageType,
 });
 const offsets = (rows: Readonly<Record<string, readonly number[]>>) =>
   new Map(Object.entries(rows).map(([name, each]) => [name, new Map(each.entries())]));
 const aBroker = (broker: string, more: Partial<SourceBroker> = {}): SourceBroker => ({
-  ...{ broker, topics: [topic('orders')], groups: [], offsets: new Map(), ...more },
+  broker,
+  topics: [topic('orders')],
+  groups: [],
+  offsets: new Map(),
+  ...more,
 });
 
 test('queues of several brokers stand one after the other, as producers count them', () => {
@@ -92,7 +98,11 @@ test('types of topics come along; a topic of RocketMQ 4 takes every type', () =>
 });
 
 const billing: GroupState = {
-  ...{ group: 'billing', memberCount: 0, missingCount: 0, repeatedCount: 0, isAhead: false },
+  group: 'billing',
+  memberCount: 0,
+  missingCount: 0,
+  repeatedCount: 0,
+  isAhead: false,
 };
 const STEPS: readonly (readonly [string, Partial<GroupState>, readonly number[], RegExp])[] = [
   ['there', { memberCount: 2 }, [5, 5, 5], /^stop the consumers of one group there \(billing\)/],

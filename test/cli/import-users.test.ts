@@ -139,8 +139,12 @@ test('the rules allow no more than the policies, and less only with a warning', 
     const policies = [{ policyType: 'Default', entries: second }, ...custom(...first)];
     const { rules, notes } = importRules(policies, ['old']);
     const rows = rules.map(({ effect, resource, pattern, actions, sources }) => ({
-      ...{ user: 'u', resource: RESOURCE_NUMBERS[resource], pattern, actions: bitsOf(actions) },
-      ...{ isDenied: effect === 'deny', sources: sources.join() },
+      user: 'u',
+      resource: RESOURCE_NUMBERS[resource],
+      pattern,
+      actions: bitsOf(actions),
+      isDenied: effect === 'deny',
+      sources: sources.join(),
     }));
     for (const name of ['ab', 'abc', 'a', 'b']) {
       for (const from of ['10.0.0.1', '10.0.0.2', '10.0.0.3']) {

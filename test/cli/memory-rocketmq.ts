@@ -46,10 +46,18 @@ export class MemoryRocketMq {
     const queue = this.queues.get(`${topic}/${queueId}`) ?? [];
     const messageId = `${topic}-${queueId}-${queue.length}`;
     queue.push({
-      ...{ topic, queueId, queueOffset: QueueOffset(queue.length), flag: 0, sysFlag: 0 },
-      ...{ physicalOffset: PhysicalOffset(0), bornTimestampMs: 1, bornHost: '10.0.0.1:1' },
-      ...{ storeTimestampMs: this.#clock.wallMs(), storeHost: '10.0.0.2:10911' },
-      ...{ reconsumeTimes: 0, body: Buffer.from(messageId) },
+      topic,
+      queueId,
+      queueOffset: QueueOffset(queue.length),
+      flag: 0,
+      sysFlag: 0,
+      physicalOffset: PhysicalOffset(0),
+      bornTimestampMs: 1,
+      bornHost: '10.0.0.1:1',
+      storeTimestampMs: this.#clock.wallMs(),
+      storeHost: '10.0.0.2:10911',
+      reconsumeTimes: 0,
+      body: Buffer.from(messageId),
       properties: new Map([['UNIQ_KEY', messageId]]),
       ...more,
     });

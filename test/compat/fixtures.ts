@@ -44,15 +44,20 @@ const SAMPLES: Readonly<Record<string, Samples>> = {
   c32f520: {
     values: () => ({
       commands: COMMANDS,
-      ...{ brokerCalls: requests.BROKER_CALL_SAMPLES, adminCalls: requests.ADMIN_CALL_SAMPLES },
+      brokerCalls: requests.BROKER_CALL_SAMPLES,
+      adminCalls: requests.ADMIN_CALL_SAMPLES,
       brokerReplies: requests.BROKER_REPLY_SAMPLES,
       adminReplies: requests.ADMIN_REPLY_SAMPLES,
     }),
-    ...{ entries: ENTRIES, stateOptions: {}, topics: ['gone', 'orders'], auditedRequests: [] },
+    entries: ENTRIES,
+    stateOptions: {},
+    topics: ['gone', 'orders'],
+    auditedRequests: [],
   },
   d51b0a7: {
     values: () => fixture({ commit: 'd51b0a7' }, 'values'),
-    ...{ entries: LEVEL_2_ENTRIES, stateOptions: { windowBounds: SMALL_WINDOW } },
+    entries: LEVEL_2_ENTRIES,
+    stateOptions: { windowBounds: SMALL_WINDOW },
     topics: ['accounts', 'alarms', 'gone', 'orders', 'reminders'],
     auditedRequests: ['userChange', 'accessPut', 'quotaPut'],
   },

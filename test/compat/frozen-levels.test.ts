@@ -15,7 +15,8 @@ import { RELEASES } from './releases.ts';
 const newest = RELEASES.at(-1)!;
 const today: Declarations = {
   commands: COMMANDS.all.map(({ format }) => format),
-  ...{ tables: TABLE_FORMS, brokerRequests: BROKER_CALLS.requests },
+  tables: TABLE_FORMS,
+  brokerRequests: BROKER_CALLS.requests,
   adminRequests: ADMIN_CALLS.requests,
 };
 const isReleased = ({ since }: { readonly since: number }): boolean => since <= newest.level;

@@ -44,8 +44,8 @@ function write(name, value) {
 async function makeForms() {
   const { TABLE_FORMS } = await load('src/store/tables/table-forms.js');
   const declarations = {
-    ...{ commands: COMMANDS.all.map(({ format }) => format), tables: TABLE_FORMS },
-    ...{ brokerRequests: BROKER_CALLS.requests, adminRequests: ADMIN_CALLS.requests },
+    commands: COMMANDS.all.map(({ format }) => format), tables: TABLE_FORMS,
+    brokerRequests: BROKER_CALLS.requests, adminRequests: ADMIN_CALLS.requests,
   };
   write('forms.json.gz', frozenForms(declarations, COMMANDS.levelMax));
 }
@@ -115,10 +115,10 @@ async function makeDirectory() {
   const keyFile = join(home, 'access.key');
   writeFileSync(keyFile, '00112233445566778899aabbccddeeff'.repeat(2), { mode: 0o600 });
   const flags = {
-    ...{ 'node-id': 'n1', 'cluster-id': 'golden', 'group-id': 'g1', members: `n1=${raft}` },
-    ...{ dir: directory, grpc: '127.0.0.1:28081', raft, http: '127.0.0.1:28910' },
-    ...{ 'segment-size-bytes': 65_536, 'retention-bytes': 100_000, 'stop-grace-seconds': 0 },
-    ...{ remoting: 'off', 'access-mode': 'observe', 'access-key-file': keyFile },
+    'node-id': 'n1', 'cluster-id': 'golden', 'group-id': 'g1', members: `n1=${raft}`,
+    dir: directory, grpc: '127.0.0.1:28081', raft, http: '127.0.0.1:28910',
+    'segment-size-bytes': 65_536, 'retention-bytes': 100_000, 'stop-grace-seconds': 0,
+    remoting: 'off', 'access-mode': 'observe', 'access-key-file': keyFile,
   };
   const given = Object.entries(flags).flatMap(([name, value]) => [`--${name}`, `${value}`]);
   const broker = spawn('node', [...NEUTRAL_HOST, join(dist, 'src/bin/broker.js'), ...given], {

@@ -192,8 +192,14 @@ async function sends(talk: Conversation): Promise<void> {
   const first = { UNIQ_KEY: 'A1', TAGS: 'paid', KEYS: 'k1 k2', colour: '红' };
   await talk.step('send', send('你好', first, { h: -7 }), place, ids, ext('transactionId'));
   const longNames = {
-    ...{ producerGroup: 'shop', topic: TOPIC, defaultTopic: 'TBW102', defaultTopicQueueNums: 4 },
-    ...{ queueId: 0, sysFlag: 0, bornTimestamp: BORN_MS, flag: 0 },
+    producerGroup: 'shop',
+    topic: TOPIC,
+    defaultTopic: 'TBW102',
+    defaultTopicQueueNums: 4,
+    queueId: 0,
+    sysFlag: 0,
+    bornTimestamp: BORN_MS,
+    flag: 0,
   };
   await talk.step(
     'send with long field names',
@@ -372,7 +378,10 @@ async function transactions(talk: Conversation): Promise<void> {
       send(id, properties, { b: topic, f: 4 }),
     );
     return {
-      ...{ producerGroup: 'shop', topic, msgId: id, fromTransactionCheck: false },
+      producerGroup: 'shop',
+      topic,
+      msgId: id,
+      fromTransactionCheck: false,
       transactionId: fields.get('transactionId') ?? '',
       tranStateTableOffset: fields.get('queueOffset') ?? '',
       commitLogOffset: Number.parseInt(fields.get('msgId')?.slice(16) ?? '', 16),

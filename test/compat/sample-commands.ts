@@ -7,8 +7,13 @@ import type { TestLog, TestMessage } from '../store/command-log.ts';
 type Plain = object;
 
 const line = {
-  ...{ atMs: 1_700_000_000_000, actor: 'ops', action: 'drain n1', phase: 'done' },
-  ...{ planHash: 'ab12', configIndex: 7, details: 'ünï' },
+  atMs: 1_700_000_000_000,
+  actor: 'ops',
+  action: 'drain n1',
+  phase: 'done',
+  planHash: 'ab12',
+  configIndex: 7,
+  details: 'ünï',
 };
 const tokenHash = new Uint8Array(32).fill(0xa5);
 export const admin = (deed: Plain): Plain => ({ kind: 'admin', line, deed });
@@ -23,29 +28,51 @@ const NO_LINE = {
 };
 
 export const topicPut = (topic: string, queueCount = 2): Plain => ({
-  ...{ kind: 'topicPut', topic, queueCount, permission: 6, messageTypes: [1], atMs: 1_000 },
+  kind: 'topicPut',
+  topic,
+  queueCount,
+  permission: 6,
+  messageTypes: [1],
+  atMs: 1_000,
 });
 const groupPut = (group: string, fifo: boolean): Plain => ({
-  ...{ kind: 'groupPut', group, maxAttempts: 16, fifo, atMs: 5 },
+  kind: 'groupPut',
+  group,
+  maxAttempts: 16,
+  fifo,
+  atMs: 5,
 });
 export const deliver = (topic: string, offsets: readonly number[], more: Plain = {}): Plain => ({
-  ...{ kind: 'deliver', group: 'g', topic, clientId: 'c1', autoRenew: false, attemptId: 'a' },
-  ...{ atMs: 2_000, invisibleUntilMs: 32_000, relay: '' },
+  kind: 'deliver',
+  group: 'g',
+  topic,
+  clientId: 'c1',
+  autoRenew: false,
+  attemptId: 'a',
+  atMs: 2_000,
+  invisibleUntilMs: 32_000,
+  relay: '',
   queues: [
     {
       queueId: 0,
       nextOffset: Math.max(...offsets) + 1,
       // Of later programs; absent in the bytes.
-      ...{ passedCount: 0, waiting: [] },
+      passedCount: 0,
+      waiting: [],
       deliveries: offsets.map((queueOffset) => ({
-        ...{ queueOffset, attempt: 1, deliveryId: `d${queueOffset}` },
+        queueOffset,
+        attempt: 1,
+        deliveryId: `d${queueOffset}`,
       })),
     },
   ],
   ...more,
 });
 export const acknowledge = (topic: string, ...offsets: readonly number[]): Plain => ({
-  ...{ kind: 'acknowledge', atMs: undefined, group: 'g', topic },
+  kind: 'acknowledge',
+  atMs: undefined,
+  group: 'g',
+  topic,
   deliveries: offsets.map((queueOffset) => ({
     queueId: 0,
     queueOffset,
@@ -53,16 +80,32 @@ export const acknowledge = (topic: string, ...offsets: readonly number[]): Plain
   })),
 });
 const changeInvisible = (queueOffset: number, newDeliveryId: string | null): Plain => ({
-  ...{ kind: 'changeInvisible', atMs: undefined, group: 'g', topic: 'a', queueId: 0, queueOffset },
-  ...{ deliveryId: `d${queueOffset}`, invisibleUntilMs: 99_000, newDeliveryId },
+  kind: 'changeInvisible',
+  atMs: undefined,
+  group: 'g',
+  topic: 'a',
+  queueId: 0,
+  queueOffset,
+  deliveryId: `d${queueOffset}`,
+  invisibleUntilMs: 99_000,
+  newDeliveryId,
   isSuspended: false,
 });
 const offsetSave = (queueOffset: number): Plain => ({
-  ...{ kind: 'offsetSave', atMs: undefined, group: 'g', topic: 'a', queueId: 0, queueOffset },
+  kind: 'offsetSave',
+  atMs: undefined,
+  group: 'g',
+  topic: 'a',
+  queueId: 0,
+  queueOffset,
 });
 const claim = (index: number): Plain => ({
-  ...{ kind: 'checkpointClaim', index, headerCrc: 0xfedcba98, stateDigest: '0123456789abcdef' },
-  ...{ firstIndex: 1, rangeDigest: 'ab'.repeat(32) },
+  kind: 'checkpointClaim',
+  index,
+  headerCrc: 0xfedcba98,
+  stateDigest: '0123456789abcdef',
+  firstIndex: 1,
+  rangeDigest: 'ab'.repeat(32),
 });
 
 const samples: readonly Plain[] = [
@@ -85,8 +128,12 @@ const samples: readonly Plain[] = [
   offsetSave(0),
   offsetSave(2 ** 52),
   {
-    ...{ kind: 'advanceLogStart', physicalOffset: 65_600, firstIndex: 12, reason: 'age' },
-    ...{ storeTimestampMs: 0, atMs: 9 },
+    kind: 'advanceLogStart',
+    physicalOffset: 65_600,
+    firstIndex: 12,
+    reason: 'age',
+    storeTimestampMs: 0,
+    atMs: 9,
   },
   { kind: 'topicRetentionPut', topic: 'orders', minRetentionMs: 86_400_000 },
   { kind: 'checkpoint', atMs: 12 },
@@ -109,16 +156,24 @@ export const message = (
   queueOffset: number,
   more: Partial<TestMessage> = {},
 ): Plain => ({
-  ...{ topic, queueId: 0, queueOffset, messageId: `${topic}${queueOffset}` },
-  ...{ storeTimestampMs: 1_000 + queueOffset, ...more },
+  topic,
+  queueId: 0,
+  queueOffset,
+  messageId: `${topic}${queueOffset}`,
+  storeTimestampMs: 1_000 + queueOffset,
+  ...more,
 });
 
 /** Of the header of an entry that is there already. */
 function startAt(log: TestLog, index: number): Plain {
   const entry = log.entries[index - 1]!; // the caller has appended it
   return {
-    ...{ kind: 'advanceLogStart', physicalOffset: entry.payloadOffset - 64, firstIndex: index },
-    ...{ reason: 'size', storeTimestampMs: 1_003, atMs: 3_000 },
+    kind: 'advanceLogStart',
+    physicalOffset: entry.payloadOffset - 64,
+    firstIndex: index,
+    reason: 'size',
+    storeTimestampMs: 1_003,
+    atMs: 3_000,
   };
 }
 

@@ -15,8 +15,12 @@ const filler = [15, 14, 13, 12, 11, 10, 9, 8, 7].map((bits): Entry => {
   const first = 2 ** 16 - 2 ** (bits + 1);
   return (log) => [
     {
-      ...{ kind: 'advanceLogStart', physicalOffset: log.nextPayloadOffset - 64 },
-      ...{ firstIndex: log.lastIndex + 1, reason: 'size', storeTimestampMs: 2_000, atMs: 5_000 },
+      kind: 'advanceLogStart',
+      physicalOffset: log.nextPayloadOffset - 64,
+      firstIndex: log.lastIndex + 1,
+      reason: 'size',
+      storeTimestampMs: 2_000,
+      atMs: 5_000,
     },
     ...Array.from({ length: 2 ** bits }, (_, i) => {
       return { topic: 'filler', queueId: 0, queueOffset: first + i, messageId: `f${first + i}` };
@@ -25,7 +29,12 @@ const filler = [15, 14, 13, 12, 11, 10, 9, 8, 7].map((bits): Entry => {
 });
 
 const heldMessage = (messageId: string): TestMessage => ({
-  ...{ topic: 'held', queueId: 0, queueOffset: 0, messageId, keys: 'h', isHeld: true },
+  topic: 'held',
+  queueId: 0,
+  queueOffset: 0,
+  messageId,
+  keys: 'h',
+  isHeld: true,
 });
 const HELD_SIZE_BYTES = messageRecord(heldMessage('h0')).length;
 const hold = (messageId: string, holdKind: number): Entry => {
@@ -45,8 +54,11 @@ const holds: readonly Entry[] = [
     { kind: 'holdPostpone', topic: 'held', holdId: holdId(log, 4), dueMs: 95_000 },
     { kind: 'holdPark', topic: 'held', holdId: holdId(log, 3), atMs: 96_000 },
     {
-      ...{ kind: 'holdEnd', topic: 'held', holds: [{ holdId: holdId(log, 1) }] },
-      ...{ outcome: 'committed', knownUntilMs: 700_000 },
+      kind: 'holdEnd',
+      topic: 'held',
+      holds: [{ holdId: holdId(log, 1) }],
+      outcome: 'committed',
+      knownUntilMs: 700_000,
     },
     message('held', 0, { messageId: 'h5' }),
     { kind: 'holdMove', topic: 'held', holdId: holdId(log, 2) },
@@ -62,19 +74,29 @@ const ordered: readonly Entry[] = [
   ],
   () => [
     deliver('fifo', [], {
-      ...{ autoRenew: true, relay: 'boot' },
+      autoRenew: true,
+      relay: 'boot',
       queues: [
         {
-          ...{ queueId: 0, nextOffset: 3, passedCount: 3 },
+          queueId: 0,
+          nextOffset: 3,
+          passedCount: 3,
           deliveries: [{ queueOffset: 0, attempt: 1, deliveryId: 'd0' }],
           waiting: [{ orderKey: 7, firstOffset: 1, messageCount: 2 }],
         },
       ],
     }),
     {
-      ...{ kind: 'changeInvisible', group: 'g', topic: 'fifo', queueId: 0, queueOffset: 0 },
-      ...{ deliveryId: 'd0', invisibleUntilMs: 99_000, newDeliveryId: 'e0' },
-      ...{ isSuspended: true, atMs: 6_000 },
+      kind: 'changeInvisible',
+      group: 'g',
+      topic: 'fifo',
+      queueId: 0,
+      queueOffset: 0,
+      deliveryId: 'd0',
+      invisibleUntilMs: 99_000,
+      newDeliveryId: 'e0',
+      isSuspended: true,
+      atMs: 6_000,
     },
   ],
   () => [{ kind: 'priorityBegin', topic: 'urgent', priority: 9 }],
@@ -83,8 +105,15 @@ const ordered: readonly Entry[] = [
 
 const liteTopics = (...names: readonly string[]) => names.map((liteTopic) => ({ liteTopic }));
 const liteSubscribe = (group: string, clientId: string, more: Plain): Plain => ({
-  ...{ kind: 'liteSubscribe', topic: 'lite', group, clientId, added: [], removed: [] },
-  ...{ isGone: false, isExclusive: false, ...more },
+  kind: 'liteSubscribe',
+  topic: 'lite',
+  group,
+  clientId,
+  added: [],
+  removed: [],
+  isGone: false,
+  isExclusive: false,
+  ...more,
 });
 
 const lite: readonly Entry[] = [
@@ -110,7 +139,11 @@ const lite: readonly Entry[] = [
 ];
 
 const letter = (letterOffset: number): Plain => ({
-  ...{ deadLetterTopic: 'graves', letterQueueId: 0, letterOffset, atMs: 7_000, runId: 'r1' },
+  deadLetterTopic: 'graves',
+  letterQueueId: 0,
+  letterOffset,
+  atMs: 7_000,
+  runId: 'r1',
 });
 const ofJobs = { group: 'p', topic: 'jobs' };
 
@@ -119,13 +152,22 @@ const groups: readonly Entry[] = [
   () => [deliver('jobs', [0, 1]), { ...acknowledge('jobs', 0), atMs: 6_000 }],
   (log) => [
     {
-      ...{ kind: 'groupPolicyPut', group: 'g', deadLetterTopic: 'graves' },
-      ...{ firstDelayMs: 1_000, lastDelayMs: 60_000 },
+      kind: 'groupPolicyPut',
+      group: 'g',
+      deadLetterTopic: 'graves',
+      firstDelayMs: 1_000,
+      lastDelayMs: 60_000,
     },
     ...[message('graves', 0), message('graves', 1)],
     {
-      ...{ kind: 'redeliver', ...letter(0), group: 'g', topic: 'jobs', queueId: 0, queueOffset: 0 },
-      ...{ physicalOffset: log.entries.at(-2)!.payloadOffset, attempts: 0 },
+      kind: 'redeliver',
+      ...letter(0),
+      group: 'g',
+      topic: 'jobs',
+      queueId: 0,
+      queueOffset: 0,
+      physicalOffset: log.entries.at(-2)!.payloadOffset,
+      attempts: 0,
     },
     { kind: 'deadLetterCopied', ...letter(1) },
   ],
@@ -157,8 +199,14 @@ const operations: readonly Entry[] = [
   () => [
     ...[message('imported', 0), message('imported', 1)],
     {
-      ...{ kind: 'importAdvance', topic: 'imported', queueId: 0, source: 'broker-a' },
-      ...{ sourceQueueId: 3, sourceFrom: 10, sourceNext: 12, count: 2 },
+      kind: 'importAdvance',
+      topic: 'imported',
+      queueId: 0,
+      source: 'broker-a',
+      sourceQueueId: 3,
+      sourceFrom: 10,
+      sourceNext: 12,
+      count: 2,
     },
   ],
   (log) => [

@@ -120,7 +120,9 @@ async function directoryOpens(t: TestContext, release: Release): Promise<void> {
   assert.equal(state.findByKey('orders', 'K', 9).length, 6);
   const { appliedIndex } = snapshot;
   const comparison = await rederive({
-    ...{ log, live: state, scratch: new MemoryKvStore() },
+    log,
+    live: state,
+    scratch: new MemoryKvStore(),
     from: { appliedIndex, chunks: () => files.chunks(appliedIndex) },
     onProgress: () => {},
     breathe: async () => {},

@@ -45,8 +45,14 @@ export function cellsOf({ seed, seconds, isTogether }: GridShape): readonly Grid
       name: `${name}-${nodeCount}-s${seed}`,
       // Each cell has a schedule of its own.
       options: {
-        ...{ rows, workloads, nodeCount, seconds, seed: seed * 1_000 + cells.length },
-        ...{ network: 'auto', canary: null, upgradeFrom: null },
+        rows,
+        workloads,
+        nodeCount,
+        seconds,
+        seed: seed * 1_000 + cells.length,
+        network: 'auto',
+        canary: null,
+        upgradeFrom: null,
       },
     });
   };

@@ -79,7 +79,8 @@ async function inCluster(
     endpoints: endpointsOf(cluster, plan),
     classicEndpoints: {
       nodes: cluster.nodes.map(({ nodeId }) => cluster.network.forClients(nodeId).remoting),
-      ...{ nameServers: [], isClassic: true },
+      nameServers: [],
+      isClassic: true,
     },
     grpcEndpoints: cluster.nodes.map(({ nodeId }) => cluster.network.forClients(nodeId).grpc),
     seed: plan.seed,

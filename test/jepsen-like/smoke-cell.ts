@@ -32,8 +32,14 @@ export function cell(
   more: Partial<RunOptions>,
 ): RunOptions {
   return {
-    ...{ rows: [], workloads: ['queue'], nodeCount: 3, seconds: 8, seed: 1 },
-    ...{ network: 'auto', canary: null, upgradeFrom: null },
+    rows: [],
+    workloads: ['queue'],
+    nodeCount: 3,
+    seconds: 8,
+    seed: 1,
+    network: 'auto',
+    canary: null,
+    upgradeFrom: null,
     script: steps.map(([atMs, step]) => ({ atMs, row: 'smoke', step })),
     ...more,
   };

@@ -26,8 +26,12 @@ suite('fault suite', { timeout: 280_000 }, () => {
 
   test('power cuts and rot', { skip: machine.powerCut ?? false }, async () => {
     const rot: Step = {
-      ...{ kind: 'damageLog', target: { pick: 'follower', nth: 0 }, damage: 'bitFlip' },
-      ...{ isHelix: false, salt: 3, downMs: 200 },
+      kind: 'damageLog',
+      target: { pick: 'follower', nth: 0 },
+      damage: 'bitFlip',
+      isHelix: false,
+      salt: 3,
+      downMs: 200,
     };
     const options = cell(
       [

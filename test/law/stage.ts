@@ -35,7 +35,13 @@ export async function openStage({ seed, features, plant, saw }: StageOptions): P
     ledger.violate('crash', String(error instanceof Error ? error.stack : error), null, null);
   const autoCreateTopics = random.chance(1, 2);
   const world: World = {
-    ...{ timeline, random, ledger, saw, programs: new Set(), troubleMs: new Map(), isCalm: false },
+    timeline,
+    random,
+    ledger,
+    saw,
+    programs: new Set(),
+    troubleMs: new Map(),
+    isCalm: false,
     brokers: new BrokerGroup({ timeline, random, log, autoCreateTopics, plant, saw, onBug }),
     calmMs: CALM_MS,
     has: (feature) => features.has(feature),

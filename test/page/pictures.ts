@@ -20,17 +20,26 @@ interface Picture {
 }
 
 const HOME: Picture = {
-  ...{ name: 'page-safety', view: 'safety', colorScheme: 'light' },
-  ...{ width: 1_280, height: 900 },
+  name: 'page-safety',
+  view: 'safety',
+  colorScheme: 'light',
+  width: 1_280,
+  height: 900,
 };
 const MORE: readonly Picture[] = [
   {
-    ...{ name: 'page-message', view: 'messages?id=order-10150', colorScheme: 'light' },
-    ...{ width: 1_280, height: 900 },
+    name: 'page-message',
+    view: 'messages?id=order-10150',
+    colorScheme: 'light',
+    width: 1_280,
+    height: 900,
   },
   {
-    ...{ name: 'page-phone', view: 'groups/billing', colorScheme: 'dark' },
-    ...{ width: 400, height: 700 },
+    name: 'page-phone',
+    view: 'groups/billing',
+    colorScheme: 'dark',
+    width: 400,
+    height: 700,
   },
 ];
 

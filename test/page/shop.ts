@@ -12,10 +12,17 @@ export const SCRIPT = '<img src=x onerror="document.title=`taken over`">';
 
 export function aMessage(topic: string, body: string, more: Partial<OutgoingMessage> = {}) {
   const message: OutgoingMessage = {
-    ...{ topic, messageId: randomUUID().replaceAll('-', '').toUpperCase() },
-    ...{ body: Buffer.from(body), bodyEncoding: 'identity', tag: null, keys: [] },
-    ...{ userProperties: {}, bornTimestampMs: Date.now(), bornHost: '10.1.4.17:52110' },
-    ...{ traceContext: null, ...more },
+    topic,
+    messageId: randomUUID().replaceAll('-', '').toUpperCase(),
+    body: Buffer.from(body),
+    bodyEncoding: 'identity',
+    tag: null,
+    keys: [],
+    userProperties: {},
+    bornTimestampMs: Date.now(),
+    bornHost: '10.1.4.17:52110',
+    traceContext: null,
+    ...more,
   };
   return message;
 }
@@ -23,7 +30,8 @@ export function aMessage(topic: string, body: string, more: Partial<OutgoingMess
 function anOrder(i: number): OutgoingMessage {
   const order = { order: 10_000 + i, items: (i % 4) + 1, total: ((i * 137) % 9_000) / 100 };
   return aMessage('orders', JSON.stringify(order), {
-    ...{ tag: i % 3 === 0 ? 'paid' : 'placed', keys: [`order-${order.order}`] },
+    tag: i % 3 === 0 ? 'paid' : 'placed',
+    keys: [`order-${order.order}`],
     userProperties: { shop: SHOPS[i % SHOPS.length] ?? '' },
   });
 }
@@ -49,7 +57,9 @@ export async function openShop(client: MqClient): Promise<void> {
   );
   await client.send([
     aMessage('shipments', `{"note":"${SCRIPT}"}`, {
-      ...{ tag: SCRIPT, keys: ['<b>bold</b>'], userProperties: { '<i>name</i>': SCRIPT } },
+      tag: SCRIPT,
+      keys: ['<b>bold</b>'],
+      userProperties: { '<i>name</i>': SCRIPT },
     }),
   ]);
   await client.send(
@@ -70,9 +80,15 @@ export async function openShop(client: MqClient): Promise<void> {
 
 async function receive(client: MqClient, group: string, topic: string, batchSize: number) {
   return client.receive({
-    ...{ group, topic, batchSize, filter: { tags: [] } },
-    ...{ invisibleMs: 600_000, autoRenew: false, waitMs: 1_000 },
-    ...{ clientId: group === 'mailing' ? '<i>client</i>' : `${group}-1@shop`, attemptId: '' },
+    group,
+    topic,
+    batchSize,
+    filter: { tags: [] },
+    invisibleMs: 600_000,
+    autoRenew: false,
+    waitMs: 1_000,
+    clientId: group === 'mailing' ? '<i>client</i>' : `${group}-1@shop`,
+    attemptId: '',
   });
 }
 

@@ -75,7 +75,10 @@ export class BackedUpGroup {
     const leader = await this.group.leader();
     const records = encodeCommandRecord({
       kind: 'groupPut',
-      ...{ group, maxAttempts: 16, fifo: false, atMs },
+      group,
+      maxAttempts: 16,
+      fifo: false,
+      atMs,
     });
     await this.group.outcomeOf(leader.replica.propose({ records, messageRecordAt: [] }));
   }
@@ -91,7 +94,9 @@ export class BackedUpGroup {
       kind: 'advanceLogStart',
       firstIndex: start.firstIndex,
       physicalOffset: start.physicalOffset,
-      ...{ reason: 'size', storeTimestampMs: 0, atMs: 1 },
+      reason: 'size',
+      storeTimestampMs: 0,
+      atMs: 1,
     });
     const outcome = await this.group.outcomeOf(
       leader.replica.propose({ records, messageRecordAt: [] }),
@@ -136,8 +141,15 @@ export class BackedUpGroup {
     nodes: () => readonly BackupNode[] = () => this.nodes(),
   ): Promise<Manifest> {
     return takeBackup({
-      ...{ disk, directory: BACKUP, markedIndex, holder: 'test', bytesPerSecond: 0 },
-      ...{ version: '0', clock: this.group.clock, signal: NEVER, standstillMsMax: 30_000 },
+      disk,
+      directory: BACKUP,
+      markedIndex,
+      holder: 'test',
+      bytesPerSecond: 0,
+      version: '0',
+      clock: this.group.clock,
+      signal: NEVER,
+      standstillMsMax: 30_000,
       nodes: async () => nodes(),
       onEvent: (event) => this.events.push(event),
     });
@@ -161,7 +173,8 @@ export class BackedUpGroup {
     const { replica } = restored;
     const kv = new MemoryKvStore();
     const state = await openDerivedState({
-      ...{ kv, durableIndexMax: LogIndex(0) },
+      kv,
+      durableIndexMax: LogIndex(0),
       onEvent: (event) => assert.fail(JSON.stringify(event)),
     });
     for (let index = 1; index <= lastIndex; index++) {

@@ -242,8 +242,13 @@ test('what a backup still reads is kept on its node, for as long as it is heard 
 async function assertWhole(disk: MemoryDisk, directory: string, lastIndex: number): Promise<void> {
   const nothing = (): void => {};
   const inspection = await inspectStore({
-    ...{ disk, directory, depth: 'records', isLive: false, signal: NEVER },
-    ...{ onDamage: nothing, onProgress: nothing },
+    disk,
+    directory,
+    depth: 'records',
+    isLive: false,
+    signal: NEVER,
+    onDamage: nothing,
+    onProgress: nothing,
   });
   assert.equal(inspection.damageCount, 0);
   assert.equal(inspection.startup?.kind, 'opens');

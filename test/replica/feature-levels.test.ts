@@ -11,7 +11,12 @@ import { LATER_LEVEL, LATER_PROGRAM, laterRecord } from './later-program.ts';
 import { ReplicaGroup } from './replica-group.ts';
 
 const LINE = {
-  ...{ atMs: 1, actor: 'ops', action: 'features', phase: 'done', planHash: '', details: '' },
+  atMs: 1,
+  actor: 'ops',
+  action: 'features',
+  phase: 'done',
+  planHash: '',
+  details: '',
   configIndex: LogIndex(0),
 };
 

@@ -105,7 +105,9 @@ class Broker {
       state,
       transport: this.#transport,
       snapshots: {
-        ...{ files, home: derivedHome(stateOptions), port: createSnapshotClient() },
+        files,
+        home: derivedHome(stateOptions),
+        port: createSnapshotClient(),
         limits: { pauseMsMin: 0, memberGraceMs: 0 },
       },
       tickMs: TICK_MS,

@@ -12,13 +12,22 @@ import type { SnapshotAnswers } from '../../src/replica/snapshot/snapshot-port.t
 import { snapshotService } from '../../src/replica/snapshot/snapshot-service.ts';
 
 const caller = {
-  ...{ clusterId: 'c', groupId: 'g', nodeId: 'n1', storeUuid: 'u', bootId: 'b' },
-  ...{ segmentSizeBytes: MIB, toNodeId: 'n2' },
+  clusterId: 'c',
+  groupId: 'g',
+  nodeId: 'n1',
+  storeUuid: 'u',
+  bootId: 'b',
+  segmentSizeBytes: MIB,
+  toNodeId: 'n2',
 };
 const offer: SnapshotOffer = {
-  ...{ caller, term: Term(3) },
+  caller,
+  term: Term(3),
   snapshot: {
-    ...{ appliedIndex: LogIndex(90), appliedTerm: Term(3), chunkCount: 3, sha256: 'ab'.repeat(32) },
+    appliedIndex: LogIndex(90),
+    appliedTerm: Term(3),
+    chunkCount: 3,
+    sha256: 'ab'.repeat(32),
     logStart: { index: LogIndex(60), offset: PhysicalOffset(MIB + 4096) },
   },
   base: {

@@ -50,7 +50,10 @@ export function entryId(term: number, index: number): RememberedPeer['promise'][
 export function remembered(more: Partial<RememberedPeer> = {}): RememberedPeer {
   const bootCount = more.bootCount ?? 1;
   return {
-    ...{ storeUuid: 'store-n2', bootCount, bootId: bootIdOf(bootCount), refusedBootId: null },
+    storeUuid: 'store-n2',
+    bootCount,
+    bootId: bootIdOf(bootCount),
+    refusedBootId: null,
     promise: NO_PROMISE,
     ...more,
   };
@@ -59,10 +62,18 @@ export function remembered(more: Partial<RememberedPeer> = {}): RememberedPeer {
 /** Of a founder of a group of three, on its first start. */
 export function identityOf(nodeId: string, more: Partial<PeerIdentity> = {}): PeerIdentity {
   return {
-    ...{ protocolVersion: PEER_PROTOCOL_VERSION, clusterId: 'c', groupId: 'g', nodeId },
-    ...{ storeUuid: `store-${nodeId}`, bootCount: 1, bootIds: bootIdsTo(more.bootCount ?? 1) },
-    ...{ term: Term(0), last: entryId(0, 0), segmentSizeBytes: 65_536 },
-    ...{ membershipIndex: 0, voters: ['n1', 'n2', 'n3'] },
+    protocolVersion: PEER_PROTOCOL_VERSION,
+    clusterId: 'c',
+    groupId: 'g',
+    nodeId,
+    storeUuid: `store-${nodeId}`,
+    bootCount: 1,
+    bootIds: bootIdsTo(more.bootCount ?? 1),
+    term: Term(0),
+    last: entryId(0, 0),
+    segmentSizeBytes: 65_536,
+    membershipIndex: 0,
+    voters: ['n1', 'n2', 'n3'],
     addresses: { raft: `${nodeId}:1`, grpc: `${nodeId}:2`, http: '' },
     ...more,
   };

@@ -24,7 +24,8 @@ test('a peer is admitted on no stream before its store is pinned on the disk', a
     self: identityOf(n1, { voters: [n1, n2] }),
     claim: () => ({ term: Term(0), last: entryId(0, 0) }),
     founders: [n1, n2],
-    ...{ membership, memory },
+    membership,
+    memory,
     onEvent: () => {},
   });
   const verdicts: unknown[] = [];

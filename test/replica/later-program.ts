@@ -27,7 +27,10 @@ export const LATER_LEVEL = FEATURE_LEVEL_MAX + 1;
 
 /** Why the retention of a topic was set. */
 export const RETENTION_REASONS = defineTable({
-  ...{ letter: '~', name: 'reasons of retention', since: LATER_LEVEL, topicAt: 'first' },
+  letter: '~',
+  name: 'reasons of retention',
+  since: LATER_LEVEL,
+  topicAt: 'first',
   keyColumns: { topicNumber: u32Column },
   valueColumns: { reason: textColumn, minRetentionMs: u64Column, isForced: flagColumn },
 });
@@ -70,7 +73,9 @@ export const LATER_PROGRAM: ApplyRules = {
 /** A record that only that program knows. */
 export function laterRecord(): Uint8Array {
   const command: CommandOf<typeof format> = {
-    ...{ kind: 'minRetentionOfAll', minRetentionMs: 77, reason: 'of a test' },
+    kind: 'minRetentionOfAll',
+    minRetentionMs: 77,
+    reason: 'of a test',
   };
   return (commands as CommandSet<typeof command, CommandResult>).encode(command);
 }

@@ -10,7 +10,10 @@ import { messageProposal, ReplicaGroup, type RunningNode } from './replica-group
 const n = (number: number) => NodeId(`n${number}`);
 
 const memberOf = (nodeId: NodeId, more: Partial<Member> = {}): Member => ({
-  ...{ nodeId, raftAddress: `${nodeId}:10912`, storeUuid: null, priority: 0 },
+  nodeId,
+  raftAddress: `${nodeId}:10912`,
+  storeUuid: null,
+  priority: 0,
   ...more,
 });
 

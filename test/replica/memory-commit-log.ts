@@ -65,7 +65,14 @@ export class MemoryStore {
     const { hardState, base, commitIndex, bootCount, bootIds, peers, hasTornTail } = this;
     const entries = [...this.entries];
     return Object.assign(image, {
-      ...{ hardState, base, entries, commitIndex, bootCount, bootIds, peers, hasTornTail },
+      hardState,
+      base,
+      entries,
+      commitIndex,
+      bootCount,
+      bootIds,
+      peers,
+      hasTornTail,
     });
   }
 

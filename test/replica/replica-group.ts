@@ -131,7 +131,8 @@ export class ReplicaGroup {
       events: [],
       peerEvents: [],
       failures: [],
-      ...{ snapshots, snapshotEvents },
+      snapshots,
+      snapshotEvents,
       gone: false,
     };
     const onFatal = (error: unknown) => {

@@ -60,7 +60,10 @@ export class RestoredGroup {
     const identity = { clusterId, groupId, nodeId, segmentSizeBytes };
     const { clock } = this;
     const log = await openCommitLog(this.#disk, {
-      ...{ directory, identity, clock, onFatal },
+      directory,
+      identity,
+      clock,
+      onFatal,
       mintUuid: () => `store-${nodeId}`,
       mintBootId: () => (++bootCount).toString(16).padStart(16, '0'),
     });
@@ -73,7 +76,8 @@ export class RestoredGroup {
     };
     const state = await openDerivedState(stateOptions);
     const files = await SnapshotFiles.open({
-      ...{ disk: this.#disk, replicaDirectory: directory },
+      disk: this.#disk,
+      replicaDirectory: directory,
       onEvent: (event) => assert.fail(JSON.stringify(event)),
     });
     const addresses = { raft: `${nodeId}:10912`, grpc: `${nodeId}:8081`, http: '' };
@@ -84,13 +88,26 @@ export class RestoredGroup {
       raftAddress: each.raftAddress,
     }));
     const transport = new MemoryPeers({
-      ...{ network: this.network, log, members: founders, addresses, clock, onFatal },
+      network: this.network,
+      log,
+      members: founders,
+      addresses,
+      clock,
+      onFatal,
       onEvent: (event) => peerEvents.push(event),
     });
     const replica = await startReplica({
-      ...{ identity, members: founders, addresses, log, state, transport, clock, onFatal },
+      identity,
+      members: founders,
+      addresses,
+      log,
+      state,
+      transport,
+      clock,
+      onFatal,
       snapshots: {
-        ...{ files, home: derivedHome(stateOptions) },
+        files,
+        home: derivedHome(stateOptions),
         port: this.#snapshots.portOf(nodeId),
       },
       random: new Prng(1, nodeId),

@@ -38,7 +38,8 @@ async function verified(
   const { replica } = group.node(nodeId);
   const damages: LogDamage[] = [];
   const parts = {
-    ...{ replica, clock: group.clock },
+    replica,
+    clock: group.clock,
     snapshots: replica.snapshotKeeper?.files ?? null,
     standingAt: () => null,
     withScratch: <T>(work: (store: MemoryKvStore) => Promise<T>) => work(scratch()),
@@ -123,7 +124,8 @@ test('a replica that applied another value than its log says is found', async ()
 /** Retention has taken the beginning of every log. */
 async function compactedGroup(): Promise<ReplicaGroup> {
   const group = await ReplicaGroup.started({
-    ...{ segmentSizeBytes: SEGMENT, snapshotLimits: SNAPSHOT_LIMITS },
+    segmentSizeBytes: SEGMENT,
+    snapshotLimits: SNAPSHOT_LIMITS,
   });
   await group.pinned();
   await group.createTopic();
@@ -194,7 +196,8 @@ test('a run ends when whoever asked goes away', async () => {
   const { replica } = group.node('n2' as NodeId);
   const gone = new AbortController();
   const parts = {
-    ...{ replica, clock: group.clock },
+    replica,
+    clock: group.clock,
     snapshots: replica.snapshotKeeper?.files ?? null,
     standingAt: () => null,
     withScratch: async () => 'not wanted',

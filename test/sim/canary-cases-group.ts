@@ -35,7 +35,9 @@ export const MEMBERSHIP_CASES: readonly Canary[] = [
     witnesses: [
       {
         muted: ['E1', 'L6', 'L8', 'V1', 'V2'],
-        ...{ foundBy: ['I7'], profile: 'membership-3', seedCountMax: 50 },
+        foundBy: ['I7'],
+        profile: 'membership-3',
+        seedCountMax: 50,
       },
       // A majority of the wrong nodes elects and commits nothing once the right ones are gone.
       { muted: DECIDED_WRONGLY, foundBy: ['V1', 'V2'], profile: 'membership-3', seedCountMax: 20 },

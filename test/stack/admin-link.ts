@@ -20,12 +20,20 @@ const SOME_BYTES = new Uint8Array(1);
 const GIB = 2 ** 30;
 
 export const FACTS: NodeFacts = {
-  ...{ version: '0.0.0', uptimeMs: 1, loopDelayMsP99: 1, swapUsedBytes: 0 },
-  ...{ scrubFinishedAtMs: null, repair: '', zone: '' },
+  version: '0.0.0',
+  uptimeMs: 1,
+  loopDelayMsP99: 1,
+  swapUsedBytes: 0,
+  scrubFinishedAtMs: null,
+  repair: '',
+  zone: '',
   departure: { state: 'serving', userCount: 0 },
 };
 export const ROOM: RoomReport = {
-  ...{ level: 'ok', totalBytes: 200 * GIB, freeBytes: 100 * GIB, reserveBytes: GIB },
+  level: 'ok',
+  totalBytes: 200 * GIB,
+  freeBytes: 100 * GIB,
+  reserveBytes: GIB,
 };
 export const TASKS: NodeTasks = {
   takeSnapshot: async () => 'a snapshot was taken',

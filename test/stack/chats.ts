@@ -69,9 +69,17 @@ export class Chats {
       await this.#world.sleep(this.#random.below(PAUSE_MS_MAX));
       const body = Buffer.from(`${number}`);
       const message: OutgoingMessage = {
-        ...{ topic: TOPIC, messageId: `${liteTopic}.${number}`, body, bodyEncoding: 'identity' },
-        ...{ tag: null, keys: [], userProperties: {}, bornTimestampMs: 1, bornHost: '10.1.0.4:8' },
-        ...{ traceContext: null, liteTopic },
+        topic: TOPIC,
+        messageId: `${liteTopic}.${number}`,
+        body,
+        bodyEncoding: 'identity',
+        tag: null,
+        keys: [],
+        userProperties: {},
+        bornTimestampMs: 1,
+        bornHost: '10.1.0.4:8',
+        traceContext: null,
+        liteTopic,
       };
       for (;;) {
         const result = await this.#ask({ kind: 'send', messages: [message] });
@@ -90,9 +98,17 @@ export class Chats {
       // As clients do it, in full and again and again.
       if (this.#random.chance(1, 8)) await this.#subscribe(clientId);
       const result = await this.#ask({
-        ...{ kind: 'receive', group: GROUP, topic: TOPIC, filter: { tags: [] }, batchSize: 8 },
-        ...{ invisibleMs: INVISIBLE_MS, autoRenew: false, waitMs: 300 },
-        ...{ clientId, attemptId: '', isLite: true },
+        kind: 'receive',
+        group: GROUP,
+        topic: TOPIC,
+        filter: { tags: [] },
+        batchSize: 8,
+        invisibleMs: INVISIBLE_MS,
+        autoRenew: false,
+        waitMs: 300,
+        clientId,
+        attemptId: '',
+        isLite: true,
       });
       if (result.kind !== 'answer' || result.response.kind !== 'received') continue;
       const { messages } = result.response;
@@ -110,7 +126,12 @@ export class Chats {
 
   async #subscribe(clientId: string): Promise<void> {
     await this.#ask({
-      ...{ kind: 'liteSync', topic: TOPIC, group: GROUP, clientId, action: 'replace', from: null },
+      kind: 'liteSync',
+      topic: TOPIC,
+      group: GROUP,
+      clientId,
+      action: 'replace',
+      from: null,
       liteTopics: this.#wantedBy(clientId),
     });
   }

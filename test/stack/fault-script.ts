@@ -188,7 +188,10 @@ function drawFault(
     }
     case 'olderImage':
       return {
-        ...{ kind, ...onWeak, atMs: anyTime, restoreAfterMs: 100 + random.below(3_000) },
+        kind,
+        ...onWeak,
+        atMs: anyTime,
+        restoreAfterMs: 100 + random.below(3_000),
         isOutdone: random.chance(3, 4),
       };
     case 'clone':

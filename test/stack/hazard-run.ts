@@ -63,7 +63,12 @@ function scriptOf(
   { chaosMs = CHAOS_MS, producers = 4, consumers = 2, retentionSizeBytes = null }: Stage,
 ): StackScript {
   return {
-    ...{ seed, profile: 'hazard', chaosMs, producers, consumers, retentionSizeBytes },
+    seed,
+    profile: 'hazard',
+    chaosMs,
+    producers,
+    consumers,
+    retentionSizeBytes,
     // A chance and a round of its own for each, and other ones for each seed.
     faults: faults.map((fault, i) => ({ ...fault, salt: 1_000 * seed + i, round: (seed + i) % 4 })),
   };

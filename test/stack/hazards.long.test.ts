@@ -18,8 +18,12 @@ const CALM_TIMEOUT_MS = 60_000;
 test('H1: power fails in the very moment of an acknowledgement, at one node and at all', async () => {
   const storm: readonly PlannedFault[] = [
     ...times(6, 250, (atMs, i) => ({
-      ...{ kind: 'trap', atMs, target: i % 3, moment: 'acknowledges' },
-      ...{ afterRounds: i % 4, downMs: DOWN_MS },
+      kind: 'trap',
+      atMs,
+      target: i % 3,
+      moment: 'acknowledges',
+      afterRounds: i % 4,
+      downMs: DOWN_MS,
     })),
     ...times(4, 700, (atMs) => ({ kind: 'powerCutAll', atMs, downMs: [100, 200, 300] })),
   ];
@@ -30,11 +34,17 @@ test('H1: power fails in the very moment of an acknowledgement, at one node and 
 test('H2: a sync fails once and leaves a page cache that lies, then the power fails', async () => {
   const storm: readonly PlannedFault[] = [
     ...times(4, 800, (atMs, i) => ({
-      ...{ kind: 'syncError', atMs, target: i === 0 ? 'leader' : i % 3, after: i },
+      kind: 'syncError',
+      atMs,
+      target: i === 0 ? 'leader' : i % 3,
+      after: i,
     })),
     { kind: 'writeError', atMs: 1_800, target: 'leader', after: 1 },
     ...times(4, 800, (atMs, i) => ({
-      ...{ kind: 'powerCut', atMs: atMs + 200, target: i % 3, downMs: DOWN_MS },
+      kind: 'powerCut',
+      atMs: atMs + 200,
+      target: i % 3,
+      downMs: DOWN_MS,
     })),
   ];
   await survives(storm);
@@ -45,8 +55,12 @@ test('H2: a sync fails once and leaves a page cache that lies, then the power fa
 test('H3: the last writes are torn, at every step of them', async () => {
   await survives([
     ...times(8, 350, (atMs, i) => ({
-      ...{ kind: 'trap', atMs, target: i % 3, moment: 'acknowledges' },
-      ...{ afterRounds: i, downMs: 150 },
+      kind: 'trap',
+      atMs,
+      target: i % 3,
+      moment: 'acknowledges',
+      afterRounds: i,
+      downMs: 150,
     })),
     { kind: 'rot', atMs: 4_500, target: 1, downMs: 100, how: 'beyondEnd' },
   ]);
@@ -71,7 +85,10 @@ for (const how of ROT_KINDS) {
 test('H6: derived state is lost on each node in turn: it comes from the log, which stays as it is', async () => {
   await survives([
     ...times(6, 500, (atMs, i) => ({
-      ...{ kind: 'deleteDerived', atMs, target: i % 3, downMs: 200 },
+      kind: 'deleteDerived',
+      atMs,
+      target: i % 3,
+      downMs: 200,
     })),
   ]);
 });
@@ -79,7 +96,12 @@ test('H6: derived state is lost on each node in turn: it comes from the log, whi
 test('H7: power fails while a vote is written; one slot of the superblock rots, and then both', async () => {
   const storm: readonly PlannedFault[] = [
     ...times(5, 400, (atMs, i) => ({
-      ...{ kind: 'trap', atMs, target: i % 3, moment: 'votes', afterRounds: i, downMs: 150 },
+      kind: 'trap',
+      atMs,
+      target: i % 3,
+      moment: 'votes',
+      afterRounds: i,
+      downMs: 150,
     })),
     ...times(3, 900, (atMs) => ({ kind: 'isolate', atMs, target: 'leader', forMs: 500 })),
     { kind: 'superblock', atMs: 2_000, target: 1, downMs: 200, slots: [0] },
@@ -95,8 +117,12 @@ test('H8: names of files that were not synced are lost, while segments are begun
   const storm: readonly PlannedFault[] = [
     ...times(6, 450, (atMs, i) => ({ kind: 'powerCut', atMs, target: i % 3, downMs: 100 })),
     ...times(6, 450, (atMs, i) => ({
-      ...{ kind: 'trap', atMs: atMs + 90, target: i % 3, moment: 'boots' },
-      ...{ afterRounds: i, downMs: 100 },
+      kind: 'trap',
+      atMs: atMs + 90,
+      target: i % 3,
+      moment: 'boots',
+      afterRounds: i,
+      downMs: 100,
     })),
   ];
   await survives(storm);
@@ -172,7 +198,9 @@ test('H11: disks hang for a while, that of the leader too: another one leads, an
 
 /** Segments go as soon as they are consumed. */
 const RETENTION: Stage = {
-  ...{ chaosMs: 11_000, producers: 6, consumers: 5 },
+  chaosMs: 11_000,
+  producers: 6,
+  consumers: 5,
   retentionSizeBytes: 16 * KIB,
 };
 const AWAY_MS = 2_200;
@@ -213,8 +241,12 @@ test('H18: power fails in each step of an installation', async () => {
   const moments = ['pulls', 'installs', 'rebuilds'] as const;
   for (const afterRounds of [1, 4]) {
     const traps = moments.map((moment, i) => ({
-      ...{ kind: 'trap' as const, atMs: 1_500 + i * CYCLE_MS, target: 2, moment },
-      ...{ afterRounds, downMs: 200 },
+      kind: 'trap' as const,
+      atMs: 1_500 + i * CYCLE_MS,
+      target: 2,
+      moment,
+      afterRounds,
+      downMs: 200,
     }));
     const results = await survives([...leavesBehind(2, 3), ...traps], RETENTION);
     const isInstalled = results.some(({ installs }) => installs > 0);
@@ -226,10 +258,16 @@ test('H18: another leader, and with it another snapshot, while one is on its way
   const storm: readonly PlannedFault[] = [
     ...leavesBehind(2, 3),
     ...times(3, CYCLE_MS, (atMs, i) => ({
-      ...{ kind: 'kill', atMs: atMs + AWAY_MS + 30 * (i + 1), target: 'leader', downMs: 150 },
+      kind: 'kill',
+      atMs: atMs + AWAY_MS + 30 * (i + 1),
+      target: 'leader',
+      downMs: 150,
     })),
     ...times(3, CYCLE_MS, (atMs, i) => ({
-      ...{ kind: 'breakStream', atMs: atMs + AWAY_MS + 20 * (i + 1), target: 2, forMs: 0 },
+      kind: 'breakStream',
+      atMs: atMs + AWAY_MS + 20 * (i + 1),
+      target: 2,
+      forMs: 0,
     })),
   ];
   const results = await survives(storm, RETENTION);
@@ -242,7 +280,10 @@ test('H18: another leader, and with it another snapshot, while one is on its way
 test('H19: nodes die at any step of applying: derived state and its place in the log stay together', async () => {
   await survives([
     ...times(9, 330, (atMs, i) => ({
-      ...{ kind: i % 2 === 0 ? 'kill' : 'powerCut', atMs, target: i % 3, downMs: 80 },
+      kind: i % 2 === 0 ? 'kill' : 'powerCut',
+      atMs,
+      target: i % 3,
+      downMs: 80,
     })),
     ...times(3, 1_000, (atMs) => ({
       kind: 'killThenPowerCut',
@@ -257,8 +298,12 @@ test('H21: a clone runs beside its original, and a node calls a foreign cluster'
   await survives([{ kind: 'clone', atMs: 2_000, target: 1, downMs: 0, forMs: 1_500 }]);
   await survives([
     {
-      ...{ kind: 'wrongCluster', atMs: 2_000, target: 2, downMs: 100 },
-      ...{ isEmpty: false, forMs: 1_500 },
+      kind: 'wrongCluster',
+      atMs: 2_000,
+      target: 2,
+      downMs: 100,
+      isEmpty: false,
+      forMs: 1_500,
     },
   ]);
 });

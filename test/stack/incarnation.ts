@@ -48,7 +48,9 @@ const RETENTION_PERIOD_MS = 200;
 const REPLAYED_SIZE_BYTES_MAX = 64 * 1024;
 /** Whoever is away for as long as a crash takes is left behind. */
 const SNAPSHOT_LIMITS = {
-  ...{ entriesMax: 400, periodMs: 5_000, pauseMsMin: 50 },
+  entriesMax: 400,
+  periodMs: 5_000,
+  pauseMsMin: 50,
   memberGraceMs: MEMBER_GRACE_MS,
 };
 /** Elections in a few ticks: more of them in a run. */
@@ -81,7 +83,8 @@ export async function bootNode(node: StackNode, running: Incarnation): Promise<v
   const identity = { clusterId, groupId, nodeId, segmentSizeBytes };
   const opened = await openCommitLog(node.disk, {
     directory: STORE_DIRECTORY,
-    ...{ identity, clock },
+    identity,
+    clock,
     mintUuid: () => founded.storeUuid ?? node.mintUuid(),
     mintBootId: () => node.mintBootId(),
     tailCacheSizeBytes: TAIL_CACHE_SIZE_BYTES,
@@ -104,14 +107,17 @@ export async function bootNode(node: StackNode, running: Incarnation): Promise<v
   const state = bugs.wrapState(await openDerivedState(stateOptions));
   if (!running.isAlive) return;
   const files = await SnapshotFiles.open({
-    ...{ disk: node.disk, replicaDirectory: STORE_DIRECTORY },
+    disk: node.disk,
+    replicaDirectory: STORE_DIRECTORY,
     onEvent: (event) => observer.violation('F3', `${nodeId}: ${JSON.stringify(event)}`),
   });
   if (!running.isAlive) return;
   running.files = files;
   const { snapshots } = node.world;
   const parts = {
-    ...{ files, home: derivedHome(stateOptions), port: snapshots.portOf(nodeId) },
+    files,
+    home: derivedHome(stateOptions),
+    port: snapshots.portOf(nodeId),
     limits: SNAPSHOT_LIMITS,
   };
   await join(node, running, { log, state, snapshots: parts, members: founded.members });
@@ -126,12 +132,18 @@ async function foundingOf(node: StackNode, running: Incarnation): Promise<Settle
   const group = { clusterId, groupId: 'g', segmentSizeBytes };
   if (world.group === null) return { ...group, members: founders, storeUuid: null };
   const asked = {
-    ...{ ...group, nodeId, directory: STORE_DIRECTORY, advertised: { raft: addressOf(nodeId) } },
-    ...{ members: isFounder ? founders : [], token: joinPlan?.token ?? null },
+    ...group,
+    nodeId,
+    directory: STORE_DIRECTORY,
+    advertised: { raft: addressOf(nodeId) },
+    members: isFounder ? founders : [],
+    token: joinPlan?.token ?? null,
     join: joinPlan?.addresses ?? [],
   };
   const settled = await settleFounding(asked, {
-    ...{ disk: node.disk, clock: running.clock, logger: SILENT },
+    disk: node.disk,
+    clock: running.clock,
+    logger: SILENT,
     connect: (address) => new AdminLink(world, nodeId, running.clock).to(address),
     mintUuid: () => node.mintUuid(),
     signal: new AbortController().signal,
@@ -160,7 +172,11 @@ async function join(
   const addresses = { raft: addressOf(nodeId), grpc: `${nodeId}:8081`, http: '' };
   const network = node.isClone ? new CallersNetwork(world.network) : world.network;
   const peers = new MemoryPeers({
-    ...{ network, members, addresses, clock, onFatal },
+    network,
+    members,
+    addresses,
+    clock,
+    onFatal,
     log: bugs.wrapPins(log),
     onEvent: (event) => onPeerEvent(node, event),
   });
@@ -168,7 +184,13 @@ async function join(
   const watch = new RetentionWatch(world, nodeId);
   const replica = await startReplica({
     identity: log.identity,
-    ...{ members, addresses, log, state, snapshots, clock, onFatal },
+    members,
+    addresses,
+    log,
+    state,
+    snapshots,
+    clock,
+    onFatal,
     transport: spied(node, peers, watch),
     random: node.raftRandom(),
     timing: TIMING,
@@ -248,8 +270,12 @@ function serve(node: StackNode, running: Incarnation, watched: Watched): void {
   const replica = world.bugs.wrapReplica(inner);
   const forwarder = new MemoryForwarder(world, nodeId);
   const broker = createBroker({
-    ...{ replica, clock, autoCreateTopics: true, storeHost },
-    ...{ transport: forwarder, transactions: QUICK_CHECKS },
+    replica,
+    clock,
+    autoCreateTopics: true,
+    storeHost,
+    transport: forwarder,
+    transactions: QUICK_CHECKS,
     retention: world.bugs.wrapLimits({ ageMsMax: null, sizeBytesMax: world.retentionSizeBytes }),
     retentionBounds: () => {
       watch.onLook(Term(inner.status().term));
@@ -267,7 +293,11 @@ function serve(node: StackNode, running: Incarnation, watched: Watched): void {
     const random = node.adminRandom();
     const admin = createAdmin({
       replica: world.bugs.wrapAdminReplica(inner),
-      ...{ clock, founders, facts: () => FACTS, diskRoom: () => ROOM, tasks: TASKS },
+      clock,
+      founders,
+      facts: () => FACTS,
+      diskRoom: () => ROOM,
+      tasks: TASKS,
       mixedSubscriptions: () => broker.mixedSubscriptions(),
       transport: new AdminLink(world, nodeId, clock),
       randomBytes: (count) => Uint8Array.from({ length: count }, () => random.below(256)),
@@ -278,7 +308,10 @@ function serve(node: StackNode, running: Incarnation, watched: Watched): void {
   running.forwarder = forwarder;
   running.gateway = world.bugs.wrapGateway(
     createGateway({
-      ...{ replica, clock, broker, transport: forwarder },
+      replica,
+      clock,
+      broker,
+      transport: forwarder,
       ownAddresses: { raft: addressOf(nodeId), grpc: `${nodeId}:8081`, http: '' },
       memberRaftAddress: addressOf,
     }),

@@ -123,7 +123,15 @@ test('a leader that hears nobody stops leading', async () => {
 
 function message(messageId: string, body: Uint8Array): OutgoingMessage {
   return {
-    ...{ topic: TOPIC, messageId, body, bodyEncoding: 'identity', tag: null, keys: [] },
-    ...{ userProperties: {}, bornTimestampMs: 1, bornHost: '10.1.0.1:5', traceContext: null },
+    topic: TOPIC,
+    messageId,
+    body,
+    bodyEncoding: 'identity',
+    tag: null,
+    keys: [],
+    userProperties: {},
+    bornTimestampMs: 1,
+    bornHost: '10.1.0.1:5',
+    traceContext: null,
   };
 }

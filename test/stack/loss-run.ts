@@ -153,7 +153,9 @@ export class LossRun {
     const prints = new Map<number, string>();
     const reading = dumpLog({
       ...placeIn(node),
-      ...{ from: LogIndex(1), isLive: false, onDamage: () => {} },
+      from: LogIndex(1),
+      isLive: false,
+      onDamage: () => {},
       onEntry: ({ header: { desc } }) => {
         const { index, term, type, physicalOffset, payloadSizeBytes, payloadCrc } = desc;
         const payloadOffset = physicalOffset + ENTRY_HEADER_SIZE_BYTES;

@@ -85,9 +85,16 @@ export class NewHistory {
     const { observer } = this.#world;
     const messages: readonly OutgoingMessage[] = [
       {
-        ...{ topic: TOPIC, messageId: `after-${what}`, body: new Uint8Array(10) },
-        ...{ bodyEncoding: 'identity', tag: 'T', keys: [], userProperties: {} },
-        ...{ bornTimestampMs: 1, bornHost: '10.1.0.1:5', traceContext: null },
+        topic: TOPIC,
+        messageId: `after-${what}`,
+        body: new Uint8Array(10),
+        bodyEncoding: 'identity',
+        tag: 'T',
+        keys: [],
+        userProperties: {},
+        bornTimestampMs: 1,
+        bornHost: '10.1.0.1:5',
+        traceContext: null,
       },
     ];
     const asking = this.#world.call(winner, { kind: 'send', messages }, SEND_MS);

@@ -226,8 +226,14 @@ export class Operators {
     // A token that nobody has used lets in whoever comes first; nobody comes second.
     const storeUuid = isOld ? random.pick(goneStores) : `rogue-${nodeId}`;
     const request: JoinRequest = {
-      ...{ kind: 'join', token: ticket.token, nodeId, storeUuid },
-      ...{ raftAddress: addressOf(nodeId), clusterId: '', groupId: '', diskFreeBytes: null },
+      kind: 'join',
+      token: ticket.token,
+      nodeId,
+      storeUuid,
+      raftAddress: addressOf(nodeId),
+      clusterId: '',
+      groupId: '',
+      diskFreeBytes: null,
     };
     const node = random.pick(running);
     const asking = { remainingMs: CALL_MS, hops: 0, stale: false, request, options: NO_OPTIONS };

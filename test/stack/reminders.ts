@@ -61,9 +61,17 @@ export class Reminders {
       const deliverAtMs = this.#world.clock.wallMs() + aheadMs;
       this.#dueAtMs.set(messageId, deliverAtMs);
       const message: OutgoingMessage = {
-        ...{ topic: TOPIC, messageId, body: Buffer.from(messageId), bodyEncoding: 'identity' },
-        ...{ tag: null, keys: [], userProperties: {}, bornTimestampMs: 1, bornHost: '10.1.0.3:7' },
-        ...{ traceContext: null, deliverAtMs },
+        topic: TOPIC,
+        messageId,
+        body: Buffer.from(messageId),
+        bodyEncoding: 'identity',
+        tag: null,
+        keys: [],
+        userProperties: {},
+        bornTimestampMs: 1,
+        bornHost: '10.1.0.3:7',
+        traceContext: null,
+        deliverAtMs,
       };
       const result = await this.#ask({ kind: 'send', messages: [message] });
       if (result.kind !== 'answer' || result.response.kind !== 'sent') continue;
@@ -96,9 +104,16 @@ export class Reminders {
     while (!this.isOver) {
       await this.#world.sleep(20);
       const result = await this.#ask({
-        ...{ kind: 'receive', group: GROUP, topic: TOPIC, filter: { tags: [] }, batchSize: 32 },
-        ...{ invisibleMs: INVISIBLE_MS, autoRenew: false, waitMs: 500 },
-        ...{ clientId: 'calendar', attemptId: '' },
+        kind: 'receive',
+        group: GROUP,
+        topic: TOPIC,
+        filter: { tags: [] },
+        batchSize: 32,
+        invisibleMs: INVISIBLE_MS,
+        autoRenew: false,
+        waitMs: 500,
+        clientId: 'calendar',
+        attemptId: '',
       });
       if (result.kind !== 'answer' || result.response.kind !== 'received') continue;
       for (const { messageId, queueId, queueOffset } of result.response.messages) {

@@ -86,7 +86,11 @@ export async function runScript(script: StackScript, options: RunOptions = {}): 
   const watchGroup = operations === null ? null : (own: StackWorld) => new GroupWatch(own);
   const size = founderCount === undefined ? {} : { founderCount };
   const world = new StackWorld(script.seed, {
-    ...{ ...options, ...size, retentionSizeBytes, watchGroup, upgrades },
+    ...options,
+    ...size,
+    retentionSizeBytes,
+    watchGroup,
+    upgrades,
     // Else what is said of a time is only as good as the clocks.
     clocksAgree: script.loss != null && script.seed % 4 < 2,
   });
@@ -153,7 +157,9 @@ class Run {
     const workload = this.#workload;
     const { digest, eventCount, checkCount } = observer;
     return {
-      ...{ digest, eventCount, checkCount },
+      digest,
+      eventCount,
+      checkCount,
       seed: this.#script.seed,
       profile: this.#script.profile,
       violation: observer.violations[0] ?? null,
@@ -163,7 +169,8 @@ class Run {
       consumed: workload.doneAtMs.size,
       entries: observer.appliedMax,
       leaders: observer.leaderCount,
-      ...{ compactions: observer.compactionCount, installs: observer.installCount },
+      compactions: observer.compactionCount,
+      installs: observer.installCount,
       faults: this.#faults.counts,
       configs: this.#world.group?.ledger.configs.length ?? 0,
       commands: this.#operators?.counts ?? this.#loss?.counts ?? new Map(),

@@ -41,8 +41,16 @@ export function scriptOf(seed: number, profile: StackProfile): StackScript {
   const faults = faultScriptOf(seed, profile);
   const operations = profile.operations === null ? null : operationScriptOf(seed, profile);
   return {
-    ...{ seed, profile: name, chaosMs, producers, consumers, retentionSizeBytes },
-    ...{ founderCount: profile.founderCount, loss: profile.loss, faults, operations },
+    seed,
+    profile: name,
+    chaosMs,
+    producers,
+    consumers,
+    retentionSizeBytes,
+    founderCount: profile.founderCount,
+    loss: profile.loss,
+    faults,
+    operations,
     ...(profile.upgrades && { upgrades: true }),
     ...(profile.inOrder && { inOrder: true }),
     ...(profile.inTransactions && { inTransactions: true }),

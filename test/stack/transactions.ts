@@ -25,7 +25,9 @@ const QUESTION_MS_MAX = 2_000;
 
 /** Often, and for ever: a storm may last longer than the checks of production. */
 export const QUICK_CHECKS: TransactionSettings = {
-  ...{ firstCheckMs: 800, checkIntervalMs: 1_500, checksMax: 1_000_000 },
+  firstCheckMs: 800,
+  checkIntervalMs: 1_500,
+  checksMax: 1_000_000,
 };
 
 export class Transactions {
@@ -100,9 +102,17 @@ export class Transactions {
   /** null: whether there is a transaction is unknown. */
   async #begin(messageId: string): Promise<string | null> {
     const message: OutgoingMessage = {
-      ...{ topic: TOPIC, messageId, body: Buffer.from(messageId), bodyEncoding: 'identity' },
-      ...{ tag: null, keys: [], userProperties: {}, bornTimestampMs: 1, bornHost: '10.1.0.2:6' },
-      ...{ traceContext: null, isTransactional: true },
+      topic: TOPIC,
+      messageId,
+      body: Buffer.from(messageId),
+      bodyEncoding: 'identity',
+      tag: null,
+      keys: [],
+      userProperties: {},
+      bornTimestampMs: 1,
+      bornHost: '10.1.0.2:6',
+      traceContext: null,
+      isTransactional: true,
     };
     const result = await this.#ask({ kind: 'send', messages: [message] });
     if (result.kind !== 'answer' || result.response.kind !== 'sent') return null;
@@ -128,9 +138,16 @@ export class Transactions {
     while (!this.isOver) {
       await this.#world.sleep(50);
       const result = await this.#ask({
-        ...{ kind: 'receive', group: GROUP, topic: TOPIC, filter: { tags: [] }, batchSize: 32 },
-        ...{ invisibleMs: INVISIBLE_MS, autoRenew: false, waitMs: 500 },
-        ...{ clientId: 'bank', attemptId: '' },
+        kind: 'receive',
+        group: GROUP,
+        topic: TOPIC,
+        filter: { tags: [] },
+        batchSize: 32,
+        invisibleMs: INVISIBLE_MS,
+        autoRenew: false,
+        waitMs: 500,
+        clientId: 'bank',
+        attemptId: '',
       });
       if (result.kind !== 'answer' || result.response.kind !== 'received') continue;
       this.#hasGroup = true;

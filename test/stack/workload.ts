@@ -176,7 +176,9 @@ export class Workload {
     const world = this.#world;
     const client = clientOf(world.seed, 'replayer');
     return new Replayer({
-      ...{ world, group: GROUP, random: client.random },
+      world,
+      group: GROUP,
+      random: client.random,
       ask: async (request) => {
         const result = await this.#ask(client, request, SEND_TIMEOUT_MS);
         this.#expectKnownFailure(result);
@@ -286,12 +288,16 @@ export class Workload {
       const result = await this.#ask(
         client,
         {
-          ...{ kind: 'receive', group: GROUP, topic: TOPIC, filter: { tags: [] } },
-          ...{
-            batchSize: 1 + random.below(16),
-            invisibleMs: this.#isQuick ? QUICK_INVISIBLE_MS : INVISIBLE_MS,
-          },
-          ...{ autoRenew: false, waitMs: random.below(800), clientId, attemptId: '' },
+          kind: 'receive',
+          group: GROUP,
+          topic: TOPIC,
+          filter: { tags: [] },
+          batchSize: 1 + random.below(16),
+          invisibleMs: this.#isQuick ? QUICK_INVISIBLE_MS : INVISIBLE_MS,
+          autoRenew: false,
+          waitMs: random.below(800),
+          clientId,
+          attemptId: '',
         },
         RECEIVE_TIMEOUT_MS,
       );
@@ -405,8 +411,16 @@ export class Workload {
     const body = this.bodies.get(messageId) ?? new Uint8Array(1);
     const messageGroup = this.#messageGroups?.get(messageId);
     return {
-      ...{ topic: TOPIC, messageId, body, bodyEncoding: 'identity', tag: 'T', keys: [messageId] },
-      ...{ userProperties: {}, bornTimestampMs: 1, bornHost: '10.1.0.1:5', traceContext: null },
+      topic: TOPIC,
+      messageId,
+      body,
+      bodyEncoding: 'identity',
+      tag: 'T',
+      keys: [messageId],
+      userProperties: {},
+      bornTimestampMs: 1,
+      bornHost: '10.1.0.1:5',
+      traceContext: null,
       ...(messageGroup !== undefined && { messageGroup }),
     };
   }

@@ -66,7 +66,8 @@ export class AccessModel {
   observed(): unknown {
     const byName = [...this.#users].sort(([a], [b]) => (a < b ? -1 : 1));
     return byName.map(([user, { facts, grants }]) => ({
-      ...{ user, ...facts },
+      user,
+      ...facts,
       grants: [...grants].sort(),
     }));
   }

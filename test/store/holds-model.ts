@@ -101,7 +101,8 @@ export function observedDueOfModel(topics: ReadonlyMap<string, { holds: HoldsMod
     const earliestMs = due.length === 0 ? null : Math.min(...due.map(({ dueMs }) => dueMs));
     const total = [...topics.values()].flatMap(({ holds }) => holds.holds);
     return {
-      ...{ topics: due.map(({ topic }) => topic).sort(), earliestMs },
+      topics: due.map(({ topic }) => topic).sort(),
+      earliestMs,
       total: total.filter(({ holdKind }) => holdKind === kind).length,
     };
   });

@@ -119,7 +119,8 @@ export function observedLite(state: DerivedState, topic: string): unknown {
       .sort(),
     clients: [...state.rows(liteClients).rows({ topicNumber })]
       .map(({ group, clientId, subscriptionCount: count }) => ({
-        ...{ name: `${group}/${clientId}`, count },
+        name: `${group}/${clientId}`,
+        count,
       }))
       .sort((a, b) => (a.name < b.name ? -1 : 1)),
     counts: [

@@ -109,14 +109,23 @@ function aDelivery(
 ): Command {
   const at = Array.from({ length: to - from }, (_, i) => from + i);
   return {
-    ...{ kind: 'deliver', group, topic, clientId: 'c', autoRenew: false, attemptId: '' },
-    ...{ atMs: START_MS, invisibleUntilMs: START_MS + 60_000, relay: '' },
+    kind: 'deliver',
+    group,
+    topic,
+    clientId: 'c',
+    autoRenew: false,
+    attemptId: '',
+    atMs: START_MS,
+    invisibleUntilMs: START_MS + 60_000,
+    relay: '',
     queues: [
       {
         queueId,
         nextOffset: QueueOffset(to),
         deliveries: at.map((each) => ({
-          ...{ queueOffset: QueueOffset(each), attempt: 1, deliveryId: `d${group}${each}` },
+          queueOffset: QueueOffset(each),
+          attempt: 1,
+          deliveryId: `d${group}${each}`,
         })),
         ...WITHOUT_ORDER,
       },

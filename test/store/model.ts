@@ -83,7 +83,9 @@ export class Model {
     const orderKey = topic.lite.orderKeys.get(command.liteTopic);
     if (orderKey === undefined) return { kind: 'liteMoved', waitingCount: 0 };
     const progress = topic.progress.get(`${command.group}/0`) ?? {
-      ...{ nextOffset: 0, inFlight: [], waiting: [] },
+      nextOffset: 0,
+      inFlight: [],
+      waiting: [],
     };
     const isOther = (at: number) => orderKeyAt(topic, 0, at) !== orderKey;
     progress.inFlight = progress.inFlight.filter(({ queueOffset }) => isOther(queueOffset));
@@ -362,9 +364,16 @@ export class Model {
     });
     if (isWaiting) return 'held';
     progress.inFlight.push({
-      ...{ queueOffset, attempt: attempts, deliveryId: 'replay', clientId: '', attemptId: '' },
-      ...{ invisibleUntilMs: atMs, autoRenew: false, firstDeliveredAtMs: atMs },
-      ...{ relay: '', isSuspended: false },
+      queueOffset,
+      attempt: attempts,
+      deliveryId: 'replay',
+      clientId: '',
+      attemptId: '',
+      invisibleUntilMs: atMs,
+      autoRenew: false,
+      firstDeliveredAtMs: atMs,
+      relay: '',
+      isSuspended: false,
     });
     progress.inFlight.sort((a, b) => a.queueOffset - b.queueOffset);
     this.#noteReplay(command);

@@ -75,7 +75,8 @@ export function observedOfModel(model: Model, words: Vocabulary): unknown {
     topics: topics.map(([topic, config]) => {
       const { queueCount, permission, messageTypes, createdAtMs, minRetentionMs } = config;
       const priorityQueues = [...config.priorities].map(([queueId, priority]) => ({
-        ...{ queueId, priority },
+        queueId,
+        priority,
       }));
       const facts = { queueCount, permission, messageTypes, createdAtMs, minRetentionMs };
       return { topic, ...facts, priorityQueues };
@@ -140,7 +141,9 @@ function observedQueues(model: Model, topic: ModelTopic | undefined, words: Voca
       const { nextOffset, inFlight, waiting } = found ?? nothing;
       const open = [...inFlight.map((d) => d.queueOffset), ...waiting.map((w) => w.firstOffset)];
       return {
-        ...{ nextOffset, inFlight, consumerOffset: Math.min(nextOffset, ...open) },
+        nextOffset,
+        inFlight,
+        consumerOffset: Math.min(nextOffset, ...open),
         waitingCount: waiting.reduce((sum, { messageCount }) => sum + messageCount, 0),
       };
     });

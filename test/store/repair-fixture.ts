@@ -72,7 +72,10 @@ export function logUnderTest(form: LogForm): LogUnderTest {
   const { index: before, end: start } = tipOfBase(base);
   const segmentAt = (offset: number): string => segmentPathAt(form, offset, SMALL);
   return {
-    ...{ form, chain, before, segmentAt },
+    form,
+    chain,
+    before,
+    segmentAt,
     segment: (place) => segmentAt(start + place * SMALL),
     usedSizeBytes: (place) => Math.max(0, Math.min(SMALL, chain.end - start - place * SMALL)),
     store: (end, other = chain) => storeOf(other, end, 1, form),

@@ -83,9 +83,16 @@ export class Producer {
 
   #message(sizeBytes: number): OutgoingMessage {
     return {
-      ...{ topic: this.#topic, messageId: randomUUID(), body: new Uint8Array(sizeBytes) },
-      ...{ bodyEncoding: 'identity', tag: null, keys: [], userProperties: {} },
-      ...{ bornTimestampMs: Date.now(), bornHost: '127.0.0.1:0', traceContext: null },
+      topic: this.#topic,
+      messageId: randomUUID(),
+      body: new Uint8Array(sizeBytes),
+      bodyEncoding: 'identity',
+      tag: null,
+      keys: [],
+      userProperties: {},
+      bornTimestampMs: Date.now(),
+      bornHost: '127.0.0.1:0',
+      traceContext: null,
     };
   }
 }

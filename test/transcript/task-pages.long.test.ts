@@ -89,8 +89,15 @@ pageTest('stuck-group', async ({ node, owner, shell }) => {
     ];
     await client.ask(REQUEST_CODE.heartbeat, {}, JSON.stringify({ clientID, consumerDataSet }));
     await client.ask(REQUEST_CODE.pullMessage, {
-      ...{ consumerGroup: 'ledger', topic: 'orders', queueId: 0, queueOffset: 0, maxMsgNums: 1 },
-      ...{ sysFlag: 0, commitOffset: 0, subVersion: 0, suspendTimeoutMillis: 0 },
+      consumerGroup: 'ledger',
+      topic: 'orders',
+      queueId: 0,
+      queueOffset: 0,
+      maxMsgNums: 1,
+      sysFlag: 0,
+      commitOffset: 0,
+      subVersion: 0,
+      suspendTimeoutMillis: 0,
     });
   }
   await shell.show(

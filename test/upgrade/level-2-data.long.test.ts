@@ -245,7 +245,10 @@ async function liteTopics({ owner, grpc }: Scene) {
 
 async function transaction({ grpc, after }: Scene) {
   const producer = new Producer({
-    ...{ endpoints: grpc, topic: 'payments', namespace: '', logger: quietLogger as never },
+    endpoints: grpc,
+    topic: 'payments',
+    namespace: '',
+    logger: quietLogger as never,
     checker: {
       check: async () => definitions.TransactionResolution.TRANSACTION_RESOLUTION_UNSPECIFIED,
     },

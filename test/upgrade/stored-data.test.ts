@@ -40,7 +40,9 @@ for (const release of RELEASES) {
       await owning(async (owner) => {
         let binFolder = released;
         const cluster = await TestCluster.start({
-          ...{ ...KEEPS_LITTLE, nodeCount: 1, binFolderOf: () => binFolder },
+          ...KEEPS_LITTLE,
+          nodeCount: 1,
+          binFolderOf: () => binFolder,
         });
         owner.after(() => cluster.close());
         const cwd = aWorkingDirectory(owner);
@@ -139,7 +141,9 @@ async function restart(cluster: TestCluster): Promise<void> {
 async function restore(owner: Owner, cwd: string, backup: string): Promise<TestCluster> {
   const to = join(cwd, 'restored');
   const cluster = await TestCluster.plan({
-    ...{ ...KEEPS_LITTLE, nodeCount: 1, nodePrefix: 'm' },
+    ...KEEPS_LITTLE,
+    nodeCount: 1,
+    nodePrefix: 'm',
     directoryOf: (nodeId) => join(to, nodeId),
   });
   owner.after(() => cluster.close());

@@ -19,7 +19,8 @@ import { GroupChoice } from './group-choice.ts';
 const TOPIC = 'orders';
 const NAMES = ['a', 'b', 'c'];
 const CONTEXT: CallContext = {
-  ...{ deadlineAtMonotonicMs: 60_000, signal: new AbortController().signal },
+  deadlineAtMonotonicMs: 60_000,
+  signal: new AbortController().signal,
 };
 
 /** Three groups in memory, and the door of a node of each. */
@@ -37,7 +38,8 @@ function aCluster(holders: readonly string[] = NAMES) {
     };
     const own = groupOf(groupId);
     const others = {
-      ...{ names, forget: () => undefined },
+      names,
+      forget: () => undefined,
       ask: async <R extends BrokerRequest>(name: string, request: R): Promise<AnswerTo<R>> =>
         ask(groupOf(name), request, CONTEXT),
       routes: async (topic: string) => names.map((name) => routeOf(name, topic)),
@@ -55,15 +57,31 @@ function aCluster(holders: readonly string[] = NAMES) {
 
 function aMessage(messageId: string, messageGroup?: string): OutgoingMessage {
   return {
-    ...{ topic: TOPIC, messageId, body: Buffer.from(messageId), bodyEncoding: 'identity' },
-    ...{ tag: null, keys: [], userProperties: {}, bornTimestampMs: 1, bornHost: '10.1.0.2:6' },
-    ...{ traceContext: null, ...(messageGroup !== undefined && { messageGroup }) },
+    topic: TOPIC,
+    messageId,
+    body: Buffer.from(messageId),
+    bodyEncoding: 'identity',
+    tag: null,
+    keys: [],
+    userProperties: {},
+    bornTimestampMs: 1,
+    bornHost: '10.1.0.2:6',
+    traceContext: null,
+    ...(messageGroup !== undefined && { messageGroup }),
   };
 }
 
 const poll: ReceiveRequest = {
-  ...{ kind: 'receive', group: 'g', topic: TOPIC, filter: { tags: [] }, batchSize: 3 },
-  ...{ invisibleMs: 1e9, autoRenew: false, waitMs: 0, clientId: 'c', attemptId: '' },
+  kind: 'receive',
+  group: 'g',
+  topic: TOPIC,
+  filter: { tags: [] },
+  batchSize: 3,
+  invisibleMs: 1e9,
+  autoRenew: false,
+  waitMs: 0,
+  clientId: 'c',
+  attemptId: '',
 };
 
 test('whatever node is asked, each message comes once and is acknowledged anywhere', async () => {

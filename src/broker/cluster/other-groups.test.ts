@@ -23,7 +23,8 @@ async function aView(isNameServerUp = true) {
   const client = new MqClient({
     directory: new NodeDirectory({ nameServers: [nameServer], endpoints: [], clock }),
     connect: (address) => cluster.connect(address),
-    ...{ clock, timeoutMs: 1_000 },
+    clock,
+    timeoutMs: 1_000,
   });
   const own = { clusterId: 'dev', groupId: 'a', hasNameServers: true };
   nameServer.isUp = isNameServerUp;

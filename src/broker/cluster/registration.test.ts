@@ -66,7 +66,7 @@ class MemoryReplica {
       status: () => this.status(),
       state: {
         topics: () => this.topics.map((topic) => ({ topic })),
-        ...{ appliedIndex: this.appliedIndex },
+        appliedIndex: this.appliedIndex,
       },
       leadership: () => this.leads,
       onLeadership: () => {},

@@ -16,9 +16,16 @@ function aSend(id: string, sizeBytes = 1): BrokerCall {
     kind: 'send',
     messages: [
       {
-        ...{ topic: 't', messageId: id, body: new Uint8Array(sizeBytes), bodyEncoding: 'identity' },
-        ...{ tag: null, keys: [], userProperties: {}, traceContext: null },
-        ...{ bornTimestampMs: 1, bornHost: '10.0.0.1:1' },
+        topic: 't',
+        messageId: id,
+        body: new Uint8Array(sizeBytes),
+        bodyEncoding: 'identity',
+        tag: null,
+        keys: [],
+        userProperties: {},
+        traceContext: null,
+        bornTimestampMs: 1,
+        bornHost: '10.0.0.1:1',
       },
     ],
   };
@@ -130,8 +137,14 @@ test('a poll ends at the leader when its caller gives up, and all do when the st
   });
   const transport = transportOf(t);
   const request: BrokerRequest = {
-    ...{ kind: 'pull', group: 'g', topic: 't', queueId: 0, queueOffset: QueueOffset(0) },
-    ...{ filter: { tags: [] }, waitMs: 60_000, countMax: 1 },
+    kind: 'pull',
+    group: 'g',
+    topic: 't',
+    queueId: 0,
+    queueOffset: QueueOffset(0),
+    filter: { tags: [] },
+    waitMs: 60_000,
+    countMax: 1,
   };
   const poll = (signal: AbortSignal) =>
     transport.call(`127.0.0.1:${port}`, { ...aSend(''), request }, signal);

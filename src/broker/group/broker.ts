@@ -208,7 +208,9 @@ class LocalBroker implements Broker {
     this.#nodes = new GroupNodes(replica, options.transport ?? null);
     this.told = new ToldReceipts(this.#nodes, clock);
     this.#checker = new TransactionChecker({
-      ...{ ...shared, producers: this.producers, nodes: this.#nodes },
+      ...shared,
+      producers: this.producers,
+      nodes: this.#nodes,
       onTransactionParked: options.onTransactionParked ?? (() => undefined),
     });
     this.#lite = new LiteTopics({ ...shared, losses: this.liteLosses, nodes: this.#nodes });
@@ -224,7 +226,8 @@ class LocalBroker implements Broker {
     const send = new SendMessage(consuming, claims);
     const handlers = withQuotas(shared, {
       ...produceHandlers(send, new SendDrafts(consuming, claims), this.#lite),
-      ...{ ...this.told.handlers(), ...holdHandlers(shared) },
+      ...this.told.handlers(),
+      ...holdHandlers(shared),
       ...transactionHandlers({ ...shared, producers: this.producers }),
       ...consumeHandlers({
         ...consuming,
@@ -235,12 +238,15 @@ class LocalBroker implements Broker {
         deadLetters: new DeadLetters({ ...consuming, send }),
         renewer: this.#keeper,
       }),
-      ...{ ...this.#pulling.handlers(), ...this.#monitoringHandlers(options) },
-      ...{ ...findHandlers(shared), ...traceHandlers(shared) },
+      ...this.#pulling.handlers(),
+      ...this.#monitoringHandlers(options),
+      ...findHandlers(shared),
+      ...traceHandlers(shared),
       ...importHandlers({ ...shared, offsets: new GroupOffsets(consuming) }),
       ...accessHandlers(shared, options.access ?? openGate(), replica.status().clusterId),
       ...replyHandlers({ ...shared, replyTakers: this.replyTakers, nodes: this.#nodes }),
-      ...{ ...metadataHandlers(shared), ...purger.handlers() },
+      ...metadataHandlers(shared),
+      ...purger.handlers(),
       status: decided(() => statusOf(replica, room(), options.integrity?.() ?? UNKNOWN_INTEGRITY)),
     });
     this.#handlers = withListedBodies(this.bodies, handlers);
@@ -259,13 +265,25 @@ class LocalBroker implements Broker {
     const metadata = new Metadata({ state, proposer, time, gate, autoCreateTopics });
     const locks = new MessageLocks();
     return {
-      ...{ replica, state, clock, time, proposer, appender, metadata, gate, storeHost },
-      ...{ locks, meters: this.quotas.meters, bodies: this.bodies },
+      replica,
+      state,
+      clock,
+      time,
+      proposer,
+      appender,
+      metadata,
+      gate,
+      storeHost,
+      locks,
+      meters: this.quotas.meters,
+      bodies: this.bodies,
       subscribers: new Subscribers({ state, clock, proposer, metadata, locks }),
       ...settingsOf(options),
-      ...{ clients: new ClientTable(clock), background: new Background() },
+      clients: new ClientTable(clock),
+      background: new Background(),
       liveNodes: options.liveNodes ?? (() => []),
-      ...{ counters: this.counters, subscriptions: this.#subscriptions },
+      counters: this.counters,
+      subscriptions: this.#subscriptions,
       ...this.#consumerHooks(),
     };
   }

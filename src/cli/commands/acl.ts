@@ -180,7 +180,9 @@ async function putRule(
 ): Promise<CliExit> {
   const sources = from.split(',').map((each) => each.trim());
   const rule = {
-    ...{ ...resourceOf({ user, ...options }), actions: action, isDenied },
+    ...resourceOf({ user, ...options }),
+    actions: action,
+    isDenied,
     sources: sources.filter((each) => each !== ''),
   };
   const { client, signal } = invocation;

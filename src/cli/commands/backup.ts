@@ -106,7 +106,11 @@ async function take(
       note(`${directory} holds a backup that was cut off: going on with it`);
     const markedIndex = await nodes.mark(options.wait === true);
     const manifest = await takeBackup({
-      ...{ disk, directory, markedIndex, clock, signal },
+      disk,
+      directory,
+      markedIndex,
+      clock,
+      signal,
       holder: newId(),
       bytesPerSecond: options.rate ?? 0,
       standstillMsMax: options.wait === true ? Infinity : BACKUP_STANDSTILL_MS_MAX,
@@ -196,7 +200,10 @@ async function verify(invocation: Invocation, directory: string): Promise<CliExi
     const manifest: Manifest = await manifestIn(stores.disk, directory);
     meter.expect(manifest.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
     await verifyBackup({
-      ...{ disk: pastCache(stores.writable), directory, manifest, signal },
+      disk: pastCache(stores.writable),
+      directory,
+      manifest,
+      signal,
       onBytes: (sizeBytes) => meter.on({ kind: 'verified', sizeBytes }),
     });
     progress.stop();

@@ -104,13 +104,14 @@ test('events: a table, JSON lines, and how to see more', async () => {
 test('events in 80 columns: who and when, and below it what, never a wider line', async () => {
   const group = new MemoryGroup();
   const event = {
-    ...{ sequence: 12, logIndex: LogIndex(9), atMs: 0, actor: 'alice@bastion.example.com' },
-    ...{
-      action: 'replace n3 n4',
-      phase: 'token used',
-      planHash: 'ab',
-      configIndex: LogIndex(1300),
-    },
+    sequence: 12,
+    logIndex: LogIndex(9),
+    atMs: 0,
+    actor: 'alice@bastion.example.com',
+    action: 'replace n3 n4',
+    phase: 'token used',
+    planHash: 'ab',
+    configIndex: LogIndex(1300),
     details: 'store 37dd96d0-4016-4bf1-bfd8-0597d58d6c14, at 10.0.0.4:10912',
   };
   group.answerQuestion = () => ({ kind: 'events', report: { events: [event], lastSequence: 12 } });

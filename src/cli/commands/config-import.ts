@@ -159,7 +159,8 @@ function importedBroker(
   const nodeId = options.nodeId === undefined ? null : nodeIdOf(options.nodeId);
   try {
     return importBroker(properties, {
-      ...{ nodeId, dataDirectory },
+      nodeId,
+      dataDirectory,
       ...(clusterId !== undefined && { clusterId }),
       ...(groupId !== undefined && { groupId }),
     });

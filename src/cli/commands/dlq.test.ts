@@ -13,13 +13,26 @@ const AT_MS = Date.UTC(2026, 10, 20, 10, 3, 11);
 
 function letterAt(at: number, more: Partial<DeadLetter> = {}): DeadLetter {
   return {
-    ...{ topic: 'orders', messageId: `ID${at}`, body: Buffer.from(`pay ${at}`) },
-    ...{ bodyEncoding: 'identity', tag: 'paid', keys: ['A-1'], userProperties: { shop: 'x' } },
-    ...{ bornTimestampMs: AT_MS - 60_000, bornHost: '127.0.0.1:0', traceContext: null },
-    ...{ letterOffset: QueueOffset(at), diedAtMs: AT_MS, replayedAtMs: null },
+    topic: 'orders',
+    messageId: `ID${at}`,
+    body: Buffer.from(`pay ${at}`),
+    bodyEncoding: 'identity',
+    tag: 'paid',
+    keys: ['A-1'],
+    userProperties: { shop: 'x' },
+    bornTimestampMs: AT_MS - 60_000,
+    bornHost: '127.0.0.1:0',
+    traceContext: null,
+    letterOffset: QueueOffset(at),
+    diedAtMs: AT_MS,
+    replayedAtMs: null,
     death: {
-      ...{ topic: 'orders', queueId: 3, queueOffset: QueueOffset(10 + at), attempts: 17 },
-      ...{ reason: 'failed', clientId: 'pay-1@77' },
+      topic: 'orders',
+      queueId: 3,
+      queueOffset: QueueOffset(10 + at),
+      attempts: 17,
+      reason: 'failed',
+      clientId: 'pay-1@77',
     },
     ...more,
   };
@@ -58,7 +71,9 @@ class Letters {
     const letters = page.filter(({ letterOffset }) => !this.isOfOthers(letterOffset));
     const end = QueueOffset(this.letters.length);
     return answered({
-      ...{ kind: 'deadLetters', letters, end },
+      kind: 'deadLetters',
+      letters,
+      end,
       next: QueueOffset(Math.min(end, from + page.length)),
     });
   }

@@ -5,7 +5,9 @@ import { QueueOffset } from '../../base/units.ts';
 import type { BrokerRequest, GroupDescription } from '../../protocol/broker-api.ts';
 
 const queues = [0, 1].map((queueId) => ({
-  ...{ queueId, from: QueueOffset(9), to: QueueOffset(5 + queueId) },
+  queueId,
+  from: QueueOffset(9),
+  to: QueueOffset(5 + queueId),
 }));
 
 function terminalWith(asked: BrokerRequest[]): MemoryTerminal {
@@ -61,18 +63,21 @@ test('a place that is none is refused with what is one', async () => {
 });
 
 const billing: GroupDescription = {
-  ...{ group: 'billing', maxAttempts: 5, fifo: false, createdAtMs: 0 },
-  ...{ retry: { firstMs: 10_000, lastMs: 600_000 }, deadLetterTopic: '%DLQ%billing' },
+  group: 'billing',
+  maxAttempts: 5,
+  fifo: false,
+  createdAtMs: 0,
+  retry: { firstMs: 10_000, lastMs: 600_000 },
+  deadLetterTopic: '%DLQ%billing',
   deadLetters: { messageCount: 12, replayedCount: 3, lastAtMs: Date.UTC(2026, 10, 20, 10, 3, 11) },
   queues: [
     {
-      ...{
-        topic: 'orders',
-        queueId: 0,
-        consumerOffset: QueueOffset(5),
-        nextOffset: QueueOffset(7),
-      },
-      ...{ inFlightCount: 2, lag: 4 },
+      topic: 'orders',
+      queueId: 0,
+      consumerOffset: QueueOffset(5),
+      nextOffset: QueueOffset(7),
+      inFlightCount: 2,
+      lag: 4,
     },
   ],
 };
@@ -169,8 +174,15 @@ test('--to takes a time relative to now', async () => {
 
 test('group describe names the members whose subscriptions differ, and escapes their text', async () => {
   const member = (clientId: string, protocol: 'grpc' | 'remoting', ...filters: string[]) => ({
-    ...{ clientId, protocol, address: '10.0.0.7:4000', language: 'JAVA', version: '5.3.3' },
-    ...{ isConnected: true, isBroadcasting: false, inFlightCount: 2, queues: [] },
+    clientId,
+    protocol,
+    address: '10.0.0.7:4000',
+    language: 'JAVA',
+    version: '5.3.3',
+    isConnected: true,
+    isBroadcasting: false,
+    inFlightCount: 2,
+    queues: [],
     subscriptions: filters.map((filter) => ({ topic: 'orders', filter })),
   });
   const members = [

@@ -187,7 +187,12 @@ async function importFrom(
     return `${importer.copiedCount} messages taken over, ${importer.behindCount} to come`;
   });
   const importer = new Importer({
-    ...{ source, client: invocation.client(), brokerGroup, plan, clock, signal },
+    source,
+    client: invocation.client(),
+    brokerGroup,
+    plan,
+    clock,
+    signal,
     leavesOutLarge: options.leaveOutLarge === true,
     pace: async (count) => limit?.take(count),
     note: (text) => progress.say(text),

@@ -75,7 +75,11 @@ function init(invocation: Invocation, options: InitOptions): CliExit {
   const adminFrom = adminSourcesOf(options.adminFrom);
   const { clusterId, groupId, dataDir, out } = options;
   const brokers = voters.map((voter) => ({
-    ...{ ...voter, clusterId, groupId, dataDir, namesrv },
+    ...voter,
+    clusterId,
+    groupId,
+    dataDir,
+    namesrv,
     origin: { members: voters, segmentSizeBytes: SEGMENT_SIZE_BYTES },
   }));
   const isDryRun = options.dryRun === true;

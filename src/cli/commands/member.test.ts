@@ -75,7 +75,8 @@ test('member list spares columns where the line is too short, and no line is wid
   const group = new MemoryGroup();
   const members = aMembersReport().members.map((member) => ({
     ...member,
-    ...{ raftAddress: `${member.nodeId}.eu-central-1.internal:10912`, zone: 'eu-central-1a' },
+    raftAddress: `${member.nodeId}.eu-central-1.internal:10912`,
+    zone: 'eu-central-1a',
   }));
   const removed = Array.from({ length: 20 }, (_, i) => NodeId(`node-${i}`));
   group.answerQuestion = () => ({ kind: 'members', report: aMembersReport({ members, removed }) });

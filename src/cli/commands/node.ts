@@ -94,7 +94,10 @@ type NodeChange = Extract<AdminChange, { kind: 'drain' | 'undrain' | 'snapshot' 
 
 function changeVerb(name: NodeChange['kind'], description: string, help: string): Verb {
   return {
-    ...{ name, short: name, description, help },
+    name,
+    short: name,
+    description,
+    help,
     build: (command, run) =>
       void addChangeOptions(nodeArgument(command, 'a member')).action(
         (node: string, options: ChangeFlags, self: Command) =>

@@ -102,7 +102,10 @@ async function writeFiles(
   const { writable: disk } = environment.stores;
   const path = givenUpFileOf(plan);
   await writeGivenUp({
-    ...{ disk, plan, path, signal },
+    disk,
+    plan,
+    path,
+    signal,
     lineOf: givenUpLine,
     lostLineOf: lostEntriesLine,
   });

@@ -116,15 +116,18 @@ function byNumber(a: number, b: number): number {
 
 function aSurvivor(node: string): Survivor {
   return {
-    ...{
-      directory: `/${node}`,
-      clusterId: 'c',
-      groupId: 'g',
-      nodeId: NodeId(node),
-      storeUuid: 's',
-    },
-    ...{ term: 1, lastIndex: LogIndex(LENGTH), lastTerm: 1, provenCommitIndex: LogIndex(LENGTH) },
-    ...{ membership: RECOVERED_GROUP, peersMet: [], problem: null },
+    directory: `/${node}`,
+    clusterId: 'c',
+    groupId: 'g',
+    nodeId: NodeId(node),
+    storeUuid: 's',
+    term: 1,
+    lastIndex: LogIndex(LENGTH),
+    lastTerm: 1,
+    provenCommitIndex: LogIndex(LENGTH),
+    membership: RECOVERED_GROUP,
+    peersMet: [],
+    problem: null,
     traffic: { lastAtMs: null, provenAtMs: null, messagesPerSecond: 0 },
   } as unknown as Survivor;
 }

@@ -110,7 +110,11 @@ async function restore(
     meter.expect(plan.manifest.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
     const security = new BackupSecurity();
     const configIndex = await restoreBackup({
-      ...{ disk, directory: backup, plan, signal, security },
+      disk,
+      directory: backup,
+      plan,
+      signal,
+      security,
       onBytes: (sizeBytes) => meter.on({ kind: 'verified', sizeBytes }),
     });
     progress.stop();

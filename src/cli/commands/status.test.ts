@@ -184,8 +184,15 @@ test('colour is for terminals, and NO_COLOR switches it off', async () => {
 test('what a node has found out about itself is said below the table', async () => {
   const checkpoints = { lastIndex: LogIndex(50), agreedIndex: null, divergence: 'another digest' };
   const scrub = {
-    ...{ passCount: 1, findingCount: 1, readBytes: 1, passDoneBytes: 1, passTotalBytes: 1 },
-    ...{ bytesPerSecond: 1, lastFinishedAtMs: null, isLate: true, damage: 'entry 7 is damaged' },
+    passCount: 1,
+    findingCount: 1,
+    readBytes: 1,
+    passDoneBytes: 1,
+    passTotalBytes: 1,
+    bytesPerSecond: 1,
+    lastFinishedAtMs: null,
+    isLate: true,
+    damage: 'entry 7 is damaged',
   };
   const terminal = new MemoryTerminal((_, address) => {
     if (address === 'n2:raft')
@@ -224,6 +231,9 @@ test('status says which config is in force, and how many failures the group surv
   await json.run('status', '-o', 'json');
   const status = JSON.parse(json.terminal.stdout.text) as { groups: { config: object }[] };
   deepEqual(status.groups[0]?.config, {
-    ...{ index: '118', state: 'stable', voters: ['n1', 'n2', 'n3'], survives: 0 },
+    index: '118',
+    state: 'stable',
+    voters: ['n1', 'n2', 'n3'],
+    survives: 0,
   });
 });

@@ -79,7 +79,9 @@ async function recover(
   const survivors = await surveyed(invocation, directories);
   const { disk } = invocation.environment.stores;
   const disagreements = await disagreementsAmong(survivors, ({ directory }) => ({
-    ...{ disk, directory, signal: invocation.signal },
+    disk,
+    directory,
+    signal: invocation.signal,
   }));
   const lostAtMs = options.lostAt ?? invocation.environment.clock.wallMs();
   const wish = { lostAtMs, newClusterId: options.newClusterId ?? null };

@@ -10,13 +10,21 @@ function verdictOf(nodeId: string, changes: Partial<VerifyVerdict> = {}): Verify
     nodeId,
     storeUuid: `uuid-${nodeId}`,
     log: {
-      ...{ firstIndex: LogIndex(1), goodIndex: LogIndex(57), lastIndex: LogIndex(57) },
-      ...{ readBytes: 4096, isFromDevice: true, damageCount: 0, damages: [] },
+      firstIndex: LogIndex(1),
+      goodIndex: LogIndex(57),
+      lastIndex: LogIndex(57),
+      readBytes: 4096,
+      isFromDevice: true,
+      damageCount: 0,
+      damages: [],
     },
     standings: [20, 40, 57].map((index) => standingAt(index)),
     state: {
-      ...{ outcome: 'same', index: LogIndex(57), rowCount: 30 },
-      ...{ differenceCount: 0, details: [] },
+      outcome: 'same',
+      index: LogIndex(57),
+      rowCount: 30,
+      differenceCount: 0,
+      details: [],
     },
     ...changes,
   };
@@ -79,7 +87,9 @@ test('damage is listed, and so are rows that differ', async () => {
   };
   const state = {
     ...verdictOf('n3').state,
-    ...{ outcome: 'differs' as const, differenceCount: 1, details: ['table G, key 47: other'] },
+    outcome: 'differs' as const,
+    differenceCount: 1,
+    details: ['table G, key 47: other'],
   };
   const { terminal } = terminalWith({
     ...SOUND,

@@ -84,7 +84,10 @@ export function planImport(
       const begins = topic.startsWith(DEAD_LETTERS) ? 'earliest' : beginning;
       for (let queueId = 0; queueId < queueCount; queueId++) {
         planned.queues.push({
-          ...{ broker, topic, queueId, source: to === topic ? broker : `${broker} ${topic}` },
+          broker,
+          topic,
+          queueId,
+          source: to === topic ? broker : `${broker} ${topic}`,
           // Dead letters lie in the first queue of their topic.
           toQueueId: to.startsWith(DEAD_LETTERS) ? 0 : planned.queues.length,
           begins,
@@ -94,7 +97,9 @@ export function planImport(
     }
   }
   const topics = [...byTopic].map(([topic, { config, queues }]) => ({
-    ...{ topic, queues, messageTypes: typesOf(config) },
+    topic,
+    queues,
+    messageTypes: typesOf(config),
     retriesOf: topic.startsWith(RETRY) ? topic.slice(RETRY.length) : null,
     queueCount: Math.max(...queues.map(({ toQueueId }) => toQueueId)) + 1,
   }));

@@ -106,7 +106,9 @@ export class ProductionDirectory {
   writeContext(name: string, nameServers: readonly string[]): Context {
     const before = readContexts(this.#world).contexts.find((each) => each.name === name);
     const context: Context = {
-      ...{ name, kind: 'nameServers', addresses: nameServers },
+      name,
+      kind: 'nameServers',
+      addresses: nameServers,
       isProtected: before?.isProtected ?? false,
       tls: { caPath: resolve(this.authority.trustPath) },
       credentials: resolve(this.#certificate({ role: 'user', name: ADMINISTRATOR }, [])),
@@ -154,8 +156,11 @@ export class ProductionDirectory {
       `ssh ${host} 'sudo sh ${there}/install.sh && rm -r ${there}'`,
     ];
     return {
-      ...{ host, nodeId: broker?.nodeId ?? null, nameServer: nameServer?.address ?? null },
-      ...{ path, install: steps.join(' && ') },
+      host,
+      nodeId: broker?.nodeId ?? null,
+      nameServer: nameServer?.address ?? null,
+      path,
+      install: steps.join(' && '),
     };
   }
 

@@ -127,7 +127,10 @@ test('without the directory, add prints a line as strict as the leader runs', as
   const security = {
     settings: { accessMode: 'observe', tlsMode: 'permissive', tlsClientAuth: 'optional' } as const,
     required: { ...STRICT, version: 1 },
-    ...{ keyId: 'k', hasCertificate: true, isNodeCertificate: true, plainTo: [] },
+    keyId: 'k',
+    hasCertificate: true,
+    isNodeCertificate: true,
+    plainTo: [],
   };
   const ticket = { ...aTicket, token: 'T'.repeat(32), security };
   const group = new MemoryGroup({ changes: [aChanged({ ticket })] });

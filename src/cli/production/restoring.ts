@@ -20,7 +20,13 @@ export function restoredFolders(
   const directory = ProductionDirectory.open(flags.clusterDir, environment);
   const { groupId, segmentSizeBytes } = manifest.identity;
   const brokers = members.map(({ nodeId, raftAddress, directory: restoredAt }) => ({
-    ...{ nodeId, raftAddress, clusterId, groupId, dataDir, namesrv, restoredAt },
+    nodeId,
+    raftAddress,
+    clusterId,
+    groupId,
+    dataDir,
+    namesrv,
+    restoredAt,
     origin: { members, segmentSizeBytes },
   }));
   const group = planGroup(directory, brokers);

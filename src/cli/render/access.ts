@@ -105,7 +105,9 @@ export interface NodeRefusal extends AccessRefusal {
 export function userFields(user: UserDescription): object {
   const { isSuper, isEnabled, createdAtMs, oldSecretUntilMs, rules } = user;
   return {
-    ...{ name: user.user, isSuper, isEnabled },
+    name: user.user,
+    isSuper,
+    isEnabled,
     createdAt: isoOf(createdAtMs),
     ...(oldSecretUntilMs !== undefined && { oldSecretUntil: isoOf(oldSecretUntilMs) }),
     rules: rules.map(ruleFields),

@@ -178,7 +178,9 @@ export function restoreJson(plan: RestorePlan) {
     clusterId,
     term: String(term),
     members: members.map(({ nodeId, raftAddress, storeUuid }) => ({
-      ...{ nodeId, raftAddress, storeUuid },
+      nodeId,
+      raftAddress,
+      storeUuid,
     })),
     made: made.map(({ nodeId, directory }) => ({ nodeId, directory })),
     removed: usedIds(manifest),

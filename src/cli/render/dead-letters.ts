@@ -86,16 +86,23 @@ function letterObject(group: string, letter: DeadLetter): object {
   const { death, messageGroup, priority } = letter;
   const at = (ms: number): string => new Date(ms).toISOString();
   return {
-    ...{ kind: 'deadLetter', group, letter: String(letter.letterOffset) },
-    ...{ topic: letter.topic, queueId: death?.queueId ?? null },
+    kind: 'deadLetter',
+    group,
+    letter: String(letter.letterOffset),
+    topic: letter.topic,
+    queueId: death?.queueId ?? null,
     queueOffset: death === null ? null : String(death.queueOffset),
-    ...{ messageId: letter.messageId, keys: letter.keys, tag: letter.tag },
+    messageId: letter.messageId,
+    keys: letter.keys,
+    tag: letter.tag,
     properties: letter.userProperties,
     ...(messageGroup !== undefined && { messageGroup }),
     ...(priority !== undefined && { priority }),
-    ...{ attempts: death?.attempts ?? null, reason: death?.reason ?? null },
+    attempts: death?.attempts ?? null,
+    reason: death?.reason ?? null,
     lastClientId: death?.clientId || null,
-    ...{ bornAt: at(letter.bornTimestampMs), diedAt: at(letter.diedAtMs) },
+    bornAt: at(letter.bornTimestampMs),
+    diedAt: at(letter.diedAtMs),
     replayedAt: letter.replayedAtMs === null ? null : at(letter.replayedAtMs),
     ...bodyFields(expandedBody(letter)),
   };
@@ -130,7 +137,10 @@ export function replayText({ group, copyTo, isDryRun, tally }: ReplaySummary): s
 export function replayJson({ group, copyTo, isDryRun, tally }: ReplaySummary): string {
   const counts = Object.entries(tally).map(([outcome, count]) => [outcome, String(count)]);
   return jsonLine({
-    ...{ kind: 'deadLettersReplayed', group, copyTo, isDryRun },
+    kind: 'deadLettersReplayed',
+    group,
+    copyTo,
+    isDryRun,
     ...Object.fromEntries(counts),
   });
 }

@@ -82,9 +82,12 @@ export function foundMessageJson({
     waitsUntil: heldUntilMs ? new Date(heldUntilMs).toISOString() : null,
     deadLetterOf: message.deadLetterOf,
     groups: groups.map(({ attempt, clientId, group, state, visibleAtMs }) => ({
-      ...{ group, state },
+      group,
+      state,
       ...(state === 'inFlight' && {
-        ...{ attempt, clientId, visibleAt: new Date(visibleAtMs).toISOString() },
+        attempt,
+        clientId,
+        visibleAt: new Date(visibleAtMs).toISOString(),
       }),
     })),
     ...bodyFields(expandedBody(message)),

@@ -35,7 +35,9 @@ export function resetText({ group, topic, queues, isDryRun }: OffsetReset, paint
 export function resetJson({ group, topic, queues, isDryRun }: OffsetReset): string {
   return jsonLine({
     kind: 'offsetReset',
-    ...{ group, topic, isDryRun },
+    group,
+    topic,
+    isDryRun,
     queues: queues.map(({ queueId, from, to, brokerGroup }) => {
       return { queueId, from: String(from), to: String(to), brokerGroup };
     }),

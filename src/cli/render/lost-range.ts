@@ -52,7 +52,10 @@ export function lossJsonLine(
     provenIndex: verdict.kind === 'lost' ? String(verdict.provenIndex) : null,
     unasked: verdict.kind === 'unasked' ? verdict.members : [],
     nodes: holdings.map(({ survivor: { nodeId, directory, lastIndex }, missing }) => ({
-      ...{ nodeId, directory, lastIndex: String(lastIndex), missing: missing.map(rangeJson) },
+      nodeId,
+      directory,
+      lastIndex: String(lastIndex),
+      missing: missing.map(rangeJson),
     })),
     plan,
   });

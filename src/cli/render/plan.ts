@@ -167,7 +167,9 @@ export function changedJsonLine(response: ChangedResponse, machine?: WrittenMach
   const { state, sentence, phase, configIndex, plan, checks, progress, ticket } = response;
   return jsonLine({
     kind: 'changed',
-    ...{ state, sentence, phase },
+    state,
+    sentence,
+    phase,
     configIndex: String(configIndex),
     plan: planJson(plan),
     checks: checks.map(checkJson),
@@ -183,7 +185,10 @@ function planJson({ hash, configIndex, action, steps }: Plan): object {
     configIndex: String(configIndex),
     action,
     steps: steps.map(({ kind, sentence, status, quorums, bytes }) => ({
-      ...{ kind, sentence, status, quorums },
+      kind,
+      sentence,
+      status,
+      quorums,
       bytes: bytes === null ? null : String(bytes),
     })),
   };

@@ -100,7 +100,9 @@ export function survivorJson(survivor: Survivor): object {
   const { directory, nodeId, storeUuid, lastIndex, lastTerm, provenCommitIndex } = survivor;
   const { lastAtMs, messagesPerSecond } = survivor.traffic;
   return {
-    ...{ directory, nodeId, storeUuid },
+    directory,
+    nodeId,
+    storeUuid,
     lastIndex: String(lastIndex),
     lastTerm: String(lastTerm),
     provenCommitIndex: String(provenCommitIndex),

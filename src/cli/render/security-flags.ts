@@ -34,7 +34,10 @@ export function protectionOfBackup({
   const hasCertificate = tlsMode === 'required' || tlsClientAuth === 'nodes';
   if (!hasKey && !hasCertificate) return null;
   return {
-    ...{ hasKey, hasCertificate, tlsMode, tlsClientAuth },
+    hasKey,
+    hasCertificate,
+    tlsMode,
+    tlsClientAuth,
     accessMode: hasKey && accessMode === 'off' ? 'enforce' : accessMode,
   };
 }

@@ -13,13 +13,21 @@ export type Warn = (text: string) => void;
 const NUMBER_MAX = 2 ** 31 - 1;
 
 const MESSAGE: Members = {
-  ...{ ...MESSAGE_MEMBERS, topic: [] },
+  ...MESSAGE_MEMBERS,
+  topic: [],
   // A received message can be sent on as it is.
-  ...{ id: [], sentAt: [], attempt: [], ack: [], comeAgainAfter: [] },
+  id: [],
+  sentAt: [],
+  attempt: [],
+  ack: [],
+  comeAgainAfter: [],
 };
 
 const SUBSCRIPTION: Members = {
-  ...{ topic: [], group: ['consumerGroup'], signal: [], concurrency: [] },
+  topic: [],
+  group: ['consumerGroup'],
+  signal: [],
+  concurrency: [],
   tag: ['filter', 'filterExpression', 'expression', 'subExpression'],
   sql: ['sql92'],
   count: ['batchSize', 'maxMessageNum'],
@@ -34,7 +42,8 @@ export function checkedMessage(message: NewMessage, warn: Warn): NewMessage {
   const isBytes = body instanceof Uint8Array || isByteList(body);
   if (typeof body !== 'string' && !isBytes) throw wrong('body', 'a string or a Uint8Array', body);
   return {
-    ...{ topic: checkedText('topic', topic), body },
+    topic: checkedText('topic', topic),
+    body,
     ...(tag != null && { tag: checkedText('tag', tag) }),
     ...(keys != null && { keys: checkedTexts('keys', keys) }),
     ...(properties != null && { properties: checkedProperties(properties) }),

@@ -46,7 +46,9 @@ export function wireMessageOf(
 ): object {
   const { tag, keys = [], messageGroup, deliverAt, priority } = rest;
   const system = {
-    ...{ messageId, keys, bodyEncoding: ENCODING.identity },
+    messageId,
+    keys,
+    bodyEncoding: ENCODING.identity,
     messageType: isTransactional ? MESSAGE_TYPE.transaction : typeOf(rest),
     ...(tag !== undefined && { tag }),
     ...(messageGroup !== undefined && { messageGroup }),

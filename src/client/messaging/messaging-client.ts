@@ -94,7 +94,8 @@ export class MessagingClient {
     this.#options = options;
     this.#routes = new Routes(options);
     this.#transactionAnswers = new TransactionAnswers({
-      ...{ ...options, routes: this.#routes },
+      ...options,
+      routes: this.#routes,
       end: (message, id, decision) => this.#end(message, id, decision),
     });
   }
@@ -145,7 +146,7 @@ export class MessagingClient {
     checkSubscription(subscription, warn);
     const consumer = new Consumer(
       (count, signal) => this.receive({ ...subscription, count, signal }),
-      { ...subscription, ...{ clock, onHandlerError, handle } },
+      { ...subscription, clock, onHandlerError, handle },
     );
     this.#consumers.add(consumer);
     return consumer;

@@ -93,8 +93,14 @@ export class ClassicConnection {
   #request(code: number, opaque: number, fields: Fields, body: Uint8Array): Frame {
     const texts = new Map(Object.entries(fields).map(([name, value]) => [name, String(value)]));
     return {
-      ...{ form: 'json', code, opaque, isResponse: false, isOneway: false, remark: null },
-      ...{ language: 'OTHER', version: PROTOCOL_VERSION },
+      form: 'json',
+      code,
+      opaque,
+      isResponse: false,
+      isOneway: false,
+      remark: null,
+      language: 'OTHER',
+      version: PROTOCOL_VERSION,
       fields: this.#world.keys === null ? texts : signed(texts, body, this.#world.keys),
       body,
     };

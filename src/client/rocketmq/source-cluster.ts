@@ -198,10 +198,17 @@ export class SourceCluster {
   ): Promise<Pulled> {
     const connection = this.#broker(broker);
     const fields = {
-      ...{ consumerGroup: GROUP, topic, queueId, queueOffset: offset, maxMsgNums: PULL_COUNT_MAX },
+      consumerGroup: GROUP,
+      topic,
+      queueId,
+      queueOffset: offset,
+      maxMsgNums: PULL_COUNT_MAX,
       sysFlag: PULL_FLAG.subscription | (waitMs > 0 ? PULL_FLAG.suspend : 0),
-      ...{ commitOffset: 0, suspendTimeoutMillis: waitMs },
-      ...{ subscription: '*', subVersion: 0, expressionType: 'TAG' },
+      commitOffset: 0,
+      suspendTimeoutMillis: waitMs,
+      subscription: '*',
+      subVersion: 0,
+      expressionType: 'TAG',
     };
     const timeoutMs = waitMs + PULL_SLACK_MS;
     const answer = await connection.ask(REQUEST_CODE.pullMessage, fields, { timeoutMs });

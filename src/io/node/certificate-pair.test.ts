@@ -58,10 +58,16 @@ for (const [what, certFile, keyFile] of usable) {
 }
 
 const encrypted = createPrivateKey(own.key).export({
-  ...{ type: 'pkcs8', format: 'pem', cipher: 'aes-256-cbc', passphrase: 'secret' },
+  type: 'pkcs8',
+  format: 'pem',
+  cipher: 'aes-256-cbc',
+  passphrase: 'secret',
 });
 const encryptedPkcs1 = rsa.export({
-  ...{ type: 'pkcs1', format: 'pem', cipher: 'aes-256-cbc', passphrase: 'secret' },
+  type: 'pkcs1',
+  format: 'pem',
+  cipher: 'aes-256-cbc',
+  passphrase: 'secret',
 });
 
 const unusable: readonly (readonly [string, PemFile, PemFile, RegExp])[] = [

@@ -29,7 +29,10 @@ for (const [what, type, bsize, frsize, answer, unitBytes] of cases) {
     let askedCount = 0;
     const source: FileSystemSource = {
       statfs: async () => ({
-        ...{ type, bsize, blocks: 1_000, bavail: 10 },
+        type,
+        bsize,
+        blocks: 1_000,
+        bavail: 10,
         ...(frsize === undefined ? {} : { frsize }),
       }),
       askUnitBytes: async () => {

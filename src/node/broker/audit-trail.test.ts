@@ -16,7 +16,11 @@ import { type AuditDamage, readAuditTrail } from '../../store/offline/inspect/au
 import { type AuditLimits, AuditTrail } from './audit-trail.ts';
 
 const event: AccessEvent = {
-  ...{ kind: 'refused', user: 'bob', from: '10.0.0.1', request: 'send', about: 'topic=orders' },
+  kind: 'refused',
+  user: 'bob',
+  from: '10.0.0.1',
+  request: 'send',
+  about: 'topic=orders',
   sentence: 'no',
 };
 
@@ -26,7 +30,9 @@ function setUp(t: TestContext, limits?: AuditLimits) {
   const disk = new NodeDisk();
   const open = () =>
     new AuditTrail({
-      ...{ directory, disk, clock: { wallMs: () => 0 } },
+      directory,
+      disk,
+      clock: { wallMs: () => 0 },
       ...(limits !== undefined && { limits }),
       onFail: (error) => {
         throw error;

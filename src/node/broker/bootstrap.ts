@@ -150,7 +150,11 @@ async function join(
     if (found === null) await withDisk(() => writeFounding(disk, directory, begun));
     const { freeBytes } = await disk.room(directory);
     const request: JoinRequest = {
-      ...{ kind: 'join', token, nodeId, storeUuid: begun.storeUuid, diskFreeBytes: freeBytes },
+      kind: 'join',
+      token,
+      nodeId,
+      storeUuid: begun.storeUuid,
+      diskFreeBytes: freeBytes,
       raftAddress: asked.advertised.raft,
       clusterId: asked.clusterId ?? '',
       groupId: asked.groupId ?? '',

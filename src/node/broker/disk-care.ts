@@ -76,8 +76,11 @@ export class DiskCare {
     const { segmentSizeBytes, diskReserveBytes: reserveBytes } = options;
     try {
       this.#guard = await DiskSpaceGuard.start({
-        ...{ disk: new NodeDisk(), directory: this.#directory, clock: this.#clock },
-        ...{ segmentSizeBytes, reserveBytes },
+        disk: new NodeDisk(),
+        directory: this.#directory,
+        clock: this.#clock,
+        segmentSizeBytes,
+        reserveBytes,
         onEvent: (event) => logRoomEvent(this.#logger, event),
       });
       return this.#guard;

@@ -27,7 +27,12 @@ export async function openHttpPort(
 ): Promise<HttpEndpoint> {
   const page = openPage(options, tools);
   const endpoint = await startHttpEndpoint({
-    ...{ access, door, replica, isDraining, logger, page },
+    access,
+    door,
+    replica,
+    isDraining,
+    logger,
+    page,
     get requiresTls() {
       return security.inForce.tlsMode === 'required';
     },

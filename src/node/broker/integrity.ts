@@ -111,7 +111,9 @@ function scrubberOf(
   if (limits === null) return null;
   return new Scrubber({
     log: replica.log.onDisk,
-    ...{ clock, limits, onFatal: exitWith },
+    clock,
+    limits,
+    onFatal: exitWith,
     oldestPendingMs: () => replica.log.diskStats.oldestPendingMs(),
     onEvent: (event) => {
       onEvent(event);

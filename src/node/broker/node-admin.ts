@@ -65,7 +65,12 @@ export function startAdmin(
     exposure: exposureOf(options, security),
   });
   const admin = createAdmin({
-    ...{ replica, clock, diskRoom, facts, randomBytes, featureLevelMax },
+    replica,
+    clock,
+    diskRoom,
+    facts,
+    randomBytes,
+    featureLevelMax,
     transport: createGrpcAdminTransport(),
     time: broker.time,
     onClockOff: (aheadMs) => logClock(logger, aheadMs),

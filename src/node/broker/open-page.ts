@@ -57,7 +57,10 @@ export function openPage(options: BrokerOptions, tools: PageTools): OpenPage {
   const { clusterId, groupId, nodeId } = options;
   const nodes = new OtherNodes(groupId, tools);
   return {
-    ...{ bodies, clock, cluster, files: pageFiles() },
+    bodies,
+    clock,
+    cluster,
+    files: pageFiles(),
     identity: { nodeId, groupId, clusterId, version: VERSION },
     token: randomBytes(TOKEN_BYTES).toString('base64url'),
     hostNames: Object.values(addresses).flatMap((address) => parseHostPort(address)?.host ?? []),

@@ -44,11 +44,19 @@ export async function openRemotingPort(
   const storeHost = await storeHostOf(options);
   try {
     return await startRemotingEndpoint({
-      ...{ ...tools, listenAddress, storeHost, version: VERSION },
+      ...tools,
+      listenAddress,
+      storeHost,
+      version: VERSION,
       secondPort: portOf(listenAddress) === REMOTING_PORT ? SECOND_PORT : null,
-      ...{ brokerName: groupId, clusterName: clusterId, bootId: replica.status().bootId },
-      ...{ counters: broker.counters, producers: broker.producers, consumers: broker.consumers },
-      ...{ replyTakers: broker.replyTakers, told: broker.told },
+      brokerName: groupId,
+      clusterName: clusterId,
+      bootId: replica.status().bootId,
+      counters: broker.counters,
+      producers: broker.producers,
+      consumers: broker.consumers,
+      replyTakers: broker.replyTakers,
+      told: broker.told,
       quotas: broker.quotas,
       bodySizeBytesMax: options.bodySizeBytesMax,
       bodies: broker.bodies,

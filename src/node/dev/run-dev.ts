@@ -117,7 +117,8 @@ async function prepare(
   const { basePort } = options;
   const plan = await planDev({
     directory: directory.path,
-    ...{ nodeCount: wanted, groupCount },
+    nodeCount: wanted,
+    groupCount,
     basePort,
     record,
     choosePorts: (wishes) => choosePorts(HOST, wishes),

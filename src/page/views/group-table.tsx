@@ -36,11 +36,15 @@ export function GroupTable({
   ];
   const more: readonly Column<GroupRow | GroupLag>[] = [
     {
-      ...{ title: groups.inFlight, isNumber: true, isExtra: true },
+      title: groups.inFlight,
+      isNumber: true,
+      isExtra: true,
       cell: ({ inFlightCount }) => countText(inFlightCount, words),
     },
     {
-      ...{ title: groups.letters, isNumber: true, isExtra: true },
+      title: groups.letters,
+      isNumber: true,
+      isExtra: true,
       cell: (row) => <LetterCount row={row} />,
     },
     { title: groups.topics, isExtra: true, cell: (row) => <TopicNames row={row} /> },

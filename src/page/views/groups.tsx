@@ -191,11 +191,15 @@ function queueColumns(words: Words, queues: readonly Queue[]): readonly Column<Q
     { title: groups.queue, cell: ({ queueId }) => queueId },
     { title: groups.lag, isNumber: true, cell: ({ lag }) => countText(lag, words) },
     {
-      ...{ title: groups.inFlight, isNumber: true, isExtra: true },
+      title: groups.inFlight,
+      isNumber: true,
+      isExtra: true,
       cell: ({ inFlightCount }) => countText(inFlightCount, words),
     },
     {
-      ...{ title: groups.offset, isNumber: true, isExtra: true },
+      title: groups.offset,
+      isNumber: true,
+      isExtra: true,
       cell: ({ consumerOffset }) => countText(consumerOffset, words),
     },
   ];

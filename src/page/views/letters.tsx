@@ -39,15 +39,18 @@ export function Letters(): VNode {
                   ),
                 },
                 {
-                  ...{ title: letters.title, isNumber: true },
+                  title: letters.title,
+                  isNumber: true,
                   cell: ({ deadLetters }) => countText(deadLetters?.messageCount ?? 0, words),
                 },
                 {
-                  ...{ title: letters.replayed, isNumber: true },
+                  title: letters.replayed,
+                  isNumber: true,
                   cell: ({ deadLetters }) => countText(deadLetters?.replayedCount ?? 0, words),
                 },
                 {
-                  ...{ title: letters.last, isExtra: true },
+                  title: letters.last,
+                  isExtra: true,
                   cell: ({ deadLetters }) => <Time atMs={deadLetters?.lastAtMs ?? 0} />,
                 },
               ]}

@@ -12,8 +12,15 @@ import { Answered, Foreign, Rest, Time } from '../parts.tsx';
 const PERIOD_MS = 60_000;
 const ROWS_MAX = 200;
 const LOOKS: Partial<Record<TraceEvent['event'], 'open' | 'dead'>> = {
-  ...{ held: 'open', parked: 'open', deferred: 'open', blocked: 'open', sentBack: 'open' },
-  ...{ dead: 'dead', purged: 'dead', rolledBack: 'dead', recalled: 'dead' },
+  held: 'open',
+  parked: 'open',
+  deferred: 'open',
+  blocked: 'open',
+  sentBack: 'open',
+  dead: 'dead',
+  purged: 'dead',
+  rolledBack: 'dead',
+  recalled: 'dead',
 };
 
 /** @param isOpen loads the history without being asked */

@@ -192,7 +192,8 @@ function Events({ events }: { readonly events: readonly AdminEvent[] }): VNode {
             { title: operations.what, cell: ({ action }) => <Foreign text={action} /> },
             { title: operations.phase, cell: ({ phase }) => <Foreign text={phase} /> },
             {
-              ...{ title: operations.details, isExtra: true },
+              title: operations.details,
+              isExtra: true,
               cell: ({ details }) => <Foreign text={details} />,
             },
           ]}

@@ -122,11 +122,15 @@ function topicColumns(words: Words, rates: Rates): readonly Column<TopicRow>[] {
       },
     },
     {
-      ...{ title: topics.delayed, isNumber: true, isExtra: true },
+      title: topics.delayed,
+      isNumber: true,
+      isExtra: true,
       cell: ({ delayedCount }) => countText(delayedCount, words),
     },
     {
-      ...{ title: topics.queues, isNumber: true, isExtra: true },
+      title: topics.queues,
+      isNumber: true,
+      isExtra: true,
       cell: ({ queueCount }) => countText(queueCount, words),
     },
     { title: topics.accepts, isExtra: true, cell: (row) => acceptsText(row, words) },
@@ -232,7 +236,8 @@ function queueColumns(words: Words, queues: readonly Queue[]): readonly Column<Q
     cell: ({ brokerGroup = '' }) => <Foreign text={brokerGroup} />,
   };
   const priority: Column<Queue> = {
-    ...{ title: topics.priority, isNumber: true },
+    title: topics.priority,
+    isNumber: true,
     cell: (queue) => queue.priority ?? '–',
   };
   return [
@@ -244,7 +249,9 @@ function queueColumns(words: Words, queues: readonly Queue[]): readonly Column<Q
       cell: ({ minOffset, nextOffset }) => countText(nextOffset - minOffset, words),
     },
     {
-      ...{ title: topics.first, isNumber: true, isExtra: true },
+      title: topics.first,
+      isNumber: true,
+      isExtra: true,
       cell: ({ minOffset }) => countText(minOffset, words),
     },
     { title: topics.end, isNumber: true, cell: ({ nextOffset }) => countText(nextOffset, words) },

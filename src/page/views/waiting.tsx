@@ -53,7 +53,8 @@ function Delayed({ waits }: { readonly waits: Waits }): VNode {
               ),
             },
             {
-              ...{ title: waiting.count, isNumber: true },
+              title: waiting.count,
+              isNumber: true,
               cell: ({ count }) => countText(count, words),
             },
             {
@@ -106,15 +107,19 @@ function Transactions({
           columns={[
             { title: waiting.message, cell: (open) => <Named open={open} /> },
             {
-              ...{ title: waiting.stored, isExtra: true },
+              title: waiting.stored,
+              isExtra: true,
               cell: ({ message }) => <Time atMs={message.storeTimestampMs} />,
             },
             {
-              ...{ title: waiting.checks, isExtra: true, isNumber: true },
+              title: waiting.checks,
+              isExtra: true,
+              isNumber: true,
               cell: ({ checkCount }) => waiting.times(checkCount),
             },
             {
-              ...{ title: waiting.nextCheck, isExtra: true },
+              title: waiting.nextCheck,
+              isExtra: true,
               cell: ({ nextCheckMs }) => <NextCheck atMs={nextCheckMs} />,
             },
             {

@@ -17,8 +17,16 @@ class Wire extends Duplex {
 
 function request(opaque: number, isOneway = false): Buffer {
   const frame: Frame = {
-    ...{ form: 'json', code: 1, opaque, isResponse: false, isOneway, language: 'GO', version: 1 },
-    ...{ remark: null, fields: new Map(), body: Buffer.alloc(100) },
+    form: 'json',
+    code: 1,
+    opaque,
+    isResponse: false,
+    isOneway,
+    language: 'GO',
+    version: 1,
+    remark: null,
+    fields: new Map(),
+    body: Buffer.alloc(100),
   };
   return Buffer.concat(encodeFrames([frame]));
 }

@@ -38,7 +38,9 @@ function agreesOrDeclines(frame: Buffer, reader = new PlainSendReader()): boolea
       queueId: reader.queueId,
       bornTimestampMs: reader.bornTimestampMs,
       properties: reader.properties.toString(),
-      ...{ sysFlag: 0, flag: 0, isBatch: false },
+      sysFlag: 0,
+      flag: 0,
+      isBatch: false,
     },
     header,
   );

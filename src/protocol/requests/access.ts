@@ -139,7 +139,8 @@ export type AccessMode = (typeof ACCESS_MODES)[number];
 
 /** What the asked node has refused since its start, or would have. */
 export const accessReport = defineRequest('accessReport', 37, {
-  ...{ since: 2, answeredBy: 'askedNode' },
+  since: 2,
+  answeredBy: 'askedNode',
   needs: [onCluster('get')],
   fields: {},
   answer: answer('accessReported', 37, {

@@ -53,7 +53,8 @@ const queueHead = {
 
 /** The leader collects this from every node. */
 export const nodeConsumers = defineRequest('nodeConsumers', 56, {
-  ...{ since: 2, answeredBy: 'askedNode' },
+  since: 2,
+  answeredBy: 'askedNode',
   needs: 'operator',
   /** null: only the client ids, for all groups. */
   fields: { group: field(1, orNull(text)) },
@@ -109,7 +110,8 @@ const diagnosticFile = { name: field(1, text), text: field(2, text) };
 
 /** A node's part of a support bundle. */
 export const diagnostics = defineRequest('diagnostics', 59, {
-  ...{ since: 2, answeredBy: 'askedNode' },
+  since: 2,
+  answeredBy: 'askedNode',
   needs: 'operator',
   fields: {},
   answer: answer('diagnostics', 59, { files: field(1, list(diagnosticFile)) }),

@@ -35,7 +35,8 @@ const search = {
 };
 
 export const auditSearch = defineRequest('auditSearch', 79, {
-  ...{ since: 2, answeredBy: 'askedNode' },
+  since: 2,
+  answeredBy: 'askedNode',
   needs: 'operator',
   fields: query,
   answer: answer('auditFound', 79, search),

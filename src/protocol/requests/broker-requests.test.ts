@@ -77,7 +77,10 @@ const request = fc.oneof(
   kinded('topicPut', { topic: word, queueCount: small }),
   kinded('topicSet', { topic: word, minRetentionMs: big }),
   kinded('resetOffset', {
-    ...{ group: word, topic: word, queueId: maybe(small), dryRun: flag },
+    group: word,
+    topic: word,
+    queueId: maybe(small),
+    dryRun: flag,
     to: fc.oneof(
       kinded('earliest', {}),
       kinded('latest', {}),
@@ -95,11 +98,17 @@ const request = fc.oneof(
   kinded('status', {}),
   kinded('deadLetterList', { group: word, from: offset, countMax: small }),
   kinded('deadLetterReplay', {
-    ...{ group: word, offsets: fc.array(offset, { maxLength: 3 }), copyTo: maybe(word) },
-    ...{ isRepeated: flag, runId: word },
+    group: word,
+    offsets: fc.array(offset, { maxLength: 3 }),
+    copyTo: maybe(word),
+    isRepeated: flag,
+    runId: word,
   }),
   kinded('topicChange', {
-    ...{ topic: word, mayCreate: flag, queueCount: small, minRetentionMs: big },
+    topic: word,
+    mayCreate: flag,
+    queueCount: small,
+    minRetentionMs: big,
     messageTypes: fc.array(small, { maxLength: 3 }),
   }),
   kinded('groupChange', { group: word, mayCreate: flag, firstDelayMs: big, lastDelayMs: big }),
@@ -268,11 +277,17 @@ const delivered = fc.record(
 const letter = fc.record(
   {
     ...contents,
-    ...{ letterOffset: offset, diedAtMs: big, replayedAtMs: maybe(big) },
+    letterOffset: offset,
+    diedAtMs: big,
+    replayedAtMs: maybe(big),
     death: maybe(
       fc.record(
         {
-          ...{ topic: word, queueId: small, queueOffset: offset, attempts: small, clientId: word },
+          topic: word,
+          queueId: small,
+          queueOffset: offset,
+          attempts: small,
+          clientId: word,
           reason: fc.constantFrom(...DEATH_REASONS),
         },
         plain,
@@ -302,7 +317,9 @@ const response = fc.oneof(
   kinded('noted', {}),
   kinded('status', { status }),
   kinded('deadLetters', {
-    ...{ letters: fc.array(letter, { maxLength: 2 }), next: offset, end: offset },
+    letters: fc.array(letter, { maxLength: 2 }),
+    next: offset,
+    end: offset,
   }),
   kinded('deadLettersReplayed', { outcomes: fc.array(fc.constantFrom(...REPLAY_OUTCOMES)) }),
   kinded('topicChanged', { created: flag, topic }),

@@ -11,7 +11,11 @@ function serviceOf(...requests: readonly RequestForm<AnyMessage, AnyMessage>[]) 
   const envelope = { remainingMs: field(1, u32) };
   const failureCodes = ['busy', 'internal'];
   return new CallCodec({
-    ...{ service: 'test.Service', requests, envelope, failureCodes, otherFailure: 'internal' },
+    service: 'test.Service',
+    requests,
+    envelope,
+    failureCodes,
+    otherFailure: 'internal',
   });
 }
 

@@ -125,7 +125,8 @@ export class CallCodec<
     return {
       call: {
         path: `/${this.#options.service}/Call`,
-        ...{ requestStream: false, responseStream: false },
+        requestStream: false,
+        responseStream: false,
         // grpc-js hands over what this class's own types describe, typed as object.
         requestSerialize: (call) => this.encodeCall(call as CallOf<Envelope, R>),
         requestDeserialize: (bytes) => this.decodeCall(bytes),
@@ -135,9 +136,12 @@ export class CallCodec<
       // The same calls and replies, many in a frame (call-frames.ts).
       calls: {
         path: `/${this.#options.service}/Calls`,
-        ...{ requestStream: true, responseStream: true },
-        ...{ requestSerialize: asIs, requestDeserialize: asIs },
-        ...{ responseSerialize: asIs, responseDeserialize: asIs },
+        requestStream: true,
+        responseStream: true,
+        requestSerialize: asIs,
+        requestDeserialize: asIs,
+        responseSerialize: asIs,
+        responseDeserialize: asIs,
       },
     };
   }
@@ -181,7 +185,10 @@ function oneMessage<M extends AnyMessage>(
     }
   }
   const type: FieldType<M> = {
-    ...{ name: 'one message', wireType: SIZED, absent: undefined, tags: [...byTag.keys()] },
+    name: 'one message',
+    wireType: SIZED,
+    absent: undefined,
+    tags: [...byTag.keys()],
     write: (writer, _tag, message) => {
       const form = byKind.get(message.kind);
       assert(form !== undefined, 'a message is declared', () => ({ kind: message.kind }));

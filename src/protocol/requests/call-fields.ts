@@ -8,7 +8,10 @@ import { FIRST_LEVEL, type FieldType, u64 } from '../record-fields.ts';
 export function orNull<T>(type: FieldType<T>): FieldType<T | null> {
   const { wireType, levelMax = FIRST_LEVEL } = type;
   return {
-    ...{ name: `${type.name} or none`, wireType, levelMax, absent: null },
+    name: `${type.name} or none`,
+    wireType,
+    levelMax,
+    absent: null,
     write: (writer, tag, value) => {
       if (value !== null) type.write(writer, tag, value);
     },
@@ -21,7 +24,11 @@ export function orNull<T>(type: FieldType<T>): FieldType<T | null> {
 export function optional<T>(type: FieldType<T>): FieldType<T | undefined> {
   const { name, wireType, levelMax = FIRST_LEVEL } = type;
   return {
-    ...{ name, wireType, levelMax, absent: undefined, isOptional: true },
+    name,
+    wireType,
+    levelMax,
+    absent: undefined,
+    isOptional: true,
     write: (writer, tag, value) => {
       if (value !== undefined) type.write(writer, tag, value);
     },
@@ -33,7 +40,10 @@ export function optional<T>(type: FieldType<T>): FieldType<T | undefined> {
 /** One field for each member. Of messages: `list`; of numbers: `u32List`. */
 export function listOf<T>(type: FieldType<T>): FieldType<readonly T[]> {
   return {
-    ...{ name: `list of ${type.name}`, wireType: type.wireType, absent: [], isList: true },
+    name: `list of ${type.name}`,
+    wireType: type.wireType,
+    absent: [],
+    isList: true,
     write: (writer, tag, values) => {
       for (const value of values) type.write(writer, tag, value);
     },
@@ -54,7 +64,9 @@ export function word<const W extends string>(
   otherwise?: W,
 ): FieldType<W> {
   return {
-    ...{ name: words.join('/'), wireType: SIZED, absent: undefined },
+    name: words.join('/'),
+    wireType: SIZED,
+    absent: undefined,
     write: (writer, tag, value) => writeText(writer, tag, value),
     read: (reader) => {
       const value = reader.text();
@@ -67,7 +79,9 @@ export function word<const W extends string>(
 
 /** Of the call's own memory: whoever keeps them longer than the call copies them (hazard H32). */
 export const body: FieldType<Uint8Array> = {
-  ...{ name: 'bytes', wireType: SIZED, absent: new Uint8Array(0) },
+  name: 'bytes',
+  wireType: SIZED,
+  absent: new Uint8Array(0),
   write: (writer, tag, value) => {
     writer.varint(tag);
     writer.bytes(value);
@@ -76,7 +90,9 @@ export const body: FieldType<Uint8Array> = {
 };
 
 export const decimal: FieldType<number> = {
-  ...{ name: 'decimal', wireType: FIXED_64, absent: 0 },
+  name: 'decimal',
+  wireType: FIXED_64,
+  absent: 0,
   write: (writer, tag, value) => {
     writer.varint(tag);
     writer.double(value);
@@ -86,7 +102,9 @@ export const decimal: FieldType<number> = {
 
 /** Of any sign, in protobuf's zigzag. */
 export const integer: FieldType<number> = {
-  ...{ name: 'integer', wireType: VARINT, absent: 0 },
+  name: 'integer',
+  wireType: VARINT,
+  absent: 0,
   write: (writer, tag, value) => {
     writer.varint(tag);
     writer.varint(value < 0 ? -2 * value - 1 : 2 * value);
@@ -105,13 +123,16 @@ export const leftMs: FieldType<number> = {
 
 export const term: FieldType<Term> = {
   ...u64,
-  ...{ name: 'term', absent: 0 as Term },
+  name: 'term',
+  absent: 0 as Term,
   // A varint is a safe integer from 0 on, which is all that the constructor would check again.
   read: (reader) => reader.varint() as Term,
 };
 
 export const isGzip: FieldType<'identity' | 'gzip'> = {
-  ...{ name: 'bool: gzip', wireType: VARINT, absent: 'identity' },
+  name: 'bool: gzip',
+  wireType: VARINT,
+  absent: 'identity',
   write: (writer, tag, value) => {
     writer.varint(tag);
     writer.varint(value === 'gzip' ? 1 : 0);
@@ -125,7 +146,9 @@ const NO_PROPERTIES = {};
 
 /** A message with key and value for each: a protobuf map does not promise to keep a key like `__proto__`. */
 export const properties: FieldType<Readonly<Record<string, string>>> = {
-  ...{ name: 'list of (1 key text, 2 value text)', wireType: SIZED, absent: NO_PROPERTIES },
+  name: 'list of (1 key text, 2 value text)',
+  wireType: SIZED,
+  absent: NO_PROPERTIES,
   write: (writer, tag, record) => {
     for (const key of Object.keys(record)) {
       writer.varint(tag);

@@ -37,8 +37,11 @@ const tags = listOf(text);
 
 /** Two fields. SQL is of the second level: whoever overlooked it would deliver every message. */
 export const messageFilter: FieldType<MessageFilter> = {
-  ...{ name: `tags ${tags.name}, or in 11 sql text (since 2)`, wireType: SIZED },
-  ...{ absent: { tags: [] }, tags: [TAG_OF_TAGS, TAG_OF_SQL], levelMax: 2 },
+  name: `tags ${tags.name}, or in 11 sql text (since 2)`,
+  wireType: SIZED,
+  absent: { tags: [] },
+  tags: [TAG_OF_TAGS, TAG_OF_SQL],
+  levelMax: 2,
   levelOf: (filter) => ('sql' in filter ? 2 : 1),
   write: (writer, _tag, filter) => {
     if ('sql' in filter) writeText(writer, TAG_OF_SQL, filter.sql);
@@ -157,8 +160,10 @@ const TARGET_VALUE = 5 * 8 + VARINT;
 
 /** Two fields: the kind, and the number of those that have one. */
 const resetTarget: FieldType<ResetTarget> = {
-  ...{ name: 'earliest/latest/offset/time, in 5 its value u64', wireType: SIZED },
-  ...{ absent: undefined, tags: [TARGET, TARGET_VALUE] },
+  name: 'earliest/latest/offset/time, in 5 its value u64',
+  wireType: SIZED,
+  absent: undefined,
+  tags: [TARGET, TARGET_VALUE],
   write: (writer, _tag, target) => {
     writeText(writer, TARGET, target.kind);
     writer.varint(TARGET_VALUE);

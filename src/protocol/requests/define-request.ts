@@ -86,7 +86,12 @@ export function defineRequest<const Kind extends string, F extends Fields, A ext
   const { needs } = declared;
   const shape = new MessageShape(fields, { kind });
   return {
-    ...{ kind, number, fields, since, answeredBy, repeat: declared.repeat ?? 'safe' },
+    kind,
+    number,
+    fields,
+    since,
+    answeredBy,
+    repeat: declared.repeat ?? 'safe',
     stream: declared.stream ?? null,
     answers: 'kind' in answers ? [answers] : answers,
     levelMax: Math.max(since, shape.levelMax),
@@ -105,7 +110,10 @@ export function answer<const Kind extends string, F extends Fields>(
 ): MessageForm<Kinded<Kind, F>> {
   const shape = new MessageShape(fields, { kind });
   return {
-    ...{ kind, number, fields, levelMax: shape.levelMax },
+    kind,
+    number,
+    fields,
+    levelMax: shape.levelMax,
     levelOf: (message) => shape.levelOf(message),
     write: (writer, tag, message) => shape.write(writer, tag, message),
     read: (reader) => shape.read(reader) as Kinded<Kind, F>,
@@ -122,7 +130,10 @@ export function answerWith<const Kind extends string, const Name extends string,
   type Answer = { readonly kind: Kind } & { readonly [N in Name]: ValueOf<F> };
   const shape = new MessageShape(fields);
   return {
-    ...{ kind, number, fields, levelMax: shape.levelMax },
+    kind,
+    number,
+    fields,
+    levelMax: shape.levelMax,
     levelOf: (message) => shape.levelOf(message[name]),
     write: (writer, tag, message) => shape.write(writer, tag, message[name]),
     read: (reader) => ({ kind, [name]: shape.read(reader) }) as Answer,

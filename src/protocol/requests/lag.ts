@@ -18,7 +18,8 @@ const groupLag = {
 
 /** By name. */
 export const groupLags = defineRequest('groupLags', 98, {
-  ...{ since: 2, answeredBy: 'askedNode' },
+  since: 2,
+  answeredBy: 'askedNode',
   needs: [onCluster('list')],
   fields: {},
   answer: answer('groupLags', 98, { groups: field(1, list(groupLag)) }),
@@ -26,7 +27,8 @@ export const groupLags = defineRequest('groupLags', 98, {
 
 /** Samples of one group since the asked node runs, at most an hour; the oldest first. */
 export const lagHistory = defineRequest('lagHistory', 99, {
-  ...{ since: 2, answeredBy: 'askedNode' },
+  since: 2,
+  answeredBy: 'askedNode',
   needs: ({ group }) => [onGroup(group, 'get', 'sub')],
   fields: { group: field(1, text) },
   answer: answer('lagHistory', 99, {

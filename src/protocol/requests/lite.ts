@@ -31,7 +31,9 @@ export const liteSync = defineRequest('liteSync', 95, {
 /** Of the leader to the node with the client: another consumer of its group has the lite topic now. */
 export const liteLost = defineRequest('liteLost', 96, {
   needs: 'operator',
-  ...{ since: 2, answeredBy: 'askedNode', repeat: 'never' },
+  since: 2,
+  answeredBy: 'askedNode',
+  repeat: 'never',
   fields: { clientId: field(1, text), liteTopic: field(2, text) },
   answer: answer('liteLossTold', 96, { isTold: field(1, flag) }),
 });

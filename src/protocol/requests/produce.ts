@@ -89,7 +89,8 @@ export const sendDrafts = defineRequest('sendDrafts', 27, {
 /** Between nodes: whether a classic producer has heard the receipt of the message at this place. */
 export const receiptHeard = defineRequest('receiptHeard', 28, {
   needs: 'operator',
-  ...{ since: 3, answeredBy: 'askedNode' },
+  since: 3,
+  answeredBy: 'askedNode',
   fields: {
     physicalOffset: field(1, physicalOffset),
     /** Of the send that would get the receipt too. */

@@ -6,7 +6,9 @@ import { answer, defineRequest, type RequestOf } from './define-request.ts';
 
 export const reply = defineRequest('reply', 70, {
   needs: ({ topic }) => [onTopic(topic, 'pub')],
-  ...{ since: 2, answeredBy: 'askedNode', repeat: 'never' },
+  since: 2,
+  answeredBy: 'askedNode',
+  repeat: 'never',
   fields: {
     clientId: field(1, text),
     producerGroup: field(2, text),

@@ -26,7 +26,8 @@ const route = {
 /** Answered without a leader, like the routes of clients. */
 export const topicRoute = defineRequest('topicRoute', 80, {
   needs: ({ topic }) => [onTopic(topic, 'get', 'pub', 'sub')],
-  ...{ since: 2, answeredBy: 'askedNode' },
+  since: 2,
+  answeredBy: 'askedNode',
   fields: { topic: field(1, text) },
   answer: answerWith('topicRoute', 80, 'route', route),
 });

@@ -37,7 +37,8 @@ const producersOfTopic = {
  */
 export const transactionProducers = defineRequest('transactionProducers', 51, {
   needs: 'operator',
-  ...{ since: 2, answeredBy: 'askedNode' },
+  since: 2,
+  answeredBy: 'askedNode',
   fields: { topics: field(1, listOf(text)) },
   answer: answer('transactionProducers', 51, {
     topics: field(1, list(producersOfTopic)),
@@ -48,7 +49,9 @@ export const transactionProducers = defineRequest('transactionProducers', 51, {
 /** The asked node asks one of its producers how a transaction ended, who answers with a decision. */
 export const transactionCheck = defineRequest('transactionCheck', 52, {
   needs: 'operator',
-  ...{ since: 2, answeredBy: 'askedNode', repeat: 'never' },
+  since: 2,
+  answeredBy: 'askedNode',
+  repeat: 'never',
   fields: {
     transactionId: field(1, text),
     message: field(2, message(delivered)),

@@ -34,12 +34,15 @@ const { condition } = fc.letrec<{ condition: SqlExpression }>((tie) => {
       { depthSize: 'small', withCrossShrink: true },
       literal([true, false, null]),
       node({
-        ...{ kind: fc.constant('order' as const), left: number, right: number },
+        kind: fc.constant('order' as const),
+        left: number,
+        right: number,
         sign: fc.constantFrom('<' as const, '<=' as const, '>' as const, '>=' as const),
       }),
       node({ kind: fc.constant('equal' as const), left, right: fc.oneof(left, number) }),
       node({
-        ...{ kind: fc.constant('equal' as const), left: property },
+        kind: fc.constant('equal' as const),
+        left: property,
         right: fc.oneof(
           literal([true, false]),
           some.filter(({ kind }) => kind !== 'literal'),
@@ -47,11 +50,15 @@ const { condition } = fc.letrec<{ condition: SqlExpression }>((tie) => {
       }),
       node({ kind: fc.constant('isNull' as const), operand: fc.oneof(property, some) }),
       node({
-        ...{ kind: fc.constant('in' as const), name: fc.constantFrom(...NAMES) },
+        kind: fc.constant('in' as const),
+        name: fc.constantFrom(...NAMES),
         values: fc.array(text, { minLength: 1, maxLength: 3 }).map((texts) => new Set(texts)),
       }),
       node({
-        ...{ kind: fc.constant('text' as const), operand: left, text, isNegated: fc.boolean() },
+        kind: fc.constant('text' as const),
+        operand: left,
+        text,
+        isNegated: fc.boolean(),
         test: fc.constantFrom('CONTAINS' as const, 'STARTSWITH' as const, 'ENDSWITH' as const),
       }),
       node({ kind: fc.constant('not' as const), operand: some }),

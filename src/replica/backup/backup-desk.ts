@@ -108,8 +108,14 @@ export class BackupDesk implements BackupNode {
     onEvent({ kind: 'backupBegun', holder, firstIndex: from });
     const { clusterId, groupId, nodeId, segmentSizeBytes } = log.identity;
     return {
-      ...{ clusterId, groupId, nodeId, segmentSizeBytes, version },
-      ...{ base: { desc, headerCrc }, snapshot: info, foundation },
+      clusterId,
+      groupId,
+      nodeId,
+      segmentSizeBytes,
+      version,
+      base: { desc, headerCrc },
+      snapshot: info,
+      foundation,
       committedIndex: core.commitIndex,
     };
   }

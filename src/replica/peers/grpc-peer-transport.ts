@@ -72,7 +72,13 @@ class GrpcPeers implements GrpcPeerTransport {
     const onFatal = (error: unknown) => this.#fail(error);
     const createLink = (peer: NodeId, address: string, roster: PeerRoster) =>
       new GrpcPeerLink({
-        ...{ roster, peer, address, clock, random, onEvent, onFatal },
+        roster,
+        peer,
+        address,
+        clock,
+        random,
+        onEvent,
+        onFatal,
         counts: this.#counts,
         onWelcomed: () => {
           this.#book.onWelcomed(peer);

@@ -18,7 +18,10 @@ import type { PeerEvent } from './peer-transport.ts';
 const n = (number: number) => NodeId(`n${number}`);
 
 const describe = (nodeId: NodeId, more: Partial<Member> = {}): Member => ({
-  ...{ nodeId, raftAddress: `${nodeId}:1`, storeUuid: null, priority: 0 },
+  nodeId,
+  raftAddress: `${nodeId}:1`,
+  storeUuid: null,
+  priority: 0,
   ...more,
 });
 
@@ -250,7 +253,10 @@ test('a start takes the membership of the log, and forgets nodes and stores that
               logged({ index: 9, voters: [1, 2], removed: [3], stores: { n2: 'agreed' } }),
             ],
             provenCommitIndex: LogIndex(provenCommitIndex),
-            ...{ bootCount: 3, bootIds: bootIdsTo(3), tornBytes: 0, hasTornTail: false },
+            bootCount: 3,
+            bootIds: bootIdsTo(3),
+            tornBytes: 0,
+            hasTornTail: false,
           },
           durable: { term: Term(1), last: entryId(0, 0) },
           peers: new Map([
@@ -319,8 +325,11 @@ test('a start that cannot be proven to follow the one that was seen is trusted, 
   assert.equal(await admit(identityOf('n2', { bootCount: 40 })), 'n2');
   assert.deepEqual(events, [
     {
-      ...{ kind: 'unprovenStart', peer: 'n2', storeUuid: 'store-n2' },
-      ...{ bootCount: 40, bootCountSeen: 1 },
+      kind: 'unprovenStart',
+      peer: 'n2',
+      storeUuid: 'store-n2',
+      bootCount: 40,
+      bootCountSeen: 1,
     },
   ]);
 });

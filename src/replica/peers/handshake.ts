@@ -83,7 +83,9 @@ export function createRoster(
     addresses,
   };
   return new PeerRoster({
-    ...{ self, membership, onEvent },
+    self,
+    membership,
+    onEvent,
     claim: () => log.durable,
     founders: members.map(({ nodeId }) => nodeId),
     memory: log,

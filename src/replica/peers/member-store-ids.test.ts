@@ -17,11 +17,22 @@ const founders = foundingMembership(
 );
 
 const leading: CoreStatus = {
-  ...{ self: n(1), role: 'leader', term: Term(2), votedFor: n(1), leader: n(1) },
-  ...{ baseIndex: LogIndex(0), lastIndex: LogIndex(1), lastTerm: Term(2) },
-  ...{ durableIndex: LogIndex(1), commitIndex: LogIndex(1), appliedIndex: LogIndex(1) },
-  ...{ endOffset: PhysicalOffset(0), membership: { index: LogIndex(0), membership: founders } },
-  ...{ transferTo: null, isDiskStalled: false, peers: [] },
+  self: n(1),
+  role: 'leader',
+  term: Term(2),
+  votedFor: n(1),
+  leader: n(1),
+  baseIndex: LogIndex(0),
+  lastIndex: LogIndex(1),
+  lastTerm: Term(2),
+  durableIndex: LogIndex(1),
+  commitIndex: LogIndex(1),
+  appliedIndex: LogIndex(1),
+  endOffset: PhysicalOffset(0),
+  membership: { index: LogIndex(0), membership: founders },
+  transferTo: null,
+  isDiskStalled: false,
+  peers: [],
 };
 
 function openPins() {
@@ -30,11 +41,15 @@ function openPins() {
   const given: (readonly ChangeProblem[])[] = [];
   let answer: (outcome: ChangeOutcome) => void = () => {};
   const pins = new MemberStoreIds({
-    ...{ self: n(1), storeUuid: 'store-n1' },
+    self: n(1),
+    storeUuid: 'store-n1',
     linkOf: (peer) => ({
       connected: met.has(peer),
       isReachable: met.has(peer),
-      ...{ bootId: null, addresses: null, storeUuid: `store-${peer}`, refusal: null },
+      bootId: null,
+      addresses: null,
+      storeUuid: `store-${peer}`,
+      refusal: null,
     }),
     change: (steps, index) => {
       asked.push(`${index}: ${steps.map(nameOf).join()}`);

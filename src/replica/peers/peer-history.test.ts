@@ -17,11 +17,16 @@ import { type ClaimedHistory, judgeHistory, withPromise } from './peer-history.t
 
 /** Ids of line 0 are of the store itself, those of line 1 of an image that was started on its own. */
 const claim = (bootCount: number, more: Partial<ClaimedHistory> = {}): ClaimedHistory => ({
-  ...{ bootCount, bootIds: bootIdsTo(bootCount), term: Term(4), last: entryId(4, 100) },
+  bootCount,
+  bootIds: bootIdsTo(bootCount),
+  term: Term(4),
+  last: entryId(4, 100),
   ...more,
 });
 const promise = (more: Partial<PeerPromise> = {}): PeerPromise => ({
-  ...{ term: Term(4), last: entryId(4, 90), committed: entryId(3, 80) },
+  term: Term(4),
+  last: entryId(4, 90),
+  committed: entryId(3, 80),
   ...more,
 });
 const known = (more: Partial<RememberedPeer> = {}): RememberedPeer =>

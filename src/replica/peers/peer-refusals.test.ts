@@ -34,7 +34,9 @@ const rows: readonly {
 for (const { members, refusing, isRefused } of rows) {
   test(`n1 in a group of ${members.join()}, refused by ${JSON.stringify(refusing)}: ${isRefused}`, () => {
     const refusedBy = Object.entries(refusing).map(([id, code]) => ({
-      ...{ nodeId: NodeId(id), code, sentence: '' },
+      nodeId: NodeId(id),
+      code,
+      sentence: '',
     }));
     assert.equal(isRefusedByMost(groupOf(...members), refusedBy), isRefused);
   });

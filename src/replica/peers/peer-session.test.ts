@@ -75,7 +75,9 @@ function rosterOf(self: PeerIdentity, memory = new MemoryPeerMemory()): PeerRost
     membership: foundingMembership(members),
   };
   return new PeerRoster({
-    ...{ self: fixed, membership, memory },
+    self: fixed,
+    membership,
+    memory,
     claim: () => ({ term, last }),
     founders: voters.map(NodeId),
     onEvent: () => {},

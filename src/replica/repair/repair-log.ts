@@ -233,7 +233,11 @@ class Filling {
   #question({ from, to, anchor, sizeBytesMax }: RepairRange): RepairRead {
     const { clusterId, groupId, nodeId, segmentSizeBytes } = this.#repairer.identity;
     return {
-      ...{ clusterId, groupId, nodeId, segmentSizeBytes, sizeBytesMax },
+      clusterId,
+      groupId,
+      nodeId,
+      segmentSizeBytes,
+      sizeBytesMax,
       firstIndex: from,
       lastIndex: to,
       fromEnd: anchor === 'last',

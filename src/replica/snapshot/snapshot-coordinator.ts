@@ -94,7 +94,11 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotKeeper {
       onEnded: (holder, why) => onEvent({ kind: 'backupPinEnded', holder, why }),
     });
     this.#taker = new SnapshotTaker({
-      ...{ clock, state, files, limits, onFatal },
+      clock,
+      state,
+      files,
+      limits,
+      onFatal,
       onTaken: (info, durationMs) => {
         this.#counts.taken++;
         this.#counts.takenMs = durationMs;
@@ -108,7 +112,12 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotKeeper {
       },
     });
     this.#compactor = new LogCompactor({
-      ...{ log, core, state, files, feed, onFatal },
+      log,
+      core,
+      state,
+      files,
+      feed,
+      onFatal,
       wantSnapshot: () => this.#taker.want(),
       pinnedFrom: () => this.pins.floor(),
       onCompacted: ({ last }) => {
@@ -117,7 +126,13 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotKeeper {
       },
     });
     this.#sender = new SnapshotSender({
-      ...{ log, files, port, clock, limits, onEvent, onFatal },
+      log,
+      files,
+      port,
+      clock,
+      limits,
+      onEvent,
+      onFatal,
       term: () => core.term,
       addressOf: (peer) => this.#addressOf(peer),
       onSent: (peer, base) => this.#onSent(peer, base),
@@ -199,7 +214,8 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotKeeper {
   needs(isDiskNearlyFull: boolean): LogNeeds {
     const { core, state, onEvent } = this.#options;
     const members = core.status().peers.map(({ nodeId, matchIndex }) => ({
-      ...{ nodeId, matchIndex },
+      nodeId,
+      matchIndex,
       silentMs: this.#contacts.silentMs(nodeId),
     }));
     const { appliedIndex } = state;

@@ -77,7 +77,10 @@ export class SnapshotReceiver {
     }
     if (this.#closed) return { kind: 'failed', why: 'this node stops' };
     const pull: Pull = {
-      ...{ info, from: from.nodeId, chunksHere: 0, isGivenUp: false },
+      info,
+      from: from.nodeId,
+      chunksHere: 0,
+      isGivenUp: false,
       done: this.#pullAll(from, info, () => pull).finally(() => {
         this.#pull = null;
       }),

@@ -84,7 +84,11 @@ async function aGuard(disk: Disk, reserveBytes: number | null = 100 * MIB) {
   const clock = new ManualClock();
   const events: RoomEvent[] = [];
   const guard = await DiskSpaceGuard.start({
-    ...{ disk, directory: '/d', clock, segmentSizeBytes: MIB, reserveBytes },
+    disk,
+    directory: '/d',
+    clock,
+    segmentSizeBytes: MIB,
+    reserveBytes,
     onEvent: (event) => events.push(event),
   });
   return { clock, events, guard };

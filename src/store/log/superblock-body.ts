@@ -75,7 +75,10 @@ export function decodeSuperblockBody(bytes: Uint8Array): SuperblockBody {
 function encode(body: SuperblockBody, withPromises: boolean): Uint8Array {
   const { clusterId, groupId, nodeId, storeUuid, votedFor, bootIds, peers } = body;
   return codec.encode({
-    ...{ clusterId, groupId, nodeId, storeUuid },
+    clusterId,
+    groupId,
+    nodeId,
+    storeUuid,
     votedFor: votedFor ?? '',
     bootIds: bytesOf(bootIds.map(checkedBootId).join('')),
     peers: [...peers].map(([id, peer]) => wirePeer(id, peer, withPromises)),
@@ -90,12 +93,15 @@ function wirePeer(nodeId: NodeId, peer: RememberedPeer, withPromise: boolean): P
     ...(UUID.test(storeUuid)
       ? { storeUuid: bytesOf(storeUuid.replaceAll('-', '')) }
       : { storeName: storeUuid }),
-    ...{ bootCount, bootId: bytesOf(checkedBootId(bootId)) },
+    bootCount,
+    bootId: bytesOf(checkedBootId(bootId)),
     ...(refusedBootId !== null && { refusedBootId: bytesOf(checkedBootId(refusedBootId)) }),
     ...(withPromise && {
       term,
-      ...{ lastTerm: last.term, lastIndex: last.index },
-      ...{ committedTerm: committed.term, committedIndex: committed.index },
+      lastTerm: last.term,
+      lastIndex: last.index,
+      committedTerm: committed.term,
+      committedIndex: committed.index,
     }),
   };
 }

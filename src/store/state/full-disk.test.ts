@@ -31,7 +31,8 @@ async function aState({ waits = true } = {}) {
   const log = new TestLog();
   const open = () =>
     openDerivedState({
-      ...{ kv, durableIndexMax: LogIndex(99) },
+      kv,
+      durableIndexMax: LogIndex(99),
       onEvent: (event) => events.push(event),
       ...(waits ? { roomWait: { clock, stopping: stopping.signal } } : {}),
     });

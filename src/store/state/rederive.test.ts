@@ -172,14 +172,19 @@ test('the hash index of a replica that began with a snapshot is accepted, and a 
   });
   log.append(...messagesFrom(0));
   log.append({
-    ...{ kind: 'admin', deed: { kind: 'setFeatureLevel', level: 2 } },
+    kind: 'admin',
+    deed: { kind: 'setFeatureLevel', level: 2 },
     line: { ...line, configIndex: LogIndex(0) },
   });
   for (let first = 1_000; first < 67_000; first += 1_000) log.append(...messagesFrom(first));
   const start = log.entries[5]!;
   log.append({
-    ...{ kind: 'advanceLogStart', reason: 'age', storeTimestampMs: 0, atMs: 1 },
-    ...{ physicalOffset: advance(start.payloadOffset, -64), firstIndex: start.index },
+    kind: 'advanceLogStart',
+    reason: 'age',
+    storeTimestampMs: 0,
+    atMs: 1,
+    physicalOffset: advance(start.payloadOffset, -64),
+    firstIndex: start.index,
   });
   const kv = new MemoryKvStore();
   const state = await openDerivedState({ kv, durableIndexMax: LogIndex(0), onEvent: () => {} });
@@ -192,7 +197,9 @@ test('the hash index of a replica that began with a snapshot is accepted, and a 
       log: { readEntries: async (from) => [storedEntryOf(log.entries[from - 1]!)] },
       live: state,
       from: { appliedIndex: state.appliedIndex, chunks: sourceOf(chunks, []).chunks },
-      ...{ scratch: new MemoryKvStore(), onProgress: () => {}, breathe },
+      scratch: new MemoryKvStore(),
+      onProgress: () => {},
+      breathe,
     });
     return result.differences;
   };

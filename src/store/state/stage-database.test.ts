@@ -174,7 +174,9 @@ test('a database that is open is replaced by one made from a snapshot, and goes'
   const { whole, source, rows } = await original(await homeOf(t));
   const home = await homeOf(t);
   const options: OpenDerivedStateOptions = {
-    ...{ directory: home, disk: DISK, durableIndexMax: whole.lastIndex },
+    directory: home,
+    disk: DISK,
+    durableIndexMax: whole.lastIndex,
     onEvent: (event) => assert.fail(JSON.stringify(event)),
   };
   const before = await openDerivedState(options);
@@ -196,7 +198,8 @@ test('in a store of rows the one before gives way, and what came to nothing chan
   const { whole, source } = await original(await homeOf(t));
   const kv = new MemoryKvStore();
   const options: OpenDerivedStateOptions = {
-    ...{ kv, durableIndexMax: whole.lastIndex },
+    kv,
+    durableIndexMax: whole.lastIndex,
     onEvent: (event) => assert.fail(JSON.stringify(event)),
   };
   const first = await openDerivedState(options);

@@ -406,8 +406,11 @@ class Run {
     kind: 'redeliver' | 'deadLetterCopied',
   ): Command {
     const letter = {
-      ...{ deadLetterTopic: WORDS.topics[other % WORDS.topics.length] ?? '', letterQueueId: 0 },
-      ...{ letterOffset: QueueOffset(pick), atMs: this.#timeMs, runId: `run-${other}` },
+      deadLetterTopic: WORDS.topics[other % WORDS.topics.length] ?? '',
+      letterQueueId: 0,
+      letterOffset: QueueOffset(pick),
+      atMs: this.#timeMs,
+      runId: `run-${other}`,
     };
     if (kind === 'deadLetterCopied') return { kind, ...letter };
     const queue = this.#model.topics.get(topic);
@@ -449,11 +452,14 @@ class Run {
     const again = { queueOffset, attempt, deliveryId: `d${this.#deliveryCount++}` };
     if (wrong > 5) return this.#orderedDelivery(choice, invisibleUntilMs);
     const first = {
-      ...{ queueId, nextOffset: QueueOffset(nextOffset + other), deliveries },
+      queueId,
+      nextOffset: QueueOffset(nextOffset + other),
+      deliveries,
       ...WITHOUT_ORDER,
     };
     const second = {
-      ...{ queueId: pick % QUEUE_COUNT_MAX, nextOffset: QueueOffset(0) },
+      queueId: pick % QUEUE_COUNT_MAX,
+      nextOffset: QueueOffset(0),
       ...WITHOUT_ORDER,
     };
     return {
@@ -499,11 +505,20 @@ class Run {
     const deliveryId = `d${this.#deliveryCount++}`;
     const passedCount = end - from + (other === 7 ? 1 : 0);
     return {
-      ...{ kind: 'deliver', group, topic, clientId: 'in order', autoRenew: true, attemptId: '' },
-      ...{ atMs: this.#timeMs++, invisibleUntilMs, relay: '' },
+      kind: 'deliver',
+      group,
+      topic,
+      clientId: 'in order',
+      autoRenew: true,
+      attemptId: '',
+      atMs: this.#timeMs++,
+      invisibleUntilMs,
+      relay: '',
       queues: [
         {
-          ...{ queueId, nextOffset: QueueOffset(end), passedCount },
+          queueId,
+          nextOffset: QueueOffset(end),
+          passedCount,
           deliveries:
             given === undefined
               ? []

@@ -67,7 +67,9 @@ suite('two broker groups', { timeout: 280_000 }, () => {
       // Messages of a message group stay together, wherever they are sent to.
       for (const [at, client] of [atA, atB, atB, atA].entries()) {
         const ordered = rawMessage('ordered', {
-          ...{ messageType: FIFO, messageGroup: 'alice', messageId: `o${at}` },
+          messageType: FIFO,
+          messageGroup: 'alice',
+          messageId: `o${at}`,
         });
         equal((await trySend(client, ordered)).status?.code, CODE_OK);
       }
@@ -82,7 +84,9 @@ suite('two broker groups', { timeout: 280_000 }, () => {
       equal((await ackRaw(atB, 'other', 'g', handle)).status?.code, CODE_OK);
       const half = await trySend(atA, rawMessage('paid', { messageType: TRANSACTION }));
       const decision = {
-        ...{ topic: { name: 'paid' }, resolution: 1, messageId: half.entries[0]?.messageId },
+        topic: { name: 'paid' },
+        resolution: 1,
+        messageId: half.entries[0]?.messageId,
         transactionId: half.entries[0]?.transactionId,
       };
       equal((await atB.call('endTransaction', decision)).status?.code, CODE_OK);

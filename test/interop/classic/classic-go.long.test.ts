@@ -114,8 +114,15 @@ async function dividesTheQueues(
 
 function aMessage(messageId: string) {
   return {
-    ...{ topic: TOPIC, messageId, tag: 'load', keys: [], userProperties: {} },
-    ...{ body: Buffer.from(messageId), bodyEncoding: 'identity' as const },
-    ...{ bornTimestampMs: Date.now(), bornHost: '127.0.0.1:1', traceContext: null },
+    topic: TOPIC,
+    messageId,
+    tag: 'load',
+    keys: [],
+    userProperties: {},
+    body: Buffer.from(messageId),
+    bodyEncoding: 'identity' as const,
+    bornTimestampMs: Date.now(),
+    bornHost: '127.0.0.1:1',
+    traceContext: null,
   };
 }

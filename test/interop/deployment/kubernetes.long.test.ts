@@ -14,8 +14,12 @@ import { Site } from '../helpers/site.ts';
 
 const MANIFESTS = manifestsIn('deploy/kubernetes/production');
 const MACHINES = {
-  ...{ 'mq-raft-namesrv-0': 4, 'mq-raft-namesrv-1': 5 },
-  ...{ 'mq-raft-0': 1, 'mq-raft-1': 2, 'mq-raft-2': 3, 'mq-raft-3': 4 },
+  'mq-raft-namesrv-0': 4,
+  'mq-raft-namesrv-1': 5,
+  'mq-raft-0': 1,
+  'mq-raft-1': 2,
+  'mq-raft-2': 3,
+  'mq-raft-3': 4,
 };
 type Pod = keyof typeof MACHINES;
 const OUTSIDE = 5;

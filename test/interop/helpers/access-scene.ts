@@ -91,7 +91,9 @@ export class AccessScene {
   /** With the official Node client. @returns the message id */
   async sends(credentials: Credentials | null, topic: string): Promise<string> {
     const producer = new Producer({
-      ...{ endpoints: this.cluster.nodes.at(-1)?.grpc ?? '', topic, namespace: '' },
+      endpoints: this.cluster.nodes.at(-1)?.grpc ?? '',
+      topic,
+      namespace: '',
       logger: quietLogger as never,
       ...(credentials !== null && {
         sessionCredentials: { accessKey: credentials.user, accessSecret: credentials.secret },

@@ -217,9 +217,16 @@ export async function meetsTheOtherPort(
     const messageId = randomUUID();
     await other.send([
       {
-        ...{ topic, messageId, tag: 'greeting', keys: ['order-3'], userProperties: {} },
-        ...{ body: Buffer.from('from the other port'), bodyEncoding: 'identity' },
-        ...{ bornTimestampMs: Date.now(), bornHost: '127.0.0.1:1', traceContext: null },
+        topic,
+        messageId,
+        tag: 'greeting',
+        keys: ['order-3'],
+        userProperties: {},
+        body: Buffer.from('from the other port'),
+        bodyEncoding: 'identity',
+        bornTimestampMs: Date.now(),
+        bornHost: '127.0.0.1:1',
+        traceContext: null,
       },
     ]);
     const isThere = () => client.received.length > 3 * program.ways.length;

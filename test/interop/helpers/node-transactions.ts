@@ -11,7 +11,10 @@ const say = (...fields: readonly string[]): boolean =>
   process.stdout.write(`${fields.join('\t')}\n`);
 
 const producer = new Producer({
-  ...{ endpoints, topic, logger: quietLogger as never, namespace: '' },
+  endpoints,
+  topic,
+  logger: quietLogger as never,
+  namespace: '',
   checker: {
     check: async ({ body, tag }) => {
       say('checked', body.toString());

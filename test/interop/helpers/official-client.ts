@@ -112,7 +112,11 @@ export async function startLiteConsumer(
   consume: (view: MessageView) => void,
 ): Promise<LitePushConsumerImpl> {
   const consumer = new LitePushConsumerImpl({
-    ...{ endpoints, namespace: '', consumerGroup, bindTopic, subscriptions: new Map() },
+    endpoints,
+    namespace: '',
+    consumerGroup,
+    bindTopic,
+    subscriptions: new Map(),
     logger: quietLogger as never,
     messageListener: {
       consume: async (view) => {

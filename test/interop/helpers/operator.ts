@@ -113,7 +113,9 @@ export class Operator {
     const { raft } = await this.#cluster.addNode(newNodeId);
     const wish = {
       kind: 'replace',
-      ...{ oldNodeId: NodeId(oldNodeId), newNodeId: NodeId(newNodeId), raftAddress: raft },
+      oldNodeId: NodeId(oldNodeId),
+      newNodeId: NodeId(newNodeId),
+      raftAddress: raft,
     } as const;
     const options = { allow: isPlanned ? (['planned'] as const) : [] };
     const begun = await this.ask(wish, options);

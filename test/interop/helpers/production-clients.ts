@@ -20,7 +20,8 @@ const ca = readFileSync(caPath, 'utf8');
 
 async function send([secretKey = '', name]: readonly string[]): Promise<void> {
   const mq = connect('10.0.0.1:8081;10.0.0.2:8081;10.0.0.3:8081', {
-    ...{ ca, timeoutMs: SEND_TIMEOUT_MS },
+    ca,
+    timeoutMs: SEND_TIMEOUT_MS,
     credentials: { accessKey: 'shop', secretKey },
   });
   for (let count = 1; !existsSync(`${name}.stop`); count++) {

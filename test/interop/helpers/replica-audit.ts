@@ -111,7 +111,10 @@ async function contentOf({ nodeId, directory }: ReplicaDirectory, claim: Claim):
   const disk = new NodeDisk({ keepsFilesOpen: true });
   try {
     await dumpLog({
-      ...{ disk, directory, from: 1 as LogIndex, isLive: false },
+      disk,
+      directory,
+      from: 1 as LogIndex,
+      isLive: false,
       onEntry: (entry) => {
         take(entry);
         return 'goOn';

@@ -21,7 +21,10 @@ export async function startRocketMq(owner: Owner, server: JavaLibraries): Promis
   await start('namesrv.NamesrvStartup', port, {});
   // A broker has a second port two below its first, and one for its replicas behind it.
   await start('broker.BrokerStartup', port + 3, {
-    ...{ brokerClusterName: 'old', brokerName: 'old-a', brokerIP1: HOST, namesrvAddr: nameServer },
+    brokerClusterName: 'old',
+    brokerName: 'old-a',
+    brokerIP1: HOST,
+    namesrvAddr: nameServer,
     mappedFileSizeCommitLog: 64 * 1024 * 1024,
   });
   return nameServer;

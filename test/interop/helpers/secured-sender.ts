@@ -145,7 +145,14 @@ function frameOf({ credentials, topic }: SenderOptions, opaque: number, id: stri
   // In the order of their names, in which they are signed.
   const extFields: Record<string, string> = {
     ...(credentials !== null && { AccessKey: credentials.user }),
-    ...{ a: 'test', b: topic, c: 'TBW102', d: '4', e: String(opaque % 4), f: '0', g: '1', h: '0' },
+    a: 'test',
+    b: topic,
+    c: 'TBW102',
+    d: '4',
+    e: String(opaque % 4),
+    f: '0',
+    g: '1',
+    h: '0',
     i: `UNIQ_KEY\x01${id}\x02`,
   };
   if (credentials !== null) {

@@ -34,7 +34,9 @@ export class TwoGroups {
     const nameServers = [new NameServerClient(a.nameServer)];
     const client = new MqClient({
       directory: new NodeDirectory({ nameServers, endpoints: [], clock }),
-      ...{ connect: createBrokerCallClient, clock, timeoutMs: CALL_TIMEOUT_MS },
+      connect: createBrokerCallClient,
+      clock,
+      timeoutMs: CALL_TIMEOUT_MS,
     });
     owner.after(async () => client.close());
     const groups = new TwoGroups(a, b, client);

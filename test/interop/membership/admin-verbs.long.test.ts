@@ -34,8 +34,14 @@ const id = NodeId;
 const nodeIdsOf = (...names: readonly string[]) => names.map(id);
 const [N1, N9] = [id('n1'), id('n9')];
 const join: JoinRequest = {
-  ...{ token: 'guessed', nodeId: N9, storeUuid: 's', raftAddress: NOWHERE },
-  ...{ kind: 'join', clusterId: '', groupId: '', diskFreeBytes: null },
+  token: 'guessed',
+  nodeId: N9,
+  storeUuid: 's',
+  raftAddress: NOWHERE,
+  kind: 'join',
+  clusterId: '',
+  groupId: '',
+  diskFreeBytes: null,
 };
 
 const TABLE: Table = {

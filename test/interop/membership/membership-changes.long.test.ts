@@ -34,7 +34,9 @@ suite('membership under load', { timeout: 290_000 }, () => {
         deepEqual(
           await operator.refused({
             kind: 'replace',
-            ...{ oldNodeId: NodeId(followers[0]!), newNodeId: NodeId('n9'), raftAddress: 'h:1' },
+            oldNodeId: NodeId(followers[0]!),
+            newNodeId: NodeId('n9'),
+            raftAddress: 'h:1',
           }),
           ['oldNodeDown'],
         );

@@ -79,7 +79,9 @@ suite('membership under load, continued', { timeout: 290_000 }, () => {
       const { raft } = await cluster.addNode('n4');
       const wish = {
         kind: 'replace',
-        ...{ oldNodeId: NodeId(followers[0]!), newNodeId: NodeId('n4'), raftAddress: raft },
+        oldNodeId: NodeId(followers[0]!),
+        newNodeId: NodeId('n4'),
+        raftAddress: raft,
       } as const;
       const options = { allow: ['planned'] } as const;
       const both = await Promise.all([operator.ask(wish, options), bob.ask(wish, options)]);

@@ -60,7 +60,8 @@ async function restoredCluster(
 ): Promise<{ readonly cluster: TestCluster; readonly clusterId: string }> {
   const to = join(cwd, 'restored');
   const cluster = await TestCluster.plan({
-    ...{ segmentSizeBytes: SEGMENT_SIZE_BYTES, nodePrefix: 'm' },
+    segmentSizeBytes: SEGMENT_SIZE_BYTES,
+    nodePrefix: 'm',
     directoryOf: (nodeId) => join(to, nodeId),
   });
   owner.after(() => cluster.close());
@@ -160,7 +161,8 @@ async function assertStrangers(
 ): Promise<void> {
   const to = join(cwd, 'astray');
   const astray = await TestCluster.plan({
-    ...{ segmentSizeBytes: SEGMENT_SIZE_BYTES, nodePrefix: 'k' },
+    segmentSizeBytes: SEGMENT_SIZE_BYTES,
+    nodePrefix: 'k',
     directoryOf: (nodeId) => join(to, nodeId),
   });
   owner.after(() => astray.close());

@@ -18,7 +18,9 @@ test('a quota binds its user at every node, spares others, and survives the lead
   const first = await cluster.leader();
   const follower = cluster.nodes.find(({ nodeId }) => nodeId !== first)!;
   const producer = new Producer({
-    ...{ endpoints: follower.grpc, topic: TOPIC, namespace: '' },
+    endpoints: follower.grpc,
+    topic: TOPIC,
+    namespace: '',
     sessionCredentials: { accessKey: APP.user, accessSecret: APP.secret },
     logger: quietLogger as never,
   });

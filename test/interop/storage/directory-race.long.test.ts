@@ -38,11 +38,15 @@ suite('one directory, two processes', { timeout: 170_000 }, () => {
     { name: 'in two containers', launcher: inContainer, skip: noContainers, starts: STARTS },
     {
       name: 'without the lock of the kernel',
-      ...{ launcher: WITHOUT_FLOCK, skip: false, starts: STARTS },
+      launcher: WITHOUT_FLOCK,
+      skip: false,
+      starts: STARTS,
     },
     {
       name: 'in two containers without the lock of the kernel',
-      ...{ launcher: [...inContainer, ...WITHOUT_FLOCK], skip: noContainers, starts: SLOW_STARTS },
+      launcher: [...inContainer, ...WITHOUT_FLOCK],
+      skip: noContainers,
+      starts: SLOW_STARTS,
     },
   ]) {
     test(`${name}: of two that start together exactly one wins, ${starts} times`, {

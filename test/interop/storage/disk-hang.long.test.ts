@@ -68,9 +68,16 @@ class OwnLoad {
       const messageId = randomUUID();
       const [receipt] = await this.#client.send([
         {
-          ...{ topic, messageId, tag: null, keys: [], userProperties: {}, traceContext: null },
-          ...{ body: Buffer.from(messageId), bodyEncoding: 'identity' },
-          ...{ bornTimestampMs: Date.now(), bornHost: '127.0.0.1:1' },
+          topic,
+          messageId,
+          tag: null,
+          keys: [],
+          userProperties: {},
+          traceContext: null,
+          body: Buffer.from(messageId),
+          bodyEncoding: 'identity',
+          bornTimestampMs: Date.now(),
+          bornHost: '127.0.0.1:1',
         },
       ]);
       this.sent.push({ messageId, body: messageId, offset: receipt?.queueOffset ?? null });

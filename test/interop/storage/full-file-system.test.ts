@@ -79,7 +79,10 @@ suite('a file system without a free block', { timeout: 280_000, skip }, () => {
       const append = (): void => {
         const entries = chain.append({ payload: payloadOf(10_000, 1), term: Term(1) });
         log.persist({
-          ...{ hardState: null, base: null, truncateFrom: null, entries },
+          hardState: null,
+          base: null,
+          truncateFrom: null,
+          entries,
           onDurable: () => durableCount++,
         });
       };

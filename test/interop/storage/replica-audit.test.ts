@@ -66,7 +66,9 @@ suite('the audit of replicas', () => {
   let folder: string;
   const lastIndex = LogIndex(chainOf(plans()).entries.length);
   const acknowledged: readonly Acknowledged[] = plans().map(({ id, body, queueOffset }) => ({
-    ...{ messageId: id, body, offset: queueOffset },
+    messageId: id,
+    body,
+    offset: queueOffset,
   }));
   before(async () => {
     folder = mkdtempSync(join(tmpdir(), 'mq-raft-audit-'));

@@ -269,7 +269,14 @@ export function runOf(
 ): RunOptions {
   const script = steps.map(([atMs, step]): ScheduledStep => ({ atMs, row: 'canary', step }));
   return {
-    ...{ rows: [], workloads, nodeCount: 3, seconds, seed: 1, network: 'auto', script },
-    ...{ canary: isPlanted ? id : null, upgradeFrom: null },
+    rows: [],
+    workloads,
+    nodeCount: 3,
+    seconds,
+    seed: 1,
+    network: 'auto',
+    script,
+    canary: isPlanted ? id : null,
+    upgradeFrom: null,
   };
 }

@@ -48,14 +48,20 @@ const inGroup = (sent: Operation): Operation => {
   return { ...sent, action: { ...action, messages } };
 };
 const sendWithoutPlace = operation({
-  ...{ verb: 'send', topic: 't', producer: 'p' },
-  ...{ messages: [{ id: 'a', sequence: 0 }], receipts: [] },
+  verb: 'send',
+  topic: 't',
+  producer: 'p',
+  messages: [{ id: 'a', sequence: 0 }],
+  receipts: [],
 });
 /** Message `a` is for a given time, and its place comes with it. */
 const reminder = (dueMs: number) =>
   operation({
-    ...{ verb: 'send', topic: 't', producer: 'a' },
-    ...{ messages: [{ id: 'a', sequence: 0, dueMs }], receipts: [] },
+    verb: 'send',
+    topic: 't',
+    producer: 'a',
+    messages: [{ id: 'a', sequence: 0, dueMs }],
+    receipts: [],
   });
 const asked = (when: object) => operation({ verb: 'checked', topic: TOPIC, id: 'a' }, when);
 const recall = (outcome: Outcome) =>

@@ -38,8 +38,10 @@ const anAct = fc
   .map(
     ({ startMs, lengthMs, kind, value }): Act<Input> => ({
       // A read whose answer never came says nothing.
-      ...{ startMs, endMs: startMs + (kind === 'read' ? Math.min(lengthMs, 6) : lengthMs) },
-      ...{ input: { kind, value }, text: `${kind} ${value}` },
+      startMs,
+      endMs: startMs + (kind === 'read' ? Math.min(lengthMs, 6) : lengthMs),
+      input: { kind, value },
+      text: `${kind} ${value}`,
     }),
   );
 
@@ -63,7 +65,10 @@ suite('linearityOf()', () => {
     const acts = Array.from(
       { length: 12 },
       (_, i): Act<Input> => ({
-        ...{ startMs: 0, endMs: 20, input: { kind: 'write', value: i }, text: '' },
+        startMs: 0,
+        endMs: 20,
+        input: { kind: 'write', value: i },
+        text: '',
       }),
     );
     equal(linearityOf(acts, 0, register, 50).kind, 'unknown');

@@ -15,12 +15,30 @@ export function evidence(parts: Partial<Omit<Evidence, 'folder' | 'plan'>> = {})
   return {
     folder: '',
     plan: {
-      ...{ rows: [], workloads: ['queue'], nodeCount: 3, seconds: 1, seed: 1, network: 'auto' },
-      ...{ canary: null, upgradeFrom: null, nodes: NODES, spares: [], schedule: [] },
+      rows: [],
+      workloads: ['queue'],
+      nodeCount: 3,
+      seconds: 1,
+      seed: 1,
+      network: 'auto',
+      canary: null,
+      upgradeFrom: null,
+      nodes: NODES,
+      spares: [],
+      schedule: [],
     },
-    ...{ operations: [], faults: [], nodes: [], statuses: [], replicas: [], places: [] },
+    operations: [],
+    faults: [],
+    nodes: [],
+    statuses: [],
+    replicas: [],
     summary: {
-      ...{ seconds: 1, healMs: 0, problems: [], versions: {}, network: '', skippedFeatures: [] },
+      seconds: 1,
+      healMs: 0,
+      problems: [],
+      versions: {},
+      network: '',
+      skippedFeatures: [],
     },
     ...parts,
     places: parts.places ?? placesFor(parts.operations ?? []),
@@ -60,11 +78,17 @@ export function send(
 ): Operation {
   const { client = 'p', outcome = 'ok', duplicate = false } = when;
   const receipts = messages.map(([id, , queueOffset, queueId = 0]) => ({
-    ...{ id, queueId, queueOffset, physicalOffset: 1_000 + queueOffset, duplicate },
+    id,
+    queueId,
+    queueOffset,
+    physicalOffset: 1_000 + queueOffset,
+    duplicate,
   }));
   return operation(
     {
-      ...{ verb: 'send', topic: TOPIC, producer: client },
+      verb: 'send',
+      topic: TOPIC,
+      producer: client,
       messages: messages.map(([id, sequence]) => ({ id, sequence })),
       receipts: outcome === 'ok' ? receipts : [],
     },
@@ -81,9 +105,17 @@ export function receive(
   const { group = 'g', intact = true, bodyCrc = 7 } = when;
   return operation(
     {
-      ...{ verb: 'receive', topic: TOPIC, group, final: false },
+      verb: 'receive',
+      topic: TOPIC,
+      group,
+      final: false,
       deliveries: deliveries.map(([id, queueOffset, attempt = 1, queueId = 0]) => ({
-        ...{ id, queueId, queueOffset, attempt, bodyCrc, intact },
+        id,
+        queueId,
+        queueOffset,
+        attempt,
+        bodyCrc,
+        intact,
       })),
     },
     when,
@@ -103,23 +135,42 @@ export function readOffset(consumerOffset: number, when: When = {}): Operation {
 
 export function stored(id: string, offset: number, more: Partial<StoredPlace> = {}): StoredPlace[] {
   return NODES.map((node) => ({
-    ...{ node, topic: TOPIC, queueId: 0, queueOffset: offset, id },
-    ...{ physicalOffset: 1_000 + offset, bodyCrc: 7, ...more },
+    node,
+    topic: TOPIC,
+    queueId: 0,
+    queueOffset: offset,
+    id,
+    physicalOffset: 1_000 + offset,
+    bodyCrc: 7,
+    ...more,
   }));
 }
 
 export function replica(node: string, more: Partial<ReplicaLog> = {}): ReplicaLog {
   return {
-    ...{ node, verdict: 'intact', damages: [], firstIndex: 1, lastIndex: 9, appliedIndex: 9 },
-    ...{ logStart: { index: 0, physicalOffset: 0 }, digests: [{ index: 9, digest: 5 }] },
+    node,
+    verdict: 'intact',
+    damages: [],
+    firstIndex: 1,
+    lastIndex: 9,
+    appliedIndex: 9,
+    logStart: { index: 0, physicalOffset: 0 },
+    digests: [{ index: 9, digest: 5 }],
     ...more,
   };
 }
 
 export function status(node: string, term: number, more: Partial<StatusLine> = {}): StatusLine {
   return {
-    ...{ node, term, atMs: 0, storeUuid: `store-${node}`, role: 'follower', serving: false },
-    ...{ commitIndex: 9, appliedIndex: 9, ...more },
+    node,
+    term,
+    atMs: 0,
+    storeUuid: `store-${node}`,
+    role: 'follower',
+    serving: false,
+    commitIndex: 9,
+    appliedIndex: 9,
+    ...more,
   };
 }
 

@@ -12,11 +12,13 @@ export function checkRegisters(evidence: Evidence): Verdict {
   const topics = topicActs(evidence.operations);
   const results: { kind: AnomalyKind; name: string; linearity: Linearity }[] = [
     ...[...registers].map(([name, acts]) => ({
-      ...{ kind: 'offset-not-linearizable' as const, name },
+      kind: 'offset-not-linearizable' as const,
+      name,
       linearity: linearityOf(acts, '0', progress, SEARCH_STATES_MAX),
     })),
     ...[...topics].map(([name, acts]) => ({
-      ...{ kind: 'topics-not-linearizable' as const, name },
+      kind: 'topics-not-linearizable' as const,
+      name,
       linearity: linearityOf(acts, 0, register, SEARCH_STATES_MAX),
     })),
   ];
@@ -71,7 +73,8 @@ function offsetActs(operations: readonly Operation[]): Map<string, Act<Input>[]>
       const [place] = action.places;
       if (place === undefined || (outcome === 'ok' && action.accepted[0] !== true)) continue;
       add(`${action.topic} ${place.queueId}`, operation, {
-        ...{ kind: 'write', value: place.queueOffset + 1 },
+        kind: 'write',
+        value: place.queueOffset + 1,
       });
     }
     if (action.verb === 'readOffset' && outcome === 'ok') {
@@ -114,13 +117,11 @@ function regressions(operations: readonly Operation[]): readonly Anomaly[] {
     .filter(({ outcome }) => outcome === 'ok')
     .flatMap(({ action, startMs, endMs, client }) =>
       action.offsets.map(({ queueId, consumerOffset }) => ({
-        ...{
-          name: `${action.group} ${action.topic} ${queueId}`,
-          consumerOffset,
-          startMs,
-          endMs,
-          client,
-        },
+        name: `${action.group} ${action.topic} ${queueId}`,
+        consumerOffset,
+        startMs,
+        endMs,
+        client,
       })),
     );
   const anomalies: Anomaly[] = [];

@@ -69,7 +69,9 @@ export class Sightings {
       const name = `${topic} ${id}`;
       const before = this.sendings.get(name);
       this.sendings.set(name, {
-        ...{ topic, producer, sequence },
+        topic,
+        producer,
+        sequence,
         isOk: outcome === 'ok' || (before?.isOk ?? false),
         isOpen: outcome === 'info' || (before?.isOpen ?? false),
         isShared: before !== undefined,

@@ -65,8 +65,14 @@ export class Cluster {
     this.#everybody = names.map(
       (nodeId, i) =>
         new BrokerNode({
-          ...{ nodeId, members: plan.nodes, nameServers: this.nameServers, network },
-          ...{ slot, volume: volumes[i]!, recorder, program: this.older ?? this.program }, // one each
+          nodeId,
+          members: plan.nodes,
+          nameServers: this.nameServers,
+          network,
+          slot,
+          volume: volumes[i]!,
+          recorder,
+          program: this.older ?? this.program, // one each
           storage: storageOf(plan),
           environment: plan.schedule.some(({ step }) => FAKED.includes(step.kind))
             ? this.#clockEnvironment(nodeId)

@@ -74,7 +74,9 @@ export class NamespaceNetwork implements Network {
     const host = this.#hostOf(node);
     const { grpc, raft, http, remoting } = PORTS;
     return {
-      ...{ grpc: `${host}:${grpc}`, raft: `${host}:${raft}`, http: `${host}:${http}` },
+      grpc: `${host}:${grpc}`,
+      raft: `${host}:${raft}`,
+      http: `${host}:${http}`,
       remoting: `${host}:${remoting}`,
     };
   }

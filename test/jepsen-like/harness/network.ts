@@ -45,6 +45,9 @@ export interface Network {
 }
 
 export const PORTS = {
-  ...{ grpc: 8081, raft: 10_912, http: 9_910, remoting: 10_911 },
+  grpc: 8081,
+  raft: 10_912,
+  http: 9_910,
+  remoting: 10_911,
   nameServer: 9_876,
 } as const;

@@ -71,7 +71,11 @@ function onEntry({ header, body }: WalkedEntry): 'goOn' {
       // What our clients called it; other clients mint ids of their own.
       const id = readBody(message.body)?.id ?? messageIdOf(message) ?? '';
       const place: StoredPlace = {
-        ...{ node, topic, queueId, queueOffset, id },
+        node,
+        topic,
+        queueId,
+        queueOffset,
+        id,
         physicalOffset: advance(physicalOffset, ENTRY_HEADER_SIZE_BYTES + at),
         bodyCrc: crc32(message.body),
       };
@@ -98,7 +102,11 @@ function noteDecision(command: Command): void {
 
 const disk = new NodeDisk({ keepsFilesOpen: true });
 await dumpLog({
-  ...{ disk, directory, from: LogIndex(1), isLive: false, onEntry },
+  disk,
+  directory,
+  from: LogIndex(1),
+  isLive: false,
+  onEntry,
   onDamage: ({ kind, index, path, position }) => {
     damages.push(`${kind} ${index ?? ''} ${path.slice(directory.length)}@${position ?? ''}`.trim());
   },
@@ -106,7 +114,9 @@ await dumpLog({
 });
 
 const state = await openDerivedState({
-  ...{ directory, disk, durableIndexMax: LogIndex(lastIndex) },
+  directory,
+  disk,
+  durableIndexMax: LogIndex(lastIndex),
   onEvent: (event) => {
     damages.push(`derived state: ${event.kind}`);
   },
@@ -151,7 +161,12 @@ await state.close();
 await disk.close();
 
 const log: ReplicaLog = {
-  ...{ node, firstIndex, lastIndex, appliedIndex, logStart, damages },
+  node,
+  firstIndex,
+  lastIndex,
+  appliedIndex,
+  logStart,
+  damages,
   verdict: damages.length === 0 ? 'intact' : 'damaged',
   digests: digests.filter(({ index }) => index % DIGEST_PERIOD === 0 || index === lastIndex),
 };

@@ -71,7 +71,10 @@ export class StatusWatch {
     try {
       const reply = await client.call(
         {
-          ...{ remainingMs: STATUS_TIMEOUT_MS, hops: 0, leaderTerm: Term(0), retried: false },
+          remainingMs: STATUS_TIMEOUT_MS,
+          hops: 0,
+          leaderTerm: Term(0),
+          retried: false,
           request: { kind: 'status' },
         },
         new AbortController().signal,

@@ -46,7 +46,9 @@ function lasting({ random, roomMs }: RowContext, minMs: number, maxMs: number): 
 }
 
 const KILL: RowMaker = {
-  ...{ id: 'P1', name: 'kill', gapMsMax: 4_000 },
+  id: 'P1',
+  name: 'kill',
+  gapMsMax: 4_000,
   make: (context) => ({
     kind: 'kill',
     target: anyone(context),
@@ -55,7 +57,9 @@ const KILL: RowMaker = {
 };
 
 const PAUSE: RowMaker = {
-  ...{ id: 'P2', name: 'pause', gapMsMax: 3_000 },
+  id: 'P2',
+  name: 'pause',
+  gapMsMax: 3_000,
   make: (context) => {
     const target = context.random.pick<Target>([leader, { pick: 'followers' }, anyone(context)]);
     return { kind: 'pause', target, lastsMs: lasting(context, 100, 9_000) };
@@ -63,7 +67,9 @@ const PAUSE: RowMaker = {
 };
 
 const PARTITION: RowMaker = {
-  ...{ id: 'P3', name: 'partition', gapMsMax: 2_500 },
+  id: 'P3',
+  name: 'partition',
+  gapMsMax: 2_500,
   make: (context) => ({
     kind: 'partition',
     shape: context.random.pick(['isolate', 'majority', 'ring', 'bridge'] as const),
@@ -73,7 +79,9 @@ const PARTITION: RowMaker = {
 };
 
 const ONE_WAY: RowMaker = {
-  ...{ id: 'P4', name: 'one-way', gapMsMax: 2_500 },
+  id: 'P4',
+  name: 'one-way',
+  gapMsMax: 2_500,
   make: (context) => {
     const target = context.random.pick([leader, anyone(context)]);
     const lastsMs = lasting(context, 1_000, 8_000);
@@ -86,7 +94,9 @@ const ONE_WAY: RowMaker = {
 };
 
 const SLOW: RowMaker = {
-  ...{ id: 'P5', name: 'slow', gapMsMax: 2_000 },
+  id: 'P5',
+  name: 'slow',
+  gapMsMax: 2_000,
   make: (context) => ({
     kind: 'slowLinks',
     target: anyone(context),
@@ -101,7 +111,9 @@ const SLOW: RowMaker = {
 };
 
 const POWER_ONE: RowMaker = {
-  ...{ id: 'P6', name: 'power-one', gapMsMax: 3_000 },
+  id: 'P6',
+  name: 'power-one',
+  gapMsMax: 3_000,
   make: (context) => ({
     kind: 'powerCut',
     target: anyone(context),
@@ -111,7 +123,9 @@ const POWER_ONE: RowMaker = {
 };
 
 const SYNC_ERROR: RowMaker = {
-  ...{ id: 'P7', name: 'sync-error', gapMsMax: 4_000 },
+  id: 'P7',
+  name: 'sync-error',
+  gapMsMax: 4_000,
   make: (context) => ({
     kind: 'syncError',
     target: anyone(context),
@@ -122,7 +136,9 @@ const SYNC_ERROR: RowMaker = {
 };
 
 const STALL: RowMaker = {
-  ...{ id: 'P8', name: 'stall', gapMsMax: 3_000 },
+  id: 'P8',
+  name: 'stall',
+  gapMsMax: 3_000,
   make: (context) => ({
     kind: 'stall',
     target: context.random.pick([leader, anyone(context)]),
@@ -131,7 +147,9 @@ const STALL: RowMaker = {
 };
 
 const FULL: RowMaker = {
-  ...{ id: 'P9', name: 'disk-full', gapMsMax: 3_000 },
+  id: 'P9',
+  name: 'disk-full',
+  gapMsMax: 3_000,
   make: (context) => ({
     kind: 'fillDisk',
     target: context.random.pick<Target>([leader, anyone(context), { pick: 'all' }]),
@@ -141,7 +159,9 @@ const FULL: RowMaker = {
 };
 
 const POWER_ALL: RowMaker = {
-  ...{ id: 'P10', name: 'power-all', gapMsMax: 6_000 },
+  id: 'P10',
+  name: 'power-all',
+  gapMsMax: 6_000,
   make: (context) => ({
     kind: 'powerCut',
     target: { pick: 'all' },
@@ -151,7 +171,9 @@ const POWER_ALL: RowMaker = {
 };
 
 const ROT: RowMaker = {
-  ...{ id: 'P11', name: 'rot', gapMsMax: 5_000 },
+  id: 'P11',
+  name: 'rot',
+  gapMsMax: 5_000,
   make: (context) => {
     const isHelix = context.random.chance(1, 4);
     return {
@@ -168,7 +190,9 @@ const ROT: RowMaker = {
 };
 
 const SIDE_FILES: RowMaker = {
-  ...{ id: 'P12', name: 'side-files', gapMsMax: 5_000 },
+  id: 'P12',
+  name: 'side-files',
+  gapMsMax: 5_000,
   make: (context) => {
     const target = anyone(context);
     const downMs = lasting(context, 200, 2_000);
@@ -179,7 +203,9 @@ const SIDE_FILES: RowMaker = {
 };
 
 const LOST_DIRECTORY: RowMaker = {
-  ...{ id: 'P13', name: 'lost-directory', gapMsMax: 5_000 },
+  id: 'P13',
+  name: 'lost-directory',
+  gapMsMax: 5_000,
   make: (context) => {
     const target = anyone(context);
     const lastsMs = lasting(context, 2_000, 6_000);
@@ -200,7 +226,9 @@ const LOST_DIRECTORY: RowMaker = {
 };
 
 const TWINS: RowMaker = {
-  ...{ id: 'P14', name: 'twins', gapMsMax: 5_000 },
+  id: 'P14',
+  name: 'twins',
+  gapMsMax: 5_000,
   make: (context) => {
     const lastsMs = lasting(context, 2_000, 6_000);
     const target = oneNode(context);
@@ -209,7 +237,9 @@ const TWINS: RowMaker = {
 };
 
 const MEMBERSHIP: RowMaker = {
-  ...{ id: 'P15', name: 'membership', gapMsMax: 3_000 },
+  id: 'P15',
+  name: 'membership',
+  gapMsMax: 3_000,
   make: ({ random }) => ({
     kind: 'membership',
     learnerMs: random.below(1_500),
@@ -219,17 +249,23 @@ const MEMBERSHIP: RowMaker = {
 };
 
 const TRANSFERS: RowMaker = {
-  ...{ id: 'P17', name: 'transfers', gapMsMax: 2_000 },
+  id: 'P17',
+  name: 'transfers',
+  gapMsMax: 2_000,
   make: (context) => ({ kind: 'transferStorm', lastsMs: lasting(context, 2_000, 8_000) }),
 };
 
 const ROLLING: RowMaker = {
-  ...{ id: 'P18', name: 'rolling', gapMsMax: 6_000 },
+  id: 'P18',
+  name: 'rolling',
+  gapMsMax: 6_000,
   make: ({ random }) => ({ kind: 'rollingRestart', pauseMs: random.below(1_500) }),
 };
 
 const CLOCK: RowMaker = {
-  ...{ id: 'P19', name: 'clock', gapMsMax: 2_000 },
+  id: 'P19',
+  name: 'clock',
+  gapMsMax: 2_000,
   make: (context) => {
     const target = anyone(context);
     const lastsMs = lasting(context, 1_000, 8_000);
@@ -246,7 +282,9 @@ const CLOCK: RowMaker = {
 
 /** A member dies for ever, and is replaced: one that has joined for it, or one of the run itself. */
 const REPLACE: RowMaker = {
-  ...{ id: 'P16', name: 'replace', gapMsMax: 3_000 },
+  id: 'P16',
+  name: 'replace',
+  gapMsMax: 3_000,
   make: (context) => {
     const operators = context.random.chance(1, 2) ? 2 : 1;
     if (context.random.chance(1, 2)) return { kind: 'replaceDead', operators };
@@ -256,7 +294,9 @@ const REPLACE: RowMaker = {
 
 /** Needs an older build (`--upgrade-from`); no cell of the grid has one. */
 const UPGRADE: RowMaker = {
-  ...{ id: 'P18u', name: 'upgrade', gapMsMax: 1_000 },
+  id: 'P18u',
+  name: 'upgrade',
+  gapMsMax: 1_000,
   make: ({ random }) => ({
     kind: 'rollingUpgrade',
     pauseMs: random.below(1_500),
@@ -267,7 +307,9 @@ const UPGRADE: RowMaker = {
 
 /** With it the group keeps little of its log: see storage.ts. */
 const RETENTION: RowMaker = {
-  ...{ id: 'P20', name: 'retention', gapMsMax: 1_000 },
+  id: 'P20',
+  name: 'retention',
+  gapMsMax: 1_000,
   make: ({ random, nodes }) => {
     const target = { pick: 'follower', nth: random.below(nodes.length - 1) } as const;
     return { kind: 'compactPast', target, lastsMs: AWAY_MS_MAX };
@@ -276,7 +318,9 @@ const RETENTION: RowMaker = {
 
 /** Clients lose sight of a node that the others see. */
 const CLIENT_CUT: RowMaker = {
-  ...{ id: 'P3c', name: 'client-cut', gapMsMax: 2_000 },
+  id: 'P3c',
+  name: 'client-cut',
+  gapMsMax: 2_000,
   make: (context) => ({
     kind: 'clientCut',
     target: anyone(context),

@@ -79,11 +79,21 @@ function countedIn(folder: string): Omit<RunNumbers, 'name'> {
     .filter(({ outcome }) => outcome === 'ok')
     .reduce((sum, { action }) => sum + action.messages.length, 0);
   return {
-    ...{ rows: plan.rows, workloads: plan.workloads, nodeCount: plan.nodeCount },
-    ...{ seed: plan.seed, network: summary.network, faultSeconds: plan.seconds },
-    ...{ seconds: summary.seconds, operations: operations.length },
-    ...{ ok: count('ok'), fail: count('fail'), info: count('info'), acknowledgedMessages },
-    ...{ faults: took, faultsSkipped: faults.length - took, healMs: summary.healMs },
+    rows: plan.rows,
+    workloads: plan.workloads,
+    nodeCount: plan.nodeCount,
+    seed: plan.seed,
+    network: summary.network,
+    faultSeconds: plan.seconds,
+    seconds: summary.seconds,
+    operations: operations.length,
+    ok: count('ok'),
+    fail: count('fail'),
+    info: count('info'),
+    acknowledgedMessages,
+    faults: took,
+    faultsSkipped: faults.length - took,
+    healMs: summary.healMs,
     gaps: gapsPerFault(evidence),
     valid: valids.includes(false) ? false : valids.includes('unknown') ? 'unknown' : true,
     anomalies,
@@ -115,7 +125,9 @@ function gapsByKind(runs: readonly RunNumbers[]): readonly FaultGap[] {
   for (const { kind, row, count, longestMs } of runs.flatMap(({ gaps }) => gaps)) {
     const before = kinds.get(kind);
     kinds.set(kind, {
-      ...{ kind, row, count: count + (before?.count ?? 0) },
+      kind,
+      row,
+      count: count + (before?.count ?? 0),
       longestMs: Math.max(longestMs, before?.longestMs ?? 0),
     });
   }

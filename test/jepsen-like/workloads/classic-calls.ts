@@ -121,7 +121,9 @@ async function sent(client: ClassicClient, { messages }: SendRequest): Promise<B
   if (frame.code !== CODE.success) throw new Refused(frame);
   const placeId = frame.fields.get('msgId') ?? '';
   const receipt = {
-    ...{ messageId, queueId: numberIn(frame, 'queueId'), duplicate: false },
+    messageId,
+    queueId: numberIn(frame, 'queueId'),
+    duplicate: false,
     queueOffset: numberIn(frame, 'queueOffset') as DeliveredMessage['queueOffset'],
     physicalOffset: PhysicalOffset(Number.parseInt(placeId.slice(-OFFSET_DIGITS), 16)),
   };
@@ -149,10 +151,23 @@ function deliveredOf(message: StoredMessage, invisibleMs: number): DeliveredMess
   const { body, bornHost, bornTimestampMs, queueId, queueOffset, topic } = message;
   const { storeHost, storeTimestampMs } = message;
   return {
-    ...{ topic, messageId: messageIdOf(message) ?? '', body, bodyEncoding: 'identity' },
-    ...{ tag: null, keys: [], userProperties: {}, traceContext: null, deadLetterOf: null },
-    ...{ bornHost, bornTimestampMs, storeHost, storeTimestampMs, queueId, queueOffset },
-    ...{ attempt: message.reconsumeTimes + 1, invisibleMs },
+    topic,
+    messageId: messageIdOf(message) ?? '',
+    body,
+    bodyEncoding: 'identity',
+    tag: null,
+    keys: [],
+    userProperties: {},
+    traceContext: null,
+    deadLetterOf: null,
+    bornHost,
+    bornTimestampMs,
+    storeHost,
+    storeTimestampMs,
+    queueId,
+    queueOffset,
+    attempt: message.reconsumeTimes + 1,
+    invisibleMs,
     handle: message.properties.get('POP_CK') ?? '',
   };
 }

@@ -99,7 +99,10 @@ export class Bookkeeper {
     const outgoing = messages.map((message) => outgoingOf(topic, clientId, message));
     const action = (receipts: readonly Receipt[]): Action => ({
       verb: 'send',
-      ...{ topic, producer, messages: sent, receipts },
+      topic,
+      producer,
+      messages: sent,
+      receipts,
     });
     return this.#book(
       action([]),
@@ -107,7 +110,11 @@ export class Bookkeeper {
         const options = { clientId, timeoutMs: OPERATION_TIMEOUT_MS };
         const receipts = await this.#client.send(outgoing, options);
         return receipts.map(({ queueId, queueOffset, physicalOffset, duplicate }, at) => ({
-          ...{ id: messages[at]!.id, queueId, queueOffset, physicalOffset, duplicate }, // one for each
+          id: messages[at]!.id,
+          queueId,
+          queueOffset,
+          physicalOffset,
+          duplicate, // one for each
         }));
       },
       action,
@@ -171,7 +178,12 @@ export class Bookkeeper {
     }
     const times = { startMs, endMs: recorder.nowMs() };
     recorder.operation({
-      ...{ workload, client, ...times, outcome: 'fail', error: 'rolled back', action },
+      workload,
+      client,
+      ...times,
+      outcome: 'fail',
+      error: 'rolled back',
+      action,
     });
   }
 
@@ -212,9 +224,15 @@ export class Bookkeeper {
       async () => {
         const messages = await this.#client.receive(
           {
-            ...{ group, topic, filter: { tags: [] }, batchSize, waitMs },
-            ...{ invisibleMs: INVISIBLE_MS, autoRenew: false },
-            ...{ clientId: this.name, attemptId: `${this.name}-${this.#options.recorder.nowMs()}` },
+            group,
+            topic,
+            filter: { tags: [] },
+            batchSize,
+            waitMs,
+            invisibleMs: INVISIBLE_MS,
+            autoRenew: false,
+            clientId: this.name,
+            attemptId: `${this.name}-${this.#options.recorder.nowMs()}`,
           },
           { timeoutMs: OPERATION_TIMEOUT_MS },
         );
@@ -222,8 +240,13 @@ export class Bookkeeper {
           const id = readBody(body)?.id;
           const intact = id !== undefined && (id === messageId || NAMED_BY_BODY.includes(workload));
           return {
-            ...{ id: id ?? messageId, queueId, queueOffset, attempt, handle },
-            ...{ bodyCrc: crc32(body), intact },
+            id: id ?? messageId,
+            queueId,
+            queueOffset,
+            attempt,
+            handle,
+            bodyCrc: crc32(body),
+            intact,
           };
         });
       },
@@ -239,7 +262,10 @@ export class Bookkeeper {
     const places = held.map(({ queueId, queueOffset }) => ({ queueId, queueOffset }));
     const action = (accepted: readonly boolean[]): Action => ({
       verb: 'ack',
-      ...{ topic, group, places, accepted },
+      topic,
+      group,
+      places,
+      accepted,
     });
     const handles = held.map(({ handle }) => handle);
     return this.#book(
@@ -334,9 +360,16 @@ export class Bookkeeper {
 function outgoingOf(topic: string, producer: string, message: Message): OutgoingMessage {
   const { id, sequence, sizeBytes, messageId = id, messageGroup } = message;
   return {
-    ...{ topic, messageId, tag: null, keys: [], traceContext: null, userProperties: {} },
+    topic,
+    messageId,
+    tag: null,
+    keys: [],
+    traceContext: null,
+    userProperties: {},
     body: bodyFor({ id, producer, sequence }, sizeBytes),
-    ...{ bodyEncoding: 'identity', bornTimestampMs: Date.now(), bornHost: '127.0.0.1:1' },
+    bodyEncoding: 'identity',
+    bornTimestampMs: Date.now(),
+    bornHost: '127.0.0.1:1',
     ...(messageGroup !== undefined && { messageGroup }),
   };
 }

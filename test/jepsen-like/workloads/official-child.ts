@@ -30,7 +30,11 @@ let life = 0;
 function tell(startedAtMs: number, outcome: Outcome, error: string | null, action: Action): void {
   const client = `${name}.${life}`;
   const line: OfficialLine = {
-    ...{ client, tookMs: performance.now() - startedAtMs, outcome, error, action },
+    client,
+    tookMs: performance.now() - startedAtMs,
+    outcome,
+    error,
+    action,
   };
   process.stdout.write(`${JSON.stringify(line)}\n`);
   // Whatever was asked may be under way for ever.
@@ -39,7 +43,10 @@ function tell(startedAtMs: number, outcome: Outcome, error: string | null, actio
 
 async function produce(): Promise<void> {
   const producer = new Producer({
-    ...{ endpoints, topic: TOPIC, logger: quietLogger as never, namespace: '' },
+    endpoints,
+    topic: TOPIC,
+    logger: quietLogger as never,
+    namespace: '',
   });
   await producer.startup();
   for (let sequence = 0; !isStopping; sequence++) {
@@ -48,7 +55,9 @@ async function produce(): Promise<void> {
     // The client mints the id of the message, so the body has one of ours.
     const id = `${name}-${sequence}`;
     const action = {
-      ...{ verb: 'send' as const, topic: TOPIC, producer: producerName },
+      verb: 'send' as const,
+      topic: TOPIC,
+      producer: producerName,
       messages: [{ id, sequence }],
     };
     try {
@@ -66,8 +75,12 @@ async function produce(): Promise<void> {
 
 async function consume(): Promise<void> {
   const consumer = new SimpleConsumer({
-    ...{ endpoints, namespace: '', consumerGroup: GROUP, awaitDuration: AWAIT_MS },
-    ...{ subscriptions: new Map([[TOPIC, '*']]), logger: quietLogger as never },
+    endpoints,
+    namespace: '',
+    consumerGroup: GROUP,
+    awaitDuration: AWAIT_MS,
+    subscriptions: new Map([[TOPIC, '*']]),
+    logger: quietLogger as never,
   });
   await consumer.startup();
   while (!isStopping) {
@@ -78,9 +91,13 @@ async function consume(): Promise<void> {
       const deliveries = views.map(({ body, deliveryAttempt }): Delivery => {
         const words = readBody(body);
         return {
-          ...{ id: words?.id ?? '', bodyCrc: crc32(body), intact: words !== null },
+          id: words?.id ?? '',
+          bodyCrc: crc32(body),
+          intact: words !== null,
           // The client does not tell the place.
-          ...{ queueId: -1, queueOffset: -1, attempt: deliveryAttempt ?? 1 },
+          queueId: -1,
+          queueOffset: -1,
+          attempt: deliveryAttempt ?? 1,
         };
       });
       tell(startedAtMs, 'ok', null, { ...action, deliveries });
@@ -101,7 +118,10 @@ async function listen(): Promise<void> {
     return TransactionResolution.TRANSACTION_RESOLUTION_UNSPECIFIED;
   };
   const producer = new Producer({
-    ...{ endpoints, topic: TRANSACTIONS_TOPIC, logger: quietLogger as never, namespace: '' },
+    endpoints,
+    topic: TRANSACTIONS_TOPIC,
+    logger: quietLogger as never,
+    namespace: '',
     checker: { check },
   });
   await producer.startup();

@@ -156,7 +156,10 @@ async function sender(
     { length: COPIES_MAX },
     (_, i) =>
       new Bookkeeper({
-        ...{ recorder, workload: 'idempotent', name: `idempotent-copy${number}-${i}`, endpoints },
+        recorder,
+        workload: 'idempotent',
+        name: `idempotent-copy${number}-${i}`,
+        endpoints,
         number: 2 * (number + i),
       }),
   );

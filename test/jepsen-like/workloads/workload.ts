@@ -70,7 +70,11 @@ export async function makeTopic(
 ): Promise<void> {
   const { recorder, endpoints } = context;
   const client = new Bookkeeper({
-    ...{ recorder, workload, name: `${workload}-maker`, endpoints, number: 0 },
+    recorder,
+    workload,
+    name: `${workload}-maker`,
+    endpoints,
+    number: 0,
   });
   try {
     for (let attempt = 0; attempt < PREPARE_ATTEMPTS_MAX; attempt++) {

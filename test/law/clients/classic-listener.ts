@@ -34,10 +34,13 @@ export class ClassicListener {
     const hasRetries = !reader.isBroadcasting && consumeType !== 'CONSUME_ACTIVELY';
     this.topics = [...reader.topics, ...(hasRetries ? [`%RETRY%${reader.group}`] : [])];
     this.wire.consumerData.push({
-      ...{ groupName: reader.group, consumeType, consumeFromWhere: 'CONSUME_FROM_FIRST_OFFSET' },
+      groupName: reader.group,
+      consumeType,
+      consumeFromWhere: 'CONSUME_FROM_FIRST_OFFSET',
       messageModel: reader.isBroadcasting ? 'BROADCASTING' : 'CLUSTERING',
       subscriptionDataSet: this.topics.map((topic) => ({
-        ...{ topic, subVersion: SUBSCRIPTION_VERSION },
+        topic,
+        subVersion: SUBSCRIPTION_VERSION,
         subString: isRetry({ topic }) ? '*' : filter.expression,
         expressionType: isRetry({ topic }) ? 'TAG' : filter.type,
       })),

@@ -18,9 +18,16 @@ export function startPopping(member: Member, order: boolean): void {
   for (const topic of reader.topics) {
     program.every(1, async () => {
       const fields = {
-        ...{ consumerGroup: reader.group, topic, queueId: -1, maxMsgNums: 32, order, initMode: 0 },
-        ...{ invisibleTime: INVISIBLE_MS, pollTime: POLL_MS },
-        ...{ exp: filter.expression, expType: filter.type },
+        consumerGroup: reader.group,
+        topic,
+        queueId: -1,
+        maxMsgNums: 32,
+        order,
+        initMode: 0,
+        invisibleTime: INVISIBLE_MS,
+        pollTime: POLL_MS,
+        exp: filter.expression,
+        expType: filter.type,
       };
       const askedMs = program.nowMs;
       const answer = await listener.wire.ask(REQUEST.popMessage, fields, {

@@ -120,17 +120,26 @@ export class ClassicProducer {
       }
       const prepared = properties.get('TRAN_MSG') === 'true' ? PREPARED : 0;
       const fields = {
-        ...{ a: this.group, b: topic, c: 'TBW102', d: 4 },
+        a: this.group,
+        b: topic,
+        c: 'TBW102',
+        d: 4,
         e: chosenQueueId ?? this.#turn++ % queueCount,
-        ...{ f: isBatch ? 0 : CODECS[codec].flags | prepared, g: bornMs, h: 0 },
+        f: isBatch ? 0 : CODECS[codec].flags | prepared,
+        g: bornMs,
+        h: 0,
         i: isBatch ? 'WAIT\x01true\x02' : propertiesText(properties),
-        ...{ j: 0, k: false, ...counts, m: isBatch },
+        j: 0,
+        k: false,
+        ...counts,
+        m: isBatch,
         n: isRelayed ? `${BROKER_NAME}-relay` : BROKER_NAME,
       };
       const code = isBatch ? REQUEST.sendBatchMessage : REQUEST.sendMessageV2;
       const answer = await wire.ask(code, fields, {
         body: isBatch ? batchBody(messages) : bodyOf(contents.token, codec),
-        ...{ to: isRelayed ? wire.relay : wire.master, timeoutMs: untilMs - program.nowMs },
+        to: isRelayed ? wire.relay : wire.master,
+        timeoutMs: untilMs - program.nowMs,
       });
       if (answer?.code === 0) return answer;
       program.troubled();

@@ -171,9 +171,16 @@ export class ClassicPulling {
     const commitOffset = reader.isBroadcasting || isLite ? 0 : consumedOf(queue);
     const flags = isLite ? PULL_FLAG.subscription : commitOffset > 0 ? PULL_FLAG.commitOffset : 0;
     const fields = {
-      ...{ consumerGroup: reader.group, topic, queueId, queueOffset: queue.next, maxMsgNums: 32 },
-      ...{ sysFlag: PULL_FLAG.suspend | flags, commitOffset, suspendTimeoutMillis: SUSPEND_MS },
-      ...{ subVersion: SUBSCRIPTION_VERSION, expressionType: isRetry(queue) ? 'TAG' : filter.type },
+      consumerGroup: reader.group,
+      topic,
+      queueId,
+      queueOffset: queue.next,
+      maxMsgNums: 32,
+      sysFlag: PULL_FLAG.suspend | flags,
+      commitOffset,
+      suspendTimeoutMillis: SUSPEND_MS,
+      subVersion: SUBSCRIPTION_VERSION,
+      expressionType: isRetry(queue) ? 'TAG' : filter.type,
       ...(isLite && { subscription: filter.expression }),
     };
     const askedMs = program.nowMs;

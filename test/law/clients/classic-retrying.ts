@@ -21,8 +21,11 @@ export async function consumeConcurrently(
   for (let count = record.reconsumeTimes; !isDropped(); count++) {
     if ((await listener.consume(received)) || isDropped()) return;
     const fields = {
-      ...{ group: reader.group, offset: record.physicalOffset, delayLevel: 0 },
-      ...{ originTopic: received.message.topic, maxReconsumeTimes: RETRIES_DEFAULT },
+      group: reader.group,
+      offset: record.physicalOffset,
+      delayLevel: 0,
+      originTopic: received.message.topic,
+      maxReconsumeTimes: RETRIES_DEFAULT,
     };
     const answer = await listener.wire.ask(REQUEST.consumerSendMessageBack, fields, {
       timeoutMs: SEND_BACK_MS,

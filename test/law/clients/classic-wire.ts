@@ -77,8 +77,14 @@ export class ClassicWire {
     if (connection === null) return program.sleep(1).then(() => null);
     const opaque = ++this.#opaque;
     const frame: Frame = {
-      ...{ form: 'json', code, opaque, isResponse: false, isOneway: timeoutMs === 0 },
-      ...{ language: 'JAVA', version: 479, remark: null },
+      form: 'json',
+      code,
+      opaque,
+      isResponse: false,
+      isOneway: timeoutMs === 0,
+      language: 'JAVA',
+      version: 479,
+      remark: null,
       fields: new Map(Object.entries(fields).map(([name, value]) => [name, String(value)])),
       body: body instanceof Uint8Array ? body : Buffer.from(JSON.stringify(body)),
     };
@@ -145,7 +151,10 @@ function serverSocket(link: Link, host: string, port: number, onBytes: (bytes: B
     done();
   };
   const members = {
-    ...{ remoteAddress: host, remotePort: port, _read: () => {}, setTimeout: () => socket },
+    remoteAddress: host,
+    remotePort: port,
+    _read: () => {},
+    setTimeout: () => socket,
     _write: (piece: Buffer, _: string, done: () => void) => write([piece], done),
     _writev: (all: { chunk: Buffer }[], done: () => void) =>
       write(

@@ -50,19 +50,20 @@ export class ConsumerGroup {
     this.maxAttempts = 1 + random.below(4);
     this.deadLetterTopic = random.chance(1, 2) ? 'graves' : '';
     this.reader = {
-      ...{ name: this.name, group: this.name, accepts: this.#filter.accepts },
+      name: this.name,
+      group: this.name,
+      accepts: this.#filter.accepts,
       topics: alone !== 'lite' && random.chance(1, 3) ? TOPICS : [random.pick(TOPICS)],
-      ...{ isLite: alone === 'lite', isBroadcasting: alone === 'broadcasting' },
+      isLite: alone === 'lite',
+      isBroadcasting: alone === 'broadcasting',
       acknowledgesEach: kinds.every(({ keepsOffsets }) => !keepsOffsets),
     };
     this.seats = kinds.map((kind, at) => ({
-      ...{
-        kind,
-        host: `10.1.${number}.${at}`,
-        program: null,
-        localOffsets: new Map(),
-        rewoundMs: new Map(),
-      },
+      kind,
+      host: `10.1.${number}.${at}`,
+      program: null,
+      localOffsets: new Map(),
+      rewoundMs: new Map(),
       reader:
         at > 0 && alone === 'broadcasting'
           ? { ...this.reader, name: `${this.name}/${at}` }

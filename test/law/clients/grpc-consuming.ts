@@ -28,8 +28,10 @@ function openWire({ program, reader }: Member, style: keyof typeof CLIENT_TYPES)
 function pollOf({ filter, reader }: Member, topic: string, id = 0) {
   const type = filter.type === 'TAG' ? FILTER_TYPE.tag : FILTER_TYPE.sql;
   return {
-    ...{ group: resource(reader.group), messageQueue: { topic: resource(topic), id } },
-    ...{ filterExpression: { type, expression: filter.expression }, batchSize: 8 },
+    group: resource(reader.group),
+    messageQueue: { topic: resource(topic), id },
+    filterExpression: { type, expression: filter.expression },
+    batchSize: 8,
     longPollingTimeout: { seconds: POLL_SECONDS },
   };
 }

@@ -45,10 +45,14 @@ export class GrpcProducer {
     const { ledger, timeline } = program.world;
     for (let count = 0; count < TRIES_MAX; count++) {
       const messages = sends.map((send) => ({
-        ...{ topic: resource(send.topic), body: bodyOf(send.token, codec) },
+        topic: resource(send.topic),
+        body: bodyOf(send.token, codec),
         userProperties: { amount: String(send.amount) },
         systemProperties: {
-          ...{ messageId: `ID${send.name}`, tag: send.tag, messageType: 1, ...system },
+          messageId: `ID${send.name}`,
+          tag: send.tag,
+          messageType: 1,
+          ...system,
           bodyEncoding: codec === 'gzip' ? ENCODING.gzip : ENCODING.identity,
           bornTimestamp: msToWireTime(ledger.stamp(send, timeline.wallMs())),
         },

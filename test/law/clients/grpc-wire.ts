@@ -106,7 +106,10 @@ export class GrpcWire {
     const codec = METHODS['telemetry']!;
     const nothing = (): void => {};
     const call = Object.assign(this.#newCall(), {
-      ...{ sendMetadata: nothing, pause: nothing, resume: nothing, end: nothing },
+      sendMetadata: nothing,
+      pause: nothing,
+      resume: nothing,
+      end: nothing,
       getHost: () => `${node.nodeId}:8081`,
       write: (reply: object) => {
         const bytes = codec.responseSerialize(reply);

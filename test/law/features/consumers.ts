@@ -43,7 +43,8 @@ export const CONSUMING: readonly Feature[] = [
   { name: 'groups at both ports' },
   { name: 'late consumers' },
   {
-    ...{ name: 'members come and go', perMinute: 4 },
+    name: 'members come and go',
+    perMinute: 4,
     act: async ({ groups, random }) => {
       const group = random.pick(groups);
       const seat = random.pick(group.seats);

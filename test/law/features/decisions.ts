@@ -44,7 +44,9 @@ function retain(stage: Stage, subject: Subject, limit: Partial<Stage['brokers'][
 
 export const DECISIONS: readonly Feature[] = [
   {
-    ...{ name: 'reset', perMinute: 1.5, marks: ['offset moved'] },
+    name: 'reset',
+    perMinute: 1.5,
+    marks: ['offset moved'],
     act: async (stage) => {
       const { operator, random, timeline } = stage;
       const { name: group, reader } = random.pick(stage.groups);
@@ -66,7 +68,8 @@ export const DECISIONS: readonly Feature[] = [
     },
   },
   {
-    ...{ name: 'purge', perMinute: 0.5 },
+    name: 'purge',
+    perMinute: 0.5,
     act: async (stage) => {
       const { operator, random } = stage;
       const [topic, withDelayed] = [random.pick(TOPICS), random.chance(1, 2)];
@@ -81,7 +84,8 @@ export const DECISIONS: readonly Feature[] = [
     },
   },
   {
-    ...{ name: 'replay', perMinute: 8 },
+    name: 'replay',
+    perMinute: 8,
     act: async ({ groups, ledger, operator, random, timeline }) => {
       const group = random.pick(groups);
       const letters = await operator.listLetters(group);
@@ -91,8 +95,12 @@ export const DECISIONS: readonly Feature[] = [
       const replay = { fromMs: ledger.nowMs(), untilMs: Infinity, isDone: false };
       ledger.accountOf(group.reader, send).replays.push(replay);
       const answer = await operator.ask({
-        ...{ kind: 'deadLetterReplay', group: group.name, offsets: [letter.letterOffset] },
-        ...{ copyTo: null, isRepeated: random.chance(1, 2), runId: `run ${replay.fromMs}` },
+        kind: 'deadLetterReplay',
+        group: group.name,
+        offsets: [letter.letterOffset],
+        copyTo: null,
+        isRepeated: random.chance(1, 2),
+        runId: `run ${replay.fromMs}`,
       });
       replay.untilMs = ledger.nowMs();
       replay.isDone = answer?.outcomes[0] === 'replayed';
@@ -107,7 +115,8 @@ export const DECISIONS: readonly Feature[] = [
     },
   },
   {
-    ...{ name: 'topic made anew', perMinute: 0.5 },
+    name: 'topic made anew',
+    perMinute: 0.5,
     act: async (stage) => {
       const { operator, random, timeline } = stage;
       const topic = random.pick(TOPICS);
@@ -120,14 +129,16 @@ export const DECISIONS: readonly Feature[] = [
     },
   },
   {
-    ...{ name: 'more queues', perMinute: 0.5 },
+    name: 'more queues',
+    perMinute: 0.5,
     act: async ({ operator, random }) => {
       const change = { topic: random.pick(TOPICS), queueCount: 5, messageTypes: [] };
       return (await operator.ask({ kind: 'topicChange', mayCreate: false, ...change })) !== null;
     },
   },
   {
-    ...{ name: 'group made anew', perMinute: 0.7 },
+    name: 'group made anew',
+    perMinute: 0.7,
     act: async (stage) => {
       const { operator, random, timeline } = stage;
       const group = random.pick(stage.groups);
@@ -147,18 +158,21 @@ export const DECISIONS: readonly Feature[] = [
     },
   },
   {
-    ...{ name: 'retention by size', perMinute: 'once' },
+    name: 'retention by size',
+    perMinute: 'once',
     act: (stage) => retain(stage, { kind: 'sizeLimit' }, { sizeBytesMax: SIZE_LIMIT_BYTES }),
   },
   {
-    ...{ name: 'retention by age', perMinute: 'once' },
+    name: 'retention by age',
+    perMinute: 'once',
     act: (stage) => {
       const ageMs = stage.random.pick([25_000, 100_000, 3_000_000]);
       return retain(stage, { kind: 'expiry', topic: null, ageMs }, { ageMsMax: ageMs });
     },
   },
   {
-    ...{ name: 'retention of a topic', perMinute: 0.3 },
+    name: 'retention of a topic',
+    perMinute: 0.3,
     act: async (stage) => {
       const { operator, random, timeline } = stage;
       const [topic, ageMs] = [random.pick(TOPICS), 20_000];

@@ -39,13 +39,15 @@ async function failOver(stage: Stage, isKilled: boolean): Promise<boolean> {
 
 export const FAULTS: readonly Feature[] = [
   {
-    ...{ name: 'leader killed', perMinute: 0.7 },
+    name: 'leader killed',
+    perMinute: 0.7,
     marks: ['open entries survive', 'open entries vanish'],
     act: (stage) => failOver(stage, true),
   },
   { name: 'leader steps down', perMinute: 0.7, act: (stage) => failOver(stage, false) },
   {
-    ...{ name: 'follower killed', perMinute: 0.5 },
+    name: 'follower killed',
+    perMinute: 0.5,
     act: async (stage) => {
       const { brokers, random, timeline } = stage;
       const node = random.pick([...brokers.nodes.values()]);
@@ -58,7 +60,8 @@ export const FAULTS: readonly Feature[] = [
     },
   },
   {
-    ...{ name: 'commits stall', perMinute: 0.7 },
+    name: 'commits stall',
+    perMinute: 0.7,
     act: async (stage) => {
       const forMs = stage.random.pick([300, 4_000]);
       stage.brokers.stalledUntilMs = stage.ledger.nowMs() + forMs;
@@ -69,14 +72,17 @@ export const FAULTS: readonly Feature[] = [
     },
   },
   {
-    ...{ name: 'lost answers', perMinute: 8, marks: ['answer cut', 'answer freeze'] },
+    name: 'lost answers',
+    perMinute: 8,
+    marks: ['answer cut', 'answer freeze'],
     act: async ({ programs, random }) => {
       random.pick([...programs]).mishap = random.pick(['cut', 'freeze'] as const);
       return true;
     },
   },
   {
-    ...{ name: 'clock jumps', perMinute: 0.5 },
+    name: 'clock jumps',
+    perMinute: 0.5,
     act: async ({ brokers, ledger, random, timeline }) => {
       const nodes = [...brokers.nodes.values()];
       if (nodes.some(({ jumpMs }) => jumpMs !== 0)) return false;

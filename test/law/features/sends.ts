@@ -125,16 +125,19 @@ async function transact(
 
 export const SENDS: readonly Feature[] = [
   {
-    ...{ name: 'classic sends', perMinute: 12 },
+    name: 'classic sends',
+    perMinute: 12,
     marks: ['request sendDrafts', 'classic retry', 'sent again after a failure'],
     act: async (stage) => (await sendClassic(stage, 'none')).answer !== null,
   },
   ...(['zlib', 'lz4', 'zstd'] as const).map((codec) => ({
-    ...{ name: `${codec} bodies`, perMinute: 1 },
+    name: `${codec} bodies`,
+    perMinute: 1,
     act: async (stage: Stage) => (await sendClassic(stage, codec)).answer !== null,
   })),
   {
-    ...{ name: 'classic batches', perMinute: 2 },
+    name: 'classic batches',
+    perMinute: 2,
     act: async (stage) => {
       const { producer, message } = classic(stage);
       const more = [1, 2].map((at) => newMessage(message.topic, newContents(stage, at), 'none'));
@@ -142,7 +145,8 @@ export const SENDS: readonly Feature[] = [
     },
   },
   {
-    ...{ name: 'one object to each queue', perMinute: 1 },
+    name: 'one object to each queue',
+    perMinute: 1,
     act: async (stage) => {
       const { producer, message } = classic(stage);
       const queueCount = producer.wire.queueCount(message.topic);
@@ -153,7 +157,8 @@ export const SENDS: readonly Feature[] = [
     },
   },
   {
-    ...{ name: 'one object again', perMinute: 1 },
+    name: 'one object again',
+    perMinute: 1,
     act: async (stage) => {
       const { producer, message } = classic(stage);
       const options = stage.random.pick([{}, { queueId: 0 }]);
@@ -165,7 +170,9 @@ export const SENDS: readonly Feature[] = [
     },
   },
   {
-    ...{ name: 'classic delays', perMinute: 4, marks: ['classic recall'] },
+    name: 'classic delays',
+    perMinute: 4,
+    marks: ['classic recall'],
     act: async (stage) => {
       const level = 1 + stage.random.below(DELAYS_MS.length);
       const delayMs = DELAYS_MS[level - 1]!;
@@ -181,7 +188,8 @@ export const SENDS: readonly Feature[] = [
     },
   },
   {
-    ...{ name: 'classic transactions', perMinute: 6 },
+    name: 'classic transactions',
+    perMinute: 6,
     marks: ['classic check commit', 'classic check rollback'],
     act: async (stage) => {
       const { producer, message } = classic(stage);
@@ -196,16 +204,21 @@ export const SENDS: readonly Feature[] = [
   { ...grpcKind('grpc sends', 8, () => ({})), marks: ['grpc retry'] },
   grpcKind('grpc batches', 1, () => ({}), 3),
   grpcKind('message groups', 6, ({ random }) => ({
-    ...{ messageType: MESSAGE_TYPES.fifo, messageGroup: random.pick(['alice', 'bob']) },
+    messageType: MESSAGE_TYPES.fifo,
+    messageGroup: random.pick(['alice', 'bob']),
   })),
   grpcKind('priorities', 2, ({ random }) => ({
-    ...{ messageType: MESSAGE_TYPES.priority, priority: 1 + random.below(2) },
+    messageType: MESSAGE_TYPES.priority,
+    priority: 1 + random.below(2),
   })),
   grpcKind('lite topics', 6, ({ random }) => ({
-    ...{ messageType: MESSAGE_TYPES.lite, liteTopic: random.pick(LITE_TOPICS) },
+    messageType: MESSAGE_TYPES.lite,
+    liteTopic: random.pick(LITE_TOPICS),
   })),
   {
-    ...{ name: 'grpc delays', perMinute: 3, marks: ['grpc recall'] },
+    name: 'grpc delays',
+    perMinute: 3,
+    marks: ['grpc recall'],
     act: async (stage) => {
       const delayMs = stage.random.pick(DELAYS_MS);
       const deliveryTimestamp = msToWireTime(stage.timeline.wallMs() + delayMs);
@@ -222,7 +235,8 @@ export const SENDS: readonly Feature[] = [
     },
   },
   {
-    ...{ name: 'grpc transactions', perMinute: 3 },
+    name: 'grpc transactions',
+    perMinute: 3,
     marks: ['grpc check commit', 'grpc check rollback'],
     act: async (stage) => {
       const system = { messageType: MESSAGE_TYPES.transaction };

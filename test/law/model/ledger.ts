@@ -54,9 +54,21 @@ export class Ledger {
     for (const each of equals) each.isSingle = false;
     const send: Send = {
       isSingle: equals.length === 0,
-      ...{ name: `${token}#${this.sends.length}`, topic, token, tag, amount, isLite },
-      ...{ firstTryMs: atMs, lastTryMs: atMs, okMs: null, dueMs: null },
-      ...{ transaction: null, recall: null, mayBeRepetition: false, places: [], story: [] },
+      name: `${token}#${this.sends.length}`,
+      topic,
+      token,
+      tag,
+      amount,
+      isLite,
+      firstTryMs: atMs,
+      lastTryMs: atMs,
+      okMs: null,
+      dueMs: null,
+      transaction: null,
+      recall: null,
+      mayBeRepetition: false,
+      places: [],
+      story: [],
     };
     this.sends.push(send);
     return send;
@@ -78,14 +90,12 @@ export class Ledger {
     const accounts = this.#accounts.get(reader) ?? new Map<Send, Account>();
     this.#accounts.set(reader, accounts);
     const account = accounts.get(send) ?? {
-      ...{
-        receivedMs: [],
-        consumedMs: [],
-        acknowledged: null,
-        heldUntilMs: 0,
-        letters: [],
-        replays: [],
-      },
+      receivedMs: [],
+      consumedMs: [],
+      acknowledged: null,
+      heldUntilMs: 0,
+      letters: [],
+      replays: [],
     };
     accounts.set(send, account);
     return account;

@@ -59,8 +59,13 @@ export class BrokerNode {
     const storeHost = `10.0.0.${nodeId.slice(1)}:10911`;
     const transport = { call: this.#forward.bind(this), close: () => {} };
     const broker = plant({
-      ...{ replica, clock, autoCreateTopics, storeHost, transport },
-      ...{ retention: group.retention, retentionBounds: () => group.extent },
+      replica,
+      clock,
+      autoCreateTopics,
+      storeHost,
+      transport,
+      retention: group.retention,
+      retentionBounds: () => group.extent,
       retentionPeriodMs: RETENTION_PERIOD_MS,
       transactions: { ...TRANSACTION_SETTINGS, checkIntervalMs: CHECK_INTERVAL_MS },
     });
@@ -70,19 +75,38 @@ export class BrokerNode {
       return broker.serve(request, context);
     };
     this.gateway = createGateway({
-      ...{ replica, clock, transport, broker: withOverrides(broker, { serve }) },
-      ...{ ownAddresses: addressesOf(nodeId), memberRaftAddress: (id) => id },
+      replica,
+      clock,
+      transport,
+      broker: withOverrides(broker, { serve }),
+      ownAddresses: addressesOf(nodeId),
+      memberRaftAddress: (id) => id,
     });
     const error: EndpointLogger['error'] = (fields) => onBug(Reflect.get(fields, 'err'));
     const { bodies, consumers, counters, liteLosses, producers, quotas, replyTakers, told } =
       broker;
     const shared = {
-      ...{ gateway: this.gateway, clock, bodies, consumers, producers, quotas, clusterName: 'law' },
-      ...{ logger: { ...SILENT_LOGGER, error }, listenAddress: storeHost, door: null },
+      gateway: this.gateway,
+      clock,
+      bodies,
+      consumers,
+      producers,
+      quotas,
+      clusterName: 'law',
+      logger: { ...SILENT_LOGGER, error },
+      listenAddress: storeHost,
+      door: null,
     };
     this.classic = openRemotingService({
-      ...{ ...shared, counters, replyTakers, told, storeHost, bootId },
-      ...{ secondPort: null, version: '0.0.0', brokerName: BROKER_NAME },
+      ...shared,
+      counters,
+      replyTakers,
+      told,
+      storeHost,
+      bootId,
+      secondPort: null,
+      version: '0.0.0',
+      brokerName: BROKER_NAME,
     });
     const grpc = { liteLosses, nodeId, autoCreateTopics, groupId: 'g', advertisedAddress: null };
     this.grpc = implementation(

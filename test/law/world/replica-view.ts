@@ -58,13 +58,22 @@ export class ReplicaView implements Replica {
     const others = [...this.#group.nodes.values()].filter(({ view }) => view !== this);
     const status = this.#inner.status();
     return {
-      ...{ ...status, membership: { ...status.membership, membership: MEMBERS } },
-      ...{ nodeId: this.#nodeId, bootId: this.bootId, leader: this.leader() },
+      ...status,
+      membership: { ...status.membership, membership: MEMBERS },
+      nodeId: this.#nodeId,
+      bootId: this.bootId,
+      leader: this.leader(),
       role: this.#isLeader ? 'leader' : 'follower',
       peers: others.map(({ nodeId, view }) => ({
-        ...{ nodeId, bootId: view.bootId, addresses: addressesOf(nodeId) },
-        ...{ connected: true, isReachable: true, isActive: true, isDiskStalled: false },
-        ...{ matchIndex: null, lagBytes: null },
+        nodeId,
+        bootId: view.bootId,
+        addresses: addressesOf(nodeId),
+        connected: true,
+        isReachable: true,
+        isActive: true,
+        isDiskStalled: false,
+        matchIndex: null,
+        lagBytes: null,
       })),
     };
   }

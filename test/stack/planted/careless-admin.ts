@@ -53,8 +53,11 @@ export function takesAllForLive(replica: Replica): Replica {
     status: () => {
       const status = replica.status();
       const peers = status.peers.map((peer) => ({
-        ...{ ...peer, connected: true, isActive: true },
-        ...{ lagBytes: 0, isDiskStalled: false },
+        ...peer,
+        connected: true,
+        isActive: true,
+        lagBytes: 0,
+        isDiskStalled: false,
       }));
       return { ...status, peers };
     },

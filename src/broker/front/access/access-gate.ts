@@ -405,11 +405,12 @@ function eventOf(
   });
   const user = asker.kind === 'user' ? asker.name : '';
   return {
-    ...{ kind, user, from: asker.from, request: request.kind.slice(0, LIMITS.auditTextLengthMax) },
-    ...{
-      about: about.join(' ').slice(0, LIMITS.auditTextLengthMax),
-      sentence: sentence.slice(0, LIMITS.auditTextLengthMax),
-    },
+    kind,
+    user,
+    from: asker.from,
+    request: request.kind.slice(0, LIMITS.auditTextLengthMax),
+    about: about.join(' ').slice(0, LIMITS.auditTextLengthMax),
+    sentence: sentence.slice(0, LIMITS.auditTextLengthMax),
   };
 }
 
@@ -424,7 +425,10 @@ function sentenceOf({ user }: User, { resource, name, anyOf }: Need): string {
 export function openGate(): AccessGate {
   const access = { user: () => null, users: () => [] };
   return new AccessGate({
-    ...{ mode: 'off', state: { access }, keys: null, onEvent: () => undefined },
+    mode: 'off',
+    state: { access },
+    keys: null,
+    onEvent: () => undefined,
     clock: { wallMs: () => 0, monotonicMs: () => 0 },
   });
 }

@@ -25,8 +25,12 @@ interface Plain {
 
 function ruleOf({ resource, pattern, actions, isDenied, sources }: Plain): AccessRule {
   return {
-    ...{ user: 'alice', resource: RESOURCE_NUMBERS[resource], pattern, isDenied },
-    ...{ actions: bitsOf(actions), sources: sources.join(',') },
+    user: 'alice',
+    resource: RESOURCE_NUMBERS[resource],
+    pattern,
+    isDenied,
+    actions: bitsOf(actions),
+    sources: sources.join(','),
   };
 }
 

@@ -8,7 +8,10 @@ const ENFORCE: Requirement = { ...NOTHING_REQUIRED, accessMode: 'enforce', versi
 function aNode(keyId: string, settings: Partial<Security> = {}) {
   const own = () => ({
     settings: { ...NOTHING_REQUIRED, ...settings },
-    ...{ keyId, hasCertificate: true, isNodeCertificate: false, plainTo: [] },
+    keyId,
+    hasCertificate: true,
+    isNodeCertificate: false,
+    plainTo: [],
   });
   const security = new NodeSecurity({ own, isRequiring: false });
   const admin = { required: null as Requirement | null };

@@ -31,7 +31,11 @@ export class RefusalBook {
     const isNews = before === undefined || nowMs - before.toldAtMs >= LIMITS.refusalLogPeriodMs;
     this.#lines.delete(key);
     this.#lines.set(key, {
-      ...{ user, from, request, sentence, count: (before?.count ?? 0) + 1 },
+      user,
+      from,
+      request,
+      sentence,
+      count: (before?.count ?? 0) + 1,
       lastAtMs: this.#clock.wallMs(),
       toldAtMs: isNews ? nowMs : before.toldAtMs,
     });

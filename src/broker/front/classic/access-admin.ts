@@ -50,7 +50,9 @@ async function changeUser(
   const secret = text(info, 'password');
   const [type, status] = [text(info, 'userType'), text(info, 'userStatus')];
   const request: UserChangeRequest = {
-    ...{ kind: 'userChange', user, mayCreate },
+    kind: 'userChange',
+    user,
+    mayCreate,
     ...(secret !== '' && { secret }),
     ...(type !== '' && { isSuper: isFirstOf('user type', type, 'Super', 'Normal') }),
     ...(status !== '' && { isEnabled: isFirstOf('user status', status, 'enable', 'disable') }),
@@ -133,7 +135,8 @@ function aclInfo({ user, rules }: UserDescription, filter = '') {
     .map(({ resource, pattern, actions, sources, isDenied }) => ({
       resource: `${capital(resource)}:${pattern}`,
       actions: actions.map(capital),
-      ...{ sourceIps: sources, decision: isDenied ? 'Deny' : 'Allow' },
+      sourceIps: sources,
+      decision: isDenied ? 'Deny' : 'Allow',
     }))
     .filter((entry) => entry.resource.includes(filter));
   const policies = entries.length === 0 ? [] : [{ policyType: 'Custom', entries }];

@@ -20,9 +20,17 @@ const sent = fc.record({
 
 const recordOf = (message: typeof sent extends fc.Arbitrary<infer Sent> ? Sent : never) =>
   encodeMessageRecord({
-    ...{ topic: 't', queueId: 1, queueOffset: QueueOffset(2), physicalOffset: PhysicalOffset(0) },
-    ...{ flag: 0, bornTimestampMs: 3, storeTimestampMs: 4, reconsumeTimes: 0 },
-    ...{ bornHost: '10.0.0.1:1', storeHost: '10.0.0.2:2', ...message },
+    topic: 't',
+    queueId: 1,
+    queueOffset: QueueOffset(2),
+    physicalOffset: PhysicalOffset(0),
+    flag: 0,
+    bornTimestampMs: 3,
+    storeTimestampMs: 4,
+    reconsumeTimes: 0,
+    bornHost: '10.0.0.1:1',
+    storeHost: '10.0.0.2:2',
+    ...message,
   });
 
 test('patching records is the same as decoding them and changing their properties', () => {

@@ -153,7 +153,11 @@ export const resetOffset: Handler = async ({ fields }, peer, environment) => {
   const { group, topic, ...wanted } = readExt(RESET_OFFSET, fields);
   const queueId = wanted.queueId < 0 ? null : wanted.queueId;
   const request: ResetOffsetRequest = {
-    ...{ kind: 'resetOffset', group, topic, queueId, dryRun: false },
+    kind: 'resetOffset',
+    group,
+    topic,
+    queueId,
+    dryRun: false,
     to: targetOf(wanted),
   };
   const { brokerName, gateway } = environment;

@@ -15,9 +15,15 @@ const MULTIPLIER = 2;
 /** Retries are the attempts after the first. */
 function configOf({ group, maxAttempts, retry }: GroupDescription): object {
   return {
-    ...{ groupName: group, retryMaxTimes: maxAttempts - 1, retryQueueNums: 1 },
-    ...{ consumeEnable: true, consumeBroadcastEnable: true, consumeFromMinEnable: true },
-    ...{ notifyConsumerIdsChangedEnable: true, brokerId: 0, whichBrokerWhenConsumeSlowly: 0 },
+    groupName: group,
+    retryMaxTimes: maxAttempts - 1,
+    retryQueueNums: 1,
+    consumeEnable: true,
+    consumeBroadcastEnable: true,
+    consumeFromMinEnable: true,
+    notifyConsumerIdsChangedEnable: true,
+    brokerId: 0,
+    whichBrokerWhenConsumeSlowly: 0,
     ...(retry !== null && {
       groupRetryPolicy: {
         type: 'EXPONENTIAL',
@@ -62,7 +68,9 @@ export const putGroup: Handler = async ({ body }, peer, environment) => {
   }
   const hasRetries = wanted['retryMaxTimes'] !== undefined;
   const request: GroupChangeRequest = {
-    ...{ kind: 'groupChange', group: text(wanted, 'groupName'), mayCreate: true },
+    kind: 'groupChange',
+    group: text(wanted, 'groupName'),
+    mayCreate: true,
     ...(hasRetries && { maxAttempts: Math.max(0, numberIn(wanted, 'retryMaxTimes') + 1) }),
     ...delaysOf(objectIn(wanted, 'groupRetryPolicy')),
     ...groupChangeOf(attributeListIn(wanted)),

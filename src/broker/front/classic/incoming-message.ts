@@ -114,7 +114,8 @@ function transactionOf(
   const isChosen = /^\+?\d+$/.test(properties.get(FIRST_CHECK_PROPERTY) ?? '');
   const firstCheckSeconds = isChosen ? numberIn(properties, FIRST_CHECK_PROPERTY, INT_MAX) : null;
   return {
-    ...{ isTransactional: true, producerGroup: properties.get('PGROUP') ?? '' },
+    isTransactional: true,
+    producerGroup: properties.get('PGROUP') ?? '',
     ...(firstCheckSeconds !== null && { firstCheckAfterMs: firstCheckSeconds * SECOND_MS }),
   };
 }

@@ -50,8 +50,16 @@ export const popMessages: Handler = async ({ fields }, peer, environment) => {
   }
   const waitMs = Math.max(0, Math.min(header.waitMs, LIMITS.pullWaitMsMax));
   const request: ReceiveRequest = {
-    ...{ kind: 'receive', group, topic, batchSize, invisibleMs, autoRenew: false, waitMs },
-    ...{ filter: filterOf(header.expression, header.expressionType), attemptId, isClassic: true },
+    kind: 'receive',
+    group,
+    topic,
+    batchSize,
+    invisibleMs,
+    autoRenew: false,
+    waitMs,
+    filter: filterOf(header.expression, header.expressionType),
+    attemptId,
+    isClassic: true,
     clientId: peer.heartbeat?.clientId ?? peer.address,
     ...(header.isInOrder && { isInQueueOrder: true }),
   };

@@ -13,10 +13,14 @@ export const queryMessage: Handler = async ({ fields }, peer, environment) => {
   const header = readExt(QUERY_MESSAGE, fields);
   const toMs = Math.min(Number(header.toMs || Number.MAX_SAFE_INTEGER), Number.MAX_SAFE_INTEGER);
   const request: FindByKeyRequest = {
-    ...{ kind: 'findByKey', topic: header.topic, key: header.key },
+    kind: 'findByKey',
+    topic: header.topic,
+    key: header.key,
     countMax: header.isId ? LIMITS.idQueryCountMax : Math.max(0, header.countMax),
-    ...{ fromMs: Math.max(0, header.fromMs), toMs },
-    ...{ client: peer.address.replace(/:\d+$/, ''), askedNode: environment.storeHost },
+    fromMs: Math.max(0, header.fromMs),
+    toMs,
+    client: peer.address.replace(/:\d+$/, ''),
+    askedNode: environment.storeHost,
   };
   const context = within(environment, peer, LIMITS.callMs);
   const { records } = await ask(environment.gateway, request, context);

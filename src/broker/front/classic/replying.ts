@@ -16,11 +16,17 @@ export const sendReply: Handler = async ({ body, code, fields }, peer, environme
     throw new Refusal(CODE.messageIllegal, 'The reply does not say which client it is for.');
   }
   const request: ReplyRequest = {
-    ...{ kind: 'reply', clientId, isLast: false, body },
-    ...{ producerGroup: header.producerGroup, topic: header.topic },
+    kind: 'reply',
+    clientId,
+    isLast: false,
+    body,
+    producerGroup: header.producerGroup,
+    topic: header.topic,
     properties: header.properties,
-    ...{ sysFlag: header.sysFlag >>> 0, userFlag: header.flag >>> 0 },
-    ...{ bornTimestampMs: header.bornTimestampMs, bornHost: peer.address },
+    sysFlag: header.sysFlag >>> 0,
+    userFlag: header.flag >>> 0,
+    bornTimestampMs: header.bornTimestampMs,
+    bornHost: peer.address,
   };
   const context = within(environment, peer, LIMITS.callMs);
   const { isTaken } = await ask(environment.gateway, request, context);
@@ -31,15 +37,17 @@ export const sendReply: Handler = async ({ body, code, fields }, peer, environme
 export function pushReply(peer: Peer, reply: ReplyRequest, storeHost: string): void {
   const { bornHost, bornTimestampMs, producerGroup, properties, sysFlag, topic, userFlag } = reply;
   const fields = {
-    ...{ producerGroup, topic, defaultTopic: topic, defaultTopicQueueNums: 1, queueId: 0 },
-    ...{
-      sysFlag,
-      bornTimestamp: bornTimestampMs,
-      flag: userFlag | 0,
-      properties,
-      bornHost,
-      storeHost,
-    },
+    producerGroup,
+    topic,
+    defaultTopic: topic,
+    defaultTopicQueueNums: 1,
+    queueId: 0,
+    sysFlag,
+    bornTimestamp: bornTimestampMs,
+    flag: userFlag | 0,
+    properties,
+    bornHost,
+    storeHost,
     storeTimestamp: bornTimestampMs,
   };
   peer.notify(REQUEST_CODE.pushReply, fields, reply.body);

@@ -22,7 +22,10 @@ export function isRetryTopic(topic: string): boolean {
 export const sendMessageBack: Handler = async ({ fields }, peer, environment) => {
   const { group, physicalOffset, delayLevel, retriesMax } = readExt(SEND_BACK, fields);
   const request: SendBackRequest = {
-    ...{ kind: 'sendBack', group, copy: null, reconsumeTimes: 0 },
+    kind: 'sendBack',
+    group,
+    copy: null,
+    reconsumeTimes: 0,
     physicalOffset: PhysicalOffset(Math.max(0, physicalOffset)),
     ...policyOf(delayLevel, retriesMax),
   };
@@ -45,8 +48,10 @@ export async function sendCopyBack(
   const origin = properties?.get(MESSAGE_PROPERTY.retryTopic);
   const { delayLevel = 0, delayMs: _, deliverAtMs: __, ...contents } = copy;
   const request: SendBackRequest = {
-    ...{ kind: 'sendBack', group: header.topic.slice(RETRY_PREFIX.length) },
-    ...{ physicalOffset: PhysicalOffset(0), copy: { ...contents, topic: origin ?? copy.topic } },
+    kind: 'sendBack',
+    group: header.topic.slice(RETRY_PREFIX.length),
+    physicalOffset: PhysicalOffset(0),
+    copy: { ...contents, topic: origin ?? copy.topic },
     reconsumeTimes: failuresBefore(header, Number(properties?.get(MESSAGE_PROPERTY.delayLevel))),
     ...policyOf(delayLevel, header.retriesMax),
   };
@@ -70,7 +75,8 @@ function policyOf(
 ): Pick<SendBackRequest, 'delayLevel' | 'isGivenUp' | 'retriesMax'> {
   const isGivenUp = delayLevel < 0;
   return {
-    ...{ delayLevel: Math.max(0, delayLevel), isGivenUp },
+    delayLevel: Math.max(0, delayLevel),
+    isGivenUp,
     ...(retriesMax >= 0 && { retriesMax }),
   };
 }

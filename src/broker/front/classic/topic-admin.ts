@@ -19,9 +19,14 @@ function configOf({ messageTypes, permission, queueCount, topic }: TopicDescript
   const type = messageTypes.map(messageTypeName).join().toUpperCase();
   const attributes = SHOWN_TYPES.includes(type) ? { 'message.type': type } : {};
   return {
-    ...{ attributes, order: false, perm: permission, topicFilterType: 'SINGLE_TAG' },
-    ...{ readQueueNums: queueCount, writeQueueNums: queueCount },
-    ...{ topicName: topic, topicSysFlag: 0 },
+    attributes,
+    order: false,
+    perm: permission,
+    topicFilterType: 'SINGLE_TAG',
+    readQueueNums: queueCount,
+    writeQueueNums: queueCount,
+    topicName: topic,
+    topicSysFlag: 0,
   };
 }
 

@@ -80,8 +80,11 @@ export class ClassicProducers implements ProducerSource {
     if (recordProblemOf(stored) !== null) return false;
     const record = encodeMessageRecord(stored);
     const fields = {
-      ...{ topic, msgId: messageId, transactionId: `${topic}${TOPIC_END}${transactionId}` },
-      ...{ tranStateTableOffset: 0, commitLogOffset: 0 },
+      topic,
+      msgId: messageId,
+      transactionId: `${topic}${TOPIC_END}${transactionId}`,
+      tranStateTableOffset: 0,
+      commitLogOffset: 0,
       offsetMsgId: placeId(PhysicalOffset(0), this.#storeHost),
     };
     producer.notify(REQUEST_CODE.checkTransactionState, fields, record);

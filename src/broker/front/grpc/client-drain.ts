@@ -138,9 +138,12 @@ export class ClientDrain {
     if (known !== undefined) return known;
     if (this.#guests.size >= LEAVE_LIMITS.guestCountMax) this.#forgetOldest();
     const guest: Guest = {
-      ...{ openCount: 0, usedAtMs: this.#nowMs() },
-      ...{ heldCount: 0, heldAtMs: 0 },
-      ...{ turnedAwayIn: 0, turnedAwayAtMs: 0 },
+      openCount: 0,
+      usedAtMs: this.#nowMs(),
+      heldCount: 0,
+      heldAtMs: 0,
+      turnedAwayIn: 0,
+      turnedAwayAtMs: 0,
     };
     this.#guests.set(clientId, guest);
     return guest;

@@ -29,8 +29,14 @@ function setUp() {
 }
 
 const aStream = (peer = '10.0.0.1:1', wanted = 'n1:8081'): ClientStream => ({
-  ...{ peer, wanted, onHeartbeat: () => undefined, end: () => undefined },
-  ...{ version: '', namespace: '', askAbout: () => true, unsubscribeLite: () => true },
+  peer,
+  wanted,
+  onHeartbeat: () => undefined,
+  end: () => undefined,
+  version: '',
+  namespace: '',
+  askAbout: () => true,
+  unsubscribeLite: () => true,
 });
 
 const CALLER = {

@@ -103,7 +103,9 @@ function pull(
   const leftMs = remainingMs(call.getDeadline(), clock);
   const { waitMs, totalMs } = pollBudget(wantedMs, leftMs, REQUEST_TIMEOUT_MS_DEFAULT);
   const pulling: PullRequest = {
-    ...{ kind: 'pull', ...queueOf(request, caller), queueOffset: offsetOf(request.offset) },
+    kind: 'pull',
+    ...queueOf(request, caller),
+    queueOffset: offsetOf(request.offset),
     filter: messageFilterOf(request.filterExpression),
     countMax: Math.min(Math.max(request.batchSize, 1), CONSUME_LIMITS.batchSizeMax),
     waitMs,

@@ -93,7 +93,9 @@ describe('a route', () => {
   test('has the address of the next node too, the same ones whichever node is asked', async (t) => {
     const { gateway, connect } = await setUp(t, { advertisedAddress: '10.0.0.1:8081' });
     const others = ['n3', 'n2'].map((name) => ({
-      ...{ nodeId: NodeId(name), grpcAddress: `10.0.0.${name.slice(1)}:8081`, isLeaving: false },
+      nodeId: NodeId(name),
+      grpcAddress: `10.0.0.${name.slice(1)}:8081`,
+      isLeaving: false,
     }));
     gateway.nodes = [...gateway.nodes, ...others];
     const client = connect('c');

@@ -71,8 +71,10 @@ export async function queryRoute(
     const acceptMessageTypes = typesKnownTo(caller.software, route.topic.messageTypes);
     const brokers = brokersFor(environment, route, request.endpoints, caller);
     return queuesInTurn(brokers, route.topic.queueCount).map((queue) => ({
-      ...{ ...queue, topic: request.topic },
-      ...{ permission, acceptMessageTypes },
+      ...queue,
+      topic: request.topic,
+      permission,
+      acceptMessageTypes,
     }));
   });
   if (messageQueues.every(({ permission }) => permission === PERMISSION.none)) {

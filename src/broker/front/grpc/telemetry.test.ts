@@ -20,8 +20,12 @@ const consumer = (language: number, name = 'billing', expression: object = { typ
 const sql = (expression: string) => consumer(JAVA, 'billing', { type: 2, expression });
 
 const BILLING = {
-  ...{ group: 'billing', maxAttempts: 5, fifo: true, createdAtMs: 0 },
-  ...{ retry: null, deadLetterTopic: null },
+  group: 'billing',
+  maxAttempts: 5,
+  fifo: true,
+  createdAtMs: 0,
+  retry: null,
+  deadLetterTopic: null,
 };
 
 async function answersTo(

@@ -65,12 +65,23 @@ const HEALTHY: ReplicaStatus = {
 };
 
 const SNAPSHOTS: SnapshotMetrics = {
-  ...{ newestIndex: LogIndex(90), taken: 3, takeFailures: 0, takenMs: 20, installed: 1 },
-  ...{ sending: 0, sentSizeBytes: 0, receivedSizeBytes: 0 },
+  newestIndex: LogIndex(90),
+  taken: 3,
+  takeFailures: 0,
+  takenMs: 20,
+  installed: 1,
+  sending: 0,
+  sentSizeBytes: 0,
+  receivedSizeBytes: 0,
 };
 
 const TOPICS = ['orders', 'a"b', '%DLQ%billing'].map((topic) => ({
-  ...{ topic, queueCount: 1, permission: 6, messageTypes: [], createdAtMs: 0, minRetentionMs: 0 },
+  topic,
+  queueCount: 1,
+  permission: 6,
+  messageTypes: [],
+  createdAtMs: 0,
+  minRetentionMs: 0,
   priorityQueues: [],
 }));
 const GROUPS = [{ group: 'billing', maxAttempts: 16, fifo: false, createdAtMs: 0 }].map(
@@ -188,9 +199,15 @@ test('scrubbing and checkpoints are told, and no scrubbing is not told', async (
   match(before, /^mqraft_state_diverged 0$/m);
   node.integrity = {
     scrub: {
-      ...{ passCount: 2, findingCount: 1, readBytes: 4_000, passDoneBytes: 100 },
-      ...{ passTotalBytes: 300, bytesPerSecond: 50, lastFinishedAtMs: 1_700_000_000_500 },
-      ...{ isLate: true, damage: 'entry 7' },
+      passCount: 2,
+      findingCount: 1,
+      readBytes: 4_000,
+      passDoneBytes: 100,
+      passTotalBytes: 300,
+      bytesPerSecond: 50,
+      lastFinishedAtMs: 1_700_000_000_500,
+      isLate: true,
+      damage: 'entry 7',
     },
     checkpoints: { lastIndex: LogIndex(90), agreedIndex: LogIndex(40), divergence: 'another log' },
   };

@@ -364,8 +364,11 @@ export class NodeMetrics {
       (group) => groups.has(group),
     );
     const sources = {
-      ...{ lags, traffic: counters.traffic, nowMs: wallMs() },
-      ...{ topicCount: topics.size, groupCount: groups.size },
+      lags,
+      traffic: counters.traffic,
+      nowMs: wallMs(),
+      topicCount: topics.size,
+      groupCount: groups.size,
       openTransactionCount: transactionCounts(this.#replica).openCount,
       delayedCount: state.holds.total(HOLD_KIND.delivery),
     };

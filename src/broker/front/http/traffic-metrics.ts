@@ -63,12 +63,16 @@ function writeVolumes(text: MetricsText, traffic: Traffic, node: Labels, seriesM
     });
   const families = [
     {
-      ...{ what: 'stored', series: stored },
-      ...{ count: 'rocketmq_messages_in_total', size: 'rocketmq_throughput_in_total' },
+      what: 'stored',
+      series: stored,
+      count: 'rocketmq_messages_in_total',
+      size: 'rocketmq_throughput_in_total',
     },
     {
-      ...{ what: 'given to consumers', series: delivered },
-      ...{ count: 'rocketmq_messages_out_total', size: 'rocketmq_throughput_out_total' },
+      what: 'given to consumers',
+      series: delivered,
+      count: 'rocketmq_messages_out_total',
+      size: 'rocketmq_throughput_out_total',
     },
   ];
   for (const { count, series, size, what } of families) {

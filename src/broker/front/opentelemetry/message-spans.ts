@@ -198,7 +198,11 @@ function* deliveriesOf(response: BrokerResponse | null) {
     const stored = decodeMessageRecord(response.records, at);
     const { topic, queueId, queueOffset, storeTimestampMs, properties } = stored;
     yield {
-      ...{ topic, queueId, queueOffset, storeTimestampMs, handle: null },
+      topic,
+      queueId,
+      queueOffset,
+      storeTimestampMs,
+      handle: null,
       messageId: messageIdOf(stored) ?? '',
       attempt: stored.reconsumeTimes + 1,
       traceContext: properties.get(MESSAGE_PROPERTY.traceContext) ?? null,

@@ -44,7 +44,11 @@ export class AdminLog {
       deed,
       line: {
         atMs: time.nowMs(),
-        ...{ actor, action, phase, planHash, details },
+        actor,
+        action,
+        phase,
+        planHash,
+        details,
         configIndex: replica.status().membership.index,
       },
     });

@@ -97,14 +97,19 @@ class GroupAdmin implements Admin {
     this.#runner = new ChangeRunner({ replica, situation, log, members, work: this.#work });
     const known = () => options.security?.().required ?? null;
     this.#requirement = new RequirementKeeper({
-      ...{ replica, clock, known },
+      replica,
+      clock,
+      known,
       run: (change) => this.#runner.run(change, BY_ITSELF),
     });
     const desk = new JoinDesk({ replica, founders, situation, log, security: options.security });
     this.#questions = questionHandlers(options, { situation, meter, desk, time });
     this.#keeper = new DrainKeeper(replica, clock, situation);
     this.#features = new FeatureKeeper({
-      ...{ replica, clock, situation, levelMax: options.featureLevelMax ?? null },
+      replica,
+      clock,
+      situation,
+      levelMax: options.featureLevelMax ?? null,
       raise: (level) => this.#runner.run({ kind: 'finalizeFeatures', level }, BY_ITSELF),
     });
   }

@@ -322,7 +322,11 @@ function changed(
   const { configIndex } = view;
   const shown = { plan, checks: checks.filter(({ verdict }) => verdict === 'warning') };
   return {
-    ...{ kind: 'changed', state, sentence, phase: '', configIndex },
+    kind: 'changed',
+    state,
+    sentence,
+    phase: '',
+    configIndex,
     ...shown,
     progress: null,
     ticket: null,

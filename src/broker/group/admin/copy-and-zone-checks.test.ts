@@ -34,22 +34,45 @@ function viewOf(all: readonly Node[], commitIndex: number): GroupView {
   const members = all.map(({ durable, isActive, isDamaged, zone }, i): MemberView => {
     const nodeId = idOf(i);
     return {
-      ...{ nodeId, isSelf: i === 0, storeUuid: `s-${nodeId}`, raftAddress: `${nodeId}:1` },
-      ...{ isMet: true, isActive, lagBytes: 0, durableIndex: LogIndex(durable) },
-      ...{ isDiskStalled: false, health: null, zone },
+      nodeId,
+      isSelf: i === 0,
+      storeUuid: `s-${nodeId}`,
+      raftAddress: `${nodeId}:1`,
+      isMet: true,
+      isActive,
+      lagBytes: 0,
+      durableIndex: LogIndex(durable),
+      isDiskStalled: false,
+      health: null,
+      zone,
       silence: isDamaged ? `${UNDER_REPAIR}: 3 entries` : '',
     };
   });
   const described = members.map(({ nodeId, storeUuid, raftAddress }) => ({
-    ...{ nodeId, storeUuid, raftAddress, priority: 0 },
+    nodeId,
+    storeUuid,
+    raftAddress,
+    priority: 0,
   }));
   const voters = members.map(({ nodeId }) => nodeId);
   return {
-    ...{ self: idOf(0), members, term: Term(3), configIndex: LogIndex(1), isCommitted: true },
+    self: idOf(0),
+    members,
+    term: Term(3),
+    configIndex: LogIndex(1),
+    isCommitted: true,
     membership: { members: described, voters, learners: [], outgoing: [], removed: [] },
-    ...{ commitIndex: LogIndex(commitIndex), isOwnTermCommitted: true, transferTo: null },
-    ...{ lock: null, drained: [], retired: [], featureLevel: 0, logSizeBytes: 1_000 },
-    ...{ paused: [], required: null, hasSuperUser: false },
+    commitIndex: LogIndex(commitIndex),
+    isOwnTermCommitted: true,
+    transferTo: null,
+    lock: null,
+    drained: [],
+    retired: [],
+    featureLevel: 0,
+    logSizeBytes: 1_000,
+    paused: [],
+    required: null,
+    hasSuperUser: false,
   };
 }
 

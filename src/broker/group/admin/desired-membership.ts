@@ -44,8 +44,11 @@ export function courseOf(change: DesiredMembership, view: GroupView): Course {
   const hasLeft = leavers.every((id) => removed.includes(id));
   const isAdded = change.kind !== 'add' || isAt(view, change.nodeId, change.raftAddress);
   return {
-    ...{ votersNow: voters, votersAfter: votersWith(voters, joiners, leavers) },
-    ...{ joiners, newcomers, leavers },
+    votersNow: voters,
+    votersAfter: votersWith(voters, joiners, leavers),
+    joiners,
+    newcomers,
+    leavers,
     isInJoint: isInJoint(joiners, leavers, view),
     isReached: isSettled && newcomers.length === 0 && hasLeft && isAdded,
   };

@@ -170,7 +170,12 @@ export class MembershipRunner {
     const progress = this.#options.meter.report(awaited, view);
     const checks = this.#checks(undertaking, view, plan);
     return {
-      ...{ kind: 'changed', state: 'pending', phase, plan, checks, progress },
+      kind: 'changed',
+      state: 'pending',
+      phase,
+      plan,
+      checks,
+      progress,
       sentence: sentenceOf(progress),
       configIndex: view.configIndex,
       ticket: undertaking.ticket,
@@ -235,7 +240,11 @@ export class MembershipRunner {
     await this.#release(undertaking, 'done');
     const plan = planOf(change, view);
     return {
-      ...{ kind: 'changed', state: 'done', phase: '', plan, progress: null },
+      kind: 'changed',
+      state: 'done',
+      phase: '',
+      plan,
+      progress: null,
       sentence: doneSentence(change, options),
       configIndex: view.configIndex,
       checks: [],

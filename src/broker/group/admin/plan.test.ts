@@ -87,14 +87,25 @@ function viewOf({ voterCount, learnerCount, down, lagging, leader }: Scene): Gro
   const members = [...voters, ...learners].map((nodeId, i): MemberView => {
     const isSelf = nodeId === self;
     return {
-      ...{ nodeId, isSelf, storeUuid: `s-${nodeId}`, raftAddress: `${nodeId}:1`, isMet: true },
+      nodeId,
+      isSelf,
+      storeUuid: `s-${nodeId}`,
+      raftAddress: `${nodeId}:1`,
+      isMet: true,
       isActive: isSelf || !down[i],
       lagBytes: !isSelf && lagging[i] ? WELL_LAG_SIZE_BYTES_MAX + 1 : 0,
-      ...{ durableIndex: COMMITTED, isDiskStalled: false, health: null, silence: '', zone: '' },
+      durableIndex: COMMITTED,
+      isDiskStalled: false,
+      health: null,
+      silence: '',
+      zone: '',
     };
   });
   const described = members.map(({ nodeId, storeUuid, raftAddress }) => ({
-    ...{ nodeId, storeUuid, raftAddress, priority: 0 },
+    nodeId,
+    storeUuid,
+    raftAddress,
+    priority: 0,
   }));
   const membership: Membership = {
     members: described,
@@ -104,10 +115,23 @@ function viewOf({ voterCount, learnerCount, down, lagging, leader }: Scene): Gro
     removed: [],
   };
   return {
-    ...{ self, membership, members, term: Term(3), configIndex: COMMITTED, isCommitted: true },
+    self,
+    membership,
+    members,
+    term: Term(3),
+    configIndex: COMMITTED,
+    isCommitted: true,
     commitIndex: COMMITTED,
-    ...{ isOwnTermCommitted: true, transferTo: null, lock: null, drained: [], retired: [] },
-    ...{ featureLevel: 0, logSizeBytes: 1_000, paused: [], required: null, hasSuperUser: false },
+    isOwnTermCommitted: true,
+    transferTo: null,
+    lock: null,
+    drained: [],
+    retired: [],
+    featureLevel: 0,
+    logSizeBytes: 1_000,
+    paused: [],
+    required: null,
+    hasSuperUser: false,
   };
 }
 
@@ -119,7 +143,9 @@ const wish: fc.Arbitrary<DesiredMembership> = fc.oneof(
   fc.record({ kind: fc.constant('add' as const), nodeId: node, raftAddress: fc.constant('x:1') }),
   fc.record({
     kind: fc.constant('replace' as const),
-    ...{ oldNodeId: node, newNodeId: node, raftAddress: fc.constant('x:1') },
+    oldNodeId: node,
+    newNodeId: node,
+    raftAddress: fc.constant('x:1'),
   }),
 );
 
@@ -293,8 +319,11 @@ test('a check that fails says what was seen, what it must be, and the way out; n
 });
 
 const WELL: Scene = {
-  ...{ voterCount: 3, learnerCount: 1, leader: 0 },
-  ...{ down: NODES.map(() => false), lagging: NODES.map(() => false) },
+  voterCount: 3,
+  learnerCount: 1,
+  leader: 0,
+  down: NODES.map(() => false),
+  lagging: NODES.map(() => false),
 };
 const [, , N3, N4] = NODES as [NodeId, NodeId, NodeId, NodeId];
 const REPLACE = { kind: 'replace', oldNodeId: N3, newNodeId: N4, raftAddress: '' } as const;
@@ -320,19 +349,32 @@ test('a replacement goes on to the exchange only when the core would take the ne
 });
 
 const HEALTH: NodeHealth = {
-  ...{
-    nodeId: N4,
-    storeUuid: 's-n4',
-    version: '1',
-    zone: '',
-    featureLevelMax: 1,
-    state: 'following',
-  },
-  ...{ uptimeMs: 1, wallMs: 1, term: Term(3), lastIndex: LogIndex(9), durableIndex: LogIndex(9) },
-  ...{ commitIndex: LogIndex(9), appliedIndex: LogIndex(9), logSizeBytes: 1_000 },
-  ...{ diskFreeBytes: 1e9, diskTotalBytes: 2e9, syncMsP50: 1, syncMsP99: 1, isDiskStalled: false },
-  ...{ loopDelayMsP99: 1, swapUsedBytes: 0, repair: '', scrubFinishedAtMs: null, refused: '' },
-  ...{ bootCount: 1, departure: null },
+  nodeId: N4,
+  storeUuid: 's-n4',
+  version: '1',
+  zone: '',
+  featureLevelMax: 1,
+  state: 'following',
+  uptimeMs: 1,
+  wallMs: 1,
+  term: Term(3),
+  lastIndex: LogIndex(9),
+  durableIndex: LogIndex(9),
+  commitIndex: LogIndex(9),
+  appliedIndex: LogIndex(9),
+  logSizeBytes: 1_000,
+  diskFreeBytes: 1e9,
+  diskTotalBytes: 2e9,
+  syncMsP50: 1,
+  syncMsP99: 1,
+  isDiskStalled: false,
+  loopDelayMsP99: 1,
+  swapUsedBytes: 0,
+  repair: '',
+  scrubFinishedAtMs: null,
+  refused: '',
+  bootCount: 1,
+  departure: null,
 };
 
 test('a slow disk is refused unless it is allowed, a sick one always', () => {

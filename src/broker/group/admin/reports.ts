@@ -26,7 +26,12 @@ export function membersReport(replica: Replica, zones: Zones): MembersReport {
     leader: status.leader,
     configIndex,
     isCommitted: status.isMembershipCommitted,
-    ...{ voters, outgoing, learners, removed, lock, featureLevel },
+    voters,
+    outgoing,
+    learners,
+    removed,
+    lock,
+    featureLevel,
     ...(admin.required !== null && { required: admin.required }),
     members: members.map((member) => ({
       ...memberReport(member, status, membership),
@@ -47,7 +52,11 @@ function memberReport(
   const role = roleOf(member, membership);
   const isLeading = status.role === 'leader';
   return {
-    ...{ nodeId, storeUuid, raftAddress, priority, role },
+    nodeId,
+    storeUuid,
+    raftAddress,
+    priority,
+    role,
     isJoining: role === 'learner' && storeUuid === null && peer?.addresses == null && !isSelf,
     isConnected: isSelf || peer?.connected === true,
     isLive: isSelf ? true : (peer?.isActive ?? null),

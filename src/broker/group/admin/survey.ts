@@ -49,7 +49,10 @@ async function ask(member: Member, options: SurveyOptions): Promise<MemberHealth
   const askedAtMs = clock.monotonicMs();
   try {
     const call = {
-      ...{ remainingMs: HEALTH_ASK_MS_MAX, hops: 1, stale: true, options: NO_OPTIONS },
+      remainingMs: HEALTH_ASK_MS_MAX,
+      hops: 1,
+      stale: true,
+      options: NO_OPTIONS,
       request: { kind: 'health' },
     } as const;
     const reply = await transport.call(address, call, controller.signal);

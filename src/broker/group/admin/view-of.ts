@@ -43,7 +43,8 @@ function memberViewOf(
   const { nodeId, storeUuid, raftAddress } = member;
   const answer = answers.get(nodeId);
   const said = {
-    ...{ health: answer?.health ?? null, silence: answer?.silence ?? '' },
+    health: answer?.health ?? null,
+    silence: answer?.silence ?? '',
     zone: zones.get(nodeId) ?? null,
   };
   if (nodeId === status.nodeId) {
@@ -54,7 +55,9 @@ function memberViewOf(
   }
   const peer = status.peers.find((one) => one.nodeId === nodeId);
   return {
-    ...{ nodeId, storeUuid, raftAddress },
+    nodeId,
+    storeUuid,
+    raftAddress,
     isSelf: false,
     isActive: peer?.isActive === true && peer.connected,
     isMet: peer?.addresses != null,

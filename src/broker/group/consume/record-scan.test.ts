@@ -9,9 +9,18 @@ import type { Condition, Matcher } from './matcher.ts';
 import { RecordScan } from './record-scan.ts';
 
 const RECORD = encodeMessageRecord({
-  ...{ topic: 't', queueId: 0, queueOffset: QueueOffset(0), physicalOffset: PhysicalOffset(0) },
-  ...{ flag: 0, sysFlag: 0, bornTimestampMs: 0, storeTimestampMs: 0, reconsumeTimes: 0 },
-  ...{ bornHost: '10.0.0.1:1', storeHost: '10.0.0.1:1', body: new Uint8Array() },
+  topic: 't',
+  queueId: 0,
+  queueOffset: QueueOffset(0),
+  physicalOffset: PhysicalOffset(0),
+  flag: 0,
+  sysFlag: 0,
+  bornTimestampMs: 0,
+  storeTimestampMs: 0,
+  reconsumeTimes: 0,
+  bornHost: '10.0.0.1:1',
+  storeHost: '10.0.0.1:1',
+  body: new Uint8Array(),
   properties: new Map(),
 });
 
@@ -41,14 +50,17 @@ test('a turn reads a bounded share, and lets others work in between', async () =
         return RECORD;
       };
       const condition: Condition = {
-        ...{ name: 'none', takesAll: false },
+        name: 'none',
+        takesAll: false,
         matches: () => {
           nowMs += matchMs;
           return false;
         },
       };
       const matcher: Matcher = {
-        ...{ ...condition, condition, dueMax: 0 },
+        ...condition,
+        condition,
+        dueMax: 0,
         glance: () => null,
         learn: () => undefined,
       };

@@ -86,8 +86,10 @@ export class Subscriptions {
     const known = watch.filters.get(condition.name);
     const isKnown = known !== undefined && nowMs - known.lastAskedAtMs < LIMITS.silenceMsMax;
     const filter: Filter = {
-      ...{ subscriber: { clientId, ...asked }, condition },
-      ...{ lastAskedAtMs: nowMs, lastAskedPolledMs: watch.polledMs },
+      subscriber: { clientId, ...asked },
+      condition,
+      lastAskedAtMs: nowMs,
+      lastAskedPolledMs: watch.polledMs,
       firstAskedAtMs: isKnown ? known.firstAskedAtMs : nowMs,
     };
     watch.filters.delete(condition.name);
@@ -135,8 +137,13 @@ export class Subscriptions {
   #watchOf(group: string, topic: string, nowMs: number): Watch {
     const key = keyOf(group, topic);
     const watch = this.#watches.get(key) ?? {
-      ...{ group, topic, lastPollAtMs: nowMs, polledMs: 0, completeFromPolledMs: 0 },
-      ...{ filters: new Map(), mixed: null },
+      group,
+      topic,
+      lastPollAtMs: nowMs,
+      polledMs: 0,
+      completeFromPolledMs: 0,
+      filters: new Map(),
+      mixed: null,
       toldAtMs: { mixed: Number.NEGATIVE_INFINITY, unwanted: Number.NEGATIVE_INFINITY },
     };
     this.#watches.delete(key);

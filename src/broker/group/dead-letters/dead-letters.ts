@@ -132,8 +132,11 @@ export class DeadLetters {
     if (before?.runId === order.runId) return 'replayed';
     if (before !== null && !order.isRepeated) return 'before';
     const note = {
-      ...{ deadLetterTopic: topic, letterQueueId: QUEUE_ID, letterOffset: offset },
-      ...{ atMs: time.nowMs(), runId: order.runId },
+      deadLetterTopic: topic,
+      letterQueueId: QUEUE_ID,
+      letterOffset: offset,
+      atMs: time.nowMs(),
+      runId: order.runId,
     };
     if (order.copyTo === null) return this.#redeliver(term, letter, order.group, note);
     // Its transaction is committed and its time has come. Every group of the topic gets the copy.
@@ -176,7 +179,9 @@ export class DeadLetters {
     const { queueId, queueOffset, physicalOffset } = original;
     const place = { group, topic, queueId, queueOffset, physicalOffset };
     const result = await proposer.proposeCommand(term, {
-      ...{ kind: 'redeliver', ...note, ...place },
+      kind: 'redeliver',
+      ...note,
+      ...place,
       attempts: 0,
     });
     assert(result.kind === 'redelivered', 'a redelivery has its own result');

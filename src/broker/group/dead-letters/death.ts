@@ -30,8 +30,13 @@ export function parseDeath(text: string | undefined): DeathInGroup | null {
   const reason = DEATH_REASONS.find((known) => known === word);
   if (reason === undefined) return null;
   return {
-    ...{ group, topic, queueId: Number(queueId), queueOffset: QueueOffset(Number(queueOffset)) },
-    ...{ attempts: Number(attempts), reason, clientId },
+    group,
+    topic,
+    queueId: Number(queueId),
+    queueOffset: QueueOffset(Number(queueOffset)),
+    attempts: Number(attempts),
+    reason,
+    clientId,
     messageType: type === NO_TYPE ? null : (type ?? null),
   };
 }

@@ -19,11 +19,15 @@ export class Holding {
     const deliverer = new DueDeliverer(options);
     this.#times = [
       new DueTimes({
-        ...{ ...options, kind: HOLD_KIND.delivery, pause: 'timers' },
+        ...options,
+        kind: HOLD_KIND.delivery,
+        pause: 'timers',
         work: () => deliverer.deliver(),
       }),
       new DueTimes({
-        ...{ ...options, kind: HOLD_KIND.ended, pause: 'deletion' },
+        ...options,
+        kind: HOLD_KIND.ended,
+        pause: 'deletion',
         work: () => forgetEnded(options),
       }),
     ];

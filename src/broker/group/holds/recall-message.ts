@@ -59,7 +59,10 @@ async function recall(
   if (held?.holdKind === HOLD_KIND.delivery) {
     if (isDryRun) return { isNew: false };
     const result = await proposer.proposeCommand(proposer.requireTerm(), {
-      ...{ kind: 'holdEnd', topic, holds: [{ holdId }], outcome: RECALLED },
+      kind: 'holdEnd',
+      topic,
+      holds: [{ holdId }],
+      outcome: RECALLED,
       knownUntilMs: time.nowMs() + HOLDS.outcomeKnownMs,
     });
     assert(result.kind === 'holdsEnded', 'the end of a hold has its own result');

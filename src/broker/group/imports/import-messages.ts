@@ -78,8 +78,13 @@ async function store(
   const sourceFrom = Math.min(expected, sourceNext - messages.length);
   const advance: Command = {
     kind: 'importAdvance',
-    ...{ topic, queueId, source, sourceQueueId },
-    ...{ sourceFrom, sourceNext, count: messages.length },
+    topic,
+    queueId,
+    source,
+    sourceQueueId,
+    sourceFrom,
+    sourceNext,
+    count: messages.length,
   };
   await appender.append(topic, queueId, {
     term,
@@ -95,7 +100,9 @@ export function progressOf(state: DerivedState, topic: string): readonly ImportP
   return [...state.rows(importProgress).rows({ topicNumber })].map((row) => {
     const { topicNumber: _, unevenFrom, first, next, ...rest } = row;
     return {
-      ...{ ...rest, first: QueueOffset(first), next: QueueOffset(next) },
+      ...rest,
+      first: QueueOffset(first),
+      next: QueueOffset(next),
       ...(unevenFrom !== EVEN && { unevenFrom: QueueOffset(unevenFrom) }),
     };
   });

@@ -83,7 +83,9 @@ export class LiteTopics {
     this.#options = options;
     this.losses = options.losses;
     this.#keeper = new LiteKeeper({
-      ...{ ...options, uses: this.#uses, expiry: new LiteExpiry(options) },
+      ...options,
+      uses: this.#uses,
+      expiry: new LiteExpiry(options),
       leave: (client) => this.#leave(client),
     });
   }
@@ -193,7 +195,12 @@ export class LiteTopics {
     if (hasChanged) {
       this.#checkRoom(home, request.topic, added, change.countAfter);
       const result = await proposer.proposeCommand(proposer.requireTerm(), {
-        ...{ kind: 'liteSubscribe', topic: home, group, clientId, isGone: false, isExclusive },
+        kind: 'liteSubscribe',
+        topic: home,
+        group,
+        clientId,
+        isGone: false,
+        isExclusive,
         added: added.map((liteTopic) => ({ liteTopic })),
         removed: removed.map((liteTopic) => ({ liteTopic })),
       });

@@ -122,7 +122,8 @@ export class Groups {
     const { group, maxAttempts = before?.maxAttempts ?? DEFAULT_MAX_ATTEMPTS } = change;
     const put = this.#options.metadata.groupPut(group, maxAttempts);
     const had = {
-      ...{ firstDelayMs: before?.retry?.firstMs ?? 0, lastDelayMs: before?.retry?.lastMs ?? 0 },
+      firstDelayMs: before?.retry?.firstMs ?? 0,
+      lastDelayMs: before?.retry?.lastMs ?? 0,
       deadLetterTopic: before?.deadLetterTopic ?? '',
     };
     const own = deadLetterTopicOf({ group, deadLetterTopic: null });
@@ -192,7 +193,11 @@ export class Groups {
     if (before === null && !change.mayCreate) throw groupNotFound(group);
     const policy = this.#commandsFor(change, before).find((each) => each.kind === 'groupPolicyPut');
     const config: GroupConfig = {
-      ...{ group, fifo: false, createdAtMs: clock.wallMs(), retry: null, deadLetterTopic: null },
+      group,
+      fifo: false,
+      createdAtMs: clock.wallMs(),
+      retry: null,
+      deadLetterTopic: null,
       ...before,
       maxAttempts: change.maxAttempts ?? before?.maxAttempts ?? DEFAULT_MAX_ATTEMPTS,
       ...(policy !== undefined && {

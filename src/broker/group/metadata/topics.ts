@@ -94,7 +94,9 @@ export class Topics {
     const chosen =
       change.messageTypes.length === 0 ? now.messageTypes : chosenTypes(change.messageTypes);
     return {
-      ...{ ...now, permission, minRetentionMs },
+      ...now,
+      permission,
+      minRetentionMs,
       queueCount: commands.find((each) => each.kind === 'topicPut')?.queueCount ?? now.queueCount,
       messageTypes: acceptedTypes({ messageTypes: chosen }),
       ...(isExemptNow && change.messageTypes.length === 0 && { isClassicExempt: true }),

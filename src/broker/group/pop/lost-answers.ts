@@ -180,7 +180,10 @@ export class LostAnswers {
     const invisibleUntilMs = time.nowMs() + invisibleMs;
     await proposer.proposeCommand(proposer.requireTerm(), {
       kind: 'changeInvisible',
-      ...{ ...name, invisibleUntilMs, newDeliveryId, isSuspended: false },
+      ...name,
+      invisibleUntilMs,
+      newDeliveryId,
+      isSuspended: false,
     });
     wake(name.group, name.topic);
   }

@@ -116,8 +116,14 @@ export class ReceiveMessage {
   async passAll(group: string, home: string): Promise<void> {
     const nobody = { clientId: '', attemptId: '', isLite: true, filter: { tags: [] } };
     const request: ReceiveRequest = {
-      ...{ kind: 'receive', group, topic: home, ...nobody },
-      ...{ batchSize: 1, invisibleMs: LIMITS.invisibleMsMin, autoRenew: false, waitMs: 0 },
+      kind: 'receive',
+      group,
+      topic: home,
+      ...nobody,
+      batchSize: 1,
+      invisibleMs: LIMITS.invisibleMsMin,
+      autoRenew: false,
+      waitMs: 0,
     };
     const context = { remainingMs: 0, signal: new AbortController().signal };
     await this.#poll(request, this.#matchers.of(request), context);

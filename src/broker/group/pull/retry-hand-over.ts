@@ -149,15 +149,24 @@ export class RetryHandOver {
     // The leader before this one came so far.
     if (replica.state.rows(replays).get(place) !== null) return;
     const note = {
-      ...{ deadLetterTopic: message.topic, letterQueueId, letterOffset },
-      ...{ atMs: time.nowMs(), runId: RUN_ID },
+      deadLetterTopic: message.topic,
+      letterQueueId,
+      letterOffset,
+      atMs: time.nowMs(),
+      runId: RUN_ID,
     };
     const original =
       topic === message.topic ? null : await originalOf(this.#options, { group, topic }, message);
     if (original !== null) {
       const { physicalOffset, queueId, queueOffset } = original;
       const result = await proposer.proposeCommand(proposer.requireTerm(), {
-        ...{ kind: 'redeliver', ...note, group, topic, queueId, queueOffset, physicalOffset },
+        kind: 'redeliver',
+        ...note,
+        group,
+        topic,
+        queueId,
+        queueOffset,
+        physicalOffset,
         attempts: Math.max(1, message.reconsumeTimes),
       });
       assert(result.kind === 'redelivered', 'a redelivery has its own result');
@@ -178,7 +187,12 @@ export class RetryHandOver {
     const { topic } = await metadata.deadLetterTopic(deadLetterTopicOf(config));
     const { queueId, queueOffset, reconsumeTimes: attempts } = message;
     const death = {
-      ...{ group, topic: message.topic, queueId, queueOffset, attempts, clientId: '' },
+      group,
+      topic: message.topic,
+      queueId,
+      queueOffset,
+      attempts,
+      clientId: '',
       reason: 'failed' as const,
     };
     const letter = { ...message, topic: origin };

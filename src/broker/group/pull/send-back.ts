@@ -192,8 +192,13 @@ export class SendBack {
     const { queueId, queueOffset } = message;
     const reason: DeathReason = isGivenUp ? 'givenUp' : 'failed';
     const death = {
-      ...{ group, topic: message.topic, queueId, queueOffset, clientId: '' },
-      ...{ attempts: copy.reconsumeTimes, reason },
+      group,
+      topic: message.topic,
+      queueId,
+      queueOffset,
+      clientId: '',
+      attempts: copy.reconsumeTimes,
+      reason,
     };
     await appender.append(topic, 0, {
       term: proposer.requireTerm(),
@@ -236,7 +241,9 @@ function copyOf(message: StoredMessage, { copy, group }: SendBackRequest): Store
   }
   const { reconsumeTimes } = message;
   return {
-    ...{ ...message, properties, physicalOffset: PhysicalOffset(0) },
+    ...message,
+    properties,
+    physicalOffset: PhysicalOffset(0),
     reconsumeTimes: Math.min(reconsumeTimes, RECONSUME_TIMES_MAX) + 1,
   };
 }

@@ -104,7 +104,10 @@ function queuesOf(
     return {
       ...(first !== null && { firstStoredMs: first.storeTimestampMs }),
       ...(waiting !== null && { waitingStoredMs: waiting.storeTimestampMs }),
-      ...{ queueId, minOffset, nextOffset, consumerOffset },
+      queueId,
+      minOffset,
+      nextOffset,
+      consumerOffset,
       lastStoredMs: storedBefore(nextOffset),
       consumedStoredMs: storedBefore(consumerOffset),
       hasMessage: group !== null && hasMessage(state, { group, topic, queueId }, nowMs),

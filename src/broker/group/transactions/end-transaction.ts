@@ -101,7 +101,9 @@ export class EndTransaction {
     assert(message !== null, 'the log does not lose a message that is held');
     const queueId = queueOfHeld(config, message) ?? plainQueueOf(config, this.#nextQueue++);
     const { others } = await appender.append(config.topic, queueId, {
-      ...{ term, sizeBytes, commands: [commandRecord(end)] },
+      term,
+      sizeBytes,
+      commands: [commandRecord(end)],
       messages: [
         (place) => committed(deliveredAt(message, place, storeHost), transactionId, rounds),
       ],

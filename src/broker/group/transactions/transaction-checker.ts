@@ -189,7 +189,9 @@ export class TransactionChecker {
     const onlyProven = proven.length > 0;
     const userProperties = { ...message.userProperties, [CHECK_TIMES_PROPERTY]: String(round) };
     const request: TransactionCheckRequest = {
-      ...{ kind: 'transactionCheck', transactionId, onlyProven },
+      kind: 'transactionCheck',
+      transactionId,
+      onlyProven,
       message: { ...message, userProperties },
     };
     for (const [at] of among.entries()) {

@@ -181,7 +181,11 @@ export class Users {
     const { user, isSuper, isEnabled, createdAtMs, rules } = found;
     const ends = validOldSecrets(found, this.#options.time.nowMs()).map((old) => old.validUntilMs);
     return {
-      ...{ user, isSuper, isEnabled, createdAtMs, rules: rules.map(describeRule) },
+      user,
+      isSuper,
+      isEnabled,
+      createdAtMs,
+      rules: rules.map(describeRule),
       ...(ends.length > 0 && { oldSecretUntilMs: Math.max(...ends) }),
     };
   }
@@ -258,12 +262,12 @@ export class Users {
       throw new BrokerError('badRequest', sentence);
     }
     return {
-      ...{
-        user,
-        resource: RESOURCE_NUMBERS[resource],
-        pattern: this.#patternOf(resource, rule.pattern),
-      },
-      ...{ actions: bitsOf(actions), isDenied, sources: [...new Set(sources)].sort().join() },
+      user,
+      resource: RESOURCE_NUMBERS[resource],
+      pattern: this.#patternOf(resource, rule.pattern),
+      actions: bitsOf(actions),
+      isDenied,
+      sources: [...new Set(sources)].sort().join(),
     };
   }
 
@@ -307,7 +311,9 @@ function describeRule(rule: AccessRule): AccessRuleDescription {
   return {
     // Nothing else is put into the log.
     resource: resource ?? 'cluster',
-    ...{ pattern, isDenied, actions: actionsOf(rule.actions) },
+    pattern,
+    isDenied,
+    actions: actionsOf(rule.actions),
     sources: rule.sources === '' ? [] : rule.sources.split(','),
   };
 }

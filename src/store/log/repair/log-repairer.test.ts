@@ -111,8 +111,14 @@ test('bytes of a damaged message that look like an entry do not mislead for long
   const { physicalOffset } = chain.entries[1]!.desc;
   const place = physicalOffset + 800;
   const forged = {
-    ...{ index: LogIndex(3), term: Term(1), type: 'noop' as const, sizeBytes: 64 },
-    ...{ payloadSizeBytes: 0, payloadCrc: 0, leaderCommit: LogIndex(1), prevHeaderCrc: 5 },
+    index: LogIndex(3),
+    term: Term(1),
+    type: 'noop' as const,
+    sizeBytes: 64,
+    payloadSizeBytes: 0,
+    payloadCrc: 0,
+    leaderCommit: LogIndex(1),
+    prevHeaderCrc: 5,
   };
   const belongsAt = PhysicalOffset(place);
   const bytes = encodeEntry({ ...forged, physicalOffset: belongsAt }, new Uint8Array(0));

@@ -211,7 +211,11 @@ export class SegmentedLogOnDisk implements LogOnDisk {
     const { clusterId, groupId, segmentSizeBytes } = identity;
     const prev = (startIndex - 1) as LogIndex;
     return encodeSegmentHeader({
-      ...{ clusterId, groupId, startOffset, segmentSizeBytes, startIndex },
+      clusterId,
+      groupId,
+      startOffset,
+      segmentSizeBytes,
+      startIndex,
       prevTerm: table.termOf(prev),
       prevHeaderCrc: table.headerCrcOf(prev),
     });

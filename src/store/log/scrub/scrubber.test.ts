@@ -52,7 +52,9 @@ function scrubbing(
 ) {
   const events: ScrubEvent[] = [];
   const scrubber = new Scrubber({
-    ...{ log, clock, limits },
+    log,
+    clock,
+    limits,
     oldestPendingMs: () => pending.ms,
     onEvent: (event) => events.push(event),
     onFatal: (error) => {

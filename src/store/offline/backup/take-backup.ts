@@ -309,7 +309,9 @@ class Taking {
     const hasSnapshot = await this.#hasSnapshot(what);
     onEvent({ kind: 'verifying' });
     const { tip } = await walkLog({
-      ...{ disk, signal, ...what },
+      disk,
+      signal,
+      ...what,
       pathOf: async (start) => {
         const path = this.#paths.segment(start);
         return (await disk.sizeOf(path)) === null ? partOf(path) : path;
@@ -381,7 +383,10 @@ function manifestOf(
 ): Manifest {
   const { log, state } = verified;
   return {
-    ...{ identity, base, snapshot, ...when },
+    identity,
+    base,
+    snapshot,
+    ...when,
     last: log.tip,
     stateDigest: state.stateDigest,
     membership: log.memberships.at(-1) ?? foundation,

@@ -72,7 +72,10 @@ export async function surveyBackup(options: SurveyOptions): Promise<VerifiedBack
   );
   onBytes(state.file.sizeBytes);
   const log = await walkLog({
-    ...{ disk, signal, security, ...subject },
+    disk,
+    signal,
+    security,
+    ...subject,
     pathOf: async (start) => paths.segment(start),
     onPiece: async (piece) => {
       onBytes(piece.bytes.length);

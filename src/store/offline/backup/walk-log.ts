@@ -91,8 +91,12 @@ class Walk {
 
   outcome(problem: string | null): WalkedLog {
     return {
-      ...{ tip: this.#tip, problem, files: this.#files, memberships: this.#memberships },
-      ...{ entryCount: this.#entryCount, messageCount: this.#messageCount },
+      tip: this.#tip,
+      problem,
+      files: this.#files,
+      memberships: this.#memberships,
+      entryCount: this.#entryCount,
+      messageCount: this.#messageCount,
     };
   }
 

@@ -240,7 +240,11 @@ test('law: what goes on is what would be if nothing were lost and the log began 
 function inspectAll(disk: MemoryDisk, directory: string) {
   const nothing = (): void => {};
   return inspectStore({
-    ...{ disk, directory, signal, isLive: false, depth: 'records' },
+    disk,
+    directory,
+    signal,
+    isLive: false,
+    depth: 'records',
     onDamage: nothing,
     onProgress: nothing,
   });
@@ -485,8 +489,12 @@ test('the account: what is lost and given up by queue, and what a group has not 
   });
   deepEqual(account.queues, [
     {
-      ...{ topic: 'a', queueId: 0, lost: [{ from: 7, to: 8 }], lostCount: 2 },
-      ...{ gone: { from: 2, to: 9 }, givenUpCount: 6 },
+      topic: 'a',
+      queueId: 0,
+      lost: [{ from: 7, to: 8 }],
+      lostCount: 2,
+      gone: { from: 2, to: 9 },
+      givenUpCount: 6,
     },
   ]);
   // 3 and 7 were received and not acknowledged, 8 and 9 never received; of them 7 and 8 are lost.

@@ -69,7 +69,12 @@ export function acceptTaskOf(
   const entries = entriesBehind({ tip, term: newTerm, segmentSizeBytes }, appended);
   return {
     directory: winner.survivor.directory,
-    ...{ newClusterId, newTerm, segmentSizeBytes, base, tip, findings },
+    newClusterId,
+    newTerm,
+    segmentSizeBytes,
+    base,
+    tip,
+    findings,
     appended: appended.map(({ type, payload }) => ({
       type,
       payload: Buffer.from(payload).toString('hex'),

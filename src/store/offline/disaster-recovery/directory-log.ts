@@ -155,7 +155,11 @@ async function keptOn(
   const segments = files.map(({ startOffset }) => startOffset);
   try {
     const findings = await scanLog({
-      ...{ disk, paths, identity: owner.identity, base, segments },
+      disk,
+      paths,
+      identity: owner.identity,
+      base,
+      segments,
       unreadable: new UnreadablePlaces(),
       cleanEnd: null,
     });

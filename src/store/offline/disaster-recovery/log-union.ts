@@ -51,7 +51,9 @@ export class LogUnion {
       const { directory } = log.survivor;
       await dumpLog({
         ...options,
-        ...{ directory, from: range.from, isLive: false },
+        directory,
+        from: range.from,
+        isLive: false,
         onEntry: async (entry) => {
           const { index } = entry.header.desc;
           if (index > range.to) return 'stop';

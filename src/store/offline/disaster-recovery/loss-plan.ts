@@ -109,8 +109,16 @@ export function planLoss(evidence: LossEvidence): LossPlanVerdict {
   return {
     kind: 'plan',
     plan: {
-      ...{ winner, union, snapshot, lost, provenIndex, lastIndex, base },
-      ...{ newClusterId, newTerm, membership },
+      winner,
+      union,
+      snapshot,
+      lost,
+      provenIndex,
+      lastIndex,
+      base,
+      newClusterId,
+      newTerm,
+      membership,
       keptFrom: kept === null ? null : LogIndex(kept.base.index + 1),
       tip: kept === null ? tipOfBase(base) : kept.tip,
       out: membership.removed,

@@ -197,7 +197,10 @@ export async function appendAlone(
   let fail: (error: Error) => void = () => {};
   const { storeUuid, ...identity } = superblock.identity;
   const log = await openCommitLog(disk, {
-    ...{ directory, identity, mintBootId, clock },
+    directory,
+    identity,
+    mintBootId,
+    clock,
     mintUuid: () => storeUuid,
     onFatal: (error) => fail(error),
   });

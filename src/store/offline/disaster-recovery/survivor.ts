@@ -69,7 +69,11 @@ export async function surveySurvivor(options: SurveyOptions): Promise<Survivor |
   const { clusterId, groupId, nodeId, storeUuid } = superblock.identity;
   const lastIndex = acceptedEnd(inspection);
   return {
-    ...{ directory, clusterId, groupId, nodeId, storeUuid },
+    directory,
+    clusterId,
+    groupId,
+    nodeId,
+    storeUuid,
     term: superblock.hardState.term,
     lastIndex,
     lastTerm: last?.term ?? superblock.hardState.term,

@@ -128,7 +128,11 @@ test('the old configuration does not start what has been recovered', async () =>
 function inspectAll(disk: MemoryDisk, directory: string) {
   const nothing = (): void => {};
   return inspectStore({
-    ...{ disk, directory, signal, isLive: false, depth: 'records' },
+    disk,
+    directory,
+    signal,
+    isLive: false,
+    depth: 'records',
     onDamage: nothing,
     onProgress: nothing,
   });

@@ -192,7 +192,12 @@ class StoreInspection {
     for (const { kind, at, sizeBytes, expected, found } of findings) {
       const inEntry = ENTRY_HEADER_SIZE_BYTES + at;
       await this.#report({
-        ...{ kind, path, position: position + inEntry, sizeBytes, expected, found },
+        kind,
+        path,
+        position: position + inEntry,
+        sizeBytes,
+        expected,
+        found,
         physicalOffset: advance(desc.physicalOffset, inEntry),
         index: desc.index,
         belowWatermark:

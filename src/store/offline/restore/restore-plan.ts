@@ -66,7 +66,9 @@ export function planRestore(manifest: Manifest, wish: RestoreWish): RestoreVerdi
     .toSorted((a, b) => (a.nodeId < b.nodeId ? -1 : 1));
   const membership: Membership = {
     members: members.map(({ nodeId, storeUuid, raftAddress }) => ({
-      ...{ nodeId, storeUuid, raftAddress },
+      nodeId,
+      storeUuid,
+      raftAddress,
       priority: 0,
     })),
     voters: members.map(({ nodeId }) => nodeId),

@@ -87,7 +87,12 @@ export async function restoreBackup(options: RestoreOptions): Promise<LogIndex> 
       }),
   );
   await verifyBackup({
-    ...{ disk, directory, manifest, signal, onBytes, security },
+    disk,
+    directory,
+    manifest,
+    signal,
+    onBytes,
+    security,
     onPiece: async (piece) => {
       for (const log of logs) await log.copy(piece);
     },
@@ -105,8 +110,12 @@ function pauseRecords({ manifest, paused }: RestorePlan): Uint8Array {
   const records = PAUSES.map((pause) => {
     const isPaused = paused.includes(pause);
     const line = {
-      ...{ atMs: Date.parse(manifest.takenAt), actor: 'restore', action: 'restore', phase: 'done' },
-      ...{ planHash: '', configIndex: manifest.membership.index },
+      atMs: Date.parse(manifest.takenAt),
+      actor: 'restore',
+      action: 'restore',
+      phase: 'done',
+      planHash: '',
+      configIndex: manifest.membership.index,
       details: `${pause} ${isPaused ? 'paused' : 'not paused'}`,
     };
     return encodeCommandRecord({ kind: 'admin', line, deed: pauseDeed(pause, isPaused) });

@@ -104,8 +104,10 @@ async function rowsIn(walk: Walk, { number, height, from, to }: Subtree): Promis
     return nodes.length;
   }
   const children = nodes.map(({ child, key }, i) => ({
-    ...{ number: child, height: height - 1 },
-    ...{ from: i === 0 ? from : key, to: nodes[i + 1]?.key ?? to },
+    number: child,
+    height: height - 1,
+    from: i === 0 ? from : key,
+    to: nodes[i + 1]?.key ?? to,
   }));
   const step = height === 2 ? CHECKED_PAGES_AT_ONCE : 1;
   let rowCount = 0;

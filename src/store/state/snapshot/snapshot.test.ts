@@ -136,8 +136,10 @@ test('a start behind the last one, or beyond its own command, does nothing', asy
   for (const command of [startAt(log, 3), startAt(log, 6), beyond] as Command[]) {
     const [result] = state.apply(log.append(command));
     assert.deepEqual(result, {
-      ...{ kind: 'logStartAdvanced', advanced: false },
-      ...{ messageCount: 0, deliveryCount: 0 },
+      kind: 'logStartAdvanced',
+      advanced: false,
+      messageCount: 0,
+      deliveryCount: 0,
     });
   }
   assert.deepEqual(state.logStart, before);

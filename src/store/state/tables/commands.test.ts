@@ -30,8 +30,11 @@ const aTimeMs = fc.oneof(fc.maxSafeNat(), fc.constant(0));
 const aU32 = fc.nat(2 ** 31 - 1);
 
 const aReplay = {
-  ...{ deadLetterTopic: aName, letterQueueId: aU32, letterOffset: anOffset },
-  ...{ atMs: aTimeMs, runId: aName },
+  deadLetterTopic: aName,
+  letterQueueId: aU32,
+  letterOffset: anOffset,
+  atMs: aTimeMs,
+  runId: aName,
 };
 const aRule = { user: aName, resource: aU32, pattern: aName, actions: aU32 };
 const aCommand: fc.Arbitrary<Command> = fc.oneof(
@@ -162,9 +165,14 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
   fc.record({ kind: fc.constant('liteBegin' as const), topic: aName, liteTopic: aName }, PLAIN),
   fc.record(
     {
-      ...{ kind: fc.constant('liteSubscribe' as const), topic: aName, group: aName },
-      ...{ clientId: aName, added: someLiteTopics(), removed: someLiteTopics() },
-      ...{ isGone: fc.boolean(), isExclusive: fc.boolean() },
+      kind: fc.constant('liteSubscribe' as const),
+      topic: aName,
+      group: aName,
+      clientId: aName,
+      added: someLiteTopics(),
+      removed: someLiteTopics(),
+      isGone: fc.boolean(),
+      isExclusive: fc.boolean(),
     },
     PLAIN,
   ),
@@ -201,14 +209,18 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
   ),
   fc.record(
     {
-      ...{ kind: fc.constant('liteMove' as const), topic: aName, group: aName },
-      ...{ liteTopic: aName, queueOffset: anOffset },
+      kind: fc.constant('liteMove' as const),
+      topic: aName,
+      group: aName,
+      liteTopic: aName,
+      queueOffset: anOffset,
     },
     PLAIN,
   ),
   fc.record(
     {
-      ...{ kind: fc.constant('liteForget' as const), topic: aName },
+      kind: fc.constant('liteForget' as const),
+      topic: aName,
       liteTopics: someLiteTopics(),
     },
     PLAIN,
@@ -249,8 +261,11 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
   ),
   fc.record(
     {
-      ...{ kind: fc.constant('popModePut' as const), group: aName, topic: aName },
-      ...{ isPop: fc.boolean(), atMs: aTimeMs },
+      kind: fc.constant('popModePut' as const),
+      group: aName,
+      topic: aName,
+      isPop: fc.boolean(),
+      atMs: aTimeMs,
     },
     PLAIN,
   ),
@@ -280,18 +295,28 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
   ),
   fc.record(
     {
-      ...{ kind: fc.constant('redeliver' as const), ...aReplay },
-      ...{ group: aName, topic: aName, queueId: aU32, queueOffset: anOffset },
-      ...{ physicalOffset: fc.maxSafeNat().map(PhysicalOffset), attempts: aU32 },
+      kind: fc.constant('redeliver' as const),
+      ...aReplay,
+      group: aName,
+      topic: aName,
+      queueId: aU32,
+      queueOffset: anOffset,
+      physicalOffset: fc.maxSafeNat().map(PhysicalOffset),
+      attempts: aU32,
     },
     PLAIN,
   ),
   fc.record({ kind: fc.constant('deadLetterCopied' as const), ...aReplay }, PLAIN),
   fc.record(
     {
-      ...{ kind: fc.constant('importAdvance' as const), topic: aName, source: aName },
-      ...{ queueId: aU32, sourceQueueId: aU32, count: aU32 },
-      ...{ sourceFrom: fc.maxSafeNat(), sourceNext: fc.maxSafeNat() },
+      kind: fc.constant('importAdvance' as const),
+      topic: aName,
+      source: aName,
+      queueId: aU32,
+      sourceQueueId: aU32,
+      count: aU32,
+      sourceFrom: fc.maxSafeNat(),
+      sourceNext: fc.maxSafeNat(),
     },
     PLAIN,
   ),
@@ -309,8 +334,13 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
       kind: fc.constant('admin' as const),
       line: fc.record(
         {
-          ...{ atMs: aTimeMs, actor: aName, action: aName, phase: aName, planHash: aName },
-          ...{ configIndex: aTimeMs.map(LogIndex), details: aName },
+          atMs: aTimeMs,
+          actor: aName,
+          action: aName,
+          phase: aName,
+          planHash: aName,
+          configIndex: aTimeMs.map(LogIndex),
+          details: aName,
         },
         PLAIN,
       ),
@@ -332,29 +362,38 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
   ),
   fc.record(
     {
-      ...{ kind: fc.constant('hold' as const), topic: aName },
-      ...{ holdKind: aU32, dueMs: aTimeMs, sizeBytes: aU32 },
+      kind: fc.constant('hold' as const),
+      topic: aName,
+      holdKind: aU32,
+      dueMs: aTimeMs,
+      sizeBytes: aU32,
     },
     PLAIN,
   ),
   fc.record({ kind: fc.constant('holdMove' as const), topic: aName, holdId: aHoldId() }, PLAIN),
   fc.record(
     {
-      ...{ kind: fc.constant('holdPostpone' as const), topic: aName },
-      ...{ holdId: aHoldId(), dueMs: aTimeMs },
+      kind: fc.constant('holdPostpone' as const),
+      topic: aName,
+      holdId: aHoldId(),
+      dueMs: aTimeMs,
     },
     PLAIN,
   ),
   fc.record(
     {
-      ...{ kind: fc.constant('holdPark' as const), topic: aName },
-      ...{ holdId: aHoldId(), atMs: aTimeMs },
+      kind: fc.constant('holdPark' as const),
+      topic: aName,
+      holdId: aHoldId(),
+      atMs: aTimeMs,
     },
     PLAIN,
   ),
   fc.record(
     {
-      ...{ kind: fc.constant('holdEnd' as const), topic: aName, outcome: aName },
+      kind: fc.constant('holdEnd' as const),
+      topic: aName,
+      outcome: aName,
       holds: fc.array(fc.record({ holdId: aHoldId() }, PLAIN), { maxLength: 3 }),
       knownUntilMs: aTimeMs,
     },
@@ -362,8 +401,11 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
   ),
   fc.record(
     {
-      ...{ kind: fc.constant('userPut' as const), user: aName, atMs: aTimeMs },
-      ...{ isSuper: fc.boolean(), isEnabled: fc.boolean() },
+      kind: fc.constant('userPut' as const),
+      user: aName,
+      atMs: aTimeMs,
+      isSuper: fc.boolean(),
+      isEnabled: fc.boolean(),
     },
     PLAIN,
   ),
@@ -373,16 +415,21 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
   ),
   fc.record(
     {
-      ...{ kind: fc.constant('userSecretRotate' as const), user: aName, sealedSecret: aName },
-      ...{ atMs: fc.maxSafeNat(), validUntilMs: fc.maxSafeNat() },
+      kind: fc.constant('userSecretRotate' as const),
+      user: aName,
+      sealedSecret: aName,
+      atMs: fc.maxSafeNat(),
+      validUntilMs: fc.maxSafeNat(),
     },
     PLAIN,
   ),
   fc.record({ kind: fc.constant('userDelete' as const), user: aName }, PLAIN),
   fc.record(
     {
-      ...{ kind: fc.constant('accessRulePut' as const), ...aRule },
-      ...{ isDenied: fc.boolean(), sources: aName },
+      kind: fc.constant('accessRulePut' as const),
+      ...aRule,
+      isDenied: fc.boolean(),
+      sources: aName,
     },
     PLAIN,
   ),
@@ -496,7 +543,11 @@ test('a record takes the level of what it says, and without it an older program 
   });
   const ours = new CommandSet<Later, { kind: 'done' }>([later], 3);
   const plain: Later = {
-    ...{ kind: 'later', name: 'n', note: '', numbers: [], items: [{ id: 1, weight: 0 }] },
+    kind: 'later',
+    name: 'n',
+    note: '',
+    numbers: [],
+    items: [{ id: 1, weight: 0 }],
     way: { kind: 'here' },
   };
   const cases: readonly (readonly [number, Partial<Later>])[] = [

@@ -41,13 +41,17 @@ export interface Column<T> {
 }
 
 export const u32Column: Column<number> = {
-  ...{ name: 'u32', sizeBytes: 4, toKey: u32Key },
+  name: 'u32',
+  sizeBytes: 4,
+  toKey: u32Key,
   fromKey: (key, at) => ({ value: readU32Key(key, at), next: at + 4 }),
   write: (rows, value) => void rows.u32(value),
   read: (row) => row.u32(),
 };
 export const u64Column: Column<number> = {
-  ...{ name: 'u64', sizeBytes: 8, toKey: u64Key },
+  name: 'u64',
+  sizeBytes: 8,
+  toKey: u64Key,
   fromKey: (key, at) => ({ value: readU64Key(key, at), next: at + 8 }),
   write: (rows, value) => void rows.u64(value),
   read: (row) => row.u64(),
@@ -55,13 +59,17 @@ export const u64Column: Column<number> = {
 /** A u64 that was one when it was written. */
 export const physicalOffsetColumn = u64Column as Column<PhysicalOffset>;
 export const flagColumn: Column<boolean> = {
-  ...{ name: 'bool u8', sizeBytes: 1, toKey: (value) => String.fromCharCode(value ? 1 : 0) },
+  name: 'bool u8',
+  sizeBytes: 1,
+  toKey: (value) => String.fromCharCode(value ? 1 : 0),
   fromKey: (key, at) => ({ value: key.charCodeAt(at) === 1, next: at + 1 }),
   write: (rows, value) => void rows.u8(value ? 1 : 0),
   read: (row) => row.u8() === 1,
 };
 export const textColumn: Column<string> = {
-  ...{ name: 'text', sizeBytes: 0, toKey: textKey },
+  name: 'text',
+  sizeBytes: 0,
+  toKey: textKey,
   fromKey: (key, at) => {
     const next = at + 2 + ((key.charCodeAt(at) << 8) | key.charCodeAt(at + 1));
     return { value: textOf(key.slice(at + 2, next)), next };

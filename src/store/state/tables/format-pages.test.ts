@@ -24,7 +24,8 @@ function fieldsOf(fields: Fields, from: number): string {
 }
 
 const commands: Generated = {
-  ...{ page: 'docs/format/records.md', name: 'commands' },
+  page: 'docs/format/records.md',
+  name: 'commands',
   lines: [
     '| Number | Command | Since | What it does | Fields |',
     '|---|---|---|---|---|',
@@ -42,7 +43,8 @@ function requestsOf(
   const forms = [...requests].sort((a, b) => a.number - b.number);
   const answers = [...new Set(forms.flatMap((form) => form.answers))];
   return {
-    ...{ page: 'docs/format/requests.md', name },
+    page: 'docs/format/requests.md',
+    name,
     lines: [
       '| Number | Request | Since | Fields | Answer |',
       '|---|---|---|---|---|',
@@ -63,7 +65,8 @@ function requestsOf(
 const SNAPSHOT_WORDS = { state: 'yes', part: 'in part', derived: 'no' } as const;
 
 const tables: Generated = {
-  ...{ page: 'docs/format/derived-state.md', name: 'tables' },
+  page: 'docs/format/derived-state.md',
+  name: 'tables',
   lines: [
     '| Table | Since | Key after the first byte | Value | Snapshot | Digest |',
     '|---|---|---|---|---|---|',
@@ -75,7 +78,8 @@ const tables: Generated = {
 };
 
 const levels: Generated = {
-  ...{ page: 'docs/compatibility.md', name: 'feature levels' },
+  page: 'docs/compatibility.md',
+  name: 'feature levels',
   lines: [
     '| Level | Since version | Brings |',
     '|---|---|---|',

@@ -5,32 +5,34 @@ import type { Scene } from './variants.ts';
 
 export function messageTo(topic: string, messageId = 'id') {
   return {
-    ...{
-      topic,
-      messageId,
-      body: Buffer.from('b'),
-      bodyEncoding: 'identity',
-      tag: 't',
-      keys: ['k'],
-    },
-    ...{
-      userProperties: { own: 'v' },
-      bornTimestampMs: 1,
-      bornHost: '10.0.0.1:1',
-      traceContext: null,
-    },
+    topic,
+    messageId,
+    body: Buffer.from('b'),
+    bodyEncoding: 'identity',
+    tag: 't',
+    keys: ['k'],
+    userProperties: { own: 'v' },
+    bornTimestampMs: 1,
+    bornHost: '10.0.0.1:1',
+    traceContext: null,
   };
 }
 
 export function brokerRequests(scene: Scene): (readonly [string, object])[] {
   const known: Record<string, unknown> = {
-    ...{ ...scene, handles: [scene.handle], queueId: 0, queueIds: [0], queueOffset: 0 },
-    ...{ invisibleMs: 20_000, waitMs: 0, permission: 6 },
-    ...{ decision: 'commit', resource: 'topic', to: { kind: 'offset', offset: 1 } },
-    ...{
-      messages: [{ ...messageTo(scene.topic), delayMs: 1, userFlag: 1 }],
-      copy: messageTo(scene.topic),
-    },
+    ...scene,
+    handles: [scene.handle],
+    queueId: 0,
+    queueIds: [0],
+    queueOffset: 0,
+    invisibleMs: 20_000,
+    waitMs: 0,
+    permission: 6,
+    decision: 'commit',
+    resource: 'topic',
+    to: { kind: 'offset', offset: 1 },
+    messages: [{ ...messageTo(scene.topic), delayMs: 1, userFlag: 1 }],
+    copy: messageTo(scene.topic),
     filter: { tags: ['t'] },
     groups: [{ group: scene.group, clientIds: ['c'] }],
     quotas: [{ scope: 'topic', name: scene.topic, measure: 'send-bytes', limit: 1_000_000 }],

@@ -8,7 +8,10 @@ export function grpcRequests(scene: Scene): (readonly [string, object])[] {
   const group = { name: scene.group };
   const messageQueue = { topic, id: 0 };
   const poll = {
-    ...{ group, messageQueue, batchSize: 1, longPollingTimeout: { seconds: 0, nanos: 0 } },
+    group,
+    messageQueue,
+    batchSize: 1,
+    longPollingTimeout: { seconds: 0, nanos: 0 },
     filterExpression: { type: 1, expression: '*' },
   };
   const held = { receiptHandle: scene.handle, messageId: 'id' };
@@ -30,11 +33,9 @@ export function grpcRequests(scene: Scene): (readonly [string, object])[] {
   ];
   const message = { topic, body: Buffer.from('b'), userProperties: { own: 'v' } };
   const consumer = {
-    ...{
-      requestTimeout: time,
-      backoffPolicy: { maxAttempts: 3 },
-      userAgent: { version: '5.0.0', hostname: 'h' },
-    },
+    requestTimeout: time,
+    backoffPolicy: { maxAttempts: 3 },
+    userAgent: { version: '5.0.0', hostname: 'h' },
     subscription: {
       group,
       subscriptions: [{ topic, expression: poll.filterExpression }],

@@ -86,8 +86,12 @@ export function messageQuestions(
         open.answer.transactions.slice(0, transactionsMax),
       );
       return {
-        ...{ delayed: delayed.slice(0, rowsMax), delayedTopicCount: delayed.length },
-        ...{ transactions, openCount, parkedCount, silent },
+        delayed: delayed.slice(0, rowsMax),
+        delayedTopicCount: delayed.length,
+        transactions,
+        openCount,
+        parkedCount,
+        silent,
       };
     },
   };
@@ -177,7 +181,8 @@ async function letters(
     at = page.next < page.end ? page.next : to;
   }
   return {
-    ...{ brokerGroup, brokerGroups: cluster.groups },
+    brokerGroup,
+    brokerGroups: cluster.groups,
     letters: found.toReversed(),
     before: from === 0 || found.length === 0 ? null : from,
   };

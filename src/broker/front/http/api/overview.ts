@@ -78,7 +78,10 @@ function groupView(status: GroupStatus, members: MembersReport | null): BrokerGr
   const live = members?.members.filter(({ isLive, nodeId }) => isLive && voters.includes(nodeId));
   const lock = members?.lock ?? null;
   return {
-    ...{ cluster, group, leader, voters },
+    cluster,
+    group,
+    leader,
+    voters,
     term: report?.term ?? null,
     survives: members === null || leader === null ? null : failuresSurvived(members),
     needed: majority(voters.length),
@@ -98,7 +101,10 @@ function nodeRow(
   const isLearner = member?.role === 'learner' && report?.role !== 'leader';
   const trouble = report?.checkpoints.divergence ?? report?.scrub?.damage ?? '';
   return {
-    ...{ grpc, http, nodeId, raft },
+    grpc,
+    http,
+    nodeId,
+    raft,
     role: isLearner ? 'learner' : (report?.role ?? member?.role ?? ''),
     state: shownState(node, leader),
     why: report === null ? node.why : trouble,

@@ -142,9 +142,17 @@ function trouble(statusCode: number, error: string): Answer {
 }
 
 const STATUS_CODES: Readonly<Record<string, number>> = {
-  ...{ topicNotFound: 404, groupNotFound: 404, invalidTransaction: 404 },
-  ...{ forbidden: 403, busy: 503, timeout: 503, underRepair: 503, diskFull: 507 },
-  ...{ unauthenticated: 401, unsupported: 501, internal: 500 },
+  topicNotFound: 404,
+  groupNotFound: 404,
+  invalidTransaction: 404,
+  forbidden: 403,
+  busy: 503,
+  timeout: 503,
+  underRepair: 503,
+  diskFull: 507,
+  unauthenticated: 401,
+  unsupported: 501,
+  internal: 500,
 };
 
 /** @throws what is no answer to the caller: a bug */

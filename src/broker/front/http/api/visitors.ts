@@ -50,7 +50,9 @@ export class Visitors {
     const csrfToken = session?.csrfToken ?? token;
     const mustSignIn = isEnforced && !isKnown;
     return {
-      ...{ asker, mayChange, csrfToken },
+      asker,
+      mayChange,
+      csrfToken,
       session: {
         ...identity,
         version: mustSignIn ? '' : identity.version,

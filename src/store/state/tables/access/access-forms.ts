@@ -2,7 +2,10 @@
 import { defineTable, flagColumn, textColumn, u32Column, u64Column } from '../define-table.ts';
 
 export const users = defineTable({
-  ...{ letter: 'u', name: 'users', since: 2, topicAt: null },
+  letter: 'u',
+  name: 'users',
+  since: 2,
+  topicAt: null,
   keyColumns: { user: textColumn },
   valueColumns: {
     sealedSecret: textColumn,
@@ -14,14 +17,20 @@ export const users = defineTable({
 
 /** Secrets that a rotation has replaced, and that are still accepted for a time. */
 export const oldSecrets = defineTable({
-  ...{ letter: 'z', name: 'old secrets', since: 3, topicAt: null },
+  letter: 'z',
+  name: 'old secrets',
+  since: 3,
+  topicAt: null,
   keyColumns: { user: textColumn, number: u32Column },
   valueColumns: { sealedSecret: textColumn, validUntilMs: u64Column },
 });
 
 /** A user has one rule for the same resource, sources and effect, whose actions are put together. */
 export const accessRules = defineTable({
-  ...{ letter: 'a', name: 'access rules', since: 2, topicAt: null },
+  letter: 'a',
+  name: 'access rules',
+  since: 2,
+  topicAt: null,
   keyColumns: {
     user: textColumn,
     resource: u32Column,

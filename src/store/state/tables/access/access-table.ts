@@ -121,7 +121,11 @@ export class AccessTable implements AccessView {
   #keep({ user, sealedSecret, isSuper, isEnabled, createdAtMs }: UserRow): void {
     const old = [...this.#oldSecrets.rows({ user })];
     this.#byName.set(user, {
-      ...{ user, sealedSecret, isSuper, isEnabled, createdAtMs },
+      user,
+      sealedSecret,
+      isSuper,
+      isEnabled,
+      createdAtMs,
       rules: [...this.#rules.rows({ user })],
       ...(old.length > 0 && { oldSecrets: old }),
     });

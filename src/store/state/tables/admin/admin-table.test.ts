@@ -27,12 +27,16 @@ const deed: fc.Arbitrary<AdminOperation> = fc.oneof(
   fc.record({ kind: fc.constantFrom('drain', 'undrain'), nodeId }),
   fc.record({
     kind: fc.constant('issueToken' as const),
-    ...{ nodeId, tokenHash: hash, expiresAtMs: fc.nat(20) },
+    nodeId,
+    tokenHash: hash,
+    expiresAtMs: fc.nat(20),
   }),
   fc.record({ kind: fc.constant('useToken' as const), nodeId, tokenHash: hash, storeUuid }),
   fc.record({
     kind: fc.constant('retire' as const),
-    ...{ nodeId, storeUuid, raftAddress: fc.constant('h:1') },
+    nodeId,
+    storeUuid,
+    raftAddress: fc.constant('h:1'),
   }),
   fc.record({ kind: fc.constant('setFeatureLevel' as const), level: fc.nat(3) }),
 );

@@ -308,7 +308,10 @@ function eventOf(row: RowReader): AuditEvent {
   const [actor, action, phase, planHash, details] = [1, 2, 3, 4, 5].map(() => row.text());
   row.end();
   return {
-    ...{ sequence, logIndex, atMs, configIndex },
+    sequence,
+    logIndex,
+    atMs,
+    configIndex,
     actor: actor ?? '',
     action: action ?? '',
     phase: phase ?? '',

@@ -47,15 +47,21 @@ const adminFormat = commandFormat('admin', 20, {
     undrain: variant(14, { nodeId: field(1, nodeId) }),
     /** Replaces the token that the node had. The hash is SHA-256: only the operator sees the token. */
     issueToken: variant(15, {
-      ...{ nodeId: field(1, nodeId), tokenHash: field(2, bytes), expiresAtMs: field(3, u64) },
+      nodeId: field(1, nodeId),
+      tokenHash: field(2, bytes),
+      expiresAtMs: field(3, u64),
     }),
     /** By one store, for ever. Expired or not is decided by the time of the line. */
     useToken: variant(16, {
-      ...{ nodeId: field(1, nodeId), tokenHash: field(2, bytes), storeUuid: field(3, text) },
+      nodeId: field(1, nodeId),
+      tokenHash: field(2, bytes),
+      storeUuid: field(3, text),
     }),
     /** The store is never taken in again; an empty uuid: the node had none yet. */
     retire: variant(17, {
-      ...{ nodeId: field(1, nodeId), storeUuid: field(2, text), raftAddress: field(3, text) },
+      nodeId: field(1, nodeId),
+      storeUuid: field(2, text),
+      raftAddress: field(3, text),
     }),
     setFeatureLevel: variant(18, { level: field(1, u32) }),
     /** What every node must have from here on. */

@@ -204,9 +204,16 @@ export class ConsumerOffsetTable {
     if (held !== null || queueOffset >= nextIn(state, queueMin)) return false;
     if (this.#isWaiting(key, state, queueOffset)) return false;
     this.#putInFlight(state, {
-      ...{ queueOffset, attempt: attempts, deliveryId: NOBODY, clientId: '', attemptId: '' },
-      ...{ invisibleUntilMs: atMs, autoRenew: false, firstDeliveredAtMs: atMs },
-      ...{ relay: '', isSuspended: false },
+      queueOffset,
+      attempt: attempts,
+      deliveryId: NOBODY,
+      clientId: '',
+      attemptId: '',
+      invisibleUntilMs: atMs,
+      autoRenew: false,
+      firstDeliveredAtMs: atMs,
+      relay: '',
+      isSuspended: false,
     });
     state.order.begin(queueOffset, this.#messages.keyAt(key, queueOffset));
     return true;

@@ -14,7 +14,10 @@ export const FORMER_QUEUES_LEVEL = 3;
 const PER_GROUP_MAX = 4_096;
 
 export const formerQueues = defineTable({
-  ...{ letter: 'f', name: 'former queues', since: FORMER_QUEUES_LEVEL, topicAt: null },
+  letter: 'f',
+  name: 'former queues',
+  since: FORMER_QUEUES_LEVEL,
+  topicAt: null,
   keyColumns: { group: textColumn, topic: textColumn, queueId: u32Column },
   valueColumns: { formerTopicNumber: u32Column },
 });

@@ -7,7 +7,10 @@ import { commandFormat, defineCommand } from '../define-command.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../define-table.ts';
 
 export const popModes = defineTable({
-  ...{ letter: 'o', name: 'POP modes', since: 2, topicAt: 'first' },
+  letter: 'o',
+  name: 'POP modes',
+  since: 2,
+  topicAt: 'first',
   keyColumns: { topicNumber: u32Column, group: textColumn },
   valueColumns: { sinceMs: u64Column },
 });

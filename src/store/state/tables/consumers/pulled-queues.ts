@@ -8,7 +8,10 @@ import { commandFormat, defineCommand } from '../define-command.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../define-table.ts';
 
 export const pulledQueues = defineTable({
-  ...{ letter: 'p', name: 'pulled queues', since: 2, topicAt: 'first' },
+  letter: 'p',
+  name: 'pulled queues',
+  since: 2,
+  topicAt: 'first',
   keyColumns: { topicNumber: u32Column, group: textColumn, queueId: u32Column },
   valueColumns: { sinceMs: u64Column },
 });

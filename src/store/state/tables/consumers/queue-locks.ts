@@ -7,7 +7,10 @@ import { commandFormat, defineCommand } from '../define-command.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../define-table.ts';
 
 export const queueLocks = defineTable({
-  ...{ letter: 'q', name: 'queue locks', since: 2, topicAt: 'first' },
+  letter: 'q',
+  name: 'queue locks',
+  since: 2,
+  topicAt: 'first',
   keyColumns: { topicNumber: u32Column, group: textColumn, queueId: u32Column },
   valueColumns: { clientId: textColumn, untilMs: u64Column },
 });

@@ -9,7 +9,10 @@ import { defineTable, textColumn, u32Column, u64Column } from '../define-table.t
 import { formerQueues } from './former-queues.ts';
 
 export const queueResets = defineTable({
-  ...{ letter: 'r', name: 'queue resets', since: 2, topicAt: 'first' },
+  letter: 'r',
+  name: 'queue resets',
+  since: 2,
+  topicAt: 'first',
   keyColumns: { topicNumber: u32Column, group: textColumn, queueId: u32Column },
   valueColumns: { queueOffset: u64Column },
 });

@@ -10,7 +10,10 @@ import type { Tables } from '../tables.ts';
 export const SUBSCRIBED_LEVEL = 3;
 
 export const subscribedTopics = defineTable({
-  ...{ letter: 'v', name: 'subscribed topics', since: SUBSCRIBED_LEVEL, topicAt: null },
+  letter: 'v',
+  name: 'subscribed topics',
+  since: SUBSCRIBED_LEVEL,
+  topicAt: null,
   keyColumns: { group: textColumn, topic: textColumn },
   valueColumns: { isBroadcasting: flagColumn },
 });

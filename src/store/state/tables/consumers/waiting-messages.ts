@@ -7,7 +7,10 @@ import type { QueueOffset } from '../../../../base/units.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../define-table.ts';
 
 export const waitingMessages = defineTable({
-  ...{ letter: 'Z', name: 'waiting messages', since: 2, topicAt: 'first' },
+  letter: 'Z',
+  name: 'waiting messages',
+  since: 2,
+  topicAt: 'first',
   keyColumns: {
     topicNumber: u32Column,
     group: textColumn,

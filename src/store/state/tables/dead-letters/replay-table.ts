@@ -3,7 +3,10 @@ import { defineTable, textColumn, u32Column, u64Column } from '../define-table.t
 import type { Tables } from '../tables.ts';
 
 export const replays = defineTable({
-  ...{ letter: 'd', name: 'replays', since: 2, topicAt: 'first' },
+  letter: 'd',
+  name: 'replays',
+  since: 2,
+  topicAt: 'first',
   keyColumns: { topicNumber: u32Column, queueId: u32Column, queueOffset: u64Column },
   valueColumns: { atMs: u64Column, runId: textColumn },
 });

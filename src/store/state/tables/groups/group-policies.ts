@@ -2,7 +2,10 @@
 import { defineTable, textColumn, u64Column } from '../define-table.ts';
 
 export const groupPolicies = defineTable({
-  ...{ letter: 'g', name: 'group policies', since: 2, topicAt: null },
+  letter: 'g',
+  name: 'group policies',
+  since: 2,
+  topicAt: null,
   keyColumns: { group: textColumn },
   valueColumns: {
     firstDelayMs: u64Column,

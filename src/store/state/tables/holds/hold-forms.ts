@@ -13,7 +13,10 @@ import {
 
 /** By the place of the message: retention asks for the first ones. */
 export const heldMessages = defineTable({
-  ...{ letter: 'H', name: 'held messages', since: 2, topicAt: 'first' },
+  letter: 'H',
+  name: 'held messages',
+  since: 2,
+  topicAt: 'first',
   keyColumns: { topicNumber: u32Column, physicalOffset: physicalOffsetColumn },
   valueColumns: {
     holdId: physicalOffsetColumn,
@@ -27,23 +30,34 @@ export const heldMessages = defineTable({
 export type HeldRow = RowOf<typeof heldMessages.keyColumns & typeof heldMessages.valueColumns>;
 
 export const holdsByTime = defineTable({
-  ...{ letter: 'F', name: 'holds by time', since: 2, topicAt: 'first' },
+  letter: 'F',
+  name: 'holds by time',
+  since: 2,
+  topicAt: 'first',
   keyColumns: {
-    ...{ topicNumber: u32Column, holdKind: u32Column },
-    ...{ dueMs: u64Column, holdId: physicalOffsetColumn },
+    topicNumber: u32Column,
+    holdKind: u32Column,
+    dueMs: u64Column,
+    holdId: physicalOffsetColumn,
   },
   valueColumns: {},
 });
 
 /** Only of messages that were carried forward: the others lie where their id says. */
 export const movedHolds = defineTable({
-  ...{ letter: 'O', name: 'moved holds', since: 2, topicAt: 'first' },
+  letter: 'O',
+  name: 'moved holds',
+  since: 2,
+  topicAt: 'first',
   keyColumns: { topicNumber: u32Column, holdId: physicalOffsetColumn },
   valueColumns: { physicalOffset: physicalOffsetColumn },
 });
 
 export const holdCounts = defineTable({
-  ...{ letter: 'B', name: 'hold counts', since: 2, topicAt: 'first' },
+  letter: 'B',
+  name: 'hold counts',
+  since: 2,
+  topicAt: 'first',
   keyColumns: { topicNumber: u32Column, holdKind: u32Column },
   valueColumns: { count: u64Column },
 });

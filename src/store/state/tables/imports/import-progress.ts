@@ -10,7 +10,10 @@ import { defineTable, textColumn, u32Column, u64Column } from '../define-table.t
 export const EVEN = Number.MAX_SAFE_INTEGER;
 
 export const importProgress = defineTable({
-  ...{ letter: 'i', name: 'import progress', since: 2, topicAt: 'first' },
+  letter: 'i',
+  name: 'import progress',
+  since: 2,
+  topicAt: 'first',
   keyColumns: { topicNumber: u32Column, source: textColumn, sourceQueueId: u32Column },
   valueColumns: {
     queueId: u32Column,

@@ -5,14 +5,20 @@ import { defineTable, textColumn, u32Column, u64Column } from '../define-table.t
 
 /** In these groups a lite topic has one subscriber: the last one. */
 export const exclusiveGroups = defineTable({
-  ...{ letter: 'x', name: 'exclusive groups', since: 2, topicAt: null },
+  letter: 'x',
+  name: 'exclusive groups',
+  since: 2,
+  topicAt: null,
   keyColumns: { group: textColumn },
   valueColumns: {},
 });
 
 /** By the topic that producers name. */
 export const liteExpiries = defineTable({
-  ...{ letter: 't', name: 'lite expiries', since: 2, topicAt: 'first' },
+  letter: 't',
+  name: 'lite expiries',
+  since: 2,
+  topicAt: 'first',
   keyColumns: { topicNumber: u32Column },
   valueColumns: { expiryMs: u64Column },
 });

@@ -17,13 +17,19 @@ export const LITE_QUEUE_ID = 0;
 export const LITE_ORDER_KEY_MAX = 0xffff_fffe;
 
 export const liteTopics = defineTable({
-  ...{ letter: 'l', name: 'lite topics', since: 2, topicAt: 'first' },
+  letter: 'l',
+  name: 'lite topics',
+  since: 2,
+  topicAt: 'first',
   keyColumns: { topicNumber: u32Column, liteTopic: textColumn },
   valueColumns: { orderKey: u32Column, subscriberCount: u32Column },
 });
 
 export const liteCounts = defineTable({
-  ...{ letter: 'n', name: 'lite counts', since: 2, topicAt: 'first' },
+  letter: 'n',
+  name: 'lite counts',
+  since: 2,
+  topicAt: 'first',
   keyColumns: { topicNumber: u32Column },
   valueColumns: {
     lastOrderKey: u32Column,
@@ -33,7 +39,10 @@ export const liteCounts = defineTable({
 });
 
 export const liteSubscriptions = defineTable({
-  ...{ letter: 's', name: 'lite subscriptions', since: 2, topicAt: 'first' },
+  letter: 's',
+  name: 'lite subscriptions',
+  since: 2,
+  topicAt: 'first',
   keyColumns: {
     topicNumber: u32Column,
     group: textColumn,
@@ -45,21 +54,30 @@ export const liteSubscriptions = defineTable({
 
 /** Groups that have had consumers of lite topics. Others that receive from this topic want everything in it. */
 export const liteGroups = defineTable({
-  ...{ letter: 'k', name: 'lite groups', since: 2, topicAt: 'first' },
+  letter: 'k',
+  name: 'lite groups',
+  since: 2,
+  topicAt: 'first',
   keyColumns: { topicNumber: u32Column, group: textColumn },
   valueColumns: {},
 });
 
 /** The only subscriber of its group, where that is chosen. Others that subscribed before are no subscribers any more. */
 export const liteOwners = defineTable({
-  ...{ letter: 'e', name: 'lite owners', since: 2, topicAt: 'first' },
+  letter: 'e',
+  name: 'lite owners',
+  since: 2,
+  topicAt: 'first',
   keyColumns: { topicNumber: u32Column, group: textColumn, liteTopic: textColumn },
   valueColumns: { clientId: textColumn },
 });
 
 /** Consumers of lite topics, also those that subscribe to none at the moment. */
 export const liteClients = defineTable({
-  ...{ letter: 'c', name: 'lite clients', since: 2, topicAt: 'first' },
+  letter: 'c',
+  name: 'lite clients',
+  since: 2,
+  topicAt: 'first',
   keyColumns: { topicNumber: u32Column, group: textColumn, clientId: textColumn },
   valueColumns: { subscriptionCount: u32Column },
 });

@@ -19,8 +19,12 @@ const TOPIC_NUMBER = 7;
 const WINDOW = { countMin: 1, countMax: 1_500, ageMsMax: 1 };
 /** Runs of 16, 64 and 256 messages. */
 const SHAPE: RunShape = {
-  ...{ blockBits: 4, bucketBits: 2, fanOutBits: 2, topLevel: 2 },
-  ...{ entriesPerHashMax: 2, mergeSizeBytesMax: 1_000_000 },
+  blockBits: 4,
+  bucketBits: 2,
+  fanOutBits: 2,
+  topLevel: 2,
+  entriesPerHashMax: 2,
+  mergeSizeBytesMax: 1_000_000,
 };
 
 function hashOf(key: string): number {

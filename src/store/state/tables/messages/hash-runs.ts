@@ -10,7 +10,10 @@ import { defineTable, type TableForm, u64Column } from '../define-table.ts';
 /** Messages below this number have rows in the tables of ids and keys, which 0.1.0 reads. */
 export const hashedFrom = {
   ...defineTable({
-    ...{ letter: 'm', name: 'first hashed message', since: 2, topicAt: null },
+    letter: 'm',
+    name: 'first hashed message',
+    since: 2,
+    topicAt: null,
     keyColumns: {},
     valueColumns: { number: u64Column },
   }),
@@ -18,8 +21,12 @@ export const hashedFrom = {
 };
 
 export const hashRuns: TableForm = {
-  ...{ letter: 'b', name: 'hash runs', since: 2, snapshot: 'derived' },
-  ...{ isCompared: false, topicAt: null },
+  letter: 'b',
+  name: 'hash runs',
+  since: 2,
+  snapshot: 'derived',
+  isCompared: false,
+  topicAt: null,
   key: 'level u8, run u32, bucket u32',
   value: 'entries: hash u32, message u32; see [hash index](#hash-index)',
 };

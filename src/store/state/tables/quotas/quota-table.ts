@@ -13,7 +13,10 @@ import { defineTable, textColumn, u64Column } from '../define-table.ts';
 import { RowTable } from '../row-table.ts';
 
 export const quotaRows = defineTable({
-  ...{ letter: 'j', name: 'quotas', since: 2, topicAt: null },
+  letter: 'j',
+  name: 'quotas',
+  since: 2,
+  topicAt: null,
   keyColumns: { scope: textColumn, name: textColumn, measure: textColumn },
   valueColumns: { limit: u64Column },
 });

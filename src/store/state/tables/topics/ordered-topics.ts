@@ -7,7 +7,10 @@ import { commandFormat, defineCommand } from '../define-command.ts';
 import { defineTable, u32Column } from '../define-table.ts';
 
 export const orderedTopics = defineTable({
-  ...{ letter: 'L', name: 'ordered topics', since: 2, topicAt: 'first' },
+  letter: 'L',
+  name: 'ordered topics',
+  since: 2,
+  topicAt: 'first',
   keyColumns: { topicNumber: u32Column },
   valueColumns: { queueCount: u32Column },
 });

@@ -7,7 +7,10 @@ import { commandFormat, defineCommand } from '../define-command.ts';
 import { defineTable, u32Column } from '../define-table.ts';
 
 export const priorityQueues = defineTable({
-  ...{ letter: 'h', name: 'priority queues', since: 2, topicAt: 'first' },
+  letter: 'h',
+  name: 'priority queues',
+  since: 2,
+  topicAt: 'first',
   keyColumns: { topicNumber: u32Column, queueId: u32Column },
   valueColumns: { priority: u32Column },
 });

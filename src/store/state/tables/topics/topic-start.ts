@@ -42,7 +42,10 @@ export const topicPurge = defineCommand(topicPurgeFormat, {
 });
 
 export const maxRetentions = defineTable({
-  ...{ letter: 'y', name: 'maximum retentions', since: 2, topicAt: 'first' },
+  letter: 'y',
+  name: 'maximum retentions',
+  since: 2,
+  topicAt: 'first',
   keyColumns: { topicNumber: u32Column },
   valueColumns: { maxRetentionMs: u64Column },
 });

@@ -224,8 +224,13 @@ export function decodeTopic(value: Uint8Array): Topic {
   return {
     number,
     config: {
-      ...{ topic, queueCount, permission, createdAtMs, minRetentionMs },
-      ...{ messageTypes: [], priorityQueues: [] },
+      topic,
+      queueCount,
+      permission,
+      createdAtMs,
+      minRetentionMs,
+      messageTypes: [],
+      priorityQueues: [],
     },
     createdOffset,
     firstTypes,

@@ -2,7 +2,10 @@
 import { defineTable, u32Column } from '../define-table.ts';
 
 export const topicTypes = defineTable({
-  ...{ letter: 'V', name: 'topic types', since: 2, topicAt: 'first' },
+  letter: 'V',
+  name: 'topic types',
+  since: 2,
+  topicAt: 'first',
   keyColumns: { topicNumber: u32Column, messageType: u32Column },
   valueColumns: {},
 });
