@@ -12,7 +12,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { z } from 'zod';
 import { setNodeSigner } from '../src/io/node-channel.ts';
-import { clusterKeysOf, signedHeaders } from '../src/protocol/signature.ts';
+import { clusterKeysOf, signedHeaders } from '../src/protocol/security/signature.ts';
 import {
   APP,
   atNewestLevel,

@@ -1,7 +1,7 @@
 /** SendMessage without the official client's overhead, which would be most of what is measured. */
 import { randomUUID } from 'node:crypto';
 import { Client, credentials, Metadata } from '@grpc/grpc-js';
-import { msToWireTime } from '../src/protocol/grpc-v2-time.ts';
+import { msToWireTime } from '../src/protocol/grpc-v2/time.ts';
 import { type MethodDefinition, serviceDefinition } from '../src/protocol/schema.ts';
 
 export const BENCH_TOPIC = 'bench';

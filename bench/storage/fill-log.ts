@@ -17,9 +17,12 @@ import {
 import { BlockReserver } from '../../src/io/node/block-reserver.ts';
 import { NodeClock } from '../../src/io/node/node-clock.ts';
 import { NodeDisk } from '../../src/io/node/node-disk.ts';
-import { CHAIN_SEED, encodeEntry, headerCrcOf } from '../../src/protocol/entry-codec.ts';
-import { encodeMessageRecord, patchPhysicalOffset } from '../../src/protocol/message-record.ts';
-import { recordPlaceAt } from '../../src/protocol/records.ts';
+import { CHAIN_SEED, encodeEntry, headerCrcOf } from '../../src/protocol/log/entry-codec.ts';
+import { recordPlaceAt } from '../../src/protocol/log/records.ts';
+import {
+  encodeMessageRecord,
+  patchPhysicalOffset,
+} from '../../src/protocol/message/message-record.ts';
 import {
   ENTRY_HEADER_SIZE_BYTES,
   type EntryType,

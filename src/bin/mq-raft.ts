@@ -44,7 +44,7 @@ import { terminalKeyboard } from '../node/terminal/keyboard.ts';
 import { runCommand } from '../node/terminal/run-command.ts';
 import { startedAs } from '../node/terminal/started-as.ts';
 import { userFiles, userInput } from '../node/terminal/user-files.ts';
-import { signedHeaders } from '../protocol/signature.ts';
+import { signedHeaders } from '../protocol/security/signature.ts';
 import type { KvStore } from '../store/state/kv/kv-store.ts';
 
 const DEFAULT_COLUMNS = 80;

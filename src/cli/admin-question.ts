@@ -5,7 +5,7 @@ import {
   AdminError,
   type AdminQuestion,
   isAdminAnswerTo,
-} from '../protocol/admin.ts';
+} from '../protocol/admin/admin.ts';
 import { brokerGroupOption } from './change.ts';
 import type { Invocation } from './invocation.ts';
 import { Progress } from './progress.ts';

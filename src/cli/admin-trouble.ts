@@ -1,7 +1,7 @@
 /** Trouble with administration, in words. */
 
 import { GroupUnclear } from '../client/admin-client.ts';
-import { AdminError, type AdminFailureCode } from '../protocol/admin.ts';
+import { AdminError, type AdminFailureCode } from '../protocol/admin/admin.ts';
 import type { Doing, Trouble } from './cli-error.ts';
 import { CLI_EXIT, type CliExit } from './exit-codes.ts';
 

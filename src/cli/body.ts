@@ -1,6 +1,6 @@
 /** Bodies as their producers wrote them, before a client library compressed them. */
 import type { MessageContents } from '../protocol/broker-api.ts';
-import { expandBody } from '../protocol/compressed-body.ts';
+import { expandBody } from '../protocol/compression/compressed-body.ts';
 
 /** A compressed body that grows beyond this is not expanded. */
 const BODY_SIZE_BYTES_MAX = 32 * 1024 * 1024;

@@ -14,15 +14,15 @@ import type {
   ChangedResponse,
   ChangeOptions,
   JoinTicket,
-} from '../protocol/admin.ts';
-import { AdminError } from '../protocol/admin.ts';
+} from '../protocol/admin/admin.ts';
+import { AdminError } from '../protocol/admin/admin.ts';
 import {
   ALLOWANCES,
   type Allowance,
   type Check,
   type Plan,
   type PlanStep,
-} from '../protocol/admin-plan.ts';
+} from '../protocol/admin/admin-plan.ts';
 import { CliError, usageError } from './cli-error.ts';
 import { CLI_EXIT, type CliExit } from './exit-codes.ts';
 import { brokenFor, type Invocation, parseCount, parseDurationMs } from './invocation.ts';

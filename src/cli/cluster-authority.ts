@@ -14,7 +14,7 @@ import {
   issueCertificate,
   type Validity,
 } from '../io/x509.ts';
-import { ipOf } from '../protocol/address-range.ts';
+import { ipOf } from '../protocol/security/address-range.ts';
 import { CliError, usageError } from './cli-error.ts';
 import type { CliEnvironment } from './environment.ts';
 import { CLI_EXIT } from './exit-codes.ts';

@@ -5,8 +5,12 @@
 
 import { resolve } from 'node:path';
 import { nonAsciiIn, oddCharacterIn } from '../base/odd-characters.ts';
-import { parseToken } from '../protocol/access-token.ts';
-import { CLUSTER_KEY_LENGTH_MIN, type Credentials, clusterKeysOf } from '../protocol/signature.ts';
+import { parseToken } from '../protocol/security/access-token.ts';
+import {
+  CLUSTER_KEY_LENGTH_MIN,
+  type Credentials,
+  clusterKeysOf,
+} from '../protocol/security/signature.ts';
 import { CliError, usageError } from './cli-error.ts';
 import type { CliEnvironment } from './environment.ts';
 import { CLI_EXIT } from './exit-codes.ts';

@@ -17,8 +17,8 @@ import {
 } from '../../test/cli/memory-group.ts';
 import { MemoryRocketMq } from '../../test/cli/memory-rocketmq.ts';
 import { LogIndex, NodeId, PhysicalOffset, QueueOffset } from '../base/units.ts';
-import type { AdminRequest, AdminResponse } from '../protocol/admin.ts';
-import type { CatchupReport } from '../protocol/admin-report.ts';
+import type { AdminRequest, AdminResponse } from '../protocol/admin/admin.ts';
+import type { CatchupReport } from '../protocol/admin/admin-report.ts';
 import type {
   AccessRefusal,
   BrokerReply,

@@ -8,7 +8,7 @@ import { parseTime } from '../base/quantities.ts';
 import { encodingOf } from '../base/text-encoding.ts';
 import { type Members, unknownMembers } from '../base/unknown-members.ts';
 import type { OutgoingMessage } from '../protocol/broker-api.ts';
-import { MESSAGE_MEMBERS } from '../protocol/message-members.ts';
+import { MESSAGE_MEMBERS } from '../protocol/message/message-members.ts';
 import { usageError } from './cli-error.ts';
 import type { UserInput } from './environment.ts';
 import { duplicateMemberIn } from './json-duplicates.ts';

@@ -1,6 +1,6 @@
 /** Which node a rolling restart turns to next. */
 import type { NodeId } from '../base/units.ts';
-import type { MembersReport } from '../protocol/admin-report.ts';
+import type { MembersReport } from '../protocol/admin/admin-report.ts';
 
 /** @param startedAtMs when its process started, by the clock of whoever asks; null: it does not answer */
 export type StartedAt = (nodeId: NodeId) => number | null;

@@ -9,7 +9,7 @@ import {
   MemoryGroup,
 } from '../../test/cli/memory-group.ts';
 import { NodeId } from '../base/units.ts';
-import type { AdminRequest, AdminResponse } from '../protocol/admin.ts';
+import type { AdminRequest, AdminResponse } from '../protocol/admin/admin.ts';
 
 const IDS = ['n1', 'n2', 'n3'].map(NodeId);
 const UPTIME_MS = 86_400_000;

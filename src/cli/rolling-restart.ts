@@ -12,9 +12,9 @@ import {
   AdminError,
   type ChangedResponse,
   NO_OPTIONS,
-} from '../protocol/admin.ts';
-import type { Check } from '../protocol/admin-plan.ts';
-import type { MemberReport, MembersReport, NodeHealth } from '../protocol/admin-report.ts';
+} from '../protocol/admin/admin.ts';
+import type { Check } from '../protocol/admin/admin-plan.ts';
+import type { MemberReport, MembersReport, NodeHealth } from '../protocol/admin/admin-report.ts';
 import { CliError } from './cli-error.ts';
 import { type NodeCommand, quoted } from './command-words.ts';
 import { CLI_EXIT, type CliExit } from './exit-codes.ts';

@@ -1,6 +1,6 @@
 /**
  * The asking side of administration. Any node of a group can be asked; it forwards to the leader what is the
- * leader's. A change may be asked again as it is: it is a wish for a state (protocol/admin.ts).
+ * leader's. A change may be asked again as it is: it is a wish for a state (protocol/admin/admin.ts).
  *
  * Not here: what an operator is shown (cli/).
  */
@@ -19,9 +19,9 @@ import {
   type ChangeOptions,
   isChange,
   NO_OPTIONS,
-} from '../protocol/admin.ts';
-import type { NodeHealth } from '../protocol/admin-report.ts';
-import { SERVES_NOBODY } from '../protocol/security.ts';
+} from '../protocol/admin/admin.ts';
+import type { NodeHealth } from '../protocol/admin/admin-report.ts';
+import { SERVES_NOBODY } from '../protocol/requests/security.ts';
 import { BrokerCallFailure, type CallClient, createCallClient } from './call-client.ts';
 import { Connections } from './connections.ts';
 import { ATTEMPT_TIMEOUT_MS, CHANGE_ATTEMPT_TIMEOUT_MS, STATUS_TIMEOUT_MS } from './limits.ts';

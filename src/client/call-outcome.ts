@@ -8,7 +8,7 @@ import {
   type BrokerResponse,
   isAnswerTo,
 } from '../protocol/broker-api.ts';
-import { SERVES_NOBODY } from '../protocol/security.ts';
+import { SERVES_NOBODY } from '../protocol/requests/security.ts';
 import { type AttemptOutcome, attemptsText, type FailedAttempt } from './rounds.ts';
 
 export function unknownOutcome({ kind }: BrokerRequest): BrokerError {

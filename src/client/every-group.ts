@@ -12,7 +12,7 @@ import {
   type GroupLag,
   type TopicDescription,
 } from '../protocol/broker-api.ts';
-import { nameHandle } from '../protocol/named-handle.ts';
+import { nameHandle } from '../protocol/message/named-handle.ts';
 
 /** A queue with the broker group that has it. Left out: the cluster has one group. */
 export type Located<Queue> = Queue & { readonly brokerGroup?: string };

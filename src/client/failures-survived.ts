@@ -1,5 +1,5 @@
 /** How many nodes a group may lose now. */
-import type { MembersReport } from '../protocol/admin-report.ts';
+import type { MembersReport } from '../protocol/admin/admin-report.ts';
 
 /** Of the weakest set that decides; below 0: it cannot. null: who answered does not know who is live. */
 export function failuresSurvived(report: MembersReport): number | null {

@@ -46,7 +46,7 @@ import {
   type UserChangeRequest,
   type UserDescription,
 } from '../protocol/broker-api.ts';
-import { readHandle } from '../protocol/named-handle.ts';
+import { readHandle } from '../protocol/message/named-handle.ts';
 import { BROKER_CALLS } from '../protocol/requests/broker-requests.ts';
 import { GroupUnclear } from './admin-client.ts';
 import { type BrokerCallClient, BrokerCallFailure } from './broker-call-client.ts';

@@ -1,8 +1,13 @@
 /** Settings of a broker about who may do what. */
 
 import * as z from 'zod';
-import { ipOf, isInAnyRange, isLoopback, parseAddressRange } from '../protocol/address-range.ts';
 import { ACCESS_MODES } from '../protocol/requests/access.ts';
+import {
+  ipOf,
+  isInAnyRange,
+  isLoopback,
+  parseAddressRange,
+} from '../protocol/security/address-range.ts';
 import { type Problem, problem } from './problem.ts';
 import { flagOf, setting, type ValuesOf } from './setting.ts';
 

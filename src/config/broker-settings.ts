@@ -1,7 +1,7 @@
 /** The settings of a broker: the one table from which flags, variables, help and the docs page come. */
 import * as z from 'zod';
 import { GIB, KIB } from '../base/sizes.ts';
-import { parseHostAddress } from '../protocol/host-address.ts';
+import { parseHostAddress } from '../protocol/message/host-address.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../raft/entry.ts';
 import { accessProblems, accessSettings } from './access-settings.ts';
 import {

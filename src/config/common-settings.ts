@@ -1,6 +1,6 @@
 /** Settings and schemas that both server processes have. */
 import * as z from 'zod';
-import { parseHostAddress } from '../protocol/host-address.ts';
+import { parseHostAddress } from '../protocol/message/host-address.ts';
 import { type Problem, problem } from './problem.ts';
 import { flagOf, setting, type ValuesOf } from './setting.ts';
 

@@ -10,9 +10,9 @@ import type { ClusterStatus } from '../client/cluster-status.ts';
 import type { Located } from '../client/every-group.ts';
 import type { NodeState } from '../client/node-state.ts';
 import type { MessageTrace } from '../client/read-trace.ts';
-import type { AdminChange, AdminResponse } from '../protocol/admin.ts';
-import type { Allowance } from '../protocol/admin-plan.ts';
-import type { AdminEvent, CheckReport, MembersReport } from '../protocol/admin-report.ts';
+import type { AdminChange, AdminResponse } from '../protocol/admin/admin.ts';
+import type { Allowance } from '../protocol/admin/admin-plan.ts';
+import type { AdminEvent, CheckReport, MembersReport } from '../protocol/admin/admin-report.ts';
 import type {
   Death,
   Decision,

@@ -5,7 +5,7 @@
 import { crc32 } from '../base/crc32.ts';
 import { LogIndex } from '../base/units.ts';
 import type { BackupBegin, BackupMark, BackupOffer, EntriesPull, SnapshotPull } from './backup.ts';
-import { decodeMembership, encodeMembership } from './membership-codec.ts';
+import { decodeMembership, encodeMembership } from './log/membership-codec.ts';
 import { areCounts } from './peer-messages.ts';
 import { CodecError, messageCodec, serviceDefinition } from './schema.ts';
 import {

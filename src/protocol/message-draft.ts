@@ -6,7 +6,7 @@ import { writeBinary } from '../base/binary-string.ts';
 import { type ByteBuilder, copyShort } from '../base/byte-builder.ts';
 import { viewOf, writeU64 } from '../base/bytes.ts';
 import { PhysicalOffset, QueueOffset } from '../base/units.ts';
-import { type HostAddress, IPV4_SIZE_BYTES } from './host-address.ts';
+import { type HostAddress, IPV4_SIZE_BYTES } from './message/host-address.ts';
 import {
   BODY_CRC_AT,
   BORN_TIMESTAMP_AT,
@@ -21,7 +21,7 @@ import {
   SYS_FLAG_AT,
   TOTAL_SIZE_AT,
   writeHost,
-} from './message-record.ts';
+} from './message/message-record.ts';
 
 /** The queue id of a draft whose producer leaves the choice to the broker. */
 export const ANY_QUEUE = 0xffff_ffff;

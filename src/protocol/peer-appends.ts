@@ -6,7 +6,7 @@
  */
 import { LogIndex, Term } from '../base/units.ts';
 import type { Message } from '../raft/messages.ts';
-import { type ByteReader, type ByteWriter, SIZED, VARINT } from './protobuf-bytes.ts';
+import { type ByteReader, type ByteWriter, SIZED, VARINT } from './wire/protobuf-bytes.ts';
 
 export type AppendMessage = Extract<Message, { kind: 'appendRequest' | 'appendAccepted' }>;
 

@@ -6,8 +6,8 @@ import { LogIndex, NodeId, PhysicalOffset, Term } from '../base/units.ts';
 import { ENTRY_HEADER_SIZE_BYTES, type EntryDesc, entrySizeBytes } from '../raft/entry.ts';
 import { foundingMembership, type LoggedMembership, type Membership } from '../raft/membership.ts';
 import type { Message } from '../raft/messages.ts';
-import { encodeEntry, headerCrcOf } from './entry-codec.ts';
-import { encodeMembership } from './membership-codec.ts';
+import { encodeEntry, headerCrcOf } from './log/entry-codec.ts';
+import { encodeMembership } from './log/membership-codec.ts';
 import { decodePeerFrame, encodePeerFrame, type PeerContent } from './peer-codec.ts';
 import { messageCodec } from './schema.ts';
 

@@ -11,8 +11,8 @@ import { CorruptionError } from '../base/errors.ts';
 import { Term } from '../base/units.ts';
 import type { EntryId } from '../raft/entry.ts';
 import type { Message } from '../raft/messages.ts';
-import { crcOverEntry } from './entry-codec.ts';
-import { membershipsIn } from './membership-codec.ts';
+import { crcOverEntry } from './log/entry-codec.ts';
+import { membershipsIn } from './log/membership-codec.ts';
 import { isAppendMessage, readAppendBody, writeAppendBody } from './peer-appends.ts';
 import { type ReceivedEntry, readEntries } from './peer-entries.ts';
 import {
@@ -22,8 +22,8 @@ import {
   type WireMessage,
   wireMessage,
 } from './peer-messages.ts';
-import { ByteReader, ByteWriter, FIXED_32, SIZED, VARINT } from './protobuf-bytes.ts';
 import { CodecError, messageCodec } from './schema.ts';
+import { ByteReader, ByteWriter, FIXED_32, SIZED, VARINT } from './wire/protobuf-bytes.ts';
 
 export type { ReceivedEntry } from './peer-entries.ts';
 

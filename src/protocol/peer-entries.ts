@@ -4,7 +4,12 @@
  * is for the receiver to check, who knows the entry before.
  */
 import type { EntryDesc, EntryId } from '../raft/entry.ts';
-import { chainCrcOf, decodeEntryHeader, payloadProblem, storedSizeBytes } from './entry-codec.ts';
+import {
+  chainCrcOf,
+  decodeEntryHeader,
+  payloadProblem,
+  storedSizeBytes,
+} from './log/entry-codec.ts';
 
 export interface ReceivedEntry {
   readonly desc: EntryDesc;

@@ -6,7 +6,7 @@
 import { LogIndex, PhysicalOffset, Term } from '../base/units.ts';
 import type { EntryId, SnapshotDesc } from '../raft/entry.ts';
 import type { Message } from '../raft/messages.ts';
-import { decodeMembership, encodeMembership } from './membership-codec.ts';
+import { decodeMembership, encodeMembership } from './log/membership-codec.ts';
 
 interface WireEntryId {
   readonly term: number;

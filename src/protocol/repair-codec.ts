@@ -5,7 +5,7 @@
  */
 import { LogIndex, Term } from '../base/units.ts';
 import type { EntryDesc, EntryId } from '../raft/entry.ts';
-import { decodeEntryHeader, storedSizeBytes } from './entry-codec.ts';
+import { decodeEntryHeader, storedSizeBytes } from './log/entry-codec.ts';
 import { CodecError, type MethodDefinition, messageCodec, serviceDefinition } from './schema.ts';
 
 export interface RepairRead {

@@ -18,7 +18,7 @@ export interface EntryId {
 
 /**
  * `data`: records. `noop`: first entry of a term. `config`: membership. `filler`: rest of a segment,
- * no payload. Wire and disk numbers are in protocol/entry-codec.ts.
+ * no payload. Wire and disk numbers are in protocol/log/entry-codec.ts.
  */
 export type EntryType = 'data' | 'noop' | 'config' | 'filler';
 

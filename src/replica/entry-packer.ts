@@ -4,7 +4,7 @@ import { viewOf, writeU64 } from '../base/bytes.ts';
 import { KIB } from '../base/sizes.ts';
 import { unclearedBytes } from '../base/slab.ts';
 import { advance, type PhysicalOffset } from '../base/units.ts';
-import { PHYSICAL_OFFSET_AT } from '../protocol/message-record.ts';
+import { PHYSICAL_OFFSET_AT } from '../protocol/message/message-record.ts';
 import { ENTRY_HEADER_SIZE_BYTES, entrySizeBytes } from '../raft/entry.ts';
 import type { Batch } from './proposals.ts';
 

@@ -8,8 +8,8 @@
 import { assert } from '../base/assert.ts';
 import { crc32 } from '../base/crc32.ts';
 import type { LogIndex } from '../base/units.ts';
-import { encodeEntry, headerCrcOf, writeEntryHeader } from '../protocol/entry-codec.ts';
-import { encodeMembership } from '../protocol/membership-codec.ts';
+import { encodeEntry, headerCrcOf, writeEntryHeader } from '../protocol/log/entry-codec.ts';
+import { encodeMembership } from '../protocol/log/membership-codec.ts';
 import type { ReceivedEntry } from '../protocol/peer-codec.ts';
 import type { PersistEffect } from '../raft/effects.ts';
 import type { EntryDesc, SnapshotDesc } from '../raft/entry.ts';

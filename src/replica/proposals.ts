@@ -11,7 +11,7 @@
 import { assert } from '../base/assert.ts';
 import { InFlightMap } from '../base/in-flight-map.ts';
 import { type LogIndex, Term } from '../base/units.ts';
-import { levelOfRecords } from '../protocol/records.ts';
+import { levelOfRecords } from '../protocol/log/records.ts';
 import type { CommittedEntry, RecordResult } from '../store/state/derived-state.ts';
 import {
   PACKED_SIZE_BYTES_MAX,

@@ -10,7 +10,7 @@
  */
 import { assert, unreachable } from '../base/assert.ts';
 import type { NodeId } from '../base/units.ts';
-import { chainCrcOf } from '../protocol/entry-codec.ts';
+import { chainCrcOf } from '../protocol/log/entry-codec.ts';
 import type { ReceivedEntry } from '../protocol/peer-codec.ts';
 import type {
   ChangeResult,

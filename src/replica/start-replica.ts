@@ -1,7 +1,7 @@
 /** Starts a replica from an open log and open derived state. */
 import { FatalError } from '../base/errors.ts';
 import { LogIndex } from '../base/units.ts';
-import { describeMembership } from '../protocol/membership-codec.ts';
+import { describeMembership } from '../protocol/log/membership-codec.ts';
 import type { SnapshotDesc } from '../raft/entry.ts';
 import {
   APPEND_SIZE_BYTES_MAX,

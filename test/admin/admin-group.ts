@@ -23,15 +23,15 @@ import {
   type ChangeOptions,
   type JoinTicket,
   NO_OPTIONS,
-} from '../../src/protocol/admin.ts';
-import type { Check } from '../../src/protocol/admin-plan.ts';
-import type { Departure } from '../../src/protocol/admin-report.ts';
+} from '../../src/protocol/admin/admin.ts';
+import type { Check } from '../../src/protocol/admin/admin-plan.ts';
+import type { Departure } from '../../src/protocol/admin/admin-report.ts';
 import type { RoomReport } from '../../src/protocol/broker-api.ts';
 import {
   NOTHING_REQUIRED,
   type Requirement,
   type SecurityReport,
-} from '../../src/protocol/security.ts';
+} from '../../src/protocol/requests/security.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { SettableClock } from '../memory/settable-clock.ts';
 import { type GroupOptions, ReplicaGroup, type RunningNode } from '../replica/replica-group.ts';

@@ -14,8 +14,8 @@ import {
   type JoinRequest,
   type JoinTicket,
   NO_OPTIONS,
-} from '../../src/protocol/admin.ts';
-import { ALLOWANCES } from '../../src/protocol/admin-plan.ts';
+} from '../../src/protocol/admin/admin.ts';
+import { ALLOWANCES } from '../../src/protocol/admin/admin-plan.ts';
 import { isJoint } from '../../src/raft/membership.ts';
 import { assertSameLogs, nextOffset } from '../replica/group-views.ts';
 import { messageProposal } from '../replica/replica-group.ts';

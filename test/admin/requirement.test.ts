@@ -1,7 +1,7 @@
 /** What a group requires of its nodes: the plan, the change, joining, and what `check` says. */
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import type { SecurityReport } from '../../src/protocol/security.ts';
+import type { SecurityReport } from '../../src/protocol/requests/security.ts';
 import { encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
 import { AdminGroup, addressOf, LAX, n } from './admin-group.ts';
 

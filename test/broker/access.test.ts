@@ -5,17 +5,17 @@ import { test } from 'node:test';
 import { brokerService } from '../../src/broker/cluster/broker-service.ts';
 import type { Asker } from '../../src/broker/front/access/access-gate.ts';
 import { adminService } from '../../src/broker/group/admin/admin-service.ts';
-import { onTopic } from '../../src/protocol/access.ts';
 import {
   RESPONSE_CODE as CODE,
   REQUEST_CODE as REQUEST,
 } from '../../src/protocol/remoting/codes.ts';
 import { serviceDefinition } from '../../src/protocol/schema.ts';
+import { onTopic } from '../../src/protocol/security/access.ts';
 import {
   type Credentials,
   signatureOfHeaders,
   signedHeaders,
-} from '../../src/protocol/signature.ts';
+} from '../../src/protocol/security/signature.ts';
 import { SERVICE } from '../grpc/raw-client.ts';
 import { setUp } from '../grpc/set-up.ts';
 import { CLUSTER_KEYS, type Fixture, GROUP, openBroker, TOPIC } from './broker-fixture.ts';

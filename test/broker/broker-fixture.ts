@@ -22,7 +22,7 @@ import type { DelayLimits } from '../../src/broker/group/holds/delivery-time.ts'
 import type { RetentionBounds } from '../../src/broker/group/retention/retention.ts';
 import type { RetentionLimits } from '../../src/broker/group/retention/retention-decision.ts';
 import type { TransactionParked } from '../../src/broker/group/transactions/transaction-checker.ts';
-import { clusterKeysOf } from '../../src/protocol/signature.ts';
+import { clusterKeysOf } from '../../src/protocol/security/signature.ts';
 import type { DedupWindowBounds } from '../../src/store/state/tables/messages/dedup-window.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { LogWatcher } from './log-watcher.ts';

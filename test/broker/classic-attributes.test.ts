@@ -1,7 +1,7 @@
 /** What tools set on topics and groups is applied or refused, never dropped. */
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { EVERY_TYPE, MESSAGE_TYPES } from '../../src/protocol/message-types.ts';
+import { EVERY_TYPE, MESSAGE_TYPES } from '../../src/protocol/message/message-types.ts';
 import {
   RESPONSE_CODE as CODE,
   REQUEST_CODE as REQUEST,

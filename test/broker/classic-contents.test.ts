@@ -6,9 +6,12 @@ import { MIB } from '../../src/base/sizes.ts';
 import { QueueOffset } from '../../src/base/units.ts';
 import { MESSAGE_LIMITS } from '../../src/broker/common/limits.ts';
 import { answerSettings, DEFAULT_GROUP_TRAITS } from '../../src/broker/front/grpc/settings.ts';
-import type { Settings } from '../../src/protocol/grpc-v2-types.ts';
-import { MESSAGE_PROPERTY } from '../../src/protocol/message-properties.ts';
-import { decodeMessageRecord, type StoredMessage } from '../../src/protocol/message-record.ts';
+import type { Settings } from '../../src/protocol/grpc-v2/types.ts';
+import { MESSAGE_PROPERTY } from '../../src/protocol/message/message-properties.ts';
+import {
+  decodeMessageRecord,
+  type StoredMessage,
+} from '../../src/protocol/message/message-record.ts';
 import {
   RESPONSE_CODE as CODE,
   REQUEST_CODE as REQUEST,

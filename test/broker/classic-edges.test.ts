@@ -2,7 +2,7 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { PhysicalOffset } from '../../src/base/units.ts';
-import { decodeMessageRecord } from '../../src/protocol/message-record.ts';
+import { decodeMessageRecord } from '../../src/protocol/message/message-record.ts';
 import {
   RESPONSE_CODE as CODE,
   REQUEST_CODE as REQUEST,

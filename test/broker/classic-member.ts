@@ -4,7 +4,7 @@ import {
   decodeMessageRecord,
   messageIdOf,
   messageLayoutAt,
-} from '../../src/protocol/message-record.ts';
+} from '../../src/protocol/message/message-record.ts';
 import {
   RESPONSE_CODE as CODE,
   REQUEST_CODE as REQUEST,

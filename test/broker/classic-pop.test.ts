@@ -3,7 +3,10 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { viewOf } from '../../src/base/bytes.ts';
-import { decodeMessageRecord, type StoredMessage } from '../../src/protocol/message-record.ts';
+import {
+  decodeMessageRecord,
+  type StoredMessage,
+} from '../../src/protocol/message/message-record.ts';
 import {
   RESPONSE_CODE as CODE,
   REQUEST_CODE as REQUEST,

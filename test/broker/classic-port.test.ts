@@ -5,7 +5,10 @@ import { deflateSync, gzipSync } from 'node:zlib';
 import { viewOf } from '../../src/base/bytes.ts';
 import { QueueOffset } from '../../src/base/units.ts';
 import { freePorts } from '../../src/io/node/ports.ts';
-import { decodeMessageRecord, type StoredMessage } from '../../src/protocol/message-record.ts';
+import {
+  decodeMessageRecord,
+  type StoredMessage,
+} from '../../src/protocol/message/message-record.ts';
 import {
   RESPONSE_CODE as CODE,
   REQUEST_CODE as REQUEST,

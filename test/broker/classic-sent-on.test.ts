@@ -1,7 +1,7 @@
 /** A message that a consumer has received and sends on is a plain one, however it first came. */
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeMessageRecords } from '../../src/protocol/message-record.ts';
+import { decodeMessageRecords } from '../../src/protocol/message/message-record.ts';
 import { REQUEST_CODE } from '../../src/protocol/remoting/codes.ts';
 import { classicPull } from './both-ports.ts';
 import { TOPIC } from './broker-fixture.ts';

@@ -1,7 +1,7 @@
 /** Rates and times at the classic port, as `rocketmq-exporter` and `mqadmin` ask for them. */
 import { deepEqual, equal } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { decodeMessageRecords } from '../../src/protocol/message-record.ts';
+import { decodeMessageRecords } from '../../src/protocol/message/message-record.ts';
 import {
   RESPONSE_CODE as CODE,
   REQUEST_CODE as REQUEST,

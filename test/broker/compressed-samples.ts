@@ -1,6 +1,6 @@
 /** Compressed bodies that are small, and large or slow once they are expanded. */
 import { KIB } from '../../src/base/sizes.ts';
-import { ZSTD_MAGIC } from '../../src/protocol/zstd-frame.ts';
+import { ZSTD_MAGIC } from '../../src/protocol/compression/zstd-frame.ts';
 
 /** Without a content size, and with a window of 8 MiB. */
 const ZSTD_HEADER = [...ZSTD_MAGIC, 0, 13 << 3];

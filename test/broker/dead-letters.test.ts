@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { QueueOffset } from '../../src/base/units.ts';
 import type { DeadLetter, DeadLetterReplayRequest } from '../../src/broker/common/broker-api.ts';
-import { decodeMessageRecord } from '../../src/protocol/message-record.ts';
+import { decodeMessageRecord } from '../../src/protocol/message/message-record.ts';
 import { type Fixture, GROUP, ids, openBroker, TOPIC } from './broker-fixture.ts';
 
 const DLQ = `%DLQ%${GROUP}`;

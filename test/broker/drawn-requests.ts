@@ -7,8 +7,8 @@ import { viewOf } from '../../src/base/bytes.ts';
 import { intBelow, type RandomSource } from '../../src/base/prng.ts';
 import type { BrokerRequest } from '../../src/broker/common/broker-api.ts';
 import { draftHeadOf, draftSizeOf, writeDraft } from '../../src/protocol/message-draft.ts';
-import type { FieldType } from '../../src/protocol/record-fields.ts';
 import type { AnyMessage, RequestForm } from '../../src/protocol/requests/define-request.ts';
+import type { FieldType } from '../../src/protocol/wire/record-fields.ts';
 import { outgoing } from './broker-fixture.ts';
 import { type Names, TENANTS } from './tenant-scene.ts';
 

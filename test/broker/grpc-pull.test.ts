@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { Endpoints, RpcClient } from 'rocketmq-client-nodejs';
 import { NodeId } from '../../src/base/units.ts';
 import { startMessagingEndpoint } from '../../src/broker/front/grpc/endpoint.ts';
-import type { SystemProperties } from '../../src/protocol/grpc-v2-types.ts';
+import type { SystemProperties } from '../../src/protocol/grpc-v2/types.ts';
 import { type Answer, RawClient } from '../grpc/raw-client.ts';
 import { GROUP, ids, TOPIC } from './broker-fixture.ts';
 import { openClassic } from './classic-client.ts';

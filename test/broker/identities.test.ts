@@ -3,11 +3,11 @@ import { deepEqual, equal, match, ok, rejects, throws } from 'node:assert/strict
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { dispatch } from '../../src/broker/front/classic/dispatch.ts';
-import { onTopic } from '../../src/protocol/access.ts';
-import { parseToken } from '../../src/protocol/access-token.ts';
-import { parseAddressRange } from '../../src/protocol/address-range.ts';
 import { REQUEST_CODE } from '../../src/protocol/remoting/codes.ts';
-import { signatureOfSecret } from '../../src/protocol/signature.ts';
+import { onTopic } from '../../src/protocol/security/access.ts';
+import { parseToken } from '../../src/protocol/security/access-token.ts';
+import { parseAddressRange } from '../../src/protocol/security/address-range.ts';
+import { signatureOfSecret } from '../../src/protocol/security/signature.ts';
 import { CLUSTER_KEYS, openBroker } from './broker-fixture.ts';
 
 const ALICE = { user: 'alice', secret: 'correct horse' };

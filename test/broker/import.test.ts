@@ -3,7 +3,10 @@ import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
-import { encodePlacedRecord, type StoredMessage } from '../../src/protocol/message-record.ts';
+import {
+  encodePlacedRecord,
+  type StoredMessage,
+} from '../../src/protocol/message/message-record.ts';
 import { type Fixture, GROUP, ids, openBroker, TOPIC } from './broker-fixture.ts';
 
 const SOURCE = { source: 'broker-a', sourceQueueId: 3 };

@@ -5,9 +5,9 @@
 
 import { assert } from '../../src/base/assert.ts';
 import { advance, LogIndex, NodeId, PhysicalOffset, Term } from '../../src/base/units.ts';
-import { patchPhysicalOffset } from '../../src/protocol/message-record.ts';
-import type { Pause } from '../../src/protocol/pause.ts';
-import { levelOfRecords } from '../../src/protocol/records.ts';
+import type { Pause } from '../../src/protocol/admin/pause.ts';
+import { levelOfRecords } from '../../src/protocol/log/records.ts';
+import { patchPhysicalOffset } from '../../src/protocol/message/message-record.ts';
 import { ENTRY_HEADER_SIZE_BYTES, entrySizeBytes, logOrigin } from '../../src/raft/entry.ts';
 import { foundingMembership } from '../../src/raft/membership.ts';
 import type {

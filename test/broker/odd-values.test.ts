@@ -9,7 +9,7 @@ import {
   decodeMessageRecord,
   encodeMessageRecord,
   keysOf,
-} from '../../src/protocol/message-record.ts';
+} from '../../src/protocol/message/message-record.ts';
 import {
   RESPONSE_CODE as CODE,
   REQUEST_CODE as REQUEST,

@@ -8,7 +8,10 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { QueueOffset } from '../../src/base/units.ts';
-import { decodeMessageRecord, type StoredMessage } from '../../src/protocol/message-record.ts';
+import {
+  decodeMessageRecord,
+  type StoredMessage,
+} from '../../src/protocol/message/message-record.ts';
 import { type Fixture, GROUP, openBroker, TOPIC } from './broker-fixture.ts';
 
 const RETRY_TOPIC = `%RETRY%${GROUP}`;

@@ -11,7 +11,7 @@ import { BrokerError } from '../../src/broker/common/broker-api.ts';
 import { TOKEN_HEADER } from '../../src/broker/front/http/api/callers.ts';
 import { PageApi } from '../../src/broker/front/http/api/page-api.ts';
 import type { Changes, Questions } from '../../src/page/api.ts';
-import { AdminError } from '../../src/protocol/admin.ts';
+import { AdminError } from '../../src/protocol/admin/admin.ts';
 import { type Fixture, GROUP, openBroker, TOPIC } from './broker-fixture.ts';
 
 const TOKEN = 'of-this-start';

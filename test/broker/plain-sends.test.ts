@@ -9,17 +9,17 @@ import { physicalOffsetOf } from '../../src/broker/front/classic/place-id.ts';
 import { readMessageAt } from '../../src/broker/group/consume/message-reader.ts';
 import { RecordBatch } from '../../src/broker/group/leader/record-batch.ts';
 import {
+  decodeMessageRecord,
+  encodeMessageRecord,
+  hostOf,
+  messageLayoutAt,
+} from '../../src/protocol/message/message-record.ts';
+import {
   DECLINED,
   draftHeadOf,
   draftSizeOf,
   writeDraft,
 } from '../../src/protocol/message-draft.ts';
-import {
-  decodeMessageRecord,
-  encodeMessageRecord,
-  hostOf,
-  messageLayoutAt,
-} from '../../src/protocol/message-record.ts';
 import { RESPONSE_CODE as CODE, REQUEST_CODE } from '../../src/protocol/remoting/codes.ts';
 import type { Frame } from '../../src/protocol/remoting/frame.ts';
 import { withOverrides } from '../stack/planted/with-overrides.ts';

@@ -10,7 +10,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { viewOf } from '../../src/base/bytes.ts';
 import { QueueOffset } from '../../src/base/units.ts';
-import { decodeMessageRecord, messageIdOf } from '../../src/protocol/message-record.ts';
+import { decodeMessageRecord, messageIdOf } from '../../src/protocol/message/message-record.ts';
 import { type Fixture, GROUP, openBroker, TOPIC } from './broker-fixture.ts';
 
 const QUEUE_COUNT = 2;

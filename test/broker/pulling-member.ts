@@ -3,7 +3,10 @@ import { equal } from 'node:assert/strict';
 import { viewOf } from '../../src/base/bytes.ts';
 import { QueueOffset } from '../../src/base/units.ts';
 import type { DeadLetter, SendBackRequest } from '../../src/broker/common/broker-api.ts';
-import { decodeMessageRecord, type StoredMessage } from '../../src/protocol/message-record.ts';
+import {
+  decodeMessageRecord,
+  type StoredMessage,
+} from '../../src/protocol/message/message-record.ts';
 import { type Fixture, GROUP } from './broker-fixture.ts';
 
 /** Longer than the first delay level, which `fail` asks for. */

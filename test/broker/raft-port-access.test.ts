@@ -3,7 +3,7 @@ import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type AccessGate, isOperation } from '../../src/broker/front/access/access-gate.ts';
 import { judgedReply } from '../../src/broker/front/access/grpc-asker.ts';
-import { ADMIN_CALLS } from '../../src/protocol/admin.ts';
+import { ADMIN_CALLS } from '../../src/protocol/admin/admin.ts';
 import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
 import type { AnyMessage, RequestForm } from '../../src/protocol/requests/define-request.ts';
 import { openBroker } from './broker-fixture.ts';

@@ -3,7 +3,7 @@ import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
 import type { QueueReset, ResetTarget } from '../../src/broker/common/broker-api.ts';
-import { messageIdOf } from '../../src/protocol/message-record.ts';
+import { messageIdOf } from '../../src/protocol/message/message-record.ts';
 import { type Fixture, GROUP, ids, openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 import { PullingMember, RETRY_MS } from './pulling-member.ts';
 

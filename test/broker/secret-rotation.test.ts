@@ -2,8 +2,8 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Asker } from '../../src/broker/front/access/access-gate.ts';
-import { parseToken } from '../../src/protocol/access-token.ts';
-import { signatureOfHeaders, signedHeaders } from '../../src/protocol/signature.ts';
+import { parseToken } from '../../src/protocol/security/access-token.ts';
+import { signatureOfHeaders, signedHeaders } from '../../src/protocol/security/signature.ts';
 import { ClusterTerminal } from '../cli/cluster-terminal.ts';
 import { openBroker } from './broker-fixture.ts';
 

@@ -10,7 +10,7 @@ import type {
   OutgoingMessage,
 } from '../../src/broker/common/broker-api.ts';
 import type { Asker } from '../../src/broker/front/access/access-gate.ts';
-import type { Action, ResourceKind } from '../../src/protocol/access.ts';
+import type { Action, ResourceKind } from '../../src/protocol/security/access.ts';
 import { type Fixture, openBroker } from './broker-fixture.ts';
 
 export const TENANTS = [

@@ -3,7 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import type { TopicChangeRequest } from '../../src/broker/common/broker-api.ts';
 import { HOLDS, RETENTION } from '../../src/broker/common/limits.ts';
-import { PERMISSION } from '../../src/protocol/grpc-v2-enums.ts';
+import { PERMISSION } from '../../src/protocol/grpc-v2/enums.ts';
 import {
   RESPONSE_CODE as CODE,
   REQUEST_CODE as REQUEST,

@@ -1,7 +1,7 @@
 /** A topic accepts the types of messages that somebody chose for it, and every type where nobody did. */
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import { EVERY_TYPE, MESSAGE_TYPES } from '../../src/protocol/message-types.ts';
+import { EVERY_TYPE, MESSAGE_TYPES } from '../../src/protocol/message/message-types.ts';
 import { type Command, encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
 import { type Fixture, openBroker, TOPIC } from './broker-fixture.ts';
 

@@ -9,7 +9,7 @@ import {
   RESPONSE_CODE as CODE,
   REQUEST_CODE as REQUEST,
 } from '../../src/protocol/remoting/codes.ts';
-import { signedHeaders } from '../../src/protocol/signature.ts';
+import { signedHeaders } from '../../src/protocol/security/signature.ts';
 import { setUp } from '../grpc/set-up.ts';
 import { type ClassicClient, openClassic } from './classic-client.ts';
 import { ALICE, asAlice, grant, openTenants, type Right, USER } from './tenant-scene.ts';

@@ -8,7 +8,7 @@ import {
   SimpleSpanProcessor,
 } from '@opentelemetry/sdk-trace-node';
 import { MessageSpans } from '../../src/broker/front/opentelemetry/message-spans.ts';
-import { decodeMessageRecord } from '../../src/protocol/message-record.ts';
+import { decodeMessageRecord } from '../../src/protocol/message/message-record.ts';
 import { REQUEST_CODE as REQUEST } from '../../src/protocol/remoting/codes.ts';
 import { aMessage, aPoll, receiveMessages, send } from '../grpc/requests.ts';
 import { ManualClock } from '../memory/manual-clock.ts';

@@ -12,8 +12,7 @@ import type { AccessGate, Asker } from '../../src/broker/front/access/access-gat
 import { changeHandlers } from '../../src/broker/front/http/api/changes.ts';
 import { questionHandlers } from '../../src/broker/front/http/api/questions.ts';
 import { needsOfPage } from '../../src/broker/front/http/http-access.ts';
-import { type Action, type Needs, onTopic } from '../../src/protocol/access.ts';
-import { ADMIN_CALLS } from '../../src/protocol/admin.ts';
+import { ADMIN_CALLS } from '../../src/protocol/admin/admin.ts';
 import {
   RESPONSE_CODE as CODE,
   REQUEST_CODE as REQUEST,
@@ -22,7 +21,8 @@ import { PULL_FLAG } from '../../src/protocol/remoting/requests.ts';
 import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
 import type { AnyMessage, RequestForm } from '../../src/protocol/requests/define-request.ts';
 import { serviceDefinition } from '../../src/protocol/schema.ts';
-import { signedHeaders } from '../../src/protocol/signature.ts';
+import { type Action, type Needs, onTopic } from '../../src/protocol/security/access.ts';
+import { signedHeaders } from '../../src/protocol/security/signature.ts';
 import type { Answer } from '../grpc/raw-client.ts';
 import { SERVICE } from '../grpc/raw-client.ts';
 import { aMessage, aPoll } from '../grpc/requests.ts';

@@ -6,7 +6,7 @@ import { judge } from '../../src/broker/front/access/judge.ts';
 import { ruleText } from '../../src/cli/definitions/model.ts';
 import { importRules } from '../../src/cli/import/rules.ts';
 import { importUsers } from '../../src/cli/import/users.ts';
-import { bitsOf, RESOURCE_NUMBERS } from '../../src/protocol/access.ts';
+import { bitsOf, RESOURCE_NUMBERS } from '../../src/protocol/security/access.ts';
 import { openBroker } from '../broker/broker-fixture.ts';
 import { ClusterTerminal } from './cluster-terminal.ts';
 import { MemoryRocketMq } from './memory-rocketmq.ts';

@@ -6,7 +6,7 @@ import { LogIndex, NodeId, Term } from '../../src/base/units.ts';
 import type { AdminCallClient } from '../../src/client/admin-client.ts';
 import { type BrokerCallClient, BrokerCallFailure } from '../../src/client/broker-call-client.ts';
 import { type NameServer, NameServerUnavailable } from '../../src/client/name-server-client.ts';
-import type { AdminCall, AdminReply } from '../../src/protocol/admin.ts';
+import type { AdminCall, AdminReply } from '../../src/protocol/admin/admin.ts';
 import type {
   BrokerCall,
   BrokerReply,

@@ -7,9 +7,9 @@ import type {
   AdminResponse,
   ChangedResponse,
   JoinTicket,
-} from '../../src/protocol/admin.ts';
-import type { Check, Plan, PlanStep } from '../../src/protocol/admin-plan.ts';
-import type { MembersReport, NodeHealth } from '../../src/protocol/admin-report.ts';
+} from '../../src/protocol/admin/admin.ts';
+import type { Check, Plan, PlanStep } from '../../src/protocol/admin/admin-plan.ts';
+import type { MembersReport, NodeHealth } from '../../src/protocol/admin/admin-report.ts';
 import { MemoryTerminal, reportOf } from './memory-environment.ts';
 
 const [n1, n2, n3, n4] = ['n1', 'n2', 'n3', 'n4'].map(NodeId) as [NodeId, NodeId, NodeId, NodeId];

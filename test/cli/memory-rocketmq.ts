@@ -5,7 +5,10 @@
 import { Duplex } from 'node:stream';
 import { PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
 import type { Clock } from '../../src/io/clock.ts';
-import { encodePlacedRecord, type StoredMessage } from '../../src/protocol/message-record.ts';
+import {
+  encodePlacedRecord,
+  type StoredMessage,
+} from '../../src/protocol/message/message-record.ts';
 import { encodeFrames, type Frame, FrameReader } from '../../src/protocol/remoting/frame.ts';
 
 interface Answer {

@@ -2,7 +2,7 @@
  * The fields of a declaration as a tree, read from the names that their types have on the format pages. The build of a
  * release tells its nested fields in no other way.
  */
-import type { Fields } from '../../src/protocol/record-fields.ts';
+import type { Fields } from '../../src/protocol/wire/record-fields.ts';
 
 export interface DeclaredField {
   readonly number: number;

@@ -1,5 +1,5 @@
 /** What a program declares up to a feature level, a line for each command, field, table and request. */
-import type { Fields } from '../../src/protocol/record-fields.ts';
+import type { Fields } from '../../src/protocol/wire/record-fields.ts';
 import type { Columns, TableForm } from '../../src/store/state/tables/define-table.ts';
 import { type DeclaredField, declaredFields } from './declared-fields.ts';
 

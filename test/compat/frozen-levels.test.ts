@@ -1,9 +1,9 @@
 /** The feature levels of the newest release gain nothing, and its fixtures cover all that they have. */
 import { deepEqual, notDeepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import { ADMIN_CALLS } from '../../src/protocol/admin.ts';
-import { field, list, oneOf, text, variant } from '../../src/protocol/record-fields.ts';
+import { ADMIN_CALLS } from '../../src/protocol/admin/admin.ts';
 import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
+import { field, list, oneOf, text, variant } from '../../src/protocol/wire/record-fields.ts';
 import { COMMANDS } from '../../src/store/state/tables/commands.ts';
 import { FEATURE_LEVELS } from '../../src/store/state/tables/feature-levels.ts';
 import { TABLE_FORMS } from '../../src/store/state/tables/table-forms.ts';

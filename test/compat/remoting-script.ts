@@ -9,7 +9,7 @@ import {
   decodeMessageRecord,
   MAGIC_AT,
   PHYSICAL_OFFSET_AT,
-} from '../../src/protocol/message-record.ts';
+} from '../../src/protocol/message/message-record.ts';
 import { REQUEST_CODE as REQUEST } from '../../src/protocol/remoting/codes.ts';
 import type { Frame } from '../../src/protocol/remoting/frame.ts';
 import { ClassicClient } from '../broker/classic-client.ts';

@@ -1,7 +1,7 @@
 /** Requests and answers have the bytes that they had in each release, and mean the same. */
 import { deepEqual, equal } from 'node:assert/strict';
 import { suite, test } from 'node:test';
-import { ADMIN_CALLS } from '../../src/protocol/admin.ts';
+import { ADMIN_CALLS } from '../../src/protocol/admin/admin.ts';
 import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
 import { fixture, hex, knownPart, samplesOf } from './fixtures.ts';
 import { RELEASES } from './releases.ts';

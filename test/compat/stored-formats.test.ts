@@ -11,7 +11,7 @@ import { LogIndex } from '../../src/base/units.ts';
 import { NodeClock } from '../../src/io/node/node-clock.ts';
 import { NodeDisk } from '../../src/io/node/node-disk.ts';
 import { AuditTrail } from '../../src/node/broker/audit-trail.ts';
-import { AUDIT_START, type AuditRecord, chained } from '../../src/protocol/audit-chain.ts';
+import { AUDIT_START, type AuditRecord, chained } from '../../src/protocol/security/audit-chain.ts';
 import type { CommitLog } from '../../src/store/log/commit-log.ts';
 import { openCommitLog } from '../../src/store/log/open-commit-log.ts';
 import { readManifest, verifyBackup } from '../../src/store/offline/backup/verify-backup.ts';

@@ -7,7 +7,7 @@ import {
   makeGenericClientConstructor,
   type ServiceError,
 } from '@grpc/grpc-js';
-import type { Status, TelemetryCommand } from '../../src/protocol/grpc-v2-types.ts';
+import type { Status, TelemetryCommand } from '../../src/protocol/grpc-v2/types.ts';
 import { serviceDefinition } from '../../src/protocol/schema.ts';
 
 export const SERVICE = 'apache.rocketmq.v2.MessagingService';

@@ -1,5 +1,5 @@
 /** Requests and answers that the tests of the endpoint have in common. */
-import type { MessageQueue, WireMessage, WireTime } from '../../src/protocol/grpc-v2-types.ts';
+import type { MessageQueue, WireMessage, WireTime } from '../../src/protocol/grpc-v2/types.ts';
 import type { Answer, RawClient } from './raw-client.ts';
 
 export const TOPIC = { resourceNamespace: '', name: 'orders' };

@@ -5,7 +5,7 @@ import { deadLetterTopicOf } from '../../src/broker/common/names.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
 import { findMessageAt } from '../../src/broker/group/consume/message-reader.ts';
 import { OUTCOMES } from '../../src/broker/group/transactions/end-transaction.ts';
-import { messageIdOf } from '../../src/protocol/message-record.ts';
+import { messageIdOf } from '../../src/protocol/message/message-record.ts';
 import type { DerivedState } from '../../src/store/state/derived-state.ts';
 import { queueResets } from '../../src/store/state/tables/consumers/queue-resets.ts';
 import { withOverrides } from '../stack/planted/with-overrides.ts';

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { crc32 } from '../../src/base/crc32.ts';
 import { MIB } from '../../src/base/sizes.ts';
 import { LogIndex, NodeId, PhysicalOffset, Term } from '../../src/base/units.ts';
-import { encodeEntry } from '../../src/protocol/entry-codec.ts';
+import { encodeEntry } from '../../src/protocol/log/entry-codec.ts';
 import { type EntryType, entrySizeBytes } from '../../src/raft/entry.ts';
 import { ApplyLoop } from '../../src/replica/apply-loop.ts';
 import {

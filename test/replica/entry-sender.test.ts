@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { crc32 } from '../../src/base/crc32.ts';
 import { KIB } from '../../src/base/sizes.ts';
 import { LogIndex, NodeId, PhysicalOffset, Term } from '../../src/base/units.ts';
-import { encodeEntry } from '../../src/protocol/entry-codec.ts';
+import { encodeEntry } from '../../src/protocol/log/entry-codec.ts';
 import { type EntryDesc, entrySizeBytes, placeEntry } from '../../src/raft/entry.ts';
 import type { AppendRequest, Message } from '../../src/raft/messages.ts';
 import { EntrySender } from '../../src/replica/entry-sender.ts';

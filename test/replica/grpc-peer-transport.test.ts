@@ -8,7 +8,7 @@ import { Prng } from '../../src/base/prng.ts';
 import { MIB } from '../../src/base/sizes.ts';
 import { LogIndex, NodeId, PhysicalOffset, Term } from '../../src/base/units.ts';
 import { NodeClock } from '../../src/io/node/node-clock.ts';
-import { encodeEntry } from '../../src/protocol/entry-codec.ts';
+import { encodeEntry } from '../../src/protocol/log/entry-codec.ts';
 import type { ReceivedEntry } from '../../src/protocol/peer-codec.ts';
 import { entrySizeBytes } from '../../src/raft/entry.ts';
 import { foundingMembership, type LoggedMembership } from '../../src/raft/membership.ts';

@@ -6,7 +6,7 @@ import { Prng } from '../../src/base/prng.ts';
 import { KIB } from '../../src/base/sizes.ts';
 import { LogIndex, NodeId } from '../../src/base/units.ts';
 import { NodeClock } from '../../src/io/node/node-clock.ts';
-import { decodeMessageRecord } from '../../src/protocol/message-record.ts';
+import { decodeMessageRecord } from '../../src/protocol/message/message-record.ts';
 import { peerServiceDefinition } from '../../src/replica/peers/grpc-peer-method.ts';
 import {
   createGrpcPeerTransport,

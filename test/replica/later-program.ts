@@ -1,5 +1,5 @@
 /** A program that is one feature level ahead: it has one command and one table more. */
-import { field, text, u64 } from '../../src/protocol/record-fields.ts';
+import { field, text, u64 } from '../../src/protocol/wire/record-fields.ts';
 import { type ApplyRules, standardApplyRules } from '../../src/store/state/apply-rules.ts';
 import { CommandSet } from '../../src/store/state/tables/command-set.ts';
 import {

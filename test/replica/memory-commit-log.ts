@@ -11,8 +11,8 @@ import {
   type PhysicalOffset,
   Term,
 } from '../../src/base/units.ts';
-import { chainCrcOf, headerCrcOf, verifyEntry } from '../../src/protocol/entry-codec.ts';
-import { membershipsIn } from '../../src/protocol/membership-codec.ts';
+import { chainCrcOf, headerCrcOf, verifyEntry } from '../../src/protocol/log/entry-codec.ts';
+import { membershipsIn } from '../../src/protocol/log/membership-codec.ts';
 import type { HardState } from '../../src/raft/effects.ts';
 import {
   ENTRY_HEADER_SIZE_BYTES,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MIB } from '../../src/base/sizes.ts';
 import { type LogIndex, PhysicalOffset } from '../../src/base/units.ts';
-import { decodeMessageRecord } from '../../src/protocol/message-record.ts';
+import { decodeMessageRecord } from '../../src/protocol/message/message-record.ts';
 import { UNFLUSHED_MS_MAX } from '../../src/replica/limits.ts';
 import type { ProposeOutcome } from '../../src/replica/replica.ts';
 import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';

@@ -6,7 +6,7 @@
 import { assert } from '../../src/base/assert.ts';
 import { KIB } from '../../src/base/sizes.ts';
 import type { LogIndex, NodeId } from '../../src/base/units.ts';
-import { describeMembership } from '../../src/protocol/membership-codec.ts';
+import { describeMembership } from '../../src/protocol/log/membership-codec.ts';
 import type { CoreConfig } from '../../src/raft/core-types.ts';
 import type { Effect } from '../../src/raft/effects.ts';
 import { logOrigin, type SnapshotDesc } from '../../src/raft/entry.ts';

@@ -11,7 +11,7 @@ import type {
 import type { AdminCallClient } from '../../src/client/admin-client.ts';
 import { BrokerCallFailure, type CallFailureReason } from '../../src/client/call-client.ts';
 import type { Clock } from '../../src/io/clock.ts';
-import { ADMIN_CALLS, type AdminCall, type AdminReply } from '../../src/protocol/admin.ts';
+import { ADMIN_CALLS, type AdminCall, type AdminReply } from '../../src/protocol/admin/admin.ts';
 import type { RoomReport } from '../../src/protocol/broker-api.ts';
 import { addressOf } from './stack-node.ts';
 import type { StackWorld } from './stack-world.ts';

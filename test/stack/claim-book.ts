@@ -4,8 +4,8 @@
  * allowed by whoever asked for it.
  */
 import { actionOf } from '../../src/broker/group/admin/desired-membership.ts';
-import type { AdminChange, AdminResponse, ChangeOptions } from '../../src/protocol/admin.ts';
-import type { Allowance } from '../../src/protocol/admin-plan.ts';
+import type { AdminChange, AdminResponse, ChangeOptions } from '../../src/protocol/admin/admin.ts';
+import type { Allowance } from '../../src/protocol/admin/admin-plan.ts';
 import { isJoint } from '../../src/raft/membership.ts';
 import { isWishOf, type LedgerConfig } from './group-ledger.ts';
 import type { GroupWatch } from './group-watch.ts';

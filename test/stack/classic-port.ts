@@ -6,8 +6,8 @@ import { readU64, viewOf } from '../../src/base/bytes.ts';
 import { PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
 import { BrokerError, type OutgoingMessage } from '../../src/broker/common/broker-api.ts';
 import { storedMessageOf } from '../../src/broker/common/message-contents.ts';
+import { encodeMessageRecord, QUEUE_ID_AT } from '../../src/protocol/message/message-record.ts';
 import { ANY_QUEUE, DECLINED, DRAFT_RECEIPT } from '../../src/protocol/message-draft.ts';
-import { encodeMessageRecord, QUEUE_ID_AT } from '../../src/protocol/message-record.ts';
 import type { StackNode } from './stack-node.ts';
 import type { CallResult, StackWorld } from './stack-world.ts';
 

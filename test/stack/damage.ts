@@ -3,7 +3,7 @@ import { assert } from '../../src/base/assert.ts';
 import type { Prng } from '../../src/base/prng.ts';
 import { type NodeId, PhysicalOffset } from '../../src/base/units.ts';
 import { SECTOR_SIZE_BYTES } from '../../src/io/disk.ts';
-import { decodeEntryHeader, storedSizeBytes } from '../../src/protocol/entry-codec.ts';
+import { decodeEntryHeader, storedSizeBytes } from '../../src/protocol/log/entry-codec.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../src/raft/entry.ts';
 import { BASE_COPY_COUNT, type BaseRecord, decodeBaseFile } from '../../src/store/log/log-base.ts';
 import { LogPaths } from '../../src/store/log/log-paths.ts';

@@ -4,8 +4,8 @@
  */
 import { NodeId } from '../../src/base/units.ts';
 import { actionOf } from '../../src/broker/group/admin/desired-membership.ts';
-import type { AdminChange, AdminReply, ChangeOptions } from '../../src/protocol/admin.ts';
-import { ALLOWANCES } from '../../src/protocol/admin-plan.ts';
+import type { AdminChange, AdminReply, ChangeOptions } from '../../src/protocol/admin/admin.ts';
+import { ALLOWANCES } from '../../src/protocol/admin/admin-plan.ts';
 import type { GroupWatch } from './group-watch.ts';
 import type { Operators, Session } from './operators.ts';
 import { addressOf } from './stack-node.ts';

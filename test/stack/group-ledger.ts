@@ -3,7 +3,7 @@
  * and the trail. It knows nothing of how production decides; it only knows what must never be in a log.
  */
 import type { LogIndex, NodeId } from '../../src/base/units.ts';
-import { decodeMembership } from '../../src/protocol/membership-codec.ts';
+import { decodeMembership } from '../../src/protocol/log/membership-codec.ts';
 import {
   foundingMembership,
   isJoint,

@@ -4,8 +4,8 @@
  */
 import type { FatalReason } from '../../src/base/errors.ts';
 import type { LogIndex, NodeId, Term } from '../../src/base/units.ts';
-import type { AdminCall, AdminReply, JoinRequest } from '../../src/protocol/admin.ts';
-import { decodeMembership } from '../../src/protocol/membership-codec.ts';
+import type { AdminCall, AdminReply, JoinRequest } from '../../src/protocol/admin/admin.ts';
+import { decodeMembership } from '../../src/protocol/log/membership-codec.ts';
 import type { AlarmId } from '../../src/raft/effects.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../src/raft/entry.ts';
 import { isMember, type Membership } from '../../src/raft/membership.ts';

@@ -2,7 +2,7 @@
 import { unreachable } from '../../src/base/assert.ts';
 import type { Prng } from '../../src/base/prng.ts';
 import { LogIndex, NodeId } from '../../src/base/units.ts';
-import type { AdminChange } from '../../src/protocol/admin.ts';
+import type { AdminChange } from '../../src/protocol/admin/admin.ts';
 import type { GroupWatch } from './group-watch.ts';
 import type { OperationKind } from './operation-script.ts';
 import { addressOf } from './stack-node.ts';

@@ -13,8 +13,8 @@ import {
   type JoinRequest,
   type JoinTicket,
   NO_OPTIONS,
-} from '../../src/protocol/admin.ts';
-import { ALLOWANCES } from '../../src/protocol/admin-plan.ts';
+} from '../../src/protocol/admin/admin.ts';
+import { ALLOWANCES } from '../../src/protocol/admin/admin-plan.ts';
 import { textOf } from './admin-link.ts';
 import { ClaimBook, type OpenCall } from './claim-book.ts';
 import type { GroupWatch } from './group-watch.ts';

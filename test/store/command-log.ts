@@ -5,7 +5,7 @@ import {
   encodeMessageRecord,
   patchPhysicalOffset,
   SYS_FLAG,
-} from '../../src/protocol/message-record.ts';
+} from '../../src/protocol/message/message-record.ts';
 import {
   ENTRY_HEADER_SIZE_BYTES,
   type EntryType,

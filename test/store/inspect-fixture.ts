@@ -3,8 +3,11 @@
 import { concatBytes } from '../../src/base/bytes.ts';
 import { LogIndex, NodeId, PhysicalOffset, QueueOffset, Term } from '../../src/base/units.ts';
 import { DiskError } from '../../src/io/disk.ts';
-import { encodeMembership } from '../../src/protocol/membership-codec.ts';
-import { encodeMessageRecord, patchPhysicalOffset } from '../../src/protocol/message-record.ts';
+import { encodeMembership } from '../../src/protocol/log/membership-codec.ts';
+import {
+  encodeMessageRecord,
+  patchPhysicalOffset,
+} from '../../src/protocol/message/message-record.ts';
 import { ENTRY_HEADER_SIZE_BYTES, placeEntry } from '../../src/raft/entry.ts';
 import { foundingMembership } from '../../src/raft/membership.ts';
 import type { CommitLog } from '../../src/store/log/commit-log.ts';

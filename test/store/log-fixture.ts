@@ -4,7 +4,7 @@ import type { FatalError } from '../../src/base/errors.ts';
 import { advance, LogIndex, NodeId, PhysicalOffset, Term } from '../../src/base/units.ts';
 import type { Clock } from '../../src/io/clock.ts';
 import type { Disk } from '../../src/io/disk.ts';
-import { encodeEntry, headerCrcOf } from '../../src/protocol/entry-codec.ts';
+import { encodeEntry, headerCrcOf } from '../../src/protocol/log/entry-codec.ts';
 import {
   type EntryDesc,
   type EntryType,

@@ -8,7 +8,7 @@ import {
   QueueOffset,
   Term,
 } from '../../src/base/units.ts';
-import { encodeMembership } from '../../src/protocol/membership-codec.ts';
+import { encodeMembership } from '../../src/protocol/log/membership-codec.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../src/raft/entry.ts';
 import type { StoredEntry } from '../../src/store/log/commit-log.ts';
 import { segmentFileName } from '../../src/store/log/segment.ts';

@@ -1,5 +1,5 @@
 /** A topic of the plain model of derived state, with its messages and how far each group is. */
-import { orderKeyOf } from '../../src/protocol/message-group.ts';
+import { orderKeyOf } from '../../src/protocol/message/message-group.ts';
 import type { TestMessage } from './command-log.ts';
 import { HoldsModel } from './holds-model.ts';
 import { LiteModel } from './lite-model.ts';

@@ -1,7 +1,7 @@
 /** What callers can see of derived state, and what they should see by the plain model of it. */
 
 import { QueueOffset } from '../../src/base/units.ts';
-import { javaHashCode } from '../../src/protocol/java-hash.ts';
+import { javaHashCode } from '../../src/protocol/message/java-hash.ts';
 import { quotaId } from '../../src/protocol/quota.ts';
 import type { DerivedState } from '../../src/store/state/derived-state.ts';
 import { replays } from '../../src/store/state/tables/dead-letters/replay-table.ts';

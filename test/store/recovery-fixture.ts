@@ -1,6 +1,6 @@
 /** Directories of a group of three in memory, as its end left them. */
 import { LogIndex, NodeId, Term } from '../../src/base/units.ts';
-import { encodeMembership } from '../../src/protocol/membership-codec.ts';
+import { encodeMembership } from '../../src/protocol/log/membership-codec.ts';
 import { foundingMembership } from '../../src/raft/membership.ts';
 import type { MemoryDisk } from '../memory/memory-disk.ts';
 import { appendRecords, messageRecord, TOPIC_PUT } from './inspect-fixture.ts';

@@ -1,7 +1,7 @@
 /** Which broker group answers a request in a cluster with several: the rules are in cluster-gateway.ts. */
 import { crc32 } from '../../base/crc32.ts';
 import type { Clock } from '../../io/clock.ts';
-import { type NamedHandle, nameHandle, readHandle } from '../../protocol/named-handle.ts';
+import { type NamedHandle, nameHandle, readHandle } from '../../protocol/message/named-handle.ts';
 import {
   type AckOutcome,
   type AckRequest,

@@ -1,6 +1,6 @@
 /** How a record says in which way its body is compressed. */
-import { compressionOf } from '../../protocol/compressed-body.ts';
-import { SYS_FLAG } from '../../protocol/message-record.ts';
+import { compressionOf } from '../../protocol/compression/compressed-body.ts';
+import { SYS_FLAG } from '../../protocol/message/message-record.ts';
 
 /** Consumers of RocketMQ 4 go by them. */
 export function compressionFlagsOf(body: Uint8Array): number {

@@ -9,14 +9,14 @@ import {
   LITE_TYPE,
   MESSAGE_GROUP_PROPERTY,
   MESSAGE_PROPERTY,
-} from '../../protocol/message-properties.ts';
+} from '../../protocol/message/message-properties.ts';
 import {
   isBodyCompressed,
   keysOf,
   messageIdOf,
   type StoredMessage,
   tagOf,
-} from '../../protocol/message-record.ts';
+} from '../../protocol/message/message-record.ts';
 import { type DeathInGroup, formatDeath } from '../group/dead-letters/death.ts';
 import type { QueuePlace } from '../group/produce/queue-appender.ts';
 import { compressionFlagsOf } from './body-compression.ts';

@@ -8,13 +8,13 @@
  */
 import { createHash } from 'node:crypto';
 import { crc32 } from '../../base/crc32.ts';
-import { formatHostAddress, parseHostAddress } from '../../protocol/host-address.ts';
-import { MESSAGE_PROPERTY } from '../../protocol/message-properties.ts';
+import { formatHostAddress, parseHostAddress } from '../../protocol/message/host-address.ts';
+import { MESSAGE_PROPERTY } from '../../protocol/message/message-properties.ts';
 import {
   isBodyCompressed,
   messageIdOf,
   type StoredMessage,
-} from '../../protocol/message-record.ts';
+} from '../../protocol/message/message-record.ts';
 import type { OutgoingMessage } from './broker-api.ts';
 import { propertiesOf } from './message-contents.ts';
 

@@ -2,7 +2,7 @@ import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { ByteBuilder } from '../../base/byte-builder.ts';
-import { MESSAGE_PROPERTY } from '../../protocol/message-properties.ts';
+import { MESSAGE_PROPERTY } from '../../protocol/message/message-properties.ts';
 import { REGION, REGION_PROPERTY } from './message-contents.ts';
 import { senderOf } from './message-identity.ts';
 import { plainIdIn, plainIdOfClient } from './plain-properties.ts';

@@ -8,7 +8,7 @@ import { unreachable } from '../../base/assert.ts';
 import type { ByteBuilder } from '../../base/byte-builder.ts';
 import { indexOfByte, KnownText, printableEnd, tokenEnd } from '../../base/byte-scan.ts';
 import { KIB } from '../../base/sizes.ts';
-import type { ByteSpan } from '../../protocol/message-index-fields.ts';
+import type { ByteSpan } from '../../protocol/message/message-index-fields.ts';
 import {
   joinKeys,
   LMQ_PROPERTY,
@@ -16,7 +16,7 @@ import {
   NAME_END_BYTE,
   splitKeys,
   VALUE_END_BYTE,
-} from '../../protocol/message-properties.ts';
+} from '../../protocol/message/message-properties.ts';
 import { MESSAGE_LIMITS } from './limits.ts';
 import { REGION, REGION_PROPERTY, RESERVED_PROPERTIES } from './message-contents.ts';
 import { SENDER_LENGTH } from './message-identity.ts';

@@ -1,13 +1,13 @@
 /** Bounds on names, numbers and records that many services share. */
 
 import { Term } from '../../base/units.ts';
-import { knownHostAddress } from '../../protocol/host-address.ts';
-import { isPropertyText, MESSAGE_PROPERTY } from '../../protocol/message-properties.ts';
-import type { StoredMessage } from '../../protocol/message-record.ts';
-import { FIRST_LEVEL } from '../../protocol/record-fields.ts';
+import { knownHostAddress } from '../../protocol/message/host-address.ts';
+import { isPropertyText, MESSAGE_PROPERTY } from '../../protocol/message/message-properties.ts';
+import type { StoredMessage } from '../../protocol/message/message-record.ts';
 import { BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
 import type { PullRequest } from '../../protocol/requests/pull.ts';
 import { CodecError } from '../../protocol/schema.ts';
+import { FIRST_LEVEL } from '../../protocol/wire/record-fields.ts';
 import { BrokerError, type BrokerRequest } from './broker-api.ts';
 import { MESSAGE_LIMITS } from './limits.ts';
 

@@ -8,7 +8,7 @@
 
 import { FatalError } from '../../base/errors.ts';
 import type { Clock } from '../../io/clock.ts';
-import { parseHostAddress } from '../../protocol/host-address.ts';
+import { parseHostAddress } from '../../protocol/message/host-address.ts';
 import { BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
 import type { Leadership, Replica } from '../../replica/replica.ts';
 import type { CommittedEntry, RecordResult } from '../../store/state/derived-state.ts';

@@ -1,7 +1,7 @@
 /** `mq-raft acl allow|deny|delete|list|explain|report`: what users may do. */
 import type { Command } from 'commander';
 import { accessReports } from '../../client/access-reports.ts';
-import { ACTIONS, type Action, type ResourceKind } from '../../protocol/access.ts';
+import { ACTIONS, type Action, type ResourceKind } from '../../protocol/security/access.ts';
 import { usageError } from '../cli-error.ts';
 import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../dry-run.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';

@@ -6,7 +6,7 @@ import {
   MemoryTerminal,
   reportOf,
 } from '../../../test/cli/memory-environment.ts';
-import { AUDIT_START, type AuditRecord, chained } from '../../protocol/audit-chain.ts';
+import { AUDIT_START, type AuditRecord, chained } from '../../protocol/security/audit-chain.ts';
 
 async function aTerminal(change: (lines: string[]) => string[] = (lines) => lines) {
   const terminal = new MemoryTerminal((_, address) => reportOf(address));

@@ -2,8 +2,8 @@
 
 import { type Command, Option } from 'commander';
 import { clusterAudit } from '../../client/cluster-audit.ts';
-import type { AuditRecord } from '../../protocol/audit-chain.ts';
 import { AUDIT_KINDS, type AuditQuery } from '../../protocol/requests/audit.ts';
+import type { AuditRecord } from '../../protocol/security/audit-chain.ts';
 import { type AuditDamage, readAuditTrail } from '../../store/offline/inspect/audit-files.ts';
 import { CliError } from '../cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';

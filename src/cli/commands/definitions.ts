@@ -1,7 +1,7 @@
 /** `mq-raft definitions export|apply`: topics, groups, users and quotas as a file under version control. */
 import { dirname, resolve } from 'node:path';
 import type { Command } from 'commander';
-import { parseToken } from '../../protocol/access-token.ts';
+import { parseToken } from '../../protocol/security/access-token.ts';
 import { usageError } from '../cli-error.ts';
 import { applySteps, objectionsTo } from '../definitions/apply.ts';
 import { type Current, exportedEntries, readCurrent } from '../definitions/current.ts';

@@ -10,8 +10,8 @@ import {
   type Script,
 } from '../../../test/cli/memory-group.ts';
 import { NodeId } from '../../base/units.ts';
-import type { AdminResponse } from '../../protocol/admin.ts';
-import type { CatchupReport } from '../../protocol/admin-report.ts';
+import type { AdminResponse } from '../../protocol/admin/admin.ts';
+import type { CatchupReport } from '../../protocol/admin/admin-report.ts';
 
 const copying: CatchupReport = {
   nodeId: NodeId('n4'),

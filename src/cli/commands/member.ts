@@ -1,7 +1,7 @@
 /** `mq-raft member`: who belongs to the group, and changes of it. */
 import type { Command } from 'commander';
 import { NodeId } from '../../base/units.ts';
-import { ALLOWANCES, type Allowance } from '../../protocol/admin-plan.ts';
+import { ALLOWANCES, type Allowance } from '../../protocol/admin/admin-plan.ts';
 import { addStaleOption, askGroup, type StaleFlag } from '../admin-question.ts';
 import { addChangeOptions, type ChangeFlags, runChange, WAIT_COPY_MS } from '../change.ts';
 import { usageError } from '../cli-error.ts';

@@ -1,7 +1,7 @@
 /** `mq-raft node`: one node of the group. */
 import type { Command } from 'commander';
-import type { AdminChange } from '../../protocol/admin.ts';
-import type { MemberHealth } from '../../protocol/admin-report.ts';
+import type { AdminChange } from '../../protocol/admin/admin.ts';
+import type { MemberHealth } from '../../protocol/admin/admin-report.ts';
 import { UNDER_REPAIR } from '../../protocol/repair-codec.ts';
 import {
   addChangeOptions,

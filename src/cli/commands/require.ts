@@ -1,7 +1,7 @@
 /** `mq-raft cluster require`: what the group requires of every node. */
 import { type Command, Option } from 'commander';
-import type { AdminChange } from '../../protocol/admin.ts';
-import { ASPECTS, REQUIRABLE, SETTING_OF, securityText } from '../../protocol/security.ts';
+import type { AdminChange } from '../../protocol/admin/admin.ts';
+import { ASPECTS, REQUIRABLE, SETTING_OF, securityText } from '../../protocol/requests/security.ts';
 import { askGroup } from '../admin-question.ts';
 import { addChangeOptions, type ChangeFlags, runChange } from '../change.ts';
 import { usageError } from '../cli-error.ts';

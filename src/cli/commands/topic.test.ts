@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { answered, MemoryTerminal } from '../../../test/cli/memory-environment.ts';
 import { QueueOffset } from '../../base/units.ts';
 import type { BrokerRequest, TopicDescription } from '../../protocol/broker-api.ts';
-import { EVERY_TYPE } from '../../protocol/message-types.ts';
+import { EVERY_TYPE } from '../../protocol/message/message-types.ts';
 
 const AT_MS = Date.UTC(2026, 10, 20, 10, 3, 11, 482);
 

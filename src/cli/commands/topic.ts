@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander';
 import { ambiguityOf, parseDuration } from '../../base/quantities.ts';
 import { BrokerError, type TopicDescription } from '../../protocol/broker-api.ts';
-import { ANY_TYPE, MESSAGE_TYPES } from '../../protocol/message-types.ts';
+import { ANY_TYPE, MESSAGE_TYPES } from '../../protocol/message/message-types.ts';
 import { usageError } from '../cli-error.ts';
 import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../dry-run.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';

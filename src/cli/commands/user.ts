@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import { encodingOf } from '../../base/text-encoding.ts';
 import { accessReports } from '../../client/access-reports.ts';
 import { delay } from '../../client/delay.ts';
-import { TOKEN_VALIDITY_MS_MAX } from '../../protocol/access-token.ts';
+import { TOKEN_VALIDITY_MS_MAX } from '../../protocol/security/access-token.ts';
 import { usageError } from '../cli-error.ts';
 import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../dry-run.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';

@@ -6,7 +6,7 @@ import {
   type QuotaPutRequest,
   type TopicChangeRequest,
 } from '../../protocol/broker-api.ts';
-import { ANY_TYPE, EVERY_TYPE, messageTypeName } from '../../protocol/message-types.ts';
+import { ANY_TYPE, EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
 import { parseDelays } from '../commands/group.ts';
 import { parsePermission } from '../commands/topic.ts';
 import type { Invocation } from '../invocation.ts';

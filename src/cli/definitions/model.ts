@@ -1,19 +1,19 @@
 /** Topics, groups, users and quotas as a definitions file has them. Values are normalized, so equal settings compare equal. */
 import { assert } from '../../base/assert.ts';
 import { parseDuration } from '../../base/quantities.ts';
-import { ACTIONS, type Action, type ResourceKind } from '../../protocol/access.ts';
 import type {
   GroupDescription,
   TopicDescription,
   UserDescription,
 } from '../../protocol/broker-api.ts';
-import { EVERY_TYPE, messageTypeName } from '../../protocol/message-types.ts';
+import { EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
 import {
   QUOTA_MEASURES,
   QUOTA_SCOPES,
   type Quota,
   type QuotaMeasure,
 } from '../../protocol/quota.ts';
+import { ACTIONS, type Action, type ResourceKind } from '../../protocol/security/access.ts';
 import { permissionText } from '../render/topic.ts';
 
 export const SECTIONS = ['topics', 'groups', 'users', 'quotas'] as const;

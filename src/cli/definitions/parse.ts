@@ -3,10 +3,14 @@ import * as z from 'zod';
 import { ambiguityOf, parseDuration } from '../../base/quantities.ts';
 import { nearestWord } from '../../config/nearest.ts';
 import { lineProblemText, parseYaml } from '../../config/yaml-file.ts';
-import { ACTIONS, RESOURCE_KINDS } from '../../protocol/access.ts';
-import { parseAddressRange } from '../../protocol/address-range.ts';
-import { EVERY_TYPE, MESSAGE_TYPES, type MessageType } from '../../protocol/message-types.ts';
+import {
+  EVERY_TYPE,
+  MESSAGE_TYPES,
+  type MessageType,
+} from '../../protocol/message/message-types.ts';
 import type { QuotaMeasure } from '../../protocol/quota.ts';
+import { ACTIONS, RESOURCE_KINDS } from '../../protocol/security/access.ts';
+import { parseAddressRange } from '../../protocol/security/address-range.ts';
 import { CliError, usageError } from '../cli-error.ts';
 import { parseDelays } from '../commands/group.ts';
 import { parseLimit } from '../commands/quota.ts';

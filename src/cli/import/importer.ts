@@ -22,7 +22,7 @@ import {
   type BrokerRequest,
   type ImportProgress,
 } from '../../protocol/broker-api.ts';
-import { ANY_TYPE } from '../../protocol/message-types.ts';
+import { ANY_TYPE } from '../../protocol/message/message-types.ts';
 import type { GroupState, MigrationState } from './advice.ts';
 import type { ImportPlan, PlannedQueue, PlannedTopic } from './plan.ts';
 

@@ -4,7 +4,7 @@ import type {
   SourceQueue,
   SourceTopic,
 } from '../../client/rocketmq/source-cluster.ts';
-import { ANY_TYPE, MESSAGE_TYPES } from '../../protocol/message-types.ts';
+import { ANY_TYPE, MESSAGE_TYPES } from '../../protocol/message/message-types.ts';
 
 /** One broker of RocketMQ as it is found. */
 export interface SourceBroker {

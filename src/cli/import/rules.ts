@@ -4,8 +4,8 @@
  * rule gives up what an earlier and wider one decides there.
  */
 import { isMap, type Json } from '../../client/rocketmq/java-json.ts';
-import { ACTIONS, RESOURCE_KINDS } from '../../protocol/access.ts';
-import { parseAddressRange } from '../../protocol/address-range.ts';
+import { ACTIONS, RESOURCE_KINDS } from '../../protocol/security/access.ts';
+import { parseAddressRange } from '../../protocol/security/address-range.ts';
 import { type Rule, ruleText } from '../definitions/model.ts';
 
 const POLICY_TYPES = ['custom', 'default'] as const;

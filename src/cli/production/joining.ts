@@ -1,6 +1,6 @@
 /** The folder of a node that `add` or `replace` brings into a production cluster. */
 import type { Command } from 'commander';
-import type { JoinTicket } from '../../protocol/admin.ts';
+import type { JoinTicket } from '../../protocol/admin/admin.ts';
 import { usageError } from '../cli-error.ts';
 import { readContexts } from '../contexts.ts';
 import type { Invocation } from '../invocation.ts';

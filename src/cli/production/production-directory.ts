@@ -5,7 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import { dirname, join, resolve } from 'node:path';
 import type { CertificateIdentity } from '../../io/certificate-identity.ts';
-import { ipOf } from '../../protocol/address-range.ts';
+import { ipOf } from '../../protocol/security/address-range.ts';
 import { CliError, usageError } from '../cli-error.ts';
 import {
   ClusterAuthority,

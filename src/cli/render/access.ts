@@ -1,5 +1,5 @@
 /** Users, their rules and what was refused, as text and as JSON. */
-import { ACTIONS, type Action } from '../../protocol/access.ts';
+
 import type {
   AccessExplainRequest,
   AccessRefusal,
@@ -8,6 +8,7 @@ import type {
   UserDescription,
 } from '../../protocol/broker-api.ts';
 import type { OldSecretUse } from '../../protocol/requests/access.ts';
+import { ACTIONS, type Action } from '../../protocol/security/access.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';
 import type { Invocation } from '../invocation.ts';
 import { jsonLine } from './json.ts';

@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path';
 import type { Clock } from '../../io/clock.ts';
-import { pausedText } from '../../protocol/pause.ts';
+import { pausedText } from '../../protocol/admin/pause.ts';
 import type { Manifest } from '../../store/offline/backup/manifest.ts';
 import type { BackupEvent } from '../../store/offline/backup/take-backup.ts';
 import {

@@ -1,5 +1,5 @@
 /** How far a new member is. */
-import type { CatchupReport } from '../../protocol/admin-report.ts';
+import type { CatchupReport } from '../../protocol/admin/admin-report.ts';
 import { jsonLine } from './json.ts';
 import { sizeText } from './log-words.ts';
 

@@ -1,11 +1,11 @@
 /** What the doctor found, and what a node says of its health. */
-import type { Check } from '../../protocol/admin-plan.ts';
+import type { Check } from '../../protocol/admin/admin-plan.ts';
 import type {
   CheckReport,
   Departure,
   MemberHealth,
   NodeHealth,
-} from '../../protocol/admin-report.ts';
+} from '../../protocol/admin/admin-report.ts';
 import { jsonLine } from './json.ts';
 import { sizeText } from './log-words.ts';
 import { zoneText } from './members.ts';

@@ -1,6 +1,6 @@
 /** Entries of a log, one by one, as text and as JSON. */
 import { advance } from '../../base/units.ts';
-import { decodeMembership } from '../../protocol/membership-codec.ts';
+import { decodeMembership } from '../../protocol/log/membership-codec.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../raft/entry.ts';
 import { hex32 } from '../../store/offline/inspect/damage.ts';
 import type { WalkedEntry } from '../../store/offline/inspect/walk-options.ts';

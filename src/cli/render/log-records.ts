@@ -2,7 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { CorruptionError } from '../../base/errors.ts';
 import { advance, type PhysicalOffset } from '../../base/units.ts';
-import { expandBody } from '../../protocol/compressed-body.ts';
+import { expandBody } from '../../protocol/compression/compressed-body.ts';
 import {
   isBodyCompressed,
   keysOf,
@@ -10,8 +10,8 @@ import {
   messageIdOf,
   type StoredMessage,
   tagOf,
-} from '../../protocol/message-record.ts';
-import { NewerRecord } from '../../protocol/newer-record.ts';
+} from '../../protocol/message/message-record.ts';
+import { NewerRecord } from '../../protocol/wire/newer-record.ts';
 import type { Command } from '../../store/state/tables/commands.ts';
 import { type LogRecord, recordsOf } from '../../store/state/tables/records.ts';
 import { continued, labelled } from './log-words.ts';

@@ -1,7 +1,7 @@
 /** Who belongs to the group, as a table and as JSON. */
 
 import { decidingSets, failuresSurvived, majority } from '../../client/failures-survived.ts';
-import type { MemberReport, MembersReport } from '../../protocol/admin-report.ts';
+import type { MemberReport, MembersReport } from '../../protocol/admin/admin-report.ts';
 import { jsonLine } from './json.ts';
 import { sizeText } from './log-words.ts';
 import {

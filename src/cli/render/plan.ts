@@ -2,8 +2,8 @@
  * A plan and what speaks against it. Each step says who decides while it runs and how many failures are
  * survived meanwhile, for that is what an operator has to weigh.
  */
-import type { ChangedResponse, JoinTicket } from '../../protocol/admin.ts';
-import type { Check, Plan, PlanStep, QuorumArithmetic } from '../../protocol/admin-plan.ts';
+import type { ChangedResponse, JoinTicket } from '../../protocol/admin/admin.ts';
+import type { Check, Plan, PlanStep, QuorumArithmetic } from '../../protocol/admin/admin-plan.ts';
 import type { WrittenMachine } from '../production/production-directory.ts';
 import { catchupJson, remainingText } from './catchup.ts';
 import { jsonLine } from './json.ts';

@@ -5,7 +5,7 @@ import {
   NOTHING_REQUIRED,
   type Security,
   type SecurityReport,
-} from '../../protocol/security.ts';
+} from '../../protocol/requests/security.ts';
 import type { BackupSecurity } from '../../store/offline/backup/backup-security.ts';
 import type { Member } from '../broker-config.ts';
 import { CONFIG_DIRECTORY } from '../production/units.ts';

@@ -3,7 +3,7 @@
 import type { ClusterStatus, GroupStatus, MemberStatus } from '../../client/cluster-status.ts';
 import { failuresSurvived } from '../../client/failures-survived.ts';
 import { lagOf, leaderOf, type NodeState, shownState } from '../../client/node-state.ts';
-import type { MembersReport } from '../../protocol/admin-report.ts';
+import type { MembersReport } from '../../protocol/admin/admin-report.ts';
 import type {
   CertificateReport,
   CheckpointReport,
@@ -12,7 +12,7 @@ import type {
   RoomReport,
   ScrubReport,
 } from '../../protocol/broker-api.ts';
-import { type Requirement, securityText } from '../../protocol/security.ts';
+import { type Requirement, securityText } from '../../protocol/requests/security.ts';
 import { jsonLine } from './json.ts';
 import { labelled } from './log-words.ts';
 import { configState, membersHeadline } from './members.ts';

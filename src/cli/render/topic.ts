@@ -2,7 +2,7 @@
 import { sizeText } from '../../base/size-text.ts';
 import type { Located } from '../../client/every-group.ts';
 import type { TopicDescription } from '../../protocol/broker-api.ts';
-import { EVERY_TYPE, messageTypeName } from '../../protocol/message-types.ts';
+import { EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
 import { jsonLine } from './json.ts';
 import { groupCell, groupColumn } from './located.ts';
 import { type Column, cell, fittingTable, type Paint, plural, tableLines } from './text.ts';

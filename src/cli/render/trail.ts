@@ -1,5 +1,9 @@
 /** The audit trail and the feature levels of a group. */
-import type { AdminEvent, EventsReport, FeaturesReport } from '../../protocol/admin-report.ts';
+import type {
+  AdminEvent,
+  EventsReport,
+  FeaturesReport,
+} from '../../protocol/admin/admin-report.ts';
 import { jsonLine } from './json.ts';
 import { labelled } from './log-words.ts';
 import { type Column, cell, type Paint, printable, tableLines, timeText, widthOf } from './text.ts';

@@ -3,7 +3,7 @@
  * value into another message instead of an error.
  */
 import { type Members, unknownMembers } from '../../base/unknown-members.ts';
-import { MESSAGE_MEMBERS } from '../../protocol/message-members.ts';
+import { MESSAGE_MEMBERS } from '../../protocol/message/message-members.ts';
 import type { NewMessage } from './messages.ts';
 import type { ReceiveOptions } from './messaging-client.ts';
 

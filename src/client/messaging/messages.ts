@@ -1,8 +1,8 @@
 /** Messages as applications write and read them, and their form on the wire. */
-import { EXPANDED_SIZE_BYTES_MAX, expandBody } from '../../protocol/compressed-body.ts';
-import { ENCODING, MESSAGE_TYPE } from '../../protocol/grpc-v2-enums.ts';
-import { msToWireTime, wireTimeToMs } from '../../protocol/grpc-v2-time.ts';
-import type { WireMessage } from '../../protocol/grpc-v2-types.ts';
+import { EXPANDED_SIZE_BYTES_MAX, expandBody } from '../../protocol/compression/compressed-body.ts';
+import { ENCODING, MESSAGE_TYPE } from '../../protocol/grpc-v2/enums.ts';
+import { msToWireTime, wireTimeToMs } from '../../protocol/grpc-v2/time.ts';
+import type { WireMessage } from '../../protocol/grpc-v2/types.ts';
 
 export interface NewMessage {
   readonly topic: string;

@@ -3,9 +3,9 @@
  * all tries, so it is stored once.
  */
 import type { Clock } from '../../io/clock.ts';
-import { FILTER_TYPE, RESOLUTION } from '../../protocol/grpc-v2-enums.ts';
-import { msToWireTime } from '../../protocol/grpc-v2-time.ts';
-import type { Status, WireMessage } from '../../protocol/grpc-v2-types.ts';
+import { FILTER_TYPE, RESOLUTION } from '../../protocol/grpc-v2/enums.ts';
+import { msToWireTime } from '../../protocol/grpc-v2/time.ts';
+import type { Status, WireMessage } from '../../protocol/grpc-v2/types.ts';
 import {
   checkAtLeast,
   checkedMessage,

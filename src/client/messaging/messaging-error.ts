@@ -1,6 +1,6 @@
 /** What can go wrong for an application, in one type. */
 import { status as GRPC } from '@grpc/grpc-js';
-import type { Status } from '../../protocol/grpc-v2-types.ts';
+import type { Status } from '../../protocol/grpc-v2/types.ts';
 
 export class MessagingError extends Error {
   override readonly name = 'MessagingError';

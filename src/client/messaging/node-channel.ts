@@ -9,7 +9,7 @@ import {
 } from '@grpc/grpc-js';
 import { MIB } from '../../base/sizes.ts';
 import type { Signer } from '../../io/node-channel.ts';
-import type { Status } from '../../protocol/grpc-v2-types.ts';
+import type { Status } from '../../protocol/grpc-v2/types.ts';
 import { serviceDefinition } from '../../protocol/schema.ts';
 
 const SERVICE = 'apache.rocketmq.v2.MessagingService';

@@ -3,7 +3,7 @@
  * after it, until its deadline.
  */
 import type { Clock } from '../../io/clock.ts';
-import type { MessageQueue } from '../../protocol/grpc-v2-types.ts';
+import type { MessageQueue } from '../../protocol/grpc-v2/types.ts';
 import { delay } from '../delay.ts';
 import { failureOf, isTransient, MessagingError, troubleOf } from './messaging-error.ts';
 import { type Answer, type CallLimits, type ChannelOptions, NodeChannel } from './node-channel.ts';

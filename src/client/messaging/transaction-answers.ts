@@ -1,7 +1,7 @@
 /** Answers the question of a broker how a transaction ended, whichever node asks. */
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import type { Clock, Timer } from '../../io/clock.ts';
-import type { WireMessage } from '../../protocol/grpc-v2-types.ts';
+import type { WireMessage } from '../../protocol/grpc-v2/types.ts';
 import { contentOf, type MessageContent } from './messages.ts';
 import { isTransient, MessagingError, troubleOf } from './messaging-error.ts';
 import type { Routes } from './routes.ts';

@@ -3,7 +3,7 @@
  * file does not give, and whatever is not understood refuses the whole file.
  */
 import * as z from 'zod';
-import { ACTIONS, type Action, type ResourceKind } from '../../protocol/access.ts';
+import { ACTIONS, type Action, type ResourceKind } from '../../protocol/security/access.ts';
 import { nearestWord } from '../nearest.ts';
 import { lineProblemText, parseYaml } from '../yaml-file.ts';
 

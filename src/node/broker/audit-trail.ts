@@ -1,11 +1,11 @@
 /**
- * What this node has refused and what operators have asked of it, in files of its data directory (protocol/audit-chain.ts).
+ * What this node has refused and what operators have asked of it, in files of its data directory (protocol/security/audit-chain.ts).
  * `mq-raft audit` reads them.
  */
 import type { AccessEvent } from '../../broker/front/access/access-gate.ts';
 import type { Disk } from '../../io/disk.ts';
 import { LineFile } from '../../io/node/line-file.ts';
-import { AUDIT_START, type AuditEnd, chained } from '../../protocol/audit-chain.ts';
+import { AUDIT_START, type AuditEnd, chained } from '../../protocol/security/audit-chain.ts';
 import {
   AUDIT_DIRECTORY,
   auditEndOf,

@@ -16,8 +16,8 @@ import {
   type JoinGrant,
   type JoinRequest,
   NO_OPTIONS,
-} from '../../protocol/admin.ts';
-import type { SecurityReport } from '../../protocol/security.ts';
+} from '../../protocol/admin/admin.ts';
+import type { SecurityReport } from '../../protocol/requests/security.ts';
 import {
   type FoundedGroup,
   type Founding,

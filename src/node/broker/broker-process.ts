@@ -19,7 +19,7 @@ import { loadMemoryRelease } from '../../io/node/memory-release.ts';
 import { NodeClock } from '../../io/node/node-clock.ts';
 import { NodeDisk } from '../../io/node/node-disk.ts';
 import { probeSyncMs } from '../../io/node/sync-probe.ts';
-import type { Departure } from '../../protocol/admin-report.ts';
+import type { Departure } from '../../protocol/admin/admin-report.ts';
 import {
   createGrpcPeerTransport,
   type GrpcPeerTransport,

@@ -1,8 +1,12 @@
 /** The thread of expander.ts: answers each expansion, in their order. */
 import { parentPort } from 'node:worker_threads';
 import { EXPANDING } from '../../broker/front/bodies/limits.ts';
-import { type ExpandedBody, type Expansion, expandBodies } from '../../protocol/compressed-body.ts';
-import { ZSTD_TIMEOUT_MS } from '../../protocol/zstd-frame.ts';
+import {
+  type ExpandedBody,
+  type Expansion,
+  expandBodies,
+} from '../../protocol/compression/compressed-body.ts';
+import { ZSTD_TIMEOUT_MS } from '../../protocol/compression/zstd-frame.ts';
 
 const US_PER_MS = 1_000;
 

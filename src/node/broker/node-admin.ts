@@ -13,8 +13,8 @@ import {
 } from '../../broker/group/admin/admin-ports.ts';
 import type { Broker } from '../../broker/group/broker.ts';
 import type { Clock } from '../../io/clock.ts';
-import { AdminError } from '../../protocol/admin.ts';
-import type { Departure } from '../../protocol/admin-report.ts';
+import { AdminError } from '../../protocol/admin/admin.ts';
+import type { Departure } from '../../protocol/admin/admin-report.ts';
 import type { RoomReport } from '../../protocol/broker-api.ts';
 import type { NameConflict } from '../../protocol/requests/status.ts';
 import type { RunningReplica } from '../../replica/replica-options.ts';

@@ -24,7 +24,7 @@ import {
   type AdminResponse,
   isChange,
   NO_OPTIONS,
-} from '../../protocol/admin.ts';
+} from '../../protocol/admin/admin.ts';
 import type { NodeAddresses } from '../../replica/replica.ts';
 import { VERSION } from '../process/version.ts';
 import type { BrokerOptions } from './broker-options.ts';

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { NodeSecurity } from '../../broker/front/access/node-security.ts';
 import type { Clock } from '../../io/clock.ts';
 import { NodeDisk } from '../../io/node/node-disk.ts';
-import { type Requirement, securityText } from '../../protocol/security.ts';
+import { type Requirement, securityText } from '../../protocol/requests/security.ts';
 import { readClusterKeys } from '../process/cluster-key.ts';
 import { exitWith } from '../process/exit.ts';
 import type { Logger } from '../process/logger.ts';

@@ -23,7 +23,7 @@ import {
   type StreamHandlers,
 } from '../../io/framed/framed-door.ts';
 import { type ConnectionDoor, createGrpcServer } from '../../io/grpc-server.ts';
-import { FIRST_LEVEL } from '../../protocol/record-fields.ts';
+import { FIRST_LEVEL } from '../../protocol/wire/record-fields.ts';
 import { backupService } from '../../replica/backup/backup-service.ts';
 import { FLOW_WINDOW_SIZE_BYTES } from '../../replica/limits.ts';
 import {

@@ -1,9 +1,9 @@
 /** The file `required`: the newest requirement that this node has known, for the time in which derived state does not tell. */
 import { CorruptionError, FatalError } from '../../base/errors.ts';
 import type { Disk } from '../../io/disk.ts';
-import { ByteReader, ByteWriter } from '../../protocol/protobuf-bytes.ts';
-import { MessageShape } from '../../protocol/record-fields.ts';
-import { type Requirement, requirement } from '../../protocol/security.ts';
+import { type Requirement, requirement } from '../../protocol/requests/security.ts';
+import { ByteReader, ByteWriter } from '../../protocol/wire/protobuf-bytes.ts';
+import { MessageShape } from '../../protocol/wire/record-fields.ts';
 
 const shape = new MessageShape(requirement);
 

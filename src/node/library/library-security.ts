@@ -11,8 +11,8 @@ import {
 } from '../../io/node/certificate-pair.ts';
 import { tlsChannelCredentials } from '../../io/node/tls-channel.ts';
 import type { Signer } from '../../io/node-channel.ts';
-import { parseToken } from '../../protocol/access-token.ts';
-import { AUTHORIZATION_HEADER, signedHeaders } from '../../protocol/signature.ts';
+import { parseToken } from '../../protocol/security/access-token.ts';
+import { AUTHORIZATION_HEADER, signedHeaders } from '../../protocol/security/signature.ts';
 
 /** From `mq-raft user add`, or from `mq-raft user token`. */
 export type ClientCredentials =

@@ -5,7 +5,7 @@ import {
   CLUSTER_KEY_LENGTH_MIN,
   type ClusterKeys,
   clusterKeysOf,
-} from '../../protocol/signature.ts';
+} from '../../protocol/security/signature.ts';
 
 /** @throws FatalError when the key cannot be used */
 export function readClusterKeys(path: string): ClusterKeys {

@@ -23,7 +23,7 @@ import { tlsChannelCredentials } from '../../io/node/tls-channel.ts';
 import { createTlsDoor } from '../../io/node/tls-door.ts';
 import { setNodeCredentials } from '../../io/node-channel.ts';
 import type { CertificateReport } from '../../protocol/broker-api.ts';
-import type { Security, SecurityReport } from '../../protocol/security.ts';
+import type { Security, SecurityReport } from '../../protocol/requests/security.ts';
 import type { Logger } from './logger.ts';
 
 const FOLDER = 'tls';

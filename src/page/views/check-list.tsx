@@ -1,6 +1,6 @@
 /** What was checked about a broker group, and what to do about it. */
 import type { VNode } from 'preact';
-import type { Check } from '../../protocol/admin-plan.ts';
+import type { Check } from '../../protocol/admin/admin-plan.ts';
 import { useWords } from '../language.ts';
 import { Foreign, Mark, type Tone } from '../parts.tsx';
 

@@ -2,8 +2,8 @@
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { NodeId } from '../../base/units.ts';
-import type { AdminChange } from '../../protocol/admin.ts';
-import type { AdminEvent } from '../../protocol/admin-report.ts';
+import type { AdminChange } from '../../protocol/admin/admin.ts';
+import type { AdminEvent } from '../../protocol/admin/admin-report.ts';
 import { useAct } from '../act.tsx';
 import type { Operations as Answer, Overview } from '../api.ts';
 import { useAnswer } from '../ask.ts';

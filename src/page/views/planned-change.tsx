@@ -1,8 +1,8 @@
 /** A change of a broker group: its plan and checks first, then, once agreed to, what comes of it. */
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import type { AdminChange, AdminResponse } from '../../protocol/admin.ts';
-import type { Allowance, Check, Plan } from '../../protocol/admin-plan.ts';
+import type { AdminChange, AdminResponse } from '../../protocol/admin/admin.ts';
+import type { Allowance, Check, Plan } from '../../protocol/admin/admin-plan.ts';
 import { Confirmation, useAct } from '../act.tsx';
 import { useWords } from '../language.ts';
 import { Command, Foreign, Mark } from '../parts.tsx';

@@ -1,7 +1,7 @@
 /** All topics, and one of them with its queues and consumers. */
 import type { VNode } from 'preact';
 import { useRef } from 'preact/hooks';
-import { ANY_TYPE, EVERY_TYPE, messageTypeName } from '../../protocol/message-types.ts';
+import { ANY_TYPE, EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
 import type { TopicPage, TopicRow, TopicView } from '../api.ts';
 import { useAnswer } from '../ask.ts';
 import { countText, durationText, rateText } from '../format.ts';

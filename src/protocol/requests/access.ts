@@ -1,6 +1,6 @@
 /** Who may do what: users, their rules, and what was refused. */
-import { ACTIONS, onCluster, RESOURCE_KINDS } from '../access.ts';
-import { field, flag, list, message, text, u64, type ValueOf } from '../record-fields.ts';
+import { ACTIONS, onCluster, RESOURCE_KINDS } from '../security/access.ts';
+import { field, flag, list, message, text, u64, type ValueOf } from '../wire/record-fields.ts';
 import { listOf, optional, orNull, word } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 

@@ -1,6 +1,15 @@
 /** What clients are doing right now: members of consumer groups, traffic counters, and a node's diagnostics. */
-import { onCluster, onGroup } from '../access.ts';
-import { field, flag, list, queueOffset, text, u32, u64, type ValueOf } from '../record-fields.ts';
+import { onCluster, onGroup } from '../security/access.ts';
+import {
+  field,
+  flag,
+  list,
+  queueOffset,
+  text,
+  u32,
+  u64,
+  type ValueOf,
+} from '../wire/record-fields.ts';
 import { listOf, orNull, word } from './call-fields.ts';
 import { answer, defineRequest } from './define-request.ts';
 

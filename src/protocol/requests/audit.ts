@@ -1,5 +1,5 @@
 /** Reading the audit trail of a running node. */
-import { field, flag, list, text, u64, type ValueOf } from '../record-fields.ts';
+import { field, flag, list, text, u64, type ValueOf } from '../wire/record-fields.ts';
 import { answer, defineRequest } from './define-request.ts';
 
 export const AUDIT_KINDS = ['operated', 'refused', 'tolerated'] as const;

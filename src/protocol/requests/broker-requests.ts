@@ -5,7 +5,7 @@
  */
 
 import { BROKER_ERROR_CODES, type BrokerErrorCode } from '../broker-error.ts';
-import { field, flag, text, u32 } from '../record-fields.ts';
+import { field, flag, text, u32 } from '../wire/record-fields.ts';
 import {
   accessExplain,
   accessPut,

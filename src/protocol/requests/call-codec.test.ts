@@ -1,7 +1,7 @@
 import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
-import { field, list, text, u32 } from '../record-fields.ts';
 import { CodecError } from '../schema.ts';
+import { field, list, text, u32 } from '../wire/record-fields.ts';
 import { CallCodec } from './call-codec.ts';
 import { optional, orNull } from './call-fields.ts';
 import { type AnyMessage, answer, defineRequest, type RequestForm } from './define-request.ts';

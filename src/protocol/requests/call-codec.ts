@@ -8,7 +8,8 @@
 import { assert } from '../../base/assert.ts';
 import { CorruptionError } from '../../base/errors.ts';
 import type { NodeId, Term } from '../../base/units.ts';
-import { ByteReader, ByteWriter, SIZED } from '../protobuf-bytes.ts';
+import { CodecError, type MethodDefinition } from '../schema.ts';
+import { ByteReader, ByteWriter, SIZED } from '../wire/protobuf-bytes.ts';
 import {
   FIRST_LEVEL,
   type Field,
@@ -19,8 +20,7 @@ import {
   nodeId,
   text,
   type ValueOf,
-} from '../record-fields.ts';
-import { CodecError, type MethodDefinition } from '../schema.ts';
+} from '../wire/record-fields.ts';
 import { orNull, term, word } from './call-fields.ts';
 import { type AnyMessage, answer, type MessageForm, type RequestForm } from './define-request.ts';
 

@@ -1,8 +1,14 @@
 /** Types of fields that requests and answers have, and records of the log do not. */
 import { CorruptionError } from '../../base/errors.ts';
 import type { Term } from '../../base/units.ts';
-import { type ByteReader, type ByteWriter, FIXED_64, SIZED, VARINT } from '../protobuf-bytes.ts';
-import { FIRST_LEVEL, type FieldType, u64 } from '../record-fields.ts';
+import {
+  type ByteReader,
+  type ByteWriter,
+  FIXED_64,
+  SIZED,
+  VARINT,
+} from '../wire/protobuf-bytes.ts';
+import { FIRST_LEVEL, type FieldType, u64 } from '../wire/record-fields.ts';
 
 /** null is absence, also where an empty text would be something else. */
 export function orNull<T>(type: FieldType<T>): FieldType<T | null> {

@@ -1,8 +1,8 @@
 /** What consumers ask, and what is asked about them. */
 
 import { CorruptionError } from '../../base/errors.ts';
-import { consumes, onGroup } from '../access.ts';
-import { SIZED, VARINT } from '../protobuf-bytes.ts';
+import { consumes, onGroup } from '../security/access.ts';
+import { SIZED, VARINT } from '../wire/protobuf-bytes.ts';
 import {
   type FieldType,
   field,
@@ -14,7 +14,7 @@ import {
   u32,
   u64,
   type ValueOf,
-} from '../record-fields.ts';
+} from '../wire/record-fields.ts';
 import { listOf, optional, orNull, word, writeText } from './call-fields.ts';
 import { contents } from './contents.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';

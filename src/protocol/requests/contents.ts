@@ -1,5 +1,5 @@
 /** What a message says, on its way in and on its way out. */
-import { field, flag, message, text, u32, u64, type ValueOf } from '../record-fields.ts';
+import { field, flag, message, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
 import { body, isGzip, listOf, optional, orNull, properties } from './call-fields.ts';
 
 const replyAddress = {

@@ -1,5 +1,5 @@
 /** What people ask about dead letters, and what is done with them. */
-import { onGroup, onTopic } from '../access.ts';
+import { onGroup, onTopic } from '../security/access.ts';
 import {
   field,
   flag,
@@ -10,7 +10,7 @@ import {
   u32,
   u64,
   type ValueOf,
-} from '../record-fields.ts';
+} from '../wire/record-fields.ts';
 import { listOf, orNull, word } from './call-fields.ts';
 import { contents } from './contents.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';

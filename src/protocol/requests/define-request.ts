@@ -10,15 +10,15 @@
  *       answer: answer('topicDeleted', 16, { existed: field(1, flag) }),
  *     });
  */
-import type { Needs } from '../access.ts';
-import type { ByteReader, ByteWriter } from '../protobuf-bytes.ts';
+import type { Needs } from '../security/access.ts';
+import type { ByteReader, ByteWriter } from '../wire/protobuf-bytes.ts';
 import {
   FIRST_LEVEL,
   type Fields,
   type Kinded,
   MessageShape,
   type ValueOf,
-} from '../record-fields.ts';
+} from '../wire/record-fields.ts';
 
 export interface AnyMessage {
   readonly kind: string;

@@ -1,5 +1,5 @@
 /** Messages by what people know of them, apart from consuming them. */
-import { onGroup, onTopic } from '../access.ts';
+import { onGroup, onTopic } from '../security/access.ts';
 import {
   field,
   flag,
@@ -10,7 +10,7 @@ import {
   u32,
   u64,
   type ValueOf,
-} from '../record-fields.ts';
+} from '../wire/record-fields.ts';
 import { body, listOf, optional, orNull } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 

@@ -1,5 +1,14 @@
 /** Messages and offsets that are taken over from a running RocketMQ cluster, queue by queue (docs/migration.md). */
-import { field, flag, list, queueOffset, text, u32, u64, type ValueOf } from '../record-fields.ts';
+import {
+  field,
+  flag,
+  list,
+  queueOffset,
+  text,
+  u32,
+  u64,
+  type ValueOf,
+} from '../wire/record-fields.ts';
 import { body, optional } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 

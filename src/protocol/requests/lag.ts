@@ -1,6 +1,6 @@
 /** How far all consumer groups are behind, as the asked node knows it: for overviews, without a leader. */
-import { onCluster, onGroup } from '../access.ts';
-import { field, list, text, u32, u64, type ValueOf } from '../record-fields.ts';
+import { onCluster, onGroup } from '../security/access.ts';
+import { field, list, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
 import { listOf, orNull } from './call-fields.ts';
 import { answer, defineRequest } from './define-request.ts';
 

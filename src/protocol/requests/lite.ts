@@ -1,6 +1,6 @@
 /** What consumers of lite topics ask. */
-import { consumes } from '../access.ts';
-import { field, flag, message, text, u64, type ValueOf } from '../record-fields.ts';
+import { consumes } from '../security/access.ts';
+import { field, flag, message, text, u64, type ValueOf } from '../wire/record-fields.ts';
 import { listOf, orNull, word } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 

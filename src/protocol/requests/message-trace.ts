@@ -1,5 +1,5 @@
 /** The history of one message, read from the log in bounded pages. */
-import { onTopic } from '../access.ts';
+import { onTopic } from '../security/access.ts';
 import {
   field,
   flag,
@@ -11,7 +11,7 @@ import {
   u32,
   u64,
   type ValueOf,
-} from '../record-fields.ts';
+} from '../wire/record-fields.ts';
 import { optional, orNull, word } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 import { inGroup } from './message-views.ts';

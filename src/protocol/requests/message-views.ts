@@ -1,5 +1,5 @@
 /** Messages as operators look at them. Nothing is consumed by looking. */
-import { onTopic } from '../access.ts';
+import { onTopic } from '../security/access.ts';
 import {
   field,
   flag,
@@ -10,7 +10,7 @@ import {
   u32,
   u64,
   type ValueOf,
-} from '../record-fields.ts';
+} from '../wire/record-fields.ts';
 import { optional, orNull, word } from './call-fields.ts';
 import { delivered } from './consume.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';

@@ -1,5 +1,5 @@
 /** What is asked about topics and consumer groups. */
-import { onCluster, onGroup, onTopic } from '../access.ts';
+import { onCluster, onGroup, onTopic } from '../security/access.ts';
 import {
   field,
   flag,
@@ -12,7 +12,7 @@ import {
   u32List,
   u64,
   type ValueOf,
-} from '../record-fields.ts';
+} from '../wire/record-fields.ts';
 import { optional, orNull } from './call-fields.ts';
 import { answer, answerWith, defineRequest, type RequestOf } from './define-request.ts';
 

@@ -1,6 +1,7 @@
 /** What producers ask. */
-import { type Needs, onTopic } from '../access.ts';
+
 import { BROKER_ERROR_CODES } from '../broker-error.ts';
+import { type Needs, onTopic } from '../security/access.ts';
 import {
   field,
   flag,
@@ -11,7 +12,7 @@ import {
   u32,
   u64,
   type ValueOf,
-} from '../record-fields.ts';
+} from '../wire/record-fields.ts';
 import { body, listOf, optional, word } from './call-fields.ts';
 import { contents } from './contents.ts';
 import { type AnswerOf, answer, defineRequest, type RequestOf } from './define-request.ts';

@@ -1,5 +1,5 @@
 /** What members of a group ask that divide its queues among themselves, as RocketMQ 4 has it. */
-import { consumes, onGroup, onTopic } from '../access.ts';
+import { consumes, onGroup, onTopic } from '../security/access.ts';
 import {
   field,
   flag,
@@ -11,7 +11,7 @@ import {
   u32,
   u32List,
   u64,
-} from '../record-fields.ts';
+} from '../wire/record-fields.ts';
 import { body, listOf, optional, orNull, word } from './call-fields.ts';
 import { messageFilter } from './consume.ts';
 import { contents } from './contents.ts';

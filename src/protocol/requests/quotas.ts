@@ -1,7 +1,8 @@
 /** Operators set and list quotas. */
-import { onCluster } from '../access.ts';
+
 import { QUOTA_MEASURES, QUOTA_SCOPES } from '../quota.ts';
-import { field, flag, list, text, u64, type ValueOf } from '../record-fields.ts';
+import { onCluster } from '../security/access.ts';
+import { field, flag, list, text, u64, type ValueOf } from '../wire/record-fields.ts';
 import { word } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 

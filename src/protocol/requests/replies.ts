@@ -1,6 +1,6 @@
 /** A reply to a message whose producer waits for it. It is passed on to that client, and not stored. */
-import { onTopic } from '../access.ts';
-import { field, flag, text, u32, u64 } from '../record-fields.ts';
+import { onTopic } from '../security/access.ts';
+import { field, flag, text, u32, u64 } from '../wire/record-fields.ts';
 import { body } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 

@@ -1,6 +1,6 @@
 /** What a node of another broker group asks before it tells its clients where a topic is. */
-import { onTopic } from '../access.ts';
-import { field, flag, list, message, nodeId, text, type ValueOf } from '../record-fields.ts';
+import { onTopic } from '../security/access.ts';
+import { field, flag, list, message, nodeId, text, type ValueOf } from '../wire/record-fields.ts';
 import { orNull } from './call-fields.ts';
 import { answerWith, defineRequest } from './define-request.ts';
 import { topic } from './metadata.ts';

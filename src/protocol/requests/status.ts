@@ -11,10 +11,10 @@ import {
   text,
   u64,
   type ValueOf,
-} from '../record-fields.ts';
-import { securityReport } from '../security.ts';
+} from '../wire/record-fields.ts';
 import { decimal, optional, orNull, term, word } from './call-fields.ts';
 import { answerWith, defineRequest } from './define-request.ts';
+import { securityReport } from './security.ts';
 
 const ROLES = ['follower', 'preCandidate', 'candidate', 'leader'] as const satisfies Role[];
 

@@ -1,6 +1,6 @@
 /** What producers, operators and the leader say about messages that wait for the decision of their producer. */
-import { onTopic } from '../access.ts';
-import { field, flag, list, message, text, u32, u64, type ValueOf } from '../record-fields.ts';
+import { onTopic } from '../security/access.ts';
+import { field, flag, list, message, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
 import { listOf, orNull, word } from './call-fields.ts';
 import { delivered } from './consume.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';

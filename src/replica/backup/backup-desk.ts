@@ -17,7 +17,7 @@ import {
   type EntriesPull,
   type SnapshotPull,
 } from '../../protocol/backup.ts';
-import { CHAIN_SEED } from '../../protocol/entry-codec.ts';
+import { CHAIN_SEED } from '../../protocol/log/entry-codec.ts';
 import type { OfferedSnapshot } from '../../protocol/snapshot-codec.ts';
 import type { RaftCore } from '../../raft/raft-core.ts';
 import { type CommitLog, EntriesGone } from '../../store/log/commit-log.ts';

@@ -16,7 +16,7 @@ import {
 import type { FatalError } from '../../base/errors.ts';
 import { Prng } from '../../base/prng.ts';
 import { LogIndex, NodeId, Term } from '../../base/units.ts';
-import { headerCrcOf } from '../../protocol/entry-codec.ts';
+import { headerCrcOf } from '../../protocol/log/entry-codec.ts';
 import type { EntryDesc } from '../../raft/entry.ts';
 import type { CommitLog, StoredEntry } from './commit-log.ts';
 

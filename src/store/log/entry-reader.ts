@@ -2,7 +2,7 @@
 import { CorruptionError } from '../../base/errors.ts';
 import { advance, type LogIndex, type PhysicalOffset } from '../../base/units.ts';
 import { type Disk, DiskError } from '../../io/disk.ts';
-import { decodeEntryHeader, verifyEntry } from '../../protocol/entry-codec.ts';
+import { decodeEntryHeader, verifyEntry } from '../../protocol/log/entry-codec.ts';
 import { EntriesGone, type StoredEntry, type StoreIdentity } from './commit-log.ts';
 import type { EntryTable } from './entry-table.ts';
 import { type LogPaths, segmentStartOf } from './log-paths.ts';

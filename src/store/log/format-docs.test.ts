@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { ENTRY_HEADER_LAYOUT } from '../../protocol/entry-codec.ts';
+import { ENTRY_HEADER_LAYOUT } from '../../protocol/log/entry-codec.ts';
 import { BASE_LAYOUT } from './log-base.ts';
 import { SEGMENT_HEADER_LAYOUT } from './segment.ts';
 import { SUPERBLOCK_SLOT_LAYOUT } from './superblock.ts';

@@ -12,7 +12,8 @@ import { viewOf } from '../../base/bytes.ts';
 import { crc32 } from '../../base/crc32.ts';
 import { CorruptionError, FatalError } from '../../base/errors.ts';
 import type { Disk } from '../../io/disk.ts';
-import { ByteReader, ByteWriter } from '../../protocol/protobuf-bytes.ts';
+import { orNull } from '../../protocol/requests/call-fields.ts';
+import { ByteReader, ByteWriter } from '../../protocol/wire/protobuf-bytes.ts';
 import {
   field,
   list,
@@ -22,8 +23,7 @@ import {
   text,
   u64,
   type ValueOf,
-} from '../../protocol/record-fields.ts';
-import { orNull } from '../../protocol/requests/call-fields.ts';
+} from '../../protocol/wire/record-fields.ts';
 
 const group = {
   clusterId: field(1, text),

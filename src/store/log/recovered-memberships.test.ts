@@ -12,7 +12,7 @@ import {
 } from '../../../test/store/log-fixture.ts';
 import { FatalError } from '../../base/errors.ts';
 import { LogIndex, NodeId, Term } from '../../base/units.ts';
-import { encodeMembership } from '../../protocol/membership-codec.ts';
+import { encodeMembership } from '../../protocol/log/membership-codec.ts';
 import { foundingMembership, type Membership } from '../../raft/membership.ts';
 
 const SMALL = 8 * 1024;

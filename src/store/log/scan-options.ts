@@ -1,7 +1,7 @@
 /** What a scan of a log works on. */
 import type { PhysicalOffset } from '../../base/units.ts';
 import type { Disk } from '../../io/disk.ts';
-import type { EntryProblem } from '../../protocol/entry-codec.ts';
+import type { EntryProblem } from '../../protocol/log/entry-codec.ts';
 import type { StoreIdentity } from './commit-log.ts';
 import type { LogPaths } from './log-paths.ts';
 import type { Tip } from './repair/region.ts';

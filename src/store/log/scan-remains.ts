@@ -11,8 +11,8 @@ import {
   type EntryHeader,
   payloadProblem,
   storedSizeBytes,
-} from '../../protocol/entry-codec.ts';
-import { membershipsIn } from '../../protocol/membership-codec.ts';
+} from '../../protocol/log/entry-codec.ts';
+import { membershipsIn } from '../../protocol/log/membership-codec.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../raft/entry.ts';
 import type { LoggedMembership } from '../../raft/membership.ts';
 import { SCAN_WINDOW_SIZE_BYTES } from './limits.ts';

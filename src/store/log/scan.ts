@@ -16,8 +16,8 @@ import {
   type EntryHeader,
   payloadProblem,
   storedSizeBytes,
-} from '../../protocol/entry-codec.ts';
-import { membershipsIn } from '../../protocol/membership-codec.ts';
+} from '../../protocol/log/entry-codec.ts';
+import { membershipsIn } from '../../protocol/log/membership-codec.ts';
 import {
   ENTRY_HEADER_SIZE_BYTES,
   type EntryDesc,

@@ -24,7 +24,7 @@ import type {
   LogWriter,
   WriterFile,
 } from '../../io/disk.ts';
-import { chainCrcOf, decodeEntryHeader, payloadProblem } from '../../protocol/entry-codec.ts';
+import { chainCrcOf, decodeEntryHeader, payloadProblem } from '../../protocol/log/entry-codec.ts';
 import type { HardState } from '../../raft/effects.ts';
 import {
   type EntryId,

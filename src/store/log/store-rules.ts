@@ -4,7 +4,7 @@
  * `standardStoreRules`; there is no flag and no environment variable.
  */
 import type { PhysicalOffset } from '../../base/units.ts';
-import type { EntryProblem } from '../../protocol/entry-codec.ts';
+import type { EntryProblem } from '../../protocol/log/entry-codec.ts';
 import {
   decideRecovery,
   type RecoveryEvidence,

@@ -15,7 +15,7 @@ import { tryReadU64, viewOf, writeU64 } from '../../base/bytes.ts';
 import { crc32OfRange } from '../../base/crc32.ts';
 import { KIB } from '../../base/sizes.ts';
 import { LogIndex, PhysicalOffset, Term } from '../../base/units.ts';
-import { CHAIN_SEED } from '../../protocol/entry-codec.ts';
+import { CHAIN_SEED } from '../../protocol/log/entry-codec.ts';
 import type { EntryTable } from './entry-table.ts';
 import type { Tip } from './repair/region.ts';
 

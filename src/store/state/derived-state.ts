@@ -82,7 +82,7 @@ export interface QueueUnit {
   /** Java's String.hashCode of the tag, 0 without tag: a 64-bit value in RocketMQ, 32 bits used. */
   readonly tagsCode: number;
   readonly storeTimestampMs: number;
-  /** Of its message group (protocol/message-group.ts); 0 without one. */
+  /** Of its message group (protocol/message/message-group.ts); 0 without one. */
   readonly orderKey: number;
 }
 

@@ -11,7 +11,7 @@ import { FatalError } from '../../base/errors.ts';
 import type { LogIndex } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Disk } from '../../io/disk.ts';
-import { NewerRecord } from '../../protocol/newer-record.ts';
+import { NewerRecord } from '../../protocol/wire/newer-record.ts';
 import type { ApplyRules } from './apply-rules.ts';
 import { DerivedDirectory } from './derived-directory.ts';
 import type { DerivedState } from './derived-state.ts';

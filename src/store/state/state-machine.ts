@@ -18,9 +18,9 @@ import {
   type QueueOffset,
   type Term,
 } from '../../base/units.ts';
-import { messageIndexFieldsAt } from '../../protocol/message-index-fields.ts';
-import { FIRST_LEVEL } from '../../protocol/record-fields.ts';
-import { isMessageAt, newerRecordAt, recordPlaceAt } from '../../protocol/records.ts';
+import { isMessageAt, newerRecordAt, recordPlaceAt } from '../../protocol/log/records.ts';
+import { messageIndexFieldsAt } from '../../protocol/message/message-index-fields.ts';
+import { FIRST_LEVEL } from '../../protocol/wire/record-fields.ts';
 import { ApplyDigest } from './apply-digest.ts';
 import { type ApplyRules, standardApplyRules } from './apply-rules.ts';
 import type {

@@ -7,7 +7,11 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { Producer } from 'rocketmq-client-nodejs';
 import { setNodeSigner } from '../../../src/io/node-channel.ts';
-import { type Credentials, clusterKeysOf, signedHeaders } from '../../../src/protocol/signature.ts';
+import {
+  type Credentials,
+  clusterKeysOf,
+  signedHeaders,
+} from '../../../src/protocol/security/signature.ts';
 import { quietLogger } from './quiet-client.ts';
 import { TestCluster, waitFor } from './test-cluster.ts';
 

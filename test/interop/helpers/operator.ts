@@ -12,8 +12,8 @@ import {
   type ChangeOptions,
   type JoinTicket,
   NO_OPTIONS,
-} from '../../../src/protocol/admin.ts';
-import type { MembersReport } from '../../../src/protocol/admin-report.ts';
+} from '../../../src/protocol/admin/admin.ts';
+import type { MembersReport } from '../../../src/protocol/admin/admin-report.ts';
 import { readWholeTopic } from './audit.ts';
 import type { LoadProducer } from './official-client.ts';
 import type { TestCluster } from './test-cluster.ts';

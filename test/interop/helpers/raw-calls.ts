@@ -2,7 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { connect } from 'node:net';
-import type { WireMessage } from '../../../src/protocol/grpc-v2-types.ts';
+import type { WireMessage } from '../../../src/protocol/grpc-v2/types.ts';
 import { type Answer, RawClient } from '../../grpc/raw-client.ts';
 import type { EntriesAnswer, ReceivedElement, RouteAnswer } from '../../grpc/requests.ts';
 import type { Owner } from './owner.ts';

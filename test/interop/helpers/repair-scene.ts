@@ -2,7 +2,7 @@
 import { ok } from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { decodeEntryHeader, ENTRY_MAGIC } from '../../../src/protocol/entry-codec.ts';
+import { decodeEntryHeader, ENTRY_MAGIC } from '../../../src/protocol/log/entry-codec.ts';
 import type { EntryDesc } from '../../../src/raft/entry.ts';
 import { LoadProducer, sentMore, startProducer } from './official-client.ts';
 import type { Owner } from './owner.ts';

@@ -10,7 +10,7 @@ import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import type { LogIndex } from '../../../src/base/units.ts';
 import { NodeDisk } from '../../../src/io/node/node-disk.ts';
-import { isBodyCompressed, messageIdOf } from '../../../src/protocol/message-record.ts';
+import { isBodyCompressed, messageIdOf } from '../../../src/protocol/message/message-record.ts';
 import { dumpLog } from '../../../src/store/offline/inspect/dump-log.ts';
 import { viewStore } from '../../../src/store/offline/inspect/store-view.ts';
 import type { WalkedEntry } from '../../../src/store/offline/inspect/walk-options.ts';

@@ -10,7 +10,7 @@ import { tlsChannelCredentials } from '../../../src/io/node/tls-channel.ts';
 import { createAuthority, issueCertificate } from '../../../src/io/x509.ts';
 import { REQUEST_CODE } from '../../../src/protocol/remoting/codes.ts';
 import { serviceDefinition } from '../../../src/protocol/schema.ts';
-import { type Credentials, signedHeaders } from '../../../src/protocol/signature.ts';
+import { type Credentials, signedHeaders } from '../../../src/protocol/security/signature.ts';
 
 const BODY = Buffer.alloc(1_024, 'm');
 const GRPC_OK = 20_000;

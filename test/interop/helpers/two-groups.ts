@@ -6,7 +6,7 @@ import { NameServerClient } from '../../../src/client/name-server-client.ts';
 import { NodeDirectory } from '../../../src/client/node-directory.ts';
 import { NodeClock } from '../../../src/io/node/node-clock.ts';
 import { BrokerError } from '../../../src/protocol/broker-api.ts';
-import type { MessageQueue } from '../../../src/protocol/grpc-v2-types.ts';
+import type { MessageQueue } from '../../../src/protocol/grpc-v2/types.ts';
 import type { Owner } from './owner.ts';
 import { queryRoute } from './raw-calls.ts';
 import { TestCluster, waitFor } from './test-cluster.ts';

@@ -14,7 +14,7 @@ import {
   type ChangeOptions,
   type JoinRequest,
   NO_OPTIONS,
-} from '../../../src/protocol/admin.ts';
+} from '../../../src/protocol/admin/admin.ts';
 import { MemoryTerminal, reportOf } from '../../cli/memory-environment.ts';
 import { aWorkingDirectory, mqRaft } from '../helpers/dev-process.ts';
 import { type Owner, owning } from '../helpers/owner.ts';

@@ -6,7 +6,11 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { accessReports } from '../../../src/client/access-reports.ts';
 import { setNodeSigner } from '../../../src/io/node-channel.ts';
-import { type Credentials, clusterKeysOf, signedHeaders } from '../../../src/protocol/signature.ts';
+import {
+  type Credentials,
+  clusterKeysOf,
+  signedHeaders,
+} from '../../../src/protocol/security/signature.ts';
 import { aMessage } from '../../page/shop.ts';
 import {
   APP,

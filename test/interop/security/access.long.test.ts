@@ -4,7 +4,7 @@ import { equal, match, rejects } from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
-import type { Credentials } from '../../../src/protocol/signature.ts';
+import type { Credentials } from '../../../src/protocol/security/signature.ts';
 import { AccessScene, APP, REFUSED, WRONG } from '../helpers/access-scene.ts';
 import { ForeignClient } from '../helpers/foreign-client.ts';
 import {

@@ -11,7 +11,7 @@ import { promisify } from 'node:util';
 import { Client, Metadata } from '@grpc/grpc-js';
 import { tlsChannelCredentials } from '../../../src/io/node/tls-channel.ts';
 import { serviceDefinition } from '../../../src/protocol/schema.ts';
-import { type Credentials, signedHeaders } from '../../../src/protocol/signature.ts';
+import { type Credentials, signedHeaders } from '../../../src/protocol/security/signature.ts';
 import { APP, atNewestLevel, CLUSTER_KEY, OPERATOR_HEADERS } from '../helpers/access-scene.ts';
 import { openSender, writeCertificates } from '../helpers/secured-sender.ts';
 import { type NodePlan, TestCluster, waitFor } from '../helpers/test-cluster.ts';

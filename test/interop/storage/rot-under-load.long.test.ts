@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
-import { decodeEntryHeader } from '../../../src/protocol/entry-codec.ts';
+import { decodeEntryHeader } from '../../../src/protocol/log/entry-codec.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../../src/raft/entry.ts';
 import { allReceived, LoadProducer, sentMore, startProducer } from '../helpers/official-client.ts';
 import { owning } from '../helpers/owner.ts';

@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { createAdminCallClient } from '../../../src/client/admin-client.ts';
 import { BrokerCallFailure } from '../../../src/client/call-client.ts';
-import { NO_OPTIONS } from '../../../src/protocol/admin.ts';
+import { NO_OPTIONS } from '../../../src/protocol/admin/admin.ts';
 import type { Network } from './network.ts';
 
 const PROGRAM = fileURLToPath(new URL('../../../src/bin/mq-raft.js', import.meta.url));

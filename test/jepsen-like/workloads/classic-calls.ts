@@ -19,12 +19,15 @@ import type {
   ReceiveRequest,
   SendRequest,
 } from '../../../src/protocol/broker-api.ts';
-import { formatProperties, MESSAGE_PROPERTY } from '../../../src/protocol/message-properties.ts';
+import {
+  formatProperties,
+  MESSAGE_PROPERTY,
+} from '../../../src/protocol/message/message-properties.ts';
 import {
   decodeMessageRecord,
   messageIdOf,
   type StoredMessage,
-} from '../../../src/protocol/message-record.ts';
+} from '../../../src/protocol/message/message-record.ts';
 import {
   RESPONSE_CODE as CODE,
   REQUEST_CODE as REQUEST,

@@ -1,5 +1,5 @@
 /** What all classic consumers share: the heartbeat, and a listener that sends on what it has received. */
-import type { StoredMessage } from '../../../src/protocol/message-record.ts';
+import type { StoredMessage } from '../../../src/protocol/message/message-record.ts';
 import type { Send } from '../model/facts.ts';
 import type { Delivery } from '../model/ledger.ts';
 import { TOPICS } from '../world/world.ts';

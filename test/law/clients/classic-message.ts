@@ -1,5 +1,8 @@
 /** The `Message` object of the Java client. It keeps its id and all properties when it is sent again, also if it was received. */
-import { decodeMessageRecord, type StoredMessage } from '../../../src/protocol/message-record.ts';
+import {
+  decodeMessageRecord,
+  type StoredMessage,
+} from '../../../src/protocol/message/message-record.ts';
 import type { Contents, Send } from '../model/facts.ts';
 import { bodyOf, type CodecName, codecOfFlags, tokenOf } from './bodies.ts';
 

@@ -1,7 +1,7 @@
 /** The simple, push and lite push consumers of a RocketMQ 5 client, and one that pulls at offsets of its own. */
 import { CODE } from '../../../src/broker/front/grpc/status-codes.ts';
-import { CLIENT_TYPE, FILTER_TYPE, LITE_ACTION } from '../../../src/protocol/grpc-v2-enums.ts';
-import type { Status, WireMessage } from '../../../src/protocol/grpc-v2-types.ts';
+import { CLIENT_TYPE, FILTER_TYPE, LITE_ACTION } from '../../../src/protocol/grpc-v2/enums.ts';
+import type { Status, WireMessage } from '../../../src/protocol/grpc-v2/types.ts';
 import type { Delivery } from '../model/ledger.ts';
 import { consume, type Member, notePoll, receive } from './application.ts';
 import { stampOf } from './grpc-producer.ts';

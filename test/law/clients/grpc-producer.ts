@@ -1,8 +1,8 @@
 /** The producer of a RocketMQ 5 client. Each call of the application makes new ids; the client's own retries keep them. */
 import type { SendMessageResponse } from '../../../src/broker/front/grpc/sending.ts';
-import { ENCODING, RESOLUTION } from '../../../src/protocol/grpc-v2-enums.ts';
-import { msToWireTime, wireTimeToMs } from '../../../src/protocol/grpc-v2-time.ts';
-import type { WireMessage } from '../../../src/protocol/grpc-v2-types.ts';
+import { ENCODING, RESOLUTION } from '../../../src/protocol/grpc-v2/enums.ts';
+import { msToWireTime, wireTimeToMs } from '../../../src/protocol/grpc-v2/time.ts';
+import type { WireMessage } from '../../../src/protocol/grpc-v2/types.ts';
 import type { Send } from '../model/facts.ts';
 import type { Stamp } from '../model/ledger.ts';
 import { TOPICS } from '../world/world.ts';

@@ -3,7 +3,7 @@ import { EventEmitter } from 'node:events';
 import type { NodeId } from '../../../src/base/units.ts';
 import type { TelemetryReply } from '../../../src/broker/front/grpc/telemetry.ts';
 import type { DirectMethod } from '../../../src/io/grpc-direct-call.ts';
-import type { Status } from '../../../src/protocol/grpc-v2-types.ts';
+import type { Status } from '../../../src/protocol/grpc-v2/types.ts';
 import { serviceDefinition } from '../../../src/protocol/schema.ts';
 import type { BrokerNode } from '../world/broker-node.ts';
 import { NODE_IDS } from '../world/replica-view.ts';

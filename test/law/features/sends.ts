@@ -1,6 +1,6 @@
 /** What producers do. */
-import { msToWireTime } from '../../../src/protocol/grpc-v2-time.ts';
-import { MESSAGE_TYPES } from '../../../src/protocol/message-types.ts';
+import { msToWireTime } from '../../../src/protocol/grpc-v2/time.ts';
+import { MESSAGE_TYPES } from '../../../src/protocol/message/message-types.ts';
 import { REQUEST_CODE as REQUEST } from '../../../src/protocol/remoting/codes.ts';
 import type { CodecName } from '../clients/bodies.ts';
 import { type ClassicMessage, newMessage } from '../clients/classic-message.ts';

@@ -3,7 +3,7 @@ import type { NodeId } from '../../../src/base/units.ts';
 import type { AdminTransport } from '../../../src/broker/group/admin/admin-ports.ts';
 import { ClockKeeper } from '../../../src/broker/group/admin/clock-keeper.ts';
 import { BrokerCallFailure } from '../../../src/client/broker-call-client.ts';
-import type { NodeHealth } from '../../../src/protocol/admin-report.ts';
+import type { NodeHealth } from '../../../src/protocol/admin/admin-report.ts';
 import type { BrokerGroup } from './broker-group.ts';
 import type { BrokerNode } from './broker-node.ts';
 

@@ -8,13 +8,17 @@
 
 import type { CertificateIdentity } from '../../../io/certificate-identity.ts';
 import type { Clock } from '../../../io/clock.ts';
-import type { Need, Needs } from '../../../protocol/access.ts';
-import { type AddressRange, isInAnyRange, isLoopback } from '../../../protocol/address-range.ts';
-import { FIRST_LEVEL } from '../../../protocol/record-fields.ts';
 import type { OldSecretUse } from '../../../protocol/requests/access.ts';
 import type { AuditQuery, AuditSearch } from '../../../protocol/requests/audit.ts';
 import { BROKER_CALLS } from '../../../protocol/requests/broker-requests.ts';
-import { KEY_USER } from '../../../protocol/signature.ts';
+import type { Need, Needs } from '../../../protocol/security/access.ts';
+import {
+  type AddressRange,
+  isInAnyRange,
+  isLoopback,
+} from '../../../protocol/security/address-range.ts';
+import { KEY_USER } from '../../../protocol/security/signature.ts';
+import { FIRST_LEVEL } from '../../../protocol/wire/record-fields.ts';
 import type { User } from '../../../store/state/tables/access/access-table.ts';
 import {
   type AccessMode,

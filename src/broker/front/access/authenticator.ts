@@ -2,14 +2,18 @@
 import { createSecretKey, type KeyObject } from 'node:crypto';
 import type { CertificateIdentity } from '../../../io/certificate-identity.ts';
 import type { Clock } from '../../../io/clock.ts';
-import { type AccessToken, createToken, isGenuine } from '../../../protocol/access-token.ts';
 import type { OldSecretUse } from '../../../protocol/requests/access.ts';
+import {
+  type AccessToken,
+  createToken,
+  isGenuine,
+} from '../../../protocol/security/access-token.ts';
 import {
   type ClusterKeys,
   KEY_USER,
   NODE_USER,
   type Signature,
-} from '../../../protocol/signature.ts';
+} from '../../../protocol/security/signature.ts';
 import {
   type AccessView,
   type User,

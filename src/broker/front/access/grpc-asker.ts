@@ -2,14 +2,14 @@
 
 import type { Metadata } from '@grpc/grpc-js';
 import { identityInMetadata } from '../../../io/certificate-identity.ts';
-import { tokenOfHeader } from '../../../protocol/access-token.ts';
 import type { ReplyOf } from '../../../protocol/requests/call-codec.ts';
 import type { RequestForm } from '../../../protocol/requests/define-request.ts';
+import { tokenOfHeader } from '../../../protocol/security/access-token.ts';
 import {
   AUTHORIZATION_HEADER,
   DATE_HEADER,
   signatureOfHeaders,
-} from '../../../protocol/signature.ts';
+} from '../../../protocol/security/signature.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { type AccessGate, type Asker, isOperation, type Named } from './access-gate.ts';
 import { outcomeOf } from './outcome.ts';

@@ -11,7 +11,7 @@ import {
   onTopic,
   RESOURCE_NUMBERS,
   type ResourceKind,
-} from '../../../protocol/access.ts';
+} from '../../../protocol/security/access.ts';
 import type { AccessRule } from '../../../store/state/tables/access/access-table.ts';
 import { judge } from './judge.ts';
 

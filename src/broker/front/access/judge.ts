@@ -3,8 +3,8 @@
  * before a prefix, a longer prefix before a shorter one. Of two that are equally close, the one that denies decides.
  * Where no rule fits, nothing is allowed. (RocketMQ lets the one that allows win, against its own description.)
  */
-import { ACTION_BITS, type Need, RESOURCE_NUMBERS } from '../../../protocol/access.ts';
-import { ipOf, isInRange, parseAddressRange } from '../../../protocol/address-range.ts';
+import { ACTION_BITS, type Need, RESOURCE_NUMBERS } from '../../../protocol/security/access.ts';
+import { ipOf, isInRange, parseAddressRange } from '../../../protocol/security/address-range.ts';
 import type { AccessRule, User } from '../../../store/state/tables/access/access-table.ts';
 import { groupOfReservedTopic, liteHomeOf } from '../../common/names.ts';
 

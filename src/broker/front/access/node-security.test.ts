@@ -1,6 +1,10 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { NOTHING_REQUIRED, type Requirement, type Security } from '../../../protocol/security.ts';
+import {
+  NOTHING_REQUIRED,
+  type Requirement,
+  type Security,
+} from '../../../protocol/requests/security.ts';
 import { NodeSecurity } from './node-security.ts';
 
 const ENFORCE: Requirement = { ...NOTHING_REQUIRED, accessMode: 'enforce', version: 2 };

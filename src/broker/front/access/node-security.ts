@@ -14,7 +14,7 @@ import {
   type SecurityReport,
   securityText,
   shortfallOf,
-} from '../../../protocol/security.ts';
+} from '../../../protocol/requests/security.ts';
 import type { AdminView } from '../../../store/state/tables/admin/admin-view.ts';
 
 export interface NodeSecurityOptions {

@@ -4,8 +4,9 @@
  *
  * Handles, transaction ids and keys need nothing: they are looked up within the topic that the request names.
  */
-import { type Need, onGroup, onTopic } from '../../../protocol/access.ts';
-import { decodeMessageRecord } from '../../../protocol/message-record.ts';
+
+import { decodeMessageRecord } from '../../../protocol/message/message-record.ts';
+import { type Need, onGroup, onTopic } from '../../../protocol/security/access.ts';
 import {
   type AnswerTo,
   BrokerError,

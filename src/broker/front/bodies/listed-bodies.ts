@@ -2,7 +2,7 @@
  * Bodies in the lists that operators ask for. The command line and the page expand every format, but those of version 0.2.0
  * only gzip: so the others are expanded here, as far as one answer has room. The rest stay as they are stored.
  */
-import { compressionOf } from '../../../protocol/compressed-body.ts';
+import { compressionOf } from '../../../protocol/compression/compressed-body.ts';
 import type { MessageContents } from '../../common/broker-api.ts';
 import { type Handlers, read } from '../../group/leader/handlers.ts';
 import type { ReadableBodies } from './readable-bodies.ts';

@@ -12,13 +12,13 @@ import {
   type ExpandedBody,
   type Expansion,
   expandBodies,
-} from '../../../protocol/compressed-body.ts';
+} from '../../../protocol/compression/compressed-body.ts';
 import {
   isBodyCompressed,
   recordFormOf,
   type StoredMessage,
   SYS_FLAG,
-} from '../../../protocol/message-record.ts';
+} from '../../../protocol/message/message-record.ts';
 import { CONSUME_LIMITS } from '../../common/limits.ts';
 import { EXPANDING } from './limits.ts';
 

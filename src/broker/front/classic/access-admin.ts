@@ -2,14 +2,15 @@
  * RocketMQ's tools about users and what they may do. They ask every broker of a cluster in turn, so whoever makes what is
  * there already hears that it is done.
  */
+
+import { RESPONSE_CODE as CODE } from '../../../protocol/remoting/codes.ts';
+import { extText, readExt } from '../../../protocol/remoting/ext-fields.ts';
 import {
   ACTIONS,
   type Action,
   RESOURCE_KINDS,
   type ResourceKind,
-} from '../../../protocol/access.ts';
-import { RESPONSE_CODE as CODE } from '../../../protocol/remoting/codes.ts';
-import { extText, readExt } from '../../../protocol/remoting/ext-fields.ts';
+} from '../../../protocol/security/access.ts';
 import {
   type AccessRuleDescription,
   ask,

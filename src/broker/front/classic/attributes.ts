@@ -1,5 +1,5 @@
 /** RocketMQ's attributes of topics and groups. Each is applied, holds here anyway, or is refused. */
-import { ANY_TYPE, EVERY_TYPE, messageTypeName } from '../../../protocol/message-types.ts';
+import { ANY_TYPE, EVERY_TYPE, messageTypeName } from '../../../protocol/message/message-types.ts';
 import { RESPONSE_CODE as CODE } from '../../../protocol/remoting/codes.ts';
 import type { GroupChangeRequest, TopicChangeRequest } from '../../common/broker-api.ts';
 import { LITE_LIMITS } from '../../common/limits.ts';

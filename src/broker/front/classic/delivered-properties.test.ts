@@ -7,7 +7,7 @@ import {
   decodeMessageRecords,
   encodeMessageRecord,
   SYS_FLAG,
-} from '../../../protocol/message-record.ts';
+} from '../../../protocol/message/message-record.ts';
 import { asDelivered } from './delivered-properties.ts';
 
 const MARKS = ['TRAN_MSG', 'DELAY', 'TIMER_DELAY_MS'];

@@ -8,7 +8,7 @@ import {
   MESSAGE_PROPERTY,
   NAME_END_BYTE,
   VALUE_END_BYTE,
-} from '../../../protocol/message-properties.ts';
+} from '../../../protocol/message/message-properties.ts';
 import {
   MESSAGE_RECORD_LIMITS,
   type MessageLayout,
@@ -16,7 +16,7 @@ import {
   SYS_FLAG,
   SYS_FLAG_AT,
   TOTAL_SIZE_AT,
-} from '../../../protocol/message-record.ts';
+} from '../../../protocol/message/message-record.ts';
 
 /** Before the properties, as u16. */
 const LENGTH_SIZE_BYTES = 2;

@@ -1,11 +1,11 @@
 /** Each request that this port serves. What is not here is refused at once. */
 
-import { type Action, type Needs, onCluster, onGroup } from '../../../protocol/access.ts';
 import {
   RESPONSE_CODE as CODE,
   REQUEST_CODE as REQUEST,
 } from '../../../protocol/remoting/codes.ts';
 import type { Frame } from '../../../protocol/remoting/frame.ts';
+import { type Action, type Needs, onCluster, onGroup } from '../../../protocol/security/access.ts';
 import { BrokerError, type BrokerGateway } from '../../common/broker-api.ts';
 import type { Asker } from '../access/access-gate.ts';
 import {

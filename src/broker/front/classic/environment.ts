@@ -1,8 +1,8 @@
 /** What handlers of the classic port work with. */
 import type { CertificateIdentity } from '../../../io/certificate-identity.ts';
 import type { Clock } from '../../../io/clock.ts';
-import { onTopic } from '../../../protocol/access.ts';
 import type { Frame } from '../../../protocol/remoting/frame.ts';
+import { onTopic } from '../../../protocol/security/access.ts';
 import type { BrokerGateway, CallContext } from '../../common/broker-api.ts';
 import type { BrokerCounters } from '../../common/counters.ts';
 import type { AccessGate, Asker } from '../access/access-gate.ts';

@@ -3,7 +3,7 @@
  * and the body.
  */
 import type { Frame } from '../../../protocol/remoting/frame.ts';
-import { isHmacOf, type Signature } from '../../../protocol/signature.ts';
+import { isHmacOf, type Signature } from '../../../protocol/security/signature.ts';
 
 const SIGNATURE = 'Signature';
 /** Added behind the signature: by hooks that run later, and by versions before 4.9.4. */

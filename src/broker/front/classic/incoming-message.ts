@@ -6,7 +6,7 @@ import {
   MESSAGE_PROPERTY,
   parseProperties,
   splitKeys,
-} from '../../../protocol/message-properties.ts';
+} from '../../../protocol/message/message-properties.ts';
 import { RESPONSE_CODE as CODE } from '../../../protocol/remoting/codes.ts';
 import { SEND_FLAG, type SendHeader, TRANSACTION } from '../../../protocol/remoting/requests.ts';
 import { compressionFlagsOf } from '../../common/body-compression.ts';

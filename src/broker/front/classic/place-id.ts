@@ -1,6 +1,6 @@
 /** RocketMQ's id of a place in the log: address, port and physical offset in hexadecimal digits. */
 import { PhysicalOffset } from '../../../base/units.ts';
-import { parseHostAddress } from '../../../protocol/host-address.ts';
+import { parseHostAddress } from '../../../protocol/message/host-address.ts';
 
 const HEX_DIGITS = '0123456789ABCDEF';
 

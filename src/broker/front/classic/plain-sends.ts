@@ -12,7 +12,13 @@ import { readU64, viewOf } from '../../../base/bytes.ts';
 import type { FrameSpan } from '../../../base/frame-splitter.ts';
 import { RepeatedText } from '../../../base/repeated-text.ts';
 import { PhysicalOffset } from '../../../base/units.ts';
-import { knownHostAddress } from '../../../protocol/host-address.ts';
+import { knownHostAddress } from '../../../protocol/message/host-address.ts';
+import type { ByteSpan } from '../../../protocol/message/message-index-fields.ts';
+import {
+  formatProperties,
+  MESSAGE_PROPERTY,
+  VALUE_END_BYTE,
+} from '../../../protocol/message/message-properties.ts';
 import {
   ANY_QUEUE,
   DECLINED,
@@ -22,12 +28,6 @@ import {
   draftSizeOf,
   writeDraft,
 } from '../../../protocol/message-draft.ts';
-import type { ByteSpan } from '../../../protocol/message-index-fields.ts';
-import {
-  formatProperties,
-  MESSAGE_PROPERTY,
-  VALUE_END_BYTE,
-} from '../../../protocol/message-properties.ts';
 import type { FrameConnection } from '../../../protocol/remoting/frame-connection.ts';
 import { PlainReceiptWriter } from '../../../protocol/remoting/plain-receipt.ts';
 import { PlainSendReader } from '../../../protocol/remoting/plain-send.ts';

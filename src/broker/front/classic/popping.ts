@@ -7,11 +7,11 @@
  */
 
 import { QueueOffset } from '../../../base/units.ts';
-import { encodeMessageRecord } from '../../../protocol/message-record.ts';
-import { U32_MAX } from '../../../protocol/protobuf-bytes.ts';
+import { encodeMessageRecord } from '../../../protocol/message/message-record.ts';
 import { RESPONSE_CODE as CODE } from '../../../protocol/remoting/codes.ts';
 import { type ExtValues, readExt } from '../../../protocol/remoting/ext-fields.ts';
 import { ACK, CHANGE_INVISIBLE, NOTIFICATION, POP } from '../../../protocol/remoting/requests.ts';
+import { U32_MAX } from '../../../protocol/wire/protobuf-bytes.ts';
 import { ask, type DeliveredMessage, type ReceiveRequest } from '../../common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../common/limits.ts';
 import { storedMessageOf } from '../../common/message-contents.ts';

@@ -6,7 +6,7 @@ import {
   encodePlacedRecord,
   messageLayoutAt,
   SYS_FLAG_AT,
-} from '../../../protocol/message-record.ts';
+} from '../../../protocol/message/message-record.ts';
 import { FOUND } from '../../common/limits.ts';
 import { isForeign } from '../bodies/readable-bodies.ts';
 import { asDelivered } from './delivered-properties.ts';

@@ -1,5 +1,5 @@
 /** A consumer answers a message whose producer waits for that. */
-import { MESSAGE_PROPERTY, parseProperties } from '../../../protocol/message-properties.ts';
+import { MESSAGE_PROPERTY, parseProperties } from '../../../protocol/message/message-properties.ts';
 import { RESPONSE_CODE as CODE, REQUEST_CODE } from '../../../protocol/remoting/codes.ts';
 import { readExt } from '../../../protocol/remoting/ext-fields.ts';
 import { SEND_V1, SEND_V2 } from '../../../protocol/remoting/requests.ts';

@@ -3,7 +3,7 @@
  * its group gets messages again.
  */
 import { PhysicalOffset } from '../../../base/units.ts';
-import { MESSAGE_PROPERTY, parseProperties } from '../../../protocol/message-properties.ts';
+import { MESSAGE_PROPERTY, parseProperties } from '../../../protocol/message/message-properties.ts';
 import { RESPONSE_CODE as CODE } from '../../../protocol/remoting/codes.ts';
 import { readExt } from '../../../protocol/remoting/ext-fields.ts';
 import { SEND_BACK, type SendHeader } from '../../../protocol/remoting/requests.ts';

@@ -1,5 +1,5 @@
 /** Producers send a message, or several in one body. */
-import { MESSAGE_PROPERTY, parseProperties } from '../../../protocol/message-properties.ts';
+import { MESSAGE_PROPERTY, parseProperties } from '../../../protocol/message/message-properties.ts';
 import { decodeBatchBody } from '../../../protocol/remoting/batch-body.ts';
 import { REQUEST_CODE } from '../../../protocol/remoting/codes.ts';
 import type { Frame } from '../../../protocol/remoting/frame.ts';

@@ -1,5 +1,5 @@
 /** What tools ask about topics, and do with them. */
-import { messageTypeName } from '../../../protocol/message-types.ts';
+import { messageTypeName } from '../../../protocol/message/message-types.ts';
 import { RESPONSE_CODE as CODE } from '../../../protocol/remoting/codes.ts';
 import { readExt } from '../../../protocol/remoting/ext-fields.ts';
 import { PUT_TOPIC, TOPIC } from '../../../protocol/remoting/requests.ts';

@@ -4,7 +4,7 @@
  */
 
 import { PhysicalOffset } from '../../../base/units.ts';
-import { encodeMessageRecord } from '../../../protocol/message-record.ts';
+import { encodeMessageRecord } from '../../../protocol/message/message-record.ts';
 import { RESPONSE_CODE as CODE, REQUEST_CODE } from '../../../protocol/remoting/codes.ts';
 import { readExt } from '../../../protocol/remoting/ext-fields.ts';
 import { END_TRANSACTION, TRANSACTION } from '../../../protocol/remoting/requests.ts';

@@ -11,7 +11,7 @@ import {
   TOPIC,
 } from '../../../../test/grpc/requests.ts';
 import { setUp } from '../../../../test/grpc/set-up.ts';
-import type { WireMessage } from '../../../protocol/grpc-v2-types.ts';
+import type { WireMessage } from '../../../protocol/grpc-v2/types.ts';
 import { CODE } from './status-codes.ts';
 
 const handleOf = (message: WireMessage | undefined): string =>

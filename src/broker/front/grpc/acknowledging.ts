@@ -4,13 +4,13 @@
  * "invalid handle", so a delivery that is no longer theirs is always answered with one of the two.
  */
 import { assert, unreachable } from '../../../base/assert.ts';
-import { wireTimeToMs } from '../../../protocol/grpc-v2-time.ts';
+import { wireTimeToMs } from '../../../protocol/grpc-v2/time.ts';
 import type {
   AckMessageRequest,
   ChangeInvisibleDurationRequest,
   ForwardToDeadLetterRequest,
   Status,
-} from '../../../protocol/grpc-v2-types.ts';
+} from '../../../protocol/grpc-v2/types.ts';
 import { type AckOutcome, ask, type CallContext } from '../../common/broker-api.ts';
 import type { Caller } from './caller.ts';
 import type { Environment } from './environment.ts';

@@ -1,8 +1,8 @@
 /** Network addresses as text, and the form in which routes tell them to clients. */
 
-import { ADDRESS_SCHEME } from '../../../protocol/grpc-v2-enums.ts';
-import type { Endpoints } from '../../../protocol/grpc-v2-types.ts';
-import { knownHostAddress, parseHostAddress } from '../../../protocol/host-address.ts';
+import { ADDRESS_SCHEME } from '../../../protocol/grpc-v2/enums.ts';
+import type { Endpoints } from '../../../protocol/grpc-v2/types.ts';
+import { knownHostAddress, parseHostAddress } from '../../../protocol/message/host-address.ts';
 
 const IPV4 = /^(25[0-5]|2[0-4]\d|1?\d?\d)(\.(25[0-5]|2[0-4]\d|1?\d?\d)){3}$/;
 const IPV4_PEER = /^[\d.]+:[1-9]\d*$/;

@@ -9,8 +9,8 @@
  * Nothing was taken in then, hence nothing can be doubled.
  */
 import type { Clock } from '../../../io/clock.ts';
-import type { Departure } from '../../../protocol/admin-report.ts';
-import { LANGUAGE } from '../../../protocol/grpc-v2-enums.ts';
+import type { Departure } from '../../../protocol/admin/admin-report.ts';
+import { LANGUAGE } from '../../../protocol/grpc-v2/enums.ts';
 import type { ClientRegistry } from './client-registry.ts';
 import { LEAVE_LIMITS } from './limits.ts';
 import { languageOf } from './settings.ts';

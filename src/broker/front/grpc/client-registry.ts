@@ -7,8 +7,8 @@
  * lost and nothing was heard of it for a grace period, or when it says so itself.
  */
 import type { Clock, Timer } from '../../../io/clock.ts';
-import { LANGUAGE } from '../../../protocol/grpc-v2-enums.ts';
-import type { Settings } from '../../../protocol/grpc-v2-types.ts';
+import { LANGUAGE } from '../../../protocol/grpc-v2/enums.ts';
+import type { Settings } from '../../../protocol/grpc-v2/types.ts';
 import type { BackgroundCalls } from './background-calls.ts';
 import type { Caller } from './caller.ts';
 import {

@@ -1,6 +1,6 @@
 /** Describes the gRPC consumers of this node from the settings on their telemetry streams. */
-import { FILTER_TYPE } from '../../../protocol/grpc-v2-enums.ts';
-import type { FilterExpression } from '../../../protocol/grpc-v2-types.ts';
+import { FILTER_TYPE } from '../../../protocol/grpc-v2/enums.ts';
+import type { FilterExpression } from '../../../protocol/grpc-v2/types.ts';
 import { type ConsumerSource, filterText } from '../sessions/connected-consumers.ts';
 import type { ClientRegistry } from './client-registry.ts';
 import { storageName } from './resource-names.ts';

@@ -4,9 +4,9 @@
  * upper case is the one spelling that all clients agree on.
  */
 import { hash } from 'node:crypto';
-import { DIGEST_TYPE, ENCODING, MESSAGE_TYPE } from '../../../protocol/grpc-v2-enums.ts';
-import { msToWireTime } from '../../../protocol/grpc-v2-time.ts';
-import type { Resource, WireMessage } from '../../../protocol/grpc-v2-types.ts';
+import { DIGEST_TYPE, ENCODING, MESSAGE_TYPE } from '../../../protocol/grpc-v2/enums.ts';
+import { msToWireTime } from '../../../protocol/grpc-v2/time.ts';
+import type { Resource, WireMessage } from '../../../protocol/grpc-v2/types.ts';
 import type { DeliveredMessage } from '../../common/broker-api.ts';
 import { clientName, namespaceOf } from './resource-names.ts';
 

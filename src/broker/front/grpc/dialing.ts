@@ -9,8 +9,8 @@
  * Clients differ in what they make of two addresses; a client that was not tried gets one address.
  */
 
-import { ADDRESS_SCHEME } from '../../../protocol/grpc-v2-enums.ts';
-import type { Address, Endpoints } from '../../../protocol/grpc-v2-types.ts';
+import { ADDRESS_SCHEME } from '../../../protocol/grpc-v2/enums.ts';
+import type { Address, Endpoints } from '../../../protocol/grpc-v2/types.ts';
 
 /** What a client says of itself in the headers of every call. */
 export interface ClientSoftware {

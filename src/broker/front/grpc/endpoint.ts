@@ -14,7 +14,7 @@ import {
   type GrpcServerOptions,
 } from '../../../io/grpc-server.ts';
 import type { InheritedSocket } from '../../../io/inherited-socket.ts';
-import type { Departure } from '../../../protocol/admin-report.ts';
+import type { Departure } from '../../../protocol/admin/admin-report.ts';
 import { serviceDefinition } from '../../../protocol/schema.ts';
 import type { BrokerGateway } from '../../common/broker-api.ts';
 import { type AccessGate, openGate } from '../access/access-gate.ts';

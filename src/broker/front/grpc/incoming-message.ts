@@ -4,9 +4,9 @@
  */
 import { hash } from 'node:crypto';
 import { crc32 } from '../../../base/crc32.ts';
-import { DIGEST_TYPE, ENCODING, MESSAGE_TYPE } from '../../../protocol/grpc-v2-enums.ts';
-import { NANOS_PER_MS, wireTimeToMs } from '../../../protocol/grpc-v2-time.ts';
-import type { Digest, SystemProperties, WireMessage } from '../../../protocol/grpc-v2-types.ts';
+import { DIGEST_TYPE, ENCODING, MESSAGE_TYPE } from '../../../protocol/grpc-v2/enums.ts';
+import { NANOS_PER_MS, wireTimeToMs } from '../../../protocol/grpc-v2/time.ts';
+import type { Digest, SystemProperties, WireMessage } from '../../../protocol/grpc-v2/types.ts';
 import type { OutgoingMessage } from '../../common/broker-api.ts';
 import { MESSAGE_LIMITS } from '../../common/limits.ts';
 import { hasControlCharacter } from '../../common/names.ts';

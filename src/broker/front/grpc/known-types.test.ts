@@ -1,6 +1,6 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import { EVERY_TYPE } from '../../../protocol/message-types.ts';
+import { EVERY_TYPE } from '../../../protocol/message/message-types.ts';
 import { typesKnownTo } from './known-types.ts';
 
 test('a client hears of priorities and lite topics when it knows them, and of no type that it could stumble over', () => {

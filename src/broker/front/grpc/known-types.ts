@@ -2,7 +2,7 @@
  * Which types of messages a client is told that a topic accepts. Java 5.0.5 does not start when a route names a type
  * that it does not know; clients that have priorities and lite topics refuse to send one where the route does not name it.
  */
-import { MESSAGE_TYPES } from '../../../protocol/message-types.ts';
+import { MESSAGE_TYPES } from '../../../protocol/message/message-types.ts';
 import type { ClientSoftware } from './dialing.ts';
 
 /** Every client of RocketMQ 5 knows them. */

@@ -3,12 +3,12 @@
  * was lost, or never arrived, is there again by then.
  */
 
-import { CLIENT_TYPE, LITE_ACTION, OFFSET_POLICY } from '../../../protocol/grpc-v2-enums.ts';
+import { CLIENT_TYPE, LITE_ACTION, OFFSET_POLICY } from '../../../protocol/grpc-v2/enums.ts';
 import type {
   OffsetOption,
   Settings,
   SyncLiteSubscriptionRequest,
-} from '../../../protocol/grpc-v2-types.ts';
+} from '../../../protocol/grpc-v2/types.ts';
 import {
   ask,
   type CallContext,

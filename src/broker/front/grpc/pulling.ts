@@ -5,8 +5,8 @@
 
 import { QueueOffset } from '../../../base/units.ts';
 import type { StreamingCall } from '../../../io/grpc-direct-call.ts';
-import { QUERY_OFFSET_POLICY } from '../../../protocol/grpc-v2-enums.ts';
-import { wireTimeToMs } from '../../../protocol/grpc-v2-time.ts';
+import { QUERY_OFFSET_POLICY } from '../../../protocol/grpc-v2/enums.ts';
+import { wireTimeToMs } from '../../../protocol/grpc-v2/time.ts';
 import type {
   GetOffsetRequest,
   MessageQueue,
@@ -16,8 +16,11 @@ import type {
   Status,
   UpdateOffsetRequest,
   WireMessage,
-} from '../../../protocol/grpc-v2-types.ts';
-import { decodeMessageRecords, type StoredMessage } from '../../../protocol/message-record.ts';
+} from '../../../protocol/grpc-v2/types.ts';
+import {
+  decodeMessageRecords,
+  type StoredMessage,
+} from '../../../protocol/message/message-record.ts';
 import {
   type AnswerTo,
   ask,

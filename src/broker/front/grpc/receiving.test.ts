@@ -10,7 +10,7 @@ import {
   send,
 } from '../../../../test/grpc/requests.ts';
 import { setUp } from '../../../../test/grpc/set-up.ts';
-import type { SystemProperties } from '../../../protocol/grpc-v2-types.ts';
+import type { SystemProperties } from '../../../protocol/grpc-v2/types.ts';
 import type { BrokerGateway } from '../../common/broker-api.ts';
 import { CODE } from './status-codes.ts';
 

@@ -6,8 +6,8 @@
  * "Nothing found" makes clients poll again at once, so it is never said before the wait is over.
  */
 import type { StreamingCall } from '../../../io/grpc-direct-call.ts';
-import { FILTER_TYPE } from '../../../protocol/grpc-v2-enums.ts';
-import { msToWireTime, wireTimeToMs } from '../../../protocol/grpc-v2-time.ts';
+import { FILTER_TYPE } from '../../../protocol/grpc-v2/enums.ts';
+import { msToWireTime, wireTimeToMs } from '../../../protocol/grpc-v2/time.ts';
 import type {
   FilterExpression,
   ReceiveMessageRequest,
@@ -15,7 +15,7 @@ import type {
   Status,
   WireMessage,
   WireTime,
-} from '../../../protocol/grpc-v2-types.ts';
+} from '../../../protocol/grpc-v2/types.ts';
 import {
   ask,
   type DeliveredMessage,

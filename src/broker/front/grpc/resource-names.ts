@@ -6,7 +6,7 @@
  * Clients differ in where they say the namespace: some in every resource, the Node client in sends
  * only, but then always in the `x-mq-namespace` header. The resource wins, the header fills in.
  */
-import type { Resource } from '../../../protocol/grpc-v2-types.ts';
+import type { Resource } from '../../../protocol/grpc-v2/types.ts';
 
 const SEPARATOR = '%';
 const PREFIXES = ['%DLQ%', '%RETRY%'] as const;

@@ -11,7 +11,7 @@ import {
 } from '../../../../test/grpc/requests.ts';
 import { addressPartsOf, setUp } from '../../../../test/grpc/set-up.ts';
 import { NodeId } from '../../../base/units.ts';
-import type { MessageQueue } from '../../../protocol/grpc-v2-types.ts';
+import type { MessageQueue } from '../../../protocol/grpc-v2/types.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { queuesInTurn } from './routes.ts';
 import { CODE } from './status-codes.ts';

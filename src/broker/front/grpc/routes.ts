@@ -10,8 +10,7 @@
  * client that tries again at once nearly always stays in a group, which then recognises the message.
  */
 import type { NodeId } from '../../../base/units.ts';
-import { consumes, type Needs, onTopic } from '../../../protocol/access.ts';
-import { PERMISSION } from '../../../protocol/grpc-v2-enums.ts';
+import { PERMISSION } from '../../../protocol/grpc-v2/enums.ts';
 import type {
   Endpoints,
   MessageQueue,
@@ -19,7 +18,8 @@ import type {
   QueryRouteRequest,
   Resource,
   WireBroker,
-} from '../../../protocol/grpc-v2-types.ts';
+} from '../../../protocol/grpc-v2/types.ts';
+import { consumes, type Needs, onTopic } from '../../../protocol/security/access.ts';
 import { routableNodes } from '../../cluster/routable-nodes.ts';
 import {
   ask,

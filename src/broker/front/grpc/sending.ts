@@ -4,7 +4,7 @@ import type {
   RecallMessageRequest,
   SendMessageRequest,
   Status,
-} from '../../../protocol/grpc-v2-types.ts';
+} from '../../../protocol/grpc-v2/types.ts';
 import { ask, type CallContext, type SendReceipt } from '../../common/broker-api.ts';
 import type { Caller } from './caller.ts';
 import type { Environment } from './environment.ts';

@@ -1,6 +1,6 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type { Settings } from '../../../protocol/grpc-v2-types.ts';
+import type { Settings } from '../../../protocol/grpc-v2/types.ts';
 import { answerSettings, DEFAULT_GROUP_TRAITS } from './settings.ts';
 
 const LANGUAGES = {

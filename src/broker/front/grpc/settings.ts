@@ -4,15 +4,15 @@
  * without batch size asks for nothing, and two languages understand only one kind of backoff each.
  */
 
-import { LANGUAGE } from '../../../protocol/grpc-v2-enums.ts';
-import { msToWireTime } from '../../../protocol/grpc-v2-time.ts';
+import { LANGUAGE } from '../../../protocol/grpc-v2/enums.ts';
+import { msToWireTime } from '../../../protocol/grpc-v2/time.ts';
 import type {
   BackoffPolicy,
   Publishing,
   Settings,
   Subscription,
   WireTime,
-} from '../../../protocol/grpc-v2-types.ts';
+} from '../../../protocol/grpc-v2/types.ts';
 import type { GroupConfig, RetryDelays } from '../../../store/state/derived-state.ts';
 import {
   CONSUME_LIMITS,

@@ -5,7 +5,7 @@
  * The one place where the broker's errors become the protocol's numbers.
  */
 import { unreachable } from '../../../base/assert.ts';
-import type { Status } from '../../../protocol/grpc-v2-types.ts';
+import type { Status } from '../../../protocol/grpc-v2/types.ts';
 import { BrokerError, type BrokerErrorCode } from '../../common/broker-api.ts';
 
 export const CODE = {

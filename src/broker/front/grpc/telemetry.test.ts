@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { status as GRPC_STATUS } from '@grpc/grpc-js';
 import type { StreamEnd, TelemetryConversation } from '../../../../test/grpc/raw-client.ts';
 import { setUp } from '../../../../test/grpc/set-up.ts';
-import type { Settings } from '../../../protocol/grpc-v2-types.ts';
+import type { Settings } from '../../../protocol/grpc-v2/types.ts';
 import { LiteLosses } from '../sessions/lite-losses.ts';
 import { CODE } from './status-codes.ts';
 

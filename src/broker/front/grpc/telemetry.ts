@@ -9,14 +9,14 @@
 import { status as GRPC_STATUS, Metadata, type ServerDuplexStream } from '@grpc/grpc-js';
 import { assert } from '../../../base/assert.ts';
 import type { Timer } from '../../../io/clock.ts';
-import { consumes, type Needs, onGroup, onTopic } from '../../../protocol/access.ts';
-import { FILTER_TYPE, LANGUAGE } from '../../../protocol/grpc-v2-enums.ts';
+import { FILTER_TYPE, LANGUAGE } from '../../../protocol/grpc-v2/enums.ts';
 import type {
   Settings,
   Status,
   TelemetryCommand,
   WireMessage,
-} from '../../../protocol/grpc-v2-types.ts';
+} from '../../../protocol/grpc-v2/types.ts';
+import { consumes, type Needs, onGroup, onTopic } from '../../../protocol/security/access.ts';
 import { checkGroupName } from '../../common/names.ts';
 import { parseSqlFilter } from '../../common/parse-sql-filter.ts';
 import type { Asker } from '../access/access-gate.ts';

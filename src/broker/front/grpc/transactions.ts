@@ -3,8 +3,8 @@
  * one ended that was left without a decision.
  */
 
-import { RESOLUTION } from '../../../protocol/grpc-v2-enums.ts';
-import type { EndTransactionRequest } from '../../../protocol/grpc-v2-types.ts';
+import { RESOLUTION } from '../../../protocol/grpc-v2/enums.ts';
+import type { EndTransactionRequest } from '../../../protocol/grpc-v2/types.ts';
 import {
   ask,
   type CallContext,

@@ -5,8 +5,8 @@
 
 import { InvariantError } from '../../../base/assert.ts';
 import type { RequestCall } from '../../../io/grpc-direct-call.ts';
-import type { Needs } from '../../../protocol/access.ts';
-import type { Status } from '../../../protocol/grpc-v2-types.ts';
+import type { Status } from '../../../protocol/grpc-v2/types.ts';
+import type { Needs } from '../../../protocol/security/access.ts';
 import type { BrokerGateway, CallContext } from '../../common/broker-api.ts';
 import type { Asker } from '../access/access-gate.ts';
 import { askerOfCall } from '../access/grpc-asker.ts';

@@ -8,7 +8,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo, Socket } from 'node:net';
 import { FatalError } from '../../../base/errors.ts';
 import { type ConnectionDoor, putInFront } from '../../../io/grpc-server.ts';
-import { isLoopback } from '../../../protocol/address-range.ts';
+import { isLoopback } from '../../../protocol/security/address-range.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import type { AccessGate } from '../access/access-gate.ts';
 import { parseHostPort } from '../grpc/addresses.ts';

@@ -1,5 +1,5 @@
 /** Metrics for the steps that remain after a restore. */
-import type { Pause } from '../../../protocol/pause.ts';
+import type { Pause } from '../../../protocol/admin/pause.ts';
 import type { NameConflict } from '../../../protocol/requests/status.ts';
 import type { MetricsText } from './metrics-text.ts';
 

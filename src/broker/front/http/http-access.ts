@@ -1,9 +1,9 @@
 /** The permissions that HTTP paths need, and the credentials of a request: Basic, Bearer or a client certificate. */
 import type { IncomingMessage } from 'node:http';
 import { verifiedIdentityOf } from '../../../io/certificate-identity.ts';
-import { type Needs, onCluster } from '../../../protocol/access.ts';
-import { tokenOfHeader } from '../../../protocol/access-token.ts';
-import { signatureOfBasic } from '../../../protocol/signature.ts';
+import { type Needs, onCluster } from '../../../protocol/security/access.ts';
+import { tokenOfHeader } from '../../../protocol/security/access-token.ts';
+import { signatureOfBasic } from '../../../protocol/security/signature.ts';
 import type { AccessGate, Asker } from '../access/access-gate.ts';
 
 export const HEALTH_PATHS: readonly string[] = ['/livez', '/healthz', '/readyz'];

@@ -5,7 +5,7 @@
  */
 
 import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks';
-import { DEPARTURE_STATES, type Departure } from '../../../protocol/admin-report.ts';
+import { DEPARTURE_STATES, type Departure } from '../../../protocol/admin/admin-report.ts';
 import { INSTALL_PHASES } from '../../../protocol/broker-api.ts';
 import type { Role } from '../../../raft/effects.ts';
 import type { ReplicaStatus } from '../../../replica/replica.ts';

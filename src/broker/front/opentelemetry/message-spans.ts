@@ -5,12 +5,12 @@
 import type * as OpenTelemetry from '@opentelemetry/api';
 import { viewOf } from '../../../base/bytes.ts';
 import type { Clock } from '../../../io/clock.ts';
-import { MESSAGE_PROPERTY } from '../../../protocol/message-properties.ts';
+import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import {
   decodeMessageRecord,
   messageIdOf,
   messageLayoutAt,
-} from '../../../protocol/message-record.ts';
+} from '../../../protocol/message/message-record.ts';
 import { LruCache } from '../../../store/state/kv/lru-cache.ts';
 import {
   BrokerError,

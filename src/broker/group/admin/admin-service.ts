@@ -5,7 +5,7 @@ import type {
   sendUnaryData,
   UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import { ADMIN_CALLS, type AdminCall, type AdminReply } from '../../../protocol/admin.ts';
+import { ADMIN_CALLS, type AdminCall, type AdminReply } from '../../../protocol/admin/admin.ts';
 import { type AccessGate, openGate } from '../../front/access/access-gate.ts';
 import { askerOfCall, judgedReply } from '../../front/access/grpc-asker.ts';
 import type { Admin } from './admin.ts';

@@ -18,7 +18,7 @@ import {
   type ChangeOptions,
   isChange,
   NO_OPTIONS,
-} from '../../../protocol/admin.ts';
+} from '../../../protocol/admin/admin.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { LeadershipLost } from '../../common/leadership-lost.ts';
 import { LeaderTime } from '../leader/leader-time.ts';

@@ -1,7 +1,7 @@
 /** How fast members copy the log, from what the leader sees of them now and saw a while ago. */
 import type { NodeId } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
-import type { CatchupReport } from '../../../protocol/admin-report.ts';
+import type { CatchupReport } from '../../../protocol/admin/admin-report.ts';
 import { HANDOVER_LAG_BYTES_MAX } from '../../../raft/limits.ts';
 import { type GroupView, memberOf } from './group-view.ts';
 import { CATCHUP_SAMPLE_MS_MIN, CATCHUP_SAMPLES_MAX, CATCHUP_WINDOW_MS } from './limits.ts';

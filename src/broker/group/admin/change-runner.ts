@@ -11,11 +11,11 @@ import {
   type AdminResponse,
   type ChangedResponse,
   type ChangeOptions,
-} from '../../../protocol/admin.ts';
-import type { Check, Plan } from '../../../protocol/admin-plan.ts';
-import type { Departure } from '../../../protocol/admin-report.ts';
-import type { Pause } from '../../../protocol/pause.ts';
-import { securityText } from '../../../protocol/security.ts';
+} from '../../../protocol/admin/admin.ts';
+import type { Check, Plan } from '../../../protocol/admin/admin-plan.ts';
+import type { Departure } from '../../../protocol/admin/admin-report.ts';
+import type { Pause } from '../../../protocol/admin/pause.ts';
+import { securityText } from '../../../protocol/requests/security.ts';
 import { MEMBER_COUNT_MAX } from '../../../raft/membership.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { AdminOperation } from '../../../store/state/tables/admin/commands.ts';

@@ -1,13 +1,13 @@
 /** Checks as sentences with numbers; the words of those that several kinds of changes share. */
 import type { NodeId } from '../../../base/units.ts';
-import type { ChangeOptions } from '../../../protocol/admin.ts';
+import type { ChangeOptions } from '../../../protocol/admin/admin.ts';
 import type {
   Check,
   CheckId,
   CheckVerdict,
   Plan,
   QuorumArithmetic,
-} from '../../../protocol/admin-plan.ts';
+} from '../../../protocol/admin/admin-plan.ts';
 import { isJoint } from '../../../raft/membership.ts';
 import { type GroupView, isUnderRepair } from './group-view.ts';
 import { arithmeticText, canDecide } from './quorum-arithmetic.ts';

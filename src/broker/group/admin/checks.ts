@@ -7,8 +7,8 @@
 import { unreachable } from '../../../base/assert.ts';
 import { sizeText } from '../../../base/size-text.ts';
 import type { NodeId } from '../../../base/units.ts';
-import type { AdminChange, ChangeOptions } from '../../../protocol/admin.ts';
-import type { Check, Plan } from '../../../protocol/admin-plan.ts';
+import type { AdminChange, ChangeOptions } from '../../../protocol/admin/admin.ts';
+import type { Check, Plan } from '../../../protocol/admin/admin-plan.ts';
 import { HANDOVER_LAG_BYTES_MAX } from '../../../raft/limits.ts';
 import { MEMBER_COUNT_MAX } from '../../../raft/membership.ts';
 import {

@@ -4,7 +4,7 @@
  */
 import { PhysicalOffset } from '../../../base/units.ts';
 import type { Timer } from '../../../io/clock.ts';
-import type { MemberHealth } from '../../../protocol/admin-report.ts';
+import type { MemberHealth } from '../../../protocol/admin/admin-report.ts';
 import { CLOCKS } from '../../common/limits.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import type { OriginMs } from '../leader/steady-clock.ts';

@@ -6,7 +6,7 @@
  * Which entries of a damaged log are whole the leader does not know: none of them counts. Nor does a
  * node that is silent, for its disk may be what has failed. What retention has removed is no loss.
  */
-import type { Check } from '../../../protocol/admin-plan.ts';
+import type { Check } from '../../../protocol/admin/admin-plan.ts';
 import { check, checkOf } from './check-builder.ts';
 import type { Course } from './desired-membership.ts';
 import { type GroupView, isUnderRepair, type MemberView } from './group-view.ts';

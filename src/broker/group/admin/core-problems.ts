@@ -1,7 +1,7 @@
 /** What the core says against a change, in the words of checks. */
 import { unreachable } from '../../../base/assert.ts';
 import { sizeText } from '../../../base/size-text.ts';
-import type { Check } from '../../../protocol/admin-plan.ts';
+import type { Check } from '../../../protocol/admin/admin-plan.ts';
 import { HANDOVER_LAG_BYTES_MAX } from '../../../raft/limits.ts';
 import type { ChangeProblem } from '../../../raft/membership.ts';
 import { check } from './check-builder.ts';

@@ -5,8 +5,8 @@
 
 import { unreachable } from '../../../base/assert.ts';
 import { NodeId } from '../../../base/units.ts';
-import type { AdminChange } from '../../../protocol/admin.ts';
-import type { Pause } from '../../../protocol/pause.ts';
+import type { AdminChange } from '../../../protocol/admin/admin.ts';
+import type { Pause } from '../../../protocol/admin/pause.ts';
 import { isJoint, isMember, type MembershipStep } from '../../../raft/membership.ts';
 import type { GroupView } from './group-view.ts';
 

@@ -2,8 +2,12 @@
 
 import { sizeText } from '../../../base/size-text.ts';
 import type { NodeId } from '../../../base/units.ts';
-import type { Check } from '../../../protocol/admin-plan.ts';
-import type { CheckReport, MemberHealth, NodeHealth } from '../../../protocol/admin-report.ts';
+import type { Check } from '../../../protocol/admin/admin-plan.ts';
+import type {
+  CheckReport,
+  MemberHealth,
+  NodeHealth,
+} from '../../../protocol/admin/admin-report.ts';
 import type { MixedSubscription } from '../consume/subscriptions.ts';
 import { check, checkOf, repairCheck, settledChecks } from './check-builder.ts';
 import { twoCopiesCheck } from './copy-checks.ts';

@@ -6,7 +6,7 @@
 
 import { PhysicalOffset } from '../../../base/units.ts';
 import type { Clock, Timer } from '../../../io/clock.ts';
-import { AdminError } from '../../../protocol/admin.ts';
+import { AdminError } from '../../../protocol/admin/admin.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { LeadershipLost } from '../../common/leadership-lost.ts';

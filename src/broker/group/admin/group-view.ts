@@ -4,10 +4,10 @@
  */
 
 import type { LogIndex, NodeId, Term } from '../../../base/units.ts';
-import type { NodeHealth } from '../../../protocol/admin-report.ts';
-import type { Pause } from '../../../protocol/pause.ts';
+import type { NodeHealth } from '../../../protocol/admin/admin-report.ts';
+import type { Pause } from '../../../protocol/admin/pause.ts';
 import { UNDER_REPAIR } from '../../../protocol/repair-codec.ts';
-import type { Requirement } from '../../../protocol/security.ts';
+import type { Requirement } from '../../../protocol/requests/security.ts';
 import type { Membership } from '../../../raft/membership.ts';
 import type { OperatorLock, RetiredNode } from '../../../store/state/tables/admin/admin-view.ts';
 import { WELL_LAG_SIZE_BYTES_MAX } from './limits.ts';

@@ -1,7 +1,7 @@
 /** Checks for the steps that remain after a restore. Reported only while one remains. */
-import type { Check } from '../../../protocol/admin-plan.ts';
-import type { NodeHealth } from '../../../protocol/admin-report.ts';
-import { type Pause, pausedText } from '../../../protocol/pause.ts';
+import type { Check } from '../../../protocol/admin/admin-plan.ts';
+import type { NodeHealth } from '../../../protocol/admin/admin-report.ts';
+import { type Pause, pausedText } from '../../../protocol/admin/pause.ts';
 import { checkOf } from './check-builder.ts';
 
 export function historyChecks(paused: readonly Pause[], healths: readonly NodeHealth[]): Check[] {

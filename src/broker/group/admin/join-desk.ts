@@ -5,8 +5,8 @@
  */
 
 import { unreachable } from '../../../base/assert.ts';
-import { AdminError, type JoinGrant, type JoinRequest } from '../../../protocol/admin.ts';
-import { securityText, shortfallOf } from '../../../protocol/security.ts';
+import { AdminError, type JoinGrant, type JoinRequest } from '../../../protocol/admin/admin.ts';
+import { securityText, shortfallOf } from '../../../protocol/requests/security.ts';
 import type { Member, Membership } from '../../../raft/membership.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { AdminOutcome } from '../../../store/state/tables/admin/admin-view.ts';

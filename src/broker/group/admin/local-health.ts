@@ -1,9 +1,9 @@
 /** How this node is, in its own words; needs no leader. */
 
 import type { Clock } from '../../../io/clock.ts';
-import type { NodeHealth } from '../../../protocol/admin-report.ts';
+import type { NodeHealth } from '../../../protocol/admin/admin-report.ts';
 import type { RoomReport } from '../../../protocol/broker-api.ts';
-import type { SecurityReport } from '../../../protocol/security.ts';
+import type { SecurityReport } from '../../../protocol/requests/security.ts';
 import type { Replica, ReplicaStatus } from '../../../replica/replica.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import type { NodeFacts } from './admin-ports.ts';

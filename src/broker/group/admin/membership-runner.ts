@@ -8,9 +8,9 @@
 import { assert, InvariantError, unreachable } from '../../../base/assert.ts';
 import { sizeText } from '../../../base/size-text.ts';
 import type { NodeId } from '../../../base/units.ts';
-import type { ChangedResponse, ChangeOptions, JoinTicket } from '../../../protocol/admin.ts';
-import type { Check, Plan, PlanStep } from '../../../protocol/admin-plan.ts';
-import type { CatchupReport } from '../../../protocol/admin-report.ts';
+import type { ChangedResponse, ChangeOptions, JoinTicket } from '../../../protocol/admin/admin.ts';
+import type { Check, Plan, PlanStep } from '../../../protocol/admin/admin-plan.ts';
+import type { CatchupReport } from '../../../protocol/admin/admin-report.ts';
 import type { MembershipStep } from '../../../raft/membership.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import { LeadershipLost } from '../../common/leadership-lost.ts';

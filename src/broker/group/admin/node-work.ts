@@ -1,7 +1,7 @@
 /** Work that one node does for itself, here or on the member that is named. */
 import { BrokerCallFailure } from '../../../client/broker-call-client.ts';
 import type { Clock } from '../../../io/clock.ts';
-import { type AdminChange, AdminError, NO_OPTIONS } from '../../../protocol/admin.ts';
+import { type AdminChange, AdminError, NO_OPTIONS } from '../../../protocol/admin/admin.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { AdminTransport, NodeTasks } from './admin-ports.ts';
 import { type GroupView, memberOf } from './group-view.ts';

@@ -3,9 +3,14 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { LogIndex, NodeId, Term } from '../../../base/units.ts';
-import { type AdminChange, NO_OPTIONS } from '../../../protocol/admin.ts';
-import { ALLOWANCES, type Allowance, type Check, type Plan } from '../../../protocol/admin-plan.ts';
-import type { NodeHealth } from '../../../protocol/admin-report.ts';
+import { type AdminChange, NO_OPTIONS } from '../../../protocol/admin/admin.ts';
+import {
+  ALLOWANCES,
+  type Allowance,
+  type Check,
+  type Plan,
+} from '../../../protocol/admin/admin-plan.ts';
+import type { NodeHealth } from '../../../protocol/admin/admin-report.ts';
 import { HANDOVER_LAG_BYTES_MAX } from '../../../raft/limits.ts';
 import type { Membership } from '../../../raft/membership.ts';
 import { applySteps, leaveJoint } from '../../../raft/membership-change.ts';

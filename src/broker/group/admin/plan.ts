@@ -3,8 +3,13 @@
 import { unreachable } from '../../../base/assert.ts';
 import { crc32 } from '../../../base/crc32.ts';
 import type { NodeId } from '../../../base/units.ts';
-import type { AdminChange } from '../../../protocol/admin.ts';
-import type { Plan, PlanStep, QuorumArithmetic, StepKind } from '../../../protocol/admin-plan.ts';
+import type { AdminChange } from '../../../protocol/admin/admin.ts';
+import type {
+  Plan,
+  PlanStep,
+  QuorumArithmetic,
+  StepKind,
+} from '../../../protocol/admin/admin-plan.ts';
 import { HANDOVER_LAG_BYTES_MAX } from '../../../raft/limits.ts';
 import {
   actionOf,

@@ -10,7 +10,7 @@ import {
   type AdminRequest,
   type AdminResponse,
   type JoinRequest,
-} from '../../../protocol/admin.ts';
+} from '../../../protocol/admin/admin.ts';
 import type { AnswerOf, RequestOf } from '../../../protocol/requests/define-request.ts';
 import { freshAnswer } from '../leader/fresh-answer.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';

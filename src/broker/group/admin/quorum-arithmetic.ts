@@ -1,6 +1,6 @@
 /** How many failures a set of voters survives, given who is well. */
 import type { NodeId } from '../../../base/units.ts';
-import type { QuorumArithmetic } from '../../../protocol/admin-plan.ts';
+import type { QuorumArithmetic } from '../../../protocol/admin/admin-plan.ts';
 import { majorityOf } from '../../../raft/quorum.ts';
 
 export function arithmeticOf(

@@ -4,7 +4,7 @@ import type {
   FeaturesReport,
   MemberReport,
   MembersReport,
-} from '../../../protocol/admin-report.ts';
+} from '../../../protocol/admin/admin-report.ts';
 import type { Member, Membership } from '../../../raft/membership.ts';
 import type { Replica, ReplicaStatus } from '../../../replica/replica.ts';
 import { EVENTS_PER_ANSWER_MAX } from './limits.ts';

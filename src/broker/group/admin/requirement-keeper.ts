@@ -3,8 +3,8 @@
  * or one that a recovery has dropped. It is an ordinary change, so it waits until every member can comply.
  */
 import type { Clock, Timer } from '../../../io/clock.ts';
-import { AdminError } from '../../../protocol/admin.ts';
-import { REQUIRABLE, type Requirement } from '../../../protocol/security.ts';
+import { AdminError } from '../../../protocol/admin/admin.ts';
+import { REQUIRABLE, type Requirement } from '../../../protocol/requests/security.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { LeadershipLost } from '../../common/leadership-lost.ts';

@@ -1,7 +1,7 @@
 /** What the group requires of every node: the step and the checks of a change, and what `check` says about it. */
-import type { AdminChange } from '../../../protocol/admin.ts';
-import type { Check } from '../../../protocol/admin-plan.ts';
-import type { NodeHealth } from '../../../protocol/admin-report.ts';
+import type { AdminChange } from '../../../protocol/admin/admin.ts';
+import type { Check } from '../../../protocol/admin/admin-plan.ts';
+import type { NodeHealth } from '../../../protocol/admin/admin-report.ts';
 import {
   ASPECTS,
   inForce,
@@ -13,7 +13,7 @@ import {
   type SecurityReport,
   securityText,
   shortfallOf,
-} from '../../../protocol/security.ts';
+} from '../../../protocol/requests/security.ts';
 import { check, checkOf } from './check-builder.ts';
 import { type GroupView, isWell, type MemberView } from './group-view.ts';
 

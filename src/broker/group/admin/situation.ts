@@ -5,8 +5,8 @@
 import { unreachable } from '../../../base/assert.ts';
 import type { LogIndex, NodeId } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
-import { AdminError } from '../../../protocol/admin.ts';
-import type { Departure } from '../../../protocol/admin-report.ts';
+import { AdminError } from '../../../protocol/admin/admin.ts';
+import type { Departure } from '../../../protocol/admin/admin-report.ts';
 import { isJoint } from '../../../raft/membership.ts';
 import type { Replica, TransferOutcome } from '../../../replica/replica.ts';
 import { LeadershipLost } from '../../common/leadership-lost.ts';

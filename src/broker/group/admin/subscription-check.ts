@@ -1,5 +1,5 @@
 /** Of the consumers: members of one group with different filters skip each other's messages. */
-import type { Check } from '../../../protocol/admin-plan.ts';
+import type { Check } from '../../../protocol/admin/admin-plan.ts';
 import type { MessageFilter } from '../../common/broker-api.ts';
 import { quoted } from '../../common/names.ts';
 import type { MixedSubscription, Subscriber } from '../consume/subscriptions.ts';

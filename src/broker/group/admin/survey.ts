@@ -6,8 +6,8 @@
 import type { NodeId } from '../../../base/units.ts';
 import { BrokerCallFailure } from '../../../client/broker-call-client.ts';
 import type { Clock } from '../../../io/clock.ts';
-import { type AdminReply, NO_OPTIONS } from '../../../protocol/admin.ts';
-import type { MemberHealth, NodeHealth } from '../../../protocol/admin-report.ts';
+import { type AdminReply, NO_OPTIONS } from '../../../protocol/admin/admin.ts';
+import type { MemberHealth, NodeHealth } from '../../../protocol/admin/admin-report.ts';
 import type { Member } from '../../../raft/membership.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { AdminTransport } from './admin-ports.ts';

@@ -1,8 +1,8 @@
 /** Whether a learner is fit to become a voter: there, with the log, with room, and with a disk that is quick. */
 import { sizeText } from '../../../base/size-text.ts';
 import type { NodeId } from '../../../base/units.ts';
-import type { ChangeOptions } from '../../../protocol/admin.ts';
-import type { Check } from '../../../protocol/admin-plan.ts';
+import type { ChangeOptions } from '../../../protocol/admin/admin.ts';
+import type { Check } from '../../../protocol/admin/admin-plan.ts';
 import { HANDOVER_LAG_BYTES_MAX } from '../../../raft/limits.ts';
 import { check, checkOf } from './check-builder.ts';
 import { type GroupView, isUnderRepair, type MemberView } from './group-view.ts';

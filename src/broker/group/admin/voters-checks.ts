@@ -1,12 +1,12 @@
 /** The arithmetic of a change of voters: before, while both sets decide, and after. */
 import type { NodeId } from '../../../base/units.ts';
-import type { ChangeOptions } from '../../../protocol/admin.ts';
+import type { ChangeOptions } from '../../../protocol/admin/admin.ts';
 import type {
   Allowance,
   Check,
   CheckVerdict,
   QuorumArithmetic,
-} from '../../../protocol/admin-plan.ts';
+} from '../../../protocol/admin/admin-plan.ts';
 import { checkOf, quorumCheck } from './check-builder.ts';
 import type { Course, DesiredMembership } from './desired-membership.ts';
 import { type GroupView, isWell, isWellIn, memberOf } from './group-view.ts';

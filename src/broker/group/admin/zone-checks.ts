@@ -3,7 +3,7 @@
  * the group stands still without it. Worth a word and never a refusal: two zones cannot do better.
  */
 import type { NodeId } from '../../../base/units.ts';
-import type { Check } from '../../../protocol/admin-plan.ts';
+import type { Check } from '../../../protocol/admin/admin-plan.ts';
 import { majorityOf } from '../../../raft/quorum.ts';
 import { checkOf } from './check-builder.ts';
 import { type GroupView, memberOf } from './group-view.ts';

@@ -3,9 +3,9 @@
  * SQL has to read it: what it found is remembered, and plans are made of that.
  */
 import type { PhysicalOffset } from '../../../base/units.ts';
-import { tagsCodeOf } from '../../../protocol/java-hash.ts';
-import { MESSAGE_PROPERTY } from '../../../protocol/message-properties.ts';
-import { type StoredMessage, tagOf } from '../../../protocol/message-record.ts';
+import { tagsCodeOf } from '../../../protocol/message/java-hash.ts';
+import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
+import { type StoredMessage, tagOf } from '../../../protocol/message/message-record.ts';
 import { evaluate } from '../../../protocol/sql-filter/evaluate.ts';
 import {
   formatSqlExpression,

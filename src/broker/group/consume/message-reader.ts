@@ -2,12 +2,12 @@
 import { assert } from '../../../base/assert.ts';
 import { viewOf } from '../../../base/bytes.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';
+import { recordPlaceAt } from '../../../protocol/log/records.ts';
 import {
   decodeMessageRecord,
   type StoredMessage,
   TOTAL_SIZE_AT,
-} from '../../../protocol/message-record.ts';
-import { recordPlaceAt } from '../../../protocol/records.ts';
+} from '../../../protocol/message/message-record.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import { type CommitLog, EntriesGone } from '../../../store/log/commit-log.ts';

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { PhysicalOffset, QueueOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
-import { encodeMessageRecord } from '../../../protocol/message-record.ts';
+import { encodeMessageRecord } from '../../../protocol/message/message-record.ts';
 import { CONSUME_LIMITS, SCAN } from '../../common/limits.ts';
 import type { Condition, Matcher } from './matcher.ts';
 import { RecordScan } from './record-scan.ts';

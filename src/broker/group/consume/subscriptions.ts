@@ -6,7 +6,7 @@
  * In memory only: a new leader begins anew, and finds out a little later.
  */
 import type { Clock } from '../../../io/clock.ts';
-import { type StoredMessage, tagOf } from '../../../protocol/message-record.ts';
+import { type StoredMessage, tagOf } from '../../../protocol/message/message-record.ts';
 import type { MessageFilter, ReceiveRequest } from '../../common/broker-api.ts';
 import type { BrokerCounters } from '../../common/counters.ts';
 import { SUBSCRIPTIONS as LIMITS } from '../../common/limits.ts';

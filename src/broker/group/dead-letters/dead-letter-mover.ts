@@ -7,7 +7,7 @@
 
 import { assert } from '../../../base/assert.ts';
 import type { Term } from '../../../base/units.ts';
-import type { StoredMessage } from '../../../protocol/message-record.ts';
+import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { DeathReason } from '../../../protocol/requests/dead-letters.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type {

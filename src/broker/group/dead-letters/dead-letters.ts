@@ -11,8 +11,8 @@
 
 import { assert } from '../../../base/assert.ts';
 import { PhysicalOffset, QueueOffset, type Term } from '../../../base/units.ts';
-import { MESSAGE_PROPERTY } from '../../../protocol/message-properties.ts';
-import { messageIdOf, type StoredMessage } from '../../../protocol/message-record.ts';
+import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
+import { messageIdOf, type StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { GroupConfig, QueueUnit } from '../../../store/state/derived-state.ts';
 import { replays } from '../../../store/state/tables/dead-letters/replay-table.ts';

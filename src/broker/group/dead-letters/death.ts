@@ -4,7 +4,7 @@
  * in the log; its letter has none, and waits for no other.
  */
 import { QueueOffset } from '../../../base/units.ts';
-import { isPropertyText } from '../../../protocol/message-properties.ts';
+import { isPropertyText } from '../../../protocol/message/message-properties.ts';
 import { DEATH_REASONS, type Death } from '../../../protocol/requests/dead-letters.ts';
 
 export interface DeathInGroup extends Death {

@@ -13,7 +13,7 @@ import {
   QUEUE_OFFSET_AT,
   queuedRecordOf,
   verifyBody,
-} from '../../../protocol/message-record.ts';
+} from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import { type CommitLog, EntriesGone } from '../../../store/log/commit-log.ts';
 import type { TopicConfig } from '../../../store/state/derived-state.ts';

@@ -4,7 +4,7 @@
  */
 
 import type { Clock, Timer } from '../../../io/clock.ts';
-import type { Pause } from '../../../protocol/pause.ts';
+import type { Pause } from '../../../protocol/admin/pause.ts';
 import type { DerivedState, RecordResult } from '../../../store/state/derived-state.ts';
 import type { HoldKind } from '../../../store/state/tables/holds/hold-table.ts';
 import { HOLDS } from '../../common/limits.ts';

@@ -3,7 +3,7 @@
  * and its hold says so. Its name stays, so a recall finds it.
  */
 import type { PhysicalOffset } from '../../../base/units.ts';
-import { writeStoreTimestamp } from '../../../protocol/message-record.ts';
+import { writeStoreTimestamp } from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { HoldOfTopic } from '../../../store/state/tables/holds/holds-view.ts';
 import { HOLDS } from '../../common/limits.ts';

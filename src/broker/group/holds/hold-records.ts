@@ -4,7 +4,7 @@ import {
   encodeMessageRecord,
   type StoredMessage,
   SYS_FLAG,
-} from '../../../protocol/message-record.ts';
+} from '../../../protocol/message/message-record.ts';
 import type { TopicConfig } from '../../../store/state/derived-state.ts';
 import type { HoldKind } from '../../../store/state/tables/holds/hold-table.ts';
 import { commandRecord, type EncodedRecord } from '../leader/proposer.ts';

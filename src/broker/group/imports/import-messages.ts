@@ -9,9 +9,12 @@ import {
   FIFO_TYPE,
   MESSAGE_GROUP_PROPERTY,
   MESSAGE_PROPERTY,
-} from '../../../protocol/message-properties.ts';
-import { decodeMessageRecord, type StoredMessage } from '../../../protocol/message-record.ts';
-import { MESSAGE_TYPES } from '../../../protocol/message-types.ts';
+} from '../../../protocol/message/message-properties.ts';
+import {
+  decodeMessageRecord,
+  type StoredMessage,
+} from '../../../protocol/message/message-record.ts';
+import { MESSAGE_TYPES } from '../../../protocol/message/message-types.ts';
 import { SEND_FLAG } from '../../../protocol/remoting/requests.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/tables/commands.ts';

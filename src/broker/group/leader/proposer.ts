@@ -7,7 +7,7 @@
 
 import { assert } from '../../../base/assert.ts';
 import type { Term } from '../../../base/units.ts';
-import { UnstorableValue } from '../../../protocol/protobuf-bytes.ts';
+import { UnstorableValue } from '../../../protocol/wire/protobuf-bytes.ts';
 import type { RefusalReason, Replica } from '../../../replica/replica.ts';
 import type { RecordResult } from '../../../store/state/derived-state.ts';
 import { type Command, encodeCommandRecord } from '../../../store/state/tables/commands.ts';

@@ -3,17 +3,17 @@ import { viewOf } from '../../../base/bytes.ts';
 import { KIB } from '../../../base/sizes.ts';
 import { Slab } from '../../../base/slab.ts';
 import {
-  type DraftPlace,
-  placedSizeOf,
-  writePlacedDraft,
-} from '../../../protocol/message-draft.ts';
-import {
   MESSAGE_OVERHEAD_BYTES,
   type MessageLayout,
   recordFormOf,
   type StoredMessage,
   writeMessageRecord,
-} from '../../../protocol/message-record.ts';
+} from '../../../protocol/message/message-record.ts';
+import {
+  type DraftPlace,
+  placedSizeOf,
+  writePlacedDraft,
+} from '../../../protocol/message-draft.ts';
 import type { RecordsProposal } from '../../../replica/replica.ts';
 import type { OutgoingMessage } from '../../common/broker-api.ts';
 

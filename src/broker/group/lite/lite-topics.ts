@@ -9,7 +9,7 @@
 import { assert } from '../../../base/assert.ts';
 import type { QueueOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
-import { MESSAGE_TYPES } from '../../../protocol/message-types.ts';
+import { MESSAGE_TYPES } from '../../../protocol/message/message-types.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { LruCache } from '../../../store/state/kv/lru-cache.ts';
 import {

@@ -1,6 +1,6 @@
 /** Turns the commands of the log, in their order, into the events of one message. */
 import type { PhysicalOffset } from '../../../base/units.ts';
-import type { StoredMessage } from '../../../protocol/message-record.ts';
+import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/tables/commands.ts';
 import type { DeliverCommand } from '../../../store/state/tables/consumers/commands.ts';

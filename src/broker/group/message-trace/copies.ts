@@ -1,7 +1,7 @@
 /** The records of one message: held, queued, and copied as a retry or a dead letter. The key index finds them without a scan. */
 import type { PhysicalOffset } from '../../../base/units.ts';
-import { MESSAGE_PROPERTY } from '../../../protocol/message-properties.ts';
-import { messageIdOf, type StoredMessage } from '../../../protocol/message-record.ts';
+import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
+import { messageIdOf, type StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { MessageTraceRequest, TraceEvent } from '../../common/broker-api.ts';

@@ -11,7 +11,7 @@
  * former took.
  */
 import { advance, QueueOffset } from '../../../base/units.ts';
-import { NO_ORDER } from '../../../protocol/message-group.ts';
+import { NO_ORDER } from '../../../protocol/message/message-group.ts';
 import type {
   DerivedState,
   GroupConfig,

@@ -1,6 +1,6 @@
 /** Look-ups among the messages in flight, for all services: how they are found is said here only. */
 import type { QueueOffset } from '../../../base/units.ts';
-import { NO_ORDER } from '../../../protocol/message-group.ts';
+import { NO_ORDER } from '../../../protocol/message/message-group.ts';
 import type { DerivedState, InFlight, TopicConfig } from '../../../store/state/derived-state.ts';
 
 /** One delivery of one message. */

@@ -11,7 +11,7 @@
 import { assert } from '../../../base/assert.ts';
 import type { QueueOffset, Term } from '../../../base/units.ts';
 import type { Clock, Timer } from '../../../io/clock.ts';
-import type { StoredMessage } from '../../../protocol/message-record.ts';
+import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { GroupConfig, TopicConfig } from '../../../store/state/derived-state.ts';
 import {

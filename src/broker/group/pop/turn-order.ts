@@ -7,7 +7,7 @@
  * several of a group in one answer. It must be one: two answers are handled side by side.
  */
 import { advance, type QueueOffset } from '../../../base/units.ts';
-import { NO_ORDER } from '../../../protocol/message-group.ts';
+import { NO_ORDER } from '../../../protocol/message/message-group.ts';
 import type { DerivedState, InFlight } from '../../../store/state/derived-state.ts';
 import type { QueueOrderView } from '../../../store/state/tables/consumers/queue-order.ts';
 import type { WaitingMessages } from '../../../store/state/tables/consumers/waiting-messages.ts';

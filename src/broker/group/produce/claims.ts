@@ -1,5 +1,5 @@
 /** The messages that are being proposed. A retry waits for the outcome of the first attempt instead of racing it. */
-import type { ByteSpan } from '../../../protocol/message-index-fields.ts';
+import type { ByteSpan } from '../../../protocol/message/message-index-fields.ts';
 import { idHashOf, idTermOf } from '../../../store/state/tables/messages/index-terms.ts';
 import type { Attempt } from './recent-sends.ts';
 

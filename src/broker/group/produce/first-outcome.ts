@@ -2,7 +2,7 @@
  * Whether an earlier copy of a message is still what its receipt promised. Only then may a repeated send get that receipt
  * and store nothing. A copy that was rolled back, recalled, purged or deleted with its topic promises nothing any more.
  */
-import type { StoredMessage } from '../../../protocol/message-record.ts';
+import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
 import { idTermOf } from '../../../store/state/tables/messages/index-terms.ts';

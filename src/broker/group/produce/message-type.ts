@@ -7,7 +7,7 @@ import {
   EVERY_TYPE,
   MESSAGE_TYPES,
   messageTypeName,
-} from '../../../protocol/message-types.ts';
+} from '../../../protocol/message/message-types.ts';
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
 import { CLASSIC_EXEMPTION, topicTypes } from '../../../store/state/tables/topics/topic-types.ts';
 import { BrokerError, type OutgoingMessage } from '../../common/broker-api.ts';

@@ -11,8 +11,8 @@
 import { assert } from '../../../base/assert.ts';
 import { InFlightMap } from '../../../base/in-flight-map.ts';
 import { advance, type QueueOffset, type Term } from '../../../base/units.ts';
-import type { HostAddress } from '../../../protocol/host-address.ts';
-import type { MessageLayout, StoredMessage } from '../../../protocol/message-record.ts';
+import type { HostAddress } from '../../../protocol/message/host-address.ts';
+import type { MessageLayout, StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { DerivedState, RecordResult } from '../../../store/state/derived-state.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { LeadershipLost } from '../../common/leadership-lost.ts';

@@ -8,7 +8,7 @@
  */
 import { CorruptionError } from '../../../base/errors.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';
-import type { StoredMessage } from '../../../protocol/message-record.ts';
+import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { MessagePlace as QueuedPlace } from '../../../store/state/derived-state.ts';
 import { LruCache } from '../../../store/state/kv/lru-cache.ts';

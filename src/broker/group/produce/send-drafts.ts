@@ -10,14 +10,8 @@ import { tryReadU64, viewOf, writeU64 } from '../../../base/bytes.ts';
 import { CorruptionError } from '../../../base/errors.ts';
 import { RepeatedText } from '../../../base/repeated-text.ts';
 import type { Term } from '../../../base/units.ts';
-import { type HostAddress, PORT_MAX } from '../../../protocol/host-address.ts';
-import {
-  ANY_QUEUE,
-  DRAFT_RECEIPT,
-  declinedReceipts,
-  placedSizeOf,
-} from '../../../protocol/message-draft.ts';
-import type { ByteSpan } from '../../../protocol/message-index-fields.ts';
+import { type HostAddress, PORT_MAX } from '../../../protocol/message/host-address.ts';
+import type { ByteSpan } from '../../../protocol/message/message-index-fields.ts';
 import {
   BORN_TIMESTAMP_AT,
   hostOf,
@@ -28,8 +22,14 @@ import {
   QUEUE_ID_AT,
   SYS_FLAG,
   SYS_FLAG_AT,
-} from '../../../protocol/message-record.ts';
-import { MESSAGE_TYPES } from '../../../protocol/message-types.ts';
+} from '../../../protocol/message/message-record.ts';
+import { MESSAGE_TYPES } from '../../../protocol/message/message-types.ts';
+import {
+  ANY_QUEUE,
+  DRAFT_RECEIPT,
+  declinedReceipts,
+  placedSizeOf,
+} from '../../../protocol/message-draft.ts';
 import type { TopicConfig } from '../../../store/state/derived-state.ts';
 import { IndexTerms, idHashOf } from '../../../store/state/tables/messages/index-terms.ts';
 import { BrokerError, type SendDraftsRequest } from '../../common/broker-api.ts';

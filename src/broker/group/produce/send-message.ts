@@ -9,8 +9,8 @@
 
 import { assert } from '../../../base/assert.ts';
 import type { PhysicalOffset, Term } from '../../../base/units.ts';
-import { queueOfGroup } from '../../../protocol/message-group.ts';
-import { MESSAGE_TYPES } from '../../../protocol/message-types.ts';
+import { queueOfGroup } from '../../../protocol/message/message-group.ts';
+import { MESSAGE_TYPES } from '../../../protocol/message/message-types.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
 import { LruCache } from '../../../store/state/kv/lru-cache.ts';

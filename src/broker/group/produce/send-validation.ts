@@ -3,8 +3,12 @@
  * dead letter. The classes of error are those of RocketMQ's proxy; each sentence names the value, the limit and the way out.
  */
 
-import { knownHostAddress } from '../../../protocol/host-address.ts';
-import { isPropertyText, joinKeys, splitKeys } from '../../../protocol/message-properties.ts';
+import { knownHostAddress } from '../../../protocol/message/host-address.ts';
+import {
+  isPropertyText,
+  joinKeys,
+  splitKeys,
+} from '../../../protocol/message/message-properties.ts';
 import {
   BrokerError,
   type BrokerErrorCode,

@@ -8,7 +8,10 @@ import { joinBytes } from '../../../base/bytes.ts';
 import type { QueueOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { AnswerTo } from '../../../protocol/broker-api.ts';
-import { decodeMessageRecord, encodePlacedRecord } from '../../../protocol/message-record.ts';
+import {
+  decodeMessageRecord,
+  encodePlacedRecord,
+} from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import { BrokerError, type PullOutcome, type PullRequest } from '../../common/broker-api.ts';
 import type { BrokerCounters } from '../../common/counters.ts';

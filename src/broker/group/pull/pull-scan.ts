@@ -5,7 +5,7 @@
  * one of them still holds is waited for.
  */
 import { advance, QueueOffset } from '../../../base/units.ts';
-import { NO_ORDER } from '../../../protocol/message-group.ts';
+import { NO_ORDER } from '../../../protocol/message/message-group.ts';
 import type { DerivedState, HeldMessages, QueueUnit } from '../../../store/state/derived-state.ts';
 import { CONSUME_LIMITS } from '../../common/limits.ts';
 import type { GroupQueue } from './pull-turns.ts';

@@ -3,8 +3,8 @@
  * it: one message object may be sent many times, and one record may fail again after a reset.
  */
 import { PhysicalOffset, QueueOffset } from '../../../base/units.ts';
-import { MESSAGE_PROPERTY } from '../../../protocol/message-properties.ts';
-import { messageIdOf, type StoredMessage } from '../../../protocol/message-record.ts';
+import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
+import { messageIdOf, type StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import { RETRY_HAND_OVER as LIMITS } from '../../common/limits.ts';
 import { retryTopicOf } from '../../common/names.ts';

@@ -10,7 +10,7 @@
 
 import { assert } from '../../../base/assert.ts';
 import { advance, QueueOffset } from '../../../base/units.ts';
-import type { StoredMessage } from '../../../protocol/message-record.ts';
+import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import { replays } from '../../../store/state/tables/dead-letters/replay-table.ts';
 import type { BrokerCounters } from '../../common/counters.ts';

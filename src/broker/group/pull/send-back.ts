@@ -8,8 +8,8 @@
 
 import { type LogIndex, PhysicalOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
-import { MESSAGE_PROPERTY } from '../../../protocol/message-properties.ts';
-import { messageIdOf, type StoredMessage } from '../../../protocol/message-record.ts';
+import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
+import { messageIdOf, type StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { GroupConfig } from '../../../store/state/derived-state.ts';
 import { LruCache } from '../../../store/state/kv/lru-cache.ts';

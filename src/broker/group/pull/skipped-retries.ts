@@ -4,7 +4,7 @@
  * and the hand-over pass it.
  */
 import { advance, PhysicalOffset, QueueOffset } from '../../../base/units.ts';
-import type { StoredMessage } from '../../../protocol/message-record.ts';
+import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/tables/commands.ts';

@@ -2,7 +2,10 @@
 
 import { concatBytes } from '../../../base/bytes.ts';
 import { advance, QueueOffset } from '../../../base/units.ts';
-import { encodePlacedRecord, type StoredMessage } from '../../../protocol/message-record.ts';
+import {
+  encodePlacedRecord,
+  type StoredMessage,
+} from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { FindByKeyRequest, QueueStats } from '../../common/broker-api.ts';

@@ -1,7 +1,11 @@
 /** Shows messages to operators, and where each group stands with them. Nothing is consumed, and nothing is written. */
 
 import { type PhysicalOffset, QueueOffset } from '../../../base/units.ts';
-import { keysOf, messageIdOf, type StoredMessage } from '../../../protocol/message-record.ts';
+import {
+  keysOf,
+  messageIdOf,
+  type StoredMessage,
+} from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';

@@ -8,8 +8,8 @@
 import { assert } from '../../../base/assert.ts';
 import { viewOf } from '../../../base/bytes.ts';
 import type { Clock } from '../../../io/clock.ts';
+import { messageLayoutAt } from '../../../protocol/message/message-record.ts';
 import { declinedReceipts } from '../../../protocol/message-draft.ts';
-import { messageLayoutAt } from '../../../protocol/message-record.ts';
 import type { QuotaMeasure } from '../../../protocol/quota.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { idTermOf } from '../../../store/state/tables/messages/index-terms.ts';

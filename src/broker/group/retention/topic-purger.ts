@@ -5,7 +5,7 @@
 
 import { assert } from '../../../base/assert.ts';
 import { advance, PhysicalOffset, type QueueOffset } from '../../../base/units.ts';
-import type { StoredMessage } from '../../../protocol/message-record.ts';
+import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';

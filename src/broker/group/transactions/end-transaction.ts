@@ -8,8 +8,8 @@ import type { PhysicalOffset } from '../../../base/units.ts';
 import {
   CHECK_TIMES_PROPERTY,
   TRANSACTION_ID_PROPERTY,
-} from '../../../protocol/message-properties.ts';
-import type { StoredMessage } from '../../../protocol/message-record.ts';
+} from '../../../protocol/message/message-properties.ts';
+import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { TopicConfig } from '../../../store/state/derived-state.ts';
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';

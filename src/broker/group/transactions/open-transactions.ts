@@ -1,6 +1,6 @@
 /** Transactions without a decision, as operators look for them: all, of a topic, or by an id or a key. */
 import { CorruptionError } from '../../../base/errors.ts';
-import type { StoredMessage } from '../../../protocol/message-record.ts';
+import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import {
   HOLD_KIND,

@@ -8,9 +8,9 @@ import {
   RESOURCE_KINDS,
   RESOURCE_NUMBERS,
   type ResourceKind,
-} from '../../../protocol/access.ts';
-import { TOKEN_VALIDITY_MS_MAX } from '../../../protocol/access-token.ts';
-import { parseAddressRange } from '../../../protocol/address-range.ts';
+} from '../../../protocol/security/access.ts';
+import { TOKEN_VALIDITY_MS_MAX } from '../../../protocol/security/access-token.ts';
+import { parseAddressRange } from '../../../protocol/security/address-range.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { oldSecrets } from '../../../store/state/tables/access/access-forms.ts';
 import {

@@ -5,7 +5,11 @@
 import { CorruptionError } from '../../../base/errors.ts';
 import { advance, LogIndex, type PhysicalOffset } from '../../../base/units.ts';
 import type { Disk } from '../../../io/disk.ts';
-import { decodeEntryHeader, storedSizeBytes, verifyEntry } from '../../../protocol/entry-codec.ts';
+import {
+  decodeEntryHeader,
+  storedSizeBytes,
+  verifyEntry,
+} from '../../../protocol/log/entry-codec.ts';
 import { ENTRY_HEADER_SIZE_BYTES, skipSegmentHeader } from '../../../raft/entry.ts';
 import type { StoredEntry } from '../commit-log.ts';
 import type { EntryTable } from '../entry-table.ts';

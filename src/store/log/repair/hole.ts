@@ -8,7 +8,7 @@
  * because two different entries are never committed in one place (Raft 5.4.3).
  */
 import { advance, LogIndex } from '../../../base/units.ts';
-import { chainCrcOf, decodeEntryHeader } from '../../../protocol/entry-codec.ts';
+import { chainCrcOf, decodeEntryHeader } from '../../../protocol/log/entry-codec.ts';
 import { ENTRY_HEADER_SIZE_BYTES, skipSegmentHeader } from '../../../raft/entry.ts';
 import type { DurableNote } from '../sync-watermark.ts';
 import type { Region, Tip } from './region.ts';

@@ -18,7 +18,7 @@ import {
 } from '../../../../test/store/repair-fixture.ts';
 import { FatalError } from '../../../base/errors.ts';
 import { LogIndex, PhysicalOffset, Term } from '../../../base/units.ts';
-import { encodeEntry } from '../../../protocol/entry-codec.ts';
+import { encodeEntry } from '../../../protocol/log/entry-codec.ts';
 import type { CommitLog } from '../commit-log.ts';
 import { LogNeedsRepair } from './log-needs-repair.ts';
 import type { RepairRange } from './repair-source.ts';

@@ -1,6 +1,6 @@
 /** Checks entries that a peer offers, as far as that can be done without knowing the log they are for. */
 
-import { type EntryHeader, verifyEntry } from '../../../protocol/entry-codec.ts';
+import { type EntryHeader, verifyEntry } from '../../../protocol/log/entry-codec.ts';
 import type { StoredEntry } from '../commit-log.ts';
 import { follows, type Tip, tipOf } from './region.ts';
 

@@ -3,7 +3,7 @@
  * are kept, the later ones are forgotten but for the last, and the holes between them become one.
  */
 import { advance, type LogIndex, type PhysicalOffset, type Term } from '../../../base/units.ts';
-import { chainCrcOf, type EntryHeader } from '../../../protocol/entry-codec.ts';
+import { chainCrcOf, type EntryHeader } from '../../../protocol/log/entry-codec.ts';
 import { ENTRY_HEADER_SIZE_BYTES, type EntryDesc, skipSegmentHeader } from '../../../raft/entry.ts';
 import { MARK_STEP_SIZE_BYTES, REGION_COUNT_MAX } from '../limits.ts';
 

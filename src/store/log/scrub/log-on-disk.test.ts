@@ -11,7 +11,7 @@ import {
 import { persisted, term } from '../../../../test/store/log-fixture.ts';
 import { crc32 } from '../../../base/crc32.ts';
 import { advance, LogIndex } from '../../../base/units.ts';
-import { encodeEntry, headerCrcOf } from '../../../protocol/entry-codec.ts';
+import { encodeEntry, headerCrcOf } from '../../../protocol/log/entry-codec.ts';
 import type { CommitLog } from '../commit-log.ts';
 import type { LogDamage } from './log-on-disk.ts';
 

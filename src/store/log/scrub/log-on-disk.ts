@@ -10,7 +10,7 @@
 import { assert } from '../../../base/assert.ts';
 import { advance, type LogIndex, type PhysicalOffset } from '../../../base/units.ts';
 import { type Disk, DiskError } from '../../../io/disk.ts';
-import { chainCrcOf, verifyEntry } from '../../../protocol/entry-codec.ts';
+import { chainCrcOf, verifyEntry } from '../../../protocol/log/entry-codec.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { StoreIdentity } from '../commit-log.ts';
 import type { EntryTable } from '../entry-table.ts';

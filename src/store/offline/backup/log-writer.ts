@@ -11,7 +11,7 @@ import {
   decodeEntryHeader,
   payloadProblem,
   storedSizeBytes,
-} from '../../../protocol/entry-codec.ts';
+} from '../../../protocol/log/entry-codec.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import { segmentStartOf } from '../../log/log-paths.ts';
 import { follows, type Tip, tipOf } from '../../log/repair/region.ts';

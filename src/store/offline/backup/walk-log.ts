@@ -16,9 +16,9 @@ import {
   type EntryHeader,
   payloadProblem,
   storedSizeBytes,
-} from '../../../protocol/entry-codec.ts';
-import { decodeMembership } from '../../../protocol/membership-codec.ts';
-import { recordPlaceAt } from '../../../protocol/records.ts';
+} from '../../../protocol/log/entry-codec.ts';
+import { decodeMembership } from '../../../protocol/log/membership-codec.ts';
+import { recordPlaceAt } from '../../../protocol/log/records.ts';
 import { ENTRY_HEADER_SIZE_BYTES, SEGMENT_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { LoggedMembership } from '../../../raft/membership.ts';
 import { tipOfBase } from '../../log/log-base.ts';

@@ -21,7 +21,7 @@ import { assert } from '../../../base/assert.ts';
 import { FatalError } from '../../../base/errors.ts';
 import type { LogIndex } from '../../../base/units.ts';
 import type { Disk } from '../../../io/disk.ts';
-import { headerCrcOf } from '../../../protocol/entry-codec.ts';
+import { headerCrcOf } from '../../../protocol/log/entry-codec.ts';
 import type { StoredEntry } from '../../log/commit-log.ts';
 import { encodeBaseFile, sameBase } from '../../log/log-base.ts';
 import type { LogPaths } from '../../log/log-paths.ts';

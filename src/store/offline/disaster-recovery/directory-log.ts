@@ -4,7 +4,7 @@
  */
 import { CorruptionError } from '../../../base/errors.ts';
 import { advance, LogIndex, PhysicalOffset, type Term } from '../../../base/units.ts';
-import { decodeMembership } from '../../../protocol/membership-codec.ts';
+import { decodeMembership } from '../../../protocol/log/membership-codec.ts';
 import type { LoggedMembership } from '../../../raft/membership.ts';
 import { decideRecovery } from '../../log/recovery.ts';
 import type { Tip } from '../../log/repair/region.ts';

@@ -7,7 +7,7 @@
  * that of a snapshot at or behind the loss, so whatever the lost entries did beside bringing messages is kept.
  */
 import { LogIndex, type NodeId, Term } from '../../../base/units.ts';
-import { CHAIN_SEED } from '../../../protocol/entry-codec.ts';
+import { CHAIN_SEED } from '../../../protocol/log/entry-codec.ts';
 import { isJoint, type LoggedMembership, type Membership } from '../../../raft/membership.ts';
 import { tipOfBase } from '../../log/log-base.ts';
 import type { Tip } from '../../log/repair/region.ts';

@@ -5,8 +5,8 @@
  */
 import { crc32 } from '../../../base/crc32.ts';
 import { advance, LogIndex, type Term } from '../../../base/units.ts';
-import { encodeEntry, headerCrcOf } from '../../../protocol/entry-codec.ts';
-import { encodeMembership } from '../../../protocol/membership-codec.ts';
+import { encodeEntry, headerCrcOf } from '../../../protocol/log/entry-codec.ts';
+import { encodeMembership } from '../../../protocol/log/membership-codec.ts';
 import { type EntryDesc, placeEntry, skipSegmentHeader } from '../../../raft/entry.ts';
 import type { Membership } from '../../../raft/membership.ts';
 import type { StoredEntry } from '../../log/commit-log.ts';

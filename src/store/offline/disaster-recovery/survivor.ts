@@ -5,7 +5,7 @@
 
 import { CorruptionError } from '../../../base/errors.ts';
 import { LogIndex, type NodeId, type Term } from '../../../base/units.ts';
-import { NewerRecord } from '../../../protocol/newer-record.ts';
+import { NewerRecord } from '../../../protocol/wire/newer-record.ts';
 import type { Membership } from '../../../raft/membership.ts';
 import { recordsOf } from '../../state/tables/records.ts';
 import { dumpLog } from '../inspect/dump-log.ts';

@@ -13,7 +13,7 @@ import {
 } from '../../../../test/store/recovery-fixture.ts';
 import { Prng } from '../../../base/prng.ts';
 import { LogIndex, NodeId, Term } from '../../../base/units.ts';
-import { encodeMembership } from '../../../protocol/membership-codec.ts';
+import { encodeMembership } from '../../../protocol/log/membership-codec.ts';
 import { foundingMembership } from '../../../raft/membership.ts';
 import { readFounding, writeFounding } from '../../log/founding-file.ts';
 import { inspectStore } from '../inspect/inspect-store.ts';

@@ -4,7 +4,7 @@ import {
   type AuditEnd,
   type AuditRecord,
   readRecord,
-} from '../../../protocol/audit-chain.ts';
+} from '../../../protocol/security/audit-chain.ts';
 import type { ReadDisk } from './read-disk.ts';
 
 export const AUDIT_DIRECTORY = 'audit';

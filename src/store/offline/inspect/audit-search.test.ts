@@ -1,6 +1,6 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import { AUDIT_START, type AuditRecord, chained } from '../../../protocol/audit-chain.ts';
+import { AUDIT_START, type AuditRecord, chained } from '../../../protocol/security/audit-chain.ts';
 import { searchAuditTrail } from './audit-search.ts';
 
 const records: AuditRecord[] = [];

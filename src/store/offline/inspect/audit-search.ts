@@ -1,12 +1,12 @@
 /** Finds the newest matching records of an audit trail. Reads are bounded, because a serving node runs this. */
 import { KIB, MIB } from '../../../base/sizes.ts';
-import { readRecord } from '../../../protocol/audit-chain.ts';
 import {
   AUDIT_RECORDS_MAX,
   type AuditEntry,
   type AuditQuery,
   type AuditSearch,
 } from '../../../protocol/requests/audit.ts';
+import { readRecord } from '../../../protocol/security/audit-chain.ts';
 import { AUDIT_DIRECTORY, auditFilesIn } from './audit-files.ts';
 import type { ReadDisk } from './read-disk.ts';
 

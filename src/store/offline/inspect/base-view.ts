@@ -1,6 +1,6 @@
 /** The base file of a store in any state, and which log it says is there. */
 
-import { MEMBERSHIP_SIZE_BYTES_MAX } from '../../../protocol/membership-codec.ts';
+import { MEMBERSHIP_SIZE_BYTES_MAX } from '../../../protocol/log/membership-codec.ts';
 import { baseEvidence, type FoundBase, judgeBase } from '../../log/found-base.ts';
 import { type BaseRecord, baseCopies, tipOfBase } from '../../log/log-base.ts';
 import type { LogPaths } from '../../log/log-paths.ts';

@@ -1,6 +1,6 @@
 /** The payload and padding of an entry whose header is good: its bytes, and what is wrong with them. */
 import { crc32 } from '../../../base/crc32.ts';
-import { payloadProblem, storedSizeBytes } from '../../../protocol/entry-codec.ts';
+import { payloadProblem, storedSizeBytes } from '../../../protocol/log/entry-codec.ts';
 import { ENTRY_HEADER_SIZE_BYTES, type EntryDesc } from '../../../raft/entry.ts';
 import { SCAN_WINDOW_SIZE_BYTES } from '../../log/limits.ts';
 import { indexOfNonZero } from '../../log/scan-remains.ts';

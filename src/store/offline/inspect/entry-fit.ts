@@ -1,6 +1,6 @@
 /** Whether a good header belongs where it lies, and follows from the entry before. */
 import type { PhysicalOffset } from '../../../base/units.ts';
-import { chainCrcOf, type EntryHeader } from '../../../protocol/entry-codec.ts';
+import { chainCrcOf, type EntryHeader } from '../../../protocol/log/entry-codec.ts';
 import { hex32 } from './damage.ts';
 import type { Predecessor } from './segment-header-check.ts';
 

@@ -3,7 +3,7 @@
  * the place where it lies. Also the extent of what is not zero on the way: at the end of a log nothing is.
  */
 import { advance, type LogIndex, type PhysicalOffset, type Term } from '../../../base/units.ts';
-import { decodeEntryHeader } from '../../../protocol/entry-codec.ts';
+import { decodeEntryHeader } from '../../../protocol/log/entry-codec.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import { SCAN_WINDOW_SIZE_BYTES } from '../../log/limits.ts';
 import { endOfNonZero, indexOfNonZero, placesOfMagic } from '../../log/scan-remains.ts';

@@ -4,7 +4,7 @@
  */
 
 import { advance, LogIndex, type PhysicalOffset, type Term } from '../../../base/units.ts';
-import { decodeMembership } from '../../../protocol/membership-codec.ts';
+import { decodeMembership } from '../../../protocol/log/membership-codec.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { LoggedMembership } from '../../../raft/membership.ts';
 import type { Damage } from './damage.ts';

@@ -8,8 +8,8 @@
  * and reported when it closes.
  */
 import { advance, LogIndex, type PhysicalOffset } from '../../../base/units.ts';
-import { decodeEntryHeader, type EntryHeader } from '../../../protocol/entry-codec.ts';
-import { decodeMembership } from '../../../protocol/membership-codec.ts';
+import { decodeEntryHeader, type EntryHeader } from '../../../protocol/log/entry-codec.ts';
+import { decodeMembership } from '../../../protocol/log/membership-codec.ts';
 import { ENTRY_HEADER_SIZE_BYTES, SEGMENT_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import { isZero } from '../../log/scan-remains.ts';
 import { decodeSegmentHeader, type SegmentHeader } from '../../log/segment.ts';

@@ -13,7 +13,7 @@ import {
 } from '../../../../test/store/inspect-fixture.ts';
 import { EntryChain } from '../../../../test/store/log-fixture.ts';
 import { advance, LogIndex, Term } from '../../../base/units.ts';
-import { encodeEntry, headerCrcOf } from '../../../protocol/entry-codec.ts';
+import { encodeEntry, headerCrcOf } from '../../../protocol/log/entry-codec.ts';
 import { ORIGIN_TIP } from '../../log/log-base.ts';
 import { decodeSuperblock, encodeSuperblock, SLOT_SIZE_BYTES } from '../../log/superblock.ts';
 import {

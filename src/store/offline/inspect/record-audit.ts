@@ -8,7 +8,8 @@
 import { tryReadU64, viewOf } from '../../../base/bytes.ts';
 import { CorruptionError } from '../../../base/errors.ts';
 import { advance, type PhysicalOffset } from '../../../base/units.ts';
-import { parseProperties } from '../../../protocol/message-properties.ts';
+import { newerRecordAt, type RecordPlace, recordPlaceAt } from '../../../protocol/log/records.ts';
+import { parseProperties } from '../../../protocol/message/message-properties.ts';
 import {
   messageLayoutAt,
   PHYSICAL_OFFSET_AT,
@@ -17,9 +18,8 @@ import {
   SYS_FLAG,
   SYS_FLAG_AT,
   verifyBody,
-} from '../../../protocol/message-record.ts';
-import { NewerRecord } from '../../../protocol/newer-record.ts';
-import { newerRecordAt, type RecordPlace, recordPlaceAt } from '../../../protocol/records.ts';
+} from '../../../protocol/message/message-record.ts';
+import { NewerRecord } from '../../../protocol/wire/newer-record.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import { type Command, decodeCommandRecord } from '../../state/tables/commands.ts';
 import type { DamageKind } from './damage.ts';

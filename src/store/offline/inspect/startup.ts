@@ -6,7 +6,7 @@ import { assert } from '../../../base/assert.ts';
 import { CorruptionError, type FatalReason } from '../../../base/errors.ts';
 import { advance, LogIndex, type PhysicalOffset, type Term } from '../../../base/units.ts';
 import { DiskError } from '../../../io/disk.ts';
-import type { EntryHeader } from '../../../protocol/entry-codec.ts';
+import type { EntryHeader } from '../../../protocol/log/entry-codec.ts';
 import { decideRecovery, type RecoveryFindings, rewriteStart } from '../../log/recovery.ts';
 import { type Tip, tipOf } from '../../log/repair/region.ts';
 import type { ScanStop } from '../../log/scan.ts';

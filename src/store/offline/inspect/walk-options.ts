@@ -1,6 +1,6 @@
 /** What a walk through a log works on, and whom it tells what it finds. */
 import type { PhysicalOffset } from '../../../base/units.ts';
-import type { EntryHeader } from '../../../protocol/entry-codec.ts';
+import type { EntryHeader } from '../../../protocol/log/entry-codec.ts';
 import type { Damage } from './damage.ts';
 import type { EntryBody } from './entry-body.ts';
 import type { ReadDisk } from './read-disk.ts';

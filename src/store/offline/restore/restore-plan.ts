@@ -9,7 +9,7 @@
 
 import { createHash } from 'node:crypto';
 import { NodeId, Term } from '../../../base/units.ts';
-import { PAUSES, type Pause } from '../../../protocol/pause.ts';
+import { PAUSES, type Pause } from '../../../protocol/admin/pause.ts';
 import { type Membership, NODE_IDS_REMOVED_MAX } from '../../../raft/membership.ts';
 import { problemOf } from '../../../raft/membership-change.ts';
 import { encodeManifest, type Manifest } from '../backup/manifest.ts';

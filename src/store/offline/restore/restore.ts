@@ -12,9 +12,9 @@
 import { FatalError } from '../../../base/errors.ts';
 import { LogIndex } from '../../../base/units.ts';
 import type { Disk } from '../../../io/disk.ts';
-import { headerCrcOf } from '../../../protocol/entry-codec.ts';
-import { encodeMembership } from '../../../protocol/membership-codec.ts';
-import { PAUSES } from '../../../protocol/pause.ts';
+import { PAUSES } from '../../../protocol/admin/pause.ts';
+import { headerCrcOf } from '../../../protocol/log/entry-codec.ts';
+import { encodeMembership } from '../../../protocol/log/membership-codec.ts';
 import type { StoredEntry } from '../../log/commit-log.ts';
 import { encodeBaseFile, originRecord } from '../../log/log-base.ts';
 import { LogPaths } from '../../log/log-paths.ts';

@@ -7,7 +7,7 @@ import { assert } from '../../../base/assert.ts';
 import { CorruptionError } from '../../../base/errors.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';
 import type { Disk } from '../../../io/disk.ts';
-import { headerCrcOf } from '../../../protocol/entry-codec.ts';
+import { headerCrcOf } from '../../../protocol/log/entry-codec.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { StoredEntry } from '../../log/commit-log.ts';
 import { type LogPaths, segmentStartOf } from '../../log/log-paths.ts';

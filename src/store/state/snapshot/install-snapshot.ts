@@ -7,7 +7,7 @@
  */
 import { assert } from '../../../base/assert.ts';
 import { advance, type LogIndex, type PhysicalOffset } from '../../../base/units.ts';
-import { NewerRecord } from '../../../protocol/newer-record.ts';
+import { NewerRecord } from '../../../protocol/wire/newer-record.ts';
 import type { CommittedEntry } from '../derived-state.ts';
 import { END_KEY, FIRST_KEY, TABLE } from '../kv/key-codec.ts';
 import type { KvStore } from '../kv/kv-store.ts';

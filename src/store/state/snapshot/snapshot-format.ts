@@ -11,7 +11,7 @@ import { tryReadU64, viewOf, writeU64 } from '../../../base/bytes.ts';
 import { crc32 } from '../../../base/crc32.ts';
 import { CorruptionError } from '../../../base/errors.ts';
 import { LogIndex, PhysicalOffset, Term } from '../../../base/units.ts';
-import { NewerRecord } from '../../../protocol/newer-record.ts';
+import { NewerRecord } from '../../../protocol/wire/newer-record.ts';
 import {
   DERIVED_FORMAT_VERSION,
   SNAPSHOT_ATTACHMENT_SIZE_BYTES_MAX,

@@ -9,9 +9,9 @@ import {
   COMMAND_HEADER_SIZE_BYTES,
   checkedCommandEnd,
   sealCommand,
-} from '../../../protocol/command-header.ts';
-import { NewerRecord } from '../../../protocol/newer-record.ts';
-import { ByteReader, ByteWriter } from '../../../protocol/protobuf-bytes.ts';
+} from '../../../protocol/log/command-header.ts';
+import { NewerRecord } from '../../../protocol/wire/newer-record.ts';
+import { ByteReader, ByteWriter } from '../../../protocol/wire/protobuf-bytes.ts';
 import type { AnyCommand, CommandDeclaration } from './define-command.ts';
 
 /** Protobuf's wire type of a nested message. */

@@ -4,9 +4,10 @@ import fc from 'fast-check';
 import { crc32 } from '../../../base/crc32.ts';
 import { CorruptionError } from '../../../base/errors.ts';
 import { LogIndex, NodeId, PhysicalOffset, QueueOffset } from '../../../base/units.ts';
-import { COMMAND_HEADER_SIZE_BYTES, sealCommand } from '../../../protocol/command-header.ts';
-import { NewerRecord } from '../../../protocol/newer-record.ts';
+import { COMMAND_HEADER_SIZE_BYTES, sealCommand } from '../../../protocol/log/command-header.ts';
+import { levelOfRecords } from '../../../protocol/log/records.ts';
 import { QUOTA_MEASURES, QUOTA_SCOPES } from '../../../protocol/quota.ts';
+import { NewerRecord } from '../../../protocol/wire/newer-record.ts';
 import {
   field,
   list,
@@ -15,8 +16,7 @@ import {
   u32,
   u32List,
   variant,
-} from '../../../protocol/record-fields.ts';
-import { levelOfRecords } from '../../../protocol/records.ts';
+} from '../../../protocol/wire/record-fields.ts';
 import type { AdminOperation } from './admin/commands.ts';
 import { CommandSet } from './command-set.ts';
 import { type Command, decodeCommandRecord, encodeCommandRecord } from './commands.ts';

@@ -9,7 +9,7 @@ import {
   type Fields,
   type Kinded,
   MessageShape,
-} from '../../../protocol/record-fields.ts';
+} from '../../../protocol/wire/record-fields.ts';
 import type { Tables } from './tables.ts';
 
 /** Where a command lies. */

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { ADMIN_CALLS } from '../../../protocol/admin.ts';
-import type { Fields } from '../../../protocol/record-fields.ts';
+import { ADMIN_CALLS } from '../../../protocol/admin/admin.ts';
 import { BROKER_CALLS } from '../../../protocol/requests/broker-requests.ts';
 import type { AnyMessage, RequestForm } from '../../../protocol/requests/define-request.ts';
+import type { Fields } from '../../../protocol/wire/record-fields.ts';
 import { COMMANDS } from './commands.ts';
 import { FEATURE_LEVELS } from './feature-levels.ts';
 import { TABLE_FORMS, TABLES } from './table-forms.ts';

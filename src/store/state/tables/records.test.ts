@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { concatBytes } from '../../../base/bytes.ts';
 import { CorruptionError } from '../../../base/errors.ts';
 import { PhysicalOffset, QueueOffset } from '../../../base/units.ts';
-import { encodeMessageRecord } from '../../../protocol/message-record.ts';
+import { encodeMessageRecord } from '../../../protocol/message/message-record.ts';
 import { type Command, encodeCommandRecord } from './commands.ts';
 import { recordsOf } from './records.ts';
 

@@ -1,7 +1,10 @@
 /** The records of one entry's payload, decoded. */
 import { viewOf } from '../../../base/bytes.ts';
-import { decodeMessageRecord, type StoredMessage } from '../../../protocol/message-record.ts';
-import { newerRecordAt, recordPlaceAt } from '../../../protocol/records.ts';
+import { newerRecordAt, recordPlaceAt } from '../../../protocol/log/records.ts';
+import {
+  decodeMessageRecord,
+  type StoredMessage,
+} from '../../../protocol/message/message-record.ts';
 import { type Command, decodeCommandRecord } from './commands.ts';
 
 export type LogRecord =

@@ -1,6 +1,7 @@
 /** A plausible request of each kind of the raft port, made from its declaration. */
-import type { FieldType } from '../../../../src/protocol/record-fields.ts';
+
 import { BROKER_CALLS } from '../../../../src/protocol/requests/broker-requests.ts';
+import type { FieldType } from '../../../../src/protocol/wire/record-fields.ts';
 import type { Scene } from './variants.ts';
 
 export function messageTo(topic: string, messageId = 'id') {

@@ -4,7 +4,7 @@ import {
   AdminError,
   type AdminQuestion,
   isAdminAnswerTo,
-} from '../../../../protocol/admin.ts';
+} from '../../../../protocol/admin/admin.ts';
 import { API_LIMITS } from '../limits.ts';
 import type { PageSources } from './page-sources.ts';
 

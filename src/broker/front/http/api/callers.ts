@@ -6,7 +6,7 @@
 import { timingSafeEqual } from 'node:crypto';
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
-import { isLoopback } from '../../../../protocol/address-range.ts';
+import { isLoopback } from '../../../../protocol/security/address-range.ts';
 
 export type Right = 'look' | 'change';
 

@@ -5,8 +5,8 @@
 import * as z from 'zod';
 import { NodeId, QueueOffset } from '../../../../base/units.ts';
 import type { Changes } from '../../../../page/api.ts';
-import { ALLOWANCES } from '../../../../protocol/admin-plan.ts';
-import { readHandle } from '../../../../protocol/named-handle.ts';
+import { ALLOWANCES } from '../../../../protocol/admin/admin-plan.ts';
+import { readHandle } from '../../../../protocol/message/named-handle.ts';
 import { BrokerError, DECISIONS, type ResetTarget } from '../../../common/broker-api.ts';
 import { API_LIMITS } from '../limits.ts';
 import type { PageSources } from './page-sources.ts';

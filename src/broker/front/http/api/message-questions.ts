@@ -10,7 +10,7 @@ import type {
   MessageView,
   TopicRow,
 } from '../../../../page/api.ts';
-import { SYS_FLAG } from '../../../../protocol/message-record.ts';
+import { SYS_FLAG } from '../../../../protocol/message/message-record.ts';
 import {
   BrokerError,
   type DeadLetter,

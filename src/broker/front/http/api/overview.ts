@@ -9,8 +9,8 @@ import type {
   Overview,
   TopicRow,
 } from '../../../../page/api.ts';
-import { AdminError } from '../../../../protocol/admin.ts';
-import type { MembersReport } from '../../../../protocol/admin-report.ts';
+import { AdminError } from '../../../../protocol/admin/admin.ts';
+import type { MembersReport } from '../../../../protocol/admin/admin-report.ts';
 import type { NodeReport } from '../../../common/broker-api.ts';
 import { askAdmin } from './ask-admin.ts';
 import type { PageSources } from './page-sources.ts';

@@ -4,7 +4,7 @@
  */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { AdminError } from '../../../../protocol/admin.ts';
+import { AdminError } from '../../../../protocol/admin/admin.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import type { AccessGate } from '../../access/access-gate.ts';
 import { outcomeOf } from '../../access/outcome.ts';

@@ -2,7 +2,11 @@
 import type { ClusterAudit } from '../../../../client/cluster-audit.ts';
 import type { ClusterStatus } from '../../../../client/cluster-status.ts';
 import type { Clock } from '../../../../io/clock.ts';
-import type { AdminRequest, AdminResponse, ChangeOptions } from '../../../../protocol/admin.ts';
+import type {
+  AdminRequest,
+  AdminResponse,
+  ChangeOptions,
+} from '../../../../protocol/admin/admin.ts';
 import type { AuditQuery } from '../../../../protocol/requests/audit.ts';
 import type { WholeCluster } from '../../../cluster/whole-cluster.ts';
 import type { ReadableBodies } from '../../bodies/readable-bodies.ts';

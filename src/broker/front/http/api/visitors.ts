@@ -2,9 +2,9 @@
 import type { IncomingMessage } from 'node:http';
 import * as z from 'zod';
 import type { Session } from '../../../../page/api.ts';
-import { onCluster } from '../../../../protocol/access.ts';
-import { parseToken } from '../../../../protocol/access-token.ts';
-import { signatureOfSecret } from '../../../../protocol/signature.ts';
+import { onCluster } from '../../../../protocol/security/access.ts';
+import { parseToken } from '../../../../protocol/security/access-token.ts';
+import { signatureOfSecret } from '../../../../protocol/security/signature.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import type { AccessGate, Asker } from '../../access/access-gate.ts';
 import { ipOfPeer } from '../../access/authenticator.ts';

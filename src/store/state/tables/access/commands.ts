@@ -1,5 +1,5 @@
 /** Users come and go, and are allowed something or not. */
-import { field, flag, text, u32, u64 } from '../../../../protocol/record-fields.ts';
+import { field, flag, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat, defineCommand } from '../define-command.ts';
 
 const userPutFormat = commandFormat(
@@ -95,7 +95,7 @@ export const userDelete = defineCommand(userDeleteFormat, {
 
 const ruleFields = {
   user: field(1, text),
-  /** By RESOURCE_NUMBERS of protocol/access.ts. */
+  /** By RESOURCE_NUMBERS of protocol/security/access.ts. */
   resource: field(2, u32),
   /** A name, `prefix*` or `*`. */
   pattern: field(3, text),

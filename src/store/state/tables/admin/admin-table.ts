@@ -8,8 +8,8 @@
 
 import { unreachable } from '../../../../base/assert.ts';
 import { LogIndex, NodeId } from '../../../../base/units.ts';
-import { PAUSES, type Pause } from '../../../../protocol/pause.ts';
-import type { Requirement } from '../../../../protocol/security.ts';
+import { PAUSES, type Pause } from '../../../../protocol/admin/pause.ts';
+import type { Requirement } from '../../../../protocol/requests/security.ts';
 import { prefixEnd, TABLE, textKey, u64Key } from '../../kv/key-codec.ts';
 import type { KvRow } from '../../kv/kv-store.ts';
 import type { Overlay } from '../../kv/overlay.ts';

@@ -1,8 +1,8 @@
 /** What operators have decided, as the others read it: part of derived state, made by admin-table.ts. */
 
 import type { LogIndex, NodeId } from '../../../../base/units.ts';
-import type { Pause } from '../../../../protocol/pause.ts';
-import type { Requirement } from '../../../../protocol/security.ts';
+import type { Pause } from '../../../../protocol/admin/pause.ts';
+import type { Requirement } from '../../../../protocol/requests/security.ts';
 import type { AuditLine } from './commands.ts';
 
 /**

@@ -3,7 +3,8 @@
  * that the trail does not know.
  */
 
-import { NewerRecord } from '../../../../protocol/newer-record.ts';
+import { requirement } from '../../../../protocol/requests/security.ts';
+import { NewerRecord } from '../../../../protocol/wire/newer-record.ts';
 import {
   bytes,
   field,
@@ -16,8 +17,7 @@ import {
   u32,
   u64,
   variant,
-} from '../../../../protocol/record-fields.ts';
-import { requirement } from '../../../../protocol/security.ts';
+} from '../../../../protocol/wire/record-fields.ts';
 import { type CommandOf, commandFormat, defineCommand } from '../define-command.ts';
 import type { AdminOutcome } from './admin-view.ts';
 

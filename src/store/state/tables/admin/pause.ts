@@ -5,7 +5,7 @@
  * restored at its own feature level, and the flag is replicated and in snapshots.
  */
 import { NodeId } from '../../../../base/units.ts';
-import type { Pause } from '../../../../protocol/pause.ts';
+import type { Pause } from '../../../../protocol/admin/pause.ts';
 import type { AdminOperation } from './commands.ts';
 
 export const PAUSE_FLAGS: Readonly<Record<Pause, NodeId>> = {

@@ -1,6 +1,6 @@
 /** How replicas compare themselves: docs/integrity.md. */
 import { LogIndex } from '../../../../base/units.ts';
-import { digest, field, fixed32, logIndex, u64 } from '../../../../protocol/record-fields.ts';
+import { digest, field, fixed32, logIndex, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { type CommandOf, commandFormat, defineCommand } from '../define-command.ts';
 
 export const STATE_DIGEST_SIZE_BYTES = 8;

@@ -1,4 +1,6 @@
 /** What consumers receive, acknowledge and want later, and where a group goes on. */
+
+import { optional } from '../../../../protocol/requests/call-fields.ts';
 import {
   field,
   flag,
@@ -8,8 +10,7 @@ import {
   textOrNull,
   u32,
   u64,
-} from '../../../../protocol/record-fields.ts';
-import { optional } from '../../../../protocol/requests/call-fields.ts';
+} from '../../../../protocol/wire/record-fields.ts';
 import {
   type CommandOf,
   commandFormat,

@@ -2,7 +2,7 @@
  * How the members of a group consume a topic that leave it to the broker: they pull the queues that it assigns to them, or,
  * with a row here, receive message by message (POP).
  */
-import { field, flag, text, u64 } from '../../../../protocol/record-fields.ts';
+import { field, flag, text, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat, defineCommand } from '../define-command.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../define-table.ts';
 

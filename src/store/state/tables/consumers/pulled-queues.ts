@@ -3,7 +3,7 @@
  * own and save how far they are. A queue that has a row here gives nothing to members that receive message by message,
  * so no message goes to both; the offset where the group goes on is the same for all.
  */
-import { field, flag, text, u32List, u64 } from '../../../../protocol/record-fields.ts';
+import { field, flag, text, u32List, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat, defineCommand } from '../define-command.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../define-table.ts';
 

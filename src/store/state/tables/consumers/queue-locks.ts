@@ -2,7 +2,7 @@
  * Queues whose messages one member of a group consumes in their order, alone, as RocketMQ 4 has it. Its holder renews
  * the lock; the lock outlives the leader that gave it.
  */
-import { field, text, u32List, u64 } from '../../../../protocol/record-fields.ts';
+import { field, text, u32List, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat, defineCommand } from '../define-command.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../define-table.ts';
 

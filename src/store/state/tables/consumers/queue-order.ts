@@ -3,7 +3,7 @@
  * Made from rows: deliveries are the locks, and nothing else is.
  */
 import type { QueueOffset } from '../../../../base/units.ts';
-import { NO_ORDER } from '../../../../protocol/message-group.ts';
+import { NO_ORDER } from '../../../../protocol/message/message-group.ts';
 import { SortedList } from '../sorted-list.ts';
 import type { WaitingMessages } from './waiting-messages.ts';
 

@@ -3,7 +3,14 @@
  * until a consumer pulls from the new offset.
  */
 
-import { field, flag, list, queueOffset, text, u32 } from '../../../../protocol/record-fields.ts';
+import {
+  field,
+  flag,
+  list,
+  queueOffset,
+  text,
+  u32,
+} from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat, defineCommand } from '../define-command.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../define-table.ts';
 import { formerQueues } from './former-queues.ts';

@@ -2,7 +2,7 @@
  * Topics that a group has asked for. It has a lag there, and retention by size waits for it, before it has an offset.
  * A group that broadcasts has neither: each member keeps its own offsets, and the group's never move.
  */
-import { field, flag, text } from '../../../../protocol/record-fields.ts';
+import { field, flag, text } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat, defineCommand } from '../define-command.ts';
 import { defineTable, flagColumn, textColumn } from '../define-table.ts';
 import type { Tables } from '../tables.ts';

@@ -6,7 +6,7 @@ import {
   text,
   u32,
   u64,
-} from '../../../../protocol/record-fields.ts';
+} from '../../../../protocol/wire/record-fields.ts';
 import { type CommandOf, commandFormat, defineCommand } from '../define-command.ts';
 import { noteReplay } from './replay-table.ts';
 

@@ -1,6 +1,6 @@
 /** Settings of consumer groups. */
 
-import { field, flag, text, u32, u64 } from '../../../../protocol/record-fields.ts';
+import { field, flag, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { formerQueues } from '../consumers/former-queues.ts';
 import { popModes } from '../consumers/pop-modes.ts';
 import { pulledQueues } from '../consumers/pulled-queues.ts';

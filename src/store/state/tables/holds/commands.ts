@@ -6,7 +6,14 @@
  * has ended, does nothing and says so.
  */
 import { assert } from '../../../../base/assert.ts';
-import { field, list, physicalOffset, text, u32, u64 } from '../../../../protocol/record-fields.ts';
+import {
+  field,
+  list,
+  physicalOffset,
+  text,
+  u32,
+  u64,
+} from '../../../../protocol/wire/record-fields.ts';
 import { type CommandOf, commandFormat, defineCommand } from '../define-command.ts';
 import { HOLD_KIND } from './hold-table.ts';
 

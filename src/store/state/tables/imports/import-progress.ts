@@ -2,7 +2,7 @@
  * How far queues of a RocketMQ cluster have been taken over. A row changes in the same entry as the messages that it
  * counts: whoever goes on after a crash finds each message here once.
  */
-import { field, text, u32, u64 } from '../../../../protocol/record-fields.ts';
+import { field, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat, defineCommand } from '../define-command.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../define-table.ts';
 

@@ -1,5 +1,5 @@
 /** Who subscribes to which lite topics, where a group goes on in one, and which ones are forgotten. */
-import { field, flag, list, queueOffset, text } from '../../../../protocol/record-fields.ts';
+import { field, flag, list, queueOffset, text } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat, defineCommand } from '../define-command.ts';
 import { LITE_QUEUE_ID } from './lite-topics.ts';
 

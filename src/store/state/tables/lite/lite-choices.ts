@@ -1,5 +1,5 @@
 /** What operators choose about lite topics: whether consumers share them, and how long a quiet one is kept. */
-import { field, flag, text, u64 } from '../../../../protocol/record-fields.ts';
+import { field, flag, text, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat, defineCommand } from '../define-command.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../define-table.ts';
 

@@ -1,6 +1,12 @@
 /** Retention is a decision of the group: the log begins later on all replicas alike. */
 import type { PhysicalOffset } from '../../../../base/units.ts';
-import { field, logIndex, physicalOffset, text, u64 } from '../../../../protocol/record-fields.ts';
+import {
+  field,
+  logIndex,
+  physicalOffset,
+  text,
+  u64,
+} from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat, defineCommand } from '../define-command.ts';
 import type { Tables } from '../tables.ts';
 

@@ -4,7 +4,10 @@
  */
 import { fail } from '../../../../base/assert.ts';
 import type { PhysicalOffset, QueueOffset } from '../../../../base/units.ts';
-import { type MessageIndexFields, textAt } from '../../../../protocol/message-index-fields.ts';
+import {
+  type MessageIndexFields,
+  textAt,
+} from '../../../../protocol/message/message-index-fields.ts';
 import type { DigestWords } from '../define-command.ts';
 import type { Tables } from '../tables.ts';
 import { hashRuns } from './hash-runs.ts';

@@ -9,7 +9,7 @@
 import { fail } from '../../../../base/assert.ts';
 import { viewOf } from '../../../../base/bytes.ts';
 import { advance, type PhysicalOffset, QueueOffset } from '../../../../base/units.ts';
-import { NO_ORDER } from '../../../../protocol/message-group.ts';
+import { NO_ORDER } from '../../../../protocol/message/message-group.ts';
 import type { QueueUnit } from '../../derived-state.ts';
 import { prefixEnd, readU32Key, TABLE, u32Key, u64Key } from '../../kv/key-codec.ts';
 import { LruCache } from '../../kv/lru-cache.ts';

@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { messageRecord } from '../../../../../test/store/command-log.ts';
 import { viewOf } from '../../../../base/bytes.ts';
 import { PhysicalOffset } from '../../../../base/units.ts';
-import { messageIndexFieldsAt } from '../../../../protocol/message-index-fields.ts';
+import { messageIndexFieldsAt } from '../../../../protocol/message/message-index-fields.ts';
 import { MemoryKvStore } from '../../kv/memory-kv-store.ts';
 import { Overlay } from '../../kv/overlay.ts';
 import { RowWriter } from '../../kv/row-codec.ts';

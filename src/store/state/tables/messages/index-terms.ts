@@ -4,9 +4,12 @@
  */
 import { ByteBuilder, commonSizeBytes } from '../../../../base/byte-builder.ts';
 import { indexOfByte } from '../../../../base/byte-scan.ts';
-import { NO_ORDER } from '../../../../protocol/message-group.ts';
-import type { ByteSpan, MessageIndexFields } from '../../../../protocol/message-index-fields.ts';
-import { splitKeys } from '../../../../protocol/message-properties.ts';
+import { NO_ORDER } from '../../../../protocol/message/message-group.ts';
+import type {
+  ByteSpan,
+  MessageIndexFields,
+} from '../../../../protocol/message/message-index-fields.ts';
+import { splitKeys } from '../../../../protocol/message/message-properties.ts';
 import { binaryOf, indexedKey } from '../../kv/key-codec.ts';
 import { keyHash } from '../../kv/key-hash.ts';
 import { HASHED_KEYS_MAX, INDEX_KEY_SIZE_BYTES_MAX } from '../../limits.ts';

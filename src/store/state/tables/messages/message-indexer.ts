@@ -9,12 +9,12 @@
 import { assert } from '../../../../base/assert.ts';
 import { viewOf } from '../../../../base/bytes.ts';
 import { advance, PhysicalOffset, QueueOffset } from '../../../../base/units.ts';
-import { NO_ORDER } from '../../../../protocol/message-group.ts';
+import { newerRecordAt, recordPlaceAt } from '../../../../protocol/log/records.ts';
+import { NO_ORDER } from '../../../../protocol/message/message-group.ts';
 import {
   type MessageIndexFields,
   messageIndexFieldsAt,
-} from '../../../../protocol/message-index-fields.ts';
-import { newerRecordAt, recordPlaceAt } from '../../../../protocol/records.ts';
+} from '../../../../protocol/message/message-index-fields.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../../raft/entry.ts';
 import type { CommittedEntry } from '../../derived-state.ts';
 import type { Overlay } from '../../kv/overlay.ts';

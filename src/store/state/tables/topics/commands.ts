@@ -1,6 +1,7 @@
 /** Topics come, change and go. */
-import { field, flag, text, u32, u32List, u64 } from '../../../../protocol/record-fields.ts';
+
 import { optional } from '../../../../protocol/requests/call-fields.ts';
+import { field, flag, text, u32, u32List, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { FORMER_QUEUES_LEVEL, keepFormerQueues } from '../consumers/former-queues.ts';
 import { forgetSubscribers } from '../consumers/subscribed-topics.ts';
 import { type CommandOf, commandFormat, defineCommand } from '../define-command.ts';

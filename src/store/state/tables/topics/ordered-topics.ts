@@ -2,7 +2,7 @@
  * Topics with messages in order, each with the queues that its message groups have. It is fixed before the first such
  * message: queues that come later get none of them, so a message group never has messages in two queues.
  */
-import { field, text } from '../../../../protocol/record-fields.ts';
+import { field, text } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat, defineCommand } from '../define-command.ts';
 import { defineTable, u32Column } from '../define-table.ts';
 

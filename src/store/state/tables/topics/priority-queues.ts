@@ -2,7 +2,7 @@
  * Queues that a topic has for priorities: one for each that was ever sent, added with its first message. So a priority is
  * any number, and what has none stays in the queues that were there.
  */
-import { field, text, u32 } from '../../../../protocol/record-fields.ts';
+import { field, text, u32 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat, defineCommand } from '../define-command.ts';
 import { defineTable, u32Column } from '../define-table.ts';
 

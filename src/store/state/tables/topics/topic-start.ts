@@ -1,5 +1,5 @@
 /** A topic can lose its oldest messages before the log does: by a purge, or by a maximum retention of its own. */
-import { field, physicalOffset, text, u64 } from '../../../../protocol/record-fields.ts';
+import { field, physicalOffset, text, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { traceTimeField } from '../consumers/commands.ts';
 import { commandFormat, defineCommand } from '../define-command.ts';
 import { defineTable, u32Column, u64Column } from '../define-table.ts';

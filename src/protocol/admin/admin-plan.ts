@@ -1,0 +1,184 @@
+/**
+ * Plans and checks: what a change of the group would do, step by step, and what speaks against it. Made
+ * by the leader; the command line only shows them.
+ */
+
+import { integer, listOf, orNull, word } from '../requests/call-fields.ts';
+import {
+  field,
+  list,
+  logIndex,
+  nodeId,
+  text,
+  u32,
+  u64,
+  type ValueOf,
+} from '../wire/record-fields.ts';
+
+export const STEP_KINDS = [
+  'addLearner',
+  /** The new process starts with the token and is met. */
+  'join',
+  'catchUp',
+  'handOver',
+  /** The old and the new set both decide. */
+  'joint',
+  'leaveJoint',
+  'removeLearner',
+  'tombstone',
+  'drain',
+  /** The clients of a drained node go elsewhere. */
+  'leave',
+  'undrain',
+  'restart',
+  /** Wait until everybody is well again. */
+  'gate',
+  'snapshot',
+  'scrub',
+  'features',
+  'unlock',
+  'require',
+  'resume',
+] as const;
+export type StepKind = (typeof STEP_KINDS)[number];
+
+export const STEP_STATUSES = ['done', 'now', 'later'] as const;
+
+/** A set of voters, and how many of them may be lost. */
+const quorum = {
+  voters: field(1, listOf(nodeId)),
+  /** Those that are heard, have nearly all of the log, and whose disk works. */
+  live: field(2, listOf(nodeId)),
+  needed: field(3, u32),
+  /** `live - needed`: failures that are still survived. Negative: the set cannot decide. */
+  tolerates: field(4, integer),
+};
+
+const step = {
+  kind: field(1, word(STEP_KINDS)),
+  /** For people: `add n4 as learner`. */
+  sentence: field(2, text),
+  /** `now`: the first one that is not done. */
+  status: field(3, word(STEP_STATUSES)),
+  /** The sets that decide while and after the step; two in a joint phase, and each must have a majority. */
+  quorums: field(4, list(quorum)),
+  /** Of `catchUp`: what is to be copied, as far as it is known. */
+  bytes: field(5, orNull(u64)),
+};
+
+export const plan = {
+  /**
+   * Eight hexadecimal digits over the action, the membership it is for, and the steps that are left.
+   * Whoever saw a plan asks for this one by `ifPlan`.
+   */
+  hash: field(1, text),
+  /** The config entry that the plan is valid for. 0: the founding membership. */
+  configIndex: field(2, logIndex),
+  /** As it is typed: `replace n3 n4`. */
+  action: field(3, text),
+  /** In order; those already done come first. */
+  steps: field(4, list(step)),
+};
+
+export const CHECK_IDS = [
+  // Of every change of the membership (the leader's own state).
+  'ownTermCommitted',
+  'noChangeInFlight',
+  /** `ifConfig` and `ifPlan`. */
+  'configUnmoved',
+  'planUnmoved',
+  'operatorLock',
+  'noTransferInProgress',
+  // Identity.
+  'nodeKnown',
+  'nodeIdUnused',
+  'addressUnused',
+  'addressValid',
+  'memberCountMax',
+  // Arithmetic.
+  'quorumBefore',
+  'quorumDuring',
+  'quorumAfter',
+  'faultTolerance',
+  'oddVoters',
+  'threeVoters',
+  /** Of `replace`: the old node works, so that it is better kept. Allowed by `planned`. */
+  'oldNodeDown',
+  // The node that is to do more than before.
+  'targetJoined',
+  'targetLive',
+  'targetCaughtUp',
+  'targetDiskRoom',
+  'targetDiskSpeed',
+  // Everybody else.
+  'nobodyUnderRepair',
+  /** What the others lack, or have damaged, is not taken away with those who leave. */
+  'soleCopy',
+  /** No zone holds a majority. Never a reason to refuse; only where a zone is set. */
+  'zoneSpread',
+  'featureLevel',
+  'eligibleLeader',
+  'transferTarget',
+  // Of `check` only.
+  'quorumMargin',
+  'twoCopies',
+  'syncTime',
+  'loopDelay',
+  'diskRoom',
+  'clockSkew',
+  'sameVersion',
+  'swap',
+  'scrubAge',
+  'membersAnswer',
+  // Of `check`, about consumers.
+  'sameSubscriptions',
+  // About producers.
+  'decidedTransactions',
+  'knownCallers',
+  // About what the group requires of its nodes.
+  'canComply',
+  'notLowered',
+  'superUser',
+  'sameSecurity',
+  // After a restore.
+  'oneHistory',
+  'resumed',
+] as const;
+export type CheckId = (typeof CHECK_IDS)[number];
+
+/** `warning`: said, and no reason to refuse. */
+export const CHECK_VERDICTS = ['ok', 'warning', 'failed'] as const;
+export type CheckVerdict = (typeof CHECK_VERDICTS)[number];
+
+export const checkFields = {
+  id: field(1, word(CHECK_IDS)),
+  verdict: field(2, word(CHECK_VERDICTS)),
+  /** The member it is about; null: the group. */
+  subject: field(3, orNull(nodeId)),
+  /** What was seen, with numbers. */
+  observed: field(4, text),
+  /** What it must be. */
+  limit: field(5, text),
+  /** The way out; empty when there is nothing to do. */
+  remedy: field(6, text),
+};
+
+/**
+ * Risks that a caller may take, each by its name; nothing else is ever waived.
+ * `evenVoters`: an even number of voters. `belowThree`: fewer than three. `lessTolerance`: fewer failures
+ * survived afterwards than before. `planned`: replace a member that works. `slowDisk`: a voter whose disk is
+ * slow, which slows down every write that waits for it; not one whose writes do not end.
+ */
+export const ALLOWANCES = [
+  'evenVoters',
+  'belowThree',
+  'lessTolerance',
+  'planned',
+  'slowDisk',
+] as const;
+export type Allowance = (typeof ALLOWANCES)[number];
+
+export type Plan = ValueOf<typeof plan>;
+export type PlanStep = ValueOf<typeof step>;
+export type QuorumArithmetic = ValueOf<typeof quorum>;
+export type Check = ValueOf<typeof checkFields>;

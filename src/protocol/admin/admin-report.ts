@@ -1,0 +1,233 @@
+/** What nodes say about the group and themselves when an operator asks (admin.ts). */
+
+import { decimal, integer, listOf, optional, orNull, term, word } from '../requests/call-fields.ts';
+import { requirement, securityReport } from '../requests/security.ts';
+import { nameConflict } from '../requests/status.ts';
+import {
+  field,
+  flag,
+  list,
+  logIndex,
+  message,
+  nodeId,
+  text,
+  u32,
+  u64,
+  type ValueOf,
+} from '../wire/record-fields.ts';
+import { checkFields } from './admin-plan.ts';
+
+/** `incoming`, `outgoing`: in a joint phase, voters of the new or the old set only. */
+export const MEMBER_ROLES = ['voter', 'learner', 'incoming', 'outgoing'] as const;
+
+/** `starting`: it wins, or waits for, an election. `repairing`: it does not take part before it is whole. */
+export const NODE_STATES = ['leading', 'following', 'leaderless', 'starting', 'repairing'] as const;
+
+/**
+ * How far the clients of a node are that is drained or stopping. `serving`: it is neither. `leaving`: clients
+ * still use it, or may not have renewed their routes yet. `left`: nobody is waited for any more.
+ */
+export const DEPARTURE_STATES = ['serving', 'leaving', 'left'] as const;
+
+/**
+ * `joining`: its process was not met yet. `copying`: it gets what it lacks. `caughtUp`: it may be promoted.
+ * `silent`: met before, and not heard now. `voting`: it is a voter already.
+ */
+export const CATCHUP_STATES = ['joining', 'copying', 'caughtUp', 'silent', 'voting'] as const;
+
+/** One operator at a time: a row of replicated state. */
+const lock = {
+  operationId: field(1, text),
+  /** Who began it: `alice@bastion`. */
+  owner: field(2, text),
+  /** `replace n3 n4`: what goes on with it, or `unlock`, or `--steal`, ends it. */
+  action: field(3, text),
+  takenAtMs: field(4, u64),
+};
+
+const member = {
+  nodeId: field(1, nodeId),
+  role: field(2, word(MEMBER_ROLES)),
+  /** Pinned by the group; null: not yet. */
+  storeUuid: field(3, orNull(text)),
+  raftAddress: field(4, text),
+  priority: field(5, integer),
+  isDrained: field(6, flag),
+  /** A stream to or from the answering node is up. */
+  isConnected: field(7, flag),
+  /** Leader only: heard within an election timeout. */
+  isLive: field(8, orNull(flag)),
+  matchIndex: field(9, orNull(logIndex)),
+  lagBytes: field(10, orNull(u64)),
+  /** A learner whose process has not used its token yet. */
+  isJoining: field(11, flag),
+  /** As it told the answering node last; empty: none is set. null: not known. */
+  zone: field(12, orNull(text)),
+};
+
+/** The membership in force at the node that answers. */
+export const membersReport = {
+  clusterId: field(1, text),
+  groupId: field(2, text),
+  answeredBy: field(3, nodeId),
+  /** Else it may be outdated: the answer of one node, made without the others. */
+  isFromLeader: field(4, flag),
+  term: field(5, term),
+  leader: field(6, orNull(nodeId)),
+  /** The config entry in force; 0: the founding. */
+  configIndex: field(7, logIndex),
+  isCommitted: field(8, flag),
+  voters: field(9, listOf(nodeId)),
+  /** The old voters of a joint phase; else empty. */
+  outgoing: field(10, listOf(nodeId)),
+  learners: field(11, listOf(nodeId)),
+  /** Ids that were members once: never used again. */
+  removed: field(12, listOf(nodeId)),
+  members: field(13, list(member)),
+  /** The operation that is under way. */
+  lock: field(14, orNull(message(lock))),
+  featureLevel: field(15, u32),
+  /** Of every node; absent: never given. */
+  required: field(20, optional(message(requirement))),
+};
+
+const departure = {
+  state: field(1, word(DEPARTURE_STATES)),
+  /** Clients that used it of late, and may not know where else to go. */
+  userCount: field(2, u32),
+};
+
+/** One node in its own words; answered without a leader. */
+export const nodeHealth = {
+  nodeId: field(1, nodeId),
+  storeUuid: field(2, text),
+  version: field(3, text),
+  /** The highest feature level that its program supports. */
+  featureLevelMax: field(4, u32),
+  state: field(5, word(NODE_STATES)),
+  uptimeMs: field(6, u64),
+  wallMs: field(7, u64),
+  term: field(8, term),
+  lastIndex: field(9, logIndex),
+  durableIndex: field(10, logIndex),
+  commitIndex: field(11, logIndex),
+  appliedIndex: field(12, logIndex),
+  logSizeBytes: field(13, u64),
+  diskFreeBytes: field(14, orNull(u64)),
+  diskTotalBytes: field(15, orNull(u64)),
+  syncMsP50: field(16, orNull(decimal)),
+  syncMsP99: field(17, orNull(decimal)),
+  isDiskStalled: field(18, flag),
+  loopDelayMsP99: field(19, orNull(decimal)),
+  swapUsedBytes: field(20, orNull(u64)),
+  /** What it repairs, in words; empty: nothing. */
+  repair: field(21, text),
+  /** null: never, or not known. */
+  scrubFinishedAtMs: field(22, orNull(u64)),
+  /** Who refuses it and why, in words; empty: nobody. */
+  refused: field(23, text),
+  /** What fails together with it, as its settings say; empty: nobody has said. */
+  zone: field(24, text),
+  /** How often its process has opened this directory. 0: its program does not tell. */
+  bootCount: field(25, u64),
+  /** null: its program does not tell. */
+  departure: field(26, orNull(message(departure))),
+  /** As in the status of a node. */
+  exposure: field(27, optional(text)),
+  /** Its wall clock without a jump that it does not believe yet; absent: its program does not tell. */
+  steadyMs: field(28, optional(u64)),
+  /** Absent: its program does not tell. */
+  security: field(35, optional(message(securityReport))),
+  /** As in the status of a node. */
+  nameConflict: field(40, optional(message(nameConflict))),
+};
+
+const memberHealth = {
+  nodeId: field(1, nodeId),
+  /** null: no answer, see `silence`. */
+  health: field(2, orNull(message(nodeHealth))),
+  /** Why there is no answer. */
+  silence: field(3, text),
+  /** Its clock less the leader's, corrected by half of the way there and back. */
+  clockSkewMs: field(4, orNull(decimal)),
+  roundTripMs: field(5, orNull(decimal)),
+};
+
+/** The doctor: red when a check has failed. */
+export const checkReport = {
+  checks: field(1, list(checkFields)),
+  members: field(2, list(memberHealth)),
+  /** Apart from the others, because older programs refuse a report with checks they do not know. */
+  consumerChecks: field(3, list(checkFields)),
+  /** Apart for the same reason; absent: its program does not tell. */
+  securityCheck: field(8, optional(message(checkFields))),
+  /** Apart for the same reason; absent: nothing to tell. */
+  history: field(9, optional(message({ checks: field(1, list(checkFields)) }))),
+};
+
+/** One line of the audit trail, kept in the log and in derived state. */
+const event = {
+  /** 1, 2, ... without gaps. */
+  sequence: field(1, u64),
+  /** Of the entry that carries it. */
+  logIndex: field(2, logIndex),
+  atMs: field(3, u64),
+  actor: field(4, text),
+  /** `promote n4`. */
+  action: field(5, text),
+  /** `begun`, `done`, `stolen`, `given up`, `token used`, ... */
+  phase: field(6, text),
+  /** Empty when there was no plan. */
+  planHash: field(7, text),
+  /** In force when it was written. */
+  configIndex: field(8, logIndex),
+  /** Allowances that were used, addresses, the former holder of the lock. */
+  details: field(9, text),
+};
+
+export const eventsReport = {
+  /** Ascending by sequence. */
+  events: field(1, list(event)),
+  /** Of the newest event there is: ask again after it to follow. */
+  lastSequence: field(2, u64),
+};
+
+export const catchupReport = {
+  nodeId: field(1, nodeId),
+  state: field(2, word(CATCHUP_STATES)),
+  lagBytes: field(3, u64),
+  /** Size of the leader's log. */
+  logBytes: field(4, u64),
+  /** Over the last seconds; null before two observations. */
+  bytesPerSecond: field(5, orNull(decimal)),
+  /** At this rate; null when unknown, or it falls behind. */
+  remainingMs: field(6, orNull(u64)),
+};
+
+export const featuresReport = {
+  /** In force in the group. */
+  level: field(1, u32),
+  /** What all members that answer support. */
+  levelMax: field(2, u32),
+  nodes: field(
+    3,
+    list({
+      nodeId: field(1, nodeId),
+      /** null: no answer. */
+      levelMax: field(2, orNull(u32)),
+      version: field(3, text),
+    }),
+  ),
+};
+
+export type LockReport = ValueOf<typeof lock>;
+export type MemberReport = ValueOf<typeof member>;
+export type MembersReport = ValueOf<typeof membersReport>;
+export type Departure = ValueOf<typeof departure>;
+export type NodeHealth = ValueOf<typeof nodeHealth>;
+export type MemberHealth = ValueOf<typeof memberHealth>;
+export type CheckReport = ValueOf<typeof checkReport>;
+export type AdminEvent = ValueOf<typeof event>;
+export type EventsReport = ValueOf<typeof eventsReport>;
+export type CatchupReport = ValueOf<typeof catchupReport>;
+export type FeaturesReport = ValueOf<typeof featuresReport>;

@@ -1,0 +1,410 @@
+/**
+ * What an operator can ask a group (`mqraft.Admin/Call` on the port for peers). Any node can be asked. Changes are
+ * decided by the leader, through the log.
+ *
+ * A change is a wish for a state, not a command to do something: asked again it goes on where it is, and
+ * says `alreadySo` when nothing is left. One call does what can be done at once; while something takes its
+ * time (a new node copies the log) it answers `pending`, and whoever waits asks the same again.
+ */
+
+import { CallCodec, type CallOf, type ReplyOf } from '../requests/call-codec.ts';
+import { leftMs, listOf, optional, orNull, word } from '../requests/call-fields.ts';
+import {
+  type AnswerOf,
+  answer,
+  answerWith,
+  defineRequest,
+  type MessageForm,
+  type MessageOf,
+  type RequestForm,
+  type RequestOf,
+} from '../requests/define-request.ts';
+import { REQUIRABLE, requirement, securityReport } from '../requests/security.ts';
+import { onCluster } from '../security/access.ts';
+import { VARINT } from '../wire/protobuf-bytes.ts';
+import {
+  type FieldType,
+  field,
+  flag,
+  list,
+  logIndex,
+  message,
+  nodeId,
+  text,
+  u32,
+  u64,
+  type ValueOf,
+} from '../wire/record-fields.ts';
+import { ALLOWANCES, checkFields, plan } from './admin-plan.ts';
+import {
+  catchupReport,
+  checkReport,
+  eventsReport,
+  featuresReport,
+  membersReport,
+  nodeHealth,
+} from './admin-report.ts';
+
+const changes = [onCluster('update')];
+const aboutNode = { nodeId: field(1, nodeId) };
+const aboutNodes = {
+  // 1 was the only node: whoever knows no lists must not take the last of several for all of them.
+  nodeIds: field(2, listOf(nodeId)),
+};
+
+const members = defineRequest('members', 10, {
+  needs: 'anyUser',
+  fields: {},
+  answer: answerWith('members', 10, 'report', membersReport),
+});
+/** About the asked node only. */
+const health = defineRequest('health', 11, {
+  needs: [onCluster('get')],
+  fields: {},
+  answer: answerWith('health', 11, 'health', nodeHealth),
+  answeredBy: 'askedNode',
+});
+const check = defineRequest('check', 12, {
+  needs: [onCluster('get')],
+  fields: {},
+  answer: answerWith('check', 12, 'report', checkReport),
+});
+const events = defineRequest('events', 13, {
+  needs: [onCluster('get')],
+  fields: { afterSequence: field(1, u64), countMax: field(2, u32) },
+  answer: answerWith('events', 13, 'report', eventsReport),
+});
+const catchup = defineRequest('catchup', 14, {
+  needs: [onCluster('get')],
+  fields: aboutNode,
+  answer: answerWith('catchup', 14, 'report', catchupReport),
+});
+const features = defineRequest('features', 15, {
+  needs: [onCluster('get')],
+  fields: {},
+  answer: answerWith('features', 15, 'report', featuresReport),
+});
+
+const QUESTIONS = [members, health, check, events, catchup, features] as const;
+
+/** What the new process is started with. The token is shown once: the group keeps its hash. */
+const ticket = {
+  clusterId: field(1, text),
+  groupId: field(2, text),
+  nodeId: field(3, nodeId),
+  raftAddress: field(4, text),
+  /** Of members that can be asked to be taken in. */
+  joinAddresses: field(5, listOf(text)),
+  token: field(6, text),
+  expiresAtMs: field(7, u64),
+  /** The leader's `admin-from` setting, which the new node should share. */
+  adminFrom: field(8, optional(text)),
+  /** The leader's, if it has a cluster key or a certificate: the new node should be as strict. */
+  security: field(9, optional(message(securityReport))),
+};
+
+export const CHANGE_STATES = ['done', 'alreadySo', 'pending'] as const;
+
+const planned = { plan: field(1, message(plan)), checks: field(2, list(checkFields)) };
+/** Of a dry run: nothing was changed. It would be refused when a check has failed. */
+const dryRun = answer('planned', 20, planned);
+/** Nothing was changed: at least one check has failed; all are listed. */
+const refused = answer('refused', 21, planned);
+const changed = answer('changed', 22, {
+  state: field(1, word(CHANGE_STATES)),
+  /** What holds now, or what is waited for. */
+  sentence: field(2, text),
+  /** Of `pending`: the kind of the step that takes its time. Empty otherwise. */
+  phase: field(3, text),
+  /** In force and committed when it was answered. */
+  configIndex: field(4, logIndex),
+  plan: field(5, message(plan)),
+  /** With the warnings among them. */
+  checks: field(6, list(checkFields)),
+  /** While a node catches up. */
+  progress: field(7, orNull(message(catchupReport))),
+  /** Of `add` and `replace`, for as long as the new process has not joined. */
+  ticket: field(8, orNull(message(ticket))),
+});
+
+type Outcome = MessageOf<typeof dryRun | typeof refused | typeof changed>;
+const outcomes: readonly MessageForm<Outcome>[] = [dryRun, refused, changed];
+
+/**
+ * As learner. Done when it is one; the answer carries the ticket for the new process. Asked again before
+ * that has joined, also with an empty address, it brings a new ticket and voids the old one.
+ */
+const add = defineRequest('add', 20, {
+  needs: changes,
+  fields: { nodeId: field(1, nodeId), raftAddress: field(2, text) },
+  answer: outcomes,
+});
+/** All of them in one joint change: three voters become five, and never four. */
+const promote = defineRequest('promote', 21, {
+  needs: changes,
+  fields: aboutNodes,
+  answer: outcomes,
+});
+const remove = defineRequest('remove', 22, {
+  needs: changes,
+  fields: aboutNodes,
+  answer: outcomes,
+});
+/** Phases: `addLearner`, `join`, `catchUp`, `joint`, `leaveJoint`, then done. */
+const replace = defineRequest('replace', 23, {
+  needs: changes,
+  fields: {
+    oldNodeId: field(1, nodeId),
+    newNodeId: field(2, nodeId),
+    /** Empty: the new node was added before. */
+    raftAddress: field(3, text),
+  },
+  answer: outcomes,
+});
+/** null: whoever is fittest. */
+const transfer = defineRequest('transfer', 24, {
+  needs: changes,
+  fields: { to: field(1, orNull(nodeId)) },
+  answer: outcomes,
+});
+/** The node does not lead until `undrain`: what it leads it hands over, what it wins as well. */
+const drain = defineRequest('drain', 25, {
+  needs: changes,
+  fields: aboutNode,
+  answer: outcomes,
+});
+const undrain = defineRequest('undrain', 26, {
+  needs: changes,
+  fields: aboutNode,
+  answer: outcomes,
+});
+/** Done when it is durable. `stale`: of the asked node, without a leader. */
+const snapshot = defineRequest('snapshot', 27, {
+  needs: changes,
+  fields: aboutNode,
+  answer: outcomes,
+});
+/** Done when it is begun. */
+const scrub = defineRequest('scrub', 28, {
+  needs: changes,
+  fields: aboutNode,
+  answer: outcomes,
+});
+const finalizeFeatures = defineRequest('finalizeFeatures', 29, {
+  needs: changes,
+  fields: { level: field(1, u32) },
+  answer: outcomes,
+});
+/** Gives up the operation that holds the operator lock. With `steal` also that of somebody else. */
+const unlock = defineRequest('unlock', 30, {
+  needs: changes,
+  fields: {},
+  answer: outcomes,
+});
+/** For its plan only: asked without `dryRun` it is refused. */
+const rollingRestart = defineRequest('rollingRestart', 31, {
+  needs: changes,
+  fields: {},
+  answer: outcomes,
+});
+/** Ends the pause of a restored group. */
+const resume = defineRequest('resume', 39, {
+  needs: 'operator',
+  since: 3,
+  fields: { keepsMessages: field(1, flag) },
+  answer: outcomes,
+});
+
+/** What every node must have, at least. What is left out stays as it is. */
+const requireSecurity = defineRequest('require', 32, {
+  since: 3,
+  needs: 'operator',
+  fields: {
+    accessMode: field(1, optional(word(REQUIRABLE.accessMode))),
+    tlsMode: field(2, optional(word(REQUIRABLE.tlsMode))),
+    tlsClientAuth: field(3, optional(word(REQUIRABLE.tlsClientAuth))),
+    mayLower: field(4, flag),
+  },
+  answer: outcomes,
+});
+
+const CHANGES = [
+  add,
+  promote,
+  remove,
+  replace,
+  transfer,
+  drain,
+  undrain,
+  snapshot,
+  scrub,
+  finalizeFeatures,
+  unlock,
+  rollingRestart,
+  requireSecurity,
+  resume,
+] as const;
+
+const DISK_FREE = 7 * 8 + VARINT;
+const IS_DISK_KNOWN = 8 * 8 + VARINT;
+
+/** Two fields: a number, and whether it is known. */
+const diskFree: FieldType<number | null> = {
+  name: 'u64, in 8 bool: known',
+  wireType: VARINT,
+  absent: null,
+  tags: [DISK_FREE, IS_DISK_KNOWN],
+  write: (writer, _tag, value) => {
+    u64.write(writer, DISK_FREE, value ?? 0);
+    flag.write(writer, IS_DISK_KNOWN, value !== null);
+  },
+  read: (reader, before = null, tag) => {
+    const value = reader.varint();
+    if (tag === DISK_FREE) return value;
+    return value === 0 ? null : before;
+  },
+};
+
+/** What a new process must know of the group before it writes the first byte of its log. */
+const grant = {
+  clusterId: field(1, text),
+  groupId: field(2, text),
+  segmentSizeBytes: field(3, u64),
+  /** With whom the group was founded: what every log of the group stands on, also that of the new node. */
+  founders: field(4, list({ nodeId: field(1, nodeId), raftAddress: field(2, text) })),
+  configIndex: field(5, logIndex),
+  logSizeBytes: field(6, u64),
+  /** In force for the new node before it has any of the log; absent: nothing is required. */
+  required: field(7, optional(message(requirement))),
+};
+
+/** A new process asks to be taken in, and shows its token. Idempotent for the same store. */
+const join = defineRequest('join', 40, {
+  needs: 'anybody',
+  fields: {
+    token: field(1, text),
+    nodeId: field(2, nodeId),
+    /** Minted, and durable, before the token is used. */
+    storeUuid: field(3, text),
+    /** Where it will be reached. */
+    raftAddress: field(4, text),
+    /** What its operator believes; empty: whichever the group is. */
+    clusterId: field(5, text),
+    groupId: field(6, text),
+    /** null: not known. */
+    diskFreeBytes: field(7, diskFree),
+    /** Absent: its program does not tell. */
+    security: field(9, optional(message(securityReport))),
+  },
+  answer: answerWith('granted', 40, 'grant', grant),
+});
+
+const options = {
+  /** Who asks, for the lock and the audit trail: `alice@bastion`. */
+  actor: field(1, text),
+  /** Answers the plan and all checks, and changes nothing. */
+  dryRun: field(2, flag),
+  /** Refuse unless this config entry is in force. null: whichever is. */
+  ifConfig: field(3, orNull(logIndex)),
+  /** Refuse unless the plan would have this hash. null: any. */
+  ifPlan: field(4, orNull(text)),
+  /** Take the operator lock from whoever holds it. */
+  steal: field(5, flag),
+  allow: field(6, listOf(word(ALLOWANCES))),
+};
+
+export type ChangeOptions = ValueOf<typeof options>;
+
+export const NO_OPTIONS: ChangeOptions = {
+  actor: '',
+  dryRun: false,
+  ifConfig: null,
+  ifPlan: null,
+  steal: false,
+  allow: [],
+};
+
+/** `timeout`: no leader, or no commit, in time; of a change the outcome is unknown: ask again. */
+export const ADMIN_FAILURES = [
+  'forbidden',
+  'badRequest',
+  'unsupported',
+  'underRepair',
+  'busy',
+  'timeout',
+  /** Of `join`: see the sentence. Asking again with the same words changes nothing. */
+  'joinRefused',
+  'internal',
+] as const;
+export type AdminFailureCode = (typeof ADMIN_FAILURES)[number];
+
+export class AdminError extends Error {
+  override readonly name = 'AdminError';
+  readonly code: AdminFailureCode;
+  /** `message` names what was seen, the limit and the way out. */
+  constructor(code: AdminFailureCode, message: string, options?: ErrorOptions) {
+    super(message, options);
+    this.code = code;
+  }
+}
+
+type Form = (typeof QUESTIONS)[number] | (typeof CHANGES)[number] | typeof join;
+export type AdminQuestion = RequestOf<(typeof QUESTIONS)[number]>;
+export type AdminChange = RequestOf<(typeof CHANGES)[number]>;
+export type JoinRequest = RequestOf<typeof join>;
+export type AdminRequest = RequestOf<Form>;
+export type AdminResponse = AnswerOf<Form>;
+export type ChangedResponse = MessageOf<typeof changed>;
+export type JoinTicket = ValueOf<typeof ticket>;
+export type JoinGrant = ValueOf<typeof grant>;
+/** By kind of request. */
+export type AdminForms = { readonly [F in Form as F['kind']]: F };
+
+const envelope = {
+  /** What is left of the caller's time. Relative: clocks of two nodes are never compared. */
+  remainingMs: field(1, leftMs),
+  /** How often the call was forwarded; a forwarded call is never forwarded again. */
+  hops: field(2, u32),
+  /** Answer from what the asked node knows, leader or not: `members`, `events`, `features`, `catchup`. */
+  stale: field(3, flag),
+  /** Looked at for changes only. */
+  options: field(4, { ...message(options), absent: NO_OPTIONS }),
+};
+
+export type AdminCall = CallOf<typeof envelope, AdminRequest>;
+export type AdminReply = ReplyOf<AdminResponse, AdminFailureCode>;
+
+const REQUESTS: readonly RequestForm<AdminRequest, AdminResponse>[] = [
+  ...QUESTIONS,
+  ...CHANGES,
+  join,
+];
+
+export const ADMIN_CALLS = new CallCodec<
+  AdminRequest,
+  AdminResponse,
+  typeof envelope,
+  AdminFailureCode
+>({
+  service: 'mqraft.Admin',
+  requests: REQUESTS,
+  envelope,
+  failureCodes: ADMIN_FAILURES,
+  otherFailure: 'internal',
+});
+
+export type AdminAnswerTo<R extends AdminRequest> = AnswerOf<AdminForms[R['kind']]>;
+
+/** Whether an answer has the kind that belongs to the request; another node may say anything. */
+export function isAdminAnswerTo<R extends AdminRequest>(
+  request: R,
+  response: AdminResponse,
+): response is AdminAnswerTo<R> {
+  return ADMIN_CALLS.isAnswerTo(request, response);
+}
+
+const CHANGE_KINDS: ReadonlySet<string> = new Set(CHANGES.map(({ kind }) => kind));
+
+export function isChange(request: AdminRequest): request is AdminChange {
+  return CHANGE_KINDS.has(request.kind);
+}

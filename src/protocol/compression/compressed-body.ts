@@ -1,0 +1,126 @@
+/**
+ * Bodies are stored as their producers compressed them: clients of RocketMQ 4 as zlib, LZ4 or Zstandard, those of RocketMQ 5
+ * as gzip. A few bytes can take long to expand, so a broker does it on a thread of its own (node/broker/expander.ts).
+ */
+import { gunzipSync, gzipSync, inflateSync } from 'node:zlib';
+import { unreachable } from '../../base/assert.ts';
+import { concatBytes } from '../../base/bytes.ts';
+import { CorruptionError } from '../../base/errors.ts';
+import { MIB } from '../../base/sizes.ts';
+import { beginsWith, behindSkippableFrames, FRAME_COUNT_MAX } from './frame-sequence.ts';
+import { expandLz4Frames, LZ4_MAGIC } from './lz4-frame.ts';
+import { expandZstdFrames, ZSTD_MAGIC } from './zstd-frame.ts';
+
+/** Twice what official clients send: text that compresses well may be larger than a stored body. */
+export const EXPANDED_SIZE_BYTES_MAX = 8 * MIB;
+
+const GZIP_MAGIC = [0x1f, 0x8b] as const;
+
+export type Compression = 'gzip' | 'zlib' | 'lz4' | 'zstd';
+
+/** null: it begins like none of them. */
+export function compressionOf(body: Uint8Array): Compression | null {
+  if (beginsWithZlib(body)) return 'zlib';
+  if (beginsWith(body, GZIP_MAGIC)) return 'gzip';
+  const frame = behindSkippableFrames(body);
+  if (beginsWith(frame, LZ4_MAGIC)) return 'lz4';
+  return beginsWith(frame, ZSTD_MAGIC) ? 'zstd' : null;
+}
+
+/** RFC 1950, 2.2: the method is 8, and the first two bytes are a multiple of 31. */
+function beginsWithZlib(body: Uint8Array): boolean {
+  const [method, flags] = [body[0] ?? 0, body[1] ?? 0];
+  return (method & 0x8f) === 8 && (method * 256 + flags) % 31 === 0;
+}
+
+/** null: it is not what it begins like, or grows beyond `sizeBytesMax`. */
+export function expandBody(
+  body: Uint8Array,
+  sizeBytesMax: number,
+  timeoutMs?: number,
+): Uint8Array | null {
+  const compression = compressionOf(body);
+  try {
+    switch (compression) {
+      case null:
+        return null;
+      case 'gzip':
+        return gunzipSync(body, { maxOutputLength: sizeBytesMax });
+      case 'zlib':
+        return inflateStreams(body, sizeBytesMax);
+      case 'lz4':
+        return expandLz4Frames(body, sizeBytesMax);
+      case 'zstd':
+        return expandZstdFrames(body, sizeBytesMax, timeoutMs);
+      default:
+        return unreachable(compression);
+    }
+  } catch (error) {
+    // What zlib says of bytes that are not its own, or too many, has a code.
+    if (error instanceof CorruptionError || (error instanceof Error && 'code' in error))
+      return null;
+    throw error;
+  }
+}
+
+/** What `inflateSync` returns with the option `info`, which its declaration lacks. */
+interface Inflated {
+  readonly buffer: Uint8Array;
+  readonly engine: { readonly bytesWritten: number };
+}
+
+/** zlib stops after the first stream. Bytes behind the last one are ignored, as every client does. */
+function inflateStreams(body: Uint8Array, sizeBytesMax: number): Uint8Array | null {
+  const parts: Uint8Array[] = [];
+  let leftBytes = sizeBytesMax;
+  for (let rest = body; beginsWithZlib(rest); ) {
+    if (parts.length === FRAME_COUNT_MAX) return null;
+    const options = { info: true, maxOutputLength: Math.max(1, leftBytes) };
+    const { buffer, engine } = inflateSync(rest, options) as unknown as Inflated;
+    leftBytes -= buffer.length;
+    if (leftBytes < 0) return null;
+    parts.push(buffer);
+    rest = rest.subarray(engine.bytesWritten);
+  }
+  return concatBytes(parts);
+}
+
+/** The compressed bodies of one answer. */
+export interface Expansion {
+  readonly bodies: readonly Uint8Array[];
+  /** For all of them together, unless the first alone is larger. */
+  readonly roomBytes: number;
+  /** A larger body is compressed again, as gzip. */
+  readonly plainSizeBytesMax: number;
+}
+
+export interface ExpandedBody {
+  readonly body: Uint8Array;
+  readonly isGzip: boolean;
+}
+
+export interface ExpansionTime {
+  /** Asked between two bodies. */
+  readonly isLate?: () => boolean;
+  /** For one body in Zstandard; the work on the others is bounded by their size. */
+  readonly timeoutMs?: number;
+}
+
+/** @returns the first bodies, as many as fit in the room and the time; none if the first one cannot be expanded */
+export function expandBodies(
+  { bodies, plainSizeBytesMax, roomBytes }: Expansion,
+  { isLate = () => false, timeoutMs }: ExpansionTime = {},
+): readonly ExpandedBody[] {
+  const expanded: ExpandedBody[] = [];
+  let leftBytes = roomBytes;
+  for (const body of bodies) {
+    const sizeBytesMax = expanded.length === 0 ? EXPANDED_SIZE_BYTES_MAX : leftBytes;
+    const plain = expandBody(body, sizeBytesMax, timeoutMs);
+    if (plain === null) break;
+    const isGzip = plain.length > plainSizeBytesMax;
+    expanded.push({ body: isGzip ? gzipSync(plain) : plain, isGzip });
+    leftBytes -= plain.length;
+    if (leftBytes <= 0 || isLate()) break;
+  }
+  return expanded;
+}

@@ -1,0 +1,102 @@
+/** How strict a node is, what its group requires of every node, and what follows from the two. */
+import { field, flag, message, text, u32, type ValueOf } from '../wire/record-fields.ts';
+import { ACCESS_MODES } from './access.ts';
+import { listOf, orNull, word } from './call-fields.ts';
+
+/** The values of the settings `access-mode`, `tls-mode` and `tls-client-auth`. */
+const security = {
+  accessMode: field(1, word(ACCESS_MODES)),
+  tlsMode: field(2, word(['off', 'permissive', 'required'])),
+  tlsClientAuth: field(3, word(['off', 'optional', 'nodes'])),
+};
+export type Security = ValueOf<typeof security>;
+export type Aspect = keyof Security;
+
+/** What can be required, from lax to strict. The first asks for nothing, and so do values that are not listed. */
+export const REQUIRABLE = {
+  accessMode: ['off', 'local-admin', 'enforce'],
+  tlsMode: ['permissive', 'required'],
+  tlsClientAuth: ['off', 'nodes'],
+} as const satisfies { [A in Aspect]: readonly Security[A][] };
+
+export const SETTING_OF = {
+  accessMode: 'access-mode',
+  tlsMode: 'tls-mode',
+  tlsClientAuth: 'tls-client-auth',
+} as const;
+export const ASPECTS: readonly Aspect[] = ['accessMode', 'tlsMode', 'tlsClientAuth'];
+
+export const NOTHING_REQUIRED: Security = {
+  accessMode: 'off',
+  tlsMode: 'permissive',
+  tlsClientAuth: 'off',
+};
+
+/** How the refusals of a node begin that cannot comply: another node may serve the caller. */
+export const SERVES_NOBODY = 'This node serves nobody';
+
+export const requirement = {
+  ...security,
+  /** Rises with each change. 0: of `require-security`, and not in the log yet. */
+  version: field(4, u32),
+};
+export type Requirement = ValueOf<typeof requirement>;
+
+/** A node in its own words. */
+export const securityReport = {
+  /** As it is configured. */
+  settings: field(1, message(security)),
+  /** The newest that it knows; null: none was ever given. */
+  required: field(2, orNull(message(requirement))),
+  /** Equal for equal cluster keys; empty: it has none. */
+  keyId: field(3, text),
+  /** It serves TLS with the file of `tls-cert`. */
+  hasCertificate: field(4, flag),
+  /** That file names a node. */
+  isNodeCertificate: field(5, flag),
+  /** Nodes and name servers with which its last TLS handshake failed, so that it speaks plain text. */
+  plainTo: field(6, listOf(text)),
+};
+export type SecurityReport = ValueOf<typeof securityReport>;
+
+export function isStricter(aspect: Aspect, a: Security, b: Security): boolean {
+  const order: readonly string[] = REQUIRABLE[aspect];
+  return order.indexOf(a[aspect]) > Math.max(0, order.indexOf(b[aspect]));
+}
+
+/** What the node runs with: of its settings and the requirement the stricter, as far as it has the means. */
+export function inForce(node: SecurityReport): Security {
+  const { settings, required } = node;
+  if (required === null) return settings;
+  const of = (aspect: Aspect): Security =>
+    isStricter(aspect, required, settings) && lackOf(aspect, node) === null ? required : settings;
+  return {
+    accessMode: of('accessMode').accessMode,
+    tlsMode: of('tlsMode').tlsMode,
+    tlsClientAuth: of('tlsClientAuth').tlsClientAuth,
+  };
+}
+
+/** Why the node cannot comply, in words; null: it can. */
+export function shortfallOf(node: SecurityReport, required: Security | null): string | null {
+  if (required === null) return null;
+  const lacks = ASPECTS.flatMap((aspect) => {
+    const lack = isStricter(aspect, required, node.settings) ? lackOf(aspect, node) : null;
+    return lack === null ? [] : `${SETTING_OF[aspect]} ${required[aspect]} needs ${lack}`;
+  });
+  return lacks.length === 0 ? null : lacks.join('; ');
+}
+
+function lackOf(aspect: Aspect, node: SecurityReport): string | null {
+  if (aspect === 'accessMode') return node.keyId === '' ? 'access-key-file' : null;
+  if (aspect === 'tlsMode')
+    return node.hasCertificate ? null : 'tls-cert, tls-key and a tls-mode other than off';
+  return node.isNodeCertificate && node.settings.tlsClientAuth !== 'off'
+    ? null
+    : 'a node certificate, tls-ca and tls-client-auth optional';
+}
+
+/** `access-mode enforce, tls-mode required, tls-client-auth off` */
+export function securityText(values: Security): string {
+  return ASPECTS.map((aspect) => `${SETTING_OF[aspect]} ${values[aspect]}`).join(', ');
+}

@@ -1,0 +1,473 @@
+/**
+ * Declares the fields of a record of the log, or of a request: for each its number, its type, and the feature level since
+ * which it exists. Codec, types and documentation follow from that.
+ *
+ *     const fields = { topic: field(1, text), atMs: field(2, u64), note: field(3, text, { since: 4 }) };
+ *
+ * A number is given once and for ever. A field that came later is written only when it says more than its
+ * absence, and a record that has it needs its level (H31).
+ */
+import { assert } from '../../base/assert.ts';
+import { CorruptionError } from '../../base/errors.ts';
+import { type LogIndex, NodeId, type PhysicalOffset, type QueueOffset } from '../../base/units.ts';
+import { NewerRecord } from './newer-record.ts';
+import {
+  type ByteReader,
+  type ByteWriter,
+  FIXED_32,
+  SIZED,
+  U32_MAX,
+  VARINT,
+} from './protobuf-bytes.ts';
+
+/** The level of c32f520, the first program whose records were kept. */
+export const FIRST_LEVEL = 1;
+/** Names of fields become part of generated code. */
+const PLAIN_NAME = /^[a-zA-Z][a-zA-Z0-9]*$/;
+
+/** Methods, not functions: a field of a text is a field. */
+export interface FieldType<T> {
+  /** For the documentation. */
+  readonly name: string;
+  readonly wireType: number;
+  /** What a record says that does not have the field; undefined: each record has it. */
+  readonly absent: T | undefined;
+  readonly isList?: true;
+  /** Its absence is a value: undefined. */
+  readonly isOptional?: true;
+  write(writer: ByteWriter, tag: number, value: T): void;
+  /** @param before what the same message has said already: members of lists come one by one */
+  read(reader: ByteReader, before: T | undefined, tag: number): T;
+  /** Of a field that has several: left out, its number and wire type make one. */
+  readonly tags?: readonly number[];
+  /** The highest level of the fields within that say something; left out: there are none. */
+  levelOf?(value: T): number;
+  /** The highest level of all fields within; left out: the first. */
+  readonly levelMax?: number;
+}
+
+export interface Field<T> {
+  readonly number: number;
+  readonly type: FieldType<T>;
+  readonly since: number;
+}
+
+export type Fields = Readonly<Record<string, Field<unknown>>>;
+type TypeOf<F> = F extends Field<infer T> ? T : never;
+/** The values of a record with these fields. */
+export type ValueOf<F extends Fields> = {
+  readonly [Name in keyof F as undefined extends TypeOf<F[Name]> ? never : Name]: TypeOf<F[Name]>;
+} & {
+  readonly [Name in keyof F as undefined extends TypeOf<F[Name]> ? Name : never]?: TypeOf<F[Name]>;
+};
+
+export function field<T>(
+  number: number,
+  type: FieldType<T>,
+  { since = FIRST_LEVEL }: { readonly since?: number } = {},
+): Field<T> {
+  const canBeAbsent = type.absent !== undefined || type.isOptional === true;
+  assert(since === FIRST_LEVEL || canBeAbsent, 'a later field can be absent');
+  return { number, type, since };
+}
+
+function scalar<T>(
+  name: string,
+  wireType: number,
+  absent: T,
+  write: (writer: ByteWriter, value: T) => void,
+  read: (reader: ByteReader) => T,
+): FieldType<T> {
+  return {
+    name,
+    wireType,
+    absent,
+    read,
+    write: (writer, tag, value) => {
+      writer.varint(tag);
+      write(writer, value);
+    },
+  };
+}
+
+function count<T extends number>(
+  name: string,
+  unitOf: (value: number) => T,
+  max?: number,
+): FieldType<T> {
+  const write = (writer: ByteWriter, value: T): void => writer.varint(value, max);
+  return scalar(name, VARINT, unitOf(0), write, (reader) => unitOf(reader.varint()));
+}
+
+export const u64 = count('u64', (value) => value);
+export const u32 = count(
+  'u32',
+  (value) => {
+    if (value > U32_MAX) throw new CorruptionError('Record: a number out of range');
+    return value;
+  },
+  U32_MAX,
+);
+// A varint is a safe integer from 0 on, which is all that their constructors would check again.
+export const queueOffset = count('queue offset', (value) => value as QueueOffset);
+export const physicalOffset = count('physical offset', (value) => value as PhysicalOffset);
+export const logIndex = count('log index', (value) => value as LogIndex);
+export const flag = scalar<boolean>(
+  ...(['bool', VARINT, false] as const),
+  (writer, value) => writer.varint(value ? 1 : 0),
+  (reader) => reader.varint() !== 0,
+);
+export const fixed32 = scalar<number>(
+  ...(['fixed32', FIXED_32, 0] as const),
+  (writer, value) => writer.fixed32(value),
+  (reader) => reader.fixed32(),
+);
+export const text = scalar<string>(
+  ...(['text', SIZED, ''] as const),
+  (writer, value) => writer.text(value),
+  (reader) => reader.text(),
+);
+/** An empty text says null. */
+export const textOrNull = scalar<string | null>(
+  ...(['text or none', SIZED, null] as const),
+  (writer, value) => writer.text(value ?? ''),
+  (reader) => reader.text() || null,
+);
+export const nodeId: FieldType<NodeId> = {
+  ...scalar(
+    ...(['node id', SIZED, undefined as unknown as NodeId] as const),
+    (writer, value) => writer.text(value),
+    (reader) => {
+      const value = reader.text();
+      if (/^[A-Za-z0-9_-]{1,64}$/.test(value)) return NodeId(value);
+      throw new CorruptionError('Record: not a node id');
+    },
+  ),
+};
+export const bytes = scalar<Uint8Array>(
+  ...(['bytes', SIZED, new Uint8Array(0)] as const),
+  (writer, value) => writer.bytes(value),
+  (reader) => reader.bytes(),
+);
+
+/** So many bytes, in memory as hexadecimal digits. */
+export function digest(sizeBytes: number): FieldType<string> {
+  return scalar(
+    ...([`${sizeBytes} bytes`, SIZED, undefined as unknown as string] as const),
+    (writer, value) => writer.bytes(Buffer.from(value, 'hex')),
+    (reader) => {
+      const value = reader.bytes();
+      if (value.length !== sizeBytes) {
+        throw new CorruptionError('Record: a digest of another size');
+      }
+      return Buffer.from(value.buffer).toString('hex');
+    },
+  );
+}
+
+/** Numbers in one field, one after the other. */
+export const u32List: FieldType<readonly number[]> = {
+  name: 'u32 list',
+  wireType: SIZED,
+  absent: [],
+  isList: true,
+  write: (writer, tag, values) => {
+    if (values.length === 0) return;
+    writer.varint(tag);
+    const start = writer.beginMessage();
+    for (const value of values) writer.varint(value, U32_MAX);
+    writer.endMessage(start);
+  },
+  read: (reader, before = []) => {
+    const values = [...before];
+    const end = reader.endOf(reader.varint());
+    while (reader.at < end) values.push(u32.read(reader, 0, 0));
+    return values;
+  },
+};
+
+export function message<F extends Fields>(fields: F): FieldType<ValueOf<F>> {
+  const shape = new MessageShape(fields);
+  return {
+    name: nameOf(fields),
+    wireType: SIZED,
+    absent: undefined,
+    ...(shape.hasLevels && { levelOf: (value) => shape.levelOf(value) }),
+    levelMax: shape.levelMax,
+    write: (writer, tag, value) => shape.write(writer, tag, value),
+    read: (reader) => shape.read(reader) as ValueOf<F>,
+  };
+}
+
+export function list<F extends Fields>(fields: F): FieldType<readonly ValueOf<F>[]> {
+  const shape = new MessageShape(fields);
+  return {
+    name: `list of ${nameOf(fields)}`,
+    wireType: SIZED,
+    absent: [],
+    isList: true,
+    ...(shape.hasLevels && {
+      levelOf: (values) =>
+        values.reduce(
+          (level, value) =>
+            level < shape.levelMax ? Math.max(level, shape.levelOf(value)) : level,
+          FIRST_LEVEL,
+        ),
+    }),
+    levelMax: shape.levelMax,
+    write: (writer, tag, values) => {
+      for (const value of values) shape.write(writer, tag, value);
+    },
+    read: (reader, before) => {
+      const value = shape.read(reader) as ValueOf<F>;
+      if (before === undefined || before.length === 0) return [value];
+      // Made one line above for the first member, and not given to anybody yet.
+      (before as ValueOf<F>[]).push(value);
+      return before;
+    },
+  };
+}
+
+/** One of several messages; `kind` tells which. */
+export interface Variant<F extends Fields> {
+  readonly number: number;
+  readonly fields: F;
+  readonly since: number;
+}
+
+/** A union of them is narrowed by its kind. */
+export type Kinded<Kind, F extends Fields> = { readonly kind: Kind } & ValueOf<F>;
+
+export type VariantOf<V extends Readonly<Record<string, Variant<Fields>>>> = {
+  readonly [Kind in keyof V]: Kinded<Kind, V[Kind]['fields']>;
+}[keyof V];
+
+export function variant<F extends Fields>(
+  number: number,
+  fields: F,
+  { since = FIRST_LEVEL }: { readonly since?: number } = {},
+): Variant<F> {
+  return { number, fields, since };
+}
+
+/** Exactly one of the variants is there; each has its own field number. */
+export function oneOf<V extends Readonly<Record<string, Variant<Fields>>>>(
+  variants: V,
+): Field<VariantOf<V>> {
+  const byKind = new Map<string, { tag: number; since: number; shape: MessageShape }>();
+  const byTag = new Map<number, MessageShape>();
+  for (const [kind, { number, fields, since }] of Object.entries<Variant<Fields>>(variants)) {
+    const [tag, shape] = [number * 8 + SIZED, new MessageShape(fields, { kind })];
+    byKind.set(kind, { tag, since, shape });
+    byTag.set(tag, shape);
+  }
+  const variantOf = ({ kind }: VariantOf<V>) => {
+    const found = byKind.get(String(kind));
+    assert(found !== undefined, 'a variant is declared', () => ({ kind }));
+    return found;
+  };
+  const names = Object.entries<Variant<Fields>>(variants).map(
+    ([kind, { number, fields, since }]) => `${number} ${kind} ${nameOf(fields)}${sinceOf(since)}`,
+  );
+  const type: FieldType<VariantOf<V>> = {
+    name: `one of ${names.join(', ')}`,
+    wireType: SIZED,
+    absent: undefined,
+    tags: [...byTag.keys()],
+    levelMax: Math.max(
+      ...[...byKind.values()].map(({ since, shape }) => Math.max(since, shape.levelMax)),
+    ),
+    write: (writer, _tag, value) => {
+      const { tag, shape } = variantOf(value);
+      shape.write(writer, tag, value);
+    },
+    // The shape is that of the tag, and puts its kind into the value.
+    read: (reader, _before, tag) => byTag.get(tag)?.read(reader) as VariantOf<V>,
+    levelOf: (value) => {
+      const { since, shape } = variantOf(value);
+      return Math.max(since, shape.levelOf(value));
+    },
+  };
+  const number = Math.min(...[...byTag.keys()].map((tag) => Math.floor(tag / 8)));
+  return { number, type, since: FIRST_LEVEL };
+}
+
+function nameOf(fields: Fields): string {
+  const names = Object.entries(fields).map(([name, { number, type, since }]) => {
+    return `${number} ${name} ${type.name}${sinceOf(since)}`;
+  });
+  return `(${names.join(', ')})`;
+}
+
+function sinceOf(level: number): string {
+  return level > FIRST_LEVEL ? ` (since ${level})` : '';
+}
+
+interface Slot extends Field<unknown> {
+  readonly name: string;
+  readonly tag: number;
+  /** Among the fields of its message. */
+  readonly place: number;
+}
+
+/**
+ * A message with given fields: reads and writes values whose properties they are, and nothing else. Knows no
+ * types: the declarations above and define-command.ts give its values theirs, since each property was read by the
+ * type of its field.
+ */
+export class MessageShape {
+  readonly #slots: readonly Slot[];
+  /** Those that can raise the level. */
+  readonly #laterSlots: readonly Slot[];
+  readonly #byTag: (Slot | null)[] = [];
+  /** By place of the slot: what a record says that does not have the field. */
+  readonly #absent: readonly unknown[];
+  readonly #constants: object;
+  // Compiled on first use: a process needs few of the declarations.
+  #valueOf: ReturnType<typeof literalOf> | null = null;
+  #writeFields: ReturnType<typeof writerOf> | null = null;
+  /** Otherwise everything is of the first level, and nobody has to ask. */
+  readonly hasLevels: boolean;
+  /** Of all fields, also those of messages within. */
+  readonly levelMax: number;
+  /** That the size of the last one took: the next is like it. */
+  #sizeRoom = 1;
+
+  /** @param constants properties that each value has, and no bytes */
+  constructor(fields: Fields, constants: object = {}) {
+    const slots = byNumber(fields).map(({ name, field: { number, type, since } }, place) => {
+      return { name, number, type, since, place, tag: number * 8 + type.wireType };
+    });
+    this.#slots = slots;
+    for (const slot of slots) {
+      for (const tag of slot.type.tags ?? [slot.tag]) {
+        const { length } = this.#byTag;
+        this.#byTag.length = Math.max(length, tag);
+        this.#byTag.fill(null, length);
+        this.#byTag[tag] = slot;
+      }
+    }
+    this.#absent = slots.map(({ type }) => type.absent);
+    this.#constants = constants;
+    const names = [...Object.keys(constants), ...Object.keys(fields)];
+    for (const name of names) assert(PLAIN_NAME.test(name), 'a field has a plain name');
+    this.#laterSlots = slots.filter(({ since, type }) => since > FIRST_LEVEL || type.levelOf);
+    this.hasLevels = this.#laterSlots.length > 0;
+    this.levelMax = Math.max(
+      FIRST_LEVEL,
+      ...slots.map(({ since, type }) => Math.max(since, type.levelMax ?? FIRST_LEVEL)),
+    );
+  }
+
+  write(writer: ByteWriter, messageTag: number, message: object): void {
+    writer.varint(messageTag);
+    const room = this.#sizeRoom;
+    const start = writer.beginMessage(room);
+    this.writeFields(writer, message);
+    this.#sizeRoom = writer.endMessage(start, room);
+  }
+
+  writeFields(writer: ByteWriter, message: object): void {
+    this.#writeFields ??= writerOf(this.#slots);
+    this.#writeFields(writer, message);
+  }
+
+  /** @throws NewerRecord for a field of a record that is not declared */
+  read(reader: ByteReader): object {
+    const sizeBytes = reader.varint();
+    return this.readFields(reader, reader.endOf(sizeBytes));
+  }
+
+  readFields(reader: ByteReader, end: number): object {
+    const found = this.#absent.slice();
+    while (reader.at < end) {
+      const tag = reader.varint();
+      const slot = this.#byTag[tag] ?? null;
+      if (slot !== null) {
+        found[slot.place] = slot.type.read(reader, found[slot.place], tag);
+      } else if (reader.purpose === 'call') {
+        reader.passOver(tag);
+      } else throw new NewerRecord(null, 'a field of a command in the log');
+    }
+    if (reader.at !== end) throw new CorruptionError('Record: a message is longer than it says');
+    for (let place = 0; place < found.length; place++) {
+      if (found[place] !== undefined || this.#slots[place]?.type.isOptional) continue;
+      throw new CorruptionError(`Record: ${this.#slots[place]?.name} is missing`);
+    }
+    this.#valueOf ??= literalOf(this.#constants, this.#slots);
+    return this.#valueOf(found);
+  }
+
+  /** The lowest feature level of a program that reads the value as it is meant. */
+  levelOf(message: object): number {
+    if (!this.hasLevels) return FIRST_LEVEL;
+    const values = message as Values;
+    let level = FIRST_LEVEL;
+    for (const { name, type, since } of this.#laterSlots) {
+      if (level === this.levelMax) break;
+      const value = values[name];
+      if (since > level && !isAbsent(type, value)) level = since;
+      level = Math.max(level, type.levelOf?.(value) ?? FIRST_LEVEL);
+    }
+    return level;
+  }
+}
+
+type Values = Readonly<Record<string, unknown>>;
+
+/**
+ * Makes the value of a message from those of its fields. The function is an object literal, compiled once for each
+ * declaration, as protobufjs does it: setting each property by its name took as long as reading it.
+ */
+function literalOf(
+  constants: object,
+  slots: readonly Slot[],
+): (found: readonly unknown[]) => object {
+  const fixed = Object.entries(constants).map(
+    ([name, value]) => `${name}: ${JSON.stringify(value)}`,
+  );
+  const read = slots.map(({ name, place }) => `${name}: found[${place}]`);
+  return new Function('found', `return { ${[...fixed, ...read].join(', ')} };`) as ReturnType<
+    typeof literalOf
+  >;
+}
+
+/** One statement for each field, so that V8 sees one name and one type at each place. */
+function writerOf(slots: readonly Slot[]): (writer: ByteWriter, message: object) => void {
+  const statements = slots.map(({ name, place, since, tag }) => {
+    const write = `types[${place}].write(writer, ${tag}, message.${name});`;
+    return since === FIRST_LEVEL
+      ? write
+      : `if (!isAbsent(types[${place}], message.${name})) ${write}`;
+  });
+  const make = new Function(
+    'types',
+    'isAbsent',
+    `return (writer, message) => { ${statements.join(' ')} };`,
+  );
+  return make(
+    slots.map(({ type }) => type),
+    isAbsent,
+  ) as ReturnType<typeof writerOf>;
+}
+
+function isAbsent({ absent, isList }: FieldType<unknown>, value: unknown): boolean {
+  return isList === true ? Array.isArray(value) && value.length === 0 : value === absent;
+}
+
+/** Every start builds hundreds of shapes. Sorting them with a comparator would start V8's optimiser (node/broker/optimizer-pause.ts). */
+function byNumber(fields: Fields): readonly NamedField[] {
+  const numbered: Record<number, NamedField> = {};
+  for (const name of Object.keys(fields)) {
+    const field = fields[name]!; // an own key
+    assert(numbered[field.number] === undefined, 'a field has a number of its own');
+    numbered[field.number] = { name, field };
+  }
+  // An object lists integer keys in ascending order.
+  return Object.values(numbered);
+}
+
+interface NamedField {
+  readonly name: string;
+  readonly field: Field<unknown>;
+}
