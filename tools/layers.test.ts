@@ -69,7 +69,7 @@ const WORLD_MODULES = [
 const WORLD_EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   'src/broker/front/http/': ['http', 'net'],
   'src/broker/front/classic/': ['net'],
-  'src/io/framed/': ['net'],
+  'src/rpc/framed/': ['net'],
 };
 
 interface Import {

@@ -17,7 +17,7 @@ import { createLogger, type Logger } from '../node/process/logger.ts';
 import { openNodeTls, tlsOptionsOf } from '../node/process/node-tls.ts';
 import { settledOrEnd } from '../node/process/server-settings.ts';
 import { onStopSignal } from '../node/process/stop-signals.ts';
-import { historyRefusalText } from '../protocol/namesrv-codec.ts';
+import { historyRefusalText } from '../protocol/nodes/name-server.ts';
 
 function logEvent(logger: Logger, event: NameServerEvent): void {
   switch (event.kind) {

@@ -5,7 +5,7 @@ import { clusterStatus } from '../client/cluster-status.ts';
 import { delay } from '../client/delay.ts';
 import type { MqClient } from '../client/mq-client.ts';
 import { type KnownNode, NoNodesKnown } from '../client/node-directory.ts';
-import { BackupNodeFailure } from '../protocol/backup.ts';
+import { BackupNodeFailure } from '../protocol/nodes/backup.ts';
 import { BACKUP_RETRY_MS } from '../store/offline/backup/limits.ts';
 import { CliError } from './cli-error.ts';
 import { CLI_EXIT } from './exit-codes.ts';

@@ -2,8 +2,8 @@
 import { type Client, type ClientReadableStream, type ServiceError, status } from '@grpc/grpc-js';
 import type { Clock } from '../io/clock.ts';
 import { nodeClient } from '../io/node-channel.ts';
-import { type BackupNode, BackupNodeFailure } from '../protocol/backup.ts';
-import { backupMethods } from '../protocol/backup-codec.ts';
+import { type BackupNode, BackupNodeFailure } from '../protocol/nodes/backup.ts';
+import { backupMethods } from '../protocol/nodes/backup-codec.ts';
 import {
   BACKUP_BEGIN_TIMEOUT_MS,
   BACKUP_MARK_TIMEOUT_MS,

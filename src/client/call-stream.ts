@@ -3,9 +3,9 @@
  * send; here it is a part of a frame. It is opened by the first call, and again by the next one when it was lost.
  */
 import { InFlightMap } from '../base/in-flight-map.ts';
-import { OutboundStream } from '../io/framed/outbound-stream.ts';
 import { decodeCallFrame } from '../protocol/call-frames.ts';
 import { CodecError, type MethodDefinition } from '../protocol/schema.ts';
+import { OutboundStream } from '../rpc/framed/outbound-stream.ts';
 import { BrokerCallFailure, CALL_CHANNEL_OPTIONS } from './call-client.ts';
 import { CallPipe } from './call-pipe.ts';
 import { shortReason } from './short-reason.ts';

@@ -23,8 +23,8 @@ import {
   type Unregistration,
   unregisterReplyFromWire,
   unregistrationToWire,
-} from '../protocol/namesrv-codec.ts';
-import { REGISTRATION_HEADER, signRegistration } from '../protocol/registration-signature.ts';
+} from '../protocol/nodes/name-server.ts';
+import { REGISTRATION_HEADER, signRegistration } from '../protocol/nodes/registration-signature.ts';
 import { CodecError } from '../protocol/schema.ts';
 import { DIRECT_CHANNEL, RECONNECT_MS_MAX, RECONNECT_MS_MIN } from './limits.ts';
 import { shortReason } from './short-reason.ts';

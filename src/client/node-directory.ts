@@ -5,7 +5,7 @@
  * of each other: hence all are asked, and the highest leader claim wins as it does in each of them.
  */
 import type { Clock } from '../io/clock.ts';
-import type { GroupRoute } from '../protocol/namesrv-codec.ts';
+import type { GroupRoute } from '../protocol/nodes/name-server.ts';
 import { NAME_SERVER_TIMEOUT_MS, ROUTES_AGE_MS_MAX } from './limits.ts';
 import { type NameServer, NameServerUnavailable } from './name-server-client.ts';
 

@@ -1,6 +1,6 @@
 /** How a node is, in two words, from what it and its leader say. */
 import type { NodeReport } from '../protocol/broker-api.ts';
-import { UNDER_REPAIR } from '../protocol/repair-codec.ts';
+import { UNDER_REPAIR } from '../protocol/nodes/repair.ts';
 import type { GroupStatus, MemberStatus } from './cluster-status.ts';
 
 /** A sync that takes longer is no longer slow: the disk does not answer. */

@@ -9,7 +9,7 @@ import {
   type VerifyRun,
   type VerifyVerdict,
   verifyMethods,
-} from '../protocol/verify-codec.ts';
+} from '../protocol/nodes/verify.ts';
 import { VERIFY_KEEPALIVE_MS } from './limits.ts';
 
 /** Answers that are texts say why there is none. */

@@ -4,13 +4,9 @@ import type { Clock } from '../io/clock.ts';
 import { RESPONSE_CODE as CODE, REQUEST_CODE } from '../protocol/remoting/codes.ts';
 import { BadField, type ExtValues, readExt } from '../protocol/remoting/ext-fields.ts';
 import type { Frame } from '../protocol/remoting/frame.ts';
-import {
-  type FrameAnswer,
-  FrameConnection,
-  ReadBudget,
-} from '../protocol/remoting/frame-connection.ts';
 import { FRAME_LIMITS } from '../protocol/remoting/limits.ts';
 import { CLUSTER, KV_ENTRY, KV_KEY, ROUTE } from '../protocol/remoting/requests.ts';
+import { type FrameAnswer, FrameConnection, ReadBudget } from '../rpc/frame-connection.ts';
 import {
   clusterInfo,
   orderEntries,

@@ -1,7 +1,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { NodeId, Term } from '../base/units.ts';
-import type { Registration } from '../protocol/namesrv-codec.ts';
+import type { Registration } from '../protocol/nodes/name-server.ts';
 import { clusterInfo, systemTopics, topicRoute } from './classic-routes.ts';
 import { RouteTable } from './route-table.ts';
 

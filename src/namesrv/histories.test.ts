@@ -3,7 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { ManualClock } from '../../test/memory/manual-clock.ts';
 import { NodeId, Term } from '../base/units.ts';
 import { NameServerClient } from '../client/name-server-client.ts';
-import type { Registration, Standing } from '../protocol/namesrv-codec.ts';
+import type { Registration, Standing } from '../protocol/nodes/name-server.ts';
 import { SCAN_INTERVAL_MS, SETTLING_MS, SILENCE_MS_MAX } from './limits.ts';
 import { type NameServerEvent, startNameServer } from './namesrv-server.ts';
 

@@ -9,7 +9,7 @@
  * 4. A name server that has just started does not know what it served before. Until every broker has had its turn, a
  *    history that proves more displaces one that was merely quicker.
  */
-import type { NodeName, Registration } from '../protocol/namesrv-codec.ts';
+import type { NodeName, Registration } from '../protocol/nodes/name-server.ts';
 import { NODE_COUNT_MAX, SETTLING_MS, SILENCE_MS_MAX } from './limits.ts';
 import type { RouteTable } from './route-table.ts';
 

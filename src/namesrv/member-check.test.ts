@@ -9,8 +9,11 @@ import { tlsChannelCredentials } from '../io/node/tls-channel.ts';
 import { createTlsDoor } from '../io/node/tls-door.ts';
 import { nodeCredentials, setNodeCredentials } from '../io/node-channel.ts';
 import { type CertificatePair, createAuthority, issueCertificate } from '../io/x509.ts';
-import type { Registration } from '../protocol/namesrv-codec.ts';
-import { isRegistrationSigned, signRegistration } from '../protocol/registration-signature.ts';
+import type { Registration } from '../protocol/nodes/name-server.ts';
+import {
+  isRegistrationSigned,
+  signRegistration,
+} from '../protocol/nodes/registration-signature.ts';
 import type { MemberProofs } from './member-check.ts';
 import { startNameServer } from './namesrv-server.ts';
 

@@ -1,8 +1,11 @@
 /** Decides who may change routes. Lookups are never checked, as in RocketMQ. */
 import type { Metadata } from '@grpc/grpc-js';
 import { identityInMetadata } from '../io/certificate-identity.ts';
-import type { Registration, Unregistration } from '../protocol/namesrv-codec.ts';
-import { isRegistrationSigned, REGISTRATION_HEADER } from '../protocol/registration-signature.ts';
+import type { Registration, Unregistration } from '../protocol/nodes/name-server.ts';
+import {
+  isRegistrationSigned,
+  REGISTRATION_HEADER,
+} from '../protocol/nodes/registration-signature.ts';
 
 /** A broker must present every proof that is configured. */
 export interface MemberProofs {

@@ -32,7 +32,7 @@ import {
   type Unregistration,
   unregisterReplyToWire,
   unregistrationFromWire,
-} from '../protocol/namesrv-codec.ts';
+} from '../protocol/nodes/name-server.ts';
 import { CodecError } from '../protocol/schema.ts';
 import { ClassicPort, isClassic } from './classic-port.ts';
 import type { RouteOptions } from './classic-routes.ts';

@@ -2,7 +2,7 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { NodeId, Term } from '../base/units.ts';
-import type { Registration, Unregistration } from '../protocol/namesrv-codec.ts';
+import type { Registration, Unregistration } from '../protocol/nodes/name-server.ts';
 import { SILENCE_MS_MAX } from './limits.ts';
 import { RouteTable } from './route-table.ts';
 

@@ -24,7 +24,7 @@ import type {
   Routes,
   TopicRoute,
   Unregistration,
-} from '../protocol/namesrv-codec.ts';
+} from '../protocol/nodes/name-server.ts';
 import { SILENCE_MS_MAX } from './limits.ts';
 
 type GroupName = Pick<NodeName, 'cluster' | 'group'>;

@@ -8,7 +8,7 @@ import { logOrigin } from '../raft/entry.ts';
 import { foundingMembership, type LoggedMembership } from '../raft/membership.ts';
 import { problemOf } from '../raft/membership-change.ts';
 import type { RecoveredLog } from '../store/log/commit-log.ts';
-import type { GroupMember } from './replica-options.ts';
+import type { GroupMember } from './replica.ts';
 
 /** What the log stands on: its base, or, from its beginning, the members that founded the group. */
 export function foundationOf(

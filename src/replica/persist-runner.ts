@@ -10,7 +10,7 @@ import { crc32 } from '../base/crc32.ts';
 import type { LogIndex } from '../base/units.ts';
 import { encodeEntry, headerCrcOf, writeEntryHeader } from '../protocol/log/entry-codec.ts';
 import { encodeMembership } from '../protocol/log/membership-codec.ts';
-import type { ReceivedEntry } from '../protocol/peer-codec.ts';
+import type { ReceivedEntry } from '../protocol/nodes/peer-codec.ts';
 import type { PersistEffect } from '../raft/effects.ts';
 import type { EntryDesc, SnapshotDesc } from '../raft/entry.ts';
 import type { CommitLog, LogBase, StoredEntry } from '../store/log/commit-log.ts';

@@ -1,6 +1,12 @@
 /** First in, first out, with a running size; taking from the front costs nothing. */
 import { assert } from '../base/assert.ts';
-import type { PendingProposal } from './proposals.ts';
+import type { ProposeOutcome, RecordsProposal } from './replica.ts';
+
+export interface PendingProposal {
+  readonly proposal: RecordsProposal;
+  readonly recordCount: number;
+  readonly resolve: (outcome: ProposeOutcome) => void;
+}
 
 export class ProposalQueue {
   #items: PendingProposal[] = [];

@@ -19,14 +19,8 @@ import {
   QUEUED_COUNT_MAX,
   QUEUED_SIZE_BYTES_MAX,
 } from './limits.ts';
-import { ProposalQueue } from './proposal-queue.ts';
+import { type PendingProposal, ProposalQueue } from './proposal-queue.ts';
 import type { ProposeOutcome, RecordsProposal, RefusalReason } from './replica.ts';
-
-export interface PendingProposal {
-  readonly proposal: RecordsProposal;
-  readonly recordCount: number;
-  readonly resolve: (outcome: ProposeOutcome) => void;
-}
 
 /** What travels in one entry. */
 export interface Batch {

@@ -11,7 +11,7 @@
 import { assert, unreachable } from '../base/assert.ts';
 import type { NodeId } from '../base/units.ts';
 import { chainCrcOf } from '../protocol/log/entry-codec.ts';
-import type { ReceivedEntry } from '../protocol/peer-codec.ts';
+import type { ReceivedEntry } from '../protocol/nodes/peer-codec.ts';
 import type {
   ChangeResult,
   Effect,
@@ -93,10 +93,10 @@ export class RaftLoop {
     this.#options = options;
     this.#core = core;
     this.#rebuilder = this.#createRebuilder();
-    this.snapshots = this.#createDesk();
+    this.snapshots = this.#createSnapshotCoordinator();
     this.#persistRunner = new PersistRunner(
       log,
-      (snapshot) => this.#desk.baseOf(snapshot),
+      (snapshot) => this.#snapshotCoordinator.baseOf(snapshot),
       (effect) => this.#onDurable(effect),
     );
     this.packer = new Packer({
@@ -245,7 +245,7 @@ export class RaftLoop {
         events.onChangeResult(effect);
         return;
       case 'sendSnapshot':
-        this.#desk.sendTo(effect.to);
+        this.#snapshotCoordinator.sendTo(effect.to);
         return;
       case 'membership':
         events.onMembership(effect.current);
@@ -264,7 +264,7 @@ export class RaftLoop {
   }
 
   /** The core speaks of snapshots only when the log has lost, or may lose, its beginning. */
-  get #desk(): SnapshotCoordinator {
+  get #snapshotCoordinator(): SnapshotCoordinator {
     assert(this.snapshots !== null, 'a log that is removed from has snapshots');
     return this.snapshots;
   }
@@ -279,7 +279,7 @@ export class RaftLoop {
       state,
       home,
       files,
-      beforeSwitch: () => this.#desk.quiet(),
+      beforeSwitch: () => this.#snapshotCoordinator.quiet(),
       onRebuilt: ({ appliedIndex }) => {
         onEvent({ kind: 'stateRebuilt', index: appliedIndex });
         // Further than the snapshot, if entries behind it were applied since.
@@ -291,7 +291,7 @@ export class RaftLoop {
     });
   }
 
-  #createDesk(): SnapshotCoordinator | null {
+  #createSnapshotCoordinator(): SnapshotCoordinator | null {
     const { replica, core, events } = this.#options;
     const { snapshots: parts, log, state, clock, transport, onEvent } = replica;
     const rebuilder = this.#rebuilder;
@@ -319,7 +319,7 @@ export class RaftLoop {
   #onDurable(effect: PersistEffect): void {
     this.#packDue = true;
     this.feed({ kind: 'persisted', token: effect.token }, { due: effect.after });
-    if (effect.snapshot !== null) this.#desk.onInstalled(effect.snapshot);
+    if (effect.snapshot !== null) this.#snapshotCoordinator.onInstalled(effect.snapshot);
   }
 
   #isAcceptable(from: NodeId, message: Message, { received }: TurnBytes): boolean {

@@ -17,7 +17,7 @@ import type { LoggedMembership, MembershipStep } from '../raft/membership.ts';
 import type { RaftCore } from '../raft/raft-core.ts';
 import type { CommitLog } from '../store/log/commit-log.ts';
 import type { CommittedEntry, DerivedState, RecordResult } from '../store/state/derived-state.ts';
-import { BackupDesk } from './backup/backup-desk.ts';
+import { BackupSource } from './backup/backup-source.ts';
 import { DiskWatchdog } from './disk-watchdog.ts';
 import { LeadershipGate } from './leadership-gate.ts';
 import { OUTCOME_WAIT_MS, TICK_MS } from './limits.ts';
@@ -54,19 +54,19 @@ export class ReplicaDriver implements RunningReplica {
   readonly #proposals: Proposals;
   readonly #reads: ReadBarriers;
   readonly #operations: Operations;
-  readonly #turns: RaftLoop;
+  readonly #raftLoop: RaftLoop;
   readonly #ticker: Ticker;
   readonly #watchdog: DiskWatchdog;
-  readonly #standing: PeerRefusals;
+  readonly #peerRefusals: PeerRefusals;
   readonly #removal: Removal;
-  readonly #pins: MemberStoreIds;
+  readonly #memberStoreIds: MemberStoreIds;
   readonly #appliedListeners: ((
     entry: CommittedEntry,
     results: readonly RecordResult[],
   ) => void)[] = [];
   readonly #roleListeners: ((status: ReplicaStatus) => void)[] = [];
   readonly #timers = new Set<Timer>();
-  readonly #backups: BackupDesk | null;
+  readonly #backups: BackupSource | null;
   #packScheduled = false;
   #halted = false;
   #closing: Promise<void> | null = null;
@@ -84,11 +84,11 @@ export class ReplicaDriver implements RunningReplica {
     this.#proposals = new Proposals(sizeBytesMax, () => state.featureLevel);
     this.#reads = new ReadBarriers({
       later: (run) => this.#setTimer(0, run),
-      ask: (tag) => this.#turns.feed({ kind: 'read', tag }),
+      ask: (tag) => this.#raftLoop.feed({ kind: 'read', tag }),
       appliedIndex: () => state.appliedIndex,
     });
-    this.#operations = new Operations((input) => this.#turns.feed(input));
-    this.#turns = new RaftLoop({
+    this.#operations = new Operations((input) => this.#raftLoop.feed(input));
+    this.#raftLoop = new RaftLoop({
       replica: options,
       core,
       proposals: this.#proposals,
@@ -99,7 +99,7 @@ export class ReplicaDriver implements RunningReplica {
         onEntryApplied: (entry, results) => this.#onEntryApplied(entry, results),
         onApplied: () => {
           this.#reads.onApplied();
-          this.#turns.snapshots?.check();
+          this.#raftLoop.snapshots?.check();
         },
         onReadResult: (result) => this.#reads.onResult(result),
         onTransferResult: (result) => this.#operations.onTransferResult(result),
@@ -111,7 +111,7 @@ export class ReplicaDriver implements RunningReplica {
     this.#watchdog = new DiskWatchdog(log.diskStats, options.onEvent);
     const linkOf = (peer: NodeId) => options.transport.linkOf(peer);
     const { nodeId: self, storeUuid } = log.identity;
-    this.#standing = new PeerRefusals({
+    this.#peerRefusals = new PeerRefusals({
       self,
       linkOf,
       nowMs: () => clock.monotonicMs(),
@@ -126,7 +126,7 @@ export class ReplicaDriver implements RunningReplica {
         this.#tellRole();
       },
     });
-    this.#pins = new MemberStoreIds({
+    this.#memberStoreIds = new MemberStoreIds({
       self,
       storeUuid,
       linkOf,
@@ -138,26 +138,26 @@ export class ReplicaDriver implements RunningReplica {
       tickMs,
       gapMsMax: (electionTimeoutTicksMin * tickMs) / 2,
       onTick: () => this.#onTick(),
-      onResume: () => this.#turns.feed({ kind: 'resumed' }),
+      onResume: () => this.#raftLoop.feed({ kind: 'resumed' }),
     });
   }
 
   /** Joins the group. */
   start(): void {
-    this.#turns.listen();
+    this.#raftLoop.listen();
     this.#ticker.start();
   }
 
   status(): ReplicaStatus {
     const { transport, log, state } = this.#options;
-    const install = this.#turns.snapshots?.install ?? null;
+    const install = this.#raftLoop.snapshots?.install ?? null;
     const linkOf = (peer: NodeId) => transport.linkOf(peer);
     const { isRemoved } = this.#removal;
     return replicaStatus({ core: this.#core.status(), log, state, install, linkOf, isRemoved });
   }
 
   metrics(): ReplicaMetrics {
-    const { packer } = this.#turns;
+    const { packer } = this.#raftLoop;
     return {
       entriesProposed: packer.entryCount,
       recordsProposed: packer.recordCount,
@@ -171,24 +171,24 @@ export class ReplicaDriver implements RunningReplica {
       tickDelayMsMax: this.#ticker.delayMsMax,
       diskStalled: this.#watchdog.stalled,
       peers: this.#options.transport.counters,
-      snapshots: this.#turns.snapshots?.metrics ?? null,
+      snapshots: this.#raftLoop.snapshots?.metrics ?? null,
     };
   }
 
   get snapshotAnswers(): SnapshotAnswers | null {
-    return this.#turns.snapshots;
+    return this.#raftLoop.snapshots;
   }
 
   get snapshotKeeper(): SnapshotKeeper | null {
-    return this.#turns.snapshots;
+    return this.#raftLoop.snapshots;
   }
 
-  get backups(): BackupDesk | null {
+  get backups(): BackupSource | null {
     return this.#backups;
   }
 
   logExtent(isDiskNearlyFull: boolean): LogExtent {
-    const needs = this.#turns.snapshots?.needs(isDiskNearlyFull) ?? null;
+    const needs = this.#raftLoop.snapshots?.needs(isDiskNearlyFull) ?? null;
     return logExtentOf(this.log, this.#core.status().endOffset, needs);
   }
 
@@ -265,14 +265,14 @@ export class ReplicaDriver implements RunningReplica {
     this.#proposals.rejectQueued();
     this.#proposals.giveUp(this.#proposals.openTags());
     await this.#options.transport.close();
-    await Promise.all([this.#backups?.close(), this.#turns.close()]);
+    await Promise.all([this.#backups?.close(), this.#raftLoop.close()]);
     await this.state.close();
     await this.log.close();
   }
 
   #halt(): void {
     this.#halted = true;
-    this.#turns.halt();
+    this.#raftLoop.halt();
     this.#reads.close();
     this.#operations.close();
     this.#ticker.stop();
@@ -291,11 +291,11 @@ export class ReplicaDriver implements RunningReplica {
     this.#options.onFatal(error instanceof Error ? error : new Error(String(error)));
   }
 
-  #createBackups(): BackupDesk | null {
+  #createBackups(): BackupSource | null {
     const { log, clock, version = '', snapshots: parts, onEvent } = this.#options;
-    const { snapshots } = this.#turns;
+    const { snapshots } = this.#raftLoop;
     if (snapshots === null || parts === undefined) return null;
-    return new BackupDesk({
+    return new BackupSource({
       log,
       core: this.#core,
       files: parts.files,
@@ -313,17 +313,17 @@ export class ReplicaDriver implements RunningReplica {
     try {
       const isChanged = this.#watchdog.check();
       const isStalled = this.#watchdog.stalled;
-      if (isChanged) this.#turns.feed({ kind: 'diskHealth', isStalled });
+      if (isChanged) this.#raftLoop.feed({ kind: 'diskHealth', isStalled });
       this.#checkStanding();
     } catch (error) {
       this.#fail(error);
       return;
     }
-    this.#turns.feed({ kind: 'tick' });
-    this.#turns.snapshots?.check();
-    if (this.leadership() !== null) this.#pins.onTick(this.#core.status());
+    this.#raftLoop.feed({ kind: 'tick' });
+    this.#raftLoop.snapshots?.check();
+    if (this.leadership() !== null) this.#memberStoreIds.onTick(this.#core.status());
     // A transfer may end in silence; what waited for its end is looked at here at the latest.
-    if (this.#proposals.queuedCount > 0) this.#turns.pack();
+    if (this.#proposals.queuedCount > 0) this.#raftLoop.pack();
   }
 
   #checkStanding(): void {
@@ -338,7 +338,7 @@ export class ReplicaDriver implements RunningReplica {
       isCommitted: membership.index <= commitIndex,
       refusedBy: refusalsBy(membership.membership, self, linkOf),
     });
-    this.#standing.check(membership.membership);
+    this.#peerRefusals.check(membership.membership);
   }
 
   #onRole(isLeader: boolean, term: Term): void {
@@ -347,7 +347,7 @@ export class ReplicaDriver implements RunningReplica {
       this.#proposals.rejectQueued();
       this.#giveUpLater();
     }
-    if (isLeader) this.#turns.snapshots?.onLead();
+    if (isLeader) this.#raftLoop.snapshots?.onLead();
     this.#gate.onRole(isLeader, term);
     this.#tellRole();
   }
@@ -359,7 +359,7 @@ export class ReplicaDriver implements RunningReplica {
 
   #onMembership(current: LoggedMembership): void {
     this.#options.transport.setMembership(current);
-    this.#turns.snapshots?.onMembership(current.membership);
+    this.#raftLoop.snapshots?.onMembership(current.membership);
     this.#options.onEvent({ kind: 'membershipChanged', current });
   }
 
@@ -381,10 +381,10 @@ export class ReplicaDriver implements RunningReplica {
     this.#packScheduled = true;
     const pack = (): void => {
       this.#packScheduled = false;
-      this.#turns.pack();
+      this.#raftLoop.pack();
     };
     // A turn reports its own errors, so the promise never rejects. `queueMicrotask` costs more.
-    if (this.#turns.packer.isSerial) void Promise.resolve().then(pack);
+    if (this.#raftLoop.packer.isSerial) void Promise.resolve().then(pack);
     else this.#setTimer(0, pack);
   }
 

@@ -7,10 +7,16 @@ import type { ChangeProblem, LoggedMembership } from '../raft/membership.ts';
 import type { CommitLog } from '../store/log/commit-log.ts';
 import type { DerivedState } from '../store/state/derived-state.ts';
 import type { SwitchableState } from '../store/state/switchable-state.ts';
-import type { BackupDesk } from './backup/backup-desk.ts';
 import type { BackupServiceEvent } from './backup/backup-event.ts';
+import type { BackupSource } from './backup/backup-source.ts';
 import type { PeerCounters, PeerTransport } from './peers/peer-transport.ts';
-import type { LogExtent, NodeAddresses, PeerRefusalStatus, Replica } from './replica.ts';
+import type {
+  GroupMember,
+  LogExtent,
+  NodeAddresses,
+  PeerRefusalStatus,
+  Replica,
+} from './replica.ts';
 import type { SnapshotParts } from './snapshot/snapshot-coordinator.ts';
 import type { SnapshotEvent } from './snapshot/snapshot-event.ts';
 import type { SnapshotKeeper } from './snapshot/snapshot-keeper.ts';
@@ -52,12 +58,6 @@ export interface ReplicaOptions {
 /** The same with derived state that can be replaced. */
 export interface ReplicaParts extends ReplicaOptions {
   readonly state: SwitchableState;
-}
-
-export interface GroupMember {
-  readonly nodeId: NodeId;
-  /** `host:port` of its peer service. */
-  readonly raftAddress: string;
 }
 
 /** In ticks; defaults in raft/limits.ts. */
@@ -116,7 +116,7 @@ export interface RunningReplica extends Replica {
   /** The same. */
   readonly snapshotKeeper: SnapshotKeeper | null;
   /** null for a replica without snapshots. */
-  readonly backups: BackupDesk | null;
+  readonly backups: BackupSource | null;
   /**
    * The log as far as retention is concerned, at this moment.
    * @param isDiskNearlyFull members that are behind do not count then (H17)

@@ -3,12 +3,12 @@
  * The broker proposes records and reads derived state; it never sees the core.
  */
 import type { LogIndex, NodeId, PhysicalOffset, Term } from '../base/units.ts';
+import type { InstallReport } from '../protocol/broker-api.ts';
 import type { Role, TransferRefusal } from '../raft/effects.ts';
 import type { ChangeProblem, LoggedMembership, MembershipStep } from '../raft/membership.ts';
 import type { CommitLog } from '../store/log/commit-log.ts';
 import type { CommittedEntry, DerivedState, RecordResult } from '../store/state/derived-state.ts';
 import type { LogStart } from '../store/state/log-start.ts';
-import type { InstallStatus } from './snapshot/snapshot-status.ts';
 
 /** Records that must be applied together: they travel in one entry. */
 export interface RecordsProposal {
@@ -71,6 +71,12 @@ export interface NodeAddresses {
   readonly http: string;
 }
 
+export interface GroupMember {
+  readonly nodeId: NodeId;
+  /** `host:port` of its peer service. */
+  readonly raftAddress: string;
+}
+
 export interface PeerStatus {
   readonly nodeId: NodeId;
   /** Some stream to or from the peer is up. */
@@ -125,7 +131,7 @@ export interface ReplicaStatus {
   /** From there to the end of the log. */
   readonly keptBytes: number;
   /** A snapshot is on its way into this node, which is not of use until then. */
-  readonly install: InstallStatus | null;
+  readonly install: InstallReport | null;
   readonly peers: readonly PeerStatus[];
   /** Members that refuse this node; when they are most of them, it ends (group-standing.ts). */
   readonly refusedBy: readonly PeerRefusalStatus[];

@@ -30,7 +30,6 @@ import type {
 import { baseIndexOf, isBehindLog, StateRebuilder } from './snapshot/state-rebuilder.ts';
 
 export type {
-  GroupMember,
   RaftTiming,
   ReplicaEvent,
   ReplicaMetrics,

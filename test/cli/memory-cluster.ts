@@ -13,7 +13,7 @@ import type {
   BrokerRequest,
   NodeReport,
 } from '../../src/protocol/broker-api.ts';
-import type { GroupRoute } from '../../src/protocol/namesrv-codec.ts';
+import type { GroupRoute } from '../../src/protocol/nodes/name-server.ts';
 
 export class MemoryCluster {
   /** What a living node answers. */

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { Prng } from '../../src/base/prng.ts';
 import { LogIndex, type NodeId } from '../../src/base/units.ts';
 import type { Disk } from '../../src/io/disk.ts';
-import { type BackupNode, BackupNodeFailure } from '../../src/protocol/backup.ts';
+import { type BackupNode, BackupNodeFailure } from '../../src/protocol/nodes/backup.ts';
 import { committedEntryOf } from '../../src/replica/committed-entry.ts';
 import type { Manifest } from '../../src/store/offline/backup/manifest.ts';
 import { type BackupEvent, takeBackup } from '../../src/store/offline/backup/take-backup.ts';
@@ -192,7 +192,7 @@ export class BackedUpGroup {
 }
 
 /** A node that is gone answers nothing any more, as a connection that broke. */
-function breakable(node: RunningNode, desk: BackupNode): BackupNode {
+function breakable(node: RunningNode, source: BackupNode): BackupNode {
   const orGone = async <T>(answer: Promise<T>): Promise<T> => {
     let isAnswered = false;
     const settle = (): void => {
@@ -217,10 +217,10 @@ function breakable(node: RunningNode, desk: BackupNode): BackupNode {
   };
   return {
     name: node.nodeId,
-    mark: (signal) => orGone(desk.mark(signal)),
-    begin: (begin, signal) => orGone(desk.begin(begin, signal)),
-    snapshotChunks: (pull, signal) => whole(desk.snapshotChunks(pull, signal)),
-    entries: (pull, signal) => whole(desk.entries(pull, signal)),
+    mark: (signal) => orGone(source.mark(signal)),
+    begin: (begin, signal) => orGone(source.begin(begin, signal)),
+    snapshotChunks: (pull, signal) => whole(source.snapshotChunks(pull, signal)),
+    entries: (pull, signal) => whole(source.entries(pull, signal)),
   };
 }
 

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { CorruptionError, FatalError } from '../../src/base/errors.ts';
 import { NodeId } from '../../src/base/units.ts';
-import { type BackupNode, BackupNodeFailure } from '../../src/protocol/backup.ts';
+import { type BackupNode, BackupNodeFailure } from '../../src/protocol/nodes/backup.ts';
 import { BACKUP_LEASE_MS } from '../../src/replica/backup/limits.ts';
 import { readManifest, verifyBackup } from '../../src/store/offline/backup/verify-backup.ts';
 import { inspectStore } from '../../src/store/offline/inspect/inspect-store.ts';
@@ -218,9 +218,9 @@ test('what a backup still reads is kept on its node, for as long as it is heard 
   const it = await BackedUpGroup.started();
   await it.send(30);
   const [node] = [...it.group.running.values()];
-  const desk = node!.replica.backups!;
+  const source = node!.replica.backups!;
   const begin = { holder: 'b', firstIndex: 0, snapshot: null };
-  const offer = await it.group.outcomeOf(desk.begin(begin));
+  const offer = await it.group.outcomeOf(source.begin(begin));
   assert.equal(offer.base.desc, null);
   await it.expire();
   const others = [...it.group.running.values()].filter((each) => each !== node);
@@ -229,12 +229,12 @@ test('what a backup still reads is kept on its node, for as long as it is heard 
   );
   assert.equal(node!.replica.status().firstIndex, 1);
   const range = { firstIndex: 1, lastIndex: 5, prevHeaderCrc: 0, bytesPerSecond: 0 };
-  const first = await desk.entries({ holder: 'b', ...range }).next();
+  const first = await source.entries({ holder: 'b', ...range }).next();
   assert.ok(first.done === false && first.value.length > 0);
   await it.group.pass(BACKUP_LEASE_MS + 1_000);
   await it.compacted();
   assert.ok(node!.events.some(({ kind }) => kind === 'backupPinEnded'));
-  await assert.rejects(desk.entries({ holder: 'b', ...range }).next(), { reason: 'gone' });
+  await assert.rejects(source.entries({ holder: 'b', ...range }).next(), { reason: 'gone' });
   await it.stop();
 });
 

@@ -9,7 +9,7 @@ import { MIB } from '../../src/base/sizes.ts';
 import { LogIndex, NodeId, PhysicalOffset, Term } from '../../src/base/units.ts';
 import { NodeClock } from '../../src/io/node/node-clock.ts';
 import { encodeEntry } from '../../src/protocol/log/entry-codec.ts';
-import type { ReceivedEntry } from '../../src/protocol/peer-codec.ts';
+import type { ReceivedEntry } from '../../src/protocol/nodes/peer-codec.ts';
 import { entrySizeBytes } from '../../src/raft/entry.ts';
 import { foundingMembership, type LoggedMembership } from '../../src/raft/membership.ts';
 import type { Message } from '../../src/raft/messages.ts';
@@ -22,7 +22,7 @@ import {
 } from '../../src/replica/peers/grpc-peer-transport.ts';
 import type { LocalRosterOptions } from '../../src/replica/peers/handshake.ts';
 import type { PeerEvent } from '../../src/replica/peers/peer-transport.ts';
-import type { GroupMember } from '../../src/replica/replica-options.ts';
+import type { GroupMember } from '../../src/replica/replica.ts';
 import { ORIGIN } from '../../src/store/log/log-base.ts';
 import { bootIdsTo, entryId, MemoryPeerMemory, remembered } from './handshake-fixture.ts';
 import { waitFor } from './wait-for.ts';

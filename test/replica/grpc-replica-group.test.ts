@@ -13,7 +13,7 @@ import {
   type GrpcPeerTransport,
   PEER_SERVER_OPTIONS,
 } from '../../src/replica/peers/grpc-peer-transport.ts';
-import type { GroupMember } from '../../src/replica/replica-options.ts';
+import type { GroupMember } from '../../src/replica/replica.ts';
 import { createSnapshotClient } from '../../src/replica/snapshot/snapshot-client.ts';
 import type { SnapshotAnswers } from '../../src/replica/snapshot/snapshot-port.ts';
 import { snapshotService } from '../../src/replica/snapshot/snapshot-service.ts';

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { MIB } from '../../src/base/sizes.ts';
 import { LogIndex, NodeId, PhysicalOffset, Term } from '../../src/base/units.ts';
-import type { SnapshotOffer } from '../../src/protocol/snapshot-codec.ts';
+import type { SnapshotOffer } from '../../src/protocol/nodes/snapshots.ts';
 import { foundingMembership } from '../../src/raft/membership.ts';
 import { PEER_SERVER_OPTIONS } from '../../src/replica/peers/grpc-peer-transport.ts';
 import { createSnapshotClient } from '../../src/replica/snapshot/snapshot-client.ts';

@@ -1,6 +1,6 @@
 /** For tests of handshakes: identities, memories of peers, and starts whose ids are easy to read. */
 import { LogIndex, type NodeId, Term } from '../../src/base/units.ts';
-import { PEER_PROTOCOL_VERSION, type PeerIdentity } from '../../src/protocol/peer-codec.ts';
+import { PEER_PROTOCOL_VERSION, type PeerIdentity } from '../../src/protocol/nodes/peer-codec.ts';
 import type { PeerMemory } from '../../src/replica/peers/peer-transport.ts';
 import { BOOT_IDS_KEPT_MAX } from '../../src/store/log/limits.ts';
 import { NO_PROMISE, type RememberedPeer } from '../../src/store/log/remembered-peer.ts';

@@ -4,7 +4,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KIB } from '../../src/base/sizes.ts';
 import type { NodeId } from '../../src/base/units.ts';
-import type { VerifyVerdict } from '../../src/protocol/verify-codec.ts';
+import type { VerifyVerdict } from '../../src/protocol/nodes/verify.ts';
 import { UNFLUSHED_MS_MAX } from '../../src/replica/limits.ts';
 import { VerifyStopped, verifyReplica } from '../../src/replica/verify/verify-run.ts';
 import type { LogDamage } from '../../src/store/log/scrub/log-on-disk.ts';

@@ -8,7 +8,7 @@
  */
 import { crc32 } from '../../src/base/crc32.ts';
 import type { NodeId } from '../../src/base/units.ts';
-import { decodePeerFrame } from '../../src/protocol/peer-codec.ts';
+import { decodePeerFrame } from '../../src/protocol/nodes/peer-codec.ts';
 import { MemoryNetwork, type MemoryPeers } from '../replica/memory-peer-transport.ts';
 import { keyedU32 } from '../sim/keyed-random.ts';
 

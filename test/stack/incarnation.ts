@@ -13,7 +13,7 @@ import type {
   PeerReceiver,
   PeerTransport,
 } from '../../src/replica/peers/peer-transport.ts';
-import type { GroupMember } from '../../src/replica/replica-options.ts';
+import type { GroupMember } from '../../src/replica/replica.ts';
 import type { SnapshotParts } from '../../src/replica/snapshot/snapshot-coordinator.ts';
 import {
   type ReplicaEvent,

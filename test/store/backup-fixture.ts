@@ -1,7 +1,7 @@
 /** A node in memory that gives a backup of a small log. */
 import { concatBytes } from '../../src/base/bytes.ts';
 import { advance, LogIndex } from '../../src/base/units.ts';
-import { type BackupNode, BackupNodeFailure } from '../../src/protocol/backup.ts';
+import { type BackupNode, BackupNodeFailure } from '../../src/protocol/nodes/backup.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../src/raft/entry.ts';
 import type { StoredEntry } from '../../src/store/log/commit-log.ts';
 import type { CommittedEntry } from '../../src/store/state/derived-state.ts';

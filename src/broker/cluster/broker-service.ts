@@ -14,10 +14,10 @@ import {
 import { assert } from '../../base/assert.ts';
 import { InFlightMap } from '../../base/in-flight-map.ts';
 import { CallPipe } from '../../client/call-pipe.ts';
-import type { InboundStream } from '../../io/framed/framed-door.ts';
 import { decodeCallFrame, type NumberedBytes } from '../../protocol/call-frames.ts';
 import { BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
 import { CodecError } from '../../protocol/schema.ts';
+import type { InboundStream } from '../../rpc/framed/framed-door.ts';
 import {
   type BrokerCall,
   BrokerError,

@@ -7,7 +7,7 @@ import type {
   RegisterOutcome,
   Registration,
   Unregistration,
-} from '../../protocol/namesrv-codec.ts';
+} from '../../protocol/nodes/name-server.ts';
 import { logOrigin } from '../../raft/entry.ts';
 import { foundingMembership } from '../../raft/membership.ts';
 import type { Leadership, ReplicaStatus } from '../../replica/replica.ts';

@@ -19,7 +19,7 @@ import {
   type Registration,
   type Standing,
   type Unregistration,
-} from '../../protocol/namesrv-codec.ts';
+} from '../../protocol/nodes/name-server.ts';
 import type { NameConflict } from '../../protocol/requests/status.ts';
 import type { NodeAddresses, Replica } from '../../replica/replica.ts';
 

@@ -5,7 +5,7 @@ import { answered, MemoryTerminal, reportOf } from '../../../test/cli/memory-env
 import { aBackupNode, type MemoryBackupNode } from '../../../test/store/backup-fixture.ts';
 import { aGroupLog } from '../../../test/store/recovery-fixture.ts';
 import { NodeId } from '../../base/units.ts';
-import { BackupNodeFailure } from '../../protocol/backup.ts';
+import { BackupNodeFailure } from '../../protocol/nodes/backup.ts';
 
 const lastJson = (text: string) => JSON.parse(text.trimEnd().split('\n').at(-1) ?? '');
 const MEMBERS = 'm1=10.0.0.1:10912,m2=10.0.0.2:10912,m3=10.0.0.3:10912';

@@ -2,7 +2,7 @@
 import type { Command } from 'commander';
 import type { AdminChange } from '../../protocol/admin/admin.ts';
 import type { MemberHealth } from '../../protocol/admin/admin-report.ts';
-import { UNDER_REPAIR } from '../../protocol/repair-codec.ts';
+import { UNDER_REPAIR } from '../../protocol/nodes/repair.ts';
 import {
   addChangeOptions,
   brokerGroupOption,

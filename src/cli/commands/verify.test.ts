@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { MemoryTerminal, reportOf } from '../../../test/cli/memory-environment.ts';
 import { LogIndex } from '../../base/units.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
-import type { VerifyRun, VerifyVerdict } from '../../protocol/verify-codec.ts';
+import type { VerifyRun, VerifyVerdict } from '../../protocol/nodes/verify.ts';
 
 function verdictOf(nodeId: string, changes: Partial<VerifyVerdict> = {}): VerifyVerdict {
   return {

@@ -4,7 +4,7 @@ import { parseSize } from '../../base/quantities.ts';
 import type { LogIndex } from '../../base/units.ts';
 import { clusterStatus, type MemberStatus } from '../../client/cluster-status.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
-import type { VerifyProgress, VerifyRun } from '../../protocol/verify-codec.ts';
+import type { VerifyProgress, VerifyRun } from '../../protocol/nodes/verify.ts';
 import { CliError, usageError } from '../cli-error.ts';
 import { Interrupted } from '../environment.ts';
 import { CLI_EXIT, type CliExit } from '../exit-codes.ts';

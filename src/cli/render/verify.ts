@@ -6,7 +6,7 @@ import type {
   VerifiedState,
   VerifyProgress,
   VerifyVerdict,
-} from '../../protocol/verify-codec.ts';
+} from '../../protocol/nodes/verify.ts';
 import { jsonLine } from './json.ts';
 import { rateText } from './log-verify.ts';
 import { labelled, sizeText } from './log-words.ts';

@@ -17,11 +17,6 @@ import { askerOfCall } from '../../broker/front/access/grpc-asker.ts';
 import type { Admin } from '../../broker/group/admin/admin.ts';
 import { adminService } from '../../broker/group/admin/admin-service.ts';
 import type { Clock } from '../../io/clock.ts';
-import {
-  createFramedDoor,
-  type InboundStream,
-  type StreamHandlers,
-} from '../../io/framed/framed-door.ts';
 import { type ConnectionDoor, createGrpcServer } from '../../io/grpc-server.ts';
 import { FIRST_LEVEL } from '../../protocol/wire/record-fields.ts';
 import { backupService } from '../../replica/backup/backup-service.ts';
@@ -33,6 +28,11 @@ import {
 import { repairService } from '../../replica/repair/repair-service.ts';
 import type { RunningReplica } from '../../replica/replica-options.ts';
 import { snapshotService } from '../../replica/snapshot/snapshot-service.ts';
+import {
+  createFramedDoor,
+  type InboundStream,
+  type StreamHandlers,
+} from '../../rpc/framed/framed-door.ts';
 import { sourceOf } from '../../store/log/repair/repair-source.ts';
 import { exitWith } from '../process/exit.ts';
 import type { Logger } from '../process/logger.ts';

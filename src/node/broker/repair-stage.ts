@@ -12,7 +12,7 @@ import { type RepairState, startRepairEndpoint } from '../../broker/front/http/r
 import { adminService } from '../../broker/group/admin/admin-service.ts';
 import type { Clock } from '../../io/clock.ts';
 import { type ConnectionDoor, createGrpcServer } from '../../io/grpc-server.ts';
-import { UNDER_REPAIR } from '../../protocol/repair-codec.ts';
+import { UNDER_REPAIR } from '../../protocol/nodes/repair.ts';
 import { FLOW_WINDOW_SIZE_BYTES } from '../../replica/limits.ts';
 import { PEER_SERVER_OPTIONS } from '../../replica/peers/grpc-peer-transport.ts';
 import { createRepairClient } from '../../replica/repair/repair-client.ts';

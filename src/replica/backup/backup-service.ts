@@ -8,8 +8,8 @@ import {
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import type { Clock } from '../../io/clock.ts';
-import { type BackupNode, BackupNodeFailure } from '../../protocol/backup.ts';
-import { backupMethods } from '../../protocol/backup-codec.ts';
+import { type BackupNode, BackupNodeFailure } from '../../protocol/nodes/backup.ts';
+import { backupMethods } from '../../protocol/nodes/backup-codec.ts';
 import { BACKUP_STALL_MS_MAX } from './limits.ts';
 
 export interface BackupService {
@@ -22,7 +22,7 @@ export interface BackupService {
  * @param onFatal a bug, or the disk
  */
 export function backupService(
-  desk: BackupNode,
+  source: BackupNode,
   clock: Clock,
   onFatal: (error: unknown) => void,
 ): BackupService {
@@ -52,10 +52,10 @@ export function backupService(
   return {
     definition: { ...backupMethods() },
     implementation: {
-      mark: unary((_: object, signal) => desk.mark(signal)),
-      begin: unary(desk.begin.bind(desk)),
-      snapshot: streaming(desk.snapshotChunks.bind(desk)),
-      entries: streaming(desk.entries.bind(desk)),
+      mark: unary((_: object, signal) => source.mark(signal)),
+      begin: unary(source.begin.bind(source)),
+      snapshot: streaming(source.snapshotChunks.bind(source)),
+      entries: streaming(source.entries.bind(source)),
     },
   };
 }

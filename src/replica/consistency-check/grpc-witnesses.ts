@@ -1,7 +1,7 @@
 /** How a replica asks others what they are at a checkpoint: Verify.Standing, on their port for peers. */
 import { LogIndex } from '../../base/units.ts';
 import { nodeClient } from '../../io/node-channel.ts';
-import { verifyMethods } from '../../protocol/verify-codec.ts';
+import { verifyMethods } from '../../protocol/nodes/verify.ts';
 import { PEER_CHANNEL_OPTIONS } from '../peers/grpc-peer-method.ts';
 import type { Witnesses } from './checkpoint-judge.ts';
 import type { Standing } from './divergence.ts';

@@ -7,8 +7,8 @@ import { totalSizeBytes } from '../../base/bytes.ts';
 import { intBelow, type RandomSource } from '../../base/prng.ts';
 import type { NodeId } from '../../base/units.ts';
 import type { Clock, Timer } from '../../io/clock.ts';
-import { OutboundStream } from '../../io/framed/outbound-stream.ts';
 import type { Message } from '../../raft/messages.ts';
+import { OutboundStream } from '../../rpc/framed/outbound-stream.ts';
 import {
   FRAME_OVERHEAD_SIZE_BYTES_MAX,
   HANDSHAKE_MS_MAX,

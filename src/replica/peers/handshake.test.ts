@@ -8,7 +8,7 @@ import {
   remembered,
 } from '../../../test/replica/handshake-fixture.ts';
 import { LogIndex, NodeId, Term } from '../../base/units.ts';
-import type { PeerIdentity } from '../../protocol/peer-codec.ts';
+import type { PeerIdentity } from '../../protocol/nodes/peer-codec.ts';
 import { foundingMembership, type LoggedMembership, type Member } from '../../raft/membership.ts';
 import { ORIGIN } from '../../store/log/log-base.ts';
 import { STRANGERS_MAX } from '../limits.ts';

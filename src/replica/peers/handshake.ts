@@ -16,7 +16,7 @@ import {
   PEER_PROTOCOL_VERSION,
   type PeerHello,
   type PeerIdentity,
-} from '../../protocol/peer-codec.ts';
+} from '../../protocol/nodes/peer-codec.ts';
 import {
   isMember,
   type LoggedMembership,
@@ -27,8 +27,7 @@ import type { CommitLog, DurableClaim } from '../../store/log/commit-log.ts';
 import { NO_PROMISE, type RememberedPeer } from '../../store/log/remembered-peer.ts';
 import { STRANGERS_MAX } from '../limits.ts';
 import { recoveredMembership } from '../membership-in-force.ts';
-import type { NodeAddresses } from '../replica.ts';
-import type { GroupMember } from '../replica-options.ts';
+import type { GroupMember, NodeAddresses } from '../replica.ts';
 import { judgeHistory, withPromise } from './peer-history.ts';
 import { PeerMemories } from './peer-memories.ts';
 import type { PeerEvent, PeerMemory } from './peer-transport.ts';

@@ -6,7 +6,7 @@ import {
   remembered,
 } from '../../../test/replica/handshake-fixture.ts';
 import { LogIndex, NodeId, Term } from '../../base/units.ts';
-import { encodePeerFrame, type PeerIdentity } from '../../protocol/peer-codec.ts';
+import { encodePeerFrame, type PeerIdentity } from '../../protocol/nodes/peer-codec.ts';
 import { foundingMembership } from '../../raft/membership.ts';
 import type { Message } from '../../raft/messages.ts';
 import { PeerRoster } from './handshake.ts';

@@ -15,7 +15,7 @@ import {
   type PeerContent,
   peerFramePieces,
   type ReceivedEntry,
-} from '../../protocol/peer-codec.ts';
+} from '../../protocol/nodes/peer-codec.ts';
 import type { Message } from '../../raft/messages.ts';
 import type { PeerRoster, Refusal } from './handshake.ts';
 

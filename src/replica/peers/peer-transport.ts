@@ -5,12 +5,12 @@
  * Implementations: grpc-peer-transport.ts, and one in memory for tests.
  */
 import type { NodeId } from '../../base/units.ts';
-import type { ReceivedEntry } from '../../protocol/peer-codec.ts';
+import type { ReceivedEntry } from '../../protocol/nodes/peer-codec.ts';
 import type { LoggedMembership } from '../../raft/membership.ts';
 import type { Message } from '../../raft/messages.ts';
 import type { RememberedPeer } from '../../store/log/remembered-peer.ts';
 import type { NodeAddresses } from '../replica.ts';
-import type { RefusalCode } from './handshake.ts';
+import type { RefusalCode } from './refusals.ts';
 
 export interface PeerTransport {
   /** Opens the streams; called once. Nothing is delivered before. */

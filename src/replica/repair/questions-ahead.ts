@@ -9,7 +9,7 @@
  */
 import { advance, LogIndex } from '../../base/units.ts';
 import type { RepairAnswer, RepairRange } from '../../store/log/repair/repair-source.ts';
-import type { GroupMember } from '../replica-options.ts';
+import type { GroupMember } from '../replica.ts';
 import {
   REPAIR_AHEAD_SIZE_BYTES_MAX,
   REPAIR_GUESS_SHARE,

@@ -8,7 +8,7 @@ import {
   type RepairRead,
   repairMethod,
   splitEntries,
-} from '../../protocol/repair-codec.ts';
+} from '../../protocol/nodes/repair.ts';
 import type { RepairAnswer } from '../../store/log/repair/repair-source.ts';
 import { PEER_CHANNEL_OPTIONS } from '../peers/grpc-peer-method.ts';
 import { REPAIR_ANSWER_SIZE_BYTES_MAX, REPAIR_ASK_MS_MAX } from './limits.ts';

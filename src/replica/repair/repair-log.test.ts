@@ -13,7 +13,7 @@ import {
   storeOf,
 } from '../../../test/store/repair-fixture.ts';
 import { LogIndex, NodeId, PhysicalOffset, Term } from '../../base/units.ts';
-import type { RepairRead } from '../../protocol/repair-codec.ts';
+import type { RepairRead } from '../../protocol/nodes/repair.ts';
 import type { LogBase, StoredEntry } from '../../store/log/commit-log.ts';
 import { ORIGIN } from '../../store/log/log-base.ts';
 import type { RepairAnswer } from '../../store/log/repair/repair-source.ts';

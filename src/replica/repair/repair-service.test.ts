@@ -12,7 +12,7 @@ import {
 } from '../../../test/store/log-fixture.ts';
 import { LogIndex, Term } from '../../base/units.ts';
 import { NodeClock } from '../../io/node/node-clock.ts';
-import type { RepairRead } from '../../protocol/repair-codec.ts';
+import type { RepairRead } from '../../protocol/nodes/repair.ts';
 import { sourceOf } from '../../store/log/repair/repair-source.ts';
 import { PEER_SERVER_OPTIONS } from '../peers/grpc-peer-method.ts';
 import { REPAIR_QUESTIONS_OPEN_MAX, REPAIR_YIELD_PAUSES_MAX } from './limits.ts';

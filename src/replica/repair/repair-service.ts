@@ -13,7 +13,7 @@ import { joinBytes } from '../../base/bytes.ts';
 import { CorruptionError, FatalError } from '../../base/errors.ts';
 import { LogIndex } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
-import { type RepairFrame, type RepairRead, repairMethod } from '../../protocol/repair-codec.ts';
+import { type RepairFrame, type RepairRead, repairMethod } from '../../protocol/nodes/repair.ts';
 import { REPAIR_READ_SIZE_BYTES_MAX } from '../../store/log/limits.ts';
 import type { RepairAnswer, RepairSource } from '../../store/log/repair/repair-source.ts';
 import {

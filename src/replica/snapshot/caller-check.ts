@@ -4,7 +4,7 @@
  * committed may also be a member under repair, which has met nobody yet.
  */
 import type { NodeId } from '../../base/units.ts';
-import type { SnapshotCaller } from '../../protocol/snapshot-codec.ts';
+import type { SnapshotCaller } from '../../protocol/nodes/snapshots.ts';
 import type { CommitLog } from '../../store/log/commit-log.ts';
 import type { PeerLink } from '../peers/peer-transport.ts';
 

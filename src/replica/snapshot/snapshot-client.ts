@@ -1,7 +1,7 @@
 /** The asking side of snapshots on the wire: one question to one address, one answer or the reason for none. */
 import { type Client, type ServiceError, status } from '@grpc/grpc-js';
 import { nodeClient } from '../../io/node-channel.ts';
-import { snapshotMethods } from '../../protocol/snapshot-codec.ts';
+import { snapshotMethods } from '../../protocol/nodes/snapshots.ts';
 import { PEER_CHANNEL_OPTIONS } from '../peers/grpc-peer-method.ts';
 import { ASK_MS_MAX, CHUNK_MS_MAX } from './limits.ts';
 import type { Answer, PeerAddress, SnapshotPort } from './snapshot-port.ts';

@@ -7,7 +7,7 @@
 import { assert } from '../../base/assert.ts';
 import { LogIndex, NodeId } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
-import type { SnapshotAsk, SnapshotOffer, SnapshotRead } from '../../protocol/snapshot-codec.ts';
+import type { SnapshotAsk, SnapshotOffer, SnapshotRead } from '../../protocol/nodes/snapshots.ts';
 import type { Input } from '../../raft/effects.ts';
 import { SEGMENT_HEADER_SIZE_BYTES, type SnapshotDesc } from '../../raft/entry.ts';
 import type { Membership } from '../../raft/membership.ts';

@@ -4,7 +4,7 @@
  * in memory for tests.
  */
 import type { NodeId } from '../../base/units.ts';
-import type { SnapshotAsk, SnapshotOffer, SnapshotRead } from '../../protocol/snapshot-codec.ts';
+import type { SnapshotAsk, SnapshotOffer, SnapshotRead } from '../../protocol/nodes/snapshots.ts';
 
 /** `gone`: there is no such snapshot there. */
 export type Answer<T> =

@@ -5,7 +5,7 @@
 import { CorruptionError } from '../../base/errors.ts';
 import type { NodeId, Term } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
-import type { SnapshotAsk, SnapshotOffer, SnapshotRead } from '../../protocol/snapshot-codec.ts';
+import type { SnapshotAsk, SnapshotOffer, SnapshotRead } from '../../protocol/nodes/snapshots.ts';
 import type { SnapshotDesc } from '../../raft/entry.ts';
 import type { CommitLog } from '../../store/log/commit-log.ts';
 import type { SnapshotFiles } from '../../store/state/snapshot/snapshot-files.ts';

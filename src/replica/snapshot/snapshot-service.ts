@@ -11,7 +11,7 @@ import {
   type SnapshotOffer,
   type SnapshotRead,
   snapshotMethods,
-} from '../../protocol/snapshot-codec.ts';
+} from '../../protocol/nodes/snapshots.ts';
 import type { Answer, SnapshotAnswers } from './snapshot-port.ts';
 
 export interface SnapshotService {

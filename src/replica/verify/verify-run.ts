@@ -14,7 +14,7 @@ import type {
   VerifyProgress,
   VerifyRun,
   VerifyVerdict,
-} from '../../protocol/verify-codec.ts';
+} from '../../protocol/nodes/verify.ts';
 import { EntriesGone } from '../../store/log/commit-log.ts';
 import { SCRUB_READ_SIZE_BYTES } from '../../store/log/scrub/limits.ts';
 import { damageText, type LogDamage } from '../../store/log/scrub/log-on-disk.ts';

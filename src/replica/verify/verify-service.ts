@@ -15,7 +15,7 @@ import {
   type VerifyFrame,
   type VerifyRun,
   verifyMethods,
-} from '../../protocol/verify-codec.ts';
+} from '../../protocol/nodes/verify.ts';
 import type { LogDamage } from '../../store/log/scrub/log-on-disk.ts';
 import { VERDICT_DELIVERY_MS } from './limits.ts';
 import { type VerifyParts, VerifyStopped, verifyReplica } from './verify-run.ts';

@@ -11,7 +11,7 @@ import {
   PEER_PROTOCOL_VERSION,
   type PeerContent,
   type PeerIdentity,
-} from '../../../src/protocol/peer-codec.ts';
+} from '../../../src/protocol/nodes/peer-codec.ts';
 import { HostileCluster } from '../helpers/hostile-cluster.ts';
 import { waitFor } from '../helpers/test-cluster.ts';
 

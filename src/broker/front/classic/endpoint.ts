@@ -13,13 +13,9 @@ import type { Clock } from '../../../io/clock.ts';
 import type { ConnectionDoor } from '../../../io/grpc-server.ts';
 import { RESPONSE_CODE as CODE, REQUEST_CODE } from '../../../protocol/remoting/codes.ts';
 import type { Frame } from '../../../protocol/remoting/frame.ts';
-import {
-  type FrameAnswer,
-  FrameConnection,
-  ReadBudget,
-} from '../../../protocol/remoting/frame-connection.ts';
 import { FRAME_LIMITS } from '../../../protocol/remoting/limits.ts';
 import { ObjectFields } from '../../../protocol/remoting/object-fields.ts';
+import { type FrameAnswer, FrameConnection, ReadBudget } from '../../../rpc/frame-connection.ts';
 import type { BrokerGateway } from '../../common/broker-api.ts';
 import type { BrokerCounters } from '../../common/counters.ts';
 import { type AccessGate, openGate } from '../access/access-gate.ts';

@@ -28,9 +28,9 @@ import {
   draftSizeOf,
   writeDraft,
 } from '../../../protocol/message-draft.ts';
-import type { FrameConnection } from '../../../protocol/remoting/frame-connection.ts';
 import { PlainReceiptWriter } from '../../../protocol/remoting/plain-receipt.ts';
 import { PlainSendReader } from '../../../protocol/remoting/plain-send.ts';
+import type { FrameConnection } from '../../../rpc/frame-connection.ts';
 import { ask, BrokerError } from '../../common/broker-api.ts';
 import { NEVER } from '../../common/call-scope.ts';
 import { JOINT_CALLS, NAME_LIMITS } from '../../common/limits.ts';

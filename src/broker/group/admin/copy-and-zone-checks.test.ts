@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { LogIndex, NodeId, Term } from '../../../base/units.ts';
 import { NO_OPTIONS } from '../../../protocol/admin/admin.ts';
 import { ALLOWANCES } from '../../../protocol/admin/admin-plan.ts';
-import { UNDER_REPAIR } from '../../../protocol/repair-codec.ts';
+import { UNDER_REPAIR } from '../../../protocol/nodes/repair.ts';
 import { checksOf } from './checks.ts';
 import { soleCopyCheck, twoCopiesCheck } from './copy-checks.ts';
 import { courseOf } from './desired-membership.ts';

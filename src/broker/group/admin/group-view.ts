@@ -6,7 +6,7 @@
 import type { LogIndex, NodeId, Term } from '../../../base/units.ts';
 import type { NodeHealth } from '../../../protocol/admin/admin-report.ts';
 import type { Pause } from '../../../protocol/admin/pause.ts';
-import { UNDER_REPAIR } from '../../../protocol/repair-codec.ts';
+import { UNDER_REPAIR } from '../../../protocol/nodes/repair.ts';
 import type { Requirement } from '../../../protocol/requests/security.ts';
 import type { Membership } from '../../../raft/membership.ts';
 import type { OperatorLock, RetiredNode } from '../../../store/state/tables/admin/admin-view.ts';

@@ -1,9 +1,9 @@
 /** What a backup is of, as JSON: the part that its manifest and the note of an unfinished one share. */
 import { LogIndex, PhysicalOffset, Term } from '../../../base/units.ts';
-import type { BackupBase } from '../../../protocol/backup.ts';
 import { CHAIN_SEED } from '../../../protocol/log/entry-codec.ts';
 import { decodeMembership, encodeMembership } from '../../../protocol/log/membership-codec.ts';
-import type { OfferedSnapshot } from '../../../protocol/snapshot-codec.ts';
+import type { BackupBase } from '../../../protocol/nodes/backup.ts';
+import type { OfferedSnapshot } from '../../../protocol/nodes/snapshots.ts';
 import type { LoggedMembership } from '../../../raft/membership.ts';
 import { count, digest, list, object, refuse, text } from './json-reader.ts';
 

@@ -4,8 +4,8 @@
  */
 import { createHash } from 'node:crypto';
 import { LogIndex, PhysicalOffset, Term } from '../../../base/units.ts';
-import type { BackupBase } from '../../../protocol/backup.ts';
-import type { OfferedSnapshot } from '../../../protocol/snapshot-codec.ts';
+import type { BackupBase } from '../../../protocol/nodes/backup.ts';
+import type { OfferedSnapshot } from '../../../protocol/nodes/snapshots.ts';
 import type { LoggedMembership } from '../../../raft/membership.ts';
 import type { Tip } from '../../log/repair/region.ts';
 import {

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { CorruptionError } from '../../../base/errors.ts';
 import type { Disk } from '../../../io/disk.ts';
-import type { OfferedSnapshot } from '../../../protocol/snapshot-codec.ts';
+import type { OfferedSnapshot } from '../../../protocol/nodes/snapshots.ts';
 import { isZero } from '../../log/scan-remains.ts';
 import { ApplyDigest } from '../../state/apply-digest.ts';
 import { TABLE } from '../../state/kv/key-codec.ts';

@@ -18,7 +18,11 @@ import { CorruptionError } from '../../../base/errors.ts';
 import { advance, LogIndex, PhysicalOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { Disk } from '../../../io/disk.ts';
-import { type BackupNode, BackupNodeFailure, type BackupOffer } from '../../../protocol/backup.ts';
+import {
+  type BackupNode,
+  BackupNodeFailure,
+  type BackupOffer,
+} from '../../../protocol/nodes/backup.ts';
 import { tipOfBase } from '../../log/log-base.ts';
 import type { Tip } from '../../log/repair/region.ts';
 import { readOrEmpty } from '../../log/store-directory.ts';

@@ -1,7 +1,7 @@
 /** `UNFINISHED.json`: which backup was begun in a directory, so that the next attempt goes on with it. */
 import { LogIndex } from '../../../base/units.ts';
-import type { BackupBase } from '../../../protocol/backup.ts';
-import type { OfferedSnapshot } from '../../../protocol/snapshot-codec.ts';
+import type { BackupBase } from '../../../protocol/nodes/backup.ts';
+import type { OfferedSnapshot } from '../../../protocol/nodes/snapshots.ts';
 import type { LoggedMembership } from '../../../raft/membership.ts';
 import {
   type BackupIdentity,

@@ -5,8 +5,8 @@
 import { CorruptionError } from '../../../base/errors.ts';
 import type { LogIndex } from '../../../base/units.ts';
 import type { Disk } from '../../../io/disk.ts';
-import type { BackupBase } from '../../../protocol/backup.ts';
-import type { OfferedSnapshot } from '../../../protocol/snapshot-codec.ts';
+import type { BackupBase } from '../../../protocol/nodes/backup.ts';
+import type { OfferedSnapshot } from '../../../protocol/nodes/snapshots.ts';
 import { readOrEmpty } from '../../log/store-directory.ts';
 import type { BackupIdentity } from './backup-facts.ts';
 import { BackupPaths, MANIFEST_NAME, UNFINISHED_NAME } from './backup-paths.ts';

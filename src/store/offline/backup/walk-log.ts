@@ -10,7 +10,6 @@ import { viewOf } from '../../../base/bytes.ts';
 import { CorruptionError } from '../../../base/errors.ts';
 import { advance, type LogIndex, type PhysicalOffset } from '../../../base/units.ts';
 import type { Disk } from '../../../io/disk.ts';
-import type { BackupBase } from '../../../protocol/backup.ts';
 import {
   decodeEntryHeader,
   type EntryHeader,
@@ -19,6 +18,7 @@ import {
 } from '../../../protocol/log/entry-codec.ts';
 import { decodeMembership } from '../../../protocol/log/membership-codec.ts';
 import { recordPlaceAt } from '../../../protocol/log/records.ts';
+import type { BackupBase } from '../../../protocol/nodes/backup.ts';
 import { ENTRY_HEADER_SIZE_BYTES, SEGMENT_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { LoggedMembership } from '../../../raft/membership.ts';
 import { tipOfBase } from '../../log/log-base.ts';

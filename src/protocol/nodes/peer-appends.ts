@@ -4,9 +4,9 @@
  *
  * The reader knows only the fields that the writer writes, in that order. It leaves every other body to peer-messages.ts.
  */
-import { LogIndex, Term } from '../base/units.ts';
-import type { Message } from '../raft/messages.ts';
-import { type ByteReader, type ByteWriter, SIZED, VARINT } from './wire/protobuf-bytes.ts';
+import { LogIndex, Term } from '../../base/units.ts';
+import type { Message } from '../../raft/messages.ts';
+import { type ByteReader, type ByteWriter, SIZED, VARINT } from '../wire/protobuf-bytes.ts';
 
 export type AppendMessage = Extract<Message, { kind: 'appendRequest' | 'appendAccepted' }>;
 

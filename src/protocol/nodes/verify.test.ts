@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { LogIndex } from '../base/units.ts';
+import { LogIndex } from '../../base/units.ts';
 import {
   decodeCheckpointReply,
   decodeStandingCall,
@@ -16,7 +16,7 @@ import {
   STATE_OUTCOMES,
   VERIFY_PHASES,
   type VerifyFrame,
-} from './verify-codec.ts';
+} from './verify.ts';
 
 const plain = { noNullPrototype: true } as const;
 const index = fc.maxSafeNat().map(LogIndex);

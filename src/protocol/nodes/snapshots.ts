@@ -2,15 +2,15 @@
  * What replicas say to each other about snapshots of derived state: proto/mqraft/snapshot.proto. Whether
  * a chunk is whole is said by the chunk itself (docs/format/snapshot.md).
  */
-import { LogIndex, PhysicalOffset, Term } from '../base/units.ts';
-import type { SnapshotDesc } from '../raft/entry.ts';
+import { LogIndex, PhysicalOffset, Term } from '../../base/units.ts';
+import type { SnapshotDesc } from '../../raft/entry.ts';
+import { CodecError, messageCodec, serviceDefinition } from '../schema.ts';
 import {
   areCounts,
   readSnapshotDesc,
   type WireSnapshotDesc,
   wireSnapshotDesc,
 } from './peer-messages.ts';
-import { CodecError, messageCodec, serviceDefinition } from './schema.ts';
 
 /** Who calls, and whom it means to call. */
 export interface SnapshotCaller {

@@ -6,9 +6,9 @@ import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { Metadata } from '@grpc/grpc-js';
 import { KIB } from '../../base/sizes.ts';
-import { IDENTITY_HEADER, identityUri, verifiedIdentityOf } from '../certificate-identity.ts';
-import type { ConnectionDoor } from '../grpc-server.ts';
-import { createSortingDoor } from '../sorting-door.ts';
+import { IDENTITY_HEADER, identityUri, verifiedIdentityOf } from '../../io/certificate-identity.ts';
+import type { ConnectionDoor } from '../../io/grpc-server.ts';
+import { createSortingDoor } from '../../io/sorting-door.ts';
 import { FRAMED_MARK, FramedSocket } from './framed-socket.ts';
 
 /** Bounds on a caller that has not said yet who it is. */

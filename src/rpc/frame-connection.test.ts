@@ -1,7 +1,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { Duplex } from 'node:stream';
 import { test } from 'node:test';
-import { encodeFrames, type Frame, FrameReader } from './frame.ts';
+import { encodeFrames, type Frame, FrameReader } from '../protocol/remoting/frame.ts';
 import { type FrameAnswer, FrameConnection, ReadBudget } from './frame-connection.ts';
 
 class Wire extends Duplex {

@@ -3,10 +3,10 @@
  * are the kinds of the messages. Descriptors of entries and what config entries say are not in the
  * schema: both are read from the bytes of the entries themselves (peer-codec.ts).
  */
-import { LogIndex, PhysicalOffset, Term } from '../base/units.ts';
-import type { EntryId, SnapshotDesc } from '../raft/entry.ts';
-import type { Message } from '../raft/messages.ts';
-import { decodeMembership, encodeMembership } from './log/membership-codec.ts';
+import { LogIndex, PhysicalOffset, Term } from '../../base/units.ts';
+import type { EntryId, SnapshotDesc } from '../../raft/entry.ts';
+import type { Message } from '../../raft/messages.ts';
+import { decodeMembership, encodeMembership } from '../log/membership-codec.ts';
 
 interface WireEntryId {
   readonly term: number;

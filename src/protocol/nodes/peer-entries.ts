@@ -3,13 +3,13 @@
  * contiguity, and the chain from each to the next. That the first continues the receiver's own log
  * is for the receiver to check, who knows the entry before.
  */
-import type { EntryDesc, EntryId } from '../raft/entry.ts';
+import type { EntryDesc, EntryId } from '../../raft/entry.ts';
 import {
   chainCrcOf,
   decodeEntryHeader,
   payloadProblem,
   storedSizeBytes,
-} from './log/entry-codec.ts';
+} from '../log/entry-codec.ts';
 
 export interface ReceivedEntry {
   readonly desc: EntryDesc;

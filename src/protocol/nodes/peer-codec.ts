@@ -5,14 +5,16 @@
  * are read from their own headers. Whatever a peer sends is either a frame that holds together or a
  * problem in words; no input throws.
  */
-import { totalSizeBytes } from '../base/bytes.ts';
-import { crc32OfRange, crc32OfU32 } from '../base/crc32.ts';
-import { CorruptionError } from '../base/errors.ts';
-import { Term } from '../base/units.ts';
-import type { EntryId } from '../raft/entry.ts';
-import type { Message } from '../raft/messages.ts';
-import { crcOverEntry } from './log/entry-codec.ts';
-import { membershipsIn } from './log/membership-codec.ts';
+import { totalSizeBytes } from '../../base/bytes.ts';
+import { crc32OfRange, crc32OfU32 } from '../../base/crc32.ts';
+import { CorruptionError } from '../../base/errors.ts';
+import { Term } from '../../base/units.ts';
+import type { EntryId } from '../../raft/entry.ts';
+import type { Message } from '../../raft/messages.ts';
+import { crcOverEntry } from '../log/entry-codec.ts';
+import { membershipsIn } from '../log/membership-codec.ts';
+import { CodecError, messageCodec } from '../schema.ts';
+import { ByteReader, ByteWriter, FIXED_32, SIZED, VARINT } from '../wire/protobuf-bytes.ts';
 import { isAppendMessage, readAppendBody, writeAppendBody } from './peer-appends.ts';
 import { type ReceivedEntry, readEntries } from './peer-entries.ts';
 import {
@@ -22,8 +24,6 @@ import {
   type WireMessage,
   wireMessage,
 } from './peer-messages.ts';
-import { CodecError, messageCodec } from './schema.ts';
-import { ByteReader, ByteWriter, FIXED_32, SIZED, VARINT } from './wire/protobuf-bytes.ts';
 
 export type { ReceivedEntry } from './peer-entries.ts';
 

@@ -1,11 +1,11 @@
 import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { CorruptionError } from '../base/errors.ts';
+import { CorruptionError } from '../../base/errors.ts';
+import { messageCodec } from '../schema.ts';
+import { ByteReader, ByteWriter } from '../wire/protobuf-bytes.ts';
 import { type AppendMessage, readAppendBody, writeAppendBody } from './peer-appends.ts';
 import { readMessage, type WireMessage, wireMessage } from './peer-messages.ts';
-import { messageCodec } from './schema.ts';
-import { ByteReader, ByteWriter } from './wire/protobuf-bytes.ts';
 
 const schema = messageCodec<WireMessage>('mqraft.PeerBody');
 const aCount = fc.oneof(fc.nat(2), fc.nat(), fc.maxSafeNat());

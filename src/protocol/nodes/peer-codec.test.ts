@@ -1,15 +1,19 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { crc32 } from '../base/crc32.ts';
-import { LogIndex, NodeId, PhysicalOffset, Term } from '../base/units.ts';
-import { ENTRY_HEADER_SIZE_BYTES, type EntryDesc, entrySizeBytes } from '../raft/entry.ts';
-import { foundingMembership, type LoggedMembership, type Membership } from '../raft/membership.ts';
-import type { Message } from '../raft/messages.ts';
-import { encodeEntry, headerCrcOf } from './log/entry-codec.ts';
-import { encodeMembership } from './log/membership-codec.ts';
+import { crc32 } from '../../base/crc32.ts';
+import { LogIndex, NodeId, PhysicalOffset, Term } from '../../base/units.ts';
+import { ENTRY_HEADER_SIZE_BYTES, type EntryDesc, entrySizeBytes } from '../../raft/entry.ts';
+import {
+  foundingMembership,
+  type LoggedMembership,
+  type Membership,
+} from '../../raft/membership.ts';
+import type { Message } from '../../raft/messages.ts';
+import { encodeEntry, headerCrcOf } from '../log/entry-codec.ts';
+import { encodeMembership } from '../log/membership-codec.ts';
+import { messageCodec } from '../schema.ts';
 import { decodePeerFrame, encodePeerFrame, type PeerContent } from './peer-codec.ts';
-import { messageCodec } from './schema.ts';
 
 const entryId = { term: Term(3), index: LogIndex(41) };
 

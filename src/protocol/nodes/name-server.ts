@@ -3,8 +3,8 @@
  * the way between them. Bytes come from brokers of any version, so decoding checks what the rest of
  * the code relies on: names are present and short, numbers are exact.
  */
-import { NodeId, Term } from '../base/units.ts';
-import { CodecError, type MethodDefinition, serviceDefinition } from './schema.ts';
+import { NodeId, Term } from '../../base/units.ts';
+import { CodecError, type MethodDefinition, serviceDefinition } from '../schema.ts';
 
 /** Where a node can be reached; empty strings where it does not listen. */
 export interface RegisteredAddresses {

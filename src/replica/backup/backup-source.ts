@@ -8,6 +8,7 @@ import { concatBytes } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
 import { advance, LogIndex } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
+import { CHAIN_SEED } from '../../protocol/log/entry-codec.ts';
 import {
   type BackupBegin,
   type BackupMark,
@@ -16,9 +17,8 @@ import {
   type BackupOffer,
   type EntriesPull,
   type SnapshotPull,
-} from '../../protocol/backup.ts';
-import { CHAIN_SEED } from '../../protocol/log/entry-codec.ts';
-import type { OfferedSnapshot } from '../../protocol/snapshot-codec.ts';
+} from '../../protocol/nodes/backup.ts';
+import type { OfferedSnapshot } from '../../protocol/nodes/snapshots.ts';
 import type { RaftCore } from '../../raft/raft-core.ts';
 import { type CommitLog, EntriesGone } from '../../store/log/commit-log.ts';
 import type { SnapshotFiles } from '../../store/state/snapshot/snapshot-files.ts';
@@ -36,7 +36,7 @@ import {
 } from './limits.ts';
 import type { LogPins } from './log-pins.ts';
 
-export interface BackupDeskOptions {
+export interface BackupSourceOptions {
   readonly log: Pick<
     CommitLog,
     'identity' | 'base' | 'segmentStarts' | 'headerCrcAt' | 'readEntries'
@@ -55,15 +55,15 @@ export interface BackupDeskOptions {
   readonly onEvent: (event: BackupServiceEvent) => void;
 }
 
-export class BackupDesk implements BackupNode {
-  readonly #options: BackupDeskOptions;
+export class BackupSource implements BackupNode {
+  readonly #options: BackupSourceOptions;
   readonly #rate: ByteRate;
   readonly #pauses: Pauses;
   /** Reads of log and snapshots that have not ended. */
   readonly #reading = new Set<Promise<unknown>>();
   sentSizeBytes = 0;
 
-  constructor(options: BackupDeskOptions) {
+  constructor(options: BackupSourceOptions) {
     this.#options = options;
     const { clock, bytesPerSecondMax = BACKUP_BYTES_PER_SECOND_MAX } = options;
     this.#rate = new ByteRate(clock, bytesPerSecondMax);

@@ -1,9 +1,9 @@
 import { deepEqual, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { LogIndex, NodeId, PhysicalOffset, Term } from '../base/units.ts';
-import { foundingMembership } from '../raft/membership.ts';
-import { CodecError } from './schema.ts';
+import { LogIndex, NodeId, PhysicalOffset, Term } from '../../base/units.ts';
+import { foundingMembership } from '../../raft/membership.ts';
+import { CodecError } from '../schema.ts';
 import {
   decodeSnapshotAsk,
   decodeSnapshotChunk,
@@ -13,7 +13,7 @@ import {
   encodeSnapshotChunk,
   encodeSnapshotOffer,
   encodeSnapshotRead,
-} from './snapshot-codec.ts';
+} from './snapshots.ts';
 
 const big = fc.maxSafeNat();
 const word = fc.string({ maxLength: 20 });

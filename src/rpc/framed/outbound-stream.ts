@@ -4,7 +4,7 @@
  */
 import { connect, type Socket } from 'node:net';
 import { type ChannelOptions, Metadata, status } from '@grpc/grpc-js';
-import { nodeClient, nodeCredentials, nodeHeaders } from '../node-channel.ts';
+import { nodeClient, nodeCredentials, nodeHeaders } from '../../io/node-channel.ts';
 import { FRAMED_MARK, FramedSocket } from './framed-socket.ts';
 
 /** To connect, for TLS and for the answer to the opening. */

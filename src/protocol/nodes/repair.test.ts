@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { LogIndex, Term } from '../base/units.ts';
+import { LogIndex, Term } from '../../base/units.ts';
+import { CodecError } from '../schema.ts';
 import {
   decodeRepairFrame,
   decodeRepairRead,
   encodeRepairFrame,
   encodeRepairRead,
   splitEntries,
-} from './repair-codec.ts';
-import { CodecError } from './schema.ts';
+} from './repair.ts';
 
 const read = {
   clusterId: 'c',

@@ -1,7 +1,7 @@
 /** Verifying on demand, on the wire: proto/mqraft/verify.proto. */
-import { LogIndex } from '../base/units.ts';
-import { CodecError, type MethodDefinition, messageCodec, serviceDefinition } from './schema.ts';
-import { checkedInteger, checkedWord, optionalOf, required } from './wire-checks.ts';
+import { LogIndex } from '../../base/units.ts';
+import { CodecError, type MethodDefinition, messageCodec, serviceDefinition } from '../schema.ts';
+import { checkedInteger, checkedWord, optionalOf, required } from '../wire-checks.ts';
 
 export interface VerifyRun {
   /** null: as fast as it goes. */

@@ -3,7 +3,7 @@
  * number, so a captured signature cannot register another address, and replaying it is rejected as stale.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
-import type { Registration, Unregistration } from './namesrv-codec.ts';
+import type { Registration, Unregistration } from './name-server.ts';
 
 export const REGISTRATION_HEADER = 'x-mq-raft-registration';
 

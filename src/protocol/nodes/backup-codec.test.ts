@@ -2,10 +2,10 @@
 import { deepEqual, ok, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { LogIndex, NodeId, PhysicalOffset, Term } from '../base/units.ts';
-import { foundingMembership } from '../raft/membership.ts';
+import { LogIndex, NodeId, PhysicalOffset, Term } from '../../base/units.ts';
+import { foundingMembership } from '../../raft/membership.ts';
+import { CodecError } from '../schema.ts';
 import { backupMethods, decodeBackupChunk, encodeBackupChunk } from './backup-codec.ts';
-import { CodecError } from './schema.ts';
 
 const RUNS = 200;
 const record = <T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }) =>

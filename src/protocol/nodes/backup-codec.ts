@@ -2,12 +2,12 @@
  * Backups on the wire: proto/mqraft/backup.proto. Every chunk carries a CRC of its own, beside those of the entries
  * in it: what is damaged on the way is known before anything of it is written.
  */
-import { crc32 } from '../base/crc32.ts';
-import { LogIndex } from '../base/units.ts';
+import { crc32 } from '../../base/crc32.ts';
+import { LogIndex } from '../../base/units.ts';
+import { decodeMembership, encodeMembership } from '../log/membership-codec.ts';
+import { CodecError, messageCodec, serviceDefinition } from '../schema.ts';
 import type { BackupBegin, BackupMark, BackupOffer, EntriesPull, SnapshotPull } from './backup.ts';
-import { decodeMembership, encodeMembership } from './log/membership-codec.ts';
 import { areCounts } from './peer-messages.ts';
-import { CodecError, messageCodec, serviceDefinition } from './schema.ts';
 import {
   readBase,
   readFile,
@@ -15,7 +15,7 @@ import {
   type WireFile,
   wireBase,
   wireFile,
-} from './snapshot-codec.ts';
+} from './snapshots.ts';
 
 interface WireMark {
   readonly clusterId: string;

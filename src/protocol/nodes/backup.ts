@@ -3,10 +3,10 @@
  * wire). Entries and snapshots are the same bytes on every replica, so whoever has begun with one node may go
  * on with another one.
  */
-import type { LogIndex } from '../base/units.ts';
-import type { SnapshotDesc } from '../raft/entry.ts';
-import type { LoggedMembership } from '../raft/membership.ts';
-import type { OfferedSnapshot } from './snapshot-codec.ts';
+import type { LogIndex } from '../../base/units.ts';
+import type { SnapshotDesc } from '../../raft/entry.ts';
+import type { LoggedMembership } from '../../raft/membership.ts';
+import type { OfferedSnapshot } from './snapshots.ts';
 
 /** A node says what it leads, and how far everything acknowledged before the question reaches. */
 export interface BackupMark {

@@ -7,11 +7,11 @@
 
 import { nextTick } from 'node:process';
 import type { Duplex } from 'node:stream';
-import { viewOf } from '../../base/bytes.ts';
-import { CorruptionError } from '../../base/errors.ts';
-import { bytesOfSpan, type FrameSpan } from '../../base/frame-splitter.ts';
-import { readPieces } from '../../base/socket-pieces.ts';
-import { PROTOCOL_VERSION, RESPONSE_CODE } from './codes.ts';
+import { viewOf } from '../base/bytes.ts';
+import { CorruptionError } from '../base/errors.ts';
+import { bytesOfSpan, type FrameSpan } from '../base/frame-splitter.ts';
+import { readPieces } from '../base/socket-pieces.ts';
+import { PROTOCOL_VERSION, RESPONSE_CODE } from '../protocol/remoting/codes.ts';
 import {
   decodeFrame,
   type ExtFields,
@@ -19,8 +19,8 @@ import {
   type Frame,
   FrameReader,
   type HeaderForm,
-} from './frame.ts';
-import { FRAME_LIMITS } from './limits.ts';
+} from '../protocol/remoting/frame.ts';
+import { FRAME_LIMITS } from '../protocol/remoting/limits.ts';
 
 export interface FrameAnswer {
   readonly code: number;

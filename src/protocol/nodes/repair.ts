@@ -3,10 +3,10 @@
  * are on disk; whoever asked checks them against his own log (store/log/repair/), so a frame needs no
  * checksum of its own.
  */
-import { LogIndex, Term } from '../base/units.ts';
-import type { EntryDesc, EntryId } from '../raft/entry.ts';
-import { decodeEntryHeader, storedSizeBytes } from './log/entry-codec.ts';
-import { CodecError, type MethodDefinition, messageCodec, serviceDefinition } from './schema.ts';
+import { LogIndex, Term } from '../../base/units.ts';
+import type { EntryDesc, EntryId } from '../../raft/entry.ts';
+import { decodeEntryHeader, storedSizeBytes } from '../log/entry-codec.ts';
+import { CodecError, type MethodDefinition, messageCodec, serviceDefinition } from '../schema.ts';
 
 export interface RepairRead {
   readonly clusterId: string;
