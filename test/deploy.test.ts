@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { parse } from 'yaml';
 import { EXIT_CODE } from '../src/base/errors.ts';
-import { exitCodeMeaning } from '../src/cli/exit-meaning.ts';
+import { exitCodeMeaning } from '../src/cli/invocation/exit-codes.ts';
 import { BROKER_SETTINGS, brokerProblems } from '../src/config/broker-settings.ts';
 import { settleServer } from '../src/node/process/server-settings.ts';
 

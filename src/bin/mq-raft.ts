@@ -10,13 +10,17 @@ import { createInterface } from 'node:readline/promises';
 import { createSecureContext } from 'node:tls';
 import { isatty } from 'node:tty';
 import { EXIT_CODE } from '../base/errors.ts';
-import { usageError } from '../cli/cli-error.ts';
-import { DEV_RECORD_FILE, parseDevRecord } from '../cli/dev-record.ts';
-import { type CliEnvironment, Interrupted, type Output } from '../cli/environment.ts';
-import { CLI_EXIT } from '../cli/exit-codes.ts';
+import { usageError } from '../cli/invocation/cli-error.ts';
+import { DEV_RECORD_FILE, parseDevRecord } from '../cli/invocation/dev-record.ts';
+import {
+  type CliEnvironment,
+  Interrupted,
+  type Output,
+  type Target,
+  type TlsChoice,
+} from '../cli/invocation/environment.ts';
+import { CLI_EXIT } from '../cli/invocation/exit-codes.ts';
 import { runCli } from '../cli/main.ts';
-import type { Target } from '../cli/target.ts';
-import type { TlsChoice } from '../cli/tls-choice.ts';
 import { AdminClient, createAdminCallClient } from '../client/admin-client.ts';
 import { createBackupNode } from '../client/backup-client.ts';
 import { createBrokerCallClient } from '../client/broker-call-client.ts';

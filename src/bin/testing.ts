@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { EXIT_CODE } from '../base/errors.ts';
 import { MIB } from '../base/sizes.ts';
-import { exitCodeMeaning } from '../cli/exit-meaning.ts';
+import { exitCodeMeaning } from '../cli/invocation/exit-codes.ts';
 import { NodeClock } from '../io/node/node-clock.ts';
 import { freePorts } from '../io/node/ports.ts';
 import { ChildFailed, LocalCluster } from '../node/dev/local-cluster.ts';

@@ -1,7 +1,7 @@
 /** All commands, by their heading in the help. They are loaded on demand, because loading dominates a short run. */
 import type { Command } from 'commander';
-import type { Run } from './invocation.ts';
-import type { RunCli } from './support-files.ts';
+import type { Run } from './invocation/invocation.ts';
+import type { RunCli } from './support/support-files.ts';
 
 type AddCommand = (program: Command, run: Run, runCli: RunCli) => Command | readonly Command[];
 
@@ -9,43 +9,43 @@ export const LOCAL = 'On this machine:';
 
 const COMMANDS: Record<string, Record<string, () => Promise<AddCommand>>> = {
   'Membership and operations:': {
-    member: async () => (await import('./commands/member.ts')).addMemberCommand,
-    node: async () => (await import('./commands/node.ts')).addNodeCommand,
-    cluster: async () => (await import('./commands/cluster.ts')).addClusterCommand,
-    backup: async () => (await import('./commands/backup.ts')).addBackupCommand,
-    verify: async () => (await import('./commands/verify.ts')).addVerifyCommand,
-    quota: async () => (await import('./commands/quota.ts')).addQuotaCommand,
-    top: async () => (await import('./commands/top.ts')).addTopCommand,
-    bench: async () => (await import('./commands/bench.ts')).addBenchCommand,
+    member: async () => (await import('./member/member.ts')).addMemberCommand,
+    node: async () => (await import('./node/node.ts')).addNodeCommand,
+    cluster: async () => (await import('./cluster/cluster.ts')).addClusterCommand,
+    backup: async () => (await import('./backup/backup.ts')).addBackupCommand,
+    verify: async () => (await import('./cluster/verify.ts')).addVerifyCommand,
+    quota: async () => (await import('./quota/quota.ts')).addQuotaCommand,
+    top: async () => (await import('./top/top.ts')).addTopCommand,
+    bench: async () => (await import('./bench/bench.ts')).addBenchCommand,
     'support-bundle': async () =>
-      (await import('./commands/support-bundle.ts')).addSupportBundleCommand,
-    user: async () => (await import('./commands/user.ts')).addUserCommand,
-    acl: async () => (await import('./commands/acl.ts')).addAclCommand,
-    audit: async () => (await import('./commands/audit.ts')).addAuditCommand,
+      (await import('./support/support-bundle.ts')).addSupportBundleCommand,
+    user: async () => (await import('./user/user.ts')).addUserCommand,
+    acl: async () => (await import('./user/acl.ts')).addAclCommand,
+    audit: async () => (await import('./audit/audit.ts')).addAuditCommand,
   },
   'Messages:': {
-    topic: async () => (await import('./commands/topic.ts')).addTopicCommand,
-    group: async () => (await import('./commands/group.ts')).addGroupCommand,
-    send: async () => (await import('./commands/send.ts')).addSendCommand,
-    consume: async () => (await import('./commands/consume.ts')).addConsumeCommand,
-    message: async () => (await import('./commands/message.ts')).addMessageCommand,
-    transaction: async () => (await import('./commands/transaction.ts')).addTransactionCommand,
-    dlq: async () => (await import('./commands/dlq.ts')).addDlqCommand,
-    definitions: async () => (await import('./commands/definitions.ts')).addDefinitionsCommand,
-    import: async () => (await import('./commands/import.ts')).addImportCommand,
+    topic: async () => (await import('./topic/topic.ts')).addTopicCommand,
+    group: async () => (await import('./group/group.ts')).addGroupCommand,
+    send: async () => (await import('./message/send.ts')).addSendCommand,
+    consume: async () => (await import('./message/consume.ts')).addConsumeCommand,
+    message: async () => (await import('./message/message.ts')).addMessageCommand,
+    transaction: async () => (await import('./transaction/transaction.ts')).addTransactionCommand,
+    dlq: async () => (await import('./dlq/dlq.ts')).addDlqCommand,
+    definitions: async () => (await import('./definitions/definitions.ts')).addDefinitionsCommand,
+    import: async () => (await import('./import/import.ts')).addImportCommand,
   },
   [LOCAL]: {
-    dev: async () => (await import('./commands/dev.ts')).addDevCommand,
-    restore: async () => (await import('./commands/restore.ts')).addRestoreCommand,
-    log: async () => (await import('./commands/log.ts')).addLogCommand,
-    recover: async () => (await import('./commands/recover.ts')).addRecoverCommand,
+    dev: async () => (await import('./dev/dev.ts')).addDevCommand,
+    restore: async () => (await import('./backup/restore.ts')).addRestoreCommand,
+    log: async () => (await import('./log/log.ts')).addLogCommand,
+    recover: async () => (await import('./recover/recover.ts')).addRecoverCommand,
     'unsafe-recover': async () =>
-      (await import('./commands/unsafe-recover.ts')).addUnsafeRecoverCommand,
-    cert: async () => (await import('./commands/cert.ts')).addCertCommand,
-    config: async () => (await import('./commands/config.ts')).addConfigCommand,
-    context: async () => (await import('./commands/context.ts')).addContextCommand,
-    completion: async () => (await import('./commands/completion.ts')).addCompletionCommand,
-    version: async () => (await import('./commands/version.ts')).addVersionCommand,
+      (await import('./recover/unsafe-recover.ts')).addUnsafeRecoverCommand,
+    cert: async () => (await import('./cert/cert.ts')).addCertCommand,
+    config: async () => (await import('./config/config.ts')).addConfigCommand,
+    context: async () => (await import('./context/context.ts')).addContextCommand,
+    completion: async () => (await import('./completion/completion.ts')).addCompletionCommand,
+    version: async () => (await import('./support/version.ts')).addVersionCommand,
   },
 };
 

@@ -5,12 +5,18 @@
 
 import { Command, CommanderError, Option } from 'commander';
 import { strayCharacterIn } from '../base/odd-characters.ts';
-import { CliError, type Doing, type Trouble, troubleOf, troubleText } from './cli-error.ts';
 import { LOCAL, loadCommands } from './command-table.ts';
-import { type CliEnvironment, Interrupted } from './environment.ts';
-import { CLI_EXIT, type CliExit, EXIT_MEANINGS } from './exit-codes.ts';
-import { type Effect, openInvocation, parseDurationMs, type Run } from './invocation.ts';
-import { findTodoOf } from './target.ts';
+import {
+  CliError,
+  type Doing,
+  type Trouble,
+  troubleOf,
+  troubleText,
+} from './invocation/cli-error.ts';
+import { type CliEnvironment, Interrupted } from './invocation/environment.ts';
+import { CLI_EXIT, type CliExit, EXIT_MEANINGS } from './invocation/exit-codes.ts';
+import { type Effect, openInvocation, parseDurationMs, type Run } from './invocation/invocation.ts';
+import { findTodoOf } from './invocation/target.ts';
 
 /** @param args without the program's own name. Rejects only for bugs. */
 export async function runCli(

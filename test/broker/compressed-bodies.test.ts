@@ -8,7 +8,7 @@ import { QueueOffset } from '../../src/base/units.ts';
 import type { DeliveredMessage, OutgoingMessage } from '../../src/broker/common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../src/broker/common/limits.ts';
 import { toWireMessage } from '../../src/broker/front/grpc/delivery.ts';
-import { expandedBody } from '../../src/cli/body.ts';
+import { expandedBody } from '../../src/cli/message/body.ts';
 import { contentOf } from '../../src/client/messaging/messages.ts';
 import { threadExpander } from '../../src/node/broker/expander.ts';
 import { expandBodies } from '../../src/protocol/compression/compressed-body.ts';

@@ -1,6 +1,6 @@
 /** Runs commands against real brokers in memory, one for each broker group. */
 
-import type { CliEnvironment } from '../../src/cli/environment.ts';
+import type { CliEnvironment } from '../../src/cli/invocation/environment.ts';
 import { MqClient } from '../../src/client/mq-client.ts';
 import { NodeDirectory } from '../../src/client/node-directory.ts';
 import {

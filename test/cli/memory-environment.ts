@@ -2,20 +2,20 @@
 import { Duplex } from 'node:stream';
 import { LogIndex } from '../../src/base/units.ts';
 import { loadCommands } from '../../src/cli/command-table.ts';
-import type { CallCredentials } from '../../src/cli/credentials.ts';
-import type { DevOptions } from '../../src/cli/dev-options.ts';
-import type { DevRecord } from '../../src/cli/dev-record.ts';
+import type { DevRecord } from '../../src/cli/invocation/dev-record.ts';
 import {
+  type CallCredentials,
   type CliEnvironment,
+  type DevOptions,
   Interrupted,
   type Keyboard,
   type LockHolder,
   type Output,
+  type Target,
+  type TlsChoice,
   UserFileError,
-} from '../../src/cli/environment.ts';
+} from '../../src/cli/invocation/environment.ts';
 import { runCli } from '../../src/cli/main.ts';
-import type { Target } from '../../src/cli/target.ts';
-import type { TlsChoice } from '../../src/cli/tls-choice.ts';
 import { AdminClient } from '../../src/client/admin-client.ts';
 import type { BackupNodeClient } from '../../src/client/backup-client.ts';
 import { MqClient } from '../../src/client/mq-client.ts';

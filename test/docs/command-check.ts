@@ -1,7 +1,7 @@
 /** Checks a documented shell line against the real argument parsers, without running it. */
 import { existsSync, readFileSync } from 'node:fs';
 import { CommanderError } from 'commander';
-import { CliError } from '../../src/cli/cli-error.ts';
+import { CliError } from '../../src/cli/invocation/cli-error.ts';
 import { buildProgram } from '../../src/cli/main.ts';
 import { BROKER_SETTINGS } from '../../src/config/broker-settings.ts';
 import { parseCommandLine } from '../../src/config/command-line.ts';

@@ -1,7 +1,7 @@
 /** What an operator does during an upgrade, by the command line: drains nodes and raises the feature level. */
 import { deepEqual, equal } from 'node:assert/strict';
 import { join } from 'node:path';
-import { CLI_EXIT } from '../../src/cli/exit-codes.ts';
+import { CLI_EXIT } from '../../src/cli/invocation/exit-codes.ts';
 import { FIRST_RELEASE, type Release } from '../compat/releases.ts';
 import { type CommandEnd, CommandProcess, jsonLines } from '../interop/helpers/dev-process.ts';
 import type { Owner } from '../interop/helpers/owner.ts';

@@ -12,7 +12,7 @@ import type {
   DeliveredMessage,
   OutgoingMessage,
 } from '../../protocol/broker-api.ts';
-import type { Invocation } from '../invocation.ts';
+import type { Invocation } from '../invocation/invocation.ts';
 import { type Measurement, Meter } from './meter.ts';
 
 const RECEIVE_BATCH_SIZE = 32;

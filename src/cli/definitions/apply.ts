@@ -7,10 +7,10 @@ import {
   type TopicChangeRequest,
 } from '../../protocol/broker-api.ts';
 import { ANY_TYPE, EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
-import { parseDelays } from '../commands/group.ts';
-import { parsePermission } from '../commands/topic.ts';
-import type { Invocation } from '../invocation.ts';
-import { Progress } from '../progress.ts';
+import { parseDelays } from '../group/group.ts';
+import type { Invocation } from '../invocation/invocation.ts';
+import { Progress } from '../invocation/progress.ts';
+import { parsePermission } from '../topic/topic.ts';
 import { durationMsOf, type Entry, NO_LIMITS, quotasOf, type Rule } from './model.ts';
 import { type Step, type StepIn, subjectOf } from './plan.ts';
 

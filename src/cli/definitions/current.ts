@@ -1,5 +1,5 @@
 /** Reads the definitions that a cluster has now. */
-import type { Invocation } from '../invocation.ts';
+import type { Invocation } from '../invocation/invocation.ts';
 import {
   type Definitions,
   type Entry,

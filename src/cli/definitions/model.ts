@@ -14,7 +14,7 @@ import {
   type QuotaMeasure,
 } from '../../protocol/quota.ts';
 import { ACTIONS, type Action, type ResourceKind } from '../../protocol/security/access.ts';
-import { permissionText } from '../render/topic.ts';
+import { permissionText } from '../topic/topic-output.ts';
 
 export const SECTIONS = ['topics', 'groups', 'users', 'quotas'] as const;
 export type Section = (typeof SECTIONS)[number];

@@ -11,15 +11,15 @@ import {
 import type { QuotaMeasure } from '../../protocol/quota.ts';
 import { ACTIONS, RESOURCE_KINDS } from '../../protocol/security/access.ts';
 import { parseAddressRange } from '../../protocol/security/address-range.ts';
-import { CliError, usageError } from '../cli-error.ts';
-import { parseDelays } from '../commands/group.ts';
-import { parseLimit } from '../commands/quota.ts';
-import { parsePermission } from '../commands/topic.ts';
-import { CLI_EXIT } from '../exit-codes.ts';
-import { parseCount } from '../invocation.ts';
-import { duplicateMemberIn } from '../json-duplicates.ts';
-import { API_VERSION } from '../render/json.ts';
-import { permissionText } from '../render/topic.ts';
+import { parseDelays } from '../group/group.ts';
+import { CliError, usageError } from '../invocation/cli-error.ts';
+import { CLI_EXIT } from '../invocation/exit-codes.ts';
+import { parseCount } from '../invocation/invocation.ts';
+import { duplicateMemberIn } from '../invocation/json-duplicates.ts';
+import { API_VERSION } from '../output/json.ts';
+import { parseLimit } from '../quota/quota.ts';
+import { parsePermission } from '../topic/topic.ts';
+import { permissionText } from '../topic/topic-output.ts';
 import {
   backoffValue,
   type Definitions,

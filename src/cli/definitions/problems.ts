@@ -1,7 +1,7 @@
 /** One error for all problems of a definitions file or of its plan. */
-import { CliError } from '../cli-error.ts';
-import type { CliExit } from '../exit-codes.ts';
-import { printable } from '../render/text.ts';
+import { CliError } from '../invocation/cli-error.ts';
+import type { CliExit } from '../invocation/exit-codes.ts';
+import { printable } from '../output/text.ts';
 
 const SHOWN_MAX = 20;
 

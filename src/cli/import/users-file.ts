@@ -1,12 +1,12 @@
 /** Writes imported users as a definitions file, and a private file for each secret. */
 import { basename, dirname, join } from 'node:path';
+import { definitionsYaml } from '../definitions/definitions-output.ts';
 import { type Entry, normalizedRules, type Rule, ruleText } from '../definitions/model.ts';
-import { CLI_EXIT, type CliExit } from '../exit-codes.ts';
-import { type ImportTarget, writeImported } from '../imported-files.ts';
-import type { Invocation } from '../invocation.ts';
-import { definitionsYaml } from '../render/definitions.ts';
-import { jsonLine } from '../render/json.ts';
-import { printable } from '../render/text.ts';
+import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
+import { type ImportTarget, writeImported } from '../invocation/imported-files.ts';
+import type { Invocation } from '../invocation/invocation.ts';
+import { jsonLine } from '../output/json.ts';
+import { printable } from '../output/text.ts';
 
 export interface UserWithSecret {
   readonly name: string;

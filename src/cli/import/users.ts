@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Json } from '../../client/rocketmq/java-json.ts';
 import type { SourceAccess } from '../../client/rocketmq/source-cluster.ts';
 import { normalizedRules } from '../definitions/model.ts';
-import { secretProblem } from '../secret-text.ts';
+import { secretProblem } from '../invocation/text-input.ts';
 import { importRules, wordOf } from './rules.ts';
 import type { ImportedUsers, UserWithSecret } from './users-file.ts';
 

@@ -1,10 +1,10 @@
 /** The folders of a whole new group: of `init --production`, and of `restore --cluster-dir`. */
 import { join } from 'node:path';
-import { CliError, usageError } from '../cli-error.ts';
-import { shellWord } from '../command-words.ts';
-import { CLI_EXIT, type CliExit } from '../exit-codes.ts';
-import type { Invocation } from '../invocation.ts';
-import { jsonLine } from '../render/json.ts';
+import { CliError, usageError } from '../invocation/cli-error.ts';
+import { shellWord } from '../invocation/command-words.ts';
+import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
+import type { Invocation } from '../invocation/invocation.ts';
+import { jsonLine } from '../output/json.ts';
 import { type Machine, type MachineBroker, machinesOf } from './machines.ts';
 import {
   ADMINISTRATOR,

@@ -1,9 +1,9 @@
 /** The folder of a node that `add` or `replace` brings into a production cluster. */
 import type { Command } from 'commander';
 import type { JoinTicket } from '../../protocol/admin/admin.ts';
-import { usageError } from '../cli-error.ts';
-import { readContexts } from '../contexts.ts';
-import type { Invocation } from '../invocation.ts';
+import { usageError } from '../invocation/cli-error.ts';
+import { readContexts } from '../invocation/contexts.ts';
+import type { Invocation } from '../invocation/invocation.ts';
 import { checkDataDir } from './founding.ts';
 import { machineHostOf, machinesOf } from './machines.ts';
 import { ProductionDirectory, type WrittenMachine } from './production-directory.ts';

@@ -1,9 +1,9 @@
 /** What one machine of a production cluster gets: its configuration files, units, and the script that installs them. */
 import { ACCESS_KEY_FILE } from '../../config/access-settings.ts';
 import { portOf } from '../../config/broker-settings.ts';
-import { brokerConfigText, type NewBroker } from '../broker-config.ts';
-import { usageError } from '../cli-error.ts';
-import { parseHost } from '../cluster-authority.ts';
+import { parseHost } from '../cert/cluster-authority.ts';
+import { usageError } from '../invocation/cli-error.ts';
+import { brokerConfigText, type NewBroker } from './broker-config.ts';
 import { brokerUnit, CONFIG_DIRECTORY, nameServerUnit } from './units.ts';
 
 export interface Machine {

@@ -6,18 +6,18 @@ import { randomBytes } from 'node:crypto';
 import { dirname, join, resolve } from 'node:path';
 import type { CertificateIdentity } from '../../io/certificate-identity.ts';
 import { ipOf } from '../../protocol/security/address-range.ts';
-import { CliError, usageError } from '../cli-error.ts';
 import {
   ClusterAuthority,
   PUBLIC_MODE,
   readCertificates,
   SECRET_MODE,
   VALIDITY_MS_DEFAULT,
-} from '../cluster-authority.ts';
-import { shellWord } from '../command-words.ts';
-import { type Context, putContext, readContexts } from '../contexts.ts';
-import type { CliEnvironment } from '../environment.ts';
-import { CLI_EXIT } from '../exit-codes.ts';
+} from '../cert/cluster-authority.ts';
+import { CliError, usageError } from '../invocation/cli-error.ts';
+import { shellWord } from '../invocation/command-words.ts';
+import { type Context, putContext, readContexts } from '../invocation/contexts.ts';
+import type { CliEnvironment } from '../invocation/environment.ts';
+import { CLI_EXIT } from '../invocation/exit-codes.ts';
 import { type Machine, machineFiles, machineHostOf } from './machines.ts';
 
 export const ADMINISTRATOR = 'admin';

@@ -8,7 +8,7 @@ import { parseCommandLine } from '../../config/command-line.ts';
 import { parseConfigFile } from '../../config/config-file.ts';
 import { NAMESRV_SETTINGS } from '../../config/namesrv-settings.ts';
 import { settle } from '../../config/settle.ts';
-import { protectionOfBackup, securityFlags } from '../render/security-flags.ts';
+import { protectionOfBackup, securityFlags } from './security-flags.ts';
 import { brokerUnit, nameServerUnit, STATE_DIRECTORY } from './units.ts';
 
 const VOTERS = 'n1=10.0.0.1:10912,n2=mq2.example:10912,n3=[fd00::3]:10912';

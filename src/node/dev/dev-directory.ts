@@ -19,7 +19,7 @@ import {
   type DevRecord,
   formatDevRecord,
   parseDevRecord,
-} from '../../cli/dev-record.ts';
+} from '../../cli/invocation/dev-record.ts';
 
 const LOGS = 'logs';
 const NODE_FOLDER = /^n[1-9]\d?$/;

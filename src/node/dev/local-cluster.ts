@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { DevNode } from '../../cli/render/dev-banner.ts';
+import type { DevNode } from '../../cli/dev/dev-banner.ts';
 import type { Clock } from '../../io/clock.ts';
 import { type Child, type ChildExit, logTail, startChild } from '../../io/node/child-processes.ts';
 import { WRITE_CACHE_VARIABLE } from '../process/code-cache.ts';

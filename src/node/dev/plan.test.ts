@@ -1,6 +1,6 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import type { DevRecord } from '../../cli/dev-record.ts';
+import type { DevRecord } from '../../cli/invocation/dev-record.ts';
 import { brokerArgs, planDev, shownDirectory } from './plan.ts';
 
 const asWished = async (wishes: readonly number[]) => wishes;

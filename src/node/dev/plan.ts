@@ -3,7 +3,7 @@
  * where they are free: members of a group are known by their addresses.
  */
 import { isAbsolute, join, relative } from 'node:path';
-import type { DevNodeRecord, DevRecord } from '../../cli/dev-record.ts';
+import type { DevNodeRecord, DevRecord } from '../../cli/invocation/dev-record.ts';
 
 export const HOST = '127.0.0.1';
 export const CLUSTER_ID = 'dev';

@@ -7,9 +7,13 @@ import { aNodeReport } from '../../../test/cli/memory-cluster.ts';
 import { MemoryOutput } from '../../../test/cli/memory-environment.ts';
 import { ManualClock } from '../../../test/memory/manual-clock.ts';
 import { NodeId, Term } from '../../base/units.ts';
-import { CliError } from '../../cli/cli-error.ts';
-import type { DevOptions } from '../../cli/dev-options.ts';
-import { type DevRecord, formatDevRecord, parseDevRecord } from '../../cli/dev-record.ts';
+import { CliError } from '../../cli/invocation/cli-error.ts';
+import {
+  type DevRecord,
+  formatDevRecord,
+  parseDevRecord,
+} from '../../cli/invocation/dev-record.ts';
+import type { DevOptions } from '../../cli/invocation/environment.ts';
 import { startChild } from '../../io/node/child-processes.ts';
 import type { NodeReport } from '../../protocol/broker-api.ts';
 import { isSettled } from './dev-client.ts';

@@ -3,14 +3,12 @@
  * banner, or the line of JSON, goes to standard output.
  */
 import { resolve } from 'node:path';
-import { CliError } from '../../cli/cli-error.ts';
-import type { DevOptions } from '../../cli/dev-options.ts';
-import type { Output } from '../../cli/environment.ts';
-import { CLI_EXIT } from '../../cli/exit-codes.ts';
-import { exitCodeMeaning } from '../../cli/exit-meaning.ts';
-import { Progress } from '../../cli/progress.ts';
-import { type DevView, devBanner, devJson, statusChanges } from '../../cli/render/dev-banner.ts';
-import { paintFor, plural } from '../../cli/render/text.ts';
+import { type DevView, devBanner, devJson, statusChanges } from '../../cli/dev/dev-banner.ts';
+import { CliError } from '../../cli/invocation/cli-error.ts';
+import type { DevOptions, Output } from '../../cli/invocation/environment.ts';
+import { CLI_EXIT, exitCodeMeaning } from '../../cli/invocation/exit-codes.ts';
+import { Progress } from '../../cli/invocation/progress.ts';
+import { paintFor, plural } from '../../cli/output/text.ts';
 import { type ClusterStatus, clusterStatus } from '../../client/cluster-status.ts';
 import type { MqClient } from '../../client/mq-client.ts';
 import type { KnownNode } from '../../client/node-directory.ts';

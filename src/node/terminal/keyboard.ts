@@ -1,5 +1,5 @@
 /** Single key presses from the terminal, for full-screen commands. */
-import type { Keyboard } from '../../cli/environment.ts';
+import type { Keyboard } from '../../cli/invocation/environment.ts';
 
 const CTRL_C = '\u0003';
 const DEFAULT_ROWS = 24;

@@ -2,7 +2,7 @@
 import { createReadStream, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname } from 'node:path';
-import { UserFileError, type UserFiles, type UserInput } from '../../cli/environment.ts';
+import { UserFileError, type UserFiles, type UserInput } from '../../cli/invocation/environment.ts';
 import { readText } from '../../io/node/read-text.ts';
 
 export const userFiles: UserFiles = {

@@ -1,0 +1,231 @@
+/** `mq-raft restore`: the directories of a new cluster out of a backup. Offline. */
+
+import type { Command } from 'commander';
+import { BackupSecurity } from '../../store/offline/backup/backup-security.ts';
+import { restoreBackup, targetProblem } from '../../store/offline/restore/restore.ts';
+import type { RestorePlan, RestoreVerdict } from '../../store/offline/restore/restore-plan.ts';
+import { planRestore } from '../../store/offline/restore/restore-plan.ts';
+import { CliError, usageError } from '../invocation/cli-error.ts';
+import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
+import type { Invocation, Run } from '../invocation/invocation.ts';
+import { Progress } from '../invocation/progress.ts';
+import { parseAddresses } from '../invocation/target.ts';
+import { jsonLine } from '../output/json.ts';
+import { ADMIN_FROM_OPTION, adminSourcesNote, adminSourcesOf } from '../production/admin-from.ts';
+import { addProductionOptions, type ProductionFlags } from '../production/joining.ts';
+import type { WrittenMachine } from '../production/production-directory.ts';
+import { restoredFolders } from '../production/restoring.ts';
+import { neededFiles, type Protection, protectionOfBackup } from '../production/security-flags.ts';
+import { ADD_NAME_SERVERS } from '../production/serving-flags.ts';
+import { backupTrouble, manifestIn, plainDirectory } from './backup-directory.ts';
+import { CopyMeter, restoreJson, restoreText, startLines } from './backup-output.ts';
+
+interface RestoreOptions extends ProductionFlags {
+  readonly to: string;
+  readonly node: string;
+  readonly nodeId?: string;
+  readonly clusterId?: string;
+  readonly adminFrom?: string;
+  readonly paused?: true;
+  /** The global flag. A variable or a context names the live cluster, not the restored one. */
+  readonly namesrv?: string;
+  readonly dryRun?: true;
+}
+
+const DRILL_NOTE =
+  'For a drill, start name servers of its own: the live ones refuse a second history.';
+
+const SECURED_NOTE = `The backup is of a secured cluster. Commands to the new one, also mq-raft resume, need
+its --credentials, and with TLS its --ca. If the old nodes were stricter than these lines, add their settings.`;
+
+const HELP = `
+Creates a cluster with a new id, new stores and new node ids. Its log is
+identical to the backup, so messages, offsets, topics, groups and the
+de-duplication window are preserved. The old and new clusters can run side by
+side; they refuse connections from each other.
+
+The new cluster deletes nothing until \`mq-raft resume\`. The start lines name
+only the name servers that are given with --namesrv.
+
+Every member gets a directory below --to; bring each to its machine before it is
+started for the first time, and start no member with an empty one. Or make each
+where it is needed, with --node-id, and with the same options everywhere.
+
+--cluster-dir also writes a folder for each machine, with the key and authority
+of a production cluster, and a context for the new cluster.
+
+Examples:
+  mq-raft restore /backup/2026-11-29 --to /var/lib/new --dry-run \\
+      --node m1=10.0.0.1:10912,m2=10.0.0.2:10912,m3=10.0.0.3:10912
+  mq-raft restore /backup/2026-11-29 --to /var/lib/new --node-id m1 \\
+      --cluster-id payments-2 --node m1=10.0.0.1:10912,m2=10.0.0.2:10912`;
+
+export function addRestoreCommand(program: Command, run: Run): Command {
+  return addProductionOptions(program.command('restore'))
+    .description('make the directories of a new cluster from a backup, offline')
+    .argument('<backup>', 'directory of a backup')
+    .requiredOption('--to <directory>', 'each member gets a directory in here')
+    .requiredOption('--node <members>', 'members of the new cluster: m1=host:port,...')
+    .option('--node-id <id>', 'make the directory of this member only')
+    .option('--cluster-id <id>', 'of the new cluster (default: a new one)')
+    .option(...ADMIN_FROM_OPTION)
+    .option('--paused', 'also hold delayed messages and transaction checks')
+    .option('--dry-run', 'say what would be made, and make nothing')
+    .addHelpText('after', HELP)
+    .action((backup: string, _options, command: Command) =>
+      run(
+        command,
+        (invocation) => restore(invocation, plainDirectory(backup), command.optsWithGlobals()),
+        'write',
+      ),
+    );
+}
+
+async function restore(
+  invocation: Invocation,
+  backup: string,
+  options: RestoreOptions,
+): Promise<CliExit> {
+  const { environment, output, print, note, signal } = invocation;
+  const { stores, clock, stderr, stdout } = environment;
+  const adminFrom = adminSourcesOf(options.adminFrom);
+  const nameServers =
+    options.namesrv === undefined ? [] : parseAddresses('--namesrv', options.namesrv);
+  if (options.clusterDir !== undefined && adminFrom.length > 0)
+    throw usageError('--admin-from has no effect with --cluster-dir', 'leave it out');
+  const disk = stores.writable;
+  const meter = new CopyMeter(clock);
+  const progress = new Progress(stderr, clock, () => meter.text());
+  try {
+    const plan = await planned(invocation, backup, options);
+    const writeFolders = restoredFolders(invocation, options, plan, nameServers);
+    const context = writeFolders === null ? null : plan.clusterId;
+    if (options.dryRun === true) {
+      if (output === 'json') print(jsonLine({ kind: 'restorePlan', ...restoreJson(plan) }));
+      else print(restoreText(plan, stdout.columns, context));
+      note('Nothing was made, and of the backup only the manifest was read.');
+      return CLI_EXIT.ok;
+    }
+    if (output === 'table') print(restoreText(plan, stdout.columns, context));
+    meter.expect(plan.manifest.files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0));
+    const security = new BackupSecurity();
+    const configIndex = await restoreBackup({
+      disk,
+      directory: backup,
+      plan,
+      signal,
+      security,
+      onBytes: (sizeBytes) => meter.on({ kind: 'verified', sizeBytes }),
+    });
+    progress.stop();
+    const machines = writeFolders?.() ?? null;
+    const protection = protectionOfBackup(security);
+    printStart(invocation, { plan, configIndex, machines, protection, nameServers, adminFrom });
+    return CLI_EXIT.ok;
+  } catch (error) {
+    throw backupTrouble(error, backup);
+  } finally {
+    progress.stop();
+  }
+}
+
+interface Restored {
+  readonly plan: RestorePlan;
+  readonly configIndex: number;
+  /** null: no folders were written. */
+  readonly machines: readonly WrittenMachine[] | null;
+  readonly protection: Protection | null;
+  readonly nameServers: readonly string[];
+  readonly adminFrom: readonly string[];
+}
+
+function printStart({ output, print, note }: Invocation, restored: Restored): void {
+  const { plan, machines, protection, nameServers, adminFrom } = restored;
+  const adminFlag = adminFrom.length === 0 ? '' : ` --admin-from ${adminFrom.join(',')}`;
+  const start =
+    machines?.map(({ install }) => install) ??
+    startLines(plan, nameServers, protection).map((line) => line + adminFlag);
+  if (output === 'json') {
+    const facts = { configIndex: String(restored.configIndex), start };
+    print(
+      jsonLine({ kind: 'restored', ...restoreJson(plan), ...facts, ...(machines && { machines }) }),
+    );
+    return;
+  }
+  print(`done: the backup was good, and every directory is whole. Start the members:\n`);
+  for (const line of start) print(`  ${line}\n`);
+  if (machines !== null) {
+    print(`When they run:\n  mq-raft status --context ${plan.clusterId}\n`);
+    return;
+  }
+  if (!start.every((line) => line.includes('--namesrv')))
+    note(`${ADD_NAME_SERVERS}\n${DRILL_NOTE}`);
+  if (protection !== null) {
+    print(`${neededFiles(protection, plan.made).join('\n')}\n`);
+    note(SECURED_NOTE);
+  }
+  if (protection?.accessMode !== 'enforce') note(adminSourcesNote(adminFrom));
+}
+
+async function planned(
+  { environment }: Invocation,
+  backup: string,
+  options: RestoreOptions,
+): Promise<RestorePlan> {
+  const members = parseMembers(options.node);
+  const only = options.nodeId ?? null;
+  if (only !== null && options.clusterId === undefined) {
+    const todo = 'give --cluster-id, the same one for every member';
+    throw usageError('Members that are made one by one need one cluster id', todo);
+  }
+  const { stores, newId } = environment;
+  const manifest = await manifestIn(stores.disk, backup);
+  const clusterId = options.clusterId ?? mintedId(manifest.identity.clusterId, newId());
+  const directory = plainDirectory(options.to);
+  const verdict = planRestore(manifest, {
+    clusterId,
+    members,
+    only,
+    directory,
+    pausesTimers: options.paused === true,
+  });
+  const plan = accepted(verdict);
+  const problems: string[] = [];
+  for (const member of plan.made) {
+    const problem = await targetProblem(stores.writable, member);
+    if (problem !== null) problems.push(problem);
+  }
+  if (problems.length > 0) throw refused(problems);
+  return plan;
+}
+
+function accepted(verdict: RestoreVerdict): RestorePlan {
+  if (verdict.kind === 'refused') throw refused(verdict.problems);
+  return verdict.plan;
+}
+
+function refused(problems: readonly string[]): CliError {
+  return new CliError({
+    exit: CLI_EXIT.refused,
+    what: 'restore: refused, nothing was made',
+    why: problems.join('\n'),
+    todo: null,
+  });
+}
+
+function parseMembers(text: string): readonly { nodeId: string; raftAddress: string }[] {
+  return text.split(',').map((item) => {
+    const [, nodeId = '', raftAddress = ''] = /^([^=]+)=(.+:\d{1,5})$/.exec(item.trim()) ?? [];
+    if (nodeId !== '') return { nodeId, raftAddress };
+    throw usageError(`--node: '${item}' is not id=host:port`, 'for example m1=10.0.0.1:10912');
+  });
+}
+
+const ID_LENGTH_MAX = 64;
+const MINTED_LENGTH = 8;
+
+/** The old one with an ending that no other restore has. */
+function mintedId(old: string, random: string): string {
+  const ending = `-${random.slice(-MINTED_LENGTH).toLowerCase()}`;
+  return `${old.slice(0, ID_LENGTH_MAX - ending.length)}${ending}`;
+}

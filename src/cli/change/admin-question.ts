@@ -1,0 +1,37 @@
+/** Questions to a group, with a sign of life while they take long, and only the answer that was asked for. */
+import type { Command } from 'commander';
+import {
+  type AdminAnswerTo,
+  AdminError,
+  type AdminQuestion,
+  isAdminAnswerTo,
+} from '../../protocol/admin/admin.ts';
+import type { Invocation } from '../invocation/invocation.ts';
+import { Progress } from '../invocation/progress.ts';
+import { brokerGroupOption } from './change.ts';
+
+/** @param stale what the asked node knows by itself is enough */
+export async function askGroup<Q extends AdminQuestion>(
+  invocation: Invocation,
+  question: Q,
+  stale = false,
+): Promise<AdminAnswerTo<Q>> {
+  const { environment, signal } = invocation;
+  const asking = new Progress(environment.stderr, environment.clock, () => 'asking the group ...');
+  const answer = await invocation
+    .admin()
+    .question(question, { signal, stale })
+    .finally(() => asking.stop());
+  if (isAdminAnswerTo(question, answer)) return answer;
+  throw new AdminError('internal', `The group answered ${answer.kind} to ${question.kind}`);
+}
+
+export interface StaleFlag {
+  readonly stale?: true;
+}
+
+export function addStaleOption(command: Command): Command {
+  return command
+    .addOption(brokerGroupOption())
+    .option('--stale', 'show the local view of one node; needs no leader');
+}

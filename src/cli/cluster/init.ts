@@ -1,0 +1,149 @@
+/**
+ * `mq-raft cluster init`: a commented configuration for each founder. It makes no directory and no identity:
+ * a broker does that at its first start, on its own machine.
+ */
+import type { Command } from 'commander';
+import { CliError, usageError } from '../invocation/cli-error.ts';
+import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
+import type { Invocation } from '../invocation/invocation.ts';
+import { parseAddresses } from '../invocation/target.ts';
+import type { Verb } from '../invocation/verb.ts';
+import { nodeIdOf } from '../member/member.ts';
+import { jsonLine } from '../output/json.ts';
+import { ADMIN_FROM_OPTION, adminSourcesNote, adminSourcesOf } from '../production/admin-from.ts';
+import { brokerConfigText, type Member, SEGMENT_SIZE_BYTES } from '../production/broker-config.ts';
+import { founded } from '../production/founding.ts';
+
+const VOTER_COUNT_MAX = 9;
+const FILE_MODE = 0o644;
+
+interface InitOptions {
+  readonly voters: string;
+  readonly clusterId: string;
+  readonly groupId: string;
+  readonly namesrv?: string;
+  readonly adminFrom?: string;
+  readonly dataDir: string;
+  readonly out?: string;
+  readonly production?: true;
+  readonly allowEven?: true;
+  readonly dryRun?: true;
+  readonly overwrite?: true;
+}
+
+export const initVerb: Verb = {
+  name: 'init',
+  short: 'init',
+  description: 'write a commented configuration for each founder of a new group',
+  help: `Every founder lists all of them. Later members are not founders: add them with
+mq-raft member add.
+
+--production writes a folder for each machine instead, with certificates, the
+cluster key and systemd units. Access is enforced and TLS is required.
+
+Examples:
+  mq-raft init --production --cluster-id payments --namesrv mq1:9876,mq2:9876 \\
+    --voters n1=mq1:10912,n2=mq2:10912,n3=mq3:10912
+  mq-raft init --voters n1=10.0.0.1:10912,n2=10.0.0.2:10912,n3=10.0.0.3:10912 \\
+    --cluster-id payments --namesrv 10.0.0.1:9876,10.0.0.2:9876`,
+  build: (command, run) =>
+    void command
+      .requiredOption('--voters <list>', 'the founders: n1=host:port,n2=host:port,...')
+      .requiredOption('--cluster-id <id>', 'name of the cluster')
+      .option('--group-id <id>', 'name of the broker group', 'broker-a')
+      .option('--data-dir <path>', 'where nodes keep their data', '/var/lib/mq-raft')
+      .option(...ADMIN_FROM_OPTION)
+      .option('--production', 'a secure cluster: one folder for each machine')
+      .option(
+        '--out <directory>',
+        'output directory (default: ., or for --production ./CLUSTER-ID)',
+      )
+      .option('--allow-even', 'allow an even number of voters')
+      .option('--overwrite', 'replace existing files')
+      .option('--dry-run', 'list the files, and write nothing')
+      .action((_options, self: Command) =>
+        run(self, async (invocation) => init(invocation, self.optsWithGlobals<InitOptions>())),
+      ),
+};
+
+function init(invocation: Invocation, options: InitOptions): CliExit {
+  const { environment, output, print, note } = invocation;
+  const { files } = environment;
+  const voters = votersOf(options);
+  for (const name of [options.clusterId, options.groupId]) nodeIdOf(name);
+  const namesrv = options.namesrv === undefined ? [] : parseAddresses('--namesrv', options.namesrv);
+  const adminFrom = adminSourcesOf(options.adminFrom);
+  const { clusterId, groupId, dataDir, out } = options;
+  const brokers = voters.map((voter) => ({
+    ...voter,
+    clusterId,
+    groupId,
+    dataDir,
+    namesrv,
+    origin: { members: voters, segmentSizeBytes: SEGMENT_SIZE_BYTES },
+  }));
+  const isDryRun = options.dryRun === true;
+  if (options.production === true) {
+    if (adminFrom.length > 0) {
+      throw usageError('--admin-from has no effect with --production', 'leave it out');
+    }
+    const mayOverwrite = options.overwrite === true;
+    return founded(invocation, { directory: out ?? clusterId, brokers, isDryRun, mayOverwrite });
+  }
+  const pathOf = (nodeId: string): string => `${out ?? '.'}/${nodeId}.yaml`;
+  const planned = voters.map(({ nodeId }) => ({ nodeId, path: pathOf(nodeId) }));
+  const taken = planned.filter(({ path }) => files.read(path) !== null).map(({ path }) => path);
+  if (taken.length > 0 && options.overwrite !== true) {
+    throw new CliError({
+      exit: CLI_EXIT.refused,
+      what: `init: refused, nothing was written`,
+      why: `${taken.join(', ')} ${taken.length === 1 ? 'is' : 'are'} there already`,
+      todo: 'give another --out, or --overwrite',
+    });
+  }
+  for (const broker of isDryRun ? [] : brokers) {
+    const text = brokerConfigText(broker, `${broker.nodeId}.yaml`, adminFromText(adminFrom));
+    files.write(pathOf(broker.nodeId), text, FILE_MODE);
+  }
+  if (output === 'json') print(jsonLine({ kind: 'init', isDryRun, files: planned }));
+  else print(planned.map(({ path }) => `${isDryRun ? 'would write ' : ''}${path}\n`).join(''));
+  if (isDryRun) return CLI_EXIT.ok;
+  note(`\nCopy each file to its machine, then on each:\n  mq-raft-broker --config FILE`);
+  note(adminSourcesNote(adminFrom));
+  note(`When all run:  mq-raft status --endpoints ${voters[0]?.raftAddress}`);
+  return CLI_EXIT.ok;
+}
+
+function votersOf({ voters: text, allowEven }: InitOptions): readonly Member[] {
+  const voters = text
+    .split(',')
+    .filter((part) => part !== '')
+    .map((part) => {
+      const cut = part.indexOf('=');
+      if (cut < 1) throw usageError(`--voters: '${part}' is not name=host:port`);
+      const [address = ''] = parseAddresses('--voters', part.slice(cut + 1));
+      return { nodeId: nodeIdOf(part.slice(0, cut)), raftAddress: address };
+    });
+  const isTwice = (of: (voter: Member) => string): boolean =>
+    new Set(voters.map(of)).size !== voters.length;
+  if (isTwice(({ nodeId }) => nodeId)) throw usageError('--voters names a node twice');
+  if (isTwice(({ raftAddress }) => raftAddress)) throw usageError('--voters has an address twice');
+  if (voters.length === 0 || voters.length > VOTER_COUNT_MAX) {
+    throw usageError(`--voters names ${voters.length} nodes, 1 to ${VOTER_COUNT_MAX} make a group`);
+  }
+  if (voters.length % 2 === 0 && allowEven !== true) {
+    throw new CliError({
+      exit: CLI_EXIT.refused,
+      what: `init: ${voters.length} voters`,
+      why: 'an even number survives no more failures than one less, and needs one more to agree',
+      todo: 'name an odd number, or give --allow-even',
+    });
+  }
+  return voters;
+}
+
+function adminFromText(adminFrom: readonly string[]): string {
+  return `# Machines that may administer without credentials. Add your operators' networks, such as 10.9.0.0/24.
+# Addresses are not authentication: on an untrusted network, enable access control (docs/access.md).
+${adminFrom.length === 0 ? '# admin-from: [brokers]' : `admin-from: ["${adminFrom.join('", "')}"]`}`;
+}

@@ -1,0 +1,77 @@
+/** `mq-raft cluster require`: what the group requires of every node. */
+import { type Command, Option } from 'commander';
+import type { AdminChange } from '../../protocol/admin/admin.ts';
+import { ASPECTS, REQUIRABLE, SETTING_OF, securityText } from '../../protocol/requests/security.ts';
+import { askGroup } from '../change/admin-question.ts';
+import { addChangeOptions, type ChangeFlags, runChange } from '../change/change.ts';
+import { usageError } from '../invocation/cli-error.ts';
+import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
+import type { Invocation } from '../invocation/invocation.ts';
+import type { Verb } from '../invocation/verb.ts';
+import { jsonLine } from '../output/json.ts';
+
+type Wish = Omit<Extract<AdminChange, { kind: 'require' }>, 'kind' | 'mayLower'>;
+
+interface RequireOptions extends Wish, ChangeFlags {
+  readonly lower?: true;
+}
+
+export const requireVerb: Verb = {
+  name: 'require',
+  short: null,
+  description: 'the access mode and TLS that every node must have; raise or lower them',
+  help: `Takes effect without a restart. A node may be stricter, never laxer. What is not
+named stays as it is.
+
+Examples:
+  mq-raft cluster require
+  mq-raft cluster require --access-mode enforce --tls-mode required --dry-run
+  mq-raft cluster require --tls-mode permissive --lower`,
+  build: (command, run) => {
+    for (const aspect of ASPECTS) {
+      const name = SETTING_OF[aspect];
+      command.addOption(
+        new Option(`--${name} <mode>`, `the laxest ${name} of a node`).choices(REQUIRABLE[aspect]),
+      );
+    }
+    addChangeOptions(command.option('--lower', 'allow requiring less than before')).action(
+      (options: RequireOptions, self: Command) =>
+        flagsOf(options).length === 0
+          ? run(self, (invocation) => show(invocation, options), 'none')
+          : run(self, (invocation) => change(invocation, options), 'change'),
+    );
+  },
+};
+
+function flagsOf(wish: Wish): readonly string[] {
+  return ASPECTS.flatMap((aspect) =>
+    wish[aspect] === undefined ? [] : `--${SETTING_OF[aspect]} ${wish[aspect]}`,
+  );
+}
+
+function change(invocation: Invocation, options: RequireOptions): Promise<CliExit> {
+  const { accessMode, tlsMode, tlsClientAuth } = options;
+  const mayLower = options.lower === true;
+  const wish = { kind: 'require', accessMode, tlsMode, tlsClientAuth, mayLower } as const;
+  const typed = ['cluster require', ...flagsOf(options), ...(mayLower ? ['--lower'] : [])];
+  const confirm = mayLower ? 'lower' : 'require';
+  return runChange(invocation, wish, options, { confirm, typed: typed.join(' ') });
+}
+
+async function show(invocation: Invocation, { lower }: RequireOptions): Promise<CliExit> {
+  if (lower === true)
+    throw usageError(
+      '--lower names nothing',
+      'give --access-mode, --tls-mode or --tls-client-auth',
+    );
+  const { report } = await askGroup(invocation, { kind: 'members' });
+  const { required = null } = report;
+  const text =
+    required === null ? 'nothing: each node goes by its settings' : securityText(required);
+  invocation.print(
+    invocation.output === 'json'
+      ? jsonLine({ kind: 'requirement', required })
+      : `requires ${text}\n`,
+  );
+  return CLI_EXIT.ok;
+}

@@ -1,0 +1,299 @@
+/** The state of a cluster as text and as JSON. */
+
+import type { ClusterStatus, GroupStatus, MemberStatus } from '../../client/cluster-status.ts';
+import { failuresSurvived } from '../../client/failures-survived.ts';
+import { lagOf, leaderOf, type NodeState, shownState } from '../../client/node-state.ts';
+import type { MembersReport } from '../../protocol/admin/admin-report.ts';
+import type {
+  CertificateReport,
+  CheckpointReport,
+  LogReport,
+  NodeReport,
+  RoomReport,
+  ScrubReport,
+} from '../../protocol/broker-api.ts';
+import { type Requirement, securityText } from '../../protocol/requests/security.ts';
+import { configState, membersHeadline } from '../member/members-output.ts';
+import { jsonLine } from '../output/json.ts';
+import { labelled } from '../output/log-words.ts';
+import {
+  type Cell,
+  type Column,
+  cell,
+  durationText,
+  fittingTable,
+  type Paint,
+  plural,
+} from '../output/text.ts';
+
+export function isHealthy({ groups }: ClusterStatus): boolean {
+  return groups.every(({ leader }) => leader !== null);
+}
+
+/** Nobody answered at all: that is not a bad state but an unknown one. */
+export function isReachable({ groups }: ClusterStatus): boolean {
+  return groups.some(({ nodes }) => nodes.some(({ report }) => report !== null));
+}
+
+const COLUMNS: readonly Column[] = [
+  { title: 'node', align: 'left' },
+  { title: 'role', align: 'left' },
+  { title: 'term', align: 'right' },
+  { title: 'last', align: 'right' },
+  { title: 'durable', align: 'right' },
+  { title: 'commit', align: 'right' },
+  { title: 'applied', align: 'right' },
+  { title: 'lag', align: 'right' },
+  { title: 'fsync p99', align: 'right' },
+  { title: 'state', align: 'left' },
+];
+const HISTORY_LABEL_AT = 10;
+const SCRUB_LABEL_AT = 9;
+const REQUIRES_LABEL_AT = 12;
+const DISPENSABLE = ['fsync p99'];
+
+export function statusText(
+  { groups, nameServers }: ClusterStatus,
+  members: MembersReport | null,
+  columns: number,
+  paint: Paint,
+): string {
+  const lines = groups.flatMap((group) => [...groupLines(group, members, columns, paint), '']);
+  if (nameServers.length > 0) {
+    const seen = nameServers.map(
+      ({ address, isReachable }) =>
+        `${address} ${isReachable ? paint('ok', 'good') : paint('no answer', 'bad')}`,
+    );
+    lines.push(`name servers  ${seen.join(', ')}`);
+  }
+  return `${lines.join('\n').trimEnd()}\n`;
+}
+
+function groupLines(
+  group: GroupStatus,
+  members: MembersReport | null,
+  columns: number,
+  paint: Paint,
+): readonly string[] {
+  const leader = leaderOf(group);
+  const rows = group.nodes.map((node) => rowOf(node, leader));
+  const who =
+    leader === null
+      ? paint('no leader: nothing can be sent or received', 'bad')
+      : `leader ${leader.nodeId} in term ${leader.term}`;
+  const away = group.nodes
+    .filter(({ report }) => report === null)
+    .map(({ nodeId, why }) => `  ${nodeId}: ${why}`);
+  const troubles = [...away, ...group.nodes.flatMap((node) => integrityLines(node, paint))];
+  const parkedCount = leader?.transactions?.parkedCount ?? 0;
+  if (parkedCount > 0) troubles.push(paint(`  ${parkedText(parkedCount)}`, 'bad'));
+  troubles.push(
+    ...exposureLines(group),
+    ...historyLines(group, columns).map((line) => paint(line, 'bad')),
+  );
+  const title = group.group === '' ? 'group unknown' : `group ${group.group} of ${group.cluster}`;
+  const table = fittingTable(COLUMNS, rows, { dispensable: DISPENSABLE }, columns, paint);
+  const hasMembers = leader !== null && members?.isFromLeader === true;
+  const head = hasMembers ? membersHeadline(members, columns, paint) : [`${title}, ${who}`];
+  return [
+    ...head,
+    '',
+    ...table,
+    ...scrubLines(group, columns),
+    ...requiredLines(group, columns),
+    ...(troubles.length > 0 ? ['', ...troubles] : []),
+  ];
+}
+
+/** The newest that a node knows. */
+function requiredOf({ nodes }: GroupStatus): Requirement | null {
+  const known = nodes.flatMap(({ report }) => report?.security?.required ?? []);
+  return known.toSorted((a, b) => b.version - a.version)[0] ?? null;
+}
+
+function requiredLines(group: GroupStatus, columns: number): readonly string[] {
+  const required = requiredOf(group);
+  if (required === null) return [];
+  const text = securityText(required) + (required.version === 0 ? ' (not in the log yet)' : '');
+  return ['', ...labelled('  requires', text, REQUIRES_LABEL_AT, columns)];
+}
+
+/** How far each node is in reading its log again; nothing where that is switched off everywhere. */
+function scrubLines({ nodes }: GroupStatus, columns: number): readonly string[] {
+  const parts = nodes.flatMap(({ nodeId, report }) =>
+    report?.scrub == null ? [] : [`${nodeId} ${scrubText(report.scrub)}`],
+  );
+  if (parts.length === 0) return [];
+  return ['', ...labelled('  scrub', parts.join(', '), SCRUB_LABEL_AT, columns)];
+}
+
+function scrubText({ passCount, passDoneBytes, passTotalBytes }: ScrubReport): string {
+  if (passDoneBytes >= passTotalBytes)
+    return passCount === 0 ? 'nothing to read yet' : `pass ${passCount} done`;
+  return `${Math.floor((100 * passDoneBytes) / passTotalBytes)} % of pass ${passCount + 1}`;
+}
+
+function parkedText(count: number): string {
+  return `${plural(count, 'transaction')} without a decision: mq-raft transaction list --parked`;
+}
+
+function historyLines({ nodes }: GroupStatus, columns: number): readonly string[] {
+  const reports = nodes.flatMap(({ report }) => report ?? []);
+  const [newest] = reports.toSorted((a, b) => b.appliedIndex - a.appliedIndex);
+  const conflicts = new Set(reports.flatMap(({ nameConflict }) => nameConflict?.sentence ?? []));
+  const paused = newest?.paused === undefined ? [] : [`${newest.paused}, until: mq-raft resume`];
+  return [
+    ...[...conflicts].flatMap((text) => labelled('  name', text, HISTORY_LABEL_AT, columns)),
+    ...paused.flatMap((text) => labelled('  paused', text, HISTORY_LABEL_AT, columns)),
+  ];
+}
+
+/** Nodes that say the same are told together. */
+function exposureLines({ nodes }: GroupStatus): readonly string[] {
+  const bySentence = new Map<string, string[]>();
+  for (const { nodeId, report } of nodes) {
+    const sentence = report?.exposure;
+    if (sentence === undefined) continue;
+    bySentence.set(sentence, [...(bySentence.get(sentence) ?? []), nodeId]);
+  }
+  return [...bySentence].map(([sentence, ids]) => `  ${ids.join(', ')}: ${sentence}`);
+}
+
+/** What a node has found out about itself, as long as it lasts. */
+function integrityLines({ nodeId, report }: MemberStatus, paint: Paint): readonly string[] {
+  if (report === null) return [];
+  const { scrub, checkpoints, certificate } = report;
+  const found = [scrub?.damage ?? null, checkpoints.divergence];
+  const late = 'reading the log again takes longer than the scrub period: raise scrub-rate-bytes';
+  const lines = [...found, scrub?.isLate === true ? late : null, endText(certificate ?? null)];
+  return lines.flatMap((line) => (line === null ? [] : [paint(`  ${nodeId}: ${line}`, 'bad')]));
+}
+
+function endText(certificate: CertificateReport | null): string | null {
+  if (certificate?.isEnding !== true) return null;
+  return `its TLS certificate ends on ${isoTime(certificate).slice(0, 10)}: renew the file of tls-cert`;
+}
+
+function isoTime({ expiresAtMs }: CertificateReport): string {
+  return new Date(expiresAtMs).toISOString();
+}
+
+function rowOf(node: MemberStatus, leader: NodeReport | null): readonly Cell[] {
+  const { report } = node;
+  const state = shownState(node, leader);
+  const stateCell = cell(stateText(state, report), state === 'ready' ? 'good' : 'bad');
+  if (report === null) {
+    return [cell(node.nodeId), ...Array.from({ length: 8 }, () => cell('-', 'dim')), stateCell];
+  }
+  const p99 = report.disk.syncMsP99;
+  return [
+    cell(node.nodeId),
+    report.role === 'leader' ? cell('LEADER', 'bold') : cell(report.role),
+    cell(report.term),
+    cell(report.lastIndex),
+    cell(report.durableIndex),
+    cell(report.commitIndex),
+    cell(report.appliedIndex),
+    cell(lagOf(report, leader) ?? '-'),
+    cell(p99 === null ? '-' : durationText(p99)),
+    stateCell,
+  ];
+}
+
+function stateText(state: NodeState, report: NodeReport | null): string {
+  const install = report?.log?.install ?? null;
+  if (state !== 'installing snapshot' || install === null) return state;
+  if (install.phase === 'receiving') return `${state} ${install.percent} %`;
+  return install.phase === 'missing' ? 'needs a snapshot' : `${state}, ${install.phase}`;
+}
+
+export function statusJson(
+  { groups, nameServers }: ClusterStatus,
+  members: MembersReport | null,
+): string {
+  return jsonLine({
+    kind: 'status',
+    groups: groups.map((group) => {
+      const leader = leaderOf(group);
+      return {
+        cluster: group.cluster,
+        group: group.group,
+        leader: group.leader,
+        term: leader === null ? null : String(leader.term),
+        config: members === null ? null : configJson(members),
+        required: requiredOf(group),
+        nodes: group.nodes.map((node) => nodeJson(node, leader)),
+      };
+    }),
+    nameServers: nameServers.map(({ address, isReachable }) => ({
+      address,
+      reachable: isReachable,
+    })),
+  });
+}
+
+function configJson(members: MembersReport): object {
+  return {
+    index: String(members.configIndex),
+    state: configState(members),
+    voters: members.voters,
+    survives: failuresSurvived(members),
+  };
+}
+
+function nodeJson(node: MemberStatus, leader: NodeReport | null): object {
+  const { report, raft, grpc, http } = node;
+  const base = { id: node.nodeId, state: shownState(node, leader), raft, grpc, http };
+  if (report === null) return { ...base, why: node.why };
+  const lag = lagOf(report, leader);
+  return {
+    ...base,
+    role: report.role,
+    serving: report.serving,
+    storeUuid: report.storeUuid,
+    term: String(report.term),
+    lastIndex: String(report.lastIndex),
+    durableIndex: String(report.durableIndex),
+    commitIndex: String(report.commitIndex),
+    appliedIndex: String(report.appliedIndex),
+    lag: lag === null ? null : String(lag),
+    fsyncP50Ms: report.disk.syncMsP50,
+    fsyncP99Ms: report.disk.syncMsP99,
+    disk: report.disk.room === null ? null : roomJson(report.disk.room),
+    log: report.log && logJson(report.log),
+    scrub: report.scrub,
+    checkpoints: checkpointsJson(report.checkpoints),
+    transactions: report.transactions ?? null,
+    exposure: report.exposure ?? null,
+    security: report.security ?? null,
+    paused: report.paused ?? null,
+    nameConflict: report.nameConflict ?? null,
+    certificate: report.certificate ? { expiresAt: isoTime(report.certificate) } : null,
+  };
+}
+
+function checkpointsJson({ lastIndex, agreedIndex, divergence }: CheckpointReport): object {
+  return {
+    lastIndex: lastIndex === null ? null : String(lastIndex),
+    agreedIndex: agreedIndex === null ? null : String(agreedIndex),
+    divergence,
+  };
+}
+
+function roomJson({ level, totalBytes, freeBytes, reserveBytes }: RoomReport): object {
+  return {
+    level,
+    totalBytes: String(totalBytes),
+    freeBytes: String(freeBytes),
+    reserveBytes: String(reserveBytes),
+  };
+}
+
+function logJson({ firstIndex, keptBytes, install }: LogReport): object {
+  const index = install?.index ?? null;
+  return {
+    firstIndex: String(firstIndex),
+    keptBytes: String(keptBytes),
+    install: install && { ...install, index: index === null ? null : String(index) },
+  };
+}

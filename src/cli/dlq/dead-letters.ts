@@ -1,0 +1,108 @@
+/** Which dead letters a user means, and how they are fetched: page by page. */
+import { QueueOffset } from '../../base/units.ts';
+import type { DeadLetter } from '../../protocol/broker-api.ts';
+import { usageError } from '../invocation/cli-error.ts';
+import type { Invocation } from '../invocation/invocation.ts';
+
+const PER_PAGE = 64;
+
+/** Numbers of letters; `to` is not included. */
+export interface LetterRange {
+  readonly from: QueueOffset;
+  readonly to: QueueOffset;
+}
+
+export interface LetterChoice {
+  readonly ranges: readonly LetterRange[];
+  readonly ids: ReadonlySet<string>;
+  /** Numbers and ids that were given one by one. A missing one is reported. */
+  readonly names: ReadonlySet<string>;
+  readonly isEmpty: boolean;
+}
+
+/** `7`, `3-12`, `3..12`; anything else is the id of a message. */
+export function parseLetters(texts: readonly string[]): LetterChoice {
+  const ranges: LetterRange[] = [];
+  const ids = new Set<string>();
+  const names = new Set<string>();
+  for (const text of texts.flatMap((each) => each.split(','))) {
+    const word = text.trim();
+    const [, first, last = first] = /^(\d{1,15})(?:(?:-|\.\.)(\d{1,15}))?$/.exec(word) ?? [];
+    if (word === '') continue;
+    if (first === last) names.add(first === undefined ? word : String(Number(first)));
+    if (first === undefined) {
+      ids.add(word);
+      continue;
+    }
+    const [from, to] = [QueueOffset(Number(first)), QueueOffset(Number(last) + 1)];
+    if (from >= to) throw usageError(`'${word}' ends before it begins`, 'for example 3-7');
+    ranges.push({ from, to });
+  }
+  return { ranges: merged(ranges), ids, names, isEmpty: ranges.length === 0 && ids.size === 0 };
+}
+
+/** In order, and no letter twice. */
+function merged(ranges: readonly LetterRange[]): readonly LetterRange[] {
+  const kept: LetterRange[] = [];
+  for (const { from, to } of [...ranges].sort((a, b) => a.from - b.from)) {
+    const last = kept.at(-1);
+    if (last === undefined || from > last.to) kept.push({ from, to });
+    else kept[kept.length - 1] = { from: last.from, to: QueueOffset(Math.max(to, last.to)) };
+  }
+  return kept;
+}
+
+/** Those that died last, in the order of their death. Between them may lie many of other groups. */
+export async function latestLetters(
+  invocation: Invocation,
+  group: string,
+  limit: number,
+): Promise<readonly DeadLetter[]> {
+  const { brokerGroup, signal } = invocation;
+  const first = { group, from: QueueOffset(0), countMax: 1, ...brokerGroup };
+  let to = (await invocation.client().deadLetters(first, { signal })).end;
+  let letters: readonly DeadLetter[] = [];
+  for (let size = limit; to > 0 && letters.length < limit; size *= 2) {
+    const from = QueueOffset(Math.max(0, to - size));
+    const earlier: DeadLetter[] = [];
+    for await (const page of lettersOf(invocation, group, [{ from, to }])) earlier.push(...page);
+    letters = [...earlier, ...letters];
+    to = from;
+  }
+  return letters.slice(-limit);
+}
+
+/**
+ * Ids are looked for among all letters. What dies meanwhile is not among them: a replayed message that dies again
+ * would be replayed for ever.
+ *
+ * @param ranges left out: all letters
+ */
+export async function* lettersOf(
+  invocation: Invocation,
+  group: string,
+  ranges?: readonly LetterRange[],
+  ids: ReadonlySet<string> = new Set(),
+): AsyncGenerator<readonly DeadLetter[]> {
+  const isAll = ranges === undefined || ids.size > 0;
+  const isChosen = ({ letterOffset, messageId }: DeadLetter): boolean =>
+    ranges === undefined ||
+    ids.has(messageId) ||
+    ranges.some(({ from, to }) => from <= letterOffset && letterOffset < to);
+  const everything = { from: QueueOffset(0), to: QueueOffset(Number.MAX_SAFE_INTEGER) };
+  let end = Number.POSITIVE_INFINITY;
+  for (const range of isAll ? [everything] : ranges) {
+    let { from } = range;
+    while (from < Math.min(range.to, end)) {
+      const countMax = Math.min(PER_PAGE, range.to - from);
+      const asked = { group, from, countMax, ...invocation.brokerGroup };
+      const page = await invocation.client().deadLetters(asked, { signal: invocation.signal });
+      end = Math.min(end, page.end);
+      const letters = page.letters.filter((letter) => letter.letterOffset < end);
+      const chosen = letters.filter(isChosen);
+      if (chosen.length > 0) yield chosen;
+      if (page.next <= from) break;
+      from = page.next;
+    }
+  }
+}

@@ -1,0 +1,146 @@
+/** Dead letters, and what a replay of them came to, as text and as JSON. */
+import type { DeadLetter, DeathReason, ReplayOutcome } from '../../protocol/broker-api.ts';
+import { expandedBody } from '../message/body.ts';
+import { bodyFields, bodyText, cut } from '../message/message-output.ts';
+import { API_VERSION, jsonLine } from '../output/json.ts';
+import {
+  type Column,
+  cell,
+  fittingTable,
+  type Paint,
+  plural,
+  printable,
+  timeText,
+} from '../output/text.ts';
+
+const REASONS: Readonly<Record<DeathReason, string>> = {
+  failed: 'consumer failed',
+  expired: 'no answer',
+  givenUp: 'given up',
+  unwanted: 'nobody wants it',
+};
+
+const COLUMNS: readonly Column[] = [
+  { title: 'letter', align: 'right' },
+  { title: 'died', align: 'left' },
+  { title: 'message', align: 'left' },
+  { title: 'attempts', align: 'right' },
+  { title: 'why', align: 'left' },
+  { title: 'replayed', align: 'left' },
+];
+
+export function lettersText(letters: readonly DeadLetter[], width: number, paint: Paint): string {
+  const rows = letters.map((letter) => [
+    ...[cell(letter.letterOffset), cell(timeText(letter.diedAtMs)), cell(placeText(letter))],
+    cell(letter.death?.attempts ?? '-'),
+    cell(letter.death === null ? '-' : REASONS[letter.death.reason]),
+    cell(letter.replayedAtMs === null ? '-' : 'yes'),
+  ]);
+  return `${fittingTable(COLUMNS, rows, { dispensable: ['attempts', 'died'] }, width, paint).join('\n')}\n`;
+}
+
+/** Everything about one. @param columns null: the body is shown whole */
+export function letterText(letter: DeadLetter, paint: Paint, columns: number | null): string {
+  const { death, tag, keys, userProperties, replayedAtMs } = letter;
+  const body = expandedBody(letter);
+  const how =
+    death === null ? '' : ` after ${plural(death.attempts, 'attempt')}, ${REASONS[death.reason]}`;
+  const properties = Object.entries(userProperties).map(([name, value]) => `${name}=${value}`);
+  const facts: readonly (readonly [string, string | null])[] = [
+    ['letter', String(letter.letterOffset)],
+    ['message', `${placeText(letter)}  id ${letter.messageId}`],
+    ['sent', timeText(letter.bornTimestampMs)],
+    ['died', `${timeText(letter.diedAtMs)}${how}`],
+    ['last held by', death?.clientId || null],
+    ['replayed', replayedAtMs === null ? 'no' : timeText(replayedAtMs)],
+    ['tag', tag],
+    ['keys', keys.join(' ') || null],
+    ['properties', properties.join(' ') || null],
+    ['body', columns === null ? bodyText(body) : cut(bodyText(body), columns - BODY_AT, body)],
+  ];
+  const lines = facts.flatMap(([name, fact]) => {
+    const label = `  ${name.padEnd(LABEL_LENGTH)}  `;
+    return fact === null ? [] : [`${paint(label, 'dim')}${printable(fact)}`];
+  });
+  return `${lines.join('\n')}\n`;
+}
+
+const LABEL_LENGTH = 'last held by'.length;
+const BODY_AT = LABEL_LENGTH + 4;
+
+/** `orders/3@15`, as everywhere; only the topic where the letter does not know it, or of a copy that was retried. */
+function placeText({ topic, death }: DeadLetter): string {
+  return death?.topic !== topic ? topic : `${death.topic}/${death.queueId}@${death.queueOffset}`;
+}
+
+export function letterJson(group: string, letter: DeadLetter): string {
+  return jsonLine(letterObject(group, letter));
+}
+
+/** One member of a document of all. */
+export function letterMember(group: string, letter: DeadLetter): string {
+  return JSON.stringify({ apiVersion: API_VERSION, ...letterObject(group, letter) });
+}
+
+function letterObject(group: string, letter: DeadLetter): object {
+  const { death, messageGroup, priority } = letter;
+  const at = (ms: number): string => new Date(ms).toISOString();
+  return {
+    kind: 'deadLetter',
+    group,
+    letter: String(letter.letterOffset),
+    topic: letter.topic,
+    queueId: death?.queueId ?? null,
+    queueOffset: death === null ? null : String(death.queueOffset),
+    messageId: letter.messageId,
+    keys: letter.keys,
+    tag: letter.tag,
+    properties: letter.userProperties,
+    ...(messageGroup !== undefined && { messageGroup }),
+    ...(priority !== undefined && { priority }),
+    attempts: death?.attempts ?? null,
+    reason: death?.reason ?? null,
+    lastClientId: death?.clientId || null,
+    bornAt: at(letter.bornTimestampMs),
+    diedAt: at(letter.diedAtMs),
+    replayedAt: letter.replayedAtMs === null ? null : at(letter.replayedAtMs),
+    ...bodyFields(expandedBody(letter)),
+  };
+}
+
+export type ReplayTally = Readonly<Record<ReplayOutcome, number>>;
+
+export interface ReplaySummary {
+  readonly group: string;
+  readonly copyTo: string | null;
+  readonly isDryRun: boolean;
+  readonly tally: ReplayTally;
+}
+
+export function replayText({ group, copyTo, isDryRun, tally }: ReplaySummary): string {
+  const to = copyTo === null ? `to group ${group}` : `to topic ${copyTo}`;
+  const verb = isDryRun ? 'would go' : tally.replayed === 1 ? 'has gone' : 'have gone';
+  const again = copyTo === null ? 'again ' : '';
+  const notes: readonly (readonly [number, string])[] = [
+    [tally.before, 'replayed before; --again does it once more'],
+    [tally.held, 'with the group already, or on the way to it'],
+    [
+      tally.originalGone,
+      'no longer in the log; --copy-to TOPIC sends what the letter has kept, to every group',
+    ],
+    [tally.gone, 'no dead letter of the group, or gone meanwhile'],
+  ];
+  const lines = notes.flatMap(([count, why]) => (count === 0 ? [] : [`  ${count} ${why}`]));
+  return `${[`${plural(tally.replayed, 'message')} ${verb} ${again}${to}`, ...lines].join('\n')}\n`;
+}
+
+export function replayJson({ group, copyTo, isDryRun, tally }: ReplaySummary): string {
+  const counts = Object.entries(tally).map(([outcome, count]) => [outcome, String(count)]);
+  return jsonLine({
+    kind: 'deadLettersReplayed',
+    group,
+    copyTo,
+    isDryRun,
+    ...Object.fromEntries(counts),
+  });
+}

@@ -1,0 +1,215 @@
+/** `mq-raft dlq list|show|replay|export`: messages that a consumer group could not consume. */
+import { type Command, Option } from 'commander';
+import { brokerGroupOption } from '../change/change.ts';
+import { groupListJson, groupListText } from '../group/group-policy-output.ts';
+import { CliError } from '../invocation/cli-error.ts';
+import { Interrupted } from '../invocation/environment.ts';
+import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
+import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
+import { plural } from '../output/text.ts';
+import { type LetterChoice, latestLetters, lettersOf, parseLetters } from './dead-letters.ts';
+import { letterJson, letterMember, lettersText, letterText } from './dlq-output.ts';
+import { type ReplayOptions, replay } from './replay.ts';
+
+const LIST_LIMIT = 20;
+const LIST_LIMIT_MAX = 10_000;
+const RATE_DEFAULT = 100;
+const RATE_MAX = 10_000;
+
+export function addDlqCommand(program: Command, run: Run): Command {
+  const dlq = program
+    .command('dlq')
+    .description('dead letters: messages that a consumer group could not consume');
+  dlq
+    .command('list')
+    .description('list the groups that have dead letters, or the latest ones of a group')
+    .argument('[group]', 'consumer group')
+    .option(
+      '--limit <n>',
+      'maximum number of results',
+      parseCount('--limit', 1, LIST_LIMIT_MAX),
+      LIST_LIMIT,
+    )
+    .addOption(brokerGroupOption())
+    .addHelpText('after', LIST_HELP)
+    .action((group: string | undefined, { limit }: { limit: number }, command: Command) =>
+      run(command, (invocation) =>
+        group === undefined ? listGroups(invocation) : list(invocation, group, limit),
+      ),
+    );
+  dlq
+    .command('show')
+    .description('show everything about dead letters')
+    .argument('<group>', 'consumer group')
+    .argument('<letter...>', LETTERS)
+    .addOption(brokerGroupOption())
+    .addHelpText('after', SHOW_HELP)
+    .action((group: string, letters: string[], _options, command: Command) =>
+      run(command, (invocation) => show(invocation, group, parseLetters(letters))),
+    );
+  addReplay(dlq, run);
+  addExport(dlq, run);
+  return dlq;
+}
+
+function addReplay(dlq: Command, run: Run): void {
+  dlq
+    .command('replay')
+    .description('give dead letters to their consumer group again')
+    .argument('<group>', 'consumer group')
+    .argument('[letter...]', LETTERS)
+    .option('--all', 'all that were not replayed yet')
+    .option('--again', 'also those that were replayed before')
+    .option('--copy-to <topic>', 'send copies to a topic instead, where every group gets them')
+    .option(
+      '--rate <n>',
+      'maximum messages per second',
+      parseCount('--rate', 1, RATE_MAX),
+      RATE_DEFAULT,
+    )
+    .option('--dry-run', 'print what would be replayed, and change nothing')
+    .addOption(brokerGroupOption())
+    .addHelpText('after', REPLAY_HELP)
+    .action((group: string, letters: string[], options: ReplayOptions, command: Command) =>
+      run(command, (invocation) => replay(invocation, group, letters, options), 'write'),
+    );
+}
+
+function addExport(dlq: Command, run: Run): void {
+  dlq
+    .command('export')
+    .description('print dead letters as JSON, bodies as they are')
+    .argument('<group>', 'consumer group')
+    .argument('[letter...]', LETTERS)
+    .addOption(
+      new Option('--format <form>', 'one object a line, or one document')
+        .choices(['jsonl', 'json'])
+        .default('jsonl'),
+    )
+    .addOption(brokerGroupOption())
+    .addHelpText('after', EXPORT_HELP)
+    .action((group: string, letters: string[], { format }: ExportOptions, command: Command) =>
+      run(command, (invocation) => exportAll(invocation, group, parseLetters(letters), format)),
+    );
+}
+
+interface ExportOptions {
+  readonly format: 'jsonl' | 'json';
+}
+
+const LETTERS = 'numbers as in the list, 3-7 for several, or message ids';
+
+const LIST_HELP = `
+A letter has a number in its group. The message is named by its place:
+orders/2@7 is topic orders, queue 2, offset 7.
+
+Examples:
+  mq-raft dlq list
+  mq-raft dlq list billing --limit 100`;
+
+const SHOW_HELP = `
+Examples:
+  mq-raft dlq show billing 17
+  mq-raft dlq show billing 01AB23CD45EF`;
+
+const REPLAY_HELP = `
+The group gets the message itself again, with its id and place, as if for the
+first time; other groups do not see it. What was replayed is remembered: after
+Ctrl-C the same command goes on with the rest, and a second run says so.
+
+Examples:
+  mq-raft dlq replay billing --all --dry-run
+  mq-raft dlq replay billing --all --rate 20
+  mq-raft dlq replay billing 3 7-12
+  mq-raft dlq replay billing 17 --copy-to orders-to-check`;
+
+const EXPORT_HELP = `
+A body that is not text is in bodyBase64.
+
+Examples:
+  mq-raft dlq export billing > letters.jsonl
+  mq-raft dlq export billing 3-7 --format json`;
+
+async function listGroups(invocation: Invocation): Promise<CliExit> {
+  const { signal, output, paint } = invocation;
+  const all = await invocation.client().groupList({ signal });
+  const groups = all.filter(({ deadLetters }) => deadLetters !== null);
+  if (output === 'json') invocation.print(groupListJson(groups));
+  else if (groups.length > 0)
+    invocation.print(groupListText(groups, invocation.environment.stdout.columns, paint));
+  else invocation.note('no group has dead letters');
+  return CLI_EXIT.ok;
+}
+
+async function list(invocation: Invocation, group: string, limit: number): Promise<CliExit> {
+  const { output, paint, environment } = invocation;
+  // The latest ones are what somebody looks for.
+  const letters = await latestLetters(invocation, group, limit);
+  if (output === 'json') {
+    for (const letter of letters) invocation.print(letterJson(group, letter));
+    return CLI_EXIT.ok;
+  }
+  if (letters.length === 0) {
+    invocation.note(`group ${group} has no dead letters`);
+    return CLI_EXIT.ok;
+  }
+  invocation.print(lettersText(letters, invocation.environment.stdout.columns, paint));
+  const { program } = environment;
+  const more = letters.length < limit ? '' : `the latest ${letters.length}; `;
+  invocation.note(`${more}details: ${program} dlq show ${group} ${letters.at(-1)?.letterOffset}`);
+  return CLI_EXIT.ok;
+}
+
+async function show(invocation: Invocation, group: string, choice: LetterChoice): Promise<CliExit> {
+  const { output, paint, environment } = invocation;
+  const columns = environment.stdout.isTty ? environment.stdout.columns : null;
+  let count = 0;
+  for await (const page of lettersOf(invocation, group, choice.ranges, choice.ids)) {
+    for (const letter of page) {
+      const between = count++ === 0 ? '' : '\n';
+      invocation.print(
+        output === 'json'
+          ? letterJson(group, letter)
+          : `${between}${letterText(letter, paint, columns)}`,
+      );
+    }
+  }
+  if (count > 0) return CLI_EXIT.ok;
+  throw new CliError({
+    exit: CLI_EXIT.notFound,
+    what: `Group ${group} has no such dead letter`,
+    why: 'retention has taken it, or it never was there',
+    todo: `${environment.program} dlq list ${group} shows what there is`,
+  });
+}
+
+async function exportAll(
+  invocation: Invocation,
+  group: string,
+  choice: LetterChoice,
+  format: ExportOptions['format'],
+): Promise<CliExit> {
+  const isDocument = format === 'json';
+  const chosen = choice.isEmpty ? undefined : choice;
+  let count = 0;
+  let next = 0;
+  if (isDocument) invocation.print('[');
+  try {
+    for await (const page of lettersOf(invocation, group, chosen?.ranges, chosen?.ids)) {
+      for (const letter of page) {
+        const between = count++ === 0 ? '\n' : ',\n';
+        const member = isDocument ? `${between}${letterMember(group, letter)}` : null;
+        invocation.print(member ?? letterJson(group, letter));
+        next = letter.letterOffset + 1;
+      }
+      await invocation.environment.stdout.drained();
+    }
+  } catch (error) {
+    if (!(error instanceof Interrupted)) throw error;
+    invocation.note(`interrupted after ${plural(count, 'dead letter')}; the next one is ${next}`);
+    return CLI_EXIT.interrupted;
+  }
+  if (isDocument) invocation.print('\n]\n');
+  invocation.note(`${plural(count, 'dead letter')} of group ${group}`);
+  return CLI_EXIT.ok;
+}

@@ -1,0 +1,138 @@
+/**
+ * `mq-raft dlq replay`: letter by letter in the order of their death, no faster than asked for. The group remembers
+ * what was replayed, so whatever ends a run, the next one goes on with the rest.
+ */
+import type { DeadLetter, ReplayOutcome } from '../../protocol/broker-api.ts';
+import { usageError } from '../invocation/cli-error.ts';
+import { Interrupted } from '../invocation/environment.ts';
+import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
+import type { Invocation } from '../invocation/invocation.ts';
+import { Pace } from '../invocation/pace.ts';
+import { Progress } from '../invocation/progress.ts';
+import { type LetterChoice, lettersOf, parseLetters } from './dead-letters.ts';
+import { lettersText, type ReplaySummary, replayJson, replayText } from './dlq-output.ts';
+
+export interface ReplayOptions {
+  readonly all?: true;
+  readonly again?: true;
+  readonly copyTo?: string;
+  readonly rate: number;
+  readonly dryRun?: true;
+}
+
+/** As many as go in one request, a few times a second. */
+const BATCHES_PER_SECOND = 5;
+const BATCH_MAX = 64;
+
+export async function replay(
+  invocation: Invocation,
+  group: string,
+  words: readonly string[],
+  options: ReplayOptions,
+): Promise<CliExit> {
+  const choice = parseLetters(words);
+  if (choice.isEmpty === (options.all !== true)) {
+    throw usageError('Which dead letters?', 'name some, or give --all, and not both');
+  }
+  const run = new ReplayRun(invocation, group, options);
+  const progress = run.showProgress();
+  let isInterrupted = false;
+  try {
+    await run.run(choice);
+  } catch (error) {
+    if (!(error instanceof Interrupted)) throw error;
+    isInterrupted = true;
+  } finally {
+    progress.stop();
+  }
+  const summary = run.summary();
+  invocation.print(invocation.output === 'json' ? replayJson(summary) : replayText(summary));
+  if (isInterrupted) {
+    invocation.note('interrupted: the same command goes on with the rest');
+    return CLI_EXIT.interrupted;
+  }
+  return summary.tally.originalGone + summary.tally.gone > 0 ? CLI_EXIT.failure : CLI_EXIT.ok;
+}
+
+class ReplayRun {
+  readonly #invocation: Invocation;
+  readonly #group: string;
+  readonly #options: ReplayOptions;
+  readonly #runId: string;
+  readonly #tally: Record<ReplayOutcome, number> = {
+    replayed: 0,
+    before: 0,
+    held: 0,
+    originalGone: 0,
+    gone: 0,
+  };
+  readonly #pace: Pace;
+
+  constructor(invocation: Invocation, group: string, options: ReplayOptions) {
+    this.#invocation = invocation;
+    this.#group = group;
+    this.#options = options;
+    this.#runId = invocation.environment.newId();
+    this.#pace = new Pace(invocation, options.rate);
+  }
+
+  showProgress(): Progress {
+    const { stderr, clock } = this.#invocation.environment;
+    return new Progress(stderr, clock, () => `${this.#tally.replayed} replayed ...`);
+  }
+
+  summary(): ReplaySummary {
+    const { copyTo = null, dryRun = false } = this.#options;
+    return { group: this.#group, copyTo, isDryRun: dryRun, tally: this.#tally };
+  }
+
+  async run(choice: LetterChoice): Promise<void> {
+    const { rate, dryRun = false } = this.#options;
+    const batchSize = Math.max(1, Math.min(BATCH_MAX, Math.floor(rate / BATCHES_PER_SECOND)));
+    const chosen = choice.isEmpty ? undefined : choice;
+    const missing = new Set(choice.names);
+    const pages = lettersOf(this.#invocation, this.#group, chosen?.ranges, chosen?.ids);
+    for await (const page of pages) {
+      for (const { letterOffset, messageId } of page) {
+        missing.delete(String(letterOffset));
+        missing.delete(messageId);
+      }
+      const letters = page.filter((letter) => this.#isDue(letter));
+      if (dryRun) {
+        this.#preview(letters);
+        continue;
+      }
+      for (let at = 0; at < letters.length; at += batchSize) {
+        await this.#replay(letters.slice(at, at + batchSize));
+      }
+    }
+    this.#tally.gone += missing.size;
+  }
+
+  #isDue({ replayedAtMs }: DeadLetter): boolean {
+    if (replayedAtMs === null || this.#options.again === true) return true;
+    this.#tally.before++;
+    return false;
+  }
+
+  #preview(letters: readonly DeadLetter[]): void {
+    this.#tally.replayed += letters.length;
+    const { output, paint } = this.#invocation;
+    if (output === 'table' && letters.length > 0) {
+      this.#invocation.print(
+        lettersText(letters, this.#invocation.environment.stdout.columns, paint),
+      );
+    }
+  }
+
+  async #replay(letters: readonly DeadLetter[]): Promise<void> {
+    const { brokerGroup, signal } = this.#invocation;
+    await this.#pace.take(letters.length);
+    const { copyTo = null, again: isRepeated = false } = this.#options;
+    const offsets = letters.map(({ letterOffset }) => letterOffset);
+    const order = { group: this.#group, offsets, copyTo, isRepeated, runId: this.#runId };
+    const asked = { ...order, ...brokerGroup };
+    const outcomes = await this.#invocation.client().replay(asked, { signal });
+    for (const outcome of outcomes) this.#tally[outcome]++;
+  }
+}

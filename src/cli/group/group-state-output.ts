@@ -1,0 +1,227 @@
+/** `group list` and `group describe`: lag and members, as text and as JSON. */
+import {
+  type GroupDetails,
+  isRetryTopic,
+  type Member,
+  subscriptionConflicts,
+} from '../../client/activity.ts';
+import type { Located } from '../../client/every-group.ts';
+import type { GroupDescription } from '../../protocol/broker-api.ts';
+import type { GroupActivity, QueueHead } from '../../protocol/requests/activity.ts';
+import { jsonLine } from '../output/json.ts';
+import { groupCell, groupColumn } from '../output/located.ts';
+import {
+  ageText,
+  cell,
+  fittingTable,
+  leftColumns,
+  type Paint,
+  plural,
+  printable,
+  rightColumns,
+  wrap,
+} from '../output/text.ts';
+import {
+  backoffText,
+  groupObject,
+  letterCount,
+  policyLines,
+  queueObject,
+} from './group-policy-output.ts';
+
+export interface ListedGroup {
+  readonly description: GroupDescription;
+  readonly activity: Omit<GroupActivity, 'group' | 'deliveredCount'>;
+}
+
+type Queue = Located<{ readonly topic: string; readonly queueId: number }>;
+
+const LIST_COLUMNS = [
+  ...leftColumns('group'),
+  ...rightColumns('members', 'lag', 'oldest', 'in flight', 'dead letters', 'attempts'),
+  ...leftColumns('backoff'),
+];
+const QUEUE_COLUMNS = [
+  ...leftColumns('topic'),
+  ...rightColumns('queue', 'next', 'in flight', 'lag', 'oldest'),
+];
+const LABEL_WIDTH = 16;
+
+export function lagListText(groups: readonly ListedGroup[], columns: number, paint: Paint): string {
+  const rows = groups.map(
+    ({ description, activity: { inFlightCount, lag, lagMs, memberCount } }) => [
+      cell(description.group),
+      cell(memberCount, memberCount === 0 && lag > 0 ? 'bad' : 'plain'),
+      cell(lag),
+      cell(lag === 0 ? '-' : ageText(lagMs)),
+      cell(inFlightCount),
+      cell(letterCount(description)),
+      cell(description.maxAttempts),
+      cell(backoffText(description)),
+    ],
+  );
+  const dispensable = ['backoff', 'attempts', 'in flight', 'dead letters'];
+  return `${fittingTable(LIST_COLUMNS, rows, { dispensable }, columns, paint).join('\n')}\n`;
+}
+
+export function lagListJson(listed: readonly ListedGroup[]): string {
+  const groups = listed.map(
+    ({ description, activity: { inFlightCount, lag, lagMs, memberCount } }) =>
+      Object.assign(groupObject(description), {
+        memberCount,
+        lag: String(lag),
+        lagMs,
+        inFlightCount,
+      }),
+  );
+  return jsonLine({ kind: 'groupList', groups });
+}
+
+/** @param details null: the brokers are too old to give them */
+export function groupStateText(
+  group: GroupDescription,
+  details: GroupDetails | null,
+  columns: number,
+  paint: Paint,
+): string {
+  const field = (label: string, text: string): readonly string[] =>
+    wrap(printable(text), columns - LABEL_WIDTH).map(
+      (line, i) => paint(`  ${i === 0 ? label : ''}`.padEnd(LABEL_WIDTH), 'dim') + line,
+    );
+  const { heads: [oldest] = [], members = [] } = details ?? {};
+  const sections = [
+    [
+      `group ${paint(group.group, 'bold')}, ${plural(sum(group, 'lag'), 'message')} to consume`,
+      ...(oldest === undefined ? [] : field('oldest', headText(oldest))),
+      ...(details === null
+        ? []
+        : field('members', `${connectedCount(members) || 'none'} connected`)),
+      ...policyLines(group, paint),
+    ],
+    queueTable(group, details, columns, paint),
+    ...members.map((member) => [
+      `member ${paint(printable(member.clientId), 'bold')}${member.isConnected ? '' : ', not connected'}`,
+      ...memberFields(member).flatMap(([label, text]) => (text === '' ? [] : field(label, text))),
+    ]),
+    ...subscriptionConflicts(members).map(({ topic, filters }) => [
+      paint(`warning: subscriptions to ${printable(topic)} differ, so messages are missed`, 'bad'),
+      ...filters.flatMap(({ filter, clientIds }) => [
+        ...field('filter', filter ?? '(not subscribed)'),
+        ...field('  used by', clientIds.join(', ')),
+      ]),
+    ]),
+  ];
+  return `${sections
+    .filter(({ length }) => length > 0)
+    .map((lines) => lines.join('\n'))
+    .join('\n\n')}\n`;
+}
+
+function headText(head: Located<QueueHead>): string {
+  const holder = head.clientId === '' ? '' : `, attempt ${head.attempt} by ${head.clientId}`;
+  return `${queueName(head)}@${head.queueOffset}, stored ${ageText(head.ageMs)} ago${holder}`;
+}
+
+function queueTable(
+  group: GroupDescription,
+  details: GroupDetails | null,
+  columns: number,
+  paint: Paint,
+): readonly string[] {
+  if (group.queues.length === 0) return [];
+  const headOf = headFinder(details);
+  const rows = group.queues.map((queue) => {
+    const head = headOf(queue);
+    const facts = [queue.topic, queue.queueId, queue.nextOffset, queue.inFlightCount, queue.lag];
+    return [
+      ...groupCell(queue),
+      ...facts.map((fact) => cell(fact)),
+      cell(head === undefined ? '-' : ageText(head.ageMs)),
+    ];
+  });
+  const omissions = {
+    useless: details === null ? ['oldest'] : [],
+    dispensable: ['next', 'in flight'],
+  };
+  return fittingTable(
+    [...groupColumn(group.queues), ...QUEUE_COLUMNS],
+    rows,
+    omissions,
+    columns,
+    paint,
+  );
+}
+
+function memberFields(member: Member): readonly (readonly [string, string])[] {
+  const { address, inFlightCount, isBroadcasting, language, protocol, version } = member;
+  const client = `${language} ${version} at ${address}, ${protocol}${isBroadcasting ? ', broadcasting' : ''}`;
+  const subscriptions = member.subscriptions.filter(({ topic }) => !isRetryTopic(topic));
+  const held = [
+    ...(inFlightCount > 0 ? [plural(inFlightCount, 'unacknowledged message')] : []),
+    ...member.queues
+      .toSorted((a, b) => a.topic.localeCompare(b.topic) || a.queueId - b.queueId)
+      .map(queueName),
+  ];
+  return [
+    ['client', protocol === 'unknown' ? '' : client.trim()],
+    ['subscribes', subscriptions.map(({ topic, filter }) => `${topic} (${filter})`).join(', ')],
+    ['holds', held.join(', ') || 'nothing'],
+  ];
+}
+
+export function groupStateJson(group: GroupDescription, details: GroupDetails | null): string {
+  const headOf = headFinder(details);
+  const queues = group.queues.map((queue) => ({
+    ...queueObject(queue),
+    lagMs: details && (headOf(queue)?.ageMs ?? 0),
+  }));
+  const oldest = details?.heads[0];
+  return jsonLine({
+    kind: 'group',
+    group: {
+      ...groupObject(group),
+      lag: String(sum(group, 'lag')),
+      lagMs: details && (oldest?.ageMs ?? 0),
+      inFlightCount: sum(group, 'inFlightCount'),
+      oldest:
+        oldest === undefined
+          ? null
+          : {
+              ...oldest,
+              queueOffset: String(oldest.queueOffset),
+              clientId: oldest.clientId || null,
+            },
+      queues,
+      memberCount: details && connectedCount(details.members),
+      members: details?.members.map(memberObject) ?? null,
+      subscriptionConflicts: details && subscriptionConflicts(details.members),
+    },
+  });
+}
+
+function memberObject(member: Member): object {
+  return {
+    ...member,
+    protocol: member.protocol === 'unknown' ? null : member.protocol,
+    address: member.address || null,
+    language: member.language || null,
+    version: member.version || null,
+  };
+}
+
+function headFinder(details: GroupDetails | null): (queue: Queue) => QueueHead | undefined {
+  const heads = new Map(details?.heads.map((head) => [queueName(head), head]));
+  return (queue) => heads.get(queueName(queue));
+}
+
+function queueName({ brokerGroup, queueId, topic }: Queue): string {
+  return `${brokerGroup === undefined ? '' : `${brokerGroup}:`}${topic}/${queueId}`;
+}
+
+function connectedCount(members: readonly Member[]): number {
+  return members.filter(({ isConnected }) => isConnected).length;
+}
+
+function sum({ queues }: GroupDescription, field: 'lag' | 'inFlightCount'): number {
+  return queues.reduce((total, queue) => total + queue[field], 0);
+}

@@ -1,0 +1,98 @@
+/**
+ * The identity of a command, from a file, the environment or the context. Secrets are never flags, which other users of
+ * the machine can see.
+ */
+
+import { resolve } from 'node:path';
+import { nonAsciiIn, oddCharacterIn } from '../../base/odd-characters.ts';
+import { parseToken } from '../../protocol/security/access-token.ts';
+import {
+  CLUSTER_KEY_LENGTH_MIN,
+  type Credentials,
+  clusterKeysOf,
+} from '../../protocol/security/signature.ts';
+import { CliError, usageError } from './cli-error.ts';
+import type { CallCredentials, CliEnvironment } from './environment.ts';
+import { CLI_EXIT } from './exit-codes.ts';
+
+export interface CredentialFlags {
+  readonly credentials?: string;
+}
+
+export type Identity =
+  | CallCredentials
+  | (Credentials & { readonly clusterKey: string })
+  | { readonly certificatePath: string };
+
+/** null: the command does not say who asks. */
+export function chosenCredentials(
+  { credentials: path }: CredentialFlags,
+  { files, variables }: Pick<CliEnvironment, 'files' | 'variables'>,
+  ofContext: string | null,
+  note: (text: string) => void,
+): Identity | null {
+  const { MQ_RAFT_USER: user = '', MQ_RAFT_SECRET: secret = '' } = variables;
+  if (path !== undefined) return readCredentials(resolve(path), files, note);
+  if (user !== '' && secret !== '') return { user: checkedUser(user, 'MQ_RAFT_USER'), secret };
+  if (user !== '') note('MQ_RAFT_USER is ignored, because MQ_RAFT_SECRET is not set');
+  if (secret !== '') note('MQ_RAFT_SECRET is ignored, because MQ_RAFT_USER is not set');
+  const token = variables['MQ_RAFT_TOKEN']?.trim() ?? '';
+  if (token !== '') return checkedToken(token, 'MQ_RAFT_TOKEN');
+  const other = variables['MQ_RAFT_CREDENTIALS'] || ofContext;
+  return other === null ? null : readCredentials(resolve(other), files, note);
+}
+
+/** The name travels in a header, which takes printable ASCII only. */
+function checkedUser(user: string, source: string): string {
+  const odd = nonAsciiIn(user);
+  if (odd === null) return user;
+  throw usageError(`${source} has ${odd}`, 'the name of a user has only A-Z a-z 0-9 _ - . @');
+}
+
+function checkedToken(token: string, source: string): Identity {
+  if (parseToken(token) !== null) return { token };
+  throw usageError(
+    `${source} does not hold a complete token`,
+    'create one with `mq-raft user token NAME`',
+  );
+}
+
+/** RocketMQ's `tools.yml`, a token, a client certificate with its key, or the cluster key. */
+function readCredentials(
+  path: string,
+  files: CliEnvironment['files'],
+  note: (text: string) => void,
+): Identity {
+  const text = files.read(path)?.trim() ?? '';
+  if (text.includes('-----BEGIN ')) return { certificatePath: path };
+  if (text.startsWith('mqr1.')) return checkedToken(text, path);
+  const settingOf = (name: string): string => {
+    const [first, ...others] = text.matchAll(new RegExp(`^\\s*${name}[ \\t]*[:=](.*)`, 'gm'));
+    if (others.length > 0)
+      note(`${path} has ${name} ${others.length + 1} times: the first is used`);
+    const value = first?.[1]?.trim() ?? '';
+    return /^(["'])(.*?)\1/.exec(value)?.[2] ?? value.replace(/\s+#.*/, '');
+  };
+  const [user, secret] = [settingOf('accessKey'), settingOf('secretKey')];
+  if (user !== '' && secret !== '')
+    return { user: checkedUser(user, `The accessKey in ${path}`), secret };
+  if (
+    /^\S+$/.test(text) &&
+    !/accessKey|secretKey/.test(text) &&
+    text.length >= CLUSTER_KEY_LENGTH_MIN
+  ) {
+    return { ...clusterKeysOf(text).operator, clusterKey: text };
+  }
+  throw new CliError({
+    exit: CLI_EXIT.usage,
+    what: `${path} has no credentials`,
+    why: whyNone(text, user === '' ? 'accessKey' : 'secretKey'),
+    todo: 'write two lines into it: accessKey: NAME, and secretKey: SECRET',
+  });
+}
+
+function whyNone(text: string, missing: string): string {
+  if (text === '') return 'it is empty, or not there';
+  const odd = oddCharacterIn(text);
+  return odd === null ? `no line gives ${missing} a value` : `it has ${odd}`;
+}

@@ -1,0 +1,149 @@
+/**
+ * The world of a command, as ports: bin/ gives the real one, tests one in memory. Data goes to
+ * stdout, everything else to stderr.
+ */
+import type { Duplex } from 'node:stream';
+import type { AdminClient } from '../../client/admin-client.ts';
+import type { BackupNodeClient } from '../../client/backup-client.ts';
+import type { MqClient } from '../../client/mq-client.ts';
+import type { VerifyClient } from '../../client/verify-client.ts';
+import type { Clock } from '../../io/clock.ts';
+import type { Disk } from '../../io/disk.ts';
+import type { Credentials } from '../../protocol/security/signature.ts';
+import type { ReadDisk } from '../../store/offline/inspect/read-disk.ts';
+import type { KvStore } from '../../store/state/kv/kv-store.ts';
+import type { DevRecord } from './dev-record.ts';
+
+export interface Output {
+  write(text: string): void;
+  readonly isTty: boolean;
+  readonly columns: number;
+  /** Resolves when what was written has left, so that a slow reader holds up who writes a lot. */
+  drained(): Promise<void>;
+}
+
+/** The terminal of a full-screen command. */
+export interface Keyboard {
+  /** Height of the window. */
+  rows(): number;
+  /** @returns the function that restores line input */
+  listen(listeners: { onKey(key: string): void; onResize(): void }): () => void;
+}
+
+/** A process that has a directory open. */
+export interface LockHolder {
+  /** null: it has left no process id. */
+  readonly pid: number | null;
+}
+
+/** Directories of nodes on this machine. */
+export interface StoreAccess {
+  readonly disk: ReadDisk;
+  /** The same, for the few commands that change a directory: offline, and under its lock. */
+  readonly writable: Disk;
+  /** A database that is thrown away, among the temporary files of this machine. Empty; `work` does not close it. */
+  scratch<T>(work: (store: KvStore) => Promise<T>): Promise<T>;
+  /** Who has the directory open; null: nobody. */
+  lockHolder(directory: string): Promise<LockHolder | null>;
+}
+
+/** Small files of the user: configuration, contexts, reports. */
+export interface UserFiles {
+  /** null: no such file. @throws UserFileError */
+  read(path: string): string | null;
+  /** Whole or not at all; makes the directories above. @throws UserFileError */
+  write(path: string, contents: string | Uint8Array, mode: number): void;
+}
+
+/** What the user gives to be read once, from its beginning to its end. */
+export interface UserInput {
+  /** @param path null: standard input. Iterating throws UserFileError. */
+  open(path: string | null): AsyncIterable<Uint8Array>;
+}
+
+/** `message` is a clause with the path and the code of the system. */
+export class UserFileError extends Error {
+  override readonly name = 'UserFileError';
+}
+
+export interface CliEnvironment {
+  readonly stdout: Output;
+  readonly stderr: Output;
+  /** null: standard input is not a terminal. */
+  readonly keyboard: Keyboard | null;
+  /** Environment variables. */
+  readonly variables: Readonly<Record<string, string | undefined>>;
+  readonly clock: Clock;
+  /** Aborted with {@link Interrupted} by Ctrl-C. */
+  readonly interrupted: AbortSignal;
+  readonly version: { readonly mqRaft: string; readonly node: string };
+  /** What the user types to start this program: for hints that can be copied. */
+  readonly program: string;
+  /** Names this process towards brokers. */
+  readonly clientId: string;
+  newId(): string;
+  /** From now on. @throws CliError when the file cannot be used */
+  connectWithTls(choice: TlsChoice): void;
+  /** From now on. */
+  signAs(credentials: CallCredentials): void;
+  openClient(target: Target, timeoutMs: number): MqClient;
+  openAdmin(target: Target, timeoutMs: number, group: string | null): AdminClient;
+  /** @param raftAddress of a node; the caller closes it */
+  openBackupNode(raftAddress: string, name: string): BackupNodeClient;
+  /** A connection to a server of RocketMQ; its errors come as events. */
+  openStream(address: string): Duplex;
+  /** Who gives the orders, for locks and audit trails: `alice@bastion`. */
+  readonly actor: string;
+  readonly files: UserFiles;
+  readonly input: UserInput;
+  /** `~/.config/mq-raft` */
+  readonly configDirectory: string;
+  /** What the user types; null: there is nobody to ask. */
+  ask(question: string): Promise<string | null>;
+  /**
+   * Runs a program of the user, its output beside ours.
+   * @returns how it failed, in a clause; null: it did not
+   */
+  runCommand(words: readonly string[], signal: AbortSignal): Promise<string | null>;
+  openVerifier(): VerifyClient;
+  readonly stores: StoreAccess;
+  /** The local cluster of the current directory, running or not; null: there is none. */
+  devRecord(): DevRecord | null;
+  /** @returns the exit code */
+  runDev(options: DevOptions): Promise<number>;
+}
+
+export class Interrupted extends Error {
+  override readonly name = 'Interrupted';
+}
+
+/** What `mq-raft dev` can be told. Values are checked; defaults are filled in. */
+export interface DevOptions {
+  readonly directory: string;
+  /** In each group. */
+  readonly nodeCount: 1 | 3 | 5 | null;
+  readonly groupCount: number | null;
+  /** null: the well-known ports. */
+  readonly basePort: number | null;
+  readonly json: boolean;
+  readonly autoCreateTopics: boolean;
+  readonly wipe: boolean;
+  /** Wipe without asking. */
+  readonly yes: boolean;
+  readonly restartNodes: boolean;
+  readonly segmentSizeBytes: number;
+}
+
+export type Target =
+  | { readonly kind: 'nameServers'; readonly addresses: readonly string[] }
+  /** Ports for peers and administration. */
+  | { readonly kind: 'endpoints'; readonly addresses: readonly string[] };
+
+export interface TlsChoice {
+  /** Whose certificates are trusted; null: those of public authorities. */
+  readonly caPath: string | null;
+  /** PEM file with a client certificate and its key. */
+  readonly certificatePath?: string;
+}
+
+export type CallCredentials = Credentials | { readonly token: string };

@@ -1,0 +1,243 @@
+/** One run of one command: its global options, made into what a command needs. */
+import type { Command } from 'commander';
+import {
+  ambiguityOf,
+  parseDuration,
+  parseNumber,
+  parseSize,
+  parseTime,
+} from '../../base/quantities.ts';
+import type { AdminClient } from '../../client/admin-client.ts';
+import type { MqClient } from '../../client/mq-client.ts';
+import { type Paint, paintFor, wrap } from '../output/text.ts';
+import { usageError } from './cli-error.ts';
+import { shellWord } from './command-words.ts';
+import type { Context } from './contexts.ts';
+import { type CredentialFlags, chosenCredentials, type Identity } from './credentials.ts';
+import type { CliEnvironment, Output, TlsChoice } from './environment.ts';
+import { type ChosenTarget, chosenTarget } from './target.ts';
+import { chosenTls, type TlsFlags } from './tls-choice.ts';
+
+export const DEFAULT_TIMEOUT_MS = 5_000;
+/** A change of the group is several entries, and an election may come between them. */
+const ADMIN_TIMEOUT_MS = 15_000;
+
+export interface Invocation {
+  readonly environment: CliEnvironment;
+  readonly output: 'table' | 'json';
+  /** For stdout. */
+  readonly paint: Paint;
+  readonly timeoutMs: number;
+  /** Whether the user gave --timeout. */
+  readonly hasTimeout: boolean;
+  readonly signal: AbortSignal;
+  /** The context that the command goes to; null: it goes elsewhere. */
+  readonly context: Context | null;
+  /** null: requests are not signed. */
+  readonly credentials: Identity | null;
+  /** The authority that the command trusts; null: it uses plain text, or public authorities. */
+  readonly caPath: string | null;
+  /**
+   * For a command that we suggest: the flags by which this one reached a secured cluster, each after a blank. Without
+   * them the suggestion would be refused, or go to another cluster.
+   */
+  readonly targetFlags: string;
+  /** Which cluster, in words: `context prod`. */
+  readonly where: string;
+  /** Those of the cluster; empty when it was named by its nodes. */
+  readonly nameServers: readonly string[];
+  /** Broker group of commands that work on one group of several. */
+  readonly brokerGroup: { readonly brokerGroup?: string };
+  /** Opened when first asked for, closed at the end of the command. */
+  client(): MqClient;
+  admin(): AdminClient;
+  print(text: string): void;
+  note(text: string): void;
+}
+
+/**
+ * What is left behind by a command that ends before its answer. `change`: of the group, which may be asked for
+ * again as it is.
+ */
+export type Effect = 'none' | 'write' | 'change';
+
+/** How a command hands its work over: its options, and what to do with them. */
+export type Run = (
+  command: Command,
+  work: (invocation: Invocation) => Promise<number>,
+  effect?: Effect,
+) => Promise<void>;
+
+interface GlobalOptions extends TlsFlags, CredentialFlags {
+  readonly output: 'table' | 'json';
+  readonly namesrv?: string;
+  readonly endpoints?: string;
+  readonly timeout?: number;
+  readonly context?: string;
+  /** Broker group, of commands that are about one. */
+  readonly group?: string;
+}
+
+/** @returns the invocation and what closes it. */
+export function openInvocation(
+  command: Command,
+  environment: CliEnvironment,
+): { readonly invocation: Invocation; readonly close: () => void } {
+  const options: GlobalOptions = command.optsWithGlobals();
+  const timeoutMs = options.timeout ?? DEFAULT_TIMEOUT_MS;
+  let client: MqClient | null = null;
+  let admin: AdminClient | null = null;
+  let reach: Reach | null = null;
+  // Only when it is needed: a command that goes to no cluster must not fail on a wrong address.
+  const target = (): Reach => {
+    reach ??= reachOf(options, environment, invocation.note);
+    return reach;
+  };
+  const invocation: Invocation = {
+    environment,
+    brokerGroup: options.group === undefined ? {} : { brokerGroup: options.group },
+    get context() {
+      return target().context;
+    },
+    get credentials() {
+      return target().credentials;
+    },
+    get caPath() {
+      return target().tls?.caPath ?? null;
+    },
+    get targetFlags() {
+      const { tls, credentials } = target();
+      return tls === null && credentials === null ? '' : targetFlagsOf(options);
+    },
+    get where() {
+      return target().source;
+    },
+    get nameServers() {
+      const { kind, addresses } = target().target;
+      return kind === 'nameServers' ? addresses : [];
+    },
+    output: options.output,
+    paint: paintFor(environment.stdout, environment.variables),
+    timeoutMs,
+    hasTimeout: options.timeout !== undefined,
+    signal: environment.interrupted,
+    client: () => {
+      client ??= environment.openClient(target().target, timeoutMs);
+      return client;
+    },
+    admin: () => {
+      const adminTimeoutMs = options.timeout ?? ADMIN_TIMEOUT_MS;
+      const group = options.group ?? null;
+      admin ??= environment.openAdmin(target().target, adminTimeoutMs, group);
+      return admin;
+    },
+    print: (text) => environment.stdout.write(text),
+    note: (text) => environment.stderr.write(`${brokenFor(environment.stderr, text)}\n`),
+  };
+  return { invocation, close };
+
+  function close(): void {
+    client?.close();
+    admin?.close();
+  }
+}
+
+interface Reach extends ChosenTarget {
+  readonly tls: TlsChoice | null;
+  readonly credentials: Identity | null;
+}
+
+/** Also makes the environment connect and sign that way. */
+function reachOf(
+  options: GlobalOptions,
+  environment: CliEnvironment,
+  note: Invocation['note'],
+): Reach {
+  const chosen = chosenTarget(options, environment);
+  const tls = chosenTls(options, environment.variables, chosen.context?.tls ?? null);
+  const ofContext = chosen.context?.credentials ?? null;
+  const credentials = chosenCredentials(options, environment, ofContext, note);
+  if (credentials !== null && 'certificatePath' in credentials) {
+    environment.connectWithTls({ caPath: tls?.caPath ?? null, ...credentials });
+  } else {
+    if (tls !== null) environment.connectWithTls(tls);
+    if (credentials !== null) environment.signAs(credentials);
+  }
+  return { ...chosen, tls, credentials };
+}
+
+function targetFlagsOf(options: GlobalOptions): string {
+  const given = (['context', 'namesrv', 'endpoints', 'ca', 'credentials'] as const).map((name) => {
+    const value = options[name];
+    return value === undefined ? '' : ` --${name} ${shellWord(value)}`;
+  });
+  return given.join('') + (options.tls === true ? ' --tls' : '');
+}
+
+/** Between words on a terminal; elsewhere a program may read it line by line. */
+export function brokenFor({ isTty, columns }: Output, text: string): string {
+  if (!isTty) return text;
+  return text
+    .split('\n')
+    .flatMap((line) => (line.length <= columns ? [line] : hanging(line, columns)))
+    .join('\n');
+}
+
+const HANGING = '  ';
+
+function hanging(line: string, columns: number): readonly string[] {
+  return wrap(line, columns - HANGING.length).map((part, i) => (i === 0 ? part : HANGING + part));
+}
+
+const DURATION_MS_MAX = 24 * 3600 * 1000;
+
+/** `500ms`, `5s`, `1h30m`; a plain number is seconds. */
+export function parseDurationMs(text: string): number {
+  // Within a day, M can only mean minutes.
+  const ms = parseDuration(text.toLowerCase(), 1000);
+  if (ms !== null && ms > 0 && ms <= DURATION_MS_MAX) return ms;
+  throw usageError(`'${text}' is not a duration`, 'for example 500ms, 5s or 1h30m, a day at most');
+}
+
+/** The lifetime of a token or certificate. A bare number is refused: it could mean seconds or days. */
+export function parseValidityMs(msMax: number, option = '--valid-for'): (text: string) => number {
+  return (text) => {
+    const ms = /[a-z]/i.test(text) ? parseDuration(text, 1) : null;
+    if (ms !== null && ms >= 1_000 && ms <= msMax) return Math.round(ms);
+    throw usageError(
+      `${option} '${text}' is not a duration from 1s to ${msMax / DURATION_MS_MAX}d`,
+      ambiguityOf(text, 'duration') ?? 'write it with a unit, as in 8h or 90d',
+    );
+  };
+}
+
+export function parseCount(option: string, min: number, max: number): (text: string) => number {
+  return (text) => {
+    const count = parseNumber(text);
+    if (count !== null && count >= min && count <= max) return count;
+    throw usageError(
+      `${option} '${text}' is not a whole number from ${min} to ${max}`,
+      ambiguityOf(text, 'amount'),
+    );
+  };
+}
+
+export function parseSizeBytes(option: string, min: number, max: number): (text: string) => number {
+  return (text) => {
+    const bytes = parseSize(text);
+    if (bytes !== null && bytes >= min && bytes <= max) return bytes;
+    throw usageError(
+      `${option} '${text}' is no size from ${min} to ${max} bytes`,
+      ambiguityOf(text, 'amount') ?? 'as 512, 1k, 2MiB',
+    );
+  };
+}
+
+/** Parses a date, or a date and time; UTC without a time zone. */
+export function parseTimeMs(option: string): (text: string) => number {
+  return (text) => {
+    const atMs = parseTime(text);
+    if (atMs !== null) return atMs;
+    throw usageError(`${option} '${text}' is not a time`, 'for example 2026-11-20T10:03:00Z');
+  };
+}

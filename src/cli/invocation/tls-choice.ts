@@ -1,0 +1,35 @@
+/** Whether a command connects with TLS: a flag says so, or a variable, or the context. */
+import { resolve } from 'node:path';
+import { usageError } from './cli-error.ts';
+import type { CliEnvironment, TlsChoice } from './environment.ts';
+
+export interface TlsFlags {
+  readonly tls?: true;
+  readonly ca?: string;
+}
+
+/** null: no flag says so. */
+export function tlsOfFlags({ tls, ca }: TlsFlags): TlsChoice | null {
+  if (ca !== undefined) return { caPath: resolve(ca) };
+  return tls === true ? { caPath: null } : null;
+}
+
+export function chosenTls(
+  flags: TlsFlags,
+  variables: CliEnvironment['variables'],
+  ofContext: TlsChoice | null,
+): TlsChoice | null {
+  const { MQ_RAFT_CA: ca = '', MQ_RAFT_TLS: tls = '' } = variables;
+  const chosen = tlsOfFlags(flags) ?? tlsOfFlags(ca === '' ? {} : { ca });
+  if (chosen !== null) return chosen;
+  const word = tls.trim().toLowerCase();
+  if (tls === 'true' || tls === '1') return { caPath: null };
+  // Other spellings leave the context's authority in force.
+  if (ofContext !== null || NO.includes(word)) return ofContext;
+  if (YES.includes(word)) return { caPath: null };
+  // Plain text would expose the credentials.
+  throw usageError(`MQ_RAFT_TLS is '${tls}'`, 'set it to true or false');
+}
+
+const YES = ['true', '1', 'yes', 'on'];
+const NO = ['', 'false', '0', 'no', 'off'];

@@ -1,0 +1,318 @@
+/** `mq-raft member`: who belongs to the group, and changes of it. */
+import type { Command } from 'commander';
+import { NodeId } from '../../base/units.ts';
+import { ALLOWANCES, type Allowance } from '../../protocol/admin/admin-plan.ts';
+import { addStaleOption, askGroup, type StaleFlag } from '../change/admin-question.ts';
+import { catchupJsonLine, catchupText } from '../change/catchup-output.ts';
+import { addChangeOptions, type ChangeFlags, runChange, WAIT_COPY_MS } from '../change/change.ts';
+import { usageError } from '../invocation/cli-error.ts';
+import { shellWord } from '../invocation/command-words.ts';
+import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
+import type { Invocation, Run } from '../invocation/invocation.ts';
+import { parseAddresses } from '../invocation/target.ts';
+import { addNoun, type Verb } from '../invocation/verb.ts';
+import { addProductionOptions, joinerFolder, type ProductionFlags } from '../production/joining.ts';
+import { membersJson, membersText } from './members-output.ts';
+
+const list: Verb = {
+  name: 'list',
+  short: 'members',
+  description: 'list members with their roles, stores, addresses and pending changes',
+  help: `Without a leader, --stale shows what one node knows.
+
+Examples:
+  mq-raft member list
+  mq-raft member list -o json | jq '.members[] | {nodeId, role, lagBytes}'`,
+  build: (command, run) =>
+    void addStaleOption(command).action((options: StaleFlag, self: Command) =>
+      run(self, (invocation) => showMembers(invocation, options)),
+    ),
+};
+
+interface AddOptions extends ChangeFlags, ProductionFlags {
+  readonly addr: string;
+}
+
+const add: Verb = {
+  name: 'add',
+  short: 'add',
+  description: 'add a learner; prints the line to run on the new machine',
+  help: `A learner holds the log and does not vote. When it has caught up, promote it.
+
+Examples:
+  mq-raft member add n4 --addr 10.0.0.4:10912 --dry-run
+  mq-raft member add n4 --addr 10.0.0.4:10912`,
+  build: (command, run) =>
+    void addJoinOptions(
+      nodeArgument(command, 'name of the new node, never used before').requiredOption(
+        '--addr <host:port>',
+        'advertised raft address of the new node',
+      ),
+    ).action((name: string, options: AddOptions, self: Command) =>
+      run(
+        self,
+        (invocation) => {
+          const raftAddress = addressOf(options.addr);
+          const change = { kind: 'add' as const, nodeId: nodeIdOf(name), raftAddress };
+          const typed = `add ${name} --addr ${options.addr}${typedFlags(options)}`;
+          const where = invocation.targetFlags;
+          const next = `when \`mq-raft catchup ${name}${where}\` ends with 0:  mq-raft promote ${name}${where}`;
+          const writeFolder = joinerFolder(invocation, options, change);
+          return runChange(invocation, change, options, {
+            confirm: null,
+            typed,
+            next,
+            writeFolder,
+          });
+        },
+        'change',
+      ),
+    ),
+};
+
+const SLOW_DISK = 'allow a slow disk, which can slow writes';
+
+interface PromoteOptions extends ChangeFlags {
+  readonly allowEven?: true;
+  readonly allowSlowDisk?: true;
+}
+
+const promote: Verb = {
+  name: 'promote',
+  short: 'promote',
+  description: 'promote caught-up learners to voters in one change',
+  help: `Promoting two learners together avoids an intermediate group of four voters.
+
+Examples:
+  mq-raft member promote n4 n5 --dry-run
+  mq-raft member promote n4 n5
+  mq-raft member promote n4 --allow-even`,
+  build: (command, run) =>
+    void addChangeOptions(
+      nodesArgument(command, 'a learner, or several')
+        .option('--allow-even', 'allow an even number of voters, which adds no fault tolerance')
+        .option('--allow-slow-disk', SLOW_DISK),
+    ).action((names: readonly string[], options: PromoteOptions, self: Command) =>
+      run(
+        self,
+        (invocation) => {
+          const change = { kind: 'promote' as const, nodeIds: names.map(nodeIdOf) };
+          const allow = allowances({
+            evenVoters: options.allowEven,
+            slowDisk: options.allowSlowDisk,
+          });
+          const kind = { confirm: null, allow, waitMs: WAIT_COPY_MS };
+          return runChange(invocation, change, options, kind);
+        },
+        'change',
+      ),
+    ),
+};
+
+interface RemoveOptions extends ChangeFlags {
+  readonly forceBelow3?: true;
+  readonly allowLessTolerance?: true;
+  readonly allowEven?: true;
+}
+
+const remove: Verb = {
+  name: 'remove',
+  short: 'remove',
+  description: 'remove members permanently, in one change; a leader hands over first',
+  help: `A name is never used again, and its directory must be wiped before the machine
+serves another node. A dead member is better replaced:
+mq-raft member replace OLD NEW
+
+Examples:
+  mq-raft member remove n4 n5 --dry-run
+  mq-raft member remove n4 n5 --allow-less-tolerance --yes`,
+  build: (command, run) =>
+    void addChangeOptions(
+      nodesArgument(command, 'a member, or several')
+        .option('--force-below-3', 'allow fewer than three voters')
+        .option('--allow-less-tolerance', 'allow the group to tolerate fewer failures')
+        .option('--allow-even', 'allow an even number of voters'),
+    ).action((names: readonly string[], options: RemoveOptions, self: Command) =>
+      run(
+        self,
+        (invocation) => {
+          const nodeIds = names.map(nodeIdOf);
+          const change = { kind: 'remove' as const, nodeIds };
+          const allow = allowances({
+            belowThree: options.forceBelow3,
+            lessTolerance: options.allowLessTolerance,
+            evenVoters: options.allowEven,
+          });
+          const [whose, confirm] = [nodeIds.join(', '), nodeIds.join(' ')];
+          const next =
+            nodeIds.length === 1
+              ? `wipe the directory of ${whose} before the machine is used again, and give it a new name`
+              : `wipe the directories of ${whose} before the machines are used again, and give them new names`;
+          return runChange(invocation, change, options, { confirm, allow, next });
+        },
+        'change',
+      ),
+    ),
+};
+
+interface ReplaceOptions extends ChangeFlags, ProductionFlags {
+  readonly addr?: string;
+  readonly planned?: true;
+  readonly allowSlowDisk?: true;
+}
+
+const replace: Verb = {
+  name: 'replace',
+  short: 'replace',
+  description: 'replace a member: learner, catch up, one joint change; can be resumed',
+  help: `Adds NEW, prints the line to run on its machine, waits until it has the log, and
+exchanges the two in one change. If interrupted, rerun the command to resume.
+Use --planned to replace a healthy member.
+
+Examples:
+  mq-raft member replace n3 n4 --addr 10.0.0.4:10912 --dry-run
+  mq-raft member replace n3 n4 --addr 10.0.0.4:10912 --yes`,
+  build: (command, run) =>
+    void addJoinOptions(
+      nodeArgument(command, 'the member to replace')
+        .argument('<new>', 'name of the new node, never used before')
+        .option('--addr <host:port>', 'where the others will reach NEW, unless it was added before')
+        .option('--planned', 'allow replacing a healthy member')
+        .option('--allow-slow-disk', SLOW_DISK),
+    ).action((old: string, name: string, options: ReplaceOptions, self: Command) =>
+      run(
+        self,
+        (invocation) => {
+          const change = {
+            kind: 'replace' as const,
+            oldNodeId: nodeIdOf(old),
+            newNodeId: nodeIdOf(name),
+            raftAddress: options.addr === undefined ? '' : addressOf(options.addr),
+          };
+          const allow = allowances({
+            planned: options.planned,
+            slowDisk: options.allowSlowDisk,
+          });
+          const next = `wipe the directory of ${old} before its machine is used again, and give it a new name`;
+          const typed = `replace ${old} ${name}${options.addr === undefined ? '' : ` --addr ${options.addr}`}${typedFlags(options)}`;
+          const writeFolder = joinerFolder(invocation, options, {
+            ...change,
+            nodeId: change.newNodeId,
+          });
+          const kind = { confirm: old, allow, next, typed, writeFolder, waitMs: WAIT_COPY_MS };
+          return runChange(invocation, change, options, kind);
+        },
+        'change',
+      ),
+    ),
+};
+
+interface TransferOptions extends ChangeFlags {
+  readonly to?: string;
+}
+
+const transfer: Verb = {
+  name: 'transfer',
+  short: 'transfer',
+  description: 'transfer leadership to the named node or the best candidate',
+  help: `Examples:
+  mq-raft member transfer
+  mq-raft member transfer n2`,
+  build: (command, run) =>
+    void addChangeOptions(
+      command.argument('[node]', 'the new leader').option('--to <node>', 'the same'),
+    ).action((node: string | undefined, options: TransferOptions, self: Command) =>
+      run(
+        self,
+        (invocation) => {
+          const name = node ?? options.to;
+          const to = name === undefined ? null : nodeIdOf(name);
+          return runChange(invocation, { kind: 'transfer', to }, options, { confirm: null });
+        },
+        'change',
+      ),
+    ),
+};
+
+const catchup: Verb = {
+  name: 'catchup',
+  short: 'catchup',
+  description: 'show the progress of a learner: lag, rate and time remaining',
+  help: `Exit code 0 when it has caught up, 7 when not yet.
+
+Examples:
+  mq-raft member catchup n4`,
+  build: (command, run) =>
+    void addStaleOption(nodeArgument(command, 'a member')).action(
+      (name: string, options: StaleFlag, self: Command) =>
+        run(self, (invocation) => showCatchup(invocation, name, options)),
+    ),
+};
+
+export function addMemberCommand(program: Command, run: Run): readonly Command[] {
+  const description = 'manage group members: list, add, promote, remove, replace';
+  const verbs = [list, add, promote, remove, replace, transfer, catchup];
+  return addNoun(program, { name: 'member', description, verbs }, run);
+}
+
+async function showMembers(invocation: Invocation, { stale }: StaleFlag): Promise<CliExit> {
+  const { output, paint, print } = invocation;
+  const { report } = await askGroup(invocation, { kind: 'members' }, stale === true);
+  print(
+    output === 'json'
+      ? membersJson(report)
+      : membersText(report, invocation.environment.stdout.columns, paint),
+  );
+  return CLI_EXIT.ok;
+}
+
+async function showCatchup(
+  invocation: Invocation,
+  name: string,
+  { stale }: StaleFlag,
+): Promise<CliExit> {
+  const { output, print } = invocation;
+  const question = { kind: 'catchup' as const, nodeId: nodeIdOf(name) };
+  const { report } = await askGroup(invocation, question, stale === true);
+  print(output === 'json' ? catchupJsonLine(report) : `${catchupText(report)}\n`);
+  const isThere = report.state === 'caughtUp' || report.state === 'voting';
+  return isThere ? CLI_EXIT.ok : CLI_EXIT.pending;
+}
+
+function addJoinOptions(command: Command): Command {
+  return addChangeOptions(addProductionOptions(command, ' (default: the one with the --ca file)'));
+}
+
+function typedFlags({ clusterDir, dataDir }: ProductionFlags): string {
+  const flag = (name: string, value?: string) =>
+    value === undefined ? '' : ` ${name} ${shellWord(value)}`;
+  return flag('--cluster-dir', clusterDir) + flag('--data-dir', dataDir);
+}
+
+function nodesArgument(command: Command, what: string): Command {
+  return command.argument('<node...>', what);
+}
+
+export function nodeArgument(command: Command, what: string): Command {
+  return command.argument('<node>', what);
+}
+
+const NODE_ID = /^[A-Za-z0-9_-]{1,64}$/;
+
+export function nodeIdOf(name: string): NodeId {
+  if (!NODE_ID.test(name)) {
+    throw usageError(`'${name}' is no name of a node`, '1 to 64 of A-Z a-z 0-9 _ -');
+  }
+  return NodeId(name);
+}
+
+function addressOf(text: string): string {
+  const [address, ...others] = parseAddresses('--addr', text);
+  if (address === undefined || others.length > 0) throw usageError('--addr takes one address');
+  return address;
+}
+
+/** Those whose flag was given. */
+function allowances(flags: Readonly<Partial<Record<Allowance, true | undefined>>>): Allowance[] {
+  return ALLOWANCES.filter((allowance) => flags[allowance] === true);
+}

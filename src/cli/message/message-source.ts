@@ -1,0 +1,242 @@
+/**
+ * What `mq-raft send` sends: a text, a file, standard input, or one message for each line of these. Lines are read as
+ * they are sent, so a file may be larger than memory.
+ */
+import { TextDecoder } from 'node:util';
+import { oddCharacterIn } from '../../base/odd-characters.ts';
+import { parseTime } from '../../base/quantities.ts';
+import { encodingOf } from '../../base/text-encoding.ts';
+import { type Members, unknownMembers } from '../../base/unknown-members.ts';
+import type { OutgoingMessage } from '../../protocol/broker-api.ts';
+import { MESSAGE_MEMBERS } from '../../protocol/message/message-members.ts';
+import { usageError } from '../invocation/cli-error.ts';
+import type { UserInput } from '../invocation/environment.ts';
+import { duplicateMemberIn } from '../invocation/json-duplicates.ts';
+import { JsonObjects, type Piece } from './json-objects.ts';
+
+/** The most that `body-size-bytes-max` of a broker can be. */
+export const BODY_SIZE_BYTES_MAX = 6 * 1024 * 1024;
+
+/** What one message has of its own; the options of the command say the rest. */
+export type SourceMessage = Pick<OutgoingMessage, 'body'> &
+  Partial<
+    Pick<
+      OutgoingMessage,
+      'tag' | 'keys' | 'userProperties' | 'messageGroup' | 'priority' | 'deliverAtMs'
+    >
+  >;
+
+export interface Reading {
+  readonly input: UserInput;
+  /** Told about members that are left out. */
+  readonly note: (text: string) => void;
+}
+
+/** What becomes a message: each line as it is, or the object in it. */
+export type Each = 'line' | 'json';
+
+/** @returns null: the words are the message */
+export function inputNamed(text: string): { readonly path: string | null } | null {
+  if (text === '-') return { path: null };
+  return text.startsWith('@') && text.length > 1 ? { path: text.slice(1) } : null;
+}
+
+/** @throws CliError with the line that cannot be sent; UserFileError */
+export async function* messagesOf(
+  { input, note }: Reading,
+  path: string | null,
+  each: Each,
+): AsyncGenerator<SourceMessage, void> {
+  const whereOf = ({ lineNumber }: Piece): string =>
+    `line ${lineNumber} of ${path ?? 'standard input'}`;
+  const splitter = each === 'json' ? new JsonObjects() : new Lines();
+  function* messagesIn(pieces: Iterable<Piece>): Generator<SourceMessage> {
+    for (const piece of pieces) {
+      const text = piece.text.replace(/[\r\n]$/, '');
+      if (text.trim() === '') continue;
+      const message =
+        each === 'json' ? fromJson(text, whereOf(piece), note) : { body: Buffer.from(text) };
+      if (message.body.length > BODY_SIZE_BYTES_MAX) throw tooLarge(whereOf(piece));
+      yield message;
+    }
+  }
+  let decoder: TextDecoder | null = null;
+  for await (const part of input.open(path)) {
+    decoder ??= decoderFor(part, path ?? 'standard input');
+    yield* messagesIn(splitter.push(decoded(decoder, part, whereOf(splitter.rest))));
+    // Leaves room for base64 and escapes.
+    if (splitter.rest.text.length > 2 * BODY_SIZE_BYTES_MAX) throw tooLarge(whereOf(splitter.rest));
+  }
+  if (decoder !== null) decoded(decoder, undefined, whereOf(splitter.rest));
+  const { rest } = splitter;
+  // A CR may also be part of a line, as in HL7.
+  if (each === 'line' && rest.lineNumber === 1 && /\r[^\r]/.test(rest.text)) {
+    throw usageError(
+      `${path ?? 'standard input'} has CR line ends and no LF, so it would be one message`,
+      "convert it with tr '\\r' '\\n', or leave out --each",
+    );
+  }
+  yield* messagesIn([rest]);
+}
+
+/** UTF-16 without a byte order mark is valid UTF-8 too, with a zero byte beside each letter. */
+function decoderFor(start: Uint8Array, name: string): TextDecoder {
+  const zeros = Array.from(start.subarray(0, 4), (byte) => (byte === 0 ? '0' : 'x')).join('');
+  if (zeros !== 'x0x0' && zeros !== '0x0x')
+    return new TextDecoder(encodingOf(start), { fatal: true });
+  throw usageError(`${name} looks like UTF-16 without a byte order mark`, 'save it as UTF-8');
+}
+
+/** As one message. @throws CliError, UserFileError */
+export async function wholeOf(input: UserInput, path: string | null): Promise<Uint8Array> {
+  const parts: Uint8Array[] = [];
+  let sizeBytes = 0;
+  for await (const part of input.open(path)) {
+    parts.push(part);
+    sizeBytes += part.length;
+    if (sizeBytes > BODY_SIZE_BYTES_MAX) throw tooLarge(path ?? 'standard input');
+  }
+  if (sizeBytes > 0) return Buffer.concat(parts);
+  throw usageError(`${path ?? 'standard input'} is empty`);
+}
+
+function tooLarge(where: string) {
+  return usageError(
+    `${where} has more than ${BODY_SIZE_BYTES_MAX} bytes, the most that a message may have`,
+    'to send each line as a message: --each line',
+  );
+}
+
+/** Replacing invalid bytes would silently change the message. @param part undefined: the input has ended */
+function decoded(decoder: TextDecoder, part: Uint8Array | undefined, where: string): string {
+  try {
+    return decoder.decode(part, { stream: part !== undefined });
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error;
+    throw usageError(
+      `The text at or after ${where} is not valid ${decoder.encoding.toUpperCase()}`,
+      'convert it, for example with iconv -f GBK -t UTF-8',
+    );
+  }
+}
+
+class Lines {
+  rest: Piece = { text: '', lineNumber: 1 };
+
+  push(chunk: string): readonly Piece[] {
+    const { text: start, lineNumber } = this.rest;
+    const lines = (start + chunk)
+      .split('\n')
+      .map((text, i) => ({ text, lineNumber: lineNumber + i }));
+    this.rest = lines.pop() ?? this.rest;
+    return lines;
+  }
+}
+
+/** Node would skip other characters silently. */
+function fromBase64(text: string, where: string): Uint8Array {
+  const digits = text.replace(/\s/g, '').replace(/==?$/, '');
+  if (!/[^\w+/-]/.test(digits) && digits.length % 4 !== 1) return Buffer.from(text, 'base64');
+  throw usageError(`${where}: "bodyBase64" is not base64`);
+}
+
+const JSON_FORM =
+  'for example {"body": "hello", "tag": "paid", "keys": ["A-1"], "properties": {"shop": "x"}}';
+
+const MEMBERS: Members = { ...MESSAGE_MEMBERS, bodyBase64: [] };
+/** What `consume`, `message` and `dlq` print about the earlier life of a message. */
+const HISTORY: ReadonlySet<string> = new Set([
+  ...['apiVersion', 'kind', 'topic', 'brokerGroup', 'queueId', 'queueOffset', 'messageId'],
+  ...['attempt', 'bornAt', 'bornHost', 'storedAt', 'waitsFor', 'waitsUntil', 'deadLetterOf'],
+  ...['groups', 'group', 'letter', 'attempts', 'reason', 'lastClientId', 'diedAt', 'replayedAt'],
+]);
+
+/** Refuses a misspelled member, which would change the message, and reports the unrelated ones. */
+function checkMembers(value: object, where: string, note: Reading['note']): void {
+  for (const { name, meant } of unknownMembers(value, MEMBERS)) {
+    if (HISTORY.has(name)) continue;
+    const shown = JSON.stringify(name);
+    if (meant !== null) throw usageError(`${where}: ${shown} is unknown`, `write "${meant}"`);
+    note(`${shown} is left out: a message has only ${Object.keys(MEMBERS).join(', ')}`);
+  }
+}
+
+/** A number is refused: it could be seconds or milliseconds. */
+function deliveryOf(deliverAt: unknown, where: string): Pick<SourceMessage, 'deliverAtMs'> {
+  if (isAbsent(deliverAt)) return {};
+  const deliverAtMs = typeof deliverAt === 'string' ? parseTime(deliverAt) : null;
+  if (deliverAtMs !== null) return { deliverAtMs };
+  throw usageError(`${where}: "deliverAt" is no time`, 'for example "2026-11-20T10:03:00Z"');
+}
+
+/** As `consume -o json` and `dlq export` print it; places and times of what was sent before are left out. */
+function fromJson(line: string, where: string, note: Reading['note']): SourceMessage {
+  const value = objectOf(line, where);
+  const { body, bodyBase64, tag, keys, properties, messageGroup, priority } = value;
+  const wrong = (name: string, what: string) =>
+    usageError(`${where}: ${name} is ${what}`, JSON_FORM);
+  if (typeof body !== 'string' && typeof bodyBase64 !== 'string') {
+    throw wrong('"body"', body === undefined ? 'not there' : 'no text');
+  }
+  checkMembers(value, where, note);
+  if (typeof body === 'string' && /\p{Surrogate}/u.test(body))
+    throw wrong('"body"', 'not valid Unicode: it has half of a surrogate pair');
+  if (typeof body === 'string' && typeof bodyBase64 === 'string' && bodyBase64 !== '') {
+    if (!Buffer.from(body).equals(fromBase64(bodyBase64, where)))
+      throw wrong('"body"', 'not the same as "bodyBase64"');
+  }
+  if (!isAbsent(tag) && typeof tag !== 'string') throw wrong('"tag"', 'no text');
+  if (!isAbsent(messageGroup) && typeof messageGroup !== 'string') {
+    throw wrong('"messageGroup"', 'no text');
+  }
+  if (!isAbsent(priority) && !isPriority(priority)) {
+    throw wrong('"priority"', 'no whole number from 0 on');
+  }
+  const keyList = typeof keys === 'string' ? [keys] : (keys ?? []);
+  if (!isTexts(keyList)) throw wrong('"keys"', 'no list of texts');
+  if (!isAbsent(properties) && !(isObject(properties) && isTexts(Object.values(properties)))) {
+    throw wrong('"properties"', 'no object of texts');
+  }
+  return {
+    body: typeof body === 'string' ? Buffer.from(body) : fromBase64(String(bodyBase64), where),
+    ...(isAbsent(tag) ? {} : { tag }),
+    ...(keyList.length > 0 && { keys: keyList }),
+    ...(isAbsent(properties) ? {} : { userProperties: properties as Record<string, string> }),
+    ...(isAbsent(messageGroup) ? {} : { messageGroup }),
+    ...(isAbsent(priority) ? {} : { priority }),
+    ...deliveryOf(value['deliverAt'], where),
+  };
+}
+
+const isPriority = (value: unknown): value is number =>
+  typeof value === 'number' && Number.isInteger(value) && value >= 0 && value < 2 ** 31;
+
+function objectOf(line: string, where: string): Record<string, unknown> {
+  if (line.endsWith(']') && !line.startsWith('{')) {
+    throw usageError(`${where} is no JSON object`, JSON_FORM);
+  }
+  let value: unknown;
+  try {
+    value = JSON.parse(line);
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+    const odd = oddCharacterIn(line.replace(/"[^"]*"/g, ''));
+    throw usageError(
+      `${where} is no JSON: ${odd === null ? error.message : `it has ${odd}`}`,
+      JSON_FORM,
+    );
+  }
+  const twice = duplicateMemberIn(line);
+  if (twice !== null) throw usageError(`${where} has ${JSON.stringify(twice)} twice`, JSON_FORM);
+  if (isObject(value)) return value;
+  throw usageError(`${where} is no JSON object`, JSON_FORM);
+}
+
+const isAbsent = (value: unknown): value is null | undefined =>
+  value === null || value === undefined;
+
+const isObject = (value: unknown): value is Record<string, unknown> =>
+  typeof value === 'object' && value !== null && !Array.isArray(value);
+
+const isTexts = (value: unknown): value is readonly string[] =>
+  Array.isArray(value) && value.every((each) => typeof each === 'string');

@@ -1,0 +1,288 @@
+/** `mq-raft message peek|tail|recall`: messages as they lie in the store. Nothing is consumed by looking. */
+import type { Command } from 'commander';
+import { parseTime } from '../../base/quantities.ts';
+import { QueueOffset } from '../../base/units.ts';
+import { delay } from '../../client/delay.ts';
+import type { Located } from '../../client/every-group.ts';
+import type { DeliveredMessage, TopicDescription } from '../../protocol/broker-api.ts';
+import { usageError } from '../invocation/cli-error.ts';
+import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../invocation/dry-run.ts';
+import { Interrupted } from '../invocation/environment.ts';
+import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
+import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
+import { jsonLine } from '../output/json.ts';
+import { expandedBody } from './body.ts';
+import { messageJson, messageText } from './message-output.ts';
+import { addMessageSearch } from './message-search.ts';
+
+/** FOUND.countMax of the broker: also so many at once of a queue. */
+const PAGE_MAX = 64;
+const PEEKED_DEFAULT = 10;
+const PEEKED_MAX = 1_000_000;
+const QUEUE_ID_MAX = 1_023;
+const TAIL_PERIOD_MS = 500;
+
+type Start = 'earliest' | 'latest' | { readonly atMs: number } | { readonly offset: number };
+
+interface PeekOptions {
+  readonly from: Start;
+  readonly queue?: number;
+  readonly limit: number;
+}
+
+interface TailOptions {
+  readonly max?: number;
+}
+
+export function addMessageCommand(program: Command, run: Run): Command {
+  const message = program
+    .command('message')
+    .description('inspect messages without consuming them; recall delayed ones');
+  addMessageSearch(message, run);
+  message
+    .command('peek')
+    .description('print messages of a topic')
+    .argument('<topic>', 'topic that exists')
+    .option(
+      '--from <place>',
+      'latest, earliest, a time, or an offset of --queue',
+      parseStart,
+      'latest',
+    )
+    .option('--queue <n>', 'only of this queue', parseCount('--queue', 0, QUEUE_ID_MAX))
+    .option(
+      '--limit <n>',
+      'maximum number of results',
+      parseCount('--limit', 1, PEEKED_MAX),
+      PEEKED_DEFAULT,
+    )
+    .addHelpText('after', PEEK_HELP)
+    .action((topic: string, options: PeekOptions, command: Command) =>
+      run(command, (invocation) => peek(invocation, topic, options)),
+    );
+  message
+    .command('tail')
+    .description('print the latest messages of a topic, and then all that come, until Ctrl-C')
+    .argument('<topic>', 'topic that exists')
+    .option(
+      '--max <n>',
+      'stop after this many messages',
+      parseCount('--max', 1, Number.MAX_SAFE_INTEGER),
+    )
+    .addHelpText('after', '\nExamples:\n  mq-raft message tail orders')
+    .action((topic: string, options: TailOptions, command: Command) =>
+      run(command, (invocation) => tail(invocation, topic, options)),
+    );
+  message
+    .command('recall')
+    .description('take back a message that waits for its delivery time')
+    .argument('<topic>', 'its topic')
+    .argument('<handle>', 'recall handle, from the receipt of the send')
+    .option(...DRY_RUN_OPTION)
+    .addHelpText('after', '\nExamples:\n  mq-raft message recall reminders AQB3cmVt...')
+    .action((topic: string, handle: string, options: DryRunFlag, command: Command) =>
+      run(command, (invocation) => recall(invocation, topic, handle, options), 'write'),
+    );
+  return message;
+}
+
+const PEEK_HELP = `
+With -o json each line can be sent again: see \`mq-raft send --each json\`.
+
+Examples:
+  mq-raft message peek orders
+  mq-raft message peek orders --from 2026-11-20T10:03:00Z --limit 100
+  mq-raft message peek orders --queue 2 --from 1500`;
+
+async function recall(
+  invocation: Invocation,
+  topic: string,
+  handle: string,
+  { dryRun }: DryRunFlag,
+): Promise<CliExit> {
+  const { client, output, print, signal } = invocation;
+  const messageId = await client().recall(topic, handle, { signal, isDryRun: dryRun === true });
+  if (dryRun) return printDryRun(invocation, `recall message ${messageId} of topic ${topic}`);
+  print(
+    output === 'json'
+      ? jsonLine({ kind: 'recalled', topic, messageId })
+      : `message ${messageId} of topic ${topic} is taken back: nobody gets it\n`,
+  );
+  return CLI_EXIT.ok;
+}
+
+function parseStart(text: string): Start {
+  if (text === 'earliest' || text === 'latest') return text;
+  if (/^\d{1,15}$/.test(text)) return { offset: Number(text) };
+  const atMs = parseTime(text);
+  if (atMs !== null) return { atMs };
+  throw usageError(
+    `--from '${text}' is no place`,
+    'latest, earliest, a time as 2026-11-20T10:03:00Z, or an offset',
+  );
+}
+
+type Queue = Located<TopicDescription['queues'][number]>;
+
+/** For a request about one queue. */
+function placeOf({ brokerGroup, queueId }: Located<{ readonly queueId: number }>) {
+  return { queueId, ...(brokerGroup !== undefined && { brokerGroup }) };
+}
+
+interface Cursor {
+  /** Absent if the cluster has only one. */
+  readonly brokerGroup?: string;
+  readonly queueId: number;
+  next: number;
+}
+
+async function peek(
+  invocation: Invocation,
+  topic: string,
+  { from, limit, queue }: PeekOptions,
+): Promise<CliExit> {
+  if (typeof from === 'object' && 'offset' in from && queue === undefined) {
+    throw usageError(`--from ${from.offset} is an offset of which queue?`, 'give --queue too');
+  }
+  const { signal } = invocation;
+  const { queues } = await invocation.client().topicDescribe(topic, { signal });
+  const wanted = queues.filter(({ queueId }) => queue === undefined || queueId === queue);
+  if (wanted.length === 0) {
+    throw usageError(`Topic ${topic} has no queue ${queue}`, `they are 0 to ${queues.length - 1}`);
+  }
+  const cursors = await Promise.all(
+    wanted.map(async (each) => {
+      const next = await startOf(invocation, topic, each, from, limit);
+      return { ...placeOf(each), next };
+    }),
+  );
+  if (from === 'latest') {
+    const all = await Promise.all(cursors.map((cursor) => restOf(invocation, topic, cursor)));
+    for (const message of byTime(all.flat()).slice(-limit)) show(invocation, message);
+    if (all.flat().length === 0) invocation.note(`topic ${topic} is empty`);
+    return CLI_EXIT.ok;
+  }
+  let count = 0;
+  for await (const message of inOrder(invocation, topic, cursors)) {
+    show(invocation, message);
+    await invocation.environment.stdout.drained();
+    if (++count >= limit) break;
+  }
+  if (count === 0) invocation.note('no message from there on');
+  return CLI_EXIT.ok;
+}
+
+async function startOf(
+  invocation: Invocation,
+  topic: string,
+  queue: Queue,
+  from: Start,
+  limit: number,
+): Promise<number> {
+  const { minOffset, nextOffset } = queue;
+  if (from === 'earliest') return minOffset;
+  if (from === 'latest') return Math.max(minOffset, nextOffset - Math.min(limit, LATEST_MAX));
+  if ('offset' in from) return from.offset;
+  const { signal } = invocation;
+  return invocation
+    .client()
+    .offsetAtTime({ topic, ...placeOf(queue), atMs: from.atMs }, { signal });
+}
+
+/** Per queue, because `latest` keeps the messages of all queues in memory to sort them. */
+const LATEST_MAX = 1_000;
+
+async function restOf(
+  invocation: Invocation,
+  topic: string,
+  cursor: Cursor,
+): Promise<readonly DeliveredMessage[]> {
+  const found: DeliveredMessage[] = [];
+  for (;;) {
+    const page = await nextPage(invocation, topic, cursor);
+    if (page.length === 0 || found.length >= LATEST_MAX) return found;
+    found.push(...page);
+  }
+}
+
+async function nextPage(
+  invocation: Invocation,
+  topic: string,
+  cursor: Cursor,
+): Promise<readonly DeliveredMessage[]> {
+  const { signal } = invocation;
+  const place = { topic, ...placeOf(cursor), queueOffset: QueueOffset(cursor.next) };
+  const page = await invocation.client().browse({ ...place, countMax: PAGE_MAX }, { signal });
+  cursor.next = page.next;
+  return page.messages;
+}
+
+/** Merges the queues by store time, with one page of each queue in memory. */
+async function* inOrder(
+  invocation: Invocation,
+  topic: string,
+  cursors: readonly Cursor[],
+): AsyncGenerator<DeliveredMessage, void> {
+  const pages = await Promise.all(
+    cursors.map(async (cursor) => ({
+      cursor,
+      messages: [...(await nextPage(invocation, topic, cursor))],
+    })),
+  );
+  for (;;) {
+    let first: (typeof pages)[number] | null = null;
+    for (const page of pages) {
+      const storedMs = page.messages[0]?.storeTimestampMs ?? Number.POSITIVE_INFINITY;
+      const firstMs = first?.messages[0]?.storeTimestampMs ?? Number.POSITIVE_INFINITY;
+      if (storedMs < firstMs) first = page;
+    }
+    const message = first?.messages.shift();
+    if (first === null || message === undefined) return;
+    yield message;
+    if (first.messages.length === 0) {
+      first.messages.push(...(await nextPage(invocation, topic, first.cursor)));
+    }
+  }
+}
+
+async function tail(invocation: Invocation, topic: string, { max }: TailOptions): Promise<CliExit> {
+  const { environment, signal } = invocation;
+  const cursors = new Map<string, Cursor>();
+  let count = 0;
+  try {
+    for (let isFirst = true; ; isFirst = false) {
+      const { queues } = await invocation.client().topicDescribe(topic, { signal });
+      const found: DeliveredMessage[] = [];
+      for (const queue of queues) {
+        const { minOffset, nextOffset } = queue;
+        const place = placeOf(queue);
+        const name = `${place.brokerGroup}/${place.queueId}`;
+        const start = isFirst ? Math.max(minOffset, nextOffset - PEEKED_DEFAULT) : minOffset;
+        const cursor = cursors.get(name) ?? { ...place, next: start };
+        cursors.set(name, cursor);
+        while (cursor.next < nextOffset) found.push(...(await nextPage(invocation, topic, cursor)));
+      }
+      for (const message of byTime(found).slice(isFirst ? -PEEKED_DEFAULT : 0)) {
+        show(invocation, message);
+        if (++count === max) return CLI_EXIT.ok;
+      }
+      await environment.stdout.drained();
+      await delay(environment.clock, TAIL_PERIOD_MS, signal);
+    }
+  } catch (error) {
+    if (!(error instanceof Interrupted)) throw error;
+    return CLI_EXIT.interrupted;
+  }
+}
+
+function byTime(messages: readonly DeliveredMessage[]): readonly DeliveredMessage[] {
+  return messages.toSorted((a, b) => a.storeTimestampMs - b.storeTimestampMs);
+}
+
+function show({ environment, output, paint, print }: Invocation, message: DeliveredMessage): void {
+  const body = expandedBody(message);
+  const { stdout } = environment;
+  const columns = stdout.isTty ? stdout.columns : null;
+  if (output === 'json') print(messageJson(message, body));
+  else print(`${messageText(message, body, paint, columns)}\n`);
+}

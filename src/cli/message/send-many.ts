@@ -1,0 +1,161 @@
+/** Many messages in one command, with a summary: copies of one, or those that are read from a file. */
+import { createHistogram } from 'node:perf_hooks';
+import { sizeText } from '../../base/size-text.ts';
+import { delay } from '../../client/delay.ts';
+import type { CallOptions } from '../../client/mq-client.ts';
+import { BrokerError, type OutgoingMessage } from '../../protocol/broker-api.ts';
+import { advisedWaitMs } from '../../protocol/quota.ts';
+import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
+import type { Invocation } from '../invocation/invocation.ts';
+import { Pace } from '../invocation/pace.ts';
+import { Progress } from '../invocation/progress.ts';
+import { jsonLine } from '../output/json.ts';
+import { plural } from '../output/text.ts';
+import { type SendSummary, sendSummaryJson, sendSummaryText } from './message-output.ts';
+import type { SourceMessage } from './message-source.ts';
+
+/** Reasons that are told one by one; the rest is in the counts. */
+const REASONS_TOLD_MAX = 5;
+/** All lanes are told the same time, and must not all return at once. */
+const QUOTA_RETRIES_PER_SECOND = 100;
+
+export interface ManySends {
+  readonly topic: string;
+  readonly messages: Iterable<SourceMessage> | AsyncIterable<SourceMessage>;
+  readonly complete: (own: SourceMessage) => OutgoingMessage;
+  /** null: as many as there are. */
+  readonly count: number | null;
+  readonly inFlight: number;
+  /** null: as fast as they go. */
+  readonly perSecond: number | null;
+}
+
+interface Tally {
+  sentCount: number;
+  duplicateCount: number;
+  refusedCount: number;
+  unknownCount: number;
+}
+
+export async function sendMany(invocation: Invocation, sends: ManySends): Promise<CliExit> {
+  const { environment, output, paint, signal } = invocation;
+  const { clock, stderr } = environment;
+  const tally: Tally = { sentCount: 0, duplicateCount: 0, refusedCount: 0, unknownCount: 0 };
+  const latencyUs = createHistogram();
+  const reasons = new Map<string, number>();
+  const pace = sends.perSecond === null ? null : new Pace(invocation, sends.perSecond);
+  const options = { signal, waitOut: quotaWaiter(invocation) };
+  let bodyBytes = 0;
+  let startedCount = 0;
+  const startedAtMs = clock.monotonicMs();
+  const progress = new Progress(stderr, clock, () => progressText(tally, sends.count, reasons));
+  const messages = asyncOf(sends.messages);
+  const sendInTurn = async (): Promise<void> => {
+    while (!signal.aborted) {
+      const { done, value: own } = await messages.next();
+      if (done === true) return;
+      await pace?.take(1);
+      startedCount++;
+      bodyBytes += own.body.length;
+      const atMs = clock.monotonicMs();
+      await sendAndTally(invocation, sends.complete(own), options, tally, reasons);
+      latencyUs.record(Math.max(1, Math.round((clock.monotonicMs() - atMs) * 1000)));
+    }
+  };
+  const laneCount = Math.min(sends.inFlight, sends.count ?? sends.inFlight);
+  // All lanes end before an error is told: nothing goes on behind the user's back.
+  const ends = await Promise.allSettled(Array.from({ length: laneCount }, sendInTurn));
+  progress.stop();
+  const failed = ends.find((end) => end.status === 'rejected');
+  if (failed !== undefined && !signal.aborted) {
+    if (tally.sentCount > 0)
+      invocation.note(
+        `${plural(tally.sentCount, 'message')} ${tally.sentCount === 1 ? 'was' : 'were'} sent before this:`,
+      );
+    throw failed.reason;
+  }
+  const hasSent = tally.sentCount > 0;
+  const summary: SendSummary = {
+    topic: sends.topic,
+    ...tally,
+    tookMs: clock.monotonicMs() - startedAtMs,
+    p50Ms: hasSent ? latencyUs.percentile(50) / 1000 : null,
+    p99Ms: hasSent ? latencyUs.percentile(99) / 1000 : null,
+    bodySizeBytes: Math.round(bodyBytes / Math.max(1, startedCount)),
+  };
+  invocation.print(output === 'json' ? sendSummaryJson(summary) : sendSummaryText(summary, paint));
+  for (const [reason, times] of [...reasons].slice(0, REASONS_TOLD_MAX)) {
+    invocation.note(`${times} x ${reason}`);
+  }
+  if (signal.aborted) return CLI_EXIT.interrupted;
+  if (tally.unknownCount > 0) return CLI_EXIT.unknown;
+  return tally.refusedCount > 0 ? CLI_EXIT.refused : CLI_EXIT.ok;
+}
+
+/** Reads all input, so that a fault in its last line shows before anything is sent. */
+export async function previewSends(
+  invocation: Invocation,
+  { complete, messages, topic }: ManySends,
+): Promise<CliExit> {
+  const { output, print, signal } = invocation;
+  let [count, sizeBytes] = [0, 0];
+  for await (const own of messages) {
+    signal.throwIfAborted();
+    count++;
+    sizeBytes += complete(own).body.length;
+  }
+  const facts = { topic, messageCount: String(count), sizeBytes: String(sizeBytes) };
+  const text = `would send ${plural(count, 'message')} to ${topic}, ${sizeText(sizeBytes)} in all\n`;
+  print(output === 'json' ? jsonLine({ kind: 'sendPlan', ...facts }) : text);
+  return CLI_EXIT.ok;
+}
+
+function quotaWaiter(invocation: Invocation): NonNullable<CallOptions['waitOut']> {
+  const { environment, note, signal } = invocation;
+  const pace = new Pace(invocation, QUOTA_RETRIES_PER_SECOND);
+  let isTold = false;
+  return ({ code, message }) => {
+    const waitMs = code === 'quotaExceeded' ? advisedWaitMs(message) : null;
+    if (waitMs === null) return null;
+    if (!isTold) note(`slowing down: ${message}`);
+    isTold = true;
+    return delay(environment.clock, waitMs, signal).then(() => pace.take(1));
+  };
+}
+
+/** Several lanes take from it: calls of `next` are answered in turn. */
+async function* asyncOf<T>(items: Iterable<T> | AsyncIterable<T>): AsyncGenerator<T, void> {
+  yield* items;
+}
+
+/** Rejects with what stops the whole command: the next message would meet it too. */
+async function sendAndTally(
+  invocation: Invocation,
+  message: OutgoingMessage,
+  options: CallOptions,
+  tally: Tally,
+  reasons: Map<string, number>,
+): Promise<void> {
+  try {
+    const [receipt] = await invocation.client().send([message], options);
+    tally.sentCount++;
+    if (receipt?.duplicate === true) tally.duplicateCount++;
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error;
+    if (error.code === 'timeout') tally.unknownCount++;
+    else if (error.code === 'busy') tally.refusedCount++;
+    else throw error;
+    reasons.set(error.message, (reasons.get(error.message) ?? 0) + 1);
+  }
+}
+
+function progressText(
+  { sentCount, refusedCount, unknownCount }: Tally,
+  count: number | null,
+  reasons: ReadonlyMap<string, number>,
+): string {
+  const troubles = reasons.size > 0 ? `, ${refusedCount + unknownCount} without success` : '';
+  if (count === null) return `sent ${sentCount}${troubles}`;
+  const percent = Math.floor((100 * (sentCount + refusedCount + unknownCount)) / count);
+  return `sent ${sentCount} of ${count} (${percent}%)${troubles}`;
+}

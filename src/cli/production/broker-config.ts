@@ -1,0 +1,97 @@
+/** The commented configuration file of a broker that starts for the first time. */
+import { hostOf, portOf } from '../../config/broker-settings.ts';
+
+export const SEGMENT_SIZE_BYTES = 2 ** 30;
+
+export interface Member {
+  readonly nodeId: string;
+  readonly raftAddress: string;
+}
+
+export interface NewBroker extends Member {
+  readonly clusterId: string;
+  readonly groupId: string;
+  /** Its directory has its name in here. */
+  readonly dataDir: string;
+  readonly namesrv: readonly string[];
+  readonly origin:
+    | { readonly members: readonly Member[]; readonly segmentSizeBytes: number }
+    | { readonly join: readonly string[]; readonly token: string };
+}
+
+/** @param accessText the settings about who may do what, with their comments */
+export function brokerConfigText(broker: NewBroker, path: string, accessText: string): string {
+  const { nodeId, raftAddress, clusterId, groupId, dataDir, namesrv, origin } = broker;
+  return `# mq-raft-broker --config ${path}
+# Every key: mq-raft config explain KEY. Check: mq-raft config validate ${path}
+
+# A node id is never reused in its group, even after the node is removed.
+node-id: ${nodeId}
+cluster-id: ${clusterId}
+group-id: ${groupId}
+
+${originText(broker)}
+
+# This node's log and votes. Never copy the directory or give it to another node.
+dir: ${dataDir}/${nodeId}
+
+# Failure domain. You are warned if one zone holds a majority of the voters.
+# zone: eu-1a
+
+# Listen addresses for RocketMQ 5 clients, for peers and administration, for monitoring.
+grpc: 0.0.0.0:8081
+raft: 0.0.0.0:${portOf(raftAddress)}
+http: 0.0.0.0:9910
+
+${advertisedText(broker)}
+
+${accessText}
+
+# List every name server; they do not share registrations.
+namesrv:${namesrv.length === 0 ? ' []' : listText(namesrv)}
+${'members' in origin ? segmentText(origin.segmentSizeBytes) : ''}
+# How long to keep messages; 0 means forever. Sends are refused when less than the reserve is free.
+retention-hours: 72
+# disk-reserve-bytes: 1073741824
+`;
+}
+
+function originText({ origin }: NewBroker): string {
+  if ('join' in origin) {
+    return `# Used at the first start only: the members to ask, and a token that works once.
+join:${listText(origin.join)}
+token: "${origin.token}"`;
+  }
+  const members = origin.members.map((each) => `\n  ${each.nodeId}: ${scalar(each.raftAddress)}`);
+  return `# The founding members. Use the same list on each, and do not update it when members change.
+members:${members.join('')}`;
+}
+
+function advertisedText({ origin, raftAddress }: NewBroker): string {
+  if ('members' in origin) {
+    return `# Advertised addresses, if they differ from this node's address in members:
+# advertise-grpc: mq.example.com:8081
+# advertise-raft: ${raftAddress}
+# advertise-http: mq.example.com:9910`;
+  }
+  return `# Where others reach this node.
+advertise-grpc: ${scalar(`${hostOf(raftAddress)}:8081`)}
+advertise-raft: ${scalar(raftAddress)}
+advertise-http: ${scalar(`${hostOf(raftAddress)}:9910`)}`;
+}
+
+function segmentText(sizeBytes: number): string {
+  return `
+# Fixed when the directory is created, and the same on all members.
+segment-size-bytes: ${sizeBytes}
+`;
+}
+
+function listText(addresses: readonly string[]): string {
+  return addresses.map((address) => `\n  - ${scalar(address)}`).join('');
+}
+
+/** YAML would read the brackets of an IPv6 address as a list. */
+function scalar(address: string): string {
+  return address.startsWith('[') ? `"${address}"` : address;
+}

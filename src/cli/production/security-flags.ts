@@ -1,0 +1,77 @@
+/** The part of a printed start line that makes a node as strict as its cluster, and the files that this takes. */
+import { ACCESS_KEY_FILE } from '../../config/access-settings.ts';
+import {
+  inForce,
+  NOTHING_REQUIRED,
+  type Security,
+  type SecurityReport,
+} from '../../protocol/requests/security.ts';
+import type { BackupSecurity } from '../../store/offline/backup/backup-security.ts';
+import type { Member } from './broker-config.ts';
+import { CONFIG_DIRECTORY } from './units.ts';
+
+export interface Protection extends Security {
+  readonly hasKey: boolean;
+  readonly hasCertificate: boolean;
+}
+
+/** null: the node has no security to pass on. */
+export function protectionOfNode(report: SecurityReport | undefined): Protection | null {
+  if (report === undefined) return null;
+  return { ...inForce(report), hasKey: report.keyId !== '', hasCertificate: report.hasCertificate };
+}
+
+/**
+ * A backup does not know the settings of its nodes. One with users and no required access mode may have been enforced
+ * by them, and a copy that is too strict does less harm than an open one.
+ */
+export function protectionOfBackup({
+  required,
+  hasUsers,
+}: Pick<BackupSecurity, 'required' | 'hasUsers'>): Protection | null {
+  const { accessMode, tlsMode, tlsClientAuth } = required ?? NOTHING_REQUIRED;
+  const hasKey = hasUsers || accessMode !== 'off';
+  const hasCertificate = tlsMode === 'required' || tlsClientAuth === 'nodes';
+  if (!hasKey && !hasCertificate) return null;
+  return {
+    hasKey,
+    hasCertificate,
+    tlsMode,
+    tlsClientAuth,
+    accessMode: hasKey && accessMode === 'off' ? 'enforce' : accessMode,
+  };
+}
+
+/** In groups that fit a line. */
+export function securityFlags(protection: Protection | null, nodeId: string): readonly string[] {
+  if (protection === null) return [];
+  const { accessMode, tlsMode, tlsClientAuth, hasKey, hasCertificate } = protection;
+  const pem = `${CONFIG_DIRECTORY}/${nodeId}.pem`;
+  const tls = [
+    `--tls-mode ${tlsMode} --tls-client-auth ${tlsClientAuth} --tls-ca ${CONFIG_DIRECTORY}/ca.crt`,
+    `--tls-cert ${pem} --tls-key ${pem}`,
+  ];
+  return [
+    ...(hasKey ? [`--access-mode ${accessMode} --access-key-file ${ACCESS_KEY_FILE}`] : []),
+    ...(hasCertificate ? tls : []),
+  ];
+}
+
+/** Lines; none without protection. */
+export function neededFiles(
+  protection: Protection | null,
+  nodes: readonly Member[],
+): readonly string[] {
+  if (protection === null) return [];
+  const certificates = nodes.map(
+    ({ nodeId, raftAddress }) =>
+      `  ${nodeId}.pem, from: mq-raft cert issue ${nodeId} --host ${raftAddress.replace(/:\d+$/, '')}`,
+  );
+  return [
+    `It needs these files in ${CONFIG_DIRECTORY}, readable by the broker's user only:`,
+    ...(protection.hasKey ? ['  access.key, the key of the cluster'] : []),
+    ...(protection.hasCertificate
+      ? ['  ca.crt, the authorities that the cluster trusts', ...certificates]
+      : []),
+  ];
+}

@@ -1,0 +1,133 @@
+/** Collects the files of a support bundle. A part that fails is recorded as missing and does not stop the others. */
+
+import { crc32 } from 'node:zlib';
+import { clusterStatus, type GroupStatus, type MemberStatus } from '../../client/cluster-status.ts';
+import { NoNodesKnown } from '../../client/node-directory.ts';
+import { BrokerError } from '../../protocol/broker-api.ts';
+import type { DiagnosticFile } from '../../protocol/requests/activity.ts';
+import { usageError } from '../invocation/cli-error.ts';
+import type { CliEnvironment, Output } from '../invocation/environment.ts';
+import { CLI_EXIT } from '../invocation/exit-codes.ts';
+import type { Invocation } from '../invocation/invocation.ts';
+import { readTextInput } from '../invocation/text-input.ts';
+
+export type RunCli = (args: readonly string[], environment: CliEnvironment) => Promise<number>;
+
+export interface Collected {
+  readonly files: DiagnosticFile[];
+  readonly missing: { readonly name: string; readonly why: string }[];
+}
+
+/** File name and command. None of these commands prints a message, a key or a user. */
+const CLUSTER_COMMANDS = {
+  'status.txt': 'status',
+  'status.json': 'status -o json',
+  'topics.json': 'topic list -o json',
+  'groups.json': 'group list -o json',
+};
+const BROKER_GROUP_COMMANDS = {
+  'check.txt': 'cluster check',
+  'members.json': 'member list --stale -o json',
+  'events.jsonl': 'cluster events --stale -o json',
+  'features.json': 'cluster features --stale -o json',
+  'nodes.json': 'node status -o json',
+};
+const INCLUDED_MIB_MAX = 32;
+/** A path in a plain tar header has at most 100 bytes. */
+const NAME_PART_LENGTH_MAX = 25;
+
+export async function collect(invocation: Invocation, runCli: RunCli): Promise<Collected> {
+  const collected: Collected = { files: [], missing: [] };
+  const orMissing =
+    (name: string) =>
+    (error: unknown): null => {
+      if (!(error instanceof BrokerError || error instanceof NoNodesKnown)) throw error;
+      collected.missing.push({ name, why: error.message });
+      return null;
+    };
+  const status = await clusterStatus(invocation.client(), invocation.signal).catch(
+    orMissing('cluster'),
+  );
+  if (status === null) return collected;
+  await Promise.all(
+    status.groups.flatMap(({ group, nodes }) =>
+      nodes.map(async (node) => {
+        const folder = `${safeName(group)}/${safeName(node.nodeId)}`;
+        const files = await nodeFiles(invocation, node).catch(orMissing(folder));
+        for (const { name, text } of files ?? [])
+          collected.files.push({ name: `${folder}/${safeName(name)}`, text });
+      }),
+    ),
+  );
+  await Promise.all(
+    commandsFor(status.groups).map(async ({ name, args }) => {
+      const [stdout, stderr] = [new Capture(), new Capture()];
+      const exit = await runCli(args, { ...invocation.environment, stdout, stderr });
+      if (exit === CLI_EXIT.ok || stdout.text !== '')
+        collected.files.push({ name, text: stdout.text });
+      else
+        collected.missing.push({ name, why: stderr.text.replace(/^[\s\S]*?error: /, '').trim() });
+    }),
+  );
+  invocation.signal.throwIfAborted();
+  for (const list of [collected.files, collected.missing])
+    list.sort((a, b) => (a.name < b.name ? -1 : 1));
+  return collected;
+}
+
+function commandsFor(groups: readonly GroupStatus[]) {
+  return [
+    ...Object.entries(CLUSTER_COMMANDS).map(([name, words]) => ({ name, args: words.split(' ') })),
+    ...groups.flatMap(({ group }) =>
+      Object.entries(BROKER_GROUP_COMMANDS).map(([name, words]) => ({
+        name: `${safeName(group)}/${name}`,
+        args: [...words.split(' '), ...(groups.length > 1 ? [`--group=${group}`] : [])],
+      })),
+    ),
+  ];
+}
+
+async function nodeFiles(
+  invocation: Invocation,
+  node: MemberStatus,
+): Promise<readonly DiagnosticFile[]> {
+  const { signal, timeoutMs } = invocation;
+  const answer =
+    node.report === null
+      ? node.why
+      : await invocation.client().askNode(node, { kind: 'diagnostics' }, signal, timeoutMs);
+  if (typeof answer === 'string') throw new BrokerError('timeout', answer);
+  return answer.files;
+}
+
+/** Refuses files in which secrets cannot be recognized. @throws CliError, UserFileError */
+export async function includedFile(
+  { input }: CliEnvironment,
+  path: string,
+  name: string,
+): Promise<DiagnosticFile> {
+  const text = await readTextInput(input, path, INCLUDED_MIB_MAX);
+  if (/^[^\s{[]\S*$/.test(text.trim()))
+    throw usageError(`${path} holds a single word, as a key file does`, 'leave it out');
+  return { name: `included/${safeName(name)}`, text };
+}
+
+/** Names come from other machines, and must not lead out of the folder when the archive is unpacked. */
+function safeName(name: string): string {
+  const safe = name.replace(/^\.|[^\w.-]/g, '_') || 'unknown';
+  if (safe.length <= NAME_PART_LENGTH_MAX) return safe;
+  const suffix = `-${crc32(name).toString(16)}`;
+  return safe.slice(0, NAME_PART_LENGTH_MAX - suffix.length) + suffix;
+}
+
+class Capture implements Output {
+  readonly isTty = false;
+  readonly columns = 120;
+  text = '';
+
+  write(text: string): void {
+    this.text += text;
+  }
+
+  async drained(): Promise<void> {}
+}

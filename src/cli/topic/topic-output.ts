@@ -1,0 +1,212 @@
+/** Topics as text and as JSON. */
+import { sizeText } from '../../base/size-text.ts';
+import type { Located } from '../../client/every-group.ts';
+import type { TopicDescription } from '../../protocol/broker-api.ts';
+import { EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
+import { jsonLine } from '../output/json.ts';
+import { groupCell, groupColumn } from '../output/located.ts';
+import { type Column, cell, fittingTable, type Paint, plural, tableLines } from '../output/text.ts';
+
+const PERMISSION_READ = 4;
+const PERMISSION_WRITE = 2;
+
+const LIST_COLUMNS: readonly Column[] = [
+  { title: 'topic', align: 'left' },
+  { title: 'queues', align: 'right' },
+  { title: 'messages', align: 'right' },
+  { title: 'permission', align: 'left' },
+  { title: 'accepts', align: 'left' },
+  { title: 'created', align: 'left' },
+];
+
+const QUEUE_COLUMNS: readonly Column[] = [
+  { title: 'queue', align: 'right' },
+  { title: 'first', align: 'right' },
+  { title: 'next', align: 'right' },
+  { title: 'messages', align: 'right' },
+];
+
+const PRIORITY_COLUMN: Column = { title: 'priority', align: 'right' };
+
+export function topicListText(
+  topics: readonly TopicDescription[],
+  width: number,
+  paint: Paint,
+): string {
+  const rows = topics.map((topic) => [
+    cell(topic.topic),
+    cell(topic.queueCount),
+    cell(messageCountOf(topic)),
+    cell(permissionText(topic.permission)),
+    cell(typesText(topic)),
+    cell(timeText(topic.createdAtMs)),
+  ]);
+  const dispensable = ['created', 'accepts', 'permission'];
+  return `${fittingTable(LIST_COLUMNS, rows, { dispensable }, width, paint).join('\n')}\n`;
+}
+
+export function topicText(topic: TopicDescription, paint: Paint): string {
+  const queues = located(topic);
+  const hasPriorities = queues.some(({ priority }) => priority !== undefined);
+  const rows = queues.map(({ queueId, minOffset, nextOffset, priority, ...where }) => [
+    ...groupCell(where),
+    cell(queueId),
+    cell(minOffset),
+    cell(nextOffset),
+    cell(nextOffset - minOffset),
+    ...(hasPriorities ? [cell(priority ?? '-')] : []),
+  ]);
+  const priorities = hasPriorities ? [PRIORITY_COLUMN] : [];
+  const columns = [...groupColumn(queues), ...QUEUE_COLUMNS, ...priorities];
+  const facts = [
+    `topic ${paint(topic.topic, 'bold')}`,
+    plural(topic.queueCount, 'queue'),
+    plural(messageCountOf(topic), 'message'),
+    ...(topic.sizeBytes ? [`about ${sizeText(topic.sizeBytes)}`] : []),
+    permissionText(topic.permission),
+  ];
+  const retention = retentionText(topic);
+  const kept = retention === null ? '' : `, kept ${retention}`;
+  const accepts = `, accepts ${typesText(topic)}`;
+  const expiry = topic.liteExpiryMs === undefined ? '' : `, ${liteExpiryText(topic)}`;
+  const created = paint(`created ${timeText(topic.createdAtMs)}${accepts}${kept}${expiry}`, 'dim');
+  const activity = [ratesText(topic), waitingText(topic)].filter((line) => line !== null);
+  const head = [facts.join(', '), created, ...activity];
+  return `${[...head, '', ...tableLines(columns, rows, paint)].join('\n')}\n`;
+}
+
+/** null without traffic, and from older nodes, which do not count it. */
+function ratesText(topic: TopicDescription): string | null {
+  const { storedPerMinute = 0, deliveredPerMinute = 0 } = topic;
+  if (storedPerMinute + deliveredPerMinute === 0) return null;
+  const stored = `${storedPerMinute} stored (${sizeText(topic.storedBytesPerMinute ?? 0)})`;
+  const delivered = `${deliveredPerMinute} delivered (${sizeText(topic.deliveredBytesPerMinute ?? 0)})`;
+  return `per minute: ${stored}, ${delivered}`;
+}
+
+function waitingText({ delayedCount = 0, nextDeliveryAtMs }: TopicDescription): string | null {
+  if (nextDeliveryAtMs === undefined) return null;
+  const verb = delayedCount === 1 ? 'waits for its' : 'wait for their';
+  return `${plural(delayedCount, 'message')} ${verb} time, the next until ${timeText(nextDeliveryAtMs)}`;
+}
+
+/** `every type`, or `fifo, delay`. */
+export function typesText({ isClassicExempt, messageTypes }: TopicDescription): string {
+  const isEvery = EVERY_TYPE.every((type) => messageTypes.includes(type));
+  const exemption = isClassicExempt === true ? ' (every type from classic producers)' : '';
+  return isEvery ? 'every type' : messageTypes.map(messageTypeName).join(', ') + exemption;
+}
+
+const MS_PER_HOUR = 3_600_000;
+const TIME_UNITS_MS = { day: 24 * MS_PER_HOUR, hour: MS_PER_HOUR, minute: 60_000, second: 1_000 };
+
+/** null if the topic has no retention of its own. */
+export function retentionText({
+  minRetentionMs,
+  maxRetentionMs = 0,
+}: TopicDescription): string | null {
+  if (maxRetentionMs === 0)
+    return minRetentionMs === 0 ? null : `at least ${ageText(minRetentionMs)}`;
+  if (minRetentionMs === 0) return `at most ${ageText(maxRetentionMs)}`;
+  if (minRetentionMs === maxRetentionMs) return `for ${ageText(maxRetentionMs)}`;
+  return `between ${ageText(minRetentionMs)} and ${ageText(maxRetentionMs)}`;
+}
+
+/** In the largest unit that needs no fraction. */
+function ageText(ageMs: number): string {
+  const [unit, unitMs] = Object.entries(TIME_UNITS_MS).find(([, ms]) => ageMs % ms === 0) ?? [
+    'millisecond',
+    1,
+  ];
+  return plural(ageMs / unitMs, unit);
+}
+
+export function liteExpiryText({ liteExpiryMs }: TopicDescription): string {
+  if (liteExpiryMs === undefined) return 'gives up no lite topic that is subscribed to';
+  const minutes = Math.round(liteExpiryMs / (MS_PER_HOUR / 60));
+  return `gives up a lite topic after ${plural(minutes, 'minute')} without a message`;
+}
+
+export function topicListJson(topics: readonly TopicDescription[]): string {
+  return jsonLine({ kind: 'topicList', topics: topics.map(topicObject) });
+}
+
+export function topicJson(topic: TopicDescription, created?: boolean): string {
+  const fact = created === undefined ? {} : { created };
+  return jsonLine({ kind: 'topic', ...fact, topic: topicObject(topic) });
+}
+
+/** What goes with a topic. */
+export function contentText(topic: TopicDescription): string {
+  const { delayedCount = 0 } = topic;
+  const waiting = delayedCount === 0 ? '' : `, and ${delayedCount} that wait for their time`;
+  return `${plural(messageCountOf(topic), 'message')} in ${plural(topic.queueCount, 'queue')}${waiting}`;
+}
+
+export function topicDeletedJson(topic: TopicDescription, isDryRun: boolean): string {
+  return jsonLine({ kind: 'topicDeleted', isDryRun, topic: topicObject(topic) });
+}
+
+export function topicPreviewJson(preview: {
+  readonly before: TopicDescription;
+  readonly topic: TopicDescription;
+  readonly expiredCount: number;
+}): string {
+  return jsonLine({
+    kind: 'topic',
+    isDryRun: true,
+    before: topicObject(preview.before),
+    topic: topicObject(preview.topic),
+    expiredCount: String(preview.expiredCount),
+  });
+}
+
+const OPTIONAL_NUMBERS = [
+  'maxRetentionMs',
+  'liteExpiryMs',
+  'sizeBytes',
+  'storedPerMinute',
+  'storedBytesPerMinute',
+  'deliveredPerMinute',
+  'deliveredBytesPerMinute',
+] as const;
+
+function topicObject(topic: TopicDescription): object {
+  return {
+    name: topic.topic,
+    queueCount: topic.queueCount,
+    permission: permissionText(topic.permission),
+    messageTypes: topic.messageTypes.map(messageTypeName),
+    createdAt: timeText(topic.createdAtMs),
+    minRetentionMs: String(topic.minRetentionMs),
+    messageCount: String(messageCountOf(topic)),
+    ...Object.fromEntries(OPTIONAL_NUMBERS.map((name) => [name, topic[name]?.toString()])),
+    delayedCount: String(topic.delayedCount ?? 0),
+    nextDeliveryAt: topic.nextDeliveryAtMs === undefined ? null : timeText(topic.nextDeliveryAtMs),
+    queues: located(topic).map(({ queueId, minOffset, nextOffset, priority, brokerGroup }) => ({
+      queueId,
+      brokerGroup,
+      firstOffset: String(minOffset),
+      nextOffset: String(nextOffset),
+      ...(priority !== undefined && { priority }),
+    })),
+  };
+}
+
+function located({ queues }: TopicDescription) {
+  return queues as readonly Located<(typeof queues)[number]>[];
+}
+
+function messageCountOf({ queues }: TopicDescription): number {
+  return queues.reduce((sum, { minOffset, nextOffset }) => sum + (nextOffset - minOffset), 0);
+}
+
+export function permissionText(permission: number): string {
+  const read = permission & PERMISSION_READ ? 'read' : '';
+  const write = permission & PERMISSION_WRITE ? 'write' : '';
+  return [read, write].filter((word) => word !== '').join('+') || 'none';
+}
+
+function timeText(atMs: number): string {
+  return new Date(atMs).toISOString();
+}

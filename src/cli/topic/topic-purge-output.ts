@@ -1,0 +1,72 @@
+/** A purge, planned or done, as text and as JSON. */
+import type { Located } from '../../client/every-group.ts';
+import type { PurgePlan } from '../../protocol/broker-api.ts';
+import { jsonLine } from '../output/json.ts';
+import { groupCell, groupColumn } from '../output/located.ts';
+import { type Column, cell, type Paint, plural, tableLines } from '../output/text.ts';
+
+export interface Purge {
+  readonly topic: string;
+  readonly plans: readonly Located<PurgePlan>[];
+  readonly withDelayed: boolean;
+  readonly isDryRun: boolean;
+}
+
+const COLUMNS: readonly Column[] = [
+  { title: 'consumer group', align: 'left' },
+  { title: 'unconsumed', align: 'right' },
+  { title: 'of which in flight', align: 'right' },
+];
+
+export function purgeText(purge: Purge, paint: Paint): string {
+  const { messageCount, delayedCount, keptDelayedCount, openTransactionCount } = totalsOf(purge);
+  const some = (count: number, noun: string) => (count === 0 ? [] : [plural(count, noun)]);
+  const removed = [plural(messageCount, 'message'), ...some(delayedCount, 'delayed message')];
+  const kept = [
+    ...some(keptDelayedCount, 'delayed message'),
+    ...some(openTransactionCount, 'open transaction'),
+  ];
+  const verb = purge.isDryRun ? 'would purge' : 'purged';
+  const lines = [`topic ${purge.topic}: ${verb} ${removed.join(' and ')}`];
+  if (kept.length > 0) lines.push(`not purged: ${kept.join(', ')}`);
+  const rows = purge.plans.flatMap((plan) =>
+    plan.groups.map((loss) => [
+      ...groupCell(plan),
+      cell(loss.group),
+      cell(loss.unconsumedCount),
+      cell(loss.inFlightCount),
+    ]),
+  );
+  const columns = [...groupColumn(purge.plans), ...COLUMNS];
+  if (rows.length > 0) lines.push('', ...tableLines(columns, rows, paint));
+  return `${lines.join('\n')}\n`;
+}
+
+export function purgeJson(purge: Purge): string {
+  const totals = Object.entries(totalsOf(purge)).map(([name, count]) => [name, String(count)]);
+  return jsonLine({
+    kind: 'topicPurged',
+    topic: purge.topic,
+    isDryRun: purge.isDryRun,
+    ...Object.fromEntries(totals),
+    groups: purge.plans.flatMap(({ brokerGroup, groups }) =>
+      groups.map(({ group, unconsumedCount, inFlightCount }) => ({
+        group,
+        brokerGroup,
+        unconsumedCount: String(unconsumedCount),
+        inFlightCount: String(inFlightCount),
+      })),
+    ),
+  });
+}
+
+function totalsOf({ plans, withDelayed }: Purge) {
+  const total = (name: Exclude<keyof PurgePlan, 'groups'>): number =>
+    plans.reduce((sum, plan) => sum + plan[name], 0);
+  return {
+    messageCount: total('messageCount'),
+    delayedCount: withDelayed ? total('delayedCount') : 0,
+    keptDelayedCount: withDelayed ? 0 : total('delayedCount'),
+    openTransactionCount: total('openTransactionCount'),
+  };
+}

@@ -1,0 +1,410 @@
+/** `mq-raft topic create|set|list|describe|delete|purge`. */
+import { type Command, Option } from 'commander';
+import { ambiguityOf, parseDuration } from '../../base/quantities.ts';
+import { BrokerError, type TopicDescription } from '../../protocol/broker-api.ts';
+import { ANY_TYPE, MESSAGE_TYPES } from '../../protocol/message/message-types.ts';
+import { usageError } from '../invocation/cli-error.ts';
+import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../invocation/dry-run.ts';
+import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
+import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
+import { typedConfirmation } from '../invocation/typed-confirmation.ts';
+import { plural } from '../output/text.ts';
+import {
+  contentText,
+  liteExpiryText,
+  permissionText,
+  retentionText,
+  topicDeletedJson,
+  topicJson,
+  topicListJson,
+  topicListText,
+  topicPreviewJson,
+  topicText,
+  typesText,
+} from './topic-output.ts';
+import { addTopicPurge } from './topic-purge.ts';
+
+/** RocketMQ's default of queues of a topic that is created by hand. */
+const DEFAULT_QUEUE_COUNT = 8;
+const QUEUE_COUNT_MAX = 1024;
+
+export function addTopicCommand(program: Command, run: Run): Command {
+  const topic = program.command('topic').description('create and inspect topics');
+  topic
+    .command('create')
+    .description('create a topic, or add queues to an existing one')
+    .argument('<name>', 'name of the topic')
+    .option(
+      '--queues <count>',
+      'queues: the unit of order, and how many consumers work side by side',
+      parseCount('--queues', 1, QUEUE_COUNT_MAX),
+      DEFAULT_QUEUE_COUNT,
+    )
+    .addOption(typeOption())
+    .option(...DRY_RUN_OPTION)
+    .addHelpText('after', CREATE_HELP)
+    .action((name: string, options: CreateOptions, command: Command) =>
+      run(
+        command,
+        (invocation) => (options.dryRun ? previewCreation : createTopic)(invocation, name, options),
+        'write',
+      ),
+    );
+  addTopicSet(topic, run);
+  topic
+    .command('list')
+    .description('list all topics')
+    .addHelpText('after', '\nExamples:\n  mq-raft topic list')
+    .action((_options, command: Command) => run(command, listTopics));
+  topic
+    .command('describe')
+    .description('show the queues of a topic')
+    .argument('<name>', 'name of the topic')
+    .addHelpText('after', '\nExamples:\n  mq-raft topic describe orders')
+    .action((name: string, _options, command: Command) =>
+      run(command, (invocation) => describeTopic(invocation, name)),
+    );
+  topic
+    .command('delete')
+    .description('delete a topic and all its messages, consumed or not')
+    .argument('<name>', 'name of the topic')
+    .option('--dry-run', 'show what would be deleted, and change nothing')
+    .option('--yes', 'do not ask')
+    .addHelpText('after', DELETE_HELP)
+    .action((name: string, options: DeleteOptions, command: Command) =>
+      run(command, (invocation) => deleteTopic(invocation, name, options), 'write'),
+    );
+  addTopicPurge(topic, run);
+  return topic;
+}
+
+function addTopicSet(topic: Command, run: Run): void {
+  topic
+    .command('set')
+    .description('change the settings of a topic')
+    .argument('<name>', 'name of the topic')
+    .option('--permission <access>', PERMISSION_CHOICES, parsePermission)
+    .option(
+      '--queues <count>',
+      'queues in each broker group; the number can only grow',
+      parseCount('--queues', 1, QUEUE_COUNT_MAX),
+    )
+    .addOption(
+      new Option(
+        '--retention <duration>',
+        'keep messages exactly this long: sets minimum and maximum',
+      )
+        .argParser(parseKeptMs('--retention'))
+        .conflicts(['minRetention', 'maxRetention']),
+    )
+    .option(
+      '--max-retention <duration>',
+      'purge older messages, consumed or not: 6h; 0 for no maximum',
+      parseKeptMs('--max-retention'),
+    )
+    .option(
+      '--min-retention <duration>',
+      'keep messages at least this long, overriding broker retention: 30d, 12h; 0 for no minimum',
+      parseKeptMs('--min-retention'),
+    )
+    .option(
+      '--lite-expiry <duration>',
+      'expire a lite topic after this long without a message, read or not: 15m to 30d; 0 for never',
+      parseKeptMs('--lite-expiry'),
+    )
+    .addOption(typeOption())
+    .option(...DRY_RUN_OPTION)
+    .addHelpText('after', SET_HELP)
+    .action((name: string, options: SetOptions, command: Command) =>
+      run(command, (invocation) => setTopic(invocation, name, options), 'write'),
+    );
+}
+
+interface DeleteOptions {
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+}
+
+const DELETE_HELP = `
+Waiting delayed messages are deleted too. Later sends are refused, or recreate
+the topic if --auto-create-topics is set.
+
+Examples:
+  mq-raft topic delete old-orders --dry-run
+  mq-raft topic delete old-orders`;
+
+async function deleteTopic(
+  invocation: Invocation,
+  name: string,
+  { dryRun: isDryRun = false, yes: isAgreed = false }: DeleteOptions,
+): Promise<CliExit> {
+  const { signal, output } = invocation;
+  const client = invocation.client();
+  const topic = await client.topicDescribe(name, { signal });
+  const size = contentText(topic);
+  if (!isDryRun) {
+    const details = (): string => `topic ${name} has ${size}\n`;
+    await typedConfirmation(invocation, { what: 'topic delete', word: name, isAgreed, details });
+    await client.topicDelete(name, { signal });
+  }
+  const text = `topic ${name} ${isDryRun ? 'would be deleted' : 'deleted'}, with ${size}\n`;
+  invocation.print(output === 'json' ? topicDeletedJson(topic, isDryRun) : text);
+  return CLI_EXIT.ok;
+}
+
+async function createTopic(
+  invocation: Invocation,
+  name: string,
+  { queues: queueCount, type: messageTypes }: CreateOptions,
+): Promise<CliExit> {
+  const { signal, output } = invocation;
+  const client = invocation.client();
+  const { created, topic } =
+    messageTypes === undefined
+      ? {
+          // In this order: as the first release understands it.
+          created: await client.topicPut(name, queueCount, { signal }),
+          topic: await client.topicDescribe(name, { signal }),
+        }
+      : await client.topicChange(
+          { topic: name, mayCreate: true, queueCount, messageTypes },
+          { signal },
+        );
+  const verb = created ? 'created' : 'exists already';
+  const accepts = messageTypes === undefined ? '' : `, accepts ${typesText(topic)}`;
+  const text = `topic ${name} ${verb}, ${plural(topic.queueCount, 'queue')}${accepts}\n`;
+  invocation.print(output === 'json' ? topicJson(topic, created) : text);
+  return CLI_EXIT.ok;
+}
+
+async function previewCreation(
+  invocation: Invocation,
+  name: string,
+  options: CreateOptions,
+): Promise<CliExit> {
+  const { client, signal } = invocation;
+  const settings = settingsOf(options);
+  const request = {
+    kind: 'topicChange',
+    topic: name,
+    mayCreate: true,
+    messageTypes: [],
+    ...settings,
+    isDryRun: true,
+  } as const;
+  const groups = await client().directory.groups();
+  const steps: string[] = [];
+  for (const { group } of groups) {
+    const subject = `topic ${name}${groups.length > 1 ? ` in ${group}` : ''}`;
+    try {
+      const after = await client().askGroup(group, request, { signal });
+      const now = await client().askGroup(
+        group,
+        { kind: 'topicDescribe', topic: name },
+        { signal },
+      );
+      const text = settingsText(after.topic, settings);
+      if (text !== settingsText(now.topic, settings))
+        steps.push(`change ${subject} so that it ${text}`);
+    } catch (error) {
+      // The broker validates the name and the settings before it looks for the topic.
+      if (!(error instanceof BrokerError) || error.code !== 'topicNotFound') throw error;
+      steps.push(`create ${subject} with ${plural(options.queues, 'queue')}`);
+    }
+  }
+  return printDryRun(invocation, steps.join('; ') || null);
+}
+
+interface CreateOptions extends DryRunFlag {
+  readonly queues: number;
+  readonly type?: readonly number[];
+}
+
+interface SetOptions {
+  readonly permission?: number;
+  readonly queues?: number;
+  readonly retention?: number;
+  readonly minRetention?: number;
+  readonly maxRetention?: number;
+  readonly dryRun?: boolean;
+  readonly liteExpiry?: number;
+  readonly type?: readonly number[];
+}
+
+const PERMISSION_CHOICES = 'read+write, read, write or none';
+/** RocketMQ's bits, by the names that people and other tools give them. */
+const PERMISSION_NAMES: ReadonlyMap<number, readonly string[]> = new Map([
+  [6, ['readwrite', 'writeread', 'rw', 'wr']],
+  [4, ['read', 'readonly', 'r', 'ro']],
+  [2, ['write', 'writeonly', 'w', 'wo']],
+  [0, ['none']],
+]);
+
+export function parsePermission(text: string): number {
+  const word = text.normalize('NFKC').trim().toLowerCase();
+  const name = word.replace(/[\s,+|/_-]/g, '');
+  for (const [bits, names] of PERMISSION_NAMES) {
+    if (word === String(bits) || names.includes(name)) return bits;
+  }
+  throw usageError(`'${text}' is not a permission`, `use ${PERMISSION_CHOICES}`);
+}
+
+const TYPE_WORDS = ['normal', 'fifo', 'delay', 'transaction', 'priority', 'lite'] as const;
+const ANY_WORDS: readonly string[] = ['mixed', 'any', 'all'];
+
+function typeOption(): Option {
+  const description = `messages that it accepts: ${TYPE_WORDS.join(', ')}, or mixed for all`;
+  return new Option('--type <types>', description).argParser(parseTypes);
+}
+
+/** Given several times, they add up. */
+function parseTypes(text: string, before: readonly number[] = []): readonly number[] {
+  const words = text.toLowerCase().split(/[\s,+]+/);
+  const types = words
+    .filter((word) => word !== '')
+    .map((word) => {
+      if (ANY_WORDS.includes(word)) return ANY_TYPE;
+      const found = TYPE_WORDS.find((known) => known === word);
+      if (found !== undefined) return MESSAGE_TYPES[found];
+      throw usageError(`--type '${word}' is no type`, `${TYPE_WORDS.join(', ')}, or mixed`);
+    });
+  if (types.length > 0) return [...before, ...types];
+  throw usageError('--type is empty', `${TYPE_WORDS.join(', ')}, or mixed`);
+}
+
+const CREATE_HELP = `
+Without --type a topic accepts every type of messages.
+
+Examples:
+  mq-raft topic create orders --queues 8
+  mq-raft topic create payments --type fifo
+  mq-raft topic create reminders --type delay,normal`;
+
+const SET_HELP = `
+Examples:
+  mq-raft topic set orders --permission read   # refuse producers
+  mq-raft topic set orders --queues 16
+  mq-raft topic set prices --retention 6h --dry-run
+  mq-raft topic set orders --min-retention 30d
+  mq-raft topic set chats --lite-expiry 24h
+  mq-raft topic set orders --type fifo,delay
+  mq-raft topic set orders --type mixed        # every type`;
+
+const DAY_MS = 86_400_000;
+/** A hundred years. */
+const RETENTION_MS_MAX = 36_525 * DAY_MS;
+
+function parseKeptMs(option: string): (text: string) => number {
+  return (text) => {
+    // A number without a unit could be anything, but for 0.
+    const ms = parseDuration(text, Number.NaN);
+    if (text.trim() === '0') return 0;
+    if (ms !== null && ms <= RETENTION_MS_MAX) return ms;
+    throw usageError(
+      `${option} '${text}' is no such time`,
+      ambiguityOf(text, 'duration') ?? 'for example 12h or 30d, or 0',
+    );
+  };
+}
+
+/** Only the settings that were given. */
+function settingsOf(options: SetOptions) {
+  const { permission, queues, liteExpiry, type, retention } = options;
+  const { minRetention = retention, maxRetention = retention } = options;
+  return {
+    ...(permission !== undefined && { permission }),
+    ...(queues !== undefined && { queueCount: queues }),
+    ...(minRetention !== undefined && { minRetentionMs: minRetention }),
+    ...(maxRetention !== undefined && { maxRetentionMs: maxRetention }),
+    ...(liteExpiry !== undefined && { liteExpiryMs: liteExpiry }),
+    ...(type !== undefined && { messageTypes: type }),
+  };
+}
+
+async function setTopic(
+  invocation: Invocation,
+  name: string,
+  options: SetOptions,
+): Promise<CliExit> {
+  const { signal, output } = invocation;
+  const settings = settingsOf(options);
+  const givenCount = Object.keys(settings).length;
+  if (givenCount === 0) {
+    throw usageError(
+      'There is nothing to set',
+      'give --permission, --queues, --retention, --max-retention, --type, --min-retention or --lite-expiry',
+    );
+  }
+  if (options.dryRun === true) return previewSettings(invocation, name, settings);
+  const client = invocation.client();
+  const change = { topic: name, mayCreate: false, messageTypes: [], ...settings };
+  // The minimum retention alone is what the first release understands.
+  const topic =
+    givenCount === 1 && settings.minRetentionMs !== undefined
+      ? await client.topicSet(name, settings.minRetentionMs, { signal })
+      : (await client.topicChange(change, { signal })).topic;
+  const text = `topic ${name} ${settingsText(topic, settings)}\n`;
+  invocation.print(output === 'json' ? topicJson(topic) : text);
+  return CLI_EXIT.ok;
+}
+
+type Settings = ReturnType<typeof settingsOf>;
+
+async function previewSettings(
+  invocation: Invocation,
+  name: string,
+  settings: Settings,
+): Promise<CliExit> {
+  const { environment, output, signal } = invocation;
+  const client = invocation.client();
+  const before = await client.topicDescribe(name, { signal });
+  const change = { topic: name, mayCreate: false, messageTypes: [], ...settings, isDryRun: true };
+  const { topic } = await client.topicChange(change, { signal });
+  const { maxRetentionMs = 0 } = settings;
+  const storedBeforeMs = Math.max(0, Math.floor(environment.clock.wallMs()) - maxRetentionMs);
+  const plans =
+    maxRetentionMs === 0
+      ? []
+      : await client.topicPurgePlans({ topic: name, storedBeforeMs }, { signal });
+  const expiredCount = plans.reduce((sum, { messageCount }) => sum + messageCount, 0);
+  const lines = [
+    `topic ${name}: dry run, nothing was changed`,
+    `  now    ${settingsText(before, settings)}`,
+    `  after  ${settingsText(topic, settings)}`,
+    ...(expiredCount === 0 ? [] : [`  ${plural(expiredCount, 'older message')} would be purged`]),
+  ];
+  invocation.print(
+    output === 'json' ? topicPreviewJson({ before, topic, expiredCount }) : `${lines.join('\n')}\n`,
+  );
+  return CLI_EXIT.ok;
+}
+
+/** The topic's values of the given settings. */
+function settingsText(topic: TopicDescription, given: Settings): string {
+  const hasRetention = 'minRetentionMs' in given || 'maxRetentionMs' in given;
+  const kept = retentionText(topic) ?? 'as long as the group says';
+  return [
+    ...('permission' in given ? [`has permission ${permissionText(topic.permission)}`] : []),
+    ...('queueCount' in given ? [`has ${plural(topic.queueCount, 'queue')}`] : []),
+    ...(hasRetention ? [`keeps messages ${kept}`] : []),
+    ...('messageTypes' in given ? [`accepts ${typesText(topic)}`] : []),
+    ...('liteExpiryMs' in given ? [liteExpiryText(topic)] : []),
+  ].join(', ');
+}
+
+async function listTopics(invocation: Invocation): Promise<CliExit> {
+  const { signal, output, paint, environment } = invocation;
+  const topics = await invocation.client().topicList({ signal });
+  if (output === 'json') invocation.print(topicListJson(topics));
+  else if (topics.length > 0)
+    invocation.print(topicListText(topics, environment.stdout.columns, paint));
+  else invocation.note(`no topic yet; make one with: ${environment.program} topic create orders`);
+  return CLI_EXIT.ok;
+}
+
+async function describeTopic(invocation: Invocation, name: string): Promise<CliExit> {
+  const { signal, output, paint } = invocation;
+  const topic = await invocation.client().topicDescribe(name, { signal });
+  invocation.print(output === 'json' ? topicJson(topic) : topicText(topic, paint));
+  return CLI_EXIT.ok;
+}
