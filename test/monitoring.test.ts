@@ -22,9 +22,9 @@ const alerts = (parse(read(`${FOLDER}/alerts.yaml`)) as Rules).groups.flatMap(({
 const { panels } = JSON.parse(read(`${FOLDER}/grafana-dashboard.json`)) as Dashboard;
 const shown = panels.flatMap(({ targets }) => targets.map(({ expr }) => expr));
 
-const servedText = readdirSync('src/broker/front/http')
+const servedText = readdirSync('src/node/monitoring')
   .filter((name) => name.endsWith('-metrics.ts'))
-  .map((name) => read(`src/broker/front/http/${name}`))
+  .map((name) => read(`src/node/monitoring/${name}`))
   .join('\n');
 const served = new Set(servedText.match(METRIC));
 

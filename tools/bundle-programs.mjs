@@ -10,8 +10,8 @@ const common = { bundle: true, platform: 'node', target: 'node20.19', logLevel: 
 
 /** Brokers start these threads, and Node starts one sooner from a single CommonJS file. */
 const THREADS = [
-  'src/io/node/disk-worker',
-  'src/io/node/process-watchdog-thread',
+  'src/io/node/disk/disk-worker',
+  'src/io/node/process/process-watchdog-thread',
   'src/node/broker/expander-thread',
 ];
 

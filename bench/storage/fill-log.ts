@@ -14,9 +14,9 @@ import {
   QueueOffset,
   Term,
 } from '../../src/base/units.ts';
-import { BlockReserver } from '../../src/io/node/block-reserver.ts';
+import { BlockReserver } from '../../src/io/node/disk/block-reserver.ts';
+import { NodeDisk } from '../../src/io/node/disk/node-disk.ts';
 import { NodeClock } from '../../src/io/node/node-clock.ts';
-import { NodeDisk } from '../../src/io/node/node-disk.ts';
 import { CHAIN_SEED, encodeEntry, headerCrcOf } from '../../src/protocol/log/entry-codec.ts';
 import { recordPlaceAt } from '../../src/protocol/log/records.ts';
 import {

@@ -28,17 +28,17 @@ import { MqClient } from '../client/mq-client.ts';
 import { NameServerClient } from '../client/name-server-client.ts';
 import { NodeDirectory } from '../client/node-directory.ts';
 import { createVerifyClient } from '../client/verify-client.ts';
-import { readPem } from '../io/node/certificate-keeper.ts';
+import { NodeDisk } from '../io/node/disk/node-disk.ts';
+import { lockHolder } from '../io/node/lock/lock-probe.ts';
+import { NodeClock } from '../io/node/node-clock.ts';
+import { LineOutput, STDERR, STDOUT } from '../io/node/process/line-output.ts';
+import { readPem } from '../io/node/tls/certificate-keeper.ts';
 import {
   CertificateProblem,
   readAuthorities,
   readCertificatePair,
-} from '../io/node/certificate-pair.ts';
-import { LineOutput, STDERR, STDOUT } from '../io/node/line-output.ts';
-import { lockHolder } from '../io/node/lock-probe.ts';
-import { NodeClock } from '../io/node/node-clock.ts';
-import { NodeDisk } from '../io/node/node-disk.ts';
-import { tlsChannelCredentials } from '../io/node/tls-channel.ts';
+} from '../io/node/tls/certificate-pair.ts';
+import { tlsChannelCredentials } from '../io/node/tls/tls-channel.ts';
 import { setNodeCredentials, setNodeSigner } from '../io/node-channel.ts';
 import { openDevClient } from '../node/dev/dev-client.ts';
 import type { DevWorld } from '../node/dev/run-dev.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { NameServerClient } from '../client/name-server-client.ts';
-import { startChild } from '../io/node/child-processes.ts';
+import { startChild } from '../io/node/process/child-processes.ts';
 
 const script = fileURLToPath(new URL('./namesrv.js', import.meta.url));
 

@@ -2,8 +2,8 @@
 import { unreachable } from '../base/assert.ts';
 import { isLocalAddress, tlsProblems } from '../config/common-settings.ts';
 import { NAMESRV_SETTINGS, type NamesrvValues } from '../config/namesrv-settings.ts';
-import { LineOutput, STDOUT } from '../io/node/line-output.ts';
 import { NodeClock } from '../io/node/node-clock.ts';
+import { LineOutput, STDOUT } from '../io/node/process/line-output.ts';
 import type { MemberProofs } from '../namesrv/member-check.ts';
 import { type NameServerEvent, startNameServer } from '../namesrv/namesrv-server.ts';
 /**

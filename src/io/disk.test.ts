@@ -16,7 +16,7 @@ import {
   type LogWriter,
   type WriteBatch,
 } from './disk.ts';
-import { NodeDisk } from './node/node-disk.ts';
+import { NodeDisk } from './node/disk/node-disk.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'mq-raft-disk-'));
 const nodeDisk = new NodeDisk({ keepsFilesOpen: true });

@@ -5,7 +5,7 @@
  *
  * A disk that hangs for long ends the process, which nothing else cures; one without room does not: the
  * write is performed when room returns. Should the event loop hang as well, a thread of its own ends the
- * process (io/node/process-watchdog.ts).
+ * process (io/node/process/process-watchdog.ts).
  */
 import { FatalError } from '../base/errors.ts';
 import { DiskError, STALLED } from '../io/disk.ts';

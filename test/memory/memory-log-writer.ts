@@ -15,8 +15,8 @@ import {
   type WriteBatch,
   type WriterFile,
 } from '../../src/io/disk.ts';
-import { blockEndOf } from '../../src/io/node/aligned-memory.ts';
-import { ZEROS_AHEAD_SIZE_BYTES } from '../../src/io/node/block-appender.ts';
+import { blockEndOf } from '../../src/io/node/disk/aligned-memory.ts';
+import { ZEROS_AHEAD_SIZE_BYTES } from '../../src/io/node/disk/block-appender.ts';
 import type { MemoryFile } from './memory-file.ts';
 
 /** The disk, as its log writer sees it. */

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { KIB } from '../../src/base/sizes.ts';
-import { NodeDisk } from '../../src/io/node/node-disk.ts';
+import { NodeDisk } from '../../src/io/node/disk/node-disk.ts';
 import { LmdbKvStore } from '../../src/store/state/kv/lmdb-kv-store.ts';
 
 function openDirectory(t: TestContext): string {

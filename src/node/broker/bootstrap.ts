@@ -26,7 +26,7 @@ import {
 } from '../../store/log/founding-file.ts';
 import type { Logger } from '../process/logger.ts';
 import type { AskedOptions, BrokerOptions } from './broker-options.ts';
-import { noteRequirement } from './requirement-note.ts';
+import { noteRequirement } from './security/requirement-note.ts';
 
 /** What of the settings decides it. */
 export type AskedFounding = Pick<

@@ -13,7 +13,15 @@ import {
 } from '../../config/broker-settings.ts';
 import type { ScrubLimits } from '../../store/log/scrub/scrubber.ts';
 import { type TlsOptions, tlsOptionsOf } from '../process/node-tls.ts';
-import type { AccessOptions } from './node-access.ts';
+
+export interface AccessOptions {
+  readonly mode: BrokerValues['access-mode'];
+  /** null: the cluster has no key, and its nodes do not sign. */
+  readonly keyPath: string | null;
+  readonly adminFrom: readonly string[];
+  /** The setting `require-security`. */
+  readonly isRequiring: boolean;
+}
 
 export interface Member {
   readonly nodeId: NodeId;

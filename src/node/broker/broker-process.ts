@@ -13,12 +13,12 @@ import { startMessagingEndpoint } from '../../broker/front/grpc/endpoint.ts';
 import { createBroker } from '../../broker/group/broker.ts';
 import { createAdminCallClient } from '../../client/admin-client.ts';
 import { NameServerClient } from '../../client/name-server-client.ts';
+import { NodeDisk } from '../../io/node/disk/node-disk.ts';
+import { probeSyncMs } from '../../io/node/disk/sync-probe.ts';
 import { inheritedFd, inheritSocket } from '../../io/node/inherited-socket.ts';
-import { LineOutput, STDOUT } from '../../io/node/line-output.ts';
 import { loadMemoryRelease } from '../../io/node/memory-release.ts';
 import { NodeClock } from '../../io/node/node-clock.ts';
-import { NodeDisk } from '../../io/node/node-disk.ts';
-import { probeSyncMs } from '../../io/node/sync-probe.ts';
+import { LineOutput, STDOUT } from '../../io/node/process/line-output.ts';
 import type { Departure } from '../../protocol/admin/admin-report.ts';
 import {
   createGrpcPeerTransport,
@@ -39,7 +39,6 @@ import {
   openDerivedState,
 } from '../../store/state/open-derived-state.ts';
 import { SnapshotFiles } from '../../store/state/snapshot/snapshot-files.ts';
-import { checkAdvertised, storeHostOf } from '../process/advertised.ts';
 import { saveCodeCacheSoon } from '../process/code-cache.ts';
 import { endWith, exitOnUncaught, exitWith } from '../process/exit.ts';
 import { createLogger, type Logger } from '../process/logger.ts';
@@ -47,36 +46,37 @@ import { type NodeTls, openNodeTls } from '../process/node-tls.ts';
 import { onStopSignal } from '../process/stop-signals.ts';
 import { VERSION } from '../process/version.ts';
 import { settleFounding } from './bootstrap.ts';
+import { type AskedOptions, type BrokerOptions, delaysOf, retentionOf } from './broker-options.ts';
+import { threadExpander } from './expander.ts';
+import { useFastCrc32WhenBusy } from './fast-crc32.ts';
 import {
   logPeerEvent,
   logRegistrationEvent,
   logReplicaEvent,
   logRoles,
   logSnapshotFileEvent,
-} from './broker-logging.ts';
-import { type AskedOptions, type BrokerOptions, delaysOf, retentionOf } from './broker-options.ts';
-import { onDerivedEvent } from './database-failures.ts';
-import { diagnosticFiles } from './diagnostics.ts';
-import { type DiskCare, startDiskCare } from './disk-care.ts';
-import { requireNoDivergence } from './divergence-note.ts';
-import { threadExpander } from './expander.ts';
-import { useFastCrc32WhenBusy } from './fast-crc32.ts';
-import { openHttpPort } from './http-port.ts';
-import { type Integrity, startIntegrity } from './integrity.ts';
-import { exposureOf, logExposure, openNodeAccess } from './node-access.ts';
+} from './logging/broker-logging.ts';
+import { diagnosticFiles } from './logging/diagnostics.ts';
+import { logSubscriptionEvent } from './logging/subscription-logging.ts';
+import { logTransactionParked } from './logging/transaction-logging.ts';
 import { startAdmin } from './node-admin.ts';
-import { openGateway } from './open-gateway.ts';
-import { keepRequirement, openSecurity } from './open-security.ts';
 import { tracedGateway } from './open-tracing.ts';
 import { pauseOptimizer } from './optimizer-pause.ts';
-import { listenForPeers, peerServices } from './peer-port.ts';
-import { openRemotingPort } from './remoting-port.ts';
-import { repairFirst } from './repair-stage.ts';
+import { checkAdvertised, storeHostOf } from './ports/advertised.ts';
+import { openHttpPort } from './ports/http-port.ts';
+import { openGateway } from './ports/open-gateway.ts';
+import { listenForPeers, peerServices } from './ports/peer-port.ts';
+import { openRemotingPort } from './ports/remoting-port.ts';
 import { limitResidentMemory } from './resident-memory.ts';
+import { exposureOf, logExposure, openNodeAccess } from './security/node-access.ts';
+import { keepRequirement, openSecurity } from './security/open-security.ts';
 import { releaseStartUpGarbage } from './start-up-garbage.ts';
-import { logSubscriptionEvent } from './subscription-logging.ts';
+import { onDerivedEvent } from './storage/database-failures.ts';
+import { type DiskCare, startDiskCare } from './storage/disk-care.ts';
+import { requireNoDivergence } from './storage/divergence-note.ts';
+import { type Integrity, startIntegrity } from './storage/integrity.ts';
+import { repairFirst } from './storage/repair-stage.ts';
 import { takeLeave } from './take-leave.ts';
-import { logTransactionParked } from './transaction-logging.ts';
 import { tuneV8 } from './v8-tuning.ts';
 
 const MS_PER_SECOND = 1_000;

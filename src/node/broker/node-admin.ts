@@ -21,8 +21,8 @@ import type { RunningReplica } from '../../replica/replica-options.ts';
 import type { Logger } from '../process/logger.ts';
 import { VERSION } from '../process/version.ts';
 import type { BrokerOptions } from './broker-options.ts';
-import type { Integrity } from './integrity.ts';
-import { exposureOf } from './node-access.ts';
+import { exposureOf } from './security/node-access.ts';
+import type { Integrity } from './storage/integrity.ts';
 
 const NS_PER_MS = 1e6;
 const MS_PER_SECOND = 1_000;

@@ -6,7 +6,12 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { DevNode } from '../../cli/dev/dev-banner.ts';
 import type { Clock } from '../../io/clock.ts';
-import { type Child, type ChildExit, logTail, startChild } from '../../io/node/child-processes.ts';
+import {
+  type Child,
+  type ChildExit,
+  logTail,
+  startChild,
+} from '../../io/node/process/child-processes.ts';
 import { WRITE_CACHE_VARIABLE } from '../process/code-cache.ts';
 import { brokerArgs, type DevPlan } from './plan.ts';
 

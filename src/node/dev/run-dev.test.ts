@@ -14,7 +14,7 @@ import {
   parseDevRecord,
 } from '../../cli/invocation/dev-record.ts';
 import type { DevOptions } from '../../cli/invocation/environment.ts';
-import { startChild } from '../../io/node/child-processes.ts';
+import { startChild } from '../../io/node/process/child-processes.ts';
 import type { NodeReport } from '../../protocol/broker-api.ts';
 import { isSettled } from './dev-client.ts';
 import { type DevWorld, runDev } from './run-dev.ts';

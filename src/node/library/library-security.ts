@@ -8,8 +8,8 @@ import {
   type PemFile,
   readAuthorities,
   readCertificatePair,
-} from '../../io/node/certificate-pair.ts';
-import { tlsChannelCredentials } from '../../io/node/tls-channel.ts';
+} from '../../io/node/tls/certificate-pair.ts';
+import { tlsChannelCredentials } from '../../io/node/tls/tls-channel.ts';
 import type { Signer } from '../../io/node-channel.ts';
 import { parseToken } from '../../protocol/security/access-token.ts';
 import { AUTHORIZATION_HEADER, signedHeaders } from '../../protocol/security/signature.ts';

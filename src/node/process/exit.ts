@@ -1,7 +1,7 @@
 /** How a server process ends: one sentence on standard error and a distinct exit code. */
 import { EXIT_CODE, FatalError } from '../../base/errors.ts';
 import { DiskError, STALLED } from '../../io/disk.ts';
-import { endProcess, killProcess } from '../../io/node/end-process.ts';
+import { endProcess, killProcess } from '../../io/node/process/end-process.ts';
 import { type Logger, standardError } from './logger.ts';
 
 const ORDERLY_END_MS_MAX = 5_000;

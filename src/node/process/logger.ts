@@ -1,7 +1,7 @@
 /** JSON lines on standard error, one per decision; never bodies of messages. */
 import { setLogger as setGrpcLogger } from '@grpc/grpc-js';
 import { type Logger, pino } from 'pino';
-import { LineOutput, STDERR } from '../../io/node/line-output.ts';
+import { LineOutput, STDERR } from '../../io/node/process/line-output.ts';
 
 export type { Logger };
 

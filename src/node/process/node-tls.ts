@@ -11,16 +11,16 @@ import type { TlsValues } from '../../config/common-settings.ts';
 import { identityInAltNames } from '../../io/certificate-identity.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { ConnectionDoor } from '../../io/grpc-server.ts';
-import { AuthorityKeeper } from '../../io/node/authority-keeper.ts';
+import { AuthorityKeeper } from '../../io/node/tls/authority-keeper.ts';
 import {
   type CertificateEvent,
   CertificateKeeper,
   type CertificateOrigin,
   EXPIRY_WARNING_MS,
-} from '../../io/node/certificate-keeper.ts';
-import { CertificateProblem } from '../../io/node/certificate-pair.ts';
-import { tlsChannelCredentials } from '../../io/node/tls-channel.ts';
-import { createTlsDoor } from '../../io/node/tls-door.ts';
+} from '../../io/node/tls/certificate-keeper.ts';
+import { CertificateProblem } from '../../io/node/tls/certificate-pair.ts';
+import { tlsChannelCredentials } from '../../io/node/tls/tls-channel.ts';
+import { createTlsDoor } from '../../io/node/tls/tls-door.ts';
 import { setNodeCredentials } from '../../io/node-channel.ts';
 import type { CertificateReport } from '../../protocol/broker-api.ts';
 import type { Security, SecurityReport } from '../../protocol/requests/security.ts';

@@ -21,9 +21,9 @@ import {
 } from '../../../test/store/log-fixture.ts';
 import { MIB } from '../../base/sizes.ts';
 import { LogIndex, PhysicalOffset, Term } from '../../base/units.ts';
-import { BlockReserver } from '../../io/node/block-reserver.ts';
-import { NodeDisk } from '../../io/node/node-disk.ts';
-import { FREE_STEP_SIZE_BYTES } from '../../io/node/remove-in-steps.ts';
+import { BlockReserver } from '../../io/node/disk/block-reserver.ts';
+import { NodeDisk } from '../../io/node/disk/node-disk.ts';
+import { FREE_STEP_SIZE_BYTES } from '../../io/node/disk/remove-in-steps.ts';
 import { EntriesGone } from './commit-log.ts';
 import { segmentFileName } from './segment.ts';
 
@@ -34,7 +34,7 @@ after(() => rmSync(root, { recursive: true }));
 function appendForEver(directory: string): string {
   const moduleOf = (path: string): string => JSON.stringify(new URL(path, import.meta.url).href);
   return `
-    import { NodeDisk } from ${moduleOf('../../io/node/node-disk.js')};
+    import { NodeDisk } from ${moduleOf('../../io/node/disk/node-disk.js')};
     import { Term } from ${moduleOf('../../base/units.js')};
     import * as fixture from ${moduleOf('../../../test/store/log-fixture.js')};
     const { EntryChain, openTestLog, payloadOf, persisted, term, TEST_IDENTITY } = fixture;

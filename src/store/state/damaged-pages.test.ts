@@ -7,7 +7,7 @@ import { type TestContext, test } from 'node:test';
 import { extent } from '../../../test/extent.ts';
 import { DatabaseFile } from '../../../test/store/damaged-database.ts';
 import { FatalError } from '../../base/errors.ts';
-import { NodeDisk } from '../../io/node/node-disk.ts';
+import { NodeDisk } from '../../io/node/disk/node-disk.ts';
 import { DatabaseGuard } from './kv/database-guard.ts';
 import { LmdbKvStore } from './kv/lmdb-kv-store.ts';
 import { checkPages } from './kv/page-check.ts';

@@ -8,7 +8,7 @@ import { HeldKvStore } from '../../../test/store/held-kv-store.ts';
 import { InvariantError } from '../../base/assert.ts';
 import { CorruptionError, FatalError } from '../../base/errors.ts';
 import { LogIndex, QueueOffset } from '../../base/units.ts';
-import { NodeDisk } from '../../io/node/node-disk.ts';
+import { NodeDisk } from '../../io/node/disk/node-disk.ts';
 import { DerivedDirectory } from './derived-directory.ts';
 import type { DerivedState } from './derived-state.ts';
 import { LmdbKvStore } from './kv/lmdb-kv-store.ts';

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { NodeDisk } from '../../io/node/node-disk.ts';
+import { NodeDisk } from '../../io/node/disk/node-disk.ts';
 import { END_KEY, FIRST_KEY } from './kv/key-codec.ts';
 import { withScratchDatabase } from './scratch-database.ts';
 

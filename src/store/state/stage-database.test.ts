@@ -8,7 +8,7 @@ import { bytesOf, liveDumpOf, sourceOf } from '../../../test/store/rows.ts';
 import { CorruptionError } from '../../base/errors.ts';
 import { PhysicalOffset } from '../../base/units.ts';
 import type { Disk } from '../../io/disk.ts';
-import { NodeDisk } from '../../io/node/node-disk.ts';
+import { NodeDisk } from '../../io/node/disk/node-disk.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../raft/entry.ts';
 import { DerivedDirectory } from './derived-directory.ts';
 import { derivedHome } from './derived-home.ts';

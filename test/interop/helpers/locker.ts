@@ -8,7 +8,7 @@ import type { Owner } from './owner.ts';
 
 /** Those of this build; the released program has the same ones. */
 export const LOCK_MODULE = fileURLToPath(
-  new URL('../../../src/io/node/disk-lock.js', import.meta.url),
+  new URL('../../../src/io/node/lock/disk-lock.js', import.meta.url),
 );
 
 /** Commands are lines on standard input, answers lines on standard output. */

@@ -9,7 +9,7 @@ import { deepEqual } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
 import type { LogIndex } from '../../../src/base/units.ts';
-import { NodeDisk } from '../../../src/io/node/node-disk.ts';
+import { NodeDisk } from '../../../src/io/node/disk/node-disk.ts';
 import { isBodyCompressed, messageIdOf } from '../../../src/protocol/message/message-record.ts';
 import { dumpLog } from '../../../src/store/offline/inspect/dump-log.ts';
 import { viewStore } from '../../../src/store/offline/inspect/store-view.ts';

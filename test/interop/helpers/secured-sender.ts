@@ -6,7 +6,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { connect as connectTls, createSecureContext, type SecureContextOptions } from 'node:tls';
 import { Client, credentials as channels, Metadata } from '@grpc/grpc-js';
-import { tlsChannelCredentials } from '../../../src/io/node/tls-channel.ts';
+import { tlsChannelCredentials } from '../../../src/io/node/tls/tls-channel.ts';
 import { createAuthority, issueCertificate } from '../../../src/io/x509.ts';
 import { REQUEST_CODE } from '../../../src/protocol/remoting/codes.ts';
 import { serviceDefinition } from '../../../src/protocol/schema.ts';

@@ -9,7 +9,7 @@ import { createSecureContext } from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { Client, Metadata } from '@grpc/grpc-js';
-import { tlsChannelCredentials } from '../../../src/io/node/tls-channel.ts';
+import { tlsChannelCredentials } from '../../../src/io/node/tls/tls-channel.ts';
 import { serviceDefinition } from '../../../src/protocol/schema.ts';
 import { type Credentials, signedHeaders } from '../../../src/protocol/security/signature.ts';
 import { APP, atNewestLevel, CLUSTER_KEY, OPERATOR_HEADERS } from '../helpers/access-scene.ts';

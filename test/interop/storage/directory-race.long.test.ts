@@ -1,6 +1,6 @@
 /**
  * Real processes that want one directory: starting together, killed, in containers of their own, with the
- * kernel's lock and without it. The laws on a model are in src/io/node/disk-lock-claim.test.ts.
+ * kernel's lock and without it. The laws on a model are in src/io/node/lock/disk-lock-claim.test.ts.
  */
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs';

@@ -2,7 +2,10 @@
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { suite, test } from 'node:test';
-import { failurePathsOf, readDiskFailures } from '../../../src/node/broker/disk-failures.ts';
+import {
+  failurePathsOf,
+  readDiskFailures,
+} from '../../../src/node/broker/storage/disk-failures.ts';
 import { failNextSync } from '../helpers/failing-sync.ts';
 import { allReceived, LoadProducer, sentMore, startProducer } from '../helpers/official-client.ts';
 import { owning } from '../helpers/owner.ts';

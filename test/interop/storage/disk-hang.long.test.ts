@@ -5,7 +5,10 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { suite, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { MqClient } from '../../../src/client/mq-client.ts';
-import { failurePathsOf, readDiskFailures } from '../../../src/node/broker/disk-failures.ts';
+import {
+  failurePathsOf,
+  readDiskFailures,
+} from '../../../src/node/broker/storage/disk-failures.ts';
 import { anomaliesOf, clientOf, readWholeTopic } from '../helpers/audit.ts';
 import { inTime } from '../helpers/deadline.ts';
 import { failNextSync } from '../helpers/failing-sync.ts';

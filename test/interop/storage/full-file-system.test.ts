@@ -4,8 +4,8 @@ import { suite, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Term } from '../../../src/base/units.ts';
 import { isOutOfSpace } from '../../../src/io/disk.ts';
+import { NodeDisk } from '../../../src/io/node/disk/node-disk.ts';
 import { NodeClock } from '../../../src/io/node/node-clock.ts';
-import { NodeDisk } from '../../../src/io/node/node-disk.ts';
 import { LmdbKvStore } from '../../../src/store/state/kv/lmdb-kv-store.ts';
 import {
   EntryChain,

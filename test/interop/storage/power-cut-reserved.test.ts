@@ -4,8 +4,8 @@ import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { KIB, MIB } from '../../../src/base/sizes.ts';
-import { BlockReserver } from '../../../src/io/node/block-reserver.ts';
-import { NodeDisk } from '../../../src/io/node/node-disk.ts';
+import { BlockReserver } from '../../../src/io/node/disk/block-reserver.ts';
+import { NodeDisk } from '../../../src/io/node/disk/node-disk.ts';
 import { CuttableDisk, powerCutObstacle } from '../helpers/power-cut.ts';
 
 const SEGMENT_SIZE_BYTES = 8 * MIB;

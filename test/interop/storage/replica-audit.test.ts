@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, suite, test } from 'node:test';
 import { LogIndex, Term } from '../../../src/base/units.ts';
+import { NodeDisk } from '../../../src/io/node/disk/node-disk.ts';
 import { NodeClock } from '../../../src/io/node/node-clock.ts';
-import { NodeDisk } from '../../../src/io/node/node-disk.ts';
 import {
   appendRecords,
   messageRecord,

@@ -26,4 +26,4 @@ fs.fdatasyncSync = (file) => {
   }
 };
 syncBuiltinESMExports();
-await import('../../../src/io/node/disk-worker.ts');
+await import('../../../src/io/node/disk/disk-worker.ts');

@@ -10,7 +10,7 @@
 import { crc32 } from '../../../src/base/crc32.ts';
 import { CorruptionError } from '../../../src/base/errors.ts';
 import { advance, LogIndex, QueueOffset } from '../../../src/base/units.ts';
-import { NodeDisk } from '../../../src/io/node/node-disk.ts';
+import { NodeDisk } from '../../../src/io/node/disk/node-disk.ts';
 import { messageIdOf, SYS_FLAG } from '../../../src/protocol/message/message-record.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../src/raft/entry.ts';
 import { dumpLog } from '../../../src/store/offline/inspect/dump-log.ts';

@@ -2,7 +2,10 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { failurePathsOf, readDiskFailures } from '../../../src/node/broker/disk-failures.ts';
+import {
+  failurePathsOf,
+  readDiskFailures,
+} from '../../../src/node/broker/storage/disk-failures.ts';
 import type { BrokerNode } from '../harness/broker-node.ts';
 import { type FaultContext, FaultImpossible, requireFeature } from './fault.ts';
 import { logFilesOf } from './log-files.ts';

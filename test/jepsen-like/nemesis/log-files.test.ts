@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { Prng } from '../../../src/base/prng.ts';
 import { LogIndex } from '../../../src/base/units.ts';
-import { NodeDisk } from '../../../src/io/node/node-disk.ts';
+import { NodeDisk } from '../../../src/io/node/disk/node-disk.ts';
 import {
   baseAt,
   chainOfSegments,

@@ -1,7 +1,7 @@
 /** The log of one node as files: from where to where it reaches, and how it is hurt at a place. */
 import { closeSync, openSync, readFileSync, readSync, truncateSync, writeSync } from 'node:fs';
 import type { Prng } from '../../../src/base/prng.ts';
-import { NodeDisk } from '../../../src/io/node/node-disk.ts';
+import { NodeDisk } from '../../../src/io/node/disk/node-disk.ts';
 import { type SegmentFile, viewStore } from '../../../src/store/offline/inspect/store-view.ts';
 import type { LogDamage } from './step.ts';
 

@@ -7,7 +7,7 @@ import { MemoryDisk } from '../../../../test/memory/memory-disk.ts';
 import { DiskImage } from '../../../../test/store/inspect-fixture.ts';
 import { Prng } from '../../../base/prng.ts';
 import { LogIndex, Term } from '../../../base/units.ts';
-import { NodeDisk } from '../../../io/node/node-disk.ts';
+import { NodeDisk } from '../../../io/node/disk/node-disk.ts';
 import { LmdbKvStore } from '../../state/kv/lmdb-kv-store.ts';
 import { RowWriter } from '../../state/kv/row-codec.ts';
 import { encodeMeta, FRESH_META } from '../../state/meta-row.ts';

@@ -1,0 +1,82 @@
+/**
+ * A lock that the kernel keeps for a directory as long as a process has it open: flock(2) on the directory
+ * itself. Every namespace of the machine sees it, no file can be removed from under it, and it ends
+ * with its process, however that ends.
+ *
+ * Node cannot call flock, but a lock belongs to the open file and not to the process: the program `flock`
+ * (util-linux, busybox) inherits ours, locks it, and ends. See ADR-1 for what else there is.
+ */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { type FileHandle, open, statfs } from 'node:fs/promises';
+import { setTimeout as delay } from 'node:timers/promises';
+import { attempting, codeOf } from '../disk-errors.ts';
+
+/** `unavailable`: no such program, or a file system that keeps no locks. */
+export type KernelLock =
+  | { readonly kind: 'held'; readonly handle: FileHandle }
+  | { readonly kind: 'busy' | 'unavailable' };
+
+/** A look at who has a directory (`shared`) takes its lock for a moment. */
+const ATTEMPTS_MAX = 3;
+const ATTEMPT_PAUSE_MS = 30;
+/** The directory in the child: the first number after the three standard ones. */
+const CHILD_FD = 3;
+const BUSY_EXIT_CODE = 1;
+
+/** By the number that statfs(2) gives: what one machine has for itself, so that its kernel sees every user. */
+const LOCAL_FILE_SYSTEMS: ReadonlySet<number> = new Set([
+  0xef53, // ext2, ext3, ext4
+  0x58465342, // xfs
+  0x9123683e, // btrfs
+  0xca451a4e, // bcachefs
+  0x2fc12fc1, // zfs
+  0xf2f52010, // f2fs
+  0x01021994, // tmpfs
+  0x794c7630, // overlayfs
+]);
+
+export async function takeKernelLock(
+  directory: string,
+  mode: 'exclusive' | 'shared',
+): Promise<KernelLock> {
+  const handle = await attempting('open', directory, () => open(directory, 'r'));
+  let outcome: KernelLock['kind'] = 'busy';
+  try {
+    for (let attempts = 0; outcome === 'busy' && attempts < ATTEMPTS_MAX; attempts++) {
+      if (attempts > 0) await delay(ATTEMPT_PAUSE_MS);
+      outcome = await flock(handle, mode);
+    }
+    return outcome === 'held' ? { kind: 'held', handle } : { kind: outcome };
+  } finally {
+    if (outcome !== 'held') await handle.close();
+  }
+}
+
+/** Whether no other machine can use the directory. */
+export async function isLocal(directory: string): Promise<boolean> {
+  const { type } = await attempting('look at', directory, () => statfs(directory));
+  return process.platform === 'linux' && LOCAL_FILE_SYSTEMS.has(type);
+}
+
+async function flock(
+  handle: FileHandle,
+  mode: 'exclusive' | 'shared',
+): Promise<KernelLock['kind']> {
+  const args = ['-n', mode === 'exclusive' ? '-x' : '-s', String(CHILD_FD)];
+  const child = spawn('flock', args, { stdio: ['ignore', 'ignore', 'pipe', handle.fd] });
+  let complaint = '';
+  child.stderr?.on('data', (chunk: Buffer) => {
+    complaint += chunk;
+  });
+  try {
+    const [code] = await once(child, 'close');
+    if (code === 0) return 'held';
+    // The program of busybox ends with 1 for every reason, but is silent only for this one.
+    return code === BUSY_EXIT_CODE && complaint === '' ? 'busy' : 'unavailable';
+  } catch (error) {
+    // No such program, or no room for a process.
+    if (codeOf(error) === 'UNKNOWN') throw error;
+    return 'unavailable';
+  }
+}

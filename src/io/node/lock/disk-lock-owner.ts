@@ -1,0 +1,153 @@
+/**
+ * The file LOCK of a directory: which process has it. And what that says to another process, which may be in
+ * another pid namespace (container) or on another host, where the number means nothing.
+ *
+ * The first three fields are those of c32f520, which reads no others.
+ */
+import { readFile, readlink } from 'node:fs/promises';
+import { hostname } from 'node:os';
+import { join } from 'node:path';
+import { codeOf } from '../disk-errors.ts';
+
+export const LOCK_NAME = 'LOCK';
+const BOOT_ID_PATH = '/proc/sys/kernel/random/boot_id';
+/** Field 22 of /proc/<pid>/stat, counted from 1; the name in field 2 may hold spaces. */
+const START_TIME_FIELD = 22;
+const FIELDS_UP_TO_NAME = 2;
+
+export interface Owner {
+  readonly pid: number;
+  /** Empty where the system does not tell. */
+  readonly bootId: string;
+  /** Clock ticks after boot at which the process started; empty where the system does not tell. */
+  readonly startTime: string;
+  /** `pid:[4026531836]`; empty where there are none, null: the owner did not say. */
+  readonly pidNamespace: string | null;
+  readonly host: string | null;
+  /** ISO 8601, by the clock of the owner. */
+  readonly since: string | null;
+  /** Whether the owner also has the lock of the kernel (disk-lock-kernel.ts). */
+  readonly hasKernelLock: boolean | null;
+}
+
+export async function ownerHere(hasKernelLock: boolean): Promise<Owner> {
+  return {
+    pid: process.pid,
+    bootId: (await readIfThere(BOOT_ID_PATH))?.trim() ?? '',
+    startTime: (await readStartTime(process.pid)) ?? '',
+    pidNamespace: await readPidNamespace(),
+    host: hostname(),
+    since: new Date().toISOString(),
+    hasKernelLock,
+  };
+}
+
+/** @returns null when there is no lock file, or one that says nothing. */
+export async function readOwner(directory: string): Promise<Owner | null> {
+  try {
+    const value: unknown = JSON.parse(await readFile(join(directory, LOCK_NAME), 'utf8'));
+    if (typeof value !== 'object' || value === null) return null;
+    const fields = value as Partial<Record<keyof Owner, unknown>>;
+    const { pid, bootId, startTime, hasKernelLock } = fields;
+    if (typeof pid !== 'number' || !Number.isInteger(pid) || pid <= 0) return null;
+    return {
+      pid,
+      bootId: String(bootId ?? ''),
+      startTime: String(startTime ?? ''),
+      pidNamespace: textOf(fields.pidNamespace),
+      host: textOf(fields.host),
+      since: textOf(fields.since),
+      hasKernelLock: typeof hasKernelLock === 'boolean' ? hasKernelLock : null,
+    };
+  } catch (error) {
+    if (error instanceof SyntaxError || codeOf(error) === 'ENOENT') return null;
+    throw error;
+  }
+}
+
+function textOf(value: unknown): string | null {
+  return typeof value === 'string' ? value : null;
+}
+
+/** `unknown`: only a longer look at the directory tells. */
+export type Presence = 'alive' | 'gone' | 'unknown';
+
+/**
+ * @param isAlone the kernel has given the directory to `self`, on a file system that only this machine uses:
+ * no owner that has the lock of the kernel, too, can be alive.
+ */
+export async function presenceOf(
+  owner: Owner | null,
+  self: Owner,
+  isAlone: boolean,
+): Promise<Presence> {
+  // Nobody writes half a LOCK: a power cut left it.
+  if (owner === null) return isAlone ? 'gone' : 'unknown';
+  if (couldSee(owner, self)) {
+    if (await isRunning(owner)) {
+      // A number without a start time may belong to another process by now.
+      const isCertain = owner.startTime !== '' || owner.pidNamespace === null;
+      return isCertain ? 'alive' : 'unknown';
+    }
+    if (owner.pidNamespace !== null || self.pidNamespace === '') return 'gone';
+  }
+  // An owner of c32f520 has no lock of the kernel: if it is in another container, nothing here shows it.
+  return isAlone && owner.hasKernelLock !== false ? 'gone' : 'unknown';
+}
+
+/** Whether the process would be among those that `self` sees. */
+export function couldSee(owner: Owner, self: Owner): boolean {
+  if (owner.bootId !== self.bootId) return false;
+  return owner.pidNamespace === null || owner.pidNamespace === self.pidNamespace;
+}
+
+async function isRunning(owner: Owner): Promise<boolean> {
+  if (owner.startTime !== '') return (await readStartTime(owner.pid)) === owner.startTime;
+  try {
+    process.kill(owner.pid, 0);
+    return true;
+  } catch (error) {
+    if (codeOf(error) === 'ESRCH') return false;
+    if (codeOf(error) === 'EPERM') return true;
+    throw error;
+  }
+}
+
+/** For a sentence that goes on with "is using it". */
+export function nameOf(owner: Owner, self: Owner): string {
+  const { pid, host, since, pidNamespace } = owner;
+  const isElsewhere = host !== null && host !== self.host;
+  const details = [
+    isElsewhere ? `on host ${host}` : null,
+    couldSee(owner, self) ? null : `in pid namespace ${pidNamespace ?? 'unknown'}, not ours`,
+    since === null ? null : `since ${since}`,
+  ].filter((each) => each !== null);
+  return details.length === 0 ? `process ${pid}` : `process ${pid} (${details.join(', ')})`;
+}
+
+async function readPidNamespace(): Promise<string> {
+  try {
+    return await readlink('/proc/self/ns/pid');
+  } catch (error) {
+    if (codeOf(error) === 'UNKNOWN') throw error;
+    return '';
+  }
+}
+
+/** @returns null when there is no such process, or no /proc. */
+async function readStartTime(pid: number): Promise<string | null> {
+  const text = await readIfThere(`/proc/${pid}/stat`);
+  if (text === null) return null;
+  const afterName = text.slice(text.lastIndexOf(')') + 2).split(' ');
+  return afterName[START_TIME_FIELD - FIELDS_UP_TO_NAME - 1] ?? null;
+}
+
+async function readIfThere(path: string): Promise<string | null> {
+  try {
+    return await readFile(path, 'utf8');
+  } catch (error) {
+    // ESRCH: the process ended between opening and reading its file.
+    if (codeOf(error) === 'ENOENT' || codeOf(error) === 'ESRCH') return null;
+    throw error;
+  }
+}

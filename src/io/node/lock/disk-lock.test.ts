@@ -1,0 +1,188 @@
+import assert from 'node:assert/strict';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { after, test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { openCountOf } from '../../../../test/open-files.ts';
+import { FatalError } from '../../../base/errors.ts';
+import { collectGarbage } from '../collect-garbage.ts';
+import { lockDirectory } from './disk-lock.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'mq-raft-lock-'));
+const children: ChildProcess[] = [];
+let directoryCount = 0;
+after(() => {
+  for (const child of children) child.kill('SIGKILL');
+  rmSync(root, { recursive: true });
+});
+
+function newDirectory(): string {
+  const directory = join(root, String(++directoryCount));
+  mkdirSync(directory);
+  return directory;
+}
+
+/** Another process that locks the directory, says how that went, and stays. */
+async function lockElsewhere(directory: string): Promise<{ child: ChildProcess; said: string }> {
+  const module = new URL('./disk-lock.js', import.meta.url).href;
+  const script = `
+    import { lockDirectory } from ${JSON.stringify(module)};
+    try {
+      await lockDirectory(${JSON.stringify(directory)});
+      console.log('locked');
+    } catch (error) {
+      console.log(error.reason + ': ' + error.message);
+    }
+    setInterval(() => {}, 1000);`;
+  const child = spawn(process.execPath, ['--input-type=module', '-e', script], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  children.push(child);
+  const [said] = await once(createInterface({ input: child.stdout! }), 'line');
+  return { child, said };
+}
+
+async function killed(child: ChildProcess): Promise<void> {
+  const exit = once(child, 'exit');
+  child.kill('SIGKILL');
+  await exit;
+}
+
+test('a directory that another process has is refused, naming the process and the directory', async () => {
+  const directory = newDirectory();
+  const { child, said } = await lockElsewhere(directory);
+  assert.equal(said, 'locked');
+  await assert.rejects(lockDirectory(directory), (error) => {
+    assert.ok(error instanceof FatalError);
+    assert.equal(error.reason, 'directoryLocked');
+    const { since } = JSON.parse(readFileSync(join(directory, 'LOCK'), 'utf8'));
+    const who = `process ${child.pid} (since ${since})`;
+    assert.equal(error.message, `Cannot lock ${directory}: ${who} is using it`);
+    return true;
+  });
+  await killed(child);
+  const lock = await lockDirectory(directory);
+  assert.equal(JSON.parse(readFileSync(join(directory, 'LOCK'), 'utf8')).pid, process.pid);
+  await lock.release();
+  assert.deepEqual(readdirSync(directory), []);
+});
+
+test('of several processes that find the lock of a dead one, exactly one wins', async () => {
+  const directory = newDirectory();
+  const first = await lockElsewhere(directory);
+  assert.equal(first.said, 'locked');
+  await killed(first.child);
+  const racers = await Promise.all([1, 2, 3, 4].map(() => lockElsewhere(directory)));
+  const winners = racers.filter(({ said }) => said === 'locked');
+  assert.equal(winners.length, 1, racers.map(({ said }) => said).join('; '));
+  for (const { said } of racers) assert.match(said, /^(locked|directoryLocked: )/);
+});
+
+test('the file alone keeps others away from a live owner', async () => {
+  // As seen from another network namespace, where the socket of the owner is invisible.
+  const directory = newDirectory();
+  const other = newDirectory();
+  const { said } = await lockElsewhere(other);
+  assert.equal(said, 'locked');
+  writeFileSync(join(directory, 'LOCK'), readFileSync(join(other, 'LOCK')));
+  await assert.rejects(lockDirectory(directory), { reason: 'directoryLocked' });
+});
+
+const stale = [
+  { name: 'a process of another boot', text: '{"pid":1,"bootId":"other","startTime":"1"}' },
+  { name: 'a process id in use by a younger process', text: '' },
+  { name: 'nobody, being empty after a power cut', text: '' },
+  { name: 'nobody, being cut off', text: '{"pid":12' },
+];
+
+for (const { name, text } of stale) {
+  test(`a lock file of ${name} is taken over`, async () => {
+    const directory = newDirectory();
+    const bootId = readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim();
+    const younger = JSON.stringify({ pid: process.pid, bootId, startTime: '1' });
+    writeFileSync(join(directory, 'LOCK'), name.includes('younger') ? younger : text);
+    const lock = await lockDirectory(directory);
+    await lock.release();
+  });
+}
+
+test('what killed processes left is cleared away', async () => {
+  const directory = newDirectory();
+  writeFileSync(join(directory, 'LOCK'), '');
+  writeFileSync(join(directory, 'LOCK.17.0123456789abcdef'), '');
+  mkdirSync(join(directory, 'LOCK.takeover'));
+  const lock = await lockDirectory(directory);
+  assert.deepEqual(readdirSync(directory), ['LOCK']);
+  await lock.release();
+  assert.deepEqual(readdirSync(directory), []);
+});
+
+test('a lock that its caller has dropped is held all the same', async () => {
+  const directory = newDirectory();
+  const dropped = new WeakRef(await lockDirectory(directory));
+  await setImmediate();
+  // The collection itself does not keep the process alive.
+  const alive = setInterval(() => {}, 10);
+  await new Promise<void>(collectGarbage);
+  clearInterval(alive);
+  assert.equal(openCountOf(directory), 1);
+  await dropped.deref()?.release();
+  assert.equal(openCountOf(directory), 0);
+});
+
+test('a release that fails still closes its files', async () => {
+  const directory = newDirectory();
+  const lock = await lockDirectory(directory);
+  const [path, moved] = [join(directory, 'LOCK'), join(directory, 'moved')];
+  renameSync(path, moved);
+  symlinkSync(path, path);
+  await assert.rejects(lock.release(), { code: 'ELOOP' });
+  assert.deepEqual([directory, moved].map(openCountOf), [0, 0]);
+});
+
+test('nothing is acknowledged once another process has put its LOCK there', async () => {
+  const directory = newDirectory();
+  const module = new URL('../disk/node-disk.js', import.meta.url).href;
+  const script = `
+    import { renameSync, writeFileSync } from 'node:fs';
+    import { NodeDisk } from ${JSON.stringify(module)};
+    process.on('unhandledRejection', (error) => {
+      console.log(error.reason);
+      process.exit();
+    });
+    const directory = ${JSON.stringify(directory)};
+    const disk = new NodeDisk();
+    await disk.lock(directory);
+    await disk.writeFile(directory + '/log', new Uint8Array(10));
+    const writer = disk.openLogWriter({ onFail: console.log, onSync: () => {} });
+    const file = writer.open(directory + '/log');
+    const write = (onDone) => {
+      const writes = [{ file, position: 0, bytes: new Uint8Array(10) }];
+      writer.submit({ writes, sync: 'group', note: null, onDone });
+    };
+    write(() => {
+      console.log('acknowledged');
+      writeFileSync(directory + '/other', '{"pid":1,"bootId":"x","startTime":"1"}');
+      renameSync(directory + '/other', directory + '/LOCK');
+      write(() => console.log('acknowledged again'));
+    });`;
+  const child = spawn(process.execPath, ['--input-type=module', '-e', script], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
+  children.push(child);
+  const said = (await child.stdout.toArray()).join('');
+  assert.equal(said, 'acknowledged\ndirectoryLocked\n');
+});

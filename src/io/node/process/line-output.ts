@@ -1,0 +1,128 @@
+/**
+ * Standard output or standard error of a server. Neither may stop the service: the reader of a pipe may not
+ * read, a terminal may be held by Ctrl-S, the disk of a log file may be full. What cannot be written now waits
+ * in memory; when that is full, lines are dropped and counted until everything that waits is written.
+ */
+import { constants, fstatSync, openSync, writeSync } from 'node:fs';
+import { MIB } from '../../../base/sizes.ts';
+
+export const STDOUT = 1;
+export const STDERR = 2;
+
+export const WAITING_SIZE_BYTES_MAX = MIB;
+const RETRY_MS = 100;
+/** An end of the process waits so long for a reader. */
+const END_MS_MAX = 1_000;
+const END_PAUSE_MS = 5;
+
+export interface LineOutputOptions {
+  /** Everything that waited is written, and so many lines are missing behind it. */
+  readonly onGap?: (lineCount: number) => void;
+}
+
+export class LineOutput {
+  readonly #fd: number;
+  readonly #onGap: (lineCount: number) => void;
+  /** The first one may be written in part. */
+  readonly #waiting: Uint8Array[] = [];
+  #waitingBytes = 0;
+  #droppedCount = 0;
+  /** Part of `droppedCount`, not told yet. */
+  #gapLineCount = 0;
+  #retry: NodeJS.Timeout | null = null;
+
+  constructor(fd: number, { onGap = () => undefined }: LineOutputOptions = {}) {
+    this.#fd = withoutWaiting(fd);
+    this.#onGap = onGap;
+  }
+
+  /** Since the start of the process. */
+  get droppedCount(): number {
+    return this.#droppedCount;
+  }
+
+  /** @param line with its newline */
+  write(line: string): void {
+    const bytes = Buffer.from(line);
+    const isFull = this.#waitingBytes + bytes.length > WAITING_SIZE_BYTES_MAX;
+    if (isFull || this.#gapLineCount > 0) {
+      this.#droppedCount++;
+      this.#gapLineCount++;
+      return;
+    }
+    this.#append(bytes);
+    if (this.#retry === null) this.#writeOrRetry();
+  }
+
+  /** For the end of the process: blocks until all is written, but not for long; then drops the rest. */
+  end(lastLine = ''): void {
+    this.#append(Buffer.from(lastLine));
+    const endAtMs = performance.now() + END_MS_MAX;
+    const pause = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+    while (!this.#writeWaiting() && performance.now() < endAtMs) {
+      Atomics.wait(pause, 0, 0, END_PAUSE_MS);
+    }
+    this.#waiting.length = 0;
+    this.#waitingBytes = 0;
+  }
+
+  #append(bytes: Uint8Array): void {
+    this.#waiting.push(bytes);
+    this.#waitingBytes += bytes.length;
+  }
+
+  #writeOrRetry(): void {
+    this.#retry = null;
+    if (!this.#writeWaiting()) {
+      this.#retry = setTimeout(() => this.#writeOrRetry(), RETRY_MS).unref();
+      return;
+    }
+    const lineCount = this.#gapLineCount;
+    this.#gapLineCount = 0;
+    if (lineCount > 0) this.#onGap(lineCount);
+  }
+
+  /** @returns whether nothing waits any more */
+  #writeWaiting(): boolean {
+    for (let bytes = this.#waiting[0]; bytes !== undefined; bytes = this.#waiting[0]) {
+      const writtenBytes = writeNow(this.#fd, bytes);
+      this.#waitingBytes -= writtenBytes;
+      if (writtenBytes === bytes.length) this.#waiting.shift();
+      else this.#waiting[0] = bytes.subarray(writtenBytes);
+      if (writtenBytes < bytes.length) return false;
+    }
+    return true;
+  }
+}
+
+/**
+ * The same file, opened for writing without waiting. Opened anew, because processes that share an open file
+ * share its flags: another one could make it wait again, and would itself meet errors that it does not expect.
+ */
+export function withoutWaiting(fd: number): number {
+  // A regular file has no reader to wait for; opened anew it would be written from its beginning.
+  if (fstatSync(fd).isFile()) return fd;
+  const { O_WRONLY, O_NONBLOCK, O_NOCTTY } = constants;
+  try {
+    return openSync(`/proc/self/fd/${fd}`, O_WRONLY | O_NONBLOCK | O_NOCTTY);
+  } catch (error) {
+    if (!isSystemError(error)) throw error;
+    // A socket, a pipe of another user, or no Linux. Node's own stream makes pipes and sockets not wait.
+    void (fd === STDOUT ? process.stdout : process.stderr);
+    return fd;
+  }
+}
+
+function writeNow(fd: number, bytes: Uint8Array): number {
+  try {
+    return writeSync(fd, bytes);
+  } catch (error) {
+    // Full, gone, or broken: whatever it is, it may pass, and the service does not depend on it.
+    if (!isSystemError(error)) throw error;
+    return 0;
+  }
+}
+
+function isSystemError(error: unknown): boolean {
+  return error instanceof Error && 'syscall' in error;
+}

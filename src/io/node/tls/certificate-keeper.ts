@@ -1,0 +1,209 @@
+/**
+ * The certificate of this process while it runs. Files are read again and again, because whoever renews them
+ * tells nobody; a self-made one is kept in a folder, so that it stays the same from start to start.
+ */
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { join } from 'node:path';
+import type { Clock, Timer } from '../../clock.ts';
+import { type CertificatePair, createSelfSigned } from '../../x509.ts';
+import {
+  CertificateProblem,
+  type PemFile,
+  readCertificatePair,
+  type ServerCertificate,
+} from './certificate-pair.ts';
+import type { CertificateSource } from './tls-door.ts';
+
+const DAY_MS = 86_400_000;
+export const REREAD_PERIOD_MS = 10_000;
+export const EXPIRY_WARNING_MS = 30 * DAY_MS;
+const SELF_MADE_VALIDITY_MS = 730 * DAY_MS;
+/** The clock of a client may be behind ours. */
+const CLOCK_SKEW_MS = DAY_MS;
+const CERT_FILE = 'cert.pem';
+const KEY_FILE = 'key.pem';
+/** Only the user of this process. */
+const [FOLDER_MODE, KEY_MODE] = [0o700, 0o600];
+
+export type CertificateOrigin =
+  | { readonly kind: 'files'; readonly certPath: string; readonly keyPath: string }
+  | {
+      readonly kind: 'selfMade';
+      /** null: it lasts as long as the process. */
+      readonly folder: string | null;
+      /** Besides those of this machine. */
+      readonly hosts: readonly string[];
+    };
+
+export type CertificateEvent =
+  | { readonly kind: 'made'; readonly folder: string | null; readonly hosts: readonly string[] }
+  | { readonly kind: 'notKept'; readonly folder: string; readonly why: string }
+  | { readonly kind: 'changed'; readonly expiresAtMs: number }
+  /** The files have changed to something that cannot be used: the old certificate stays. */
+  | { readonly kind: 'refused'; readonly why: string }
+  | { readonly kind: 'expiring'; readonly expiresAtMs: number };
+
+export interface CertificateKeeperOptions {
+  readonly origin: CertificateOrigin;
+  readonly clock: Clock;
+  readonly onEvent: (event: CertificateEvent) => void;
+}
+
+export class CertificateKeeper implements CertificateSource {
+  readonly #options: CertificateKeeperOptions;
+  readonly #listeners = new Set<(pair: CertificatePair) => void>();
+  #current: ServerCertificate;
+  /** A self-made one that is in no file yet. */
+  #isLoose = false;
+  #mayWrite = false;
+  #refusedWhy = '';
+  #warnedAtMs = Number.NEGATIVE_INFINITY;
+  /** null: nothing has been read yet. */
+  #timer: Timer | null = null;
+
+  /** @throws CertificateProblem when the files cannot be used */
+  constructor(options: CertificateKeeperOptions) {
+    this.#options = options;
+    this.#current = this.#read();
+    this.#warn();
+    this.#timer = this.#later();
+  }
+
+  get current(): ServerCertificate {
+    return this.#current;
+  }
+
+  onChange(listener: (pair: CertificatePair) => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /**
+   * A self-made certificate goes into its folder, from now on. Not earlier than the directory above is made and
+   * durable, which is the business of the store.
+   */
+  keep(): void {
+    this.#mayWrite = true;
+    const { origin, onEvent } = this.#options;
+    if (!this.#isLoose || origin.kind === 'files' || origin.folder === null) return;
+    const { folder } = origin;
+    const why = writePair(folder, this.#current);
+    if (why !== null) onEvent({ kind: 'notKept', folder, why });
+    this.#isLoose = false;
+  }
+
+  /** Looks at the files now. */
+  refresh(): void {
+    try {
+      const next = this.#read();
+      this.#refusedWhy = '';
+      if (next.cert !== this.#current.cert || next.key !== this.#current.key) this.#change(next);
+      if (this.#mayWrite) this.keep();
+    } catch (error) {
+      if (!(error instanceof CertificateProblem)) throw error;
+      // Once for each problem, not every ten seconds.
+      if (error.message !== this.#refusedWhy) {
+        this.#options.onEvent({ kind: 'refused', why: error.message });
+      }
+      this.#refusedWhy = error.message;
+    }
+    this.#warn();
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+  }
+
+  #later(): Timer {
+    return this.#options.clock.setTimer(REREAD_PERIOD_MS, () => {
+      this.refresh();
+      this.#timer = this.#later();
+    });
+  }
+
+  #change(next: ServerCertificate): void {
+    this.#current = next;
+    for (const listener of this.#listeners) listener(next);
+    this.#options.onEvent({ kind: 'changed', expiresAtMs: next.expiresAtMs });
+  }
+
+  #warn(): void {
+    const nowMs = this.#options.clock.wallMs();
+    const { expiresAtMs } = this.#current;
+    if (expiresAtMs - nowMs > EXPIRY_WARNING_MS || nowMs - this.#warnedAtMs < DAY_MS) return;
+    this.#warnedAtMs = nowMs;
+    this.#options.onEvent({ kind: 'expiring', expiresAtMs });
+  }
+
+  #read(): ServerCertificate {
+    const { origin, clock } = this.#options;
+    if (origin.kind === 'files') {
+      return readCertificatePair(readPem(origin.certPath), readPem(origin.keyPath));
+    }
+    const nowMs = clock.wallMs();
+    const kept = this.#timer === null ? keptIn(origin.folder) : this.#current;
+    const isGood = kept !== null && kept.expiresAtMs - nowMs > EXPIRY_WARNING_MS;
+    return isGood ? kept : this.#make(origin, nowMs);
+  }
+
+  #make(
+    { folder, hosts: others }: Extract<CertificateOrigin, { kind: 'selfMade' }>,
+    nowMs: number,
+  ): ServerCertificate {
+    const hosts = [...new Set(['localhost', hostname(), ...others, '127.0.0.1', '::1'])];
+    const expiresAtMs = nowMs + SELF_MADE_VALIDITY_MS;
+    const pair = createSelfSigned({
+      hosts,
+      validFromMs: nowMs - CLOCK_SKEW_MS,
+      validToMs: expiresAtMs,
+    });
+    this.#isLoose = true;
+    this.#options.onEvent({ kind: 'made', folder, hosts });
+    return { ...pair, expiresAtMs };
+  }
+}
+
+/** @throws CertificateProblem */
+export function readPem(path: string): PemFile {
+  try {
+    return { path, bytes: readFileSync(path) };
+  } catch (error) {
+    const { message } = systemError(error);
+    throw new CertificateProblem(`${path} cannot be read: ${message}`, { cause: error });
+  }
+}
+
+/** null: none, or one that was half written. */
+function keptIn(folder: string | null): ServerCertificate | null {
+  if (folder === null) return null;
+  try {
+    return readCertificatePair(readPem(join(folder, CERT_FILE)), readPem(join(folder, KEY_FILE)));
+  } catch (error) {
+    if (!(error instanceof CertificateProblem)) throw error;
+    return null;
+  }
+}
+
+/** @returns why not; null: it is kept */
+function writePair(folder: string, { cert, key }: CertificatePair): string | null {
+  try {
+    mkdirSync(folder, { recursive: true, mode: FOLDER_MODE });
+    for (const [name, text] of [
+      [KEY_FILE, key],
+      [CERT_FILE, cert],
+    ] as const) {
+      const path = join(folder, name);
+      writeFileSync(`${path}.new`, text, { mode: KEY_MODE });
+      renameSync(`${path}.new`, path);
+    }
+    return null;
+  } catch (error) {
+    return systemError(error).message;
+  }
+}
+
+function systemError(error: unknown): Error {
+  if (error instanceof Error && 'code' in error) return error;
+  throw error;
+}

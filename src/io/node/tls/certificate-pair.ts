@@ -1,0 +1,125 @@
+/**
+ * A certificate and its key as people have them in files: with a byte order mark, with line ends of Windows, the
+ * chain in any order, both in one file, keys of every kind. What cannot be used is told by its cause.
+ */
+import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
+import { createSecureContext } from 'node:tls';
+import type { CertificatePair } from '../../x509.ts';
+
+export interface ServerCertificate extends CertificatePair {
+  readonly expiresAtMs: number;
+}
+
+/** `message` is a sentence that names the file and the cause. */
+export class CertificateProblem extends Error {
+  override readonly name = 'CertificateProblem';
+}
+
+export interface PemFile {
+  readonly path: string;
+  readonly bytes: Buffer;
+}
+
+const CERTIFICATE = 'CERTIFICATE';
+
+/** @throws CertificateProblem */
+export function readCertificatePair(certFile: PemFile, keyFile: PemFile): ServerCertificate {
+  const certBlocks = blocksOf(certFile);
+  const keyBlocks = blocksOf(keyFile);
+  const chain = certBlocks.filter(isCertificate).map((block) => certificateOf(certFile, block));
+  const keyBlock = keyBlocks.find(isKey);
+  if (chain.length === 0 && certBlocks.some(isKey) && keyBlocks.some(isCertificate)) {
+    throw new CertificateProblem(
+      `${certFile.path} holds the key and ${keyFile.path} the certificate: they are swapped`,
+    );
+  }
+  if (chain.length === 0) throw lacking(certFile, 'certificate', certBlocks);
+  if (keyBlock === undefined) throw lacking(keyFile, 'private key', keyBlocks);
+  const key = keyOf(keyFile, keyBlock);
+  const own = chain.find((certificate) => certificate.checkPrivateKey(key));
+  if (own === undefined) {
+    throw new CertificateProblem(
+      `The key in ${keyFile.path} does not belong to the certificate in ${certFile.path}`,
+    );
+  }
+  // TLS sends the own certificate first.
+  const ordered = [own, ...chain.filter((certificate) => certificate !== own)];
+  const pair = {
+    cert: ordered.map((certificate) => certificate.toString()).join(''),
+    key: key.export({ type: 'pkcs8', format: 'pem' }).toString(),
+  };
+  requireUsable(pair, certFile);
+  return { ...pair, expiresAtMs: Date.parse(own.validTo) };
+}
+
+/** Certificates of a file with authorities. @throws CertificateProblem */
+export function readAuthorities(file: PemFile): readonly string[] {
+  const blocks = blocksOf(file);
+  const found = blocks.filter(isCertificate).map((block) => certificateOf(file, block).toString());
+  if (found.length === 0) throw lacking(file, 'certificate', blocks);
+  return found;
+}
+
+interface Block {
+  readonly label: string;
+  readonly text: string;
+}
+
+const isCertificate = ({ label }: Block): boolean =>
+  label === CERTIFICATE || label === `X509 ${CERTIFICATE}` || label === `TRUSTED ${CERTIFICATE}`;
+const isKey = ({ label }: Block): boolean => label.endsWith('PRIVATE KEY');
+
+function blocksOf({ bytes }: PemFile): readonly Block[] {
+  const text = textOf(bytes).replaceAll('\r\n', '\n').replaceAll('\r', '\n');
+  const pattern = /-----BEGIN ([A-Z0-9 ]+)-----[\s\S]*?-----END \1-----/g;
+  return [...text.matchAll(pattern)].map(([block, label = '']) => ({ label, text: `${block}\n` }));
+}
+
+/** Editors and shells of Windows write UTF-16 with a byte order mark. */
+function textOf(bytes: Buffer): string {
+  const isWide = bytes[0] === 0xff && bytes[1] === 0xfe;
+  return bytes.toString(isWide ? 'utf16le' : 'utf8');
+}
+
+function certificateOf({ path }: PemFile, { text }: Block): X509Certificate {
+  try {
+    return new X509Certificate(text);
+  } catch (error) {
+    throw unusable(`A certificate in ${path} cannot be read`, error);
+  }
+}
+
+function keyOf({ path }: PemFile, { label, text }: Block): KeyObject {
+  if (label.startsWith('ENCRYPTED') || text.includes('Proc-Type: 4,ENCRYPTED')) {
+    throw new CertificateProblem(
+      `The key in ${path} is encrypted, and nobody is there to type a passphrase: write it without one, with ` +
+        `\`openssl pkey -in ${path} -out plain.key\`, and let only the user of this process read it`,
+    );
+  }
+  try {
+    return createPrivateKey(text);
+  } catch (error) {
+    throw unusable(`The key in ${path} cannot be read`, error);
+  }
+}
+
+/** OpenSSL refuses some pairs only when they are to be used, for example those with very short keys. */
+function requireUsable(pair: CertificatePair, { path }: PemFile): void {
+  try {
+    createSecureContext({ ...pair, ca: [] });
+  } catch (error) {
+    throw unusable(`The certificate in ${path} cannot be used`, error);
+  }
+}
+
+function unusable(what: string, error: unknown): CertificateProblem {
+  if (!(error instanceof Error)) throw error;
+  return new CertificateProblem(`${what}: ${error.message}`, { cause: error });
+}
+
+function lacking({ path, bytes }: PemFile, what: string, blocks: readonly Block[]) {
+  if (bytes.byteLength === 0) return new CertificateProblem(`${path} is empty`);
+  const labels = blocks.map(({ label }) => label).join(', ');
+  const found = labels === '' ? 'nothing in PEM (-----BEGIN ...)' : `only ${labels}`;
+  return new CertificateProblem(`${path} has no ${what}: there is ${found}`);
+}

@@ -1,0 +1,26 @@
+/** What the leader finds out about the subscriptions of consumers, as log lines. */
+import { unreachable } from '../../../base/assert.ts';
+import type { SubscriptionEvent } from '../../../broker/group/consume/subscriptions.ts';
+import type { Logger } from '../../process/logger.ts';
+
+export function logSubscriptionEvent(logger: Logger, event: SubscriptionEvent): void {
+  const { kind, group, topic } = event;
+  switch (kind) {
+    case 'mixed': {
+      const [one, other] = event.subscribers;
+      logger.warn(
+        { event: 'consumer.subscriptions_differ', group, topic, subscribers: event.subscribers },
+        `Clients ${one.clientId} and ${other.clientId} of one group have different filters: each skips messages of the other`,
+      );
+      return;
+    }
+    case 'unwanted':
+      logger.warn(
+        { event: 'consumer.tag_unwanted', group, topic, tag: event.tag },
+        'Unacknowledged messages that the group no longer asks for become dead letters',
+      );
+      return;
+    default:
+      unreachable(kind);
+  }
+}

@@ -1,0 +1,168 @@
+/** The page of a broker: its files, and where it asks. */
+
+import { randomBytes } from 'node:crypto';
+import { readFileSync } from 'node:fs';
+import type { WholeCluster } from '../../../broker/cluster/whole-cluster.ts';
+import type { ReadableBodies } from '../../../broker/front/bodies/readable-bodies.ts';
+import { parseHostPort } from '../../../broker/front/grpc/addresses.ts';
+import type {
+  AdminCallOptions,
+  PageFile,
+  PageSources,
+} from '../../../broker/front/http/api/page-sources.ts';
+import type { Admin } from '../../../broker/group/admin/admin.ts';
+import { AdminClient, createAdminCallClient } from '../../../client/admin-client.ts';
+import { createBrokerCallClient } from '../../../client/broker-call-client.ts';
+import { clusterAudit } from '../../../client/cluster-audit.ts';
+import { type ClusterStatus, clusterStatus } from '../../../client/cluster-status.ts';
+import { MqClient } from '../../../client/mq-client.ts';
+import { NodeDirectory, NoNodesKnown } from '../../../client/node-directory.ts';
+import type { Clock } from '../../../io/clock.ts';
+import {
+  AdminError,
+  type AdminRequest,
+  type AdminResponse,
+  isChange,
+  NO_OPTIONS,
+} from '../../../protocol/admin/admin.ts';
+import type { NodeAddresses } from '../../../replica/replica.ts';
+import { VERSION } from '../../process/version.ts';
+import type { BrokerOptions } from '../broker-options.ts';
+
+const FILES = {
+  'index.html': 'text/html; charset=utf-8',
+  'page.js': 'text/javascript; charset=utf-8',
+  'page.css': 'text/css; charset=utf-8',
+  'icon.svg': 'image/svg+xml',
+} as const;
+
+const TOKEN_BYTES = 18;
+
+export interface PageTools {
+  readonly cluster: WholeCluster;
+  readonly admin: Pick<Admin, 'answer'>;
+  /** Finds all nodes by the name servers. */
+  readonly client: MqClient;
+  readonly clock: Clock;
+  readonly bodies: ReadableBodies;
+  readonly addresses: NodeAddresses;
+}
+
+export interface OpenPage extends PageSources {
+  close(): void;
+}
+
+export function openPage(options: BrokerOptions, tools: PageTools): OpenPage {
+  const { admin, addresses, bodies, clock, cluster } = tools;
+  const { clusterId, groupId, nodeId } = options;
+  const nodes = new OtherNodes(groupId, tools);
+  return {
+    bodies,
+    clock,
+    cluster,
+    files: pageFiles(),
+    identity: { nodeId, groupId, clusterId, version: VERSION },
+    token: randomBytes(TOKEN_BYTES).toString('base64url'),
+    hostNames: Object.values(addresses).flatMap((address) => parseHostPort(address)?.host ?? []),
+    status: () => nodes.status(),
+    audit: async (query) => {
+      const { groups } = await nodes.status();
+      return clusterAudit(
+        tools.client,
+        groups.flatMap((group) => group.nodes),
+        query,
+      );
+    },
+    administer: async (group, request, asked) => {
+      if (group !== groupId) return nodes.administer(group, request, asked);
+      const { change = NO_OPTIONS, stale = false, timeoutMs: remainingMs } = asked;
+      const call = { remainingMs, hops: 0, stale, request, options: change };
+      const reply = await admin.answer(call, new AbortController().signal);
+      if (reply.kind === 'answer') return reply.response;
+      if (reply.kind === 'failure') throw new AdminError(reply.code, reply.message);
+      throw new AdminError('timeout', `No node leads in term ${reply.term}.`);
+    },
+    close: () => nodes.close(),
+  };
+}
+
+/** What only other nodes know. */
+class OtherNodes {
+  readonly #groupId: string;
+  readonly #tools: PageTools;
+  /** Knows this node, and by it the others of its group: for when no name server answers. */
+  readonly #alone: MqClient;
+  readonly #admins = new Map<string, AdminClient>();
+
+  constructor(groupId: string, tools: PageTools) {
+    this.#groupId = groupId;
+    this.#tools = tools;
+    const { addresses, clock } = tools;
+    const self = { nodeId: null, ...addresses };
+    const directory = new NodeDirectory({ nameServers: [], endpoints: [self], clock });
+    const connect = createBrokerCallClient;
+    this.#alone = new MqClient({ directory, connect, clock, timeoutMs: 0 });
+  }
+
+  async status(): Promise<ClusterStatus> {
+    const found = await this.#statusByNames();
+    if (found.groups.some(({ group }) => group === this.#groupId)) return found;
+    const own = await clusterStatus(this.#alone);
+    return { groups: [...own.groups, ...found.groups], nameServers: found.nameServers };
+  }
+
+  async #statusByNames(): Promise<ClusterStatus> {
+    const { client } = this.#tools;
+    try {
+      return await clusterStatus(client);
+    } catch (error) {
+      if (!(error instanceof NoNodesKnown)) throw error;
+      return { groups: [], nameServers: client.directory.nameServerReports };
+    }
+  }
+
+  async administer(
+    group: string,
+    request: AdminRequest,
+    { change = NO_OPTIONS, stale = false, timeoutMs }: AdminCallOptions,
+  ): Promise<AdminResponse> {
+    const admin = this.#adminOf(group);
+    const options = { signal: new AbortController().signal, stale, timeoutMs };
+    try {
+      if (isChange(request)) return await admin.change(request, change, options);
+      if (request.kind !== 'join') return await admin.question(request, options);
+    } catch (error) {
+      if (!(error instanceof NoNodesKnown)) throw error;
+      throw new AdminError('timeout', error.message, { cause: error });
+    }
+    throw new AdminError('badRequest', 'A new process asks to join by itself.');
+  }
+
+  close(): void {
+    this.#alone.close();
+    for (const admin of this.#admins.values()) admin.close();
+  }
+
+  #adminOf(group: string): AdminClient {
+    const known = this.#admins.get(group);
+    if (known !== undefined) return known;
+    const { client, clock, cluster } = this.#tools;
+    if (!cluster.groups.includes(group)) {
+      throw new AdminError('badRequest', `There is no broker group ${group}.`);
+    }
+    const { directory } = client;
+    const connect = createAdminCallClient;
+    const made = new AdminClient({ directory, connect, clock, group, timeoutMs: 0 });
+    this.#admins.set(group, made);
+    return made;
+  }
+}
+
+/** They are made with the program (tools/build-page.mjs). */
+function pageFiles(): ReadonlyMap<string, PageFile> {
+  const files = Object.entries(FILES).map(([name, contentType]): [string, PageFile] => {
+    const body = readFileSync(new URL(`../../../page/${name}`, import.meta.url));
+    return [name === 'index.html' ? '/' : `/${name}`, { contentType, body }];
+  });
+  return new Map(files);
+}

@@ -1,0 +1,155 @@
+/** The port for peers, forwarding and administration, and what other members are given there. */
+import {
+  type Server,
+  ServerCredentials,
+  type ServerDuplexStream,
+  type ServiceDefinition,
+  status,
+  type UntypedServiceImplementation,
+} from '@grpc/grpc-js';
+import { FatalError } from '../../../base/errors.ts';
+import { MIB } from '../../../base/sizes.ts';
+import { brokerService } from '../../../broker/cluster/broker-service.ts';
+import type { Gateway } from '../../../broker/cluster/gateway.ts';
+import { BrokerError } from '../../../broker/common/broker-api.ts';
+import type { AccessGate } from '../../../broker/front/access/access-gate.ts';
+import { askerOfCall } from '../../../broker/front/access/grpc-asker.ts';
+import type { Admin } from '../../../broker/group/admin/admin.ts';
+import { adminService } from '../../../broker/group/admin/admin-service.ts';
+import type { Clock } from '../../../io/clock.ts';
+import { type ConnectionDoor, createGrpcServer } from '../../../io/grpc-server.ts';
+import { FIRST_LEVEL } from '../../../protocol/wire/record-fields.ts';
+import { backupService } from '../../../replica/backup/backup-service.ts';
+import { FLOW_WINDOW_SIZE_BYTES } from '../../../replica/limits.ts';
+import {
+  type GrpcPeerTransport,
+  PEER_SERVER_OPTIONS,
+} from '../../../replica/peers/grpc-peer-transport.ts';
+import { repairService } from '../../../replica/repair/repair-service.ts';
+import type { RunningReplica } from '../../../replica/replica-options.ts';
+import { snapshotService } from '../../../replica/snapshot/snapshot-service.ts';
+import {
+  createFramedDoor,
+  type InboundStream,
+  type StreamHandlers,
+} from '../../../rpc/framed/framed-door.ts';
+import { sourceOf } from '../../../store/log/repair/repair-source.ts';
+import { exitWith } from '../../process/exit.ts';
+import type { Logger } from '../../process/logger.ts';
+import { logRepairServiceEvent } from '../logging/broker-logging.ts';
+
+/** A forwarded send of the largest message, with room for its envelope; peers need more, see there. */
+const REQUEST_SIZE_BYTES_MAX = 32 * MIB;
+
+/** One service of the port. */
+export interface PeerService {
+  readonly definition: ServiceDefinition;
+  readonly implementation: UntypedServiceImplementation;
+  /** The command line uses it too, so it needs no node certificate. */
+  readonly isForOperators?: boolean;
+}
+
+/** What other members are given: what they have lost of the log, and snapshots of derived state. */
+export function peerServices(
+  replica: RunningReplica,
+  verify: PeerService,
+  clock: Clock,
+  logger: Logger,
+): readonly PeerService[] {
+  const repairs = repairService({
+    source: sourceOf(replica.log, () => replica.status().commitIndex),
+    isUnderRepair: false,
+    clock,
+    pendingMs: () => replica.log.diskStats.oldestPendingMs(),
+    onEvent: (event) => logRepairServiceEvent(logger, event),
+    onFatal: exitWith,
+  });
+  const { snapshotAnswers, backups } = replica;
+  const always = [repairs, { ...verify, isForOperators: true }];
+  if (snapshotAnswers === null || backups === null) return always;
+  const snapshots = snapshotService(snapshotAnswers, exitWith);
+  return [
+    ...always,
+    snapshots,
+    { ...backupService(backups, clock, exitWith), isForOperators: true },
+  ];
+}
+
+/** What other nodes ask; the command line asks some of it too, for a super user. */
+export function forNodes(
+  access: AccessGate,
+  { definition, implementation, isForOperators = false }: PeerService,
+): UntypedServiceImplementation {
+  const guarded = Object.entries(implementation).map(([name, answer]) => {
+    const path = definition[name]?.path ?? name;
+    // A rejection is a bug and ends the process.
+    const guard = async (
+      call: ServerDuplexStream<unknown, unknown>,
+      ...rest: readonly unknown[]
+    ) => {
+      try {
+        const asker = askerOfCall(access, call);
+        if (isForOperators)
+          access.requireBulkRead(await access.onRaftPort(asker, FIRST_LEVEL), { kind: path });
+        else access.requireNode(asker, { kind: path });
+      } catch (error) {
+        if (!(error instanceof BrokerError)) throw error;
+        // grpc-js ends a call of any form with the code of an emitted error.
+        call.emit('error', { code: status.PERMISSION_DENIED, details: error.message });
+        return;
+      }
+      if (!call.cancelled) Reflect.apply(answer, implementation, [call, ...rest]);
+    };
+    return [name, guard];
+  });
+  return Object.fromEntries(guarded) as UntypedServiceImplementation;
+}
+
+export interface PeerPortTools {
+  readonly admin: Pick<Admin, 'answer'>;
+  readonly door: ConnectionDoor | null;
+  readonly access: AccessGate;
+}
+
+export async function listenForPeers(
+  address: string,
+  transport: GrpcPeerTransport,
+  gateway: Gateway,
+  others: readonly PeerService[],
+  { admin, door, access }: PeerPortTools,
+): Promise<Server> {
+  const guarded = (each: PeerService) => ({ ...each, implementation: forNodes(access, each) });
+  const streaming = [brokerService(gateway, access), guarded(transport.peerService())];
+  const server = createGrpcServer({
+    ...PEER_SERVER_OPTIONS,
+    'grpc.max_receive_message_length': REQUEST_SIZE_BYTES_MAX,
+    flowWindowSizeBytes: FLOW_WINDOW_SIZE_BYTES,
+    door: createFramedDoor(door, streamHandlersOf(streaming)),
+  });
+  for (const each of [...streaming, adminService(admin, access), ...others.map(guarded)]) {
+    server.addService(each.definition, each.implementation);
+  }
+  await new Promise<void>((resolve, reject) => {
+    server.bindAsync(address, ServerCredentials.createInsecure(), (error) => {
+      if (error === null) return resolve();
+      const sentence = `Cannot listen on ${address} for peers: ${error.message}. Is another broker running?`;
+      reject(new FatalError('addressInUse', sentence, { cause: error }));
+    });
+  });
+  transport.callPeers();
+  return server;
+}
+
+/** The bidirectional methods of the services, whose handlers must take an InboundStream. */
+function streamHandlersOf(services: readonly PeerService[]): StreamHandlers {
+  return new Map(
+    services.flatMap(({ definition, implementation }) =>
+      Object.entries(definition)
+        .filter(([, method]) => method.requestStream && method.responseStream)
+        .map(
+          ([name, { path }]) =>
+            [path, implementation[name] as (stream: InboundStream) => void] as const,
+        ),
+    ),
+  );
+}

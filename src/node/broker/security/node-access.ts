@@ -1,0 +1,146 @@
+/** Access control of a broker process: the key of its cluster, how it signs, and the gate behind its ports. */
+
+import { networkInterfaces } from 'node:os';
+import { FatalError } from '../../../base/errors.ts';
+import { BrokerError } from '../../../broker/common/broker-api.ts';
+import { type AccessEvent, AccessGate } from '../../../broker/front/access/access-gate.ts';
+import type { NodeSecurity } from '../../../broker/front/access/node-security.ts';
+import { BROKERS } from '../../../config/access-settings.ts';
+import { isLocalAddress } from '../../../config/common-settings.ts';
+import type { Clock } from '../../../io/clock.ts';
+import { DiskError } from '../../../io/disk.ts';
+import { NodeDisk } from '../../../io/node/disk/node-disk.ts';
+import { setNodeSigner } from '../../../io/node-channel.ts';
+import { parseAddressRange } from '../../../protocol/security/address-range.ts';
+import { signedHeaders } from '../../../protocol/security/signature.ts';
+import { searchAuditTrail } from '../../../store/offline/inspect/audit-search.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { readClusterKeys } from '../../process/cluster-key.ts';
+import { exitWith } from '../../process/exit.ts';
+import type { Logger } from '../../process/logger.ts';
+import type { BrokerOptions } from '../broker-options.ts';
+import { AuditTrail } from './audit-trail.ts';
+
+export interface NodeAccess {
+  /** @param state null: the node has none yet, and only other nodes are let in */
+  gate(state: Pick<DerivedState, 'access'> | null): AccessGate;
+  /** After the last request. */
+  close(): Promise<void>;
+}
+
+interface AccessTools {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly security: Pick<NodeSecurity, 'inForce' | 'refusal'>;
+}
+
+/** Before the first connection. @throws FatalError when the key cannot be used */
+export function openNodeAccess(
+  options: Pick<BrokerOptions, 'access' | 'directory' | Port>,
+  { clock, logger, security }: AccessTools,
+): NodeAccess {
+  const { keyPath } = options.access;
+  const keys = keyPath === null ? null : readClusterKeys(keyPath);
+  if (keys !== null) setNodeSigner(() => signedHeaders(keys.node, clock.wallMs()));
+  const { directory } = options;
+  const disk = new NodeDisk();
+  const trail = new AuditTrail({ directory, disk, clock, onFail: exitForAudit });
+  const onEvent = (event: AccessEvent): Promise<void> => {
+    logAccessEvent(logger, event);
+    return trail.add(event);
+  };
+  const nobody = { access: { user: () => null, users: () => [] } };
+  return {
+    gate: (state) =>
+      new AccessGate({
+        get mode() {
+          return security.inForce.accessMode;
+        },
+        get refusal() {
+          return security.refusal;
+        },
+        state: state ?? nobody,
+        keys,
+        clock,
+        onEvent,
+        adminFrom: options.access.adminFrom.flatMap((text) => parseAddressRange(text) ?? []),
+        isAdminFromBrokers: options.access.adminFrom.includes(BROKERS),
+        ownAddresses: ownAddresses(logger),
+        get requiresNodeCertificate() {
+          return security.inForce.tlsClientAuth === 'nodes';
+        },
+        searchAudit: (query) => searchAuditTrail(disk, directory, query).catch(reportUnreadable),
+      }),
+    close: () => trail.close(),
+  };
+}
+
+function ownAddresses(logger: Logger): readonly string[] {
+  try {
+    return Object.values(networkInterfaces()).flatMap((each = []) =>
+      each.map(({ address }) => address),
+    );
+  } catch (error) {
+    // A service sandbox without netlink sockets.
+    if (!(error instanceof Error && 'code' in error)) throw error;
+    logger.warn(
+      { event: 'access.no_interfaces', why: error.message },
+      'Cannot list network interfaces: only loopback counts as this machine',
+    );
+    return [];
+  }
+}
+
+function reportUnreadable(error: unknown): never {
+  if (!(error instanceof DiskError)) throw error;
+  throw new BrokerError('internal', `Cannot read the audit trail: ${error.message}`);
+}
+
+/** Nothing may happen of which there is no record. */
+function exitForAudit(error: unknown): never {
+  if (!(error instanceof DiskError)) exitWith(error);
+  const sentence = `Cannot write the audit trail: ${error.message}`;
+  exitWith(new FatalError('diskFailed', sentence, { cause: error }));
+}
+
+type Port = 'grpc' | 'raft' | 'remoting' | 'http';
+
+/** What other machines can do without credentials, and the setting that stops it; undefined if nothing. */
+export function exposureOf(
+  options: Pick<BrokerOptions, 'access' | Port>,
+  security: AccessTools['security'],
+): string | undefined {
+  const { access, grpc, raft, remoting, http } = options;
+  const mode = security.inForce.accessMode;
+  const addresses = [grpc, raft, ...(remoting === null ? [] : [remoting.listen]), http];
+  const open = addresses.filter((address) => !isLocalAddress(address));
+  if (mode === 'enforce' || security.refusal !== null || open.length === 0) return undefined;
+  const messaging = `messages are open to anyone who reaches ${open.join(', ')} (close with access-mode: enforce)`;
+  if (access.adminFrom.length > 0)
+    return `${messaging}; administration is limited to ${access.adminFrom.join(', ')}`;
+  if (mode === 'local-admin' || !open.includes(raft)) return messaging;
+  return `${messaging}; anyone who reaches ${raft} can also change members, topics, groups and offsets, and take backups (close with admin-from: ${BROKERS})`;
+}
+
+export function logExposure(logger: Logger, exposure: string | undefined): void {
+  if (exposure === undefined) return;
+  logger.warn(
+    { event: 'access.open', exposure },
+    'Other machines can reach this node: see docs/access.md',
+  );
+}
+
+/** Every refusal and every change comes by here. */
+function logAccessEvent(logger: Logger, { kind, ...facts }: AccessEvent): void {
+  const fields = { event: `access.${kind}`, ...facts };
+  switch (kind) {
+    case 'refused':
+      logger.warn(fields, 'Refused a request');
+      return;
+    case 'tolerated':
+      logger.warn(fields, 'Would refuse a request if access-mode were enforce');
+      return;
+    case 'operated':
+      logger.info(fields, 'An operator has asked');
+  }
+}

@@ -1,0 +1,66 @@
+/** What the group requires, as this process keeps it: from its settings and its directory, into its log and back. */
+import { createHash } from 'node:crypto';
+import { NodeSecurity } from '../../../broker/front/access/node-security.ts';
+import type { Clock } from '../../../io/clock.ts';
+import { NodeDisk } from '../../../io/node/disk/node-disk.ts';
+import { type Requirement, securityText } from '../../../protocol/requests/security.ts';
+import { readClusterKeys } from '../../process/cluster-key.ts';
+import { exitWith } from '../../process/exit.ts';
+import type { Logger } from '../../process/logger.ts';
+import type { NodeTls } from '../../process/node-tls.ts';
+import type { AskedOptions } from '../broker-options.ts';
+import { notedRequirement, noteRequirement } from './requirement-note.ts';
+
+/** Enough to tell keys apart. */
+const KEY_ID_DIGITS = 8;
+/** The answer to the change itself may travel in plain text. */
+const PLAIN_TEXT_GRACE_MS = 2_000;
+
+export interface SecurityTools {
+  readonly tls: NodeTls;
+  readonly clock: Clock;
+}
+
+export function openSecurity(asked: AskedOptions, { tls, clock }: SecurityTools): NodeSecurity {
+  const { mode: accessMode, keyPath, isRequiring } = asked.access;
+  const settings = { accessMode, tlsMode: asked.tls.mode, tlsClientAuth: asked.tls.clientAuth };
+  const keyId = keyPath === null ? '' : keyIdOf(readClusterKeys(keyPath).registration);
+  const security = new NodeSecurity({
+    own: () => ({ settings, keyId, ...tls.means() }),
+    isRequiring,
+  });
+  security.onChange(() => {
+    tls.require(security.inForce);
+    clock.setTimer(PLAIN_TEXT_GRACE_MS, () => tls.endPlainText());
+  });
+  return security;
+}
+
+/** After the join, which notes what it was told, and before a port opens. */
+export async function keepRequirement(
+  security: NodeSecurity,
+  directory: string,
+  logger: Logger,
+): Promise<void> {
+  const disk = new NodeDisk();
+  let noted = await notedRequirement(disk, directory);
+  let writing = Promise.resolve();
+  security.onChange((required) => {
+    const fields = { required: securityText(required), inForce: securityText(security.inForce) };
+    if (security.refusal === null)
+      logger.info({ event: 'security.required', ...fields }, 'Complies with its group');
+    else logger.error({ event: 'security.cannot_comply', ...fields }, security.refusal);
+    if (noted !== null && isSame(noted, required)) return;
+    noted = required;
+    writing = writing.then(() => noteRequirement(disk, directory, required)).catch(exitWith);
+  });
+  if (noted !== null) security.learn(noted);
+}
+
+function isSame(a: Requirement, b: Requirement): boolean {
+  return a.version === b.version && securityText(a) === securityText(b);
+}
+
+function keyIdOf(key: Uint8Array): string {
+  return createHash('sha256').update('key id').update(key).digest('hex').slice(0, KEY_ID_DIGITS);
+}

@@ -1,0 +1,272 @@
+/**
+ * The HTTP endpoint for operators: the page, with what it asks below /api/, and /livez, /readyz and /metrics for
+ * programs.
+ * Whatever a caller sends, there is an answer, and a connection that dawdles is cut.
+ */
+
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import type { AddressInfo, Socket } from 'node:net';
+import { FatalError } from '../../base/errors.ts';
+import { BrokerError } from '../../broker/common/broker-api.ts';
+import type { AccessGate } from '../../broker/front/access/access-gate.ts';
+import { parseHostPort } from '../../broker/front/grpc/addresses.ts';
+import { type EndpointLogger, SILENT_LOGGER } from '../../broker/front/grpc/logger.ts';
+import { API_PREFIX, PageApi } from '../../broker/front/http/api/page-api.ts';
+import type { PageFile, PageSources } from '../../broker/front/http/api/page-sources.ts';
+import {
+  askerOfRequest,
+  HEALTH_PATHS,
+  isEncrypted,
+  needsOfPage,
+} from '../../broker/front/http/http-access.ts';
+import { type ConnectionDoor, putInFront } from '../../io/grpc-server.ts';
+import { isLoopback } from '../../protocol/security/address-range.ts';
+import { type Check, healthText, liveChecks, readyChecks } from './health.ts';
+import {
+  CONNECTION_CHECK_MS,
+  CONNECTION_COUNT_MAX,
+  DETAILED_SERIES_MAX,
+  HEADER_SIZE_BYTES_MAX,
+  IDLE_CONNECTION_MS_MAX,
+  METRICS_SERIES_MAX,
+  REQUEST_MS_MAX,
+  REQUESTS_PER_CONNECTION_MAX,
+} from './limits.ts';
+import { METRICS_CONTENT_TYPE } from './metrics-text.ts';
+import { type MetricsSources, NodeMetrics } from './node-metrics.ts';
+import type { NodeView } from './node-view.ts';
+
+const TEXT_CONTENT_TYPE = 'text/plain; charset=utf-8';
+/** A base for parsing the path of a request; no host is looked at. */
+const ANY_ORIGIN = 'http://node';
+
+export interface HttpEndpointOptions {
+  /** `host:port`; port 0 picks one. */
+  readonly listenAddress: string;
+  readonly replica: NodeView;
+  readonly sources: MetricsSources;
+  /** True while the node is stopping: it wants no more clients. */
+  readonly isDraining: () => boolean;
+  readonly logger?: EndpointLogger;
+  /** Left out: there is no page. */
+  readonly page?: PageSources;
+  readonly access: AccessGate;
+  /** Adds HTTPS on the same port. */
+  readonly door?: ConnectionDoor | null;
+  /** Other machines get the page only over HTTPS. */
+  readonly requiresTls?: boolean;
+  /** Why this node serves nobody; null or left out: it serves. Read for each request, as is `requiresTls`. */
+  readonly refusal?: string | null;
+}
+
+export interface HttpEndpoint {
+  /** `host:port` with the real port. */
+  readonly address: string;
+  /** The text of `/metrics`. */
+  readonly metrics: () => Promise<string>;
+  /** Cuts open connections. Idempotent. */
+  close(): Promise<void>;
+}
+
+/** @throws FatalError when the address cannot be listened on. */
+export async function startHttpEndpoint(options: HttpEndpointOptions): Promise<HttpEndpoint> {
+  const listen = parseHostPort(options.listenAddress);
+  if (listen === null) {
+    throw new FatalError(
+      'badConfiguration',
+      `The HTTP address is not of the form host:port: "${options.listenAddress}"`,
+    );
+  }
+  const logger = options.logger ?? SILENT_LOGGER;
+  const { access, door = null } = options;
+  const api = options.page === undefined ? null : new PageApi(options.page, access);
+  const metrics = new NodeMetrics(options.replica, options.sources);
+  const server = createServer(
+    {
+      maxHeaderSize: HEADER_SIZE_BYTES_MAX,
+      requestTimeout: REQUEST_MS_MAX,
+      headersTimeout: REQUEST_MS_MAX,
+      connectionsCheckingInterval: CONNECTION_CHECK_MS,
+      keepAliveTimeout: IDLE_CONNECTION_MS_MAX,
+    },
+    (request, response) => {
+      const url = urlOf(request);
+      const serve = async (): Promise<void> => {
+        const redirect = options.requiresTls === true ? httpsRedirect(request, url) : null;
+        if (redirect !== null) return respond(request, response, redirect);
+        if (api !== null && url?.pathname.startsWith(API_PREFIX) === true)
+          return api.respond(request, response, url);
+        const refusal = access.isOn ? refusalPage(access, request, url?.pathname ?? '') : null;
+        respond(request, response, refusal ?? (await pageOf(request, url, options, metrics)));
+      };
+      serve().catch((err: unknown) => {
+        // A view with a mistake in it must not end a broker.
+        logger.error({ event: 'http.page_failed', err, path: url?.pathname }, 'Could not answer');
+        response.destroy();
+      });
+    },
+  );
+  if (door !== null) putInFront(server, door, 'http/1.1');
+  server.maxConnections = CONNECTION_COUNT_MAX;
+  server.maxRequestsPerSocket = REQUESTS_PER_CONNECTION_MAX;
+  server.on('clientError', (_error: Error, socket: Socket) => refuseGarbage(socket));
+  try {
+    await listening(server, listen.host, listen.port, options.listenAddress);
+  } catch (error) {
+    metrics.close();
+    throw error;
+  }
+  // One connection could not be taken, for example for want of file descriptors; the next may be.
+  server.on('error', (err) => logger.warn({ event: 'http.accept', err }, 'Lost a connection'));
+  const { port } = server.address() as AddressInfo;
+  const host = listen.host.includes(':') ? `[${listen.host}]` : listen.host;
+  let closed: Promise<void> | null = null;
+  return {
+    address: `${host}:${port}`,
+    metrics: () => metrics.render(METRICS_SERIES_MAX),
+    close: () => {
+      closed ??= closeServer(server, metrics);
+      return closed;
+    },
+  };
+}
+
+interface Page {
+  readonly statusCode: number;
+  readonly contentType: string;
+  readonly body: string | Uint8Array;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+/** null: what was asked for is no path. */
+function urlOf({ url = '' }: IncomingMessage): URL | null {
+  return URL.canParse(url, ANY_ORIGIN) ? new URL(url, ANY_ORIGIN) : null;
+}
+
+async function pageOf(
+  request: IncomingMessage,
+  url: URL | null,
+  options: HttpEndpointOptions,
+  metrics: NodeMetrics,
+): Promise<Page> {
+  const method = request.method ?? '';
+  if (method !== 'GET' && method !== 'HEAD') return textPage(405, 'Only GET is served here\n');
+  if (url === null) return textPage(400, 'Not a path\n');
+  const file = options.page?.files.get(url.pathname);
+  if (file !== undefined) return filePage(file);
+  const verbose = url.searchParams.has('verbose');
+  switch (url.pathname) {
+    case '/livez':
+    case '/healthz':
+      return healthPage(liveChecks(options.replica), verbose);
+    case '/readyz':
+      return healthPage(
+        readyChecks(options.replica, options.isDraining(), options.refusal),
+        verbose,
+      );
+    case '/metrics':
+      return metricsPage(await metrics.render(METRICS_SERIES_MAX));
+    case '/metrics/detailed':
+      return metricsPage(await metrics.render(DETAILED_SERIES_MAX));
+    default:
+      return textPage(404, 'Not here. Served are /livez, /readyz and /metrics\n');
+  }
+}
+
+function metricsPage(body: string): Page {
+  return { statusCode: 200, contentType: METRICS_CONTENT_TYPE, body };
+}
+
+function healthPage(checks: readonly Check[], verbose: boolean): Page {
+  const statusCode = checks.every(({ ok }) => ok) ? 200 : 503;
+  return textPage(statusCode, healthText(checks, verbose));
+}
+
+/** Nothing from elsewhere, no script within the page, and in no frame. */
+const PAGE_HEADERS = {
+  'content-security-policy':
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+  'cross-origin-opener-policy': 'same-origin',
+  'cross-origin-resource-policy': 'same-origin',
+  'referrer-policy': 'no-referrer',
+  // A newer program brings other files under the same names.
+  'cache-control': 'no-cache',
+} as const;
+
+function filePage({ body, contentType }: PageFile): Page {
+  return { statusCode: 200, contentType, body, headers: PAGE_HEADERS };
+}
+
+function textPage(statusCode: number, body: string): Page {
+  return { statusCode, contentType: TEXT_CONTENT_TYPE, body };
+}
+
+/** null: the caller may have the path. */
+function refusalPage(access: AccessGate, request: IncomingMessage, path: string): Page | null {
+  const { method = '' } = request;
+  try {
+    access.require(askerOfRequest(access, request), needsOfPage(method, path), {
+      kind: `${method} ${path}`,
+    });
+    return null;
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error;
+    return textPage(error.code === 'unauthenticated' ? 401 : 403, `${error.message}\n`);
+  }
+}
+
+/** null: plain HTTP is acceptable, as it is for probes and scrapers. */
+function httpsRedirect(request: IncomingMessage, url: URL | null): Page | null {
+  if (url === null || isEncrypted(request) || isLoopback(request.socket.remoteAddress ?? ''))
+    return null;
+  if (HEALTH_PATHS.includes(url.pathname) || url.pathname.startsWith('/metrics')) return null;
+  const location = `https://${request.headers.host ?? ''}${url.pathname}${url.search}`;
+  return { ...textPage(307, 'The page requires HTTPS\n'), headers: { location } };
+}
+
+function respond(request: IncomingMessage, response: ServerResponse, page: Page): void {
+  request.resume();
+  const headers: Record<string, string> = {
+    'content-type': page.contentType,
+    'content-length': String(Buffer.byteLength(page.body)),
+    'cache-control': 'no-store',
+    'x-content-type-options': 'nosniff',
+    ...page.headers,
+  };
+  if (page.statusCode === 405) headers['allow'] = 'GET, HEAD';
+  if (page.statusCode === 401) headers['www-authenticate'] = 'Basic realm="mq-raft"';
+  response.writeHead(page.statusCode, headers);
+  response.end(request.method === 'HEAD' ? undefined : page.body);
+}
+
+function refuseGarbage(socket: Socket): void {
+  if (socket.writable) socket.end('HTTP/1.1 400 Bad Request\r\nconnection: close\r\n\r\n');
+  else socket.destroy();
+}
+
+function listening(server: Server, host: string, port: number, asked: string): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const onError = (error: NodeJS.ErrnoException) => {
+      const isTaken = error.code === 'EADDRINUSE';
+      const message = isTaken
+        ? `Cannot serve HTTP on ${asked}: the port is taken by another process`
+        : `Cannot serve HTTP on ${asked}: ${error.message}`;
+      reject(
+        new FatalError(isTaken ? 'addressInUse' : 'badConfiguration', message, { cause: error }),
+      );
+    };
+    server.once('error', onError);
+    server.listen(port, host, () => {
+      server.removeListener('error', onError);
+      resolve();
+    });
+  });
+}
+
+function closeServer(server: Server, metrics: NodeMetrics): Promise<void> {
+  metrics.close();
+  return new Promise((resolve) => {
+    server.close(() => resolve());
+    server.closeAllConnections();
+  });
+}

@@ -1,0 +1,31 @@
+/** Metrics for the steps that remain after a restore. */
+import type { Pause } from '../../protocol/admin/pause.ts';
+import type { NameConflict } from '../../protocol/requests/status.ts';
+import type { MetricsText } from './metrics-text.ts';
+
+export function writeHistory(
+  text: MetricsText,
+  paused: readonly Pause[],
+  conflict: NameConflict | undefined,
+): void {
+  text.gauge(
+    'mqraft_namesrv_refusing',
+    'Name servers that refuse this group, because another history has its name.',
+    conflict?.refusedByCount ?? 0,
+  );
+  text.gauge(
+    'mqraft_namesrv_contested',
+    'Name servers that serve this group, and refuse another history under its name.',
+    conflict?.rivalledAtCount ?? 0,
+  );
+  text.gauge(
+    'mqraft_deletion_paused',
+    'Whether retention waits for mq-raft resume.',
+    paused.includes('deletion') ? 1 : 0,
+  );
+  text.gauge(
+    'mqraft_timers_paused',
+    'Whether delayed messages and transaction checks wait for mq-raft resume.',
+    paused.includes('timers') ? 1 : 0,
+  );
+}

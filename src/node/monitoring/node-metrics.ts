@@ -1,0 +1,403 @@
+/**
+ * The metrics page of one node: what the operator needs to see that promises hold and where time
+ * goes. Labels have few values, but for topics and consumer groups (traffic-metrics.ts), which are bounded. Read at each
+ * scrape; only the count of leader changes is kept here, since nobody else keeps it.
+ */
+
+import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks';
+import { ROOM_LEVELS, type RoomReport } from '../../broker/common/broker-api.ts';
+import type { BrokerCounters } from '../../broker/common/counters.ts';
+import type { EndpointCounts } from '../../broker/front/grpc/counters.ts';
+import type { QuotaGate } from '../../broker/front/quotas/quota-gate.ts';
+import { type IntegrityReport, transactionCounts } from '../../broker/group/admin/node-report.ts';
+import type { LagWatch, TopicLag } from '../../broker/group/query/lag-watch.ts';
+import { DEPARTURE_STATES, type Departure } from '../../protocol/admin/admin-report.ts';
+import { INSTALL_PHASES } from '../../protocol/broker-api.ts';
+import type { Role } from '../../raft/effects.ts';
+import type { ReplicaStatus } from '../../replica/replica.ts';
+import type { SnapshotMetrics } from '../../replica/snapshot/snapshot-status.ts';
+import { HOLD_KIND } from '../../store/state/tables/holds/hold-table.ts';
+import { writeHistory } from './history-metrics.ts';
+import { EVENT_LOOP_RESOLUTION_MS } from './limits.ts';
+import { MetricsText, type Sample } from './metrics-text.ts';
+import type { NodeView } from './node-view.ts';
+import { writeQuotas } from './quota-metrics.ts';
+import { writeTraffic } from './traffic-metrics.ts';
+
+export interface MessagingMetrics {
+  readonly counts: EndpointCounts;
+  clients(): { readonly clientCount: number; readonly streamCount: number };
+  departure(): Departure;
+}
+
+export interface MetricsSources {
+  readonly quotas?: QuotaGate;
+  readonly counters: BrokerCounters;
+  /** The gRPC endpoint. */
+  readonly messaging: MessagingMetrics;
+  /** null when it is not known. */
+  diskRoom(): RoomReport | null;
+  /** null for a replica without snapshots. */
+  snapshots(): SnapshotMetrics | null;
+  integrity(): IntegrityReport;
+  readonly lags: Pick<LagWatch, 'topics'>;
+  /** Since 1970. */
+  wallMs(): number;
+  /** Of the process, in bytes. */
+  memory(): { readonly rss: number; readonly heapUsed: number; readonly external: number };
+  /** Lines of the log of this process that were dropped because they could not be written. */
+  droppedLogLineCount(): number;
+  /** Version of the build, e.g. of package.json. */
+  readonly version: string;
+}
+
+const ROLES: readonly Role[] = ['follower', 'preCandidate', 'candidate', 'leader'];
+const NANOS_PER_SECOND = 1e9;
+
+export class NodeMetrics {
+  readonly #replica: NodeView;
+  readonly #sources: MetricsSources;
+  readonly #eventLoopDelay: IntervalHistogram;
+  #lastLeader: string | null;
+  #leaderChanges = 0;
+
+  constructor(replica: NodeView, sources: MetricsSources) {
+    this.#replica = replica;
+    this.#sources = sources;
+    this.#eventLoopDelay = monitorEventLoopDelay({ resolution: EVENT_LOOP_RESOLUTION_MS });
+    this.#eventLoopDelay.enable();
+    this.#lastLeader = replica.status().leader;
+    replica.onRoleChange((status) => this.#noteLeader(status));
+  }
+
+  /** @param seriesMax of a family with a series for each topic or consumer group */
+  async render(seriesMax: number): Promise<string> {
+    const lags = this.#replica.leadership() === null ? null : await this.#sources.lags.topics();
+    const text = new MetricsText();
+    const status = this.#replica.status();
+    this.#writeRaft(text, status);
+    this.#writeLog(text, status);
+    this.#writeSnapshots(text, this.#sources.snapshots(), status);
+    this.#writeDisk(text);
+    this.#writeRoom(text, this.#sources.diskRoom());
+    this.#writeIntegrity(text, this.#sources.integrity());
+    writeHistory(text, this.#replica.state.admin.paused, this.#sources.integrity().nameConflict);
+    this.#writeMessages(text);
+    this.#writeDelayed(text);
+    if (lags !== null) this.#writeTraffic(text, lags, status, seriesMax);
+    writeQuotas(text, this.#sources.quotas?.meters.all() ?? [], seriesMax);
+    this.#writeProcess(text, status);
+    return text.toString();
+  }
+
+  close(): void {
+    this.#eventLoopDelay.disable();
+  }
+
+  /** Losing a leader and finding the same again is no change. */
+  #noteLeader({ leader }: ReplicaStatus): void {
+    if (leader === null || leader === this.#lastLeader) return;
+    if (this.#lastLeader !== null) this.#leaderChanges++;
+    this.#lastLeader = leader;
+  }
+
+  #writeRaft(text: MetricsText, status: ReplicaStatus): void {
+    const roles = ROLES.map((role) => ({ labels: { role }, value: status.role === role ? 1 : 0 }));
+    text.gauge('mqraft_raft_term', 'Current term.', status.term);
+    text.gauge('mqraft_raft_role', 'One for the role that this node has.', roles);
+    text.gauge('mqraft_raft_has_leader', 'Whether a leader is known.', status.leader ? 1 : 0);
+    text.gauge('mqraft_raft_last_index', 'Index of the last entry of the log.', status.lastIndex);
+    text.gauge('mqraft_raft_durable_index', 'Last entry synced here.', status.durableIndex);
+    text.gauge('mqraft_raft_commit_index', 'Last entry known as committed.', status.commitIndex);
+    text.gauge('mqraft_raft_applied_index', 'Last entry applied here.', status.appliedIndex);
+    text.counter(
+      'mqraft_raft_leader_changes_total',
+      'Leaders after the first.',
+      this.#leaderChanges,
+    );
+    const connected = status.peers.filter((peer) => peer.connected).length;
+    text.gauge('mqraft_raft_peers', 'Other nodes of the group.', status.peers.length);
+    text.gauge('mqraft_raft_connected_peers', 'Other nodes with a connection.', connected);
+    const lags: Sample[] = status.peers.flatMap(({ nodeId, lagBytes }) =>
+      lagBytes === null ? [] : [{ labels: { peer: nodeId }, value: lagBytes }],
+    );
+    text.gauge('mqraft_raft_peer_lag_bytes', 'At the leader: log that a peer lacks.', lags);
+  }
+
+  #writeLog(text: MetricsText, { logStart, firstIndex, keptBytes }: ReplicaStatus): void {
+    text.gauge('mqraft_log_start_index', 'First entry that the group keeps.', logStart.index);
+    text.gauge('mqraft_log_first_index', 'First entry on the disk of this node.', firstIndex);
+    text.gauge('mqraft_log_kept_bytes', 'From there to the end of the log.', keptBytes);
+  }
+
+  #writeSnapshots(
+    text: MetricsText,
+    metrics: SnapshotMetrics | null,
+    { install }: ReplicaStatus,
+  ): void {
+    const phases = INSTALL_PHASES.map((phase) => ({
+      labels: { phase },
+      value: install?.phase === phase ? 1 : 0,
+    }));
+    text.gauge('mqraft_snapshot_install', 'One for what a snapshot for this node is at.', phases);
+    const percent = install?.percent ?? 100;
+    text.gauge('mqraft_snapshot_install_percent', 'Chunks of it that are here.', percent);
+    if (metrics === null) return;
+    text.gauge('mqraft_snapshot_index', 'Entry of the newest snapshot here.', metrics.newestIndex);
+    text.gauge(
+      'mqraft_snapshot_duration_seconds',
+      'Time that the last one took to take.',
+      metrics.takenMs / 1_000,
+    );
+    text.counter('mqraft_snapshots_taken_total', 'Taken by this node.', metrics.taken);
+    text.counter('mqraft_snapshot_failures_total', 'Not taken, for now.', metrics.takeFailures);
+    text.counter('mqraft_snapshots_installed_total', 'Of others, installed.', metrics.installed);
+    text.gauge('mqraft_snapshots_sending', 'Nodes to which one is under way.', metrics.sending);
+    const { sentSizeBytes, receivedSizeBytes } = metrics;
+    text.counter('mqraft_snapshot_sent_bytes_total', 'Chunks given to others.', sentSizeBytes);
+    text.counter('mqraft_snapshot_received_bytes_total', 'Chunks got.', receivedSizeBytes);
+  }
+
+  #writeDisk(text: MetricsText): void {
+    const { diskStats } = this.#replica.log;
+    text.histogram('mqraft_fsync_duration_seconds', 'Time of each sync of the log.', {
+      buckets: diskStats.syncSecondsBuckets(),
+      count: diskStats.syncCount,
+      sum: diskStats.syncSecondsSum,
+    });
+    text.counter('mqraft_fsyncs_total', 'Syncs of the log.', diskStats.syncCount);
+    text.counter('mqraft_written_bytes_total', 'Bytes written to the log.', diskStats.writtenBytes);
+    text.gauge(
+      'mqraft_oldest_pending_write_seconds',
+      'Age of the oldest unfinished write.',
+      diskStats.oldestPendingMs() / 1_000,
+    );
+  }
+
+  #writeRoom(text: MetricsText, room: RoomReport | null): void {
+    if (room !== null) {
+      const { level, totalBytes, freeBytes, reserveBytes } = room;
+      text.gauge('mqraft_disk_total_bytes', 'Size of the file system of the log.', totalBytes);
+      text.gauge('mqraft_disk_free_bytes', 'Free on the file system of the log.', freeBytes);
+      text.gauge(
+        'mqraft_disk_reserve_bytes',
+        'With less than this free a leader refuses messages.',
+        reserveBytes,
+      );
+      const levels = ROOM_LEVELS.map((name) => ({
+        labels: { level: name },
+        value: level === name ? 1 : 0,
+      }));
+      text.gauge('mqraft_disk_room', 'One for how much room there is.', levels);
+    }
+    text.gauge(
+      'mqraft_log_waits_for_room',
+      'Whether a write waits for room for the next segment.',
+      this.#replica.log.diskStats.waitsForRoom() ? 1 : 0,
+    );
+  }
+
+  #writeIntegrity(text: MetricsText, { scrub, checkpoints, certificate }: IntegrityReport): void {
+    if (certificate != null) {
+      text.gauge(
+        'mqraft_tls_certificate_expiry_timestamp_seconds',
+        'When the TLS certificate of this node ends.',
+        certificate.expiresAtMs / 1_000,
+      );
+    }
+    if (scrub !== null) {
+      const finishedAtMs = scrub.lastFinishedAtMs ?? Number.NaN;
+      text.counter('mqraft_scrub_bytes_total', 'Bytes of the log read again.', scrub.readBytes);
+      text.counter('mqraft_scrub_passes_total', 'Times it was read to the end.', scrub.passCount);
+      text.counter('mqraft_scrub_findings_total', 'Damaged places found.', scrub.findingCount);
+      text.gauge('mqraft_scrub_pass_bytes', 'Of this pass: read so far.', scrub.passDoneBytes);
+      text.gauge('mqraft_scrub_pass_total_bytes', 'Of this pass: in all.', scrub.passTotalBytes);
+      text.gauge(
+        'mqraft_scrub_last_finished_timestamp_seconds',
+        'When the last pass ended; not a number before the first.',
+        finishedAtMs / 1_000,
+      );
+      text.gauge(
+        'mqraft_scrub_late',
+        'Whether the rate is too low for this log and its period.',
+        scrub.isLate ? 1 : 0,
+      );
+    }
+    const { lastIndex, agreedIndex, divergence } = checkpoints;
+    text.gauge('mqraft_checkpoint_last_index', 'Last one of the group.', lastIndex ?? 0);
+    text.gauge('mqraft_checkpoint_agreed_index', 'Last one true of this node.', agreedIndex ?? 0);
+    text.gauge(
+      'mqraft_state_diverged',
+      'Whether this node is not what its group says that it should be.',
+      divergence === null ? 0 : 1,
+    );
+  }
+
+  #writeMessages(text: MetricsText): void {
+    const { counters, messaging } = this.#sources;
+    const { syncCount } = this.#replica.log.diskStats;
+    const perMessage = counters.sent === 0 ? Number.NaN : syncCount / counters.sent;
+    text.counter(
+      'mqraft_acknowledged_messages_total',
+      'Messages stored and acknowledged by this node as leader.',
+      counters.sent,
+    );
+    text.counter(
+      'mqraft_duplicate_messages_total',
+      'Messages that their producer had sent before; answered with the first outcome.',
+      counters.sentDuplicates,
+    );
+    text.counter(
+      'mqraft_taken_id_messages_total',
+      'Messages stored although another recent one had the same id.',
+      counters.sentWithTakenId,
+    );
+    text.gauge(
+      'mqraft_fsyncs_per_acknowledged_message',
+      'Syncs of the log by messages stored, since the start.',
+      perMessage,
+    );
+    const { received, redelivered, acknowledged, deadLettered, forwarded } = counters;
+    text.counter('mqraft_received_messages_total', 'Deliveries to consumers.', received);
+    text.counter('mqraft_redelivered_messages_total', 'Deliveries after the first.', redelivered);
+    text.counter('mqraft_consumed_messages_total', 'Acknowledged deliveries.', acknowledged);
+    text.counter('mqraft_dead_letters_total', 'Messages given up by a group.', deadLettered);
+    text.counter(
+      'mqraft_unwanted_messages_total',
+      'Dead letters because no member of the group asked for their tag any more.',
+      counters.unwanted,
+    );
+    text.counter(
+      'mqraft_mixed_subscription_polls_total',
+      'Polls of groups whose members have different filters for a topic, and skip messages.',
+      counters.mixedPolls,
+    );
+    text.counter('mqraft_expired_messages_total', 'Taken by retention.', counters.expired);
+    text.counter(
+      'mqraft_expired_in_flight_total',
+      'Deliveries that ended because retention took the message.',
+      counters.expiredInFlight,
+    );
+    this.#writeTransactions(text);
+    text.counter('mqraft_forwarded_calls_total', 'Calls passed on to the leader.', forwarded);
+    text.counter('mqraft_rejected_total', 'Calls that failed, by reason.', rejections(counters));
+    const { clientCount, streamCount } = messaging.clients();
+    text.gauge('mqraft_grpc_clients', 'Clients heard of lately.', clientCount);
+    text.gauge('mqraft_grpc_telemetry_streams', 'Open telemetry streams.', streamCount);
+    const { state: departure, userCount } = messaging.departure();
+    text.gauge(
+      'mqraft_grpc_departure',
+      'How far the clients of a drained or stopping node are.',
+      DEPARTURE_STATES.map((state) => ({ labels: { state }, value: state === departure ? 1 : 0 })),
+    );
+    text.gauge('mqraft_grpc_departure_users', 'Clients that use a node which leaves.', userCount);
+    text.counter(
+      'mqraft_grpc_rejected_total',
+      'Requests of RocketMQ 5 clients not answered OK, by status code.',
+      [...messaging.counts.rejectedByCode].map(([code, value]) => ({
+        labels: { code: String(code) },
+        value,
+      })),
+    );
+    const { backgroundFailures, unexpectedErrors } = messaging.counts;
+    text.counter('mqraft_grpc_lost_notices_total', 'Client notices lost.', backgroundFailures);
+    text.counter('mqraft_grpc_unexpected_errors_total', 'Bugs met.', unexpectedErrors);
+  }
+
+  #writeTransactions(text: MetricsText): void {
+    const { committed, rolledBack, transactionChecks } = this.#sources.counters;
+    const { openCount, parkedCount } = transactionCounts(this.#replica);
+    text.gauge('mqraft_open_transactions', 'Messages without a decision.', openCount);
+    text.gauge(
+      'mqraft_parked_transactions',
+      'Of these, no producer is asked any more: an operator has to decide.',
+      parkedCount,
+    );
+    text.counter('mqraft_committed_transactions_total', 'Committed here as leader.', committed);
+    text.counter('mqraft_rolled_back_transactions_total', 'Rolled back.', rolledBack);
+    text.counter(
+      'mqraft_transaction_checks_total',
+      'Producers that were asked how a transaction ended.',
+      transactionChecks,
+    );
+  }
+
+  #writeDelayed(text: MetricsText): void {
+    const { counters } = this.#sources;
+    const { holds } = this.#replica.state;
+    const nextMs = holds.earliestMs(HOLD_KIND.delivery);
+    text.gauge(
+      'mqraft_delayed_messages',
+      'Messages that wait for their time.',
+      holds.total(HOLD_KIND.delivery),
+    );
+    text.gauge(
+      'mqraft_delayed_next_timestamp_seconds',
+      'When the next of them is due, since 1970; absent while none waits.',
+      nextMs === null ? [] : [{ labels: {}, value: nextMs / 1_000 }],
+    );
+    text.counter(
+      'mqraft_delayed_delivered_total',
+      'Messages that this node as leader delivered at their time.',
+      counters.deliveredLater,
+    );
+    text.gauge(
+      'mqraft_delayed_lateness_seconds',
+      'How late the last of them were, at most.',
+      counters.deliveryLateMs / 1_000,
+    );
+    text.counter('mqraft_recalled_messages_total', 'Taken back in time.', counters.recalled);
+  }
+
+  #writeTraffic(
+    text: MetricsText,
+    lags: readonly TopicLag[],
+    status: ReplicaStatus,
+    seriesMax: number,
+  ): void {
+    const { counters, wallMs } = this.#sources;
+    const { state } = this.#replica;
+    const topics = new Set(state.topics().map(({ topic }) => topic));
+    const groups = new Set(state.groups().map(({ group }) => group));
+    counters.traffic.keepOnly(
+      (topic) => topics.has(topic),
+      (group) => groups.has(group),
+    );
+    const sources = {
+      lags,
+      traffic: counters.traffic,
+      nowMs: wallMs(),
+      topicCount: topics.size,
+      groupCount: groups.size,
+      openTransactionCount: transactionCounts(this.#replica).openCount,
+      delayedCount: state.holds.total(HOLD_KIND.delivery),
+    };
+    writeTraffic(text, sources, status, seriesMax);
+  }
+
+  #writeProcess(text: MetricsText, status: ReplicaStatus): void {
+    const { version } = this.#sources;
+    const { clusterId, groupId, nodeId } = status;
+    const { rss, heapUsed, external } = this.#sources.memory();
+    text.gauge('mqraft_process_resident_memory_bytes', 'Resident memory.', rss);
+    text.gauge('mqraft_process_heap_used_bytes', 'JavaScript heap in use.', heapUsed);
+    text.gauge('mqraft_process_external_memory_bytes', 'Memory of buffers.', external);
+    text.counter(
+      'mqraft_process_log_lines_dropped_total',
+      'Lines of the log of this process that nobody read, or that could not be written.',
+      this.#sources.droppedLogLineCount(),
+    );
+    const delays = [0.5, 0.99].map((quantile) => ({
+      labels: { quantile: String(quantile) },
+      value: this.#eventLoopDelay.percentile(quantile * 100) / NANOS_PER_SECOND,
+    }));
+    text.gauge('mqraft_event_loop_delay_seconds', 'Since the last scrape.', delays);
+    this.#eventLoopDelay.reset();
+    const labels = { version, cluster: clusterId, group: groupId, node: nodeId };
+    text.gauge('mqraft_build_info', 'Always 1.', [{ labels, value: 1 }]);
+  }
+}
+
+function rejections({ rejected }: BrokerCounters): Sample[] {
+  return Object.entries(rejected).map(([reason, value]) => ({ labels: { reason }, value }));
+}

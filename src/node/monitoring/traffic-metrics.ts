@@ -1,0 +1,120 @@
+/**
+ * Metrics of topics and consumer groups, under the names that RocketMQ 5 gives them, so that its dashboards and alerts
+ * work. Only the leader has them: otherwise a sum over all nodes would count each message several times.
+ */
+
+import type { Traffic, Volume } from '../../broker/group/activity/traffic.ts';
+import type { TopicLag } from '../../broker/group/query/lag-watch.ts';
+import type { ReplicaStatus } from '../../replica/replica.ts';
+import type { MetricsText, Sample } from './metrics-text.ts';
+
+export interface TrafficSources {
+  readonly traffic: Traffic;
+  readonly lags: readonly TopicLag[];
+  readonly openTransactionCount: number;
+  readonly delayedCount: number;
+  readonly topicCount: number;
+  readonly groupCount: number;
+  /** Wall clock. */
+  readonly nowMs: number;
+}
+
+type Labels = Readonly<Record<string, string>>;
+
+/** @param seriesMax of one family; those with the most messages, or the largest lag, come first */
+export function writeTraffic(
+  text: MetricsText,
+  sources: TrafficSources,
+  { clusterId, nodeId }: Pick<ReplicaStatus, 'clusterId' | 'nodeId'>,
+  seriesMax: number,
+): void {
+  const node: Labels = { cluster: clusterId, node_type: 'broker', node_id: nodeId };
+  writeVolumes(text, sources.traffic, node, seriesMax);
+  writeLags(text, sources, node, seriesMax);
+  const gauge = (name: string, help: string, value: number) =>
+    text.gauge(name, help, [{ labels: node, value }]);
+  gauge('rocketmq_topic_number', 'Topics.', sources.topicCount);
+  gauge('rocketmq_consumer_group_number', 'Consumer groups.', sources.groupCount);
+  gauge(
+    'rocketmq_half_messages',
+    'Messages that wait for the decision of a transaction.',
+    sources.openTransactionCount,
+  );
+  gauge('rocketmq_timing_messages', 'Messages that wait for their time.', sources.delayedCount);
+  const seriesCounts = [sources.traffic.topics().size, sources.lags.length];
+  text.gauge(
+    'mqraft_metrics_series_left_out',
+    'Topics and consumer groups without metrics, because there are too many; /metrics/detailed has more.',
+    seriesCounts.reduce((sum, count) => sum + Math.max(0, count - seriesMax), 0),
+  );
+}
+
+function writeVolumes(text: MetricsText, traffic: Traffic, node: Labels, seriesMax: number): void {
+  const byCount = (a: Volume, b: Volume) => b.messageCount - a.messageCount;
+  const stored = [...traffic.topics()]
+    .sort(([, a], [, b]) => byCount(a, b))
+    .slice(0, seriesMax)
+    .map(([topic, volume]) => ({ labels: { ...node, topic }, volume }));
+  const delivered = [...traffic.groups()]
+    .sort(byCount)
+    .slice(0, seriesMax)
+    .map((volume) => {
+      const { group, topic } = volume;
+      return { labels: { ...node, topic, consumer_group: group }, volume };
+    });
+  const families = [
+    {
+      what: 'stored',
+      series: stored,
+      count: 'rocketmq_messages_in_total',
+      size: 'rocketmq_throughput_in_total',
+    },
+    {
+      what: 'given to consumers',
+      series: delivered,
+      count: 'rocketmq_messages_out_total',
+      size: 'rocketmq_throughput_out_total',
+    },
+  ];
+  for (const { count, series, size, what } of families) {
+    const counts = series.map(({ labels, volume }) => ({ labels, value: volume.messageCount }));
+    const sizes = series.map(({ labels, volume }) => ({ labels, value: volume.sizeBytes }));
+    text.counter(count, `Messages ${what}.`, counts);
+    text.counter(size, `Bytes of messages ${what}.`, sizes);
+  }
+}
+
+function writeLags(
+  text: MetricsText,
+  { lags, nowMs }: TrafficSources,
+  node: Labels,
+  seriesMax: number,
+): void {
+  const series = lags.toSorted((a, b) => b.lag - a.lag).slice(0, seriesMax);
+  const samplesOf = (value: (lag: TopicLag) => number): readonly Sample[] =>
+    series.map((each) => {
+      const { group, topic } = each;
+      return { labels: { ...node, topic, consumer_group: group }, value: value(each) };
+    });
+  const ageMs = ({ lag, oldestMs }: TopicLag) => (lag === 0 ? 0 : Math.max(0, nowMs - oldestMs));
+  text.gauge(
+    'rocketmq_consumer_lag_messages',
+    'Messages that the group has not consumed.',
+    samplesOf(({ lag }) => lag),
+  );
+  text.gauge(
+    'rocketmq_consumer_lag_latency',
+    'Milliseconds since the oldest of them was stored.',
+    samplesOf(ageMs),
+  );
+  text.gauge(
+    'rocketmq_consumer_inflight_messages',
+    'Messages that consumers have and did not acknowledge yet.',
+    samplesOf(({ inFlightCount }) => inFlightCount),
+  );
+  text.gauge(
+    'rocketmq_consumer_ready_messages',
+    'Messages that nobody has yet.',
+    samplesOf(({ inFlightCount, lag }) => Math.max(0, lag - inFlightCount)),
+  );
+}
