@@ -59,8 +59,8 @@ export const HAZARDS: readonly Hazard[] = [
     what: 'torn tail',
     scenarios: [
       stack('H3: the last writes are torn, at every step of them'),
-      at(LOG, 'recovery.test.ts', 'every subset of the sectors of the last batch'),
-      at(LOG, 'recovery.test.ts', 'a cut at any byte leaves the whole entries above W'),
+      at(LOG, 'startup/recovery.test.ts', 'every subset of the sectors of the last batch'),
+      at(LOG, 'startup/recovery.test.ts', 'a cut at any byte leaves the whole entries above W'),
     ],
     processes: [at(INTEROP, 'storage/power-cut.test.ts', 'of all three at once')],
   },
@@ -70,7 +70,7 @@ export const HAZARDS: readonly Hazard[] = [
     scenarios: [
       stack('H4: a bit rots in what was durable'),
       script('log-repair.txt'),
-      at(LOG, 'every-byte.test.ts', 'one flipped bit at every byte of every file'),
+      at(LOG, 'startup/every-byte.test.ts', 'one flipped bit at every byte of every file'),
       at(LOG, 'repair/all-damage.test.ts', 'three logs whose damage does not overlap heal'),
       at(LOG, 'repair/batch-power-cut.test.ts', 'each subset of the sectors of a batch'),
     ],
@@ -97,7 +97,7 @@ export const HAZARDS: readonly Hazard[] = [
     what: 'a secondary file overrules the log',
     scenarios: [
       stack('H6: derived state is lost on each node in turn'),
-      at(LOG, 'every-byte.test.ts', 'every combination of kept, missing and stale files'),
+      at(LOG, 'startup/every-byte.test.ts', 'every combination of kept, missing and stale files'),
     ],
     processes: [
       at(INTEROP, 'storage/repair-alone.long.test.ts', 'a deleted segment file comes back'),
@@ -109,7 +109,7 @@ export const HAZARDS: readonly Hazard[] = [
     scenarios: [
       stack('H7: power fails while a vote is written'),
       script('vote-survives-crash.txt'),
-      at(LOG, 'superblock.test.ts', 'a vote cut by a power failure at any step'),
+      at(LOG, 'segments/superblock.test.ts', 'a vote cut by a power failure at any step'),
     ],
     processes: [
       at(INTEROP, 'storage/power-cut.long.test.ts', 'of the leader and a follower at once'),

@@ -12,7 +12,7 @@ import type { NodeId } from '../base/units.ts';
 import type { Clock } from '../io/clock.ts';
 import { pause } from '../io/pause.ts';
 import { holdsMajority } from '../raft/quorum.ts';
-import { damageText, type LogDamage } from '../store/log/scrub/log-on-disk.ts';
+import { damageText, type LogDamage } from '../store/log/log-on-disk.ts';
 import { DAMAGE_LOOK_MS, HANDOVER_BEFORE_END_MS } from './limits.ts';
 import type { Replica, ReplicaStatus } from './replica.ts';
 

@@ -9,7 +9,7 @@ import {
 import { CheckpointProposer } from '../../src/replica/consistency-check/checkpoint-proposer.ts';
 import type { Divergence, Standing } from '../../src/replica/consistency-check/divergence.ts';
 import type { RecordsProposal } from '../../src/replica/replica.ts';
-import type { LogDamage } from '../../src/store/log/scrub/log-on-disk.ts';
+import type { LogDamage } from '../../src/store/log/log-on-disk.ts';
 import { type ApplyRules, standardApplyRules } from '../../src/store/state/apply-rules.ts';
 import { encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
 import { type GroupOptions, messageProposal, ReplicaGroup } from './replica-group.ts';

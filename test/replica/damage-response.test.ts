@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { FatalError } from '../../src/base/errors.ts';
 import { LogIndex, type NodeId } from '../../src/base/units.ts';
 import { type DamageEvent, DamageResponse } from '../../src/replica/damage-response.ts';
-import type { LogDamage } from '../../src/store/log/scrub/log-on-disk.ts';
+import type { LogDamage } from '../../src/store/log/log-on-disk.ts';
 import { ReplicaGroup, type RunningNode } from './replica-group.ts';
 
 const DAMAGE: LogDamage = {

@@ -23,7 +23,7 @@ import {
 import type { LocalRosterOptions } from '../../src/replica/peers/handshake.ts';
 import type { PeerEvent } from '../../src/replica/peers/peer-transport.ts';
 import type { GroupMember } from '../../src/replica/replica.ts';
-import { ORIGIN } from '../../src/store/log/log-base.ts';
+import { ORIGIN } from '../../src/store/log/segments/log-base.ts';
 import { bootIdsTo, entryId, MemoryPeerMemory, remembered } from './handshake-fixture.ts';
 import { waitFor } from './wait-for.ts';
 

@@ -31,15 +31,15 @@ import {
   type StoreIdentity,
 } from '../../src/store/log/commit-log.ts';
 import { BOOT_IDS_KEPT_MAX } from '../../src/store/log/limits.ts';
-import { ORIGIN, tipOfBase } from '../../src/store/log/log-base.ts';
-import { RecoveredOnce } from '../../src/store/log/recovered-log.ts';
-import type { RememberedPeer } from '../../src/store/log/remembered-peer.ts';
 import type {
   CheckOutcome,
   LogDamage,
   LogOnDisk,
   SegmentExtent,
-} from '../../src/store/log/scrub/log-on-disk.ts';
+} from '../../src/store/log/log-on-disk.ts';
+import type { RememberedPeer } from '../../src/store/log/remembered-peer.ts';
+import { ORIGIN, tipOfBase } from '../../src/store/log/segments/log-base.ts';
+import { RecoveredOnce } from '../../src/store/log/startup/recovered-log.ts';
 
 /** What outlives the process. */
 export class MemoryStore {

@@ -7,7 +7,7 @@ import type { NodeId } from '../../src/base/units.ts';
 import type { VerifyVerdict } from '../../src/protocol/nodes/verify.ts';
 import { UNFLUSHED_MS_MAX } from '../../src/replica/limits.ts';
 import { VerifyStopped, verifyReplica } from '../../src/replica/verify/verify-run.ts';
-import type { LogDamage } from '../../src/store/log/scrub/log-on-disk.ts';
+import type { LogDamage } from '../../src/store/log/log-on-disk.ts';
 import { type ApplyRules, standardApplyRules } from '../../src/store/state/apply-rules.ts';
 import { TABLE } from '../../src/store/state/kv/key-codec.ts';
 import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';

@@ -5,15 +5,19 @@ import { type NodeId, PhysicalOffset } from '../../src/base/units.ts';
 import { SECTOR_SIZE_BYTES } from '../../src/io/disk.ts';
 import { decodeEntryHeader, storedSizeBytes } from '../../src/protocol/log/entry-codec.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../src/raft/entry.ts';
-import { BASE_COPY_COUNT, type BaseRecord, decodeBaseFile } from '../../src/store/log/log-base.ts';
-import { LogPaths } from '../../src/store/log/log-paths.ts';
+import {
+  BASE_COPY_COUNT,
+  type BaseRecord,
+  decodeBaseFile,
+} from '../../src/store/log/segments/log-base.ts';
+import { LogPaths } from '../../src/store/log/segments/log-paths.ts';
 import {
   decodeSuperblock,
   newestSuperblock,
   SLOT_COUNT,
   SLOT_SIZE_BYTES,
-} from '../../src/store/log/superblock.ts';
-import { newestNote } from '../../src/store/log/sync-watermark.ts';
+} from '../../src/store/log/segments/superblock.ts';
+import { newestNote } from '../../src/store/log/segments/sync-watermark.ts';
 import type { MemoryDisk } from '../memory/memory-disk.ts';
 import type { RotKind } from './fault-script.ts';
 import { STORE_DIRECTORY } from './incarnation.ts';

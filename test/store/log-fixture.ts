@@ -13,10 +13,10 @@ import {
 } from '../../src/raft/entry.ts';
 import { foundingMembership, type LoggedMembership } from '../../src/raft/membership.ts';
 import type { CommitLog, LogBase, LogWrite, StoredEntry } from '../../src/store/log/commit-log.ts';
-import { ORIGIN, tipOfBase } from '../../src/store/log/log-base.ts';
 import { openCommitLog } from '../../src/store/log/open-commit-log.ts';
 import { NO_PROMISE, type RememberedPeer } from '../../src/store/log/remembered-peer.ts';
-import { segmentFileName } from '../../src/store/log/segment.ts';
+import { ORIGIN, tipOfBase } from '../../src/store/log/segments/log-base.ts';
+import { segmentFileName } from '../../src/store/log/segments/segment.ts';
 import type { StoreRules } from '../../src/store/log/store-rules.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 

@@ -11,7 +11,7 @@ import {
 import { encodeMembership } from '../../src/protocol/log/membership-codec.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../src/raft/entry.ts';
 import type { StoredEntry } from '../../src/store/log/commit-log.ts';
-import { segmentFileName } from '../../src/store/log/segment.ts';
+import { segmentFileName } from '../../src/store/log/segments/segment.ts';
 import {
   type DirectoryLog,
   readDirectoryLog,
@@ -23,7 +23,7 @@ import {
   type LossPlanVerdict,
   planLoss,
 } from '../../src/store/offline/disaster-recovery/loss-plan.ts';
-import type { RecoveryWorld } from '../../src/store/offline/disaster-recovery/rebirth.ts';
+import type { RecoveryWorld } from '../../src/store/offline/disaster-recovery/recovered-store.ts';
 import { surveySurvivor } from '../../src/store/offline/disaster-recovery/survivor.ts';
 import type { CommittedEntry, DerivedState } from '../../src/store/state/derived-state.ts';
 import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';

@@ -2,7 +2,6 @@
 import { LogIndex, Term } from '../../src/base/units.ts';
 import type { EntryDesc, EntryId } from '../../src/raft/entry.ts';
 import type { CommitLog, LogBase, StoredEntry } from '../../src/store/log/commit-log.ts';
-import { ORIGIN, tipOfBase } from '../../src/store/log/log-base.ts';
 import { LogNeedsRepair } from '../../src/store/log/repair/log-needs-repair.ts';
 import type { LogRepairer } from '../../src/store/log/repair/log-repairer.ts';
 import type { OfferOutcome } from '../../src/store/log/repair/offer-outcome.ts';
@@ -11,6 +10,7 @@ import {
   type RepairAnswer,
   type RepairRange,
 } from '../../src/store/log/repair/repair-source.ts';
+import { ORIGIN, tipOfBase } from '../../src/store/log/segments/log-base.ts';
 import { MemoryDisk } from '../memory/memory-disk.ts';
 import {
   baseAt,

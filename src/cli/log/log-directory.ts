@@ -1,6 +1,6 @@
 /** Which store a log command reads, and that nobody writes to it meanwhile. */
 import { DiskError } from '../../io/disk.ts';
-import { generationOf } from '../../store/log/log-paths.ts';
+import { generationOf } from '../../store/log/segments/log-paths.ts';
 import { CliError } from '../invocation/cli-error.ts';
 import type { LockHolder } from '../invocation/environment.ts';
 import { CLI_EXIT } from '../invocation/exit-codes.ts';

@@ -1,6 +1,6 @@
 /** What a store is and holds, as text and as JSON. */
 
-import type { Superblock } from '../../store/log/superblock.ts';
+import type { Superblock } from '../../store/log/segments/superblock.ts';
 import type { BaseView } from '../../store/offline/inspect/base-view.ts';
 import type { DerivedView } from '../../store/offline/inspect/derived-view.ts';
 import type { Inspection } from '../../store/offline/inspect/inspect-store.ts';

@@ -5,7 +5,7 @@ import type { MemoryDisk } from '../../../test/memory/memory-disk.ts';
 import { aBusyLog, type LossScene, stage } from '../../../test/store/loss-fixture.ts';
 import { concatBytes } from '../../base/bytes.ts';
 import { Prng } from '../../base/prng.ts';
-import { encodeSuperblock, newestSuperblock } from '../../store/log/superblock.ts';
+import { encodeSuperblock, newestSuperblock } from '../../store/log/segments/superblock.ts';
 import { runCli } from '../main.ts';
 
 const DIRECTORIES = ['/n1', '/n2', '/n3'];

@@ -1,8 +1,8 @@
 /** The part of `mq-raft recover` that changes a directory: asked for, typed, and then finished whatever happens. */
 import { CorruptionError, FatalError } from '../../base/errors.ts';
 import { type DirectoryLock, DiskError } from '../../io/disk.ts';
-import { readOrEmpty } from '../../store/log/store-directory.ts';
-import { newestSuperblock } from '../../store/log/superblock.ts';
+import { newestSuperblock } from '../../store/log/segments/superblock.ts';
+import { readOrEmpty } from '../../store/log/startup/store-directory.ts';
 import {
   type AcceptTask,
   acceptTaskOf,

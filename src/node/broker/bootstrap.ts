@@ -23,7 +23,7 @@ import {
   type Founding,
   readFounding,
   writeFounding,
-} from '../../store/log/founding-file.ts';
+} from '../../store/log/startup/founding-file.ts';
 import type { Logger } from '../process/logger.ts';
 import type { AskedOptions, BrokerOptions } from './broker-options.ts';
 import { noteRequirement } from './security/requirement-note.ts';

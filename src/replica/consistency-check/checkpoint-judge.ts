@@ -7,7 +7,7 @@ import type { LogIndex, NodeId } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
 import { pause } from '../../io/pause.ts';
 import type { DecidingSets } from '../../raft/quorum.ts';
-import type { LogDamage } from '../../store/log/scrub/log-on-disk.ts';
+import type { LogDamage } from '../../store/log/log-on-disk.ts';
 import { rangeDigest } from '../../store/log/scrub/range-digest.ts';
 import type { Checkpoint } from '../../store/state/tables/checkpoints/checkpoint-table.ts';
 import type { Replica } from '../replica.ts';

@@ -8,7 +8,7 @@ import { assert } from '../../base/assert.ts';
 import type { LogIndex } from '../../base/units.ts';
 import { LogIndex as Index } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
-import type { LogDamage } from '../../store/log/scrub/log-on-disk.ts';
+import type { LogDamage } from '../../store/log/log-on-disk.ts';
 import { rangeDigest } from '../../store/log/scrub/range-digest.ts';
 import type { CommittedEntry, RecordResult } from '../../store/state/derived-state.ts';
 import type { Checkpoint } from '../../store/state/tables/checkpoints/checkpoint-table.ts';

@@ -10,7 +10,7 @@ import {
 import { LogIndex, NodeId, Term } from '../../base/units.ts';
 import type { PeerIdentity } from '../../protocol/nodes/peer-codec.ts';
 import { foundingMembership, type LoggedMembership, type Member } from '../../raft/membership.ts';
-import { ORIGIN } from '../../store/log/log-base.ts';
+import { ORIGIN } from '../../store/log/segments/log-base.ts';
 import { STRANGERS_MAX } from '../limits.ts';
 import { createRoster, PeerRoster, type Refusal } from './handshake.ts';
 import type { PeerEvent } from './peer-transport.ts';

@@ -15,8 +15,8 @@ import {
 import { LogIndex, NodeId, PhysicalOffset, Term } from '../../base/units.ts';
 import type { RepairRead } from '../../protocol/nodes/repair.ts';
 import type { LogBase, StoredEntry } from '../../store/log/commit-log.ts';
-import { ORIGIN } from '../../store/log/log-base.ts';
 import type { RepairAnswer } from '../../store/log/repair/repair-source.ts';
+import { ORIGIN } from '../../store/log/segments/log-base.ts';
 import type { AskOutcome, RepairClient } from './repair-client.ts';
 import { type RepairEvent, type RepairLogOptions, repairLog } from './repair-log.ts';
 

@@ -16,8 +16,8 @@ import type {
   VerifyVerdict,
 } from '../../protocol/nodes/verify.ts';
 import { EntriesGone } from '../../store/log/commit-log.ts';
+import { damageText, type LogDamage } from '../../store/log/log-on-disk.ts';
 import { SCRUB_READ_SIZE_BYTES } from '../../store/log/scrub/limits.ts';
-import { damageText, type LogDamage } from '../../store/log/scrub/log-on-disk.ts';
 import { type KvStore, ViewRevoked } from '../../store/state/kv/kv-store.ts';
 import { type Rederived, type RederiveFrom, rederive } from '../../store/state/rederive.ts';
 import type { SnapshotFiles } from '../../store/state/snapshot/snapshot-files.ts';

@@ -16,7 +16,7 @@ import {
   type VerifyRun,
   verifyMethods,
 } from '../../protocol/nodes/verify.ts';
-import type { LogDamage } from '../../store/log/scrub/log-on-disk.ts';
+import type { LogDamage } from '../../store/log/log-on-disk.ts';
 import { VERDICT_DELIVERY_MS } from './limits.ts';
 import { type VerifyParts, VerifyStopped, verifyReplica } from './verify-run.ts';
 

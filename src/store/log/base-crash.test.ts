@@ -18,9 +18,9 @@ import {
 import { Prng } from '../../base/prng.ts';
 import { LogIndex, Term } from '../../base/units.ts';
 import type { CommitLog, LogBase, StoredEntry } from './commit-log.ts';
-import { sameBase, tipOfBase } from './log-base.ts';
-import { generationOf } from './log-paths.ts';
-import { parseSegmentFileName } from './segment.ts';
+import { sameBase, tipOfBase } from './segments/log-base.ts';
+import { generationOf } from './segments/log-paths.ts';
+import { parseSegmentFileName } from './segments/segment.ts';
 import { type StoreRules, standardStoreRules } from './store-rules.ts';
 
 const SMALL = 8192;

@@ -25,7 +25,7 @@ import { BlockReserver } from '../../io/node/disk/block-reserver.ts';
 import { NodeDisk } from '../../io/node/disk/node-disk.ts';
 import { FREE_STEP_SIZE_BYTES } from '../../io/node/disk/remove-in-steps.ts';
 import { EntriesGone } from './commit-log.ts';
-import { segmentFileName } from './segment.ts';
+import { segmentFileName } from './segments/segment.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'mq-raft-log-'));
 after(() => rmSync(root, { recursive: true }));

@@ -17,8 +17,8 @@ import type { LogIndex, NodeId, PhysicalOffset, Term } from '../../base/units.ts
 import type { HardState } from '../../raft/effects.ts';
 import type { EntryDesc, EntryId, SnapshotDesc } from '../../raft/entry.ts';
 import type { LoggedMembership } from '../../raft/membership.ts';
+import type { LogOnDisk } from './log-on-disk.ts';
 import type { RememberedPeer } from './remembered-peer.ts';
-import type { LogOnDisk } from './scrub/log-on-disk.ts';
 
 /** Who owns a directory; minted once, checked in every handshake (H21, H22). */
 export interface StoreIdentity {
@@ -35,6 +35,15 @@ export interface StoredEntry {
   readonly desc: EntryDesc;
   /** Length `desc.sizeBytes`, except for a filler: then the header only, the rest being zeros. */
   readonly bytes: Uint8Array;
+}
+
+/** The last entry of something, as far as its successor must agree with it. Index 0: of nothing. */
+export interface Tip {
+  readonly index: LogIndex;
+  /** One past its last byte. */
+  readonly end: PhysicalOffset;
+  readonly term: Term;
+  readonly headerCrc: number;
 }
 
 /** What a log stands on: entries up to `desc.last` are not here any more, or never were. */

@@ -4,11 +4,11 @@ import { advance, type LogIndex, type PhysicalOffset } from '../../base/units.ts
 import { type Disk, DiskError } from '../../io/disk.ts';
 import { decodeEntryHeader, verifyEntry } from '../../protocol/log/entry-codec.ts';
 import { EntriesGone, type StoredEntry, type StoreIdentity } from './commit-log.ts';
-import type { EntryTable } from './entry-table.ts';
-import { type LogPaths, segmentStartOf } from './log-paths.ts';
-import { ReadAhead } from './read-ahead.ts';
+import type { EntryTable } from './segments/entry-table.ts';
+import { type LogPaths, segmentStartOf } from './segments/log-paths.ts';
+import { ReadAhead } from './segments/read-ahead.ts';
+import { type EntryExtent, extentOf, VerifiedReads } from './segments/verified-reads.ts';
 import type { StoreRules } from './store-rules.ts';
-import { type EntryExtent, extentOf, VerifiedReads } from './verified-reads.ts';
 
 export interface EntryReaderParts {
   readonly disk: Disk;

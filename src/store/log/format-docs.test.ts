@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { ENTRY_HEADER_LAYOUT } from '../../protocol/log/entry-codec.ts';
-import { BASE_LAYOUT } from './log-base.ts';
-import { SEGMENT_HEADER_LAYOUT } from './segment.ts';
-import { SUPERBLOCK_SLOT_LAYOUT } from './superblock.ts';
-import { DURABLE_NOTE_LAYOUT } from './sync-watermark.ts';
+import { BASE_LAYOUT } from './segments/log-base.ts';
+import { SEGMENT_HEADER_LAYOUT } from './segments/segment.ts';
+import { SUPERBLOCK_SLOT_LAYOUT } from './segments/superblock.ts';
+import { DURABLE_NOTE_LAYOUT } from './segments/sync-watermark.ts';
 
 interface Field {
   readonly name: string;

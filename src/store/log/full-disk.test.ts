@@ -15,8 +15,8 @@ import {
 import type { FatalError } from '../../base/errors.ts';
 import { KIB } from '../../base/sizes.ts';
 import { LogIndex, Term } from '../../base/units.ts';
-import { KEEP_FREE_SIZE_BYTES } from './disk-space.ts';
 import { PREPARE_RETRY_MS } from './limits.ts';
+import { KEEP_FREE_SIZE_BYTES } from './segments/disk-space.ts';
 
 const SEGMENT = TEST_IDENTITY.segmentSizeBytes;
 

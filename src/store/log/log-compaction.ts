@@ -18,14 +18,14 @@ import type { Clock, Timer } from '../../io/clock.ts';
 import { type Disk, DiskError, isOutOfSpace } from '../../io/disk.ts';
 import { SEGMENT_HEADER_SIZE_BYTES, type SnapshotDesc } from '../../raft/entry.ts';
 import type { LogBase, SegmentStart } from './commit-log.ts';
-import type { EntryTable } from './entry-table.ts';
 import { PREPARE_RETRY_MS } from './limits.ts';
-import { type BaseRecord, encodeBaseFile, tipOfBase } from './log-base.ts';
-import type { LogLane } from './log-lane.ts';
-import type { LogPaths } from './log-paths.ts';
-import type { SegmentSet } from './segment-set.ts';
+import type { EntryTable } from './segments/entry-table.ts';
+import { type BaseRecord, encodeBaseFile, tipOfBase } from './segments/log-base.ts';
+import type { LogLane } from './segments/log-lane.ts';
+import type { LogPaths } from './segments/log-paths.ts';
+import type { SegmentSet } from './segments/segment-set.ts';
+import type { TailCache } from './segments/tail-cache.ts';
 import type { StoreRules } from './store-rules.ts';
-import type { TailCache } from './tail-cache.ts';
 
 export interface LogCompactionParts {
   readonly disk: Disk;

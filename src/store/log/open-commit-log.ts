@@ -20,30 +20,30 @@ import { type DirectoryLock, type Disk, DiskError } from '../../io/disk.ts';
 import type { CommitLog } from './commit-log.ts';
 import { DiskTimes } from './disk-times.ts';
 import { BOOT_IDS_KEPT_MAX, TAIL_CACHE_SIZE_BYTES_DEFAULT } from './limits.ts';
-import { type BaseRecord, tipOfBase } from './log-base.ts';
-import { LogLane } from './log-lane.ts';
-import { LogPaths } from './log-paths.ts';
-import { RecoveredOnce } from './recovered-log.ts';
-import type { RecoveryVerdict } from './recovery.ts';
 import { LogNeedsRepair } from './repair/log-needs-repair.ts';
 import { LogRepairer, type RepairerParts } from './repair/log-repairer.ts';
 import { fromDevice, isMarked, unmark } from './repair/repair-mark.ts';
-import { type ScanFindings, scanLog } from './scan.ts';
-import { UnreadablePlaces } from './segment-reader.ts';
-import { SegmentSet, type SegmentSetOptions } from './segment-set.ts';
 import { SegmentedCommitLog } from './segmented-commit-log.ts';
-import { StartupWriter } from './startup-writer.ts';
+import { type BaseRecord, tipOfBase } from './segments/log-base.ts';
+import { LogLane } from './segments/log-lane.ts';
+import { LogPaths } from './segments/log-paths.ts';
+import { SegmentSet, type SegmentSetOptions } from './segments/segment-set.ts';
+import type { Superblock } from './segments/superblock.ts';
+import { SuperblockWriter } from './segments/superblock-writer.ts';
+import { type DurableNote, newestNote, noteOf, noteOnBase } from './segments/sync-watermark.ts';
+import { RecoveredOnce } from './startup/recovered-log.ts';
+import type { RecoveryVerdict } from './startup/recovery.ts';
+import { type ScanFindings, scanLog } from './startup/scan.ts';
+import { StartupWriter } from './startup/startup-writer.ts';
 import {
   checkLogIdentity,
   type LogIdentity,
   openStore,
   readOrEmpty,
   removeLeftovers,
-} from './store-directory.ts';
+} from './startup/store-directory.ts';
 import { type StoreRules, standardStoreRules } from './store-rules.ts';
-import type { Superblock } from './superblock.ts';
-import { SuperblockWriter } from './superblock-writer.ts';
-import { type DurableNote, newestNote, noteOf, noteOnBase } from './sync-watermark.ts';
+import { UnreadablePlaces } from './walk/segment-reader.ts';
 
 export interface OpenLogOptions {
   readonly directory: string;

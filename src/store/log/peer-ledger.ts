@@ -5,7 +5,7 @@
 import type { FatalError } from '../../base/errors.ts';
 import type { LogIndex, NodeId } from '../../base/units.ts';
 import type { RememberedPeer } from './remembered-peer.ts';
-import type { SuperblockChange, SuperblockWriter } from './superblock-writer.ts';
+import type { SuperblockChange, SuperblockWriter } from './segments/superblock-writer.ts';
 
 export class PeerLedger {
   readonly #superblocks: SuperblockWriter;

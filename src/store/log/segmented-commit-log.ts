@@ -45,23 +45,24 @@ import {
 } from './commit-log.ts';
 import { type DiskTimes, diskStatsOf } from './disk-times.ts';
 import { EntryReader } from './entry-reader.ts';
-import type { EntryTable } from './entry-table.ts';
-import { type BaseRecord, tipOfBase } from './log-base.ts';
 import { LogCompaction } from './log-compaction.ts';
-import { rangesOfCut } from './log-cut.ts';
-import type { LogLane } from './log-lane.ts';
-import { type LogPaths, segmentStartOf } from './log-paths.ts';
+import type { LogOnDisk } from './log-on-disk.ts';
 import { PeerLedger } from './peer-ledger.ts';
-import type { RecoveredOnce } from './recovered-log.ts';
 import type { RememberedPeer } from './remembered-peer.ts';
-import { type LogOnDisk, SegmentedLogOnDisk } from './scrub/log-on-disk.ts';
-import { encodeSegmentHeader } from './segment.ts';
-import type { SegmentSet } from './segment-set.ts';
+import { SegmentedLogOnDisk } from './scrub/segmented-log-on-disk.ts';
+import type { EntryTable } from './segments/entry-table.ts';
+import { type BaseRecord, tipOfBase } from './segments/log-base.ts';
+import { rangesOfCut } from './segments/log-cut.ts';
+import type { LogLane } from './segments/log-lane.ts';
+import { type LogPaths, segmentStartOf } from './segments/log-paths.ts';
+import { encodeSegmentHeader } from './segments/segment.ts';
+import type { SegmentSet } from './segments/segment-set.ts';
+import type { SuperblockWriter } from './segments/superblock-writer.ts';
+import { type DurableNote, encodeNote, noteOf, notePosition } from './segments/sync-watermark.ts';
+import { TailCache } from './segments/tail-cache.ts';
+import { planBatches } from './segments/write-plan.ts';
+import type { RecoveredOnce } from './startup/recovered-log.ts';
 import type { StoreRules } from './store-rules.ts';
-import type { SuperblockWriter } from './superblock-writer.ts';
-import { type DurableNote, encodeNote, noteOf, notePosition } from './sync-watermark.ts';
-import { TailCache } from './tail-cache.ts';
-import { planBatches } from './write-plan.ts';
 
 export interface SegmentedLogParts {
   readonly identity: StoreIdentity;

@@ -11,7 +11,7 @@ import {
   type RecoveryFindings,
   type RecoveryVerdict,
   rewriteStart,
-} from './recovery.ts';
+} from './startup/recovery.ts';
 
 export interface StoreRules {
   /** May an entry with this problem be used all the same (H4)? */

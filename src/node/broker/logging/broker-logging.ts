@@ -11,8 +11,8 @@ import type { RepairServiceEvent } from '../../../replica/repair/repair-service.
 import type { Replica } from '../../../replica/replica.ts';
 import type { ReplicaEvent } from '../../../replica/replica-options.ts';
 import type { SnapshotEvent } from '../../../replica/snapshot/snapshot-event.ts';
-import type { RoomEvent } from '../../../store/log/disk-space.ts';
 import type { ScrubEvent } from '../../../store/log/scrub/scrubber.ts';
+import type { RoomEvent } from '../../../store/log/segments/disk-space.ts';
 import type { DerivedEvent } from '../../../store/state/open-derived-state.ts';
 import type { SnapshotFileEvent } from '../../../store/state/snapshot/snapshot-files.ts';
 import type { Logger } from '../../process/logger.ts';

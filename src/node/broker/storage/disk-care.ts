@@ -13,7 +13,7 @@ import {
   startProcessWatchdog,
 } from '../../../io/node/process/process-watchdog.ts';
 import { DISK_FAILED_MS } from '../../../replica/limits.ts';
-import { DiskSpaceGuard } from '../../../store/log/disk-space.ts';
+import { DiskSpaceGuard } from '../../../store/log/segments/disk-space.ts';
 import { beforeTheEnd } from '../../process/exit.ts';
 import type { Logger } from '../../process/logger.ts';
 import type { BrokerOptions } from '../broker-options.ts';

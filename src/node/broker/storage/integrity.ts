@@ -17,7 +17,7 @@ import {
 import { DamageResponse } from '../../../replica/damage-response.ts';
 import type { RunningReplica } from '../../../replica/replica-options.ts';
 import { type VerifyService, verifyService } from '../../../replica/verify/verify-service.ts';
-import type { LogDamage } from '../../../store/log/scrub/log-on-disk.ts';
+import type { LogDamage } from '../../../store/log/log-on-disk.ts';
 import {
   Scrubber,
   type ScrubEvent,

@@ -12,11 +12,11 @@ import {
 } from '../../../protocol/log/entry-codec.ts';
 import { ENTRY_HEADER_SIZE_BYTES, skipSegmentHeader } from '../../../raft/entry.ts';
 import type { StoredEntry } from '../commit-log.ts';
-import type { EntryTable } from '../entry-table.ts';
-import { type LogPaths, segmentStartOf } from '../log-paths.ts';
-import type { ScanFindings } from '../scan.ts';
-import { SegmentReader } from '../segment-reader.ts';
-import type { Mark, Region } from './region.ts';
+import type { EntryTable } from '../segments/entry-table.ts';
+import { type LogPaths, segmentStartOf } from '../segments/log-paths.ts';
+import type { Mark, Region } from '../startup/region.ts';
+import type { ScanFindings } from '../startup/scan.ts';
+import { SegmentReader } from '../walk/segment-reader.ts';
 import {
   NOTHING_COMMITTED,
   type RepairAnswer,

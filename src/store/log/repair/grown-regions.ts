@@ -1,8 +1,8 @@
 /** What repair makes of the runs of good entries behind a hole, as entries are put in front of them. */
 import { assert } from '../../../base/assert.ts';
-import type { RightSide } from './hole.ts';
+import type { RightSide } from '../startup/hole.ts';
+import { type Region, regionOf } from '../startup/region.ts';
 import type { CheckedEntry } from './offered-entries.ts';
-import { type Region, regionOf } from './region.ts';
 
 /** The entries are there; what named them names now what is before them. */
 export function grownRegions(

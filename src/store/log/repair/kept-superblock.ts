@@ -1,6 +1,6 @@
 /** The superblock of a log under repair: what has to change in it, durable before whatever relies on it. */
 import type { Term } from '../../../base/units.ts';
-import type { Superblock } from '../superblock.ts';
+import type { Superblock } from '../segments/superblock.ts';
 
 export class KeptSuperblock {
   #current: Superblock;

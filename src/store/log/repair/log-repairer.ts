@@ -21,16 +21,12 @@ import { advance, LogIndex, Term } from '../../../base/units.ts';
 import type { DirectoryLock, Disk } from '../../../io/disk.ts';
 import type { EntryDesc, EntryId } from '../../../raft/entry.ts';
 import type { LoggedMembership } from '../../../raft/membership.ts';
-import type { CommitLog, LogBase, StoreIdentity } from '../commit-log.ts';
+import type { CommitLog, LogBase, StoreIdentity, Tip } from '../commit-log.ts';
 import { REPAIR_READ_SIZE_BYTES_MAX } from '../limits.ts';
-import { type BaseRecord, encodeBaseFile, tipOfBase } from '../log-base.ts';
-import type { LogPaths } from '../log-paths.ts';
-import { type HolesFound, holesOf } from '../recovery.ts';
-import type { ScanFindings } from '../scan.ts';
-import type { Superblock } from '../superblock.ts';
-import { type DurableNote, noteOf } from '../sync-watermark.ts';
-import { GoodEntries } from './good-entries.ts';
-import { grownRegions } from './grown-regions.ts';
+import { type BaseRecord, encodeBaseFile, tipOfBase } from '../segments/log-base.ts';
+import type { LogPaths } from '../segments/log-paths.ts';
+import type { Superblock } from '../segments/superblock.ts';
+import { type DurableNote, noteOf } from '../segments/sync-watermark.ts';
 import {
   countOfMissing,
   fitsRight,
@@ -38,11 +34,15 @@ import {
   type RightSide,
   sizeOfMissing,
   textOfHoles,
-} from './hole.ts';
+} from '../startup/hole.ts';
+import { type HolesFound, holesOf } from '../startup/recovery.ts';
+import { follows, type Region } from '../startup/region.ts';
+import type { ScanFindings } from '../startup/scan.ts';
+import { GoodEntries } from './good-entries.ts';
+import { grownRegions } from './grown-regions.ts';
 import { KeptSuperblock } from './kept-superblock.ts';
 import { accepted, type OfferOutcome } from './offer-outcome.ts';
 import { type CheckedEntries, type CheckedEntry, checkOffered } from './offered-entries.ts';
-import { follows, type Region, type Tip } from './region.ts';
 import type { RepairAnswer, RepairRange, RepairSource } from './repair-source.ts';
 import { RepairWriter } from './repair-writer.ts';
 

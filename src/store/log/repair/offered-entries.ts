@@ -1,8 +1,8 @@
 /** Checks entries that a peer offers, as far as that can be done without knowing the log they are for. */
 
 import { type EntryHeader, verifyEntry } from '../../../protocol/log/entry-codec.ts';
-import type { StoredEntry } from '../commit-log.ts';
-import { follows, type Tip, tipOf } from './region.ts';
+import type { StoredEntry, Tip } from '../commit-log.ts';
+import { follows, tipOf } from '../startup/region.ts';
 
 export interface CheckedEntry extends StoredEntry {
   readonly header: EntryHeader;

@@ -5,7 +5,7 @@
  * holds, and takes the mark away once the log is whole.
  */
 import type { Disk } from '../../../io/disk.ts';
-import type { LogPaths } from '../log-paths.ts';
+import type { LogPaths } from '../segments/log-paths.ts';
 
 /** For whoever looks into the directory. */
 const WORDS = 'A repair writes into this log. The next start reads it past the page cache.\n';

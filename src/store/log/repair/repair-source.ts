@@ -14,7 +14,7 @@ import {
   type StoreIdentity,
 } from '../commit-log.ts';
 import { REPAIR_READ_ENTRIES_MAX } from '../limits.ts';
-import { tipOfBase } from '../log-base.ts';
+import { tipOfBase } from '../segments/log-base.ts';
 
 export interface RepairRange {
   readonly from: LogIndex;

@@ -4,11 +4,11 @@ import { advance, type PhysicalOffset } from '../../../base/units.ts';
 import type { Disk } from '../../../io/disk.ts';
 import type { StoredEntry } from '../commit-log.ts';
 import { REPAIR_BATCH_ENTRIES_MAX, REPAIR_BATCH_SIZE_BYTES_MAX } from '../limits.ts';
-import { type LogPaths, segmentStartOf } from '../log-paths.ts';
-import type { ByteRange } from '../scan-remains.ts';
-import { StartupWriter } from '../startup-writer.ts';
-import type { Superblock } from '../superblock.ts';
-import type { DurableNote } from '../sync-watermark.ts';
+import { type LogPaths, segmentStartOf } from '../segments/log-paths.ts';
+import type { Superblock } from '../segments/superblock.ts';
+import type { DurableNote } from '../segments/sync-watermark.ts';
+import type { ByteRange } from '../startup/scan-remains.ts';
+import { StartupWriter } from '../startup/startup-writer.ts';
 import { mark } from './repair-mark.ts';
 import { writeBatches } from './write-batches.ts';
 

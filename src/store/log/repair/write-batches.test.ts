@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { EntryChain, payloadOf } from '../../../../test/store/log-fixture.ts';
 import { Term } from '../../../base/units.ts';
-import { segmentStartOf } from '../log-paths.ts';
+import { segmentStartOf } from '../segments/log-paths.ts';
 import { writeBatches } from './write-batches.ts';
 
 const SEGMENT = 8192;

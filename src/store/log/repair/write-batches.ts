@@ -3,7 +3,7 @@
  * any part; batches become durable one after the other.
  */
 import type { StoredEntry } from '../commit-log.ts';
-import { segmentStartOf } from '../log-paths.ts';
+import { segmentStartOf } from '../segments/log-paths.ts';
 
 export interface BatchBounds {
   readonly sizeBytesMax: number;

@@ -3,8 +3,8 @@ import { createHash } from 'node:crypto';
 import type { LogIndex } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { pause } from '../../../io/pause.ts';
+import type { LogDamage, LogOnDisk } from '../log-on-disk.ts';
 import { DIGEST_READ_SIZE_BYTES } from './limits.ts';
-import type { LogDamage, LogOnDisk } from './log-on-disk.ts';
 
 export interface RangeRead {
   readonly from: LogIndex;

@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { ManualClock } from '../../../../test/memory/manual-clock.ts';
 import { MIB } from '../../../base/sizes.ts';
 import { advance, LogIndex, PhysicalOffset } from '../../../base/units.ts';
-import type { CheckOutcome, LogDamage, LogOnDisk } from './log-on-disk.ts';
+import type { CheckOutcome, LogDamage, LogOnDisk } from '../log-on-disk.ts';
 import { Scrubber, type ScrubEvent, type ScrubLimits } from './scrubber.ts';
 
 const HOUR_MS = 3_600_000;

@@ -12,6 +12,7 @@
 import type { PhysicalOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { pause } from '../../../io/pause.ts';
+import type { LogDamage, LogOnDisk, SegmentExtent } from '../log-on-disk.ts';
 import {
   SCRUB_BYTES_PER_SECOND_MIN,
   SCRUB_PASSES_PER_PERIOD,
@@ -20,7 +21,6 @@ import {
   SCRUB_YIELD_PAUSES_MAX,
   SCRUB_YIELD_PENDING_MS,
 } from './limits.ts';
-import type { LogDamage, LogOnDisk, SegmentExtent } from './log-on-disk.ts';
 
 export interface ScrubLimits {
   readonly bytesPerSecondMax: number;

@@ -1,6 +1,6 @@
 /** Names inside a backup. */
 import type { PhysicalOffset } from '../../../base/units.ts';
-import { segmentFileName } from '../../log/segment.ts';
+import { segmentFileName } from '../../log/segments/segment.ts';
 
 export const MANIFEST_NAME = 'MANIFEST.json';
 export const UNFINISHED_NAME = 'UNFINISHED.json';

@@ -13,8 +13,9 @@ import {
   storedSizeBytes,
 } from '../../../protocol/log/entry-codec.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
-import { segmentStartOf } from '../../log/log-paths.ts';
-import { follows, type Tip, tipOf } from '../../log/repair/region.ts';
+import type { Tip } from '../../log/commit-log.ts';
+import { segmentStartOf } from '../../log/segments/log-paths.ts';
+import { follows, tipOf } from '../../log/startup/region.ts';
 import type { BackupIdentity } from './backup-facts.ts';
 import { type BackupPaths, partOf } from './backup-paths.ts';
 import { headerAfter } from './walk-log.ts';

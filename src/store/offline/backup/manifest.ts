@@ -7,7 +7,7 @@ import { LogIndex, PhysicalOffset, Term } from '../../../base/units.ts';
 import type { BackupBase } from '../../../protocol/nodes/backup.ts';
 import type { OfferedSnapshot } from '../../../protocol/nodes/snapshots.ts';
 import type { LoggedMembership } from '../../../raft/membership.ts';
-import type { Tip } from '../../log/repair/region.ts';
+import type { Tip } from '../../log/commit-log.ts';
 import {
   type BackupIdentity,
   baseOf,

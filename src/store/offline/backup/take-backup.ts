@@ -23,9 +23,9 @@ import {
   BackupNodeFailure,
   type BackupOffer,
 } from '../../../protocol/nodes/backup.ts';
-import { tipOfBase } from '../../log/log-base.ts';
-import type { Tip } from '../../log/repair/region.ts';
-import { readOrEmpty } from '../../log/store-directory.ts';
+import type { Tip } from '../../log/commit-log.ts';
+import { tipOfBase } from '../../log/segments/log-base.ts';
+import { readOrEmpty } from '../../log/startup/store-directory.ts';
 import { isSameSnapshot } from '../../state/snapshot/snapshot-info.ts';
 import { BackupPaths, partOf } from './backup-paths.ts';
 import { BACKUP_RETRY_MS, BACKUP_STARTS_MAX } from './limits.ts';

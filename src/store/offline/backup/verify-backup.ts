@@ -7,7 +7,7 @@ import type { LogIndex } from '../../../base/units.ts';
 import type { Disk } from '../../../io/disk.ts';
 import type { BackupBase } from '../../../protocol/nodes/backup.ts';
 import type { OfferedSnapshot } from '../../../protocol/nodes/snapshots.ts';
-import { readOrEmpty } from '../../log/store-directory.ts';
+import { readOrEmpty } from '../../log/startup/store-directory.ts';
 import type { BackupIdentity } from './backup-facts.ts';
 import { BackupPaths, MANIFEST_NAME, UNFINISHED_NAME } from './backup-paths.ts';
 import type { BackupSecurity } from './backup-security.ts';

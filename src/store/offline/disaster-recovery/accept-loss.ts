@@ -22,12 +22,11 @@ import { FatalError } from '../../../base/errors.ts';
 import type { LogIndex } from '../../../base/units.ts';
 import type { Disk } from '../../../io/disk.ts';
 import { headerCrcOf } from '../../../protocol/log/entry-codec.ts';
-import type { StoredEntry } from '../../log/commit-log.ts';
-import { encodeBaseFile, sameBase } from '../../log/log-base.ts';
-import type { LogPaths } from '../../log/log-paths.ts';
-import type { Tip } from '../../log/repair/region.ts';
-import { parseSegmentFileName } from '../../log/segment.ts';
-import { readOrEmpty } from '../../log/store-directory.ts';
+import type { StoredEntry, Tip } from '../../log/commit-log.ts';
+import { encodeBaseFile, sameBase } from '../../log/segments/log-base.ts';
+import type { LogPaths } from '../../log/segments/log-paths.ts';
+import { parseSegmentFileName } from '../../log/segments/segment.ts';
+import { readOrEmpty } from '../../log/startup/store-directory.ts';
 import { DerivedDirectory } from '../../state/derived-directory.ts';
 import { type NewBase, oldBaseOf } from './loss-base.ts';
 import type { LossPlan } from './loss-plan.ts';
@@ -38,7 +37,7 @@ import {
   executeRebirth,
   type RebirthTask,
   type RecoveryWorld,
-} from './rebirth.ts';
+} from './recovered-store.ts';
 import { unfinishedOf } from './recovery-report.ts';
 
 /** What is kept of a plan to carry it out, also by another process. */

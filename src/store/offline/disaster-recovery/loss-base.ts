@@ -1,7 +1,7 @@
 /** The base of a log that begins behind a loss, and the one before it. */
 import type { SnapshotDesc } from '../../../raft/entry.ts';
 import type { LogBase } from '../../log/commit-log.ts';
-import { decodeBaseFile, ORIGIN } from '../../log/log-base.ts';
+import { decodeBaseFile, ORIGIN } from '../../log/segments/log-base.ts';
 
 /** As it stands in a task: plain values. */
 export interface NewBase {

@@ -9,8 +9,8 @@
 import { LogIndex, type NodeId, Term } from '../../../base/units.ts';
 import { CHAIN_SEED } from '../../../protocol/log/entry-codec.ts';
 import { isJoint, type LoggedMembership, type Membership } from '../../../raft/membership.ts';
-import { tipOfBase } from '../../log/log-base.ts';
-import type { Tip } from '../../log/repair/region.ts';
+import type { Tip } from '../../log/commit-log.ts';
+import { tipOfBase } from '../../log/segments/log-base.ts';
 import type { StoreView } from '../inspect/store-view.ts';
 import { type DirectoryLog, endOfFiles, termAt } from './directory-log.ts';
 import { countIn, type EntryRange } from './entry-marks.ts';

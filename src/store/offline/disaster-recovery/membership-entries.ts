@@ -9,8 +9,7 @@ import { encodeEntry, headerCrcOf } from '../../../protocol/log/entry-codec.ts';
 import { encodeMembership } from '../../../protocol/log/membership-codec.ts';
 import { type EntryDesc, placeEntry, skipSegmentHeader } from '../../../raft/entry.ts';
 import type { Membership } from '../../../raft/membership.ts';
-import type { StoredEntry } from '../../log/commit-log.ts';
-import type { Tip } from '../../log/repair/region.ts';
+import type { StoredEntry, Tip } from '../../log/commit-log.ts';
 
 export interface MembershipAppend {
   /** The last entry there is; everything up to it counts as committed. */

@@ -15,10 +15,10 @@ import { Prng } from '../../../base/prng.ts';
 import { LogIndex, NodeId, Term } from '../../../base/units.ts';
 import { encodeMembership } from '../../../protocol/log/membership-codec.ts';
 import { foundingMembership } from '../../../raft/membership.ts';
-import { readFounding, writeFounding } from '../../log/founding-file.ts';
+import { readFounding, writeFounding } from '../../log/startup/founding-file.ts';
 import { inspectStore } from '../inspect/inspect-store.ts';
 import { disagreementsAmong } from './disagreements.ts';
-import type { RecoveryWorld } from './rebirth.ts';
+import type { RecoveryWorld } from './recovered-store.ts';
 import {
   type Disagreement,
   nextClusterId,

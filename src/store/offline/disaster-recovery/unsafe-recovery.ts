@@ -13,9 +13,14 @@
  */
 import type { LogIndex } from '../../../base/units.ts';
 import type { Disk } from '../../../io/disk.ts';
-import { tipOfBase } from '../../log/log-base.ts';
+import { tipOfBase } from '../../log/segments/log-base.ts';
 import { membershipEntries, tipAfter } from './membership-entries.ts';
-import { appendAlone, executeRebirth, type RebirthTask, type RecoveryWorld } from './rebirth.ts';
+import {
+  appendAlone,
+  executeRebirth,
+  type RebirthTask,
+  type RecoveryWorld,
+} from './recovered-store.ts';
 import type { RecoveryPlan } from './recovery-plan.ts';
 import { unfinishedOf } from './recovery-report.ts';
 

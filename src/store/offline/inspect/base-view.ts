@@ -1,10 +1,10 @@
 /** The base file of a store in any state, and which log it says is there. */
 
 import { MEMBERSHIP_SIZE_BYTES_MAX } from '../../../protocol/log/membership-codec.ts';
-import { baseEvidence, type FoundBase, judgeBase } from '../../log/found-base.ts';
-import { type BaseRecord, baseCopies, tipOfBase } from '../../log/log-base.ts';
-import type { LogPaths } from '../../log/log-paths.ts';
-import type { Tip } from '../../log/repair/region.ts';
+import type { Tip } from '../../log/commit-log.ts';
+import { type BaseRecord, baseCopies, tipOfBase } from '../../log/segments/log-base.ts';
+import type { LogPaths } from '../../log/segments/log-paths.ts';
+import { baseEvidence, type FoundBase, judgeBase } from '../../log/startup/found-base.ts';
 import { fileHead } from './file-head.ts';
 import type { ReadDisk } from './read-disk.ts';
 

@@ -16,7 +16,7 @@ import {
 } from '../../../../test/store/inspect-fixture.ts';
 import { TEST_DIRECTORY } from '../../../../test/store/log-fixture.ts';
 import { FatalError } from '../../../base/errors.ts';
-import { tipOfBase } from '../../log/log-base.ts';
+import { tipOfBase } from '../../log/segments/log-base.ts';
 import type { Damage } from './damage.ts';
 import { damageBesideLog } from './store-damage.ts';
 import { viewStore } from './store-view.ts';

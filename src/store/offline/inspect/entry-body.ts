@@ -3,7 +3,7 @@ import { crc32 } from '../../../base/crc32.ts';
 import { payloadProblem, storedSizeBytes } from '../../../protocol/log/entry-codec.ts';
 import { ENTRY_HEADER_SIZE_BYTES, type EntryDesc } from '../../../raft/entry.ts';
 import { SCAN_WINDOW_SIZE_BYTES } from '../../log/limits.ts';
-import { indexOfNonZero } from '../../log/scan-remains.ts';
+import { indexOfNonZero } from '../../log/startup/scan-remains.ts';
 import { hex32 } from './damage.ts';
 import type { WindowReader } from './window-reader.ts';
 

@@ -6,7 +6,7 @@ import { advance, type LogIndex, type PhysicalOffset, type Term } from '../../..
 import { decodeEntryHeader } from '../../../protocol/log/entry-codec.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import { SCAN_WINDOW_SIZE_BYTES } from '../../log/limits.ts';
-import { endOfNonZero, indexOfNonZero, placesOfMagic } from '../../log/scan-remains.ts';
+import { endOfNonZero, indexOfNonZero, placesOfMagic } from '../../log/startup/scan-remains.ts';
 import { PAGE_SIZE_BYTES } from './limits.ts';
 import type { WindowReader } from './window-reader.ts';
 

@@ -14,14 +14,18 @@ import {
 import { EntryChain } from '../../../../test/store/log-fixture.ts';
 import { advance, LogIndex, Term } from '../../../base/units.ts';
 import { encodeEntry, headerCrcOf } from '../../../protocol/log/entry-codec.ts';
-import { ORIGIN_TIP } from '../../log/log-base.ts';
-import { decodeSuperblock, encodeSuperblock, SLOT_SIZE_BYTES } from '../../log/superblock.ts';
+import { ORIGIN_TIP } from '../../log/segments/log-base.ts';
+import {
+  decodeSuperblock,
+  encodeSuperblock,
+  SLOT_SIZE_BYTES,
+} from '../../log/segments/superblock.ts';
 import {
   type DurableNote,
   encodeNote,
   encodeRing,
   notePosition,
-} from '../../log/sync-watermark.ts';
+} from '../../log/segments/sync-watermark.ts';
 import type { DamageKind } from './damage.ts';
 import { dumpLog } from './dump-log.ts';
 import { searchEntry } from './entry-search.ts';

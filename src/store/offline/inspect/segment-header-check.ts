@@ -2,7 +2,7 @@
 import type { LogIndex, Term } from '../../../base/units.ts';
 import { advance } from '../../../base/units.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
-import { encodeSegmentHeader, type SegmentHeader } from '../../log/segment.ts';
+import { encodeSegmentHeader, type SegmentHeader } from '../../log/segments/segment.ts';
 import { hex32 } from './damage.ts';
 import type { LogNames, SegmentFile } from './store-view.ts';
 

@@ -1,11 +1,15 @@
 /** What is wrong with a store apart from the bytes inside its segments. */
 import { PhysicalOffset } from '../../../base/units.ts';
-import { SLOT_SIZE_BYTES, SUPERBLOCK_SIZE_BYTES, type Superblock } from '../../log/superblock.ts';
+import {
+  SLOT_SIZE_BYTES,
+  SUPERBLOCK_SIZE_BYTES,
+  type Superblock,
+} from '../../log/segments/superblock.ts';
 import {
   DURABLE_NOTE_COUNT,
   DURABLE_NOTE_SIZE_BYTES,
   DURABLE_RING_SIZE_BYTES,
-} from '../../log/sync-watermark.ts';
+} from '../../log/segments/sync-watermark.ts';
 import type { Damage, DamageKind } from './damage.ts';
 import type { RingSlot, StoreView } from './store-view.ts';
 

@@ -6,23 +6,22 @@ import { InvariantError } from '../../../base/assert.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';
 import { CodecError } from '../../../protocol/schema.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
+import type { Tip } from '../../log/commit-log.ts';
 import { SEGMENT_SIZE_BYTES_MAX, SEGMENT_SIZE_BYTES_MIN } from '../../log/limits.ts';
-import { ORIGIN_TIP, tipOfBase } from '../../log/log-base.ts';
-import { LogPaths } from '../../log/log-paths.ts';
-import type { Tip } from '../../log/repair/region.ts';
-import { isZero } from '../../log/scan-remains.ts';
+import { ORIGIN_TIP, tipOfBase } from '../../log/segments/log-base.ts';
+import { LogPaths } from '../../log/segments/log-paths.ts';
 import {
   decodeSegmentHeader,
   parseSegmentFileName,
   type SegmentHeader,
-} from '../../log/segment.ts';
+} from '../../log/segments/segment.ts';
 import {
   decodeSuperblock,
   SLOT_COUNT,
   SLOT_SIZE_BYTES,
   SUPERBLOCK_SIZE_BYTES,
   type Superblock,
-} from '../../log/superblock.ts';
+} from '../../log/segments/superblock.ts';
 import {
   DURABLE_NOTE_COUNT,
   DURABLE_NOTE_LAYOUT,
@@ -31,7 +30,8 @@ import {
   type DurableNote,
   newestNote,
   noteOnBase,
-} from '../../log/sync-watermark.ts';
+} from '../../log/segments/sync-watermark.ts';
+import { isZero } from '../../log/startup/scan-remains.ts';
 import { type BaseView, beginOf, generationIn, viewBase } from './base-view.ts';
 import { type DerivedView, viewDerived } from './derived-view.ts';
 import { fileHead } from './file-head.ts';

@@ -3,8 +3,8 @@
  * wrong above may be the torn end of the last writes. The same evidence as in recovery.ts, as a place.
  */
 import { LogIndex, PhysicalOffset } from '../../../base/units.ts';
-import type { Superblock } from '../../log/superblock.ts';
-import type { DurableNote } from '../../log/sync-watermark.ts';
+import type { Superblock } from '../../log/segments/superblock.ts';
+import type { DurableNote } from '../../log/segments/sync-watermark.ts';
 
 export interface Watermark {
   readonly index: LogIndex;

@@ -15,17 +15,16 @@ import type { Disk } from '../../../io/disk.ts';
 import { PAUSES } from '../../../protocol/admin/pause.ts';
 import { headerCrcOf } from '../../../protocol/log/entry-codec.ts';
 import { encodeMembership } from '../../../protocol/log/membership-codec.ts';
-import type { StoredEntry } from '../../log/commit-log.ts';
-import { encodeBaseFile, originRecord } from '../../log/log-base.ts';
-import { LogPaths } from '../../log/log-paths.ts';
-import type { Tip } from '../../log/repair/region.ts';
+import type { StoredEntry, Tip } from '../../log/commit-log.ts';
+import { encodeBaseFile, originRecord } from '../../log/segments/log-base.ts';
+import { LogPaths } from '../../log/segments/log-paths.ts';
 import {
   encodeSuperblock,
   SLOT_COUNT,
   SLOT_SIZE_BYTES,
   SUPERBLOCK_SIZE_BYTES,
-} from '../../log/superblock.ts';
-import { encodeRing } from '../../log/sync-watermark.ts';
+} from '../../log/segments/superblock.ts';
+import { encodeRing } from '../../log/segments/sync-watermark.ts';
 import { SNAPSHOT_CHUNK_SIZE_BYTES } from '../../state/limits.ts';
 import { readChunkAt } from '../../state/snapshot/snapshot-info.ts';
 import { pauseDeed } from '../../state/tables/admin/pause.ts';
