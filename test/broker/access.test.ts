@@ -2,9 +2,9 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { test } from 'node:test';
-import { brokerService } from '../../src/broker/cluster/broker-service.ts';
 import type { Asker } from '../../src/broker/front/access/access-gate.ts';
-import { adminService } from '../../src/broker/group/admin/admin-service.ts';
+import { adminService } from '../../src/broker/front/native/admin-service.ts';
+import { brokerService } from '../../src/broker/front/native/broker-service.ts';
 import {
   RESPONSE_CODE as CODE,
   REQUEST_CODE as REQUEST,

@@ -10,12 +10,12 @@ import type {
   RoomReport,
   SendReceipt,
 } from '../../src/broker/common/broker-api.ts';
+import type { Expander } from '../../src/broker/common/readable-bodies.ts';
 import {
   type AccessEvent,
   AccessGate,
   type AccessGateOptions,
 } from '../../src/broker/front/access/access-gate.ts';
-import type { Expander } from '../../src/broker/front/bodies/readable-bodies.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
 import type { SubscriptionEvent } from '../../src/broker/group/consume/subscriptions.ts';
 import type { DelayLimits } from '../../src/broker/group/holds/delivery-time.ts';

@@ -10,7 +10,7 @@ import {
   type RemotingEndpointOptions,
   startRemotingEndpoint,
 } from '../../src/broker/front/classic/endpoint.ts';
-import { SILENT_LOGGER } from '../../src/broker/front/grpc/logger.ts';
+import { SILENT_LOGGER } from '../../src/broker/front/endpoint-logger.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
 import { encodeFrames, type Frame, FrameReader } from '../../src/protocol/remoting/frame.ts';
 import { withOverrides } from '../stack/planted/with-overrides.ts';

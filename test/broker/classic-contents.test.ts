@@ -5,7 +5,10 @@ import { viewOf } from '../../src/base/bytes.ts';
 import { MIB } from '../../src/base/sizes.ts';
 import { QueueOffset } from '../../src/base/units.ts';
 import { MESSAGE_LIMITS } from '../../src/broker/common/limits.ts';
-import { answerSettings, DEFAULT_GROUP_TRAITS } from '../../src/broker/front/grpc/settings.ts';
+import {
+  answerSettings,
+  DEFAULT_GROUP_TRAITS,
+} from '../../src/broker/front/grpc/clients/settings.ts';
 import type { Settings } from '../../src/protocol/grpc-v2/types.ts';
 import { MESSAGE_PROPERTY } from '../../src/protocol/message/message-properties.ts';
 import {

@@ -3,8 +3,8 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
 import { PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
-import { brokerService } from '../../src/broker/cluster/broker-service.ts';
 import type { BrokerReply, BrokerRequest } from '../../src/broker/common/broker-api.ts';
+import { brokerService } from '../../src/broker/front/native/broker-service.ts';
 import {
   RESPONSE_CODE as CODE,
   REQUEST_CODE as REQUEST,

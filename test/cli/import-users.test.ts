@@ -2,7 +2,7 @@
 import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { judge } from '../../src/broker/front/access/judge.ts';
+import { judge } from '../../src/broker/common/judge.ts';
 import { ruleText } from '../../src/cli/definitions/model.ts';
 import { importRules } from '../../src/cli/import/rules.ts';
 import { importUsers } from '../../src/cli/import/users.ts';

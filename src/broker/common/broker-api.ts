@@ -12,7 +12,7 @@ import {
   type TopicDescription,
   type TopicRoute,
 } from '../../protocol/broker-api.ts';
-import type { GroupConfig } from '../../store/state/derived-state.ts';
+import type { ConsumerGroupView } from './views.ts';
 
 export * from '../../protocol/broker-api.ts';
 
@@ -33,7 +33,7 @@ export interface BrokerGateway {
   /** What this node itself knows, without a leader: routes must be answerable during elections. */
   local: {
     topic(topic: string): TopicDescription | null;
-    group(group: string): GroupConfig | null;
+    group(group: string): ConsumerGroupView | null;
     /** Live nodes of the group, this one first; which of them clients are sent to is not said here. */
     liveNodes(): readonly LiveNode[];
     /** This node is drained or stopping: it serves, and clients should go elsewhere. */

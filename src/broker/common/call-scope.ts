@@ -3,7 +3,6 @@
  * asked is no longer the right one. The signal tells whoever works for it; `ended` tells the gateway.
  */
 import type { Clock, Timer } from '../../io/clock.ts';
-import type { ServeContext } from '../group/leader/handlers.ts';
 
 /** `moved`: ask again, somewhere else. `closed`: this node shuts down. */
 export type ScopeEnd = 'gone' | 'timedOut' | 'moved' | 'closed';
@@ -22,7 +21,7 @@ export interface ScopeOptions {
 /** The signal of a call that serves several callers, so that none of them can cancel it. */
 export const NEVER: AbortSignal = new AbortController().signal;
 
-export class CallScope implements ServeContext {
+export class CallScope {
   /** Made for those who look at it: it costs more than the rest of a send's bookkeeping. */
   #controller: AbortController | null = null;
   readonly #options: ScopeOptions;

@@ -1,7 +1,7 @@
 /** What the broker counts; the metrics endpoint reads it. Plain numbers, only ever rising. */
 
-import { Traffic } from '../group/activity/traffic.ts';
 import { BROKER_ERROR_CODES, type BrokerErrorCode } from './broker-api.ts';
+import { Traffic } from './traffic.ts';
 
 export interface BrokerCounters {
   /** Messages stored. */

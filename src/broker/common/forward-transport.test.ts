@@ -4,7 +4,7 @@ import { once, setMaxListeners } from 'node:events';
 import { type TestContext, test } from 'node:test';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { QueueOffset, Term } from '../../base/units.ts';
-import { brokerService } from '../cluster/broker-service.ts';
+import { brokerService } from '../front/native/broker-service.ts';
 import type { BrokerCall, BrokerReply, BrokerRequest } from './broker-api.ts';
 import { createGrpcForwardTransport } from './forward-transport.ts';
 

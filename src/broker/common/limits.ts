@@ -397,3 +397,35 @@ export const LAG_WATCH = {
   sampledGroupsMax: 500,
   namedTopicsMax: 3,
 } as const;
+
+/** Bounds of expanding compressed bodies. */
+export const EXPANDING = {
+  /** Several official gRPC clients read no message above 4 MiB, with its envelope. A larger body goes out as gzip. */
+  grpcBodySizeBytesMax: 4 * MIB - 64 * KIB,
+  /** Then an answer goes out with the bodies that are ready, and others have their turn. */
+  answerMsMax: 100,
+  /** A body that is not expanded after so much processor time cannot be: the largest good one needs a fifth. */
+  bodyCpuMsMax: 1_000,
+  /** Compressed bodies that wait for the thread. */
+  waitingSizeBytesMax: 128 * MIB,
+} as const;
+
+/** RocketMQ's `messageDelayLevel`; level 1 is the first. */
+export const DELAY_LEVELS_MS: readonly number[] = [
+  ...[1, 5, 10, 30].map((seconds) => seconds * 1_000),
+  ...[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 20, 30, 60, 120].map((minutes) => minutes * 60_000),
+];
+
+export const USER_LIMITS = {
+  /** Every node keeps all users in memory. */
+  userCountMax: 10_000,
+  /** An uncached decision reads all rules of the user. */
+  rulesPerUserMax: 1_000,
+  sourcesPerRuleMax: 16,
+  /** RocketMQ's tools and examples use secrets of eight characters. */
+  secretLengthMin: 8,
+  secretLengthMax: 256,
+  userLengthMax: 64,
+  /** Old secrets that are valid at the same time. A wrong signature is tried against each. */
+  oldSecretsPerUserMax: 4,
+} as const;

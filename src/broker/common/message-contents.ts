@@ -17,10 +17,10 @@ import {
   type StoredMessage,
   tagOf,
 } from '../../protocol/message/message-record.ts';
-import { type DeathInGroup, formatDeath } from '../group/dead-letters/death.ts';
 import type { QueuePlace } from '../group/produce/queue-appender.ts';
 import { compressionFlagsOf } from './body-compression.ts';
 import type { DeliveredMessage, MessageContents, OutgoingMessage } from './broker-api.ts';
+import { type DeathInGroup, formatDeath } from './death.ts';
 
 /** Reserved names that classic producers may set and classic consumers see. They mean nothing to the broker. */
 export const CLASSIC_PROPERTIES: ReadonlySet<string> = new Set([

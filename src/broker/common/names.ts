@@ -3,9 +3,9 @@
  * in as `ns%name`, the reserved kinds have a prefix in front.
  */
 
-import type { GroupConfig } from '../../store/state/derived-state.ts';
 import { BrokerError } from './broker-api.ts';
 import { LITE_LIMITS, NAME_LIMITS } from './limits.ts';
+import type { ConsumerGroupView } from './views.ts';
 
 const NAME_PATTERN = /^[%|a-zA-Z0-9_-]+$/;
 const DEAD_LETTER_PREFIX = '%DLQ%';
@@ -30,7 +30,7 @@ const SYSTEM_TOPICS: ReadonlySet<string> = new Set([
 export function deadLetterTopicOf({
   group,
   deadLetterTopic,
-}: Pick<GroupConfig, 'group' | 'deadLetterTopic'>): string {
+}: Pick<ConsumerGroupView, 'group' | 'deadLetterTopic'>): string {
   return deadLetterTopic ?? DEAD_LETTER_PREFIX + group;
 }
 

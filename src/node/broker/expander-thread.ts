@@ -1,6 +1,6 @@
 /** The thread of expander.ts: answers each expansion, in their order. */
 import { parentPort } from 'node:worker_threads';
-import { EXPANDING } from '../../broker/front/bodies/limits.ts';
+import { EXPANDING } from '../../broker/common/limits.ts';
 import {
   type ExpandedBody,
   type Expansion,

@@ -5,8 +5,8 @@
 import { Worker } from 'node:worker_threads';
 import { totalSizeBytes } from '../../base/bytes.ts';
 import { BrokerError } from '../../broker/common/broker-api.ts';
-import { EXPANDING } from '../../broker/front/bodies/limits.ts';
-import type { Expander } from '../../broker/front/bodies/readable-bodies.ts';
+import { EXPANDING } from '../../broker/common/limits.ts';
+import type { Expander } from '../../broker/common/readable-bodies.ts';
 import type { ExpandedBody, Expansion } from '../../protocol/compression/compressed-body.ts';
 import type { Logger } from '../process/logger.ts';
 

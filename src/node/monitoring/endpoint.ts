@@ -9,8 +9,8 @@ import type { AddressInfo, Socket } from 'node:net';
 import { FatalError } from '../../base/errors.ts';
 import { BrokerError } from '../../broker/common/broker-api.ts';
 import type { AccessGate } from '../../broker/front/access/access-gate.ts';
+import { type EndpointLogger, SILENT_LOGGER } from '../../broker/front/endpoint-logger.ts';
 import { parseHostPort } from '../../broker/front/grpc/addresses.ts';
-import { type EndpointLogger, SILENT_LOGGER } from '../../broker/front/grpc/logger.ts';
 import { API_PREFIX, PageApi } from '../../broker/front/http/api/page-api.ts';
 import type { PageFile, PageSources } from '../../broker/front/http/api/page-sources.ts';
 import {

@@ -3,7 +3,7 @@
  * work. Only the leader has them: otherwise a sum over all nodes would count each message several times.
  */
 
-import type { Traffic, Volume } from '../../broker/group/activity/traffic.ts';
+import type { Traffic, Volume } from '../../broker/common/traffic.ts';
 import type { TopicLag } from '../../broker/group/query/lag-watch.ts';
 import type { ReplicaStatus } from '../../replica/replica.ts';
 import type { MetricsText, Sample } from './metrics-text.ts';

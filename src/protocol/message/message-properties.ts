@@ -52,7 +52,7 @@ export const MESSAGE_PROPERTY = {
   deadLetterOriginTopic: 'DLQ_ORIGIN_TOPIC',
   deadLetterOriginMessageId: 'DLQ_ORIGIN_MESSAGE_ID',
   /**
-   * How it died (broker/group/dead-letters/death.ts). RocketMQ has the name and we give it this meaning; programs that know
+   * How it died (broker/common/death.ts). RocketMQ has the name and we give it this meaning; programs that know
    * nothing of it keep it from consumers all the same.
    */
   death: 'EXTEND_UNIQ_INFO',

@@ -8,7 +8,7 @@ const REPLACED: readonly (readonly [original: string, planted: string])[] = [
   ['/src/broker/group/holds/delivery-time.js', './planted-delivery-time.js'],
   ['/src/broker/group/holds/recall-message.js', './planted-recall.js'],
   ['/src/broker/front/sessions/producer-streams.js', './planted-producers.js'],
-  ['/src/broker/front/classic/popping.js', './planted-popping.js'],
+  ['/src/broker/front/classic/consume/popping.js', './planted-popping.js'],
   ['/src/broker/group/leader/fresh-answer.js', './planted-fresh-answer.js'],
   ['/src/broker/group/retention/retention-decision.js', './planted-retention.js'],
   ['/src/broker/common/message-identity.js', './planted-identity.js'],

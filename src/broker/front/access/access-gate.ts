@@ -19,7 +19,6 @@ import {
 } from '../../../protocol/security/address-range.ts';
 import { KEY_USER } from '../../../protocol/security/signature.ts';
 import { FIRST_LEVEL } from '../../../protocol/wire/record-fields.ts';
-import type { User } from '../../../store/state/tables/access/access-table.ts';
 import {
   type AccessMode,
   type AccessRefusal,
@@ -27,6 +26,8 @@ import {
   type BrokerGateway,
   type BrokerRequest,
 } from '../../common/broker-api.ts';
+import { judge } from '../../common/judge.ts';
+import type { User } from '../../common/views.ts';
 import {
   type Asker,
   Authenticator,
@@ -36,31 +37,14 @@ import {
   type Proof,
 } from './authenticator.ts';
 import type { BrokerMachines } from './broker-machines.ts';
-import { judge } from './judge.ts';
 import { ACCESS_LIMITS as LIMITS } from './limits.ts';
-import { RefusalBook } from './refusal-book.ts';
+import { type AccessEvent, RefusalBook } from './refusal-book.ts';
 import { RefusalPacer } from './refusal-pacer.ts';
 import { type Lookup, touchedBy } from './touched.ts';
 
-export type { Asker };
+export type { AccessEvent, Asker };
 
 type Client = Exclude<Asker, { kind: 'node' }>;
-
-/** All that an audit trail needs of it. */
-export interface AccessEvent {
-  /**
-   * `refused`; `tolerated`: it would have been refused; `operated`: a user has changed something, or seen what only super
-   * users see, or has tried to.
-   */
-  readonly kind: 'refused' | 'tolerated' | 'operated';
-  readonly user: string;
-  readonly from: string;
-  readonly request: string;
-  /** What the request names: `topic=orders`. Never a secret. */
-  readonly about: string;
-  /** Why not, or how it went. */
-  readonly sentence: string;
-}
 
 /** `kind` is its name. */
 export interface Named {
@@ -427,7 +411,7 @@ function sentenceOf({ user }: User, { resource, name, anyOf }: Need): string {
 
 /** For a node without access control. */
 export function openGate(): AccessGate {
-  const access = { user: () => null, users: () => [] };
+  const access = { user: () => null };
   return new AccessGate({
     mode: 'off',
     state: { access },

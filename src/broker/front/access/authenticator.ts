@@ -14,13 +14,9 @@ import {
   NODE_USER,
   type Signature,
 } from '../../../protocol/security/signature.ts';
-import {
-  type AccessView,
-  type User,
-  validOldSecrets,
-} from '../../../store/state/tables/access/access-table.ts';
 import { quoted } from '../../common/names.ts';
-import { openSecret } from '../../group/users/secret-seal.ts';
+import { openSecret } from '../../common/secret-seal.ts';
+import { type User, type UsersView, validOldSecrets } from '../../common/views.ts';
 import { OldSecretUses } from './old-secret-uses.ts';
 
 interface Origin {
@@ -51,7 +47,7 @@ export type Asker =
 export type Proof = Signature | AccessToken;
 
 export interface AuthenticatorOptions {
-  readonly state: { readonly access: AccessView };
+  readonly state: { readonly access: UsersView };
   readonly clock: Pick<Clock, 'wallMs'>;
   /** null: the node has no cluster key. */
   readonly keys: ClusterKeys | null;

@@ -1,16 +1,5 @@
 /** Bounds of access control, each with its reason. */
 export const ACCESS_LIMITS = {
-  /** All are in memory on every node. */
-  userCountMax: 10_000,
-  /** Each decision that is not remembered looks at all rules of a user. */
-  rulesPerUserMax: 1_000,
-  sourcesPerRuleMax: 16,
-  /** RocketMQ's tools and examples use secrets of eight characters. */
-  secretLengthMin: 8,
-  secretLengthMax: 256,
-  userLengthMax: 64,
-  /** Valid at once. A wrong signature is tried against each. */
-  oldSecretsPerUserMax: 4,
   /** Users and addresses that a node remembers, the last ones. */
   oldSecretUsesMax: 1_000,
   /** Remembered for each user: topics and groups in use. */

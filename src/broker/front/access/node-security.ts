@@ -15,7 +15,6 @@ import {
   securityText,
   shortfallOf,
 } from '../../../protocol/requests/security.ts';
-import type { AdminView } from '../../../store/state/tables/admin/admin-view.ts';
 
 export interface NodeSecurityOptions {
   readonly own: () => Omit<SecurityReport, 'required'>;
@@ -24,7 +23,7 @@ export interface NodeSecurityOptions {
 }
 
 export interface Followed {
-  readonly state: { readonly admin: Pick<AdminView, 'required'> };
+  readonly state: { readonly admin: { readonly required: Requirement | null } };
   onApplied(listener: () => void): void;
 }
 

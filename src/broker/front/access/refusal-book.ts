@@ -1,8 +1,23 @@
 /** What a node has refused, or would refuse: one line for each user, place and request, the last ones kept. */
 import type { Clock } from '../../../io/clock.ts';
 import type { AccessRefusal } from '../../common/broker-api.ts';
-import type { AccessEvent } from './access-gate.ts';
 import { ACCESS_LIMITS as LIMITS } from './limits.ts';
+
+/** All that an audit trail needs of it. */
+export interface AccessEvent {
+  /**
+   * `refused`; `tolerated`: it would have been refused; `operated`: a user has changed something, or seen what only super
+   * users see, or has tried to.
+   */
+  readonly kind: 'refused' | 'tolerated' | 'operated';
+  readonly user: string;
+  readonly from: string;
+  readonly request: string;
+  /** What the request names: `topic=orders`. Never a secret. */
+  readonly about: string;
+  /** Why not, or how it went. */
+  readonly sentence: string;
+}
 
 interface Line extends AccessRefusal {
   readonly toldAtMs: number;

@@ -18,12 +18,8 @@ import {
   listUsers,
   putRules,
   updateUser,
-} from './access-admin.ts';
-import { jsonAnswer, NoAnswer, Refusal } from './answer.ts';
-import { queryAssignment, setRequestMode } from './assigning.ts';
-import { consumeDirectly, getConsumerRunningInfo } from './consumer-relay.ts';
-import type { Environment, Handler, Peer } from './environment.ts';
-import { signatureOfFrame } from './frame-signature.ts';
+} from './admin/access-admin.ts';
+import { consumeDirectly, getConsumerRunningInfo } from './admin/consumer-relay.ts';
 import {
   getAllProducers,
   getBrokerConsumeStats,
@@ -33,36 +29,11 @@ import {
   getSubscription,
   getTopicsOfGroup,
   resetOffset,
-} from './group-admin.ts';
-import { deleteGroup, getAllGroupConfig, getGroupConfig, putGroup } from './group-config.ts';
-import { decodeHeartbeat, type Heartbeat } from './heartbeat-body.ts';
-import { putGroups, putTopics } from './list-admin.ts';
-import { lockQueues, unlockQueues } from './locking.ts';
-import { checkClientConfig, consumerList, heartbeat, unregisterClient } from './membership.ts';
-import { getBrokerConfig, getRuntimeInfo } from './node-admin.ts';
-import {
-  earliestStoreTime,
-  maxOffset,
-  minOffset,
-  offsetByTime,
-  queryConsumerOffset,
-  updateConsumerOffset,
-} from './offsets.ts';
-import {
-  acknowledge,
-  acknowledgeBatch,
-  awaitMessages,
-  changeInvisibleTime,
-  popMessages,
-} from './popping.ts';
-import { pullMessage } from './pulling.ts';
-import { queryMessage, viewMessageById } from './queries.ts';
-import { recallMessage } from './recalling.ts';
-import { refusalOf } from './refusals.ts';
-import { sendReply } from './replying.ts';
-import { sendMessageBack } from './retrying.ts';
-import { sendMessage } from './sending.ts';
-import { getConsumeTimeSpans, viewStatistic } from './statistics.ts';
+} from './admin/group-admin.ts';
+import { deleteGroup, getAllGroupConfig, getGroupConfig, putGroup } from './admin/group-config.ts';
+import { putGroups, putTopics } from './admin/list-admin.ts';
+import { getBrokerConfig, getRuntimeInfo } from './admin/node-admin.ts';
+import { getConsumeTimeSpans, viewStatistic } from './admin/statistics.ts';
 import {
   deleteTopic,
   getAllTopicConfig,
@@ -70,7 +41,41 @@ import {
   getTopicConfig,
   getTopicStats,
   putTopic,
-} from './topic-admin.ts';
+} from './admin/topic-admin.ts';
+import { jsonAnswer, NoAnswer, Refusal } from './answer.ts';
+import { decodeHeartbeat, type Heartbeat } from './clients/heartbeat-body.ts';
+import { queryAssignment, setRequestMode } from './consume/assigning.ts';
+import { lockQueues, unlockQueues } from './consume/locking.ts';
+import {
+  checkClientConfig,
+  consumerList,
+  heartbeat,
+  unregisterClient,
+} from './consume/membership.ts';
+import {
+  earliestStoreTime,
+  maxOffset,
+  minOffset,
+  offsetByTime,
+  queryConsumerOffset,
+  updateConsumerOffset,
+} from './consume/offsets.ts';
+import {
+  acknowledge,
+  acknowledgeBatch,
+  awaitMessages,
+  changeInvisibleTime,
+  popMessages,
+} from './consume/popping.ts';
+import { pullMessage } from './consume/pulling.ts';
+import type { Environment, Handler, Peer } from './environment.ts';
+import { signatureOfFrame } from './frame-signature.ts';
+import { queryMessage, viewMessageById } from './queries.ts';
+import { recallMessage } from './recalling.ts';
+import { refusalOf } from './refusals.ts';
+import { sendReply } from './replying.ts';
+import { sendMessageBack } from './retrying.ts';
+import { sendMessage } from './sending.ts';
 import { endTransaction } from './transactions.ts';
 
 const HANDLERS: ReadonlyMap<number, Handler> = new Map([

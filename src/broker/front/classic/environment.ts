@@ -1,19 +1,20 @@
 /** What handlers of the classic port work with. */
-import type { CertificateIdentity } from '../../../io/certificate-identity.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { Frame } from '../../../protocol/remoting/frame.ts';
 import { onTopic } from '../../../protocol/security/access.ts';
 import type { BrokerGateway, CallContext } from '../../common/broker-api.ts';
 import type { BrokerCounters } from '../../common/counters.ts';
-import type { AccessGate, Asker } from '../access/access-gate.ts';
-import type { ReadableBodies } from '../bodies/readable-bodies.ts';
-import type { EndpointLogger } from '../grpc/logger.ts';
+import type { ReadableBodies } from '../../common/readable-bodies.ts';
+import type { AccessGate } from '../access/access-gate.ts';
+import type { EndpointLogger } from '../endpoint-logger.ts';
 import type { QuotaGate } from '../quotas/quota-gate.ts';
-import type { Recipient, ToldReceipts } from '../sessions/told-receipts.ts';
+import type { ToldReceipts } from '../sessions/told-receipts.ts';
 import type { Answer } from './answer.ts';
-import type { Heartbeat } from './heartbeat-body.ts';
-import type { LocalMembers } from './local-members.ts';
+import type { LocalMembers } from './clients/local-members.ts';
+import type { Peer } from './clients/peer.ts';
 import type { TrafficMeter } from './traffic-meter.ts';
+
+export type { Peer };
 
 export interface Environment {
   /** Of a request: that of its sender, who may not ask for everything. */
@@ -37,35 +38,6 @@ export interface Environment {
   readonly told: ToldReceipts;
   /** Changes with each start of the process. */
   readonly bootId: string;
-}
-
-/** One client at the other end. */
-export interface Peer {
-  /** `ip:port`. */
-  readonly address: string;
-  readonly certificate?: CertificateIdentity | null;
-  /** What it said of itself last; null: nothing yet. */
-  heartbeat: Heartbeat | null;
-  /** Who signed the last heartbeat. Left out: there was none, or the node has no access control. */
-  asker?: Asker;
-  /** Language and version in the last heartbeat. */
-  program: Pick<Frame, 'language' | 'version'>;
-  /** The connection, as far as receipts go. */
-  readonly recipient: Recipient;
-  /** Aborted when the connection is gone. */
-  readonly signal: AbortSignal;
-  /** The same, and when this node stops: long polls end then. */
-  readonly polling: AbortSignal;
-  /** When the offset of a queue was passed on from a pull. */
-  readonly commits: Map<string, { readonly offset: number; readonly atMs: number }>;
-  notify(code: number, fields: Readonly<Record<string, string | number>>, body?: Uint8Array): void;
-  /** @returns the client's response; null if the signal is aborted first */
-  request(
-    code: number,
-    fields: Readonly<Record<string, string | number>>,
-    body: Uint8Array,
-    signal: AbortSignal,
-  ): Promise<Frame | null>;
 }
 
 export type Handler = (request: Frame, peer: Peer, environment: Environment) => Promise<Answer>;

@@ -8,7 +8,7 @@ import {
   SYS_FLAG_AT,
 } from '../../../protocol/message/message-record.ts';
 import { FOUND } from '../../common/limits.ts';
-import { isForeign } from '../bodies/readable-bodies.ts';
+import { isForeign } from '../../common/readable-bodies.ts';
 import { asDelivered } from './delivered-properties.ts';
 import type { Environment } from './environment.ts';
 

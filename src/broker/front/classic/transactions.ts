@@ -3,7 +3,7 @@
  * always name the topic, it is in the id.
  */
 
-import { PhysicalOffset } from '../../../base/units.ts';
+import { PhysicalOffset, QueueOffset } from '../../../base/units.ts';
 import { encodeMessageRecord } from '../../../protocol/message/message-record.ts';
 import { RESPONSE_CODE as CODE, REQUEST_CODE } from '../../../protocol/remoting/codes.ts';
 import { readExt } from '../../../protocol/remoting/ext-fields.ts';
@@ -11,13 +11,12 @@ import { END_TRANSACTION, TRANSACTION } from '../../../protocol/remoting/request
 import { ask, type SendReceipt, type TransactionCheckRequest } from '../../common/broker-api.ts';
 import { storedMessageOf } from '../../common/message-contents.ts';
 import { recordProblemOf } from '../../common/request-bounds.ts';
-import { unqueuedAt } from '../../group/holds/hold-records.ts';
 import type { AccessGate } from '../access/access-gate.ts';
 import type { ProducerSource } from '../sessions/producer-streams.ts';
 import { OK, Refusal } from './answer.ts';
+import type { LocalMembers } from './clients/local-members.ts';
 import { type Handler, mayPublish, type Peer, within } from './environment.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
-import type { LocalMembers } from './local-members.ts';
 import { placeId } from './place-id.ts';
 
 /** In no name of a topic. */
@@ -75,7 +74,7 @@ export class ClassicProducers implements ProducerSource {
     const producers = [...this.#members.peers].filter(isOne);
     const producer = producers[this.#turn++ % producers.length];
     if (producer === undefined) return false;
-    const place = unqueuedAt(storeTimestampMs);
+    const place = { queueId: 0, queueOffset: QueueOffset(0), storeTimestampMs };
     const stored = storedMessageOf(message, null, place, this.#storeHost);
     if (recordProblemOf(stored) !== null) return false;
     const record = encodeMessageRecord(stored);

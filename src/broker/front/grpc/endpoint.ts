@@ -17,21 +17,29 @@ import type { InheritedSocket } from '../../../io/inherited-socket.ts';
 import type { Departure } from '../../../protocol/admin/admin-report.ts';
 import { serviceDefinition } from '../../../protocol/schema.ts';
 import type { BrokerGateway } from '../../common/broker-api.ts';
+import { ReadableBodies } from '../../common/readable-bodies.ts';
 import { type AccessGate, openGate } from '../access/access-gate.ts';
-import { ReadableBodies } from '../bodies/readable-bodies.ts';
+import { type EndpointLogger, SILENT_LOGGER } from '../endpoint-logger.ts';
 import type { QuotaGate } from '../quotas/quota-gate.ts';
 import type { ConnectedConsumers } from '../sessions/connected-consumers.ts';
 import type { LiteLosses } from '../sessions/lite-losses.ts';
 import type { ProducerStreams } from '../sessions/producer-streams.ts';
-import { ackMessage, changeInvisibleDuration, forwardToDeadLetterQueue } from './acknowledging.ts';
 import { parseHostPort } from './addresses.ts';
-import { BackgroundCalls } from './background-calls.ts';
-import { ClientDrain } from './client-drain.ts';
-import { ClientRegistry } from './client-registry.ts';
+import { BackgroundCalls } from './clients/background-calls.ts';
+import { ClientDrain } from './clients/client-drain.ts';
+import { ClientRegistry } from './clients/client-registry.ts';
+import { grpcConsumers } from './clients/consumer-sessions.ts';
 import { Closing } from './closing.ts';
-import { grpcConsumers } from './consumer-sessions.ts';
+import {
+  ackMessage,
+  changeInvisibleDuration,
+  forwardToDeadLetterQueue,
+} from './consume/acknowledging.ts';
+import { syncLiteSubscription } from './consume/lite.ts';
+import { getOffset, pullMessage, queryOffset, updateOffset } from './consume/pulling.ts';
+import { receiveMessage } from './consume/receiving.ts';
 import { EndpointCounters, type EndpointCounts } from './counters.ts';
-import type { Environment, RouteMode } from './environment.ts';
+import type { Environment } from './environment.ts';
 import { InFlightCalls } from './in-flight-calls.ts';
 import {
   CLOSE_GRACE_MS,
@@ -40,13 +48,9 @@ import {
   KEEPALIVE_TIMEOUT_MS,
   REQUEST_SIZE_BYTES_MAX,
 } from './limits.ts';
-import { syncLiteSubscription } from './lite.ts';
 import { heartbeat, notifyClientTermination } from './liveness.ts';
-import { type EndpointLogger, SILENT_LOGGER } from './logger.ts';
 import { OpenConnections } from './open-connections.ts';
-import { getOffset, pullMessage, queryOffset, updateOffset } from './pulling.ts';
-import { receiveMessage } from './receiving.ts';
-import { consumesTopic, queryAssignment, queryRoute, usesTopic } from './routes.ts';
+import { consumesTopic, queryAssignment, queryRoute, usesTopic } from './routes/routes.ts';
 import { recallMessage, sendMessage } from './sending.ts';
 import { telemetry } from './telemetry.ts';
 import { endTransaction, TransactionProducers } from './transactions.ts';
@@ -71,8 +75,6 @@ export interface MessagingEndpointOptions {
   readonly groupId: string;
   readonly nodeId: NodeId;
   readonly logger?: EndpointLogger;
-  /** Default `perNode`. */
-  readonly routeMode?: RouteMode;
   /** The first route query of an unknown topic creates it. */
   readonly autoCreateTopics: boolean;
   /** What clients are told; the leader enforces its own. Left out: the default. */
@@ -175,7 +177,6 @@ export function environmentOf(
     groupId: options.groupId,
     nodeId: options.nodeId,
     advertisedAddress: options.advertisedAddress ?? address,
-    routeMode: options.routeMode ?? 'perNode',
     autoCreateTopics: options.autoCreateTopics,
     bodySizeBytesMax: options.bodySizeBytesMax,
   };

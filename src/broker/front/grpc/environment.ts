@@ -2,23 +2,17 @@
 import type { NodeId } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { BrokerGateway } from '../../common/broker-api.ts';
+import type { ReadableBodies } from '../../common/readable-bodies.ts';
 import type { AccessGate } from '../access/access-gate.ts';
-import type { ReadableBodies } from '../bodies/readable-bodies.ts';
+import type { EndpointLogger } from '../endpoint-logger.ts';
 import type { QuotaGate } from '../quotas/quota-gate.ts';
-import type { BackgroundCalls } from './background-calls.ts';
-import type { ClientDrain } from './client-drain.ts';
-import type { ClientRegistry } from './client-registry.ts';
+import type { BackgroundCalls } from './clients/background-calls.ts';
+import type { ClientDrain } from './clients/client-drain.ts';
+import type { ClientRegistry } from './clients/client-registry.ts';
 import type { Closing } from './closing.ts';
 import type { EndpointCounters } from './counters.ts';
 import type { InFlightCalls } from './in-flight-calls.ts';
-import type { EndpointLogger } from './logger.ts';
 import type { OpenConnections } from './open-connections.ts';
-
-/**
- * `perNode`: routes list every live node under its own address. `accessPoint`: routes repeat the
- * address that the client was configured with, for deployments behind one name or port mapping.
- */
-export type RouteMode = 'perNode' | 'accessPoint';
 
 export interface Environment {
   /** Of a call: that of its caller, who may not ask for everything. */
@@ -40,7 +34,6 @@ export interface Environment {
   readonly groupId: string;
   readonly nodeId: NodeId;
   readonly advertisedAddress: string;
-  readonly routeMode: RouteMode;
   /** The first route query of an unknown topic creates it. */
   readonly autoCreateTopics: boolean;
   readonly bodySizeBytesMax: number | undefined;

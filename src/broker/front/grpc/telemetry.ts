@@ -10,24 +10,24 @@ import { status as GRPC_STATUS, Metadata, type ServerDuplexStream } from '@grpc/
 import { assert } from '../../../base/assert.ts';
 import type { Timer } from '../../../io/clock.ts';
 import { FILTER_TYPE, LANGUAGE } from '../../../protocol/grpc-v2/enums.ts';
-import type {
-  Settings,
-  Status,
-  TelemetryCommand,
-  WireMessage,
-} from '../../../protocol/grpc-v2/types.ts';
+import type { Settings, Status, TelemetryCommand } from '../../../protocol/grpc-v2/types.ts';
 import { consumes, type Needs, onGroup, onTopic } from '../../../protocol/security/access.ts';
 import { checkGroupName } from '../../common/names.ts';
 import { parseSqlFilter } from '../../common/parse-sql-filter.ts';
 import type { Asker } from '../access/access-gate.ts';
 import { askerOfCall } from '../access/grpc-asker.ts';
 import { type Caller, callerOf } from './caller.ts';
-import type { ClientStream } from './client-registry.ts';
+import type { ClientStream, OrphanedTransaction } from './clients/client-registry.ts';
+import {
+  answerSettings,
+  DEFAULT_GROUP_TRAITS,
+  type GroupTraits,
+  isLiteClient,
+  languageOf,
+} from './clients/settings.ts';
 import type { Environment } from './environment.ts';
 import { SETTINGS_REPEAT_MS } from './limits.ts';
-import { isLiteClient } from './lite.ts';
 import { storageName } from './resource-names.ts';
-import { answerSettings, DEFAULT_GROUP_TRAITS, type GroupTraits, languageOf } from './settings.ts';
 import { CODE, isRequestFault, OK, statusOf } from './status-codes.ts';
 import { writeAll } from './writing.ts';
 
@@ -39,11 +39,6 @@ export interface TelemetryReply {
 }
 
 /** The client looks up how it ended, and answers with EndTransaction. */
-export interface OrphanedTransaction {
-  readonly message: WireMessage;
-  readonly transactionId: string;
-}
-
 export type TelemetryCall = ServerDuplexStream<TelemetryCommand, TelemetryReply>;
 
 export function telemetry(environment: Environment): (call: TelemetryCall) => void {

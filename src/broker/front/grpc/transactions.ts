@@ -13,7 +13,7 @@ import {
 } from '../../common/broker-api.ts';
 import type { ProducerSource } from '../sessions/producer-streams.ts';
 import type { Caller } from './caller.ts';
-import type { ClientRegistry, ClientStream } from './client-registry.ts';
+import type { ClientRegistry, ClientStream } from './clients/client-registry.ts';
 import { toWireMessage } from './delivery.ts';
 import type { Environment } from './environment.ts';
 import { clientName, storageName } from './resource-names.ts';

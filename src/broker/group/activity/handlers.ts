@@ -11,13 +11,13 @@ import type { Replica } from '../../../replica/replica.ts';
 import type { BrokerCounters } from '../../common/counters.ts';
 import { checkGroupName } from '../../common/names.ts';
 import { forEachInSlices } from '../../common/slices.ts';
+import type { Traffic } from '../../common/traffic.ts';
 import type { ConnectedConsumers } from '../../front/sessions/connected-consumers.ts';
 import { decided, type Handlers, read } from '../leader/handlers.ts';
 import { topicsConsumedBy } from '../metadata/group-topics.ts';
 import type { LagWatch } from '../query/lag-watch.ts';
 import type { GroupNodes } from '../transactions/group-nodes.ts';
 import { mergeMembers, type Poller } from './merge-members.ts';
-import type { Traffic } from './traffic.ts';
 
 export interface ActivityOptions {
   readonly replica: Replica;

@@ -2,7 +2,7 @@
 import type { ConnectedConsumer, GroupMember } from '../../../protocol/requests/activity.ts';
 import type { ReceiveRequest } from '../../common/broker-api.ts';
 import { topicOfLiteHome } from '../../common/names.ts';
-import { filterText } from '../../front/sessions/connected-consumers.ts';
+import { filterText } from '../../common/parse-sql-filter.ts';
 
 export type Poller = Pick<ReceiveRequest, 'group' | 'topic' | 'clientId' | 'filter'>;
 

@@ -25,10 +25,11 @@ import {
   type Death,
   type ReplayOutcome,
 } from '../../common/broker-api.ts';
+import { type DeathInGroup, parseDeath } from '../../common/death.ts';
 import { DEAD_LETTERS } from '../../common/limits.ts';
 import { contentsOf, isOrderedType } from '../../common/message-contents.ts';
 import { checkGroupName, deadLetterTopicOf, groupOfReservedTopic } from '../../common/names.ts';
-import type { ReadableBodies } from '../../front/bodies/readable-bodies.ts';
+import type { ReadableBodies } from '../../common/readable-bodies.ts';
 import { type MessageLocks, messageKey } from '../consume/message-locks.ts';
 import { readMessage } from '../consume/message-reader.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
@@ -40,7 +41,6 @@ import type { QueueAppender } from '../produce/queue-appender.ts';
 import type { SendMessage } from '../produce/send-message.ts';
 import type { PullTurns } from '../pull/pull-turns.ts';
 import { consumedTopicOf, formatDescent, originalOf } from '../pull/retry-copy.ts';
-import { type DeathInGroup, parseDeath } from './death.ts';
 
 export interface DeadLettersOptions {
   readonly replica: Replica;

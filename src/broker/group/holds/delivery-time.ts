@@ -1,16 +1,11 @@
 /** When a message is to be delivered: a time of its own, or one of RocketMQ's delay levels, which comes first. */
 import type { OutgoingMessage } from '../../common/broker-api.ts';
 import { BrokerError } from '../../common/broker-api.ts';
+import { DELAY_LEVELS_MS } from '../../common/limits.ts';
 
 const SECOND_MS = 1_000;
 const MINUTE_MS = 60 * SECOND_MS;
 const DAY_MS = 24 * 60 * MINUTE_MS;
-
-/** RocketMQ's `messageDelayLevel`; level 1 is the first. */
-export const DELAY_LEVELS_MS: readonly number[] = [
-  ...[1, 5, 10, 30].map((seconds) => seconds * SECOND_MS),
-  ...[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 20, 30, 60, 120].map((minutes) => minutes * MINUTE_MS),
-];
 
 export interface DelayLimits {
   /** How far ahead a message may be sent. */

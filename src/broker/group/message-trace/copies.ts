@@ -5,6 +5,7 @@ import { messageIdOf, type StoredMessage } from '../../../protocol/message/messa
 import type { Replica } from '../../../replica/replica.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { MessageTraceRequest, TraceEvent } from '../../common/broker-api.ts';
+import { parseDeath } from '../../common/death.ts';
 import {
   deadLetterTopicOf,
   groupOfRetryTopic,
@@ -12,7 +13,6 @@ import {
   retryTopicOf,
 } from '../../common/names.ts';
 import { readMessageAt } from '../consume/message-reader.ts';
-import { parseDeath } from '../dead-letters/death.ts';
 import { isHeld } from '../holds/hold-records.ts';
 import { TRACE_LIMITS as LIMITS } from './limits.ts';
 

@@ -13,12 +13,12 @@ import { LruCache } from '../../../store/state/kv/lru-cache.ts';
 import type { DeliveredMessage, ReceiveRequest } from '../../common/broker-api.ts';
 import { AUTO_RENEW, LOST_ANSWERS } from '../../common/limits.ts';
 import { deliveredMessageOf } from '../../common/message-contents.ts';
+import { isForeign, type ReadableBodies } from '../../common/readable-bodies.ts';
 import {
   encodeReceiptHandle,
   isFirstOfDelivery,
   successorOf,
 } from '../../common/receipt-handle.ts';
-import { isForeign, type ReadableBodies } from '../../front/bodies/readable-bodies.ts';
 import type { Matcher } from '../consume/matcher.ts';
 import { type MessageLocks, messageKey } from '../consume/message-locks.ts';
 import { readMessage } from '../consume/message-reader.ts';

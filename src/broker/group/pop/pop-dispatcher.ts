@@ -21,12 +21,11 @@ import {
 } from '../../../store/state/tables/consumers/commands.ts';
 import type { DeliveredMessage } from '../../common/broker-api.ts';
 import type { BrokerCounters } from '../../common/counters.ts';
-import { AUTO_RENEW } from '../../common/limits.ts';
+import { AUTO_RENEW, EXPANDING } from '../../common/limits.ts';
 import { deliveredMessageOf } from '../../common/message-contents.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
+import { isForeign, type ReadableBodies } from '../../common/readable-bodies.ts';
 import { encodeReceiptHandle } from '../../common/receipt-handle.ts';
-import { EXPANDING } from '../../front/bodies/limits.ts';
-import { isForeign, type ReadableBodies } from '../../front/bodies/readable-bodies.ts';
 import { type MessageLocks, messageKey, type ReleaseLock } from '../consume/message-locks.ts';
 import { readMessage } from '../consume/message-reader.ts';
 import { RecordScan, type UnreadMessage } from '../consume/record-scan.ts';

@@ -16,7 +16,7 @@ import {
 import type { BrokerCounters } from '../../common/counters.ts';
 import { CONSUME_LIMITS as LIMITS, NAME_LIMITS } from '../../common/limits.ts';
 import { checkGroupName, checkTopicName, liteHomeOf, quoted } from '../../common/names.ts';
-import type { ReadableBodies } from '../../front/bodies/readable-bodies.ts';
+import type { ReadableBodies } from '../../common/readable-bodies.ts';
 import { RecentPollers } from '../activity/recent-pollers.ts';
 import type { ClientTable } from '../consume/clients.ts';
 import { type Matcher, Matchers } from '../consume/matcher.ts';

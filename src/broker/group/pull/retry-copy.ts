@@ -8,7 +8,7 @@ import { messageIdOf, type StoredMessage } from '../../../protocol/message/messa
 import type { Replica } from '../../../replica/replica.ts';
 import { RETRY_HAND_OVER as LIMITS } from '../../common/limits.ts';
 import { retryTopicOf } from '../../common/names.ts';
-import type { ReadableBodies } from '../../front/bodies/readable-bodies.ts';
+import type { ReadableBodies } from '../../common/readable-bodies.ts';
 import { readMessage, readMessageAt } from '../consume/message-reader.ts';
 import { isHeld } from '../holds/hold-records.ts';
 

@@ -17,7 +17,7 @@ import type { BrokerCounters } from '../../common/counters.ts';
 import { RETRY_HAND_OVER as LIMITS } from '../../common/limits.ts';
 import { deadLetterOf } from '../../common/message-contents.ts';
 import { deadLetterTopicOf, retryTopicOf } from '../../common/names.ts';
-import type { ReadableBodies } from '../../front/bodies/readable-bodies.ts';
+import type { ReadableBodies } from '../../common/readable-bodies.ts';
 import { readMessage } from '../consume/message-reader.ts';
 import type { Background } from '../leader/background.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';

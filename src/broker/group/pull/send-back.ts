@@ -17,7 +17,8 @@ import { replays } from '../../../store/state/tables/dead-letters/replay-table.t
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError, type DeathReason, type SendBackRequest } from '../../common/broker-api.ts';
 import type { BrokerCounters } from '../../common/counters.ts';
-import { SEND_BACK } from '../../common/limits.ts';
+import { parseDeath } from '../../common/death.ts';
+import { DELAY_LEVELS_MS, SEND_BACK } from '../../common/limits.ts';
 import { deadLetterOf, isOrderedType, storedMessageOf } from '../../common/message-contents.ts';
 import {
   checkGroupName,
@@ -27,8 +28,6 @@ import {
 } from '../../common/names.ts';
 import type { MessageLocks } from '../consume/message-locks.ts';
 import { findMessageAt, readMessageAt } from '../consume/message-reader.ts';
-import { parseDeath } from '../dead-letters/death.ts';
-import { DELAY_LEVELS_MS } from '../holds/delivery-time.ts';
 import { holdRecordsOf, isHeld, unqueuedAt } from '../holds/hold-records.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import type { Proposer } from '../leader/proposer.ts';

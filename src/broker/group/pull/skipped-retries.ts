@@ -13,7 +13,7 @@ import { holdsByTime } from '../../../store/state/tables/holds/hold-forms.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { RESET as LIMITS } from '../../common/limits.ts';
 import { retryTopicOf } from '../../common/names.ts';
-import type { ReadableBodies } from '../../front/bodies/readable-bodies.ts';
+import type { ReadableBodies } from '../../common/readable-bodies.ts';
 import type { MessageLocks, ReleaseLock } from '../consume/message-locks.ts';
 import { readMessage, readMessageAt } from '../consume/message-reader.ts';
 import { holdKey } from '../holds/hold-key.ts';

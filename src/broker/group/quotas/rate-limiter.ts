@@ -23,7 +23,7 @@ import {
   type SendReceipt,
 } from '../../common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../common/limits.ts';
-import type { Volume } from '../activity/traffic.ts';
+import type { Volume } from '../../common/traffic.ts';
 import type { Handler, Handlers, ServeContext } from '../leader/handlers.ts';
 import type { Proposer } from '../leader/proposer.ts';
 import { layoutsOf } from '../produce/send-drafts.ts';

@@ -13,11 +13,7 @@ import { TOKEN_VALIDITY_MS_MAX } from '../../../protocol/security/access-token.t
 import { parseAddressRange } from '../../../protocol/security/address-range.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { oldSecrets } from '../../../store/state/tables/access/access-forms.ts';
-import {
-  type AccessRule,
-  type User,
-  validOldSecrets,
-} from '../../../store/state/tables/access/access-table.ts';
+import type { AccessRule, User } from '../../../store/state/tables/access/access-table.ts';
 import type { Command } from '../../../store/state/tables/commands.ts';
 import {
   type AccessExplainRequest,
@@ -29,14 +25,15 @@ import {
   type UserChangeRequest,
   type UserDescription,
 } from '../../common/broker-api.ts';
+import { judge } from '../../common/judge.ts';
+import { USER_LIMITS as LIMITS } from '../../common/limits.ts';
 import { isReservedKind, quoted } from '../../common/names.ts';
+import { openSecret, sealSecret } from '../../common/secret-seal.ts';
+import { validOldSecrets } from '../../common/views.ts';
 import type { AccessGate } from '../../front/access/access-gate.ts';
-import { judge } from '../../front/access/judge.ts';
-import { ACCESS_LIMITS as LIMITS } from '../../front/access/limits.ts';
 import type { MessageLocks } from '../consume/message-locks.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import { commandRecord, type Proposer } from '../leader/proposer.ts';
-import { openSecret, sealSecret } from './secret-seal.ts';
 
 export interface UsersOptions {
   readonly state: DerivedState;

@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { WholeCluster } from '../../../broker/cluster/whole-cluster.ts';
-import type { ReadableBodies } from '../../../broker/front/bodies/readable-bodies.ts';
+import type { ReadableBodies } from '../../../broker/common/readable-bodies.ts';
 import { parseHostPort } from '../../../broker/front/grpc/addresses.ts';
 import type {
   AdminCallOptions,

@@ -9,13 +9,13 @@ import {
 } from '@grpc/grpc-js';
 import { FatalError } from '../../../base/errors.ts';
 import { MIB } from '../../../base/sizes.ts';
-import { brokerService } from '../../../broker/cluster/broker-service.ts';
 import type { Gateway } from '../../../broker/cluster/gateway.ts';
 import { BrokerError } from '../../../broker/common/broker-api.ts';
 import type { AccessGate } from '../../../broker/front/access/access-gate.ts';
 import { askerOfCall } from '../../../broker/front/access/grpc-asker.ts';
+import { adminService } from '../../../broker/front/native/admin-service.ts';
+import { brokerService } from '../../../broker/front/native/broker-service.ts';
 import type { Admin } from '../../../broker/group/admin/admin.ts';
-import { adminService } from '../../../broker/group/admin/admin-service.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { type ConnectionDoor, createGrpcServer } from '../../../io/grpc-server.ts';
 import { FIRST_LEVEL } from '../../../protocol/wire/record-fields.ts';

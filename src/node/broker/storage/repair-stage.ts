@@ -6,9 +6,9 @@
 import { type Server, ServerCredentials } from '@grpc/grpc-js';
 import { FatalError } from '../../../base/errors.ts';
 import { sizeText } from '../../../base/size-text.ts';
-import { brokerService } from '../../../broker/cluster/broker-service.ts';
 import type { AccessGate } from '../../../broker/front/access/access-gate.ts';
-import { adminService } from '../../../broker/group/admin/admin-service.ts';
+import { adminService } from '../../../broker/front/native/admin-service.ts';
+import { brokerService } from '../../../broker/front/native/broker-service.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { type ConnectionDoor, createGrpcServer } from '../../../io/grpc-server.ts';
 import { UNDER_REPAIR } from '../../../protocol/nodes/repair.ts';

@@ -18,8 +18,7 @@ import {
   type MessageContents,
 } from '../../../common/broker-api.ts';
 import { API_LIMITS } from '../limits.ts';
-import type { PageSources } from './page-sources.ts';
-import type { QuestionHandlers, Rows } from './questions.ts';
+import type { PageSources, QuestionHandlers, Rows } from './page-sources.ts';
 
 type Kind = 'find' | 'trace' | 'browse' | 'letters' | 'waiting';
 

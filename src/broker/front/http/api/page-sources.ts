@@ -2,15 +2,17 @@
 import type { ClusterAudit } from '../../../../client/cluster-audit.ts';
 import type { ClusterStatus } from '../../../../client/cluster-status.ts';
 import type { Clock } from '../../../../io/clock.ts';
+import type { Questions } from '../../../../page/api.ts';
 import type {
   AdminRequest,
   AdminResponse,
   ChangeOptions,
 } from '../../../../protocol/admin/admin.ts';
 import type { AuditQuery } from '../../../../protocol/requests/audit.ts';
-import type { WholeCluster } from '../../../cluster/whole-cluster.ts';
-import type { ReadableBodies } from '../../bodies/readable-bodies.ts';
+import type { AnswerTo, BrokerRequest } from '../../../common/broker-api.ts';
+import type { ReadableBodies } from '../../../common/readable-bodies.ts';
 import type { Door } from './callers.ts';
+import type { Visitor } from './visitors.ts';
 
 export interface PageFile {
   readonly contentType: string;
@@ -24,6 +26,26 @@ export interface AdminCallOptions {
   readonly change?: ChangeOptions;
 }
 
+export interface SilentGroup {
+  readonly group: string;
+  readonly why: string;
+}
+
+/** Requests to one broker group or to all. They reject with BrokerError. */
+export interface ClusterAsker {
+  /** Sorted by name. */
+  readonly groups: readonly string[];
+  ask<R extends BrokerRequest>(
+    brokerGroup: string,
+    request: R,
+    timeoutMs: number,
+  ): Promise<AnswerTo<R>>;
+  askAll<R extends BrokerRequest>(
+    request: R,
+    timeoutMs: number,
+  ): Promise<{ readonly answer: AnswerTo<R>; readonly silent: readonly SilentGroup[] }>;
+}
+
 export interface PageSources extends Omit<Door, 'isGuarded'> {
   readonly clock: Clock;
   readonly bodies: ReadableBodies;
@@ -33,7 +55,7 @@ export interface PageSources extends Omit<Door, 'isGuarded'> {
     readonly clusterId: string;
     readonly version: string;
   };
-  readonly cluster: Pick<WholeCluster, 'ask' | 'askAll' | 'groups'>;
+  readonly cluster: ClusterAsker;
   /** All nodes in their own words. */
   status(): Promise<ClusterStatus>;
   /** Asks a broker group about itself, or changes it. @throws AdminError */
@@ -45,4 +67,17 @@ export interface PageSources extends Omit<Door, 'isGuarded'> {
   audit(query: AuditQuery): Promise<ClusterAudit>;
   /** By path. */
   readonly files: ReadonlyMap<string, PageFile>;
+}
+
+export type QuestionHandlers = {
+  readonly [Name in keyof Questions]: (
+    asks: Questions[Name]['asks'],
+    visitor: Visitor,
+  ) => Promise<Questions[Name]['answer']> | Questions[Name]['answer'];
+};
+
+export interface Rows<Row> {
+  readonly rows: readonly Row[];
+  readonly silent: readonly SilentGroup[];
+  readonly atMs: number;
 }

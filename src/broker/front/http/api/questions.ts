@@ -1,29 +1,15 @@
 /** What the page shows, from the services that the command line asks too. Nothing here changes anything. */
 
-import type {
-  GroupRow,
-  LagSample,
-  Operations,
-  Questions,
-  TopicRow,
-  TopicView,
-} from '../../../../page/api.ts';
-import type { SilentGroup } from '../../../cluster/whole-cluster.ts';
+import type { GroupRow, LagSample, Operations, TopicRow, TopicView } from '../../../../page/api.ts';
 import { BrokerError, type TopicDescription } from '../../../common/broker-api.ts';
 import { API_LIMITS } from '../limits.ts';
 import { askAdmin } from './ask-admin.ts';
 import { messageQuestions } from './message-questions.ts';
 import { overview } from './overview.ts';
-import type { PageSources } from './page-sources.ts';
+import type { PageSources, QuestionHandlers, Rows } from './page-sources.ts';
 import type { SharedAnswers } from './shared-answers.ts';
 import type { Visitor } from './visitors.ts';
 
-export type QuestionHandlers = {
-  readonly [Name in keyof Questions]: (
-    asks: Questions[Name]['asks'],
-    visitor: Visitor,
-  ) => Promise<Questions[Name]['answer']> | Questions[Name]['answer'];
-};
 /** Whatever an address asks with. */
 export type AnyQuestion = (
   asks: Readonly<Record<string, string>>,
@@ -31,12 +17,6 @@ export type AnyQuestion = (
 ) => Promise<object> | object;
 
 const { callMs, listMs, restPerWork, rowsMax } = API_LIMITS;
-
-export interface Rows<Row> {
-  readonly rows: readonly Row[];
-  readonly silent: readonly SilentGroup[];
-  readonly atMs: number;
-}
 
 export function questionHandlers(sources: PageSources, shared: SharedAnswers): QuestionHandlers {
   const { cluster } = sources;

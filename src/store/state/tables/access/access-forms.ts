@@ -1,4 +1,4 @@
-/** Users, and what they may do. Secrets are here as the broker has sealed them (broker/group/users/secret-seal.ts). */
+/** Users, and what they may do. Secrets are here as the broker has sealed them (broker/common/secret-seal.ts). */
 import { defineTable, flagColumn, textColumn, u32Column, u64Column } from '../define-table.ts';
 
 export const users = defineTable({

@@ -18,10 +18,6 @@ export interface User extends UserRow {
   readonly oldSecrets?: readonly OldSecret[];
 }
 
-export function validOldSecrets({ oldSecrets = [] }: User, nowMs: number): readonly OldSecret[] {
-  return oldSecrets.filter(({ validUntilMs }) => validUntilMs > nowMs);
-}
-
 export interface AccessView {
   user(name: string): User | null;
   /** By name. */

@@ -1,0 +1,80 @@
+/**
+ * Whether a user may do something, and by which rule. The rule that names the resource most closely decides: a name
+ * before a prefix, a longer prefix before a shorter one. Of two that are equally close, the one that denies decides.
+ * Where no rule fits, nothing is allowed. (RocketMQ lets the one that allows win, against its own description.)
+ */
+import { ACTION_BITS, type Need, RESOURCE_NUMBERS } from '../../protocol/security/access.ts';
+import { ipOf, isInRange, parseAddressRange } from '../../protocol/security/address-range.ts';
+import { groupOfReservedTopic, liteHomeOf } from './names.ts';
+import type { AccessRule, User } from './views.ts';
+
+/** A lite home can have one of its own. */
+const LITE_HOMES = new RegExp(`^(${liteHomeOf('')})+`);
+
+/** `rule`: it has decided. `superUser`: no rule is asked. `noRule`: none fits, so it is not allowed. */
+export type Verdict =
+  | { readonly isAllowed: boolean; readonly why: 'rule'; readonly rule: AccessRule }
+  | { readonly isAllowed: true; readonly why: 'superUser' }
+  | { readonly isAllowed: false; readonly why: 'noRule' };
+
+/** @param from address without a port */
+export function judge(user: Pick<User, 'isSuper' | 'rules'>, need: Need, from: string): Verdict {
+  if (user.isSuper) return { isAllowed: true, why: 'superUser' };
+  const { resource, name, anyOf } = placed(need);
+  let refused: Verdict = { isAllowed: false, why: 'noRule' };
+  for (const action of anyOf) {
+    const rule = closest(user.rules, (each) => {
+      const isAbout = each.resource === RESOURCE_NUMBERS[resource];
+      const isOfAction = (each.actions & ACTION_BITS[action]) !== 0;
+      return isAbout && isOfAction && isNamedBy(each, name) && isFrom(each, from);
+    });
+    if (rule?.isDenied === false) return { isAllowed: true, why: 'rule', rule };
+    if (rule !== null) refused = { isAllowed: false, why: 'rule', rule };
+  }
+  return refused;
+}
+
+/**
+ * Topics that the broker makes for a group go with the right to the group, and lite topics with their topic. Members
+ * write into the topic for retries: to them that is a part of consuming.
+ */
+function placed(need: Need): Need {
+  if (need.resource !== 'topic') return need;
+  const name = need.name.replace(LITE_HOMES, '');
+  const group = groupOfReservedTopic(name);
+  if (group === null) return { ...need, name };
+  const anyOf = need.anyOf.map((action) => (action === 'pub' ? 'sub' : action));
+  return { resource: 'group', name: group, anyOf };
+}
+
+function closest(
+  rules: readonly AccessRule[],
+  isFitting: (rule: AccessRule) => boolean,
+): AccessRule | null {
+  let found: AccessRule | null = null;
+  for (const rule of rules) {
+    if (!isFitting(rule)) continue;
+    const ahead = found === null ? 1 : rankOf(rule) - rankOf(found);
+    if (ahead > 0 || (ahead === 0 && rule.isDenied)) found = rule;
+  }
+  return found;
+}
+
+/** Of two rules for the same name, the closer one has the higher rank. */
+function rankOf({ pattern }: AccessRule): number {
+  return pattern.endsWith('*') ? pattern.length : Number.MAX_SAFE_INTEGER;
+}
+
+function isNamedBy({ pattern }: AccessRule, name: string): boolean {
+  return pattern.endsWith('*') ? name.startsWith(pattern.slice(0, -1)) : pattern === name;
+}
+
+function isFrom({ sources }: AccessRule, from: string): boolean {
+  if (sources === '') return true;
+  const ip = ipOf(from);
+  if (ip === null) return false;
+  return sources.split(',').some((source) => {
+    const range = parseAddressRange(source);
+    return range !== null && isInRange(ip, range);
+  });
+}

@@ -1,0 +1,91 @@
+/**
+ * What this node stored and delivered as leader in the last minute, hour and day. Each message is counted by one node only:
+ * RocketMQ's tools add up the answers of all broker names, and a group has two.
+ */
+import { TRAFFIC } from './limits.ts';
+
+/** A span moves on in steps, and includes the step that has begun. RocketMQ has the same steps. */
+const SPANS = {
+  minute: { stepMs: 10_000, stepCount: 6 },
+  hour: { stepMs: 600_000, stepCount: 6 },
+  day: { stepMs: 3_600_000, stepCount: 24 },
+} as const;
+export type Span = keyof typeof SPANS;
+const SPAN_NAMES: readonly Span[] = ['minute', 'hour', 'day'];
+
+/** Without a topic: of all topics and groups. */
+export interface Flow {
+  readonly kind: 'stored' | 'delivered' | 'sentBack';
+  readonly topic?: string;
+  readonly group?: string;
+}
+
+export interface SpanVolume {
+  readonly messageCount: number;
+  readonly sizeBytes: number;
+  readonly lengthMs: number;
+}
+
+interface Step {
+  readonly number: number;
+  messageCount: number;
+  sizeBytes: number;
+}
+
+/** Only the steps in which something happened, the oldest first. */
+type Steps = Record<Span, Step[]>;
+
+/** All times are monotonic. */
+export class RecentTraffic {
+  /** By `keyOf`. */
+  readonly #flows = new Map<string, Steps>();
+  readonly #totals = { stored: noSteps(), delivered: noSteps(), sentBack: noSteps() };
+
+  add(flow: Flow, messageCount: number, sizeBytes: number, nowMs: number): void {
+    addTo(this.#totals[flow.kind], messageCount, sizeBytes, nowMs);
+    const key = keyOf(flow);
+    let steps = this.#flows.get(key);
+    if (steps === undefined) {
+      const [oldest] = this.#flows.size >= TRAFFIC.flowsMax ? this.#flows.keys() : [];
+      if (oldest !== undefined) this.#flows.delete(oldest);
+      steps = noSteps();
+      this.#flows.set(key, steps);
+    }
+    addTo(steps, messageCount, sizeBytes, nowMs);
+  }
+
+  volumeOf(flow: Flow, span: Span, nowMs: number): SpanVolume {
+    const { stepCount, stepMs } = SPANS[span];
+    const first = Math.floor(nowMs / stepMs) - stepCount + 1;
+    const steps = flow.topic === undefined ? this.#totals[flow.kind] : this.#flows.get(keyOf(flow));
+    const within = steps?.[span].filter(({ number }) => number >= first) ?? [];
+    return {
+      messageCount: within.reduce((sum, step) => sum + step.messageCount, 0),
+      sizeBytes: within.reduce((sum, step) => sum + step.sizeBytes, 0),
+      lengthMs: nowMs - first * stepMs,
+    };
+  }
+}
+
+function keyOf({ group = '', kind, topic = '' }: Flow): string {
+  // No name contains a line feed.
+  return `${kind}\n${topic}\n${group}`;
+}
+
+function noSteps(): Steps {
+  return { minute: [], hour: [], day: [] };
+}
+
+function addTo(all: Steps, messageCount: number, sizeBytes: number, nowMs: number): void {
+  for (const span of SPAN_NAMES) {
+    const steps = all[span];
+    const number = Math.floor(nowMs / SPANS[span].stepMs);
+    const last = steps.at(-1);
+    if (last?.number === number) {
+      last.messageCount += messageCount;
+      last.sizeBytes += sizeBytes;
+    } else if (steps.push({ number, messageCount, sizeBytes }) > SPANS[span].stepCount) {
+      steps.shift();
+    }
+  }
+}

@@ -1,0 +1,181 @@
+/** What tools ask about consumer groups and clients, and do with them. */
+import { QueueOffset } from '../../../../base/units.ts';
+import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
+import { readExt } from '../../../../protocol/remoting/ext-fields.ts';
+import {
+  CONSUME_STATS,
+  CONSUMER_LIST,
+  GROUP,
+  GROUP_TOPIC,
+  PRODUCERS,
+  RESET_OFFSET,
+} from '../../../../protocol/remoting/requests.ts';
+import {
+  ask,
+  BrokerError,
+  type ResetOffsetRequest,
+  type ResetTarget,
+} from '../../../common/broker-api.ts';
+import { jsonAnswer, OK, Refusal } from '../answer.ts';
+import type { ConsumerGroup } from '../clients/heartbeat-body.ts';
+import { type Environment, type Handler, type Peer, within } from '../environment.ts';
+import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
+import { queueKeyedJson } from './object-keys.ts';
+import { consumeRateOf } from './statistics.ts';
+
+/** Returns the offsets of a group for one topic, or for all topics that it has consumed from. */
+export const getConsumeStats: Handler = async ({ fields }, peer, environment) => {
+  const { group, topic } = readExt(CONSUME_STATS, fields);
+  const topics = topic === '' ? await topicsOf(group, peer, environment) : [topic];
+  const rows = await offsetsOf(group, topics, peer, environment);
+  const consumeTps = consumeRateOf(group, topics, environment);
+  return { ...OK, body: queueKeyedJson('offsetTable', rows, { consumeTps }) };
+};
+
+/** The offsets of all groups. */
+export const getBrokerConsumeStats: Handler = async (_, peer, environment) => {
+  const context = within(environment, peer, LIMITS.callMs);
+  const { groups } = await ask(environment.gateway, { kind: 'groupList' }, context);
+  const entries: string[] = [];
+  let totalDiff = 0;
+  for (const { group } of groups) {
+    const rows = await offsetsOf(
+      group,
+      await topicsOf(group, peer, environment),
+      peer,
+      environment,
+    );
+    for (const [, queue] of rows) totalDiff += queue.brokerOffset - queue.consumerOffset;
+    entries.push(`{${JSON.stringify(group)}:[${queueKeyedJson('offsetTable', rows)}]}`);
+  }
+  return {
+    ...OK,
+    body: Buffer.from(`{"consumeStatsList":[${entries.join()}],"totalDiff":${totalDiff}}`),
+  };
+};
+
+export const getTopicsOfGroup: Handler = async ({ fields }, peer, environment) =>
+  jsonAnswer({ topicList: await topicsOf(readExt(GROUP, fields).group, peer, environment) });
+
+export const getSubscription: Handler = async ({ fields }, _, { members }) => {
+  const { group, topic } = readExt(GROUP_TOPIC, fields);
+  return jsonAnswer({ group, topic, subscriptionData: members.subscriptionOf(group, topic)?.said });
+};
+
+async function offsetsOf(
+  group: string,
+  topics: readonly string[],
+  peer: Peer,
+  environment: Environment,
+) {
+  const { brokerName, gateway } = environment;
+  const context = within(environment, peer, LIMITS.callMs);
+  const parts = await Promise.all(
+    topics.map(async (each) => {
+      const request = { kind: 'queueProgress', topic: each, group } as const;
+      const { queues } = await ask(gateway, request, context);
+      return queues.map((queue) => {
+        const { consumedStoredMs: lastTimestamp, consumerOffset, nextOffset, queueId } = queue;
+        const stats = {
+          brokerOffset: nextOffset,
+          consumerOffset,
+          lastTimestamp,
+          pullOffset: consumerOffset,
+        };
+        return [{ brokerName, queueId, topic: each }, stats] as const;
+      });
+    }),
+  );
+  return parts.flat();
+}
+
+async function topicsOf(
+  group: string,
+  peer: Peer,
+  environment: Environment,
+): Promise<readonly string[]> {
+  try {
+    const request = { kind: 'groupDescribe', group } as const;
+    const context = within(environment, peer, LIMITS.callMs);
+    const answer = await ask(environment.gateway, request, context);
+    return [...new Set(answer.group.queues.map(({ topic }) => topic))];
+  } catch (error) {
+    // Tools say themselves that there is nothing.
+    if (!(error instanceof BrokerError) || error.code !== 'groupNotFound') throw error;
+    return [];
+  }
+}
+
+export const getConsumerConnections: Handler = async ({ fields }, _, { members }) => {
+  const { group } = readExt(CONSUMER_LIST, fields);
+  const peers = [...members.consumersOf(group)];
+  const known = peers[0]?.heartbeat?.consumerGroups.get(group);
+  if (known === undefined) {
+    throw new Refusal(CODE.consumerNotOnline, `No consumer of group "${group}" is connected.`);
+  }
+  return jsonAnswer({
+    connectionSet: peers.map(connectionOf),
+    ...known.said,
+    subscriptionTable: subscriptionTableOf(known),
+  });
+};
+
+export const getProducerConnections: Handler = async ({ fields }, _, { members }) => {
+  const { group } = readExt(PRODUCERS, fields);
+  const peers = [...members.peers].filter(({ heartbeat }) => heartbeat?.producerGroups.has(group));
+  if (peers.length > 0) return jsonAnswer({ connectionSet: peers.map(connectionOf) });
+  throw new Refusal(CODE.systemError, `No producer of group "${group}" is connected.`);
+};
+
+/** The producers that are connected to this node, by group. */
+export const getAllProducers: Handler = async (_request, _peer, { members }) => {
+  const byGroup = new Map<string, object[]>();
+  for (const { address, heartbeat, program } of members.peers) {
+    for (const group of heartbeat?.producerGroups ?? []) {
+      const producers = byGroup.get(group) ?? [];
+      producers.push({ clientId: heartbeat?.clientId, remoteIP: `/${address}`, ...program });
+      byGroup.set(group, producers);
+    }
+  }
+  return jsonAnswer({ data: Object.fromEntries(byGroup) });
+};
+
+function connectionOf({ address, heartbeat, program }: Peer): object {
+  return { clientAddr: address, clientId: heartbeat?.clientId ?? '', ...program };
+}
+
+function subscriptionTableOf({ subscriptions }: ConsumerGroup): object {
+  return Object.fromEntries([...subscriptions].map(([topic, { said }]) => [topic, said]));
+}
+
+/** Takes effect at once for members of both ports. */
+export const resetOffset: Handler = async ({ fields }, peer, environment) => {
+  const { group, topic, ...wanted } = readExt(RESET_OFFSET, fields);
+  const queueId = wanted.queueId < 0 ? null : wanted.queueId;
+  const request: ResetOffsetRequest = {
+    kind: 'resetOffset',
+    group,
+    topic,
+    queueId,
+    dryRun: false,
+    to: targetOf(wanted),
+  };
+  const { brokerName, gateway } = environment;
+  const { queues } = await ask(gateway, request, within(environment, peer, LIMITS.callMs));
+  const rows = queues.map(
+    (each) => [{ brokerName, queueId: each.queueId, topic }, each.to] as const,
+  );
+  return { ...OK, body: queueKeyedJson('offsetTable', rows) };
+};
+
+function targetOf(wanted: {
+  readonly atMs: number;
+  readonly queueId: number;
+  readonly queueOffset: number;
+}): ResetTarget {
+  const { atMs, queueId, queueOffset } = wanted;
+  if (queueId >= 0 && queueOffset >= 0) {
+    return { kind: 'offset', offset: QueueOffset(queueOffset) };
+  }
+  return atMs < 0 ? { kind: 'latest' } : { kind: 'time', atMs };
+}

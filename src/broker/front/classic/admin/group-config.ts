@@ -1,0 +1,102 @@
+/** Consumer groups as tools set and list them, in RocketMQ's form. */
+import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
+import { readExt } from '../../../../protocol/remoting/ext-fields.ts';
+import { DELETE_GROUP, GROUP } from '../../../../protocol/remoting/requests.ts';
+import { ask, type GroupChangeRequest, type GroupDescription } from '../../../common/broker-api.ts';
+import { jsonAnswer, OK, Refusal } from '../answer.ts';
+import { type Handler, within } from '../environment.ts';
+import { type Json, numberIn, objectIn, parsed, text } from '../json-body.ts';
+import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
+import { attributeListIn, groupChangeOf } from './attributes.ts';
+
+/** Retry delays of a group always double. */
+const MULTIPLIER = 2;
+
+/** Retries are the attempts after the first. */
+function configOf({ group, maxAttempts, retry }: GroupDescription): object {
+  return {
+    groupName: group,
+    retryMaxTimes: maxAttempts - 1,
+    retryQueueNums: 1,
+    consumeEnable: true,
+    consumeBroadcastEnable: true,
+    consumeFromMinEnable: true,
+    notifyConsumerIdsChangedEnable: true,
+    brokerId: 0,
+    whichBrokerWhenConsumeSlowly: 0,
+    ...(retry !== null && {
+      groupRetryPolicy: {
+        type: 'EXPONENTIAL',
+        exponentialRetryPolicy: {
+          initial: retry.firstMs,
+          max: retry.lastMs,
+          multiplier: MULTIPLIER,
+        },
+      },
+    }),
+  };
+}
+
+export const getAllGroupConfig: Handler = async (_, peer, environment) => {
+  const context = within(environment, peer, LIMITS.callMs);
+  const { groups } = await ask(environment.gateway, { kind: 'groupList' }, context);
+  const table = Object.fromEntries(groups.map((each) => [each.group, configOf(each)]));
+  const dataVersion = { counter: 0, stateVersion: 0, timestamp: 0 };
+  return jsonAnswer({ dataVersion, forbiddenTable: {}, subscriptionGroupTable: table });
+};
+
+export const getGroupConfig: Handler = async ({ fields }, peer, environment) => {
+  const request = { kind: 'groupDescribe', ...readExt(GROUP, fields) } as const;
+  const answer = await ask(environment.gateway, request, within(environment, peer, LIMITS.callMs));
+  return jsonAnswer(configOf(answer.group));
+};
+
+/** Creates the group, or sets its retry policy and attributes. */
+export const putGroup: Handler = async ({ body }, peer, environment) => {
+  const wanted = parsed(body);
+  if (wanted['consumeEnable'] === false) {
+    throw new Refusal(
+      CODE.invalidParameter,
+      'A group cannot be forbidden to consume: stop its consumers.',
+    );
+  }
+  if (wanted['retryQueueNums'] !== undefined && numberIn(wanted, 'retryQueueNums') <= 0) {
+    throw new Refusal(
+      CODE.invalidParameter,
+      'A group cannot drop the messages that it fails. With 0 retries (-r 0) they become dead letters at once.',
+    );
+  }
+  const hasRetries = wanted['retryMaxTimes'] !== undefined;
+  const request: GroupChangeRequest = {
+    kind: 'groupChange',
+    group: text(wanted, 'groupName'),
+    mayCreate: true,
+    ...(hasRetries && { maxAttempts: Math.max(0, numberIn(wanted, 'retryMaxTimes') + 1) }),
+    ...delaysOf(objectIn(wanted, 'groupRetryPolicy')),
+    ...groupChangeOf(attributeListIn(wanted)),
+  };
+  await ask(environment.gateway, request, within(environment, peer, LIMITS.callMs));
+  return OK;
+};
+
+/** Tools send a policy without delays if the user gave none; the group then keeps its own. */
+function delaysOf(policy: Json): Pick<GroupChangeRequest, 'firstDelayMs' | 'lastDelayMs'> {
+  const isExponential = text(policy, 'type') === 'EXPONENTIAL';
+  if (!isExponential && objectIn(policy, 'customizedRetryPolicy')['next'] === undefined) return {};
+  const delays = objectIn(policy, 'exponentialRetryPolicy');
+  const [firstDelayMs, lastDelayMs] = [numberIn(delays, 'initial'), numberIn(delays, 'max')];
+  if (isExponential && delays['multiplier'] === MULTIPLIER && firstDelayMs > 0 && lastDelayMs > 0)
+    return { firstDelayMs, lastDelayMs };
+  throw new Refusal(
+    CODE.invalidParameter,
+    `A retry policy must be EXPONENTIAL, with "initial" and "max" in milliseconds and "multiplier" ${MULTIPLIER}.`,
+  );
+}
+
+/** Tools delete its retry topic and its dead letters by themselves, if they want to. */
+export const deleteGroup: Handler = async ({ fields }, peer, environment) => {
+  const wanted = readExt(DELETE_GROUP, fields);
+  const request = { kind: 'groupDelete', ...wanted, withTopics: false } as const;
+  await ask(environment.gateway, request, within(environment, peer, LIMITS.callMs));
+  return OK;
+};

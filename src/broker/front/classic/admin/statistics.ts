@@ -1,0 +1,93 @@
+/** Rates and times as `rocketmq-exporter`, the dashboard and `mqadmin statsAll` ask for them. */
+import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
+import { readExt } from '../../../../protocol/remoting/ext-fields.ts';
+import { GROUP_TOPIC, STATISTIC } from '../../../../protocol/remoting/requests.ts';
+import { ask } from '../../../common/broker-api.ts';
+import { quoted } from '../../../common/names.ts';
+import type { Flow, Span } from '../../../common/recent-traffic.ts';
+import { jsonAnswer, Refusal } from '../answer.ts';
+import { type Environment, type Handler, within } from '../environment.ts';
+import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
+
+const SECOND_MS = 1_000;
+/** RocketMQ's time of a message that is not there. */
+const NO_TIME = -1;
+
+type Unit = 'messageCount' | 'sizeBytes';
+type Statistic = readonly [
+  kind: Flow['kind'],
+  unit: Unit,
+  key: 'cluster' | 'topic' | 'topic@group',
+];
+
+/** By RocketMQ's names. */
+const STATISTICS = new Map<string, Statistic>([
+  ['BROKER_PUT_NUMS', ['stored', 'messageCount', 'cluster']],
+  ['BROKER_GET_NUMS', ['delivered', 'messageCount', 'cluster']],
+  ['TOPIC_PUT_NUMS', ['stored', 'messageCount', 'topic']],
+  ['TOPIC_PUT_SIZE', ['stored', 'sizeBytes', 'topic']],
+  ['GROUP_GET_NUMS', ['delivered', 'messageCount', 'topic@group']],
+  ['GROUP_GET_SIZE', ['delivered', 'sizeBytes', 'topic@group']],
+  ['SNDBCK_PUT_NUMS', ['sentBack', 'messageCount', 'topic@group']],
+]);
+
+/** Never forwarded: tools ask the master and the relay, and add the answers. */
+export const viewStatistic: Handler = async ({ fields }, _, environment) => {
+  const { key, name } = readExt(STATISTIC, fields);
+  const statistic = STATISTICS.get(name);
+  const flow = statistic === undefined ? null : flowOf(statistic, key, environment);
+  if (statistic === undefined || flow === null) {
+    // Tools take this code for "no such figure", and go on.
+    throw new Refusal(
+      CODE.systemError,
+      `There is no statistic "${quoted(name)}" of "${quoted(key)}". These are kept: ${[...STATISTICS.keys()].join(', ')}.`,
+    );
+  }
+  const of = (span: Span) => figuresOf(flow, statistic[1], span, environment);
+  return jsonAnswer({ statsMinute: of('minute'), statsHour: of('hour'), statsDay: of('day') });
+};
+
+/** Messages a second that the group got from the topics in the last minute. */
+export function consumeRateOf(
+  group: string,
+  topics: readonly string[],
+  environment: Environment,
+): number {
+  const rateOf = (topic: string): number =>
+    figuresOf({ kind: 'delivered', group, topic }, 'messageCount', 'minute', environment).tps;
+  return topics.reduce((sum, topic) => sum + rateOf(topic), 0);
+}
+
+function flowOf([kind, , form]: Statistic, key: string, { clusterName }: Environment): Flow | null {
+  if (form === 'cluster') return key === clusterName ? { kind } : null;
+  if (form === 'topic') return { kind, topic: key };
+  const [topic = '', group] = key.split('@');
+  return group === undefined ? null : { kind, topic, group };
+}
+
+function figuresOf(flow: Flow, unit: Unit, span: Span, { clock, counters }: Environment) {
+  const volume = counters.traffic.recent.volumeOf(flow, span, clock.monotonicMs());
+  const sum = volume[unit];
+  const avgpt = sum === 0 ? 0 : sum / volume.messageCount;
+  return { sum, tps: (sum * SECOND_MS) / volume.lengthMs, avgpt };
+}
+
+/** For each queue: when its first and its last message were stored, and how far behind the group is. */
+export const getConsumeTimeSpans: Handler = async ({ fields }, peer, environment) => {
+  const { brokerName, clock, gateway } = environment;
+  const { group, topic } = readExt(GROUP_TOPIC, fields);
+  const request = { kind: 'queueProgress', topic, group } as const;
+  const { queues } = await ask(gateway, request, within(environment, peer, LIMITS.callMs));
+  const nowMs = clock.wallMs();
+  const consumeTimeSpanSet = queues.map((queue) => {
+    const { firstStoredMs = NO_TIME, queueId, waitingStoredMs = nowMs } = queue;
+    return {
+      messageQueue: { brokerName, queueId, topic },
+      minTimeStamp: firstStoredMs,
+      maxTimeStamp: queue.lastStoredMs || NO_TIME,
+      consumeTimeStamp: queue.consumedStoredMs || firstStoredMs,
+      delayTime: Math.max(0, Math.round(nowMs - waitingStoredMs)),
+    };
+  });
+  return jsonAnswer({ consumeTimeSpanSet });
+};

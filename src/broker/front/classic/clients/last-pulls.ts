@@ -1,0 +1,55 @@
+/** When each connection last pulled each queue: the only sign of how classic consumers have divided the queues. And in which topic of its name. */
+
+import type { Clock } from '../../../../io/clock.ts';
+import type { ConnectedConsumer } from '../../../../protocol/requests/activity.ts';
+import type { AnswerTo, PullRequest } from '../../../common/broker-api.ts';
+import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
+
+type GroupQueue = Pick<PullRequest, 'group' | 'topic' | 'queueId'>;
+
+/** Longer than any valid group and topic together; such a pull is refused later. */
+const KEY_LENGTH_MAX = 1_024;
+const QUEUE_ID_MAX = 0xffff;
+
+export class LastPulls {
+  readonly #clock: Clock;
+  readonly #topicNumbers = new WeakMap<object, Map<string, number>>();
+  readonly #pulledAtMs = new WeakMap<object, Map<string, number>>();
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  note(connection: object, { group, topic, queueId }: GroupQueue): void {
+    const key = `${queueId} ${group} ${topic}`;
+    if (key.length > KEY_LENGTH_MAX || queueId < 0 || queueId > QUEUE_ID_MAX) return;
+    const queues = this.#pulledAtMs.get(connection) ?? new Map<string, number>();
+    if (queues.size >= LIMITS.commitsRememberedMax) queues.clear();
+    this.#pulledAtMs.set(connection, queues.set(key, this.#clock.monotonicMs()));
+  }
+
+  /** Of the topic to which the offset of a broadcasting member belongs. */
+  topicNumberOf(connection: object, { group, topic, queueId }: GroupQueue): number | undefined {
+    return this.#topicNumbers.get(connection)?.get(`${queueId} ${group} ${topic}`);
+  }
+
+  /** An offset belongs to a new topic of the same name only once the member has pulled from its beginning. */
+  answered(connection: object, request: PullRequest, pulled: AnswerTo<PullRequest>): void {
+    const { group, topic, queueId, queueOffset } = request;
+    if (pulled.topicNumber === undefined) return;
+    if (request.topicNumber !== undefined && queueOffset > pulled.queueMin) return;
+    const numbers = this.#topicNumbers.get(connection) ?? new Map<string, number>();
+    if (numbers.size >= LIMITS.commitsRememberedMax) numbers.clear();
+    numbers.set(`${queueId} ${group} ${topic}`, pulled.topicNumber);
+    this.#topicNumbers.set(connection, numbers);
+  }
+
+  queuesOf(connection: object, wanted: string): ConnectedConsumer['queues'] {
+    const nowMs = this.#clock.monotonicMs();
+    return [...(this.#pulledAtMs.get(connection) ?? [])].flatMap(([key, atMs]) => {
+      const [queueId, group, topic = ''] = key.split(' ');
+      if (group !== wanted) return [];
+      return { topic, queueId: Number(queueId), idleMs: Math.round(nowMs - atMs) };
+    });
+  }
+}

@@ -1,0 +1,201 @@
+/**
+ * The clients that are connected to this node, and through the leader the members of their groups at all nodes. When
+ * those change, the members here are told, and divide the queues anew.
+ */
+import type { Clock, Timer } from '../../../../io/clock.ts';
+import { REQUEST_CODE } from '../../../../protocol/remoting/codes.ts';
+import {
+  ask,
+  BrokerError,
+  type BrokerGateway,
+  type GroupMembers,
+} from '../../../common/broker-api.ts';
+import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
+import type { ConsumerGroup, Heartbeat, Subscription } from './heartbeat-body.ts';
+import { LastPulls } from './last-pulls.ts';
+import type { Peer } from './peer.ts';
+
+export interface LocalMembersOptions {
+  readonly gateway: BrokerGateway;
+  readonly clock: Clock;
+  /** Changes with each start of the process. */
+  readonly bootId: string;
+}
+
+export class LocalMembers {
+  readonly pulls: LastPulls;
+  readonly #options: LocalMembersOptions;
+  readonly #peers = new Set<Peer>();
+  /** Consumers, by group: each pull looks here. */
+  readonly #byGroup = new Map<string, Set<Peer>>();
+  /** Members on all nodes, as last told to the clients of this node. */
+  readonly #told = new Map<string, readonly string[]>();
+  readonly #closing = new AbortController();
+  /** Until the next report may begin. */
+  #busy: Promise<void> | null = null;
+  #next: Promise<readonly GroupMembers[]> | null = null;
+  #timer: Timer | null = null;
+
+  constructor(options: LocalMembersOptions) {
+    this.#options = options;
+    this.pulls = new LastPulls(options.clock);
+  }
+
+  get clientCount(): number {
+    return this.#peers.size;
+  }
+
+  /** @returns when the leader knows it, or cannot be asked */
+  async heard(peer: Peer, heartbeat: Heartbeat): Promise<void> {
+    const before = namesIn(peer.heartbeat);
+    this.#unlist(peer);
+    peer.heartbeat = heartbeat;
+    this.#peers.add(peer);
+    for (const group of heartbeat.consumerGroups.keys()) {
+      const members = this.#byGroup.get(group) ?? new Set();
+      this.#byGroup.set(group, members.add(peer));
+    }
+    if (before !== namesIn(heartbeat)) await this.#report();
+  }
+
+  async left(peer: Peer): Promise<void> {
+    this.#unlist(peer);
+    if (this.#peers.delete(peer) && namesIn(peer.heartbeat) !== '') await this.#report();
+  }
+
+  consumersOf(group: string): Iterable<Peer> {
+    return this.#byGroup.get(group) ?? [];
+  }
+
+  get peers(): ReadonlySet<Peer> {
+    return this.#peers;
+  }
+
+  named(clientId: string): readonly Peer[] {
+    return [...this.#peers].filter(({ heartbeat }) => heartbeat?.clientId === clientId);
+  }
+
+  /** What the client says of its group. Before its first heartbeat on the connection: what another member says. */
+  groupOf(peer: Peer, group: string): ConsumerGroup | null {
+    const [other] = this.consumersOf(group);
+    const own = peer.heartbeat?.consumerGroups.get(group);
+    return own ?? other?.heartbeat?.consumerGroups.get(group) ?? null;
+  }
+
+  /** What members of the group read, as the youngest of them says. */
+  subscriptionOf(group: string, topic: string): Subscription | null | undefined {
+    let found: Subscription | null | undefined;
+    for (const { heartbeat } of this.consumersOf(group)) {
+      const known = heartbeat?.consumerGroups.get(group);
+      if (known === undefined) continue;
+      const subscription = known.subscriptions.get(topic) ?? null;
+      if ((subscription?.version ?? -1) >= (found?.version ?? -1))
+        found = subscription ?? found ?? null;
+    }
+    return found;
+  }
+
+  /** null: not all nodes have said theirs. */
+  async membersOf(group: string): Promise<readonly string[] | null> {
+    const groups = await this.#report();
+    return groups.find((each) => each.group === group)?.clientIds ?? null;
+  }
+
+  close(): void {
+    this.#closing.abort();
+    this.#timer?.cancel();
+  }
+
+  /** One at a time, with a pause when there are many clients. Calls that arrive before its end share the next one. */
+  #report(): Promise<readonly GroupMembers[]> {
+    if (this.#busy === null) return this.#begin();
+    this.#next ??= this.#busy.then(() => {
+      this.#next = null;
+      return this.#begin();
+    });
+    return this.#next;
+  }
+
+  #begin(): Promise<readonly GroupMembers[]> {
+    const report = this.#ask();
+    this.#busy = this.#pauseAfter(report);
+    return report;
+  }
+
+  /** A report names all clients: without a pause those that come together would cost the square of their number. */
+  async #pauseAfter(report: Promise<unknown>): Promise<void> {
+    await report;
+    const pauseMs = Math.floor(this.#peers.size / LIMITS.clientsPerPauseMs);
+    if (pauseMs > 0) {
+      await new Promise<void>((resolve) => this.#options.clock.setTimer(pauseMs, resolve));
+    }
+    this.#busy = null;
+  }
+
+  async #ask(): Promise<readonly GroupMembers[]> {
+    const { bootId, clock, gateway } = this.#options;
+    if (this.#closing.signal.aborted) return [];
+    this.#timer?.cancel();
+    const groups = this.#groups();
+    if (groups.length > 0) {
+      this.#timer = clock.setTimer(LIMITS.reportPeriodMs, () => void this.#report());
+    }
+    const deadlineAtMonotonicMs = clock.monotonicMs() + LIMITS.callMs;
+    const context = { deadlineAtMonotonicMs, signal: this.#closing.signal };
+    try {
+      const answer = await ask(gateway, { kind: 'membersReport', bootId, groups }, context);
+      for (const each of answer.groups) this.#tell(each);
+      return answer.groups;
+    } catch (error) {
+      // Without a leader nobody is told anything, and members keep their queues.
+      if (!(error instanceof BrokerError)) throw error;
+      return [];
+    }
+  }
+
+  #groups(): readonly GroupMembers[] {
+    return [...this.#byGroup].flatMap(([group, peers]) => {
+      const clientIds = [...peers].flatMap(({ heartbeat }) =>
+        heartbeat?.consumerGroups.get(group)?.isClustering === true ? heartbeat.clientId : [],
+      );
+      return clientIds.length === 0 ? [] : { group, clientIds };
+    });
+  }
+
+  #unlist(peer: Peer): void {
+    for (const group of peer.heartbeat?.consumerGroups.keys() ?? []) {
+      const members = this.#byGroup.get(group);
+      members?.delete(peer);
+      if (members?.size !== 0) continue;
+      this.#byGroup.delete(group);
+      this.#told.delete(group);
+    }
+  }
+
+  /**
+   * A new push consumer rebalances by itself after its first heartbeats. An earlier rebalance would leave this node with
+   * an outdated subscription for half a minute, so it is notified later. A lite pull consumer waits for the notification,
+   * and sends its subscription with each pull.
+   */
+  #tell({ group, clientIds }: GroupMembers): void {
+    const before = this.#told.get(group) ?? [];
+    if (before.join(' ') === clientIds.join(' ')) return;
+    this.#told.set(group, clientIds);
+    for (const peer of this.consumersOf(group)) {
+      const { heartbeat } = peer;
+      const member = heartbeat?.consumerGroups.get(group);
+      if (heartbeat === null || member?.isClustering !== true) continue;
+      const notify = () =>
+        peer.notify(REQUEST_CODE.notifyConsumerIdsChanged, { consumerGroup: group });
+      const isPulling = member.said['consumeType'] === 'CONSUME_ACTIVELY';
+      if (isPulling || before.includes(heartbeat.clientId)) notify();
+      else this.#options.clock.setTimer(LIMITS.newcomerPauseMs, notify);
+    }
+  }
+}
+
+/** Equal as long as a client is a member of the same groups. */
+function namesIn(heartbeat: Heartbeat | null): string {
+  if (heartbeat === null || heartbeat.consumerGroups.size === 0) return '';
+  return [heartbeat.clientId, ...[...heartbeat.consumerGroups.keys()].sort()].join(' ');
+}

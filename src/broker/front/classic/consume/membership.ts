@@ -1,0 +1,91 @@
+/** Clients come, say that they live, ask for each other, and go. */
+
+import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
+import { readExt } from '../../../../protocol/remoting/ext-fields.ts';
+import { CONSUMER_LIST, UNREGISTER } from '../../../../protocol/remoting/requests.ts';
+import { ask, BrokerError } from '../../../common/broker-api.ts';
+import { quoted, retryTopicOf } from '../../../common/names.ts';
+import { parseSqlFilter } from '../../../common/parse-sql-filter.ts';
+import { jsonAnswer, OK, Refusal } from '../answer.ts';
+import { decodeHeartbeat, type Heartbeat } from '../clients/heartbeat-body.ts';
+import { type Environment, type Handler, type Peer, within } from '../environment.ts';
+import { objectIn, parsed, text } from '../json-body.ts';
+import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
+
+export const heartbeat: Handler = async ({ body, language, version }, peer, environment) => {
+  peer.program = { language, version };
+  const said = decodeHeartbeat(body);
+  await environment.members.heard(peer, said);
+  // Not awaited: a heartbeat does not wait for a leader.
+  void announce(said, peer, environment);
+  return { ...OK, fields: { IS_SUPPORT_HEART_BEAT_V2: false, IS_SUB_CHANGE: true } };
+};
+
+/** A consumer may wait a minute for the route of a new topic, or for a queue of its own. Its lag begins now. */
+async function announce(said: Heartbeat, peer: Peer, environment: Environment): Promise<void> {
+  const context = within(environment, peer, LIMITS.callMs);
+  for (const [group, { isClustering, subscriptions }] of said.consumerGroups) {
+    const topics = [...subscriptions.keys()].filter((topic) => topic !== retryTopicOf(group));
+    if (!isClustering || topics.length === 0) continue;
+    try {
+      await ask(environment.gateway, { kind: 'subscribe', group, topics }, context);
+    } catch (error) {
+      // The next heartbeat says it again.
+      if (!(error instanceof BrokerError)) throw error;
+    }
+  }
+}
+
+/** The Java client asks this for each filter that is not of tags, and a refusal fails the start of its consumer. */
+export const checkClientConfig: Handler = async ({ body }) => {
+  const subscription = body.length === 0 ? {} : objectIn(parsed(body), 'subscriptionData');
+  const type = text(subscription, 'expressionType');
+  if (type === 'SQL92') parseSqlFilter(text(subscription, 'subString'));
+  else if (type !== '' && type !== 'TAG') {
+    throw new Refusal(
+      CODE.subscriptionParseFailed,
+      `The type of the filter is "${quoted(type)}", TAG and SQL92 are served.`,
+    );
+  }
+  return OK;
+};
+
+/** Removes the client from one group; it may remain in others. */
+export const unregisterClient: Handler = async ({ fields }, peer, { members }) => {
+  const { consumerGroup, producerGroup } = readExt(UNREGISTER, fields);
+  if (peer.heartbeat === null) return OK;
+  const consumerGroups = new Map(peer.heartbeat.consumerGroups);
+  const producerGroups = new Set(peer.heartbeat.producerGroups);
+  consumerGroups.delete(consumerGroup);
+  producerGroups.delete(producerGroup);
+  await members.heard(peer, { ...peer.heartbeat, consumerGroups, producerGroups });
+  return OK;
+};
+
+/**
+ * The Go client ignores the response code: it takes a refusal for an empty list, drops its queues and later consumes
+ * messages again. It keeps them after a timeout, so its refusal is delayed until it has given up.
+ */
+export const consumerList: Handler = async ({ fields, language }, peer, environment) => {
+  const { group } = readExt(CONSUMER_LIST, fields);
+  const waitMs = language === 'GO' ? LIMITS.goMembersWaitMs : 0;
+  return jsonAnswer({ consumerIdList: await membersFor(group, peer, environment, waitMs) });
+};
+
+/** A client that is missing from the list drops all its queues, so it gets an error instead. @throws Refusal */
+export async function membersFor(
+  group: string,
+  peer: Peer,
+  { clock, members }: Environment,
+  waitMs = 0,
+): Promise<readonly string[]> {
+  const untilMs = clock.monotonicMs() + waitMs;
+  for (;;) {
+    const own = peer.heartbeat;
+    const clientIds = await members.membersOf(group);
+    if (clientIds !== null && (own === null || clientIds.includes(own.clientId))) return clientIds;
+    if (clock.monotonicMs() >= untilMs || peer.signal.aborted) break;
+    await new Promise<void>((resolve) => clock.setTimer(LIMITS.membersRetryMs, resolve));
+  }
+  throw new Refusal(CODE.systemError, `The members of group "${group}" are not known yet.`);
+}

@@ -1,0 +1,111 @@
+/** Where a group is, and where queues begin and end. */
+
+import { QueueOffset } from '../../../../base/units.ts';
+import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
+import { extFlag, readExt } from '../../../../protocol/remoting/ext-fields.ts';
+import {
+  COMMIT_OFFSET,
+  GROUP_QUEUE,
+  QUEUE,
+  QUEUE_AT_TIME,
+} from '../../../../protocol/remoting/requests.ts';
+import { ask, BrokerError, type TopicDescription } from '../../../common/broker-api.ts';
+import { retryTopicOf } from '../../../common/names.ts';
+import { type Answer, NoAnswer, OK } from '../answer.ts';
+import { type Environment, type Handler, type Peer, within } from '../environment.ts';
+import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
+
+const NOT_FOUND: Answer = { code: CODE.queryNotFound, remark: 'The group has not been there.' };
+
+/**
+ * Clients of RocketMQ 4 take every error for "never been there", go to the end of the queue and lose what is before it. So
+ * they get no answer when there is none.
+ */
+export const queryConsumerOffset: Handler = async ({ fields }, peer, environment) => {
+  const queue = readExt(GROUP_QUEUE, fields);
+  const { gateway } = environment;
+  const context = within(environment, peer, LIMITS.callMs);
+  try {
+    const { queueOffset } = await ask(gateway, { kind: 'offsetGet', ...queue }, context);
+    if (queueOffset !== null) return offsetAnswer(queueOffset);
+    if (startsAtTime(queue, peer, environment)) return NOT_FOUND;
+    // As in RocketMQ, a new group reads a queue from its start if nothing was deleted yet.
+    const mayBeZero =
+      fields.get('setZeroIfNotFound') === undefined || extFlag('setZeroIfNotFound')(fields);
+    const { minOffset } = await rangeOf(queue, peer, environment);
+    return mayBeZero && minOffset === 0 ? offsetAnswer(0) : NOT_FOUND;
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error;
+    if (error.code === 'topicNotFound') return NOT_FOUND;
+    throw new NoAnswer(error.message, { cause: error });
+  }
+};
+
+/** The client looks its time up only when the group has no offset. In its retry topic it would skip to the end. */
+function startsAtTime(
+  { group, topic }: { readonly group: string; readonly topic: string },
+  peer: Peer,
+  { members }: Environment,
+): boolean {
+  const said = members.groupOf(peer, group)?.said;
+  return said?.['consumeFromWhere'] === 'CONSUME_FROM_TIMESTAMP' && topic !== retryTopicOf(group);
+}
+
+export const updateConsumerOffset: Handler = async ({ fields }, peer, environment) => {
+  const { offset, ...queue } = readExt(COMMIT_OFFSET, fields);
+  await putOffset(queue, offset, peer, environment);
+  return OK;
+};
+
+export async function putOffset(
+  queue: { readonly group: string; readonly topic: string; readonly queueId: number },
+  offset: number,
+  peer: Peer,
+  environment: Environment,
+): Promise<void> {
+  const queueOffset = QueueOffset(Math.max(0, offset));
+  const request = { kind: 'offsetPut', ...queue, queueOffset } as const;
+  await ask(environment.gateway, request, within(environment, peer, LIMITS.callMs));
+}
+
+export const maxOffset: Handler = async ({ fields }, peer, environment) =>
+  offsetAnswer((await rangeOf(readExt(QUEUE, fields), peer, environment)).nextOffset);
+
+export const minOffset: Handler = async ({ fields }, peer, environment) =>
+  offsetAnswer((await rangeOf(readExt(QUEUE, fields), peer, environment)).minOffset);
+
+export const offsetByTime: Handler = async ({ fields }, peer, environment) => {
+  const { atMs, ...queue } = readExt(QUEUE_AT_TIME, fields);
+  const request = { kind: 'offsetAtTime', ...queue, atMs: Math.max(0, atMs) } as const;
+  const context = within(environment, peer, LIMITS.callMs);
+  return offsetAnswer((await ask(environment.gateway, request, context)).queueOffset);
+};
+
+/** Store time of the first retained message of a queue; -1 if it is empty. */
+export const earliestStoreTime: Handler = async ({ fields }, peer, environment) => {
+  const queue = readExt(QUEUE, fields);
+  const { minOffset: queueOffset } = await rangeOf(queue, peer, environment);
+  const request = { kind: 'messageBrowse', ...queue, queueOffset, countMax: 1 } as const;
+  const { messages } = await ask(
+    environment.gateway,
+    request,
+    within(environment, peer, LIMITS.callMs),
+  );
+  return { ...OK, fields: { timestamp: messages[0]?.storeTimestampMs ?? -1 } };
+};
+
+async function rangeOf(
+  { topic, queueId }: { readonly topic: string; readonly queueId: number },
+  peer: Peer,
+  environment: Environment,
+): Promise<TopicDescription['queues'][number]> {
+  const context = within(environment, peer, LIMITS.callMs);
+  const answer = await ask(environment.gateway, { kind: 'topicDescribe', topic }, context);
+  const queue = answer.topic.queues.find((each) => each.queueId === queueId);
+  if (queue !== undefined) return queue;
+  throw new BrokerError('badRequest', `Topic "${topic}" has no queue ${queueId}.`);
+}
+
+function offsetAnswer(offset: number): Answer {
+  return { ...OK, fields: { offset } };
+}

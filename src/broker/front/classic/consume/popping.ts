@@ -1,0 +1,216 @@
+/**
+ * POP: members that receive message by message. The receive service does it, as for clients of RocketMQ 5.
+ *
+ * A client names a delivery by a text of eight words, and after a change of the invisible time it makes that text itself from
+ * the answer. The word that RocketMQ calls "revive queue" has the attempt here: with the place of the message it says which
+ * delivery is meant, at any node and under any leader.
+ */
+
+import { QueueOffset } from '../../../../base/units.ts';
+import { encodeMessageRecord } from '../../../../protocol/message/message-record.ts';
+import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
+import { type ExtValues, readExt } from '../../../../protocol/remoting/ext-fields.ts';
+import {
+  ACK,
+  CHANGE_INVISIBLE,
+  NOTIFICATION,
+  POP,
+} from '../../../../protocol/remoting/requests.ts';
+import { U32_MAX } from '../../../../protocol/wire/protobuf-bytes.ts';
+import { ask, type DeliveredMessage, type ReceiveRequest } from '../../../common/broker-api.ts';
+import { CONSUME_LIMITS } from '../../../common/limits.ts';
+import { storedMessageOf } from '../../../common/message-contents.ts';
+import { handleOfAttempt } from '../../../common/receipt-handle.ts';
+import { checkNameSizes } from '../../../common/request-bounds.ts';
+import { type Answer, OK, Refusal } from '../answer.ts';
+import { filterOf } from '../clients/heartbeat-body.ts';
+import { asDelivered } from '../delivered-properties.ts';
+import { type Environment, type Handler, type Peer, within } from '../environment.ts';
+import { numberIn, objects, parsed, text } from '../json-body.ts';
+import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
+
+/** The message is in the topic itself, not in one for retries. */
+const IS_NO_RETRY = 0;
+const PROPERTY = 'POP_CK';
+const BYTE_BITS = 8;
+/** In base64, of one request. */
+const BITMAPS_LENGTH_MAX = 8_192;
+
+interface Popped {
+  readonly group: string;
+  readonly topic: string;
+  readonly queueId: number;
+  readonly queueOffset: number;
+  readonly attempt: number;
+}
+
+export const popMessages: Handler = async ({ fields }, peer, environment) => {
+  const header = readExt(POP, fields);
+  const { attemptId, countMax: batchSize, group, invisibleMs, topic } = header;
+  if (batchSize > CONSUME_LIMITS.batchSizeMax) {
+    throw new Refusal(
+      CODE.invalidParameter,
+      `The request is for ${batchSize} messages, the most is ${CONSUME_LIMITS.batchSizeMax}.`,
+    );
+  }
+  const waitMs = Math.max(0, Math.min(header.waitMs, LIMITS.pullWaitMsMax));
+  const request: ReceiveRequest = {
+    kind: 'receive',
+    group,
+    topic,
+    batchSize,
+    invisibleMs,
+    autoRenew: false,
+    waitMs,
+    filter: filterOf(header.expression, header.expressionType),
+    attemptId,
+    isClassic: true,
+    clientId: peer.heartbeat?.clientId ?? peer.address,
+    ...(header.isInOrder && { isInQueueOrder: true }),
+  };
+  const context = within(environment, peer, waitMs + LIMITS.pullSlackMs);
+  const polling = { ...context, signal: peer.polling };
+  const { messages } = await ask(environment.gateway, request, polling);
+  if (messages.length === 0) return { code: CODE.popNotFound };
+  return answerOf(messages, invisibleMs, environment);
+};
+
+async function answerOf(
+  messages: readonly DeliveredMessage[],
+  invisibleTime: number,
+  { bodies, brokerName, clock, clusterName }: Environment,
+): Promise<Answer> {
+  const popTime = clock.wallMs();
+  const named = messages.map((message) => {
+    const { attempt, queueId, queueOffset, storeHost, storeTimestampMs } = message;
+    const place = { queueId, queueOffset, storeTimestampMs };
+    const stored = storedMessageOf({ ...message, isTraced: true }, null, place, storeHost);
+    const name = [queueOffset, popTime, invisibleTime, attempt, IS_NO_RETRY, brokerName, queueId];
+    const properties = new Map(stored.properties).set(PROPERTY, [...name, queueOffset].join(' '));
+    return { ...stored, properties, reconsumeTimes: attempt - 1 };
+  });
+  // A leader of version 0.2.0 leaves gzip as it is. What does not fit then comes again after its invisible time.
+  const fitting = await bodies.fit(named, 'classic');
+  const infos = queueInfosOf(messages.slice(0, fitting.length));
+  return {
+    ...OK,
+    fields: { popTime, invisibleTime, reviveQid: 0, restNum: 0, ...infos },
+    body: asDelivered(Buffer.concat(fitting.map(encodeMessageRecord)), clusterName),
+  };
+}
+
+/** Where each queue of the answer begins, and the offsets in it. Without them clients make up names of their own. */
+function queueInfosOf(messages: readonly DeliveredMessage[]) {
+  const offsets = new Map<number, number[]>();
+  for (const { queueId, queueOffset } of messages) {
+    offsets.set(
+      queueId,
+      [...(offsets.get(queueId) ?? []), queueOffset].sort((a, b) => a - b),
+    );
+  }
+  const info = (of: (sorted: readonly number[]) => string | number | undefined): string =>
+    [...offsets].map(([queueId, sorted]) => `${IS_NO_RETRY} ${queueId} ${of(sorted)}`).join(';');
+  return { startOffsetInfo: info(([first]) => first), msgOffsetInfo: info((all) => all.join(',')) };
+}
+
+export const acknowledge: Handler = async ({ fields }, peer, environment) => {
+  const header = readExt(ACK, fields);
+  return acknowledgeAll([poppedOf(header)], peer, environment);
+};
+
+/** Each row is a set of offsets in one queue. */
+export const acknowledgeBatch: Handler = async ({ body }, peer, environment) => {
+  const rows = objects(parsed(body)['acks'], CONSUME_LIMITS.handlesPerAckMax);
+  const length = rows.reduce((sum, row) => sum + text(row, 'b').length, 0);
+  if (length > BITMAPS_LENGTH_MAX) {
+    throw new Refusal(
+      CODE.invalidParameter,
+      `The bitmaps have ${length} characters, the most is ${BITMAPS_LENGTH_MAX}. Acknowledge in parts.`,
+    );
+  }
+  const popped = rows.flatMap((row) => {
+    const [first, attempt] = [numberIn(row, 'so'), numberIn(row, 'rq')];
+    const named = { group: text(row, 'c'), topic: text(row, 't'), queueId: numberIn(row, 'q') };
+    checkNameSizes(named);
+    const offsets = [...Buffer.from(text(row, 'b'), 'base64')].flatMap((byte, at) =>
+      Array.from({ length: BYTE_BITS }, (_, bit) => bit)
+        .filter((bit) => (byte & (1 << bit)) !== 0)
+        .map((bit) => first + BYTE_BITS * at + bit),
+    );
+    return offsets.map((queueOffset) => ({ ...named, queueOffset, attempt }));
+  });
+  return acknowledgeAll(popped, peer, environment);
+};
+
+async function acknowledgeAll(
+  popped: readonly Popped[],
+  peer: Peer,
+  environment: Environment,
+): Promise<Answer> {
+  const context = within(environment, peer, LIMITS.callMs);
+  const byOwner = new Map<string, Popped[]>();
+  for (const each of popped) {
+    const owner = `${each.group} ${each.topic}`;
+    const ofOwner = byOwner.get(owner) ?? [];
+    byOwner.set(owner, ofOwner);
+    ofOwner.push(each);
+  }
+  const answers = [...byOwner.values()].map(async (ofOwner) => {
+    const [{ group, topic } = { group: '', topic: '' }] = ofOwner;
+    const request = { kind: 'ack', group, topic, handles: ofOwner.map(handleOf) } as const;
+    return (await ask(environment.gateway, request, context)).outcomes;
+  });
+  const outcomes = (await Promise.all(answers)).flat();
+  if (outcomes.every((outcome) => outcome === 'ok')) return OK;
+  throw new Refusal(CODE.noMessage, 'The time for the message was over: somebody else has it now.');
+}
+
+export const changeInvisibleTime: Handler = async ({ fields }, peer, environment) => {
+  const header = readExt(CHANGE_INVISIBLE, fields);
+  const { invisibleMs: invisibleTime } = header;
+  const popped = poppedOf(header);
+  const { group, topic } = popped;
+  const named = { kind: 'changeInvisible', group, topic, handle: handleOf(popped) } as const;
+  const request = { ...named, invisibleMs: invisibleTime };
+  await ask(environment.gateway, request, within(environment, peer, LIMITS.callMs));
+  const popTime = environment.clock.wallMs();
+  return { ...OK, fields: { popTime, invisibleTime, reviveQid: popped.attempt } };
+};
+
+/** Whether there is something for the group, as soon as there is. */
+export const awaitMessages: Handler = async ({ fields }, peer, environment) => {
+  const { group, queueId, topic, waitMs } = readExt(NOTIFICATION, fields);
+  const { clock, gateway } = environment;
+  const untilMs = clock.monotonicMs() + Math.min(waitMs, LIMITS.pullWaitMsMax);
+  for (;;) {
+    const request = { kind: 'queueProgress', topic, group } as const;
+    const { queues } = await ask(gateway, request, within(environment, peer, LIMITS.callMs));
+    const asked = queues.filter((queue) => queueId < 0 || queue.queueId === queueId);
+    const hasMsg = asked.some(({ hasMessage }) => hasMessage);
+    const isOver = clock.monotonicMs() >= untilMs || peer.polling.aborted;
+    if (hasMsg || isOver) return { ...OK, fields: { hasMsg, pollingFull: false } };
+    await new Promise<void>((resolve) => clock.setTimer(LIMITS.notificationPauseMs, resolve));
+  }
+};
+
+function poppedOf(header: ExtValues<typeof ACK>): Popped {
+  const { group, name, queueId, queueOffset, topic } = header;
+  const attempt = Number(name.split(' ')[3]);
+  if (Number.isSafeInteger(attempt)) return { group, topic, queueId, queueOffset, attempt };
+  throw new Refusal(
+    CODE.invalidParameter,
+    'The field "extraInfo" is none that came with a message.',
+  );
+}
+
+function handleOf({ attempt, queueOffset, ...queue }: Popped): string {
+  checkNameSizes(queue);
+  const { queueId } = queue;
+  if (queueId < 0 || queueId > U32_MAX || queueOffset < 0 || !Number.isSafeInteger(queueOffset)) {
+    throw new Refusal(
+      CODE.invalidParameter,
+      `No message can be in queue ${queueId} at offset ${queueOffset}.`,
+    );
+  }
+  return handleOfAttempt({ ...queue, queueOffset: QueueOffset(queueOffset) }, attempt);
+}

@@ -1,0 +1,137 @@
+/** A consumer reads a queue at its own offset, and says how far its group is. */
+import { QueueOffset } from '../../../../base/units.ts';
+import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
+import { type ExtValues, readExt } from '../../../../protocol/remoting/ext-fields.ts';
+import { PULL, PULL_FLAG } from '../../../../protocol/remoting/requests.ts';
+import {
+  type AnswerTo,
+  ask,
+  BrokerError,
+  type MessageFilter,
+  type PullOutcome,
+  type PullRequest,
+} from '../../../common/broker-api.ts';
+import { type Answer, Refusal } from '../answer.ts';
+import { filterOf } from '../clients/heartbeat-body.ts';
+import { type Environment, type Handler, type Peer, within } from '../environment.ts';
+import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
+import { pulledRecords } from '../readable-records.ts';
+import { putOffset } from './offsets.ts';
+
+type PullHeader = ExtValues<typeof PULL>;
+
+const CODE_OF: Readonly<Record<PullOutcome, number>> = {
+  found: CODE.success,
+  passed: CODE.pullRetryImmediately,
+  nothingNew: CODE.pullNotFound,
+  moved: CODE.pullOffsetMoved,
+};
+
+export const pullMessage: Handler = async ({ fields }, peer, environment) => {
+  const header = readExt(PULL, fields);
+  const { group, topic, queueId, sysFlag } = header;
+  const filter = filterFor(header, environment);
+  environment.members.pulls.note(peer, header);
+  if ((sysFlag & PULL_FLAG.commitOffset) !== 0) noteCommit(header, peer, environment);
+  const mayWait = (sysFlag & PULL_FLAG.suspend) !== 0;
+  const waitMs = mayWait ? clamp(header.suspendMs, LIMITS.pullWaitMsMax) : 0;
+  const queueOffset = QueueOffset(Math.max(0, header.queueOffset));
+  const countMax = clamp(header.countMax, Number.MAX_SAFE_INTEGER);
+  const request: PullRequest = {
+    kind: 'pull',
+    group,
+    topic,
+    queueId,
+    filter,
+    queueOffset,
+    waitMs,
+    countMax: Math.min(countMax, 0xffff),
+    ...broadcastFields(header, peer, environment),
+  };
+  try {
+    const context = {
+      ...within(environment, peer, waitMs + LIMITS.pullSlackMs),
+      signal: peer.polling,
+    };
+    const pulled = await ask(environment.gateway, request, context);
+    const { records, restOffset } = await pulledRecords(pulled.records, environment);
+    const sent = { ...pulled, records, nextOffset: restOffset ?? pulled.nextOffset };
+    environment.members.pulls.answered(peer, request, sent);
+    return answerOf(sent);
+  } catch (error) {
+    // There is no leader for a while. An error would keep the client away for seconds more.
+    if (!(error instanceof BrokerError) || error.code !== 'timeout') throw error;
+    const range = { queueMin: QueueOffset(0), queueEnd: queueOffset };
+    return answerOf({
+      kind: 'pulled',
+      outcome: 'nothingNew',
+      nextOffset: queueOffset,
+      ...range,
+      records: NOTHING,
+    });
+  }
+};
+
+const NOTHING = new Uint8Array(0);
+
+function answerOf(pulled: AnswerTo<PullRequest>): Answer {
+  return {
+    code: CODE_OF[pulled.outcome],
+    fields: {
+      suggestWhichBrokerId: 0,
+      nextBeginOffset: pulled.nextOffset,
+      minOffset: pulled.queueMin,
+      maxOffset: pulled.queueEnd,
+    },
+    body: pulled.records,
+  };
+}
+
+function broadcastFields(header: PullHeader, peer: Peer, { members }: Environment) {
+  if (members.groupOf(peer, header.group)?.isClustering !== false) return {};
+  const topicNumber = members.pulls.topicNumberOf(peer, header);
+  const broadcaster = peer.heartbeat?.clientId ?? peer.address;
+  return { broadcaster, ...(topicNumber !== undefined && { topicNumber }) };
+}
+
+/** With the pull, or from the last heartbeat of the group. */
+function filterFor(header: PullHeader, { members }: Environment): MessageFilter {
+  const { group, topic, sysFlag, subscription, expressionType } = header;
+  if ((sysFlag & PULL_FLAG.subscription) !== 0) return filterOf(subscription, expressionType);
+  const known = members.subscriptionOf(group, topic);
+  if (known === undefined || known === null) {
+    throw new Refusal(
+      CODE.subscriptionNotExist,
+      `Group "${group}" has not said yet that it reads topic "${topic}": its next heartbeat does.`,
+    );
+  }
+  if (known.version >= header.subscriptionVersion) return known.filter;
+  throw new Refusal(
+    CODE.subscriptionNotLatest,
+    `What group "${group}" reads of topic "${topic}" has changed: its next heartbeat says it.`,
+  );
+}
+
+/** Beside the pull, and not for each: the client saves its offsets by itself every 5 s. */
+function noteCommit(
+  { group, topic, queueId, commitOffset: offset }: PullHeader,
+  peer: Peer,
+  environment: Environment,
+): void {
+  const { clock } = environment;
+  const key = `${queueId} ${topic} ${group}`;
+  const [last, atMs] = [peer.commits.get(key), clock.monotonicMs()];
+  if (last !== undefined && (last.offset === offset || atMs - last.atMs < LIMITS.commitPeriodMs)) {
+    return;
+  }
+  if (peer.commits.size >= LIMITS.commitsRememberedMax) peer.commits.clear();
+  peer.commits.set(key, { offset, atMs });
+  putOffset({ group, topic, queueId }, offset, peer, environment).catch((error: unknown) => {
+    // The client says it again.
+    if (!(error instanceof BrokerError)) throw error;
+  });
+}
+
+function clamp(value: number, max: number): number {
+  return Math.max(0, Math.min(value, max));
+}

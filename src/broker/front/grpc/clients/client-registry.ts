@@ -1,0 +1,268 @@
+/**
+ * The clients that this node knows: their telemetry streams, last settings, last sign of life. Tells
+ * the group who is alive and who is gone, because what a push consumer holds is renewed only while
+ * it lives.
+ *
+ * One client id has several streams, and re-creates them quickly: it is gone when the last one is
+ * lost and nothing was heard of it for a grace period, or when it says so itself.
+ */
+import type { Clock, Timer } from '../../../../io/clock.ts';
+import { LANGUAGE } from '../../../../protocol/grpc-v2/enums.ts';
+import type { Settings, WireMessage } from '../../../../protocol/grpc-v2/types.ts';
+import type { Caller } from '../caller.ts';
+import {
+  CLIENT_COUNT_MAX,
+  CLIENT_GONE_GRACE_MS,
+  CLIENT_REPORT_INTERVAL_MS_MAX,
+  CLIENT_REPORT_INTERVAL_MS_MIN,
+  CLIENT_SILENCE_MS_MAX,
+  CLIENT_SWEEP_MS,
+  CLIENTS_ALIKE_MS_MAX,
+} from '../limits.ts';
+import { storageName } from '../resource-names.ts';
+import { CODE, StatusError } from '../status-codes.ts';
+import type { BackgroundCalls } from './background-calls.ts';
+import { isLiteClient, languageOf } from './settings.ts';
+
+export interface OrphanedTransaction {
+  readonly message: WireMessage;
+  readonly transactionId: string;
+}
+
+export interface ClientStream {
+  /** `ip:port` of the other end. */
+  readonly peer: string;
+  /** `host:port` that the client wanted to reach: another one when the node there is dead. */
+  readonly wanted: string;
+  /** What its client says in the headers. */
+  readonly namespace: string;
+  readonly version: string;
+  /** @returns false when the client cannot be asked at the moment */
+  askAbout(topic: string, transaction: OrphanedTransaction): boolean;
+  /** @returns false when the client cannot be told at the moment */
+  unsubscribeLite(liteTopic: string): boolean;
+  /** The client gave a sign of life on another way. */
+  onHeartbeat(): void;
+  /** Ends our half with OK. */
+  end(): void;
+}
+
+/** A client with an open stream that publishes to a topic. */
+export interface LiveProducer {
+  readonly streams: readonly ClientStream[];
+  /** It has sent to the topic in transactions. */
+  readonly isProven: boolean;
+}
+
+export interface LiveConsumer {
+  readonly clientId: string;
+  readonly group: string;
+  readonly settings: Settings;
+  readonly stream: ClientStream;
+}
+
+interface Client {
+  readonly id: string;
+  /** With the time at which each was opened. */
+  readonly streams: Map<ClientStream, number>;
+  /** Two connections began to use it at the same time. */
+  isShared: boolean;
+  settings: Settings | null;
+  /** Topics to which it has sent in transactions. */
+  readonly transactionTopics: Set<string>;
+  heardAtMs: number;
+  reportedAtMs: number;
+  goneTimer: Timer | null;
+}
+
+export class ClientRegistry {
+  readonly #clients = new Map<string, Client>();
+  readonly #clock: Clock;
+  readonly #background: BackgroundCalls;
+  #sweepTimer: Timer;
+  #closed = false;
+
+  constructor(clock: Clock, background: BackgroundCalls) {
+    this.#clock = clock;
+    this.#background = background;
+    this.#sweepTimer = clock.setTimer(CLIENT_SWEEP_MS, () => this.#sweep());
+  }
+
+  get clientCount(): number {
+    return this.#clients.size;
+  }
+
+  get streamCount(): number {
+    let count = 0;
+    for (const { streams } of this.#clients.values()) count += streams.size;
+    return count;
+  }
+
+  settingsOf(clientId: string): Settings | null {
+    return this.#clients.get(clientId)?.settings ?? null;
+  }
+
+  /**
+   * Who sends, the same with each attempt. The Node client makes its id from host, process, a counter of the
+   * thread and the millisecond: worker threads that start together have the same one, and the connection tells
+   * them apart. Other clients open several connections to a node.
+   */
+  senderOf({ clientId, peer }: Caller): string {
+    const client = this.#clients.get(clientId);
+    if (client?.isShared !== true || client.settings === null) return clientId;
+    return languageOf(client.settings) === LANGUAGE.nodeJs ? `${clientId} ${peer}` : clientId;
+  }
+
+  /** Its application hears of it; a client of another kind would fail. @returns whether the client is here */
+  lostLiteTopic(clientId: string, liteTopic: string): boolean {
+    const client = this.#clients.get(clientId);
+    if (client === undefined || isLiteClient(client.settings) !== true) return false;
+    return [...client.streams.keys()].reverse().some((stream) => stream.unsubscribeLite(liteTopic));
+  }
+
+  /** The consumers that have an open stream, each with its newest one. */
+  *consumers(): Generator<LiveConsumer> {
+    for (const { id: clientId, streams, settings } of this.#clients.values()) {
+      const stream = [...streams.keys()].at(-1);
+      const group = settings?.subscription?.group ?? null;
+      if (stream === undefined || settings === null || group === null) continue;
+      yield { clientId, settings, stream, group: storageName(group, stream.namespace) };
+    }
+  }
+
+  sentInTransaction(clientId: string, topic: string): void {
+    this.#clients.get(clientId)?.transactionTopics.add(topic);
+  }
+
+  /** Those who say in their settings that they publish to the topic, or have sent to it in transactions. */
+  *producersOf(topic: string): Generator<LiveProducer> {
+    for (const { streams, settings, transactionTopics } of this.#clients.values()) {
+      const [first] = streams.keys();
+      if (first === undefined) continue;
+      const isProven = transactionTopics.has(topic);
+      const announced = settings?.publishing?.topics ?? [];
+      const isAnnounced = announced.some((each) => storageName(each, first.namespace) === topic);
+      if (isProven || isAnnounced) yield { streams: [...streams.keys()].reverse(), isProven };
+    }
+  }
+
+  /** @throws StatusError when this node has too many clients. */
+  heartbeat(clientId: string): void {
+    const client = this.#heard(clientId);
+    for (const stream of client.streams.keys()) stream.onHeartbeat();
+  }
+
+  /** @throws StatusError when this node has too many clients. */
+  streamOpened(clientId: string, stream: ClientStream): void {
+    const client = this.#heard(clientId);
+    const nowMs = this.#clock.monotonicMs();
+    for (const [{ peer, wanted }, openedAtMs] of client.streams) {
+      // An old one may be left of a connection that broke unnoticed.
+      const isAlike = nowMs - openedAtMs < CLIENTS_ALIKE_MS_MAX;
+      if (peer !== stream.peer && wanted === stream.wanted && isAlike) client.isShared = true;
+    }
+    client.streams.set(stream, nowMs);
+  }
+
+  settingsChanged(clientId: string, settings: Settings): void {
+    const client = this.#clients.get(clientId);
+    if (client !== undefined) client.settings = settings;
+  }
+
+  streamClosed(clientId: string, stream: ClientStream): void {
+    const client = this.#clients.get(clientId);
+    if (client?.streams.delete(stream) !== true || this.#closed) return;
+    if (client.streams.size > 0 || client.goneTimer !== null) return;
+    client.goneTimer = this.#clock.setTimer(CLIENT_GONE_GRACE_MS, () => this.#gone(client));
+  }
+
+  /** The client said good-bye. Streams of it that are still open end on their own. */
+  terminated(clientId: string): void {
+    const client = this.#clients.get(clientId);
+    if (client !== undefined) this.#forget(client);
+    this.#report(clientId, 'clientGone');
+  }
+
+  /** Ends all streams with OK; they are not reported as gone, since the clients are not. */
+  close(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#sweepTimer.cancel();
+    for (const client of this.#clients.values()) {
+      client.goneTimer?.cancel();
+      for (const stream of client.streams.keys()) stream.end();
+    }
+    this.#clients.clear();
+  }
+
+  #heard(clientId: string): Client {
+    const nowMs = this.#clock.monotonicMs();
+    const client = this.#clients.get(clientId) ?? this.#remember(clientId);
+    client.heardAtMs = nowMs;
+    client.goneTimer?.cancel();
+    client.goneTimer = null;
+    if (nowMs - client.reportedAtMs >= CLIENT_REPORT_INTERVAL_MS_MIN) this.#reportSeen(client);
+    return client;
+  }
+
+  #remember(clientId: string): Client {
+    if (this.#clients.size >= CLIENT_COUNT_MAX) this.#makeRoom();
+    const client: Client = {
+      id: clientId,
+      streams: new Map(),
+      isShared: false,
+      settings: null,
+      transactionTopics: new Set(),
+      heardAtMs: 0,
+      reportedAtMs: Number.NEGATIVE_INFINITY,
+      goneTimer: null,
+    };
+    this.#clients.set(clientId, client);
+    return client;
+  }
+
+  #makeRoom(): void {
+    for (const client of this.#clients.values()) {
+      if (client.streams.size > 0) continue;
+      this.#forget(client);
+      return;
+    }
+    throw new StatusError(
+      CODE.tooManyRequests,
+      `This broker has ${CLIENT_COUNT_MAX} connected clients and takes no more`,
+    );
+  }
+
+  #gone(client: Client): void {
+    this.#forget(client);
+    this.#report(client.id, 'clientGone');
+  }
+
+  #forget(client: Client): void {
+    client.goneTimer?.cancel();
+    client.goneTimer = null;
+    this.#clients.delete(client.id);
+  }
+
+  #reportSeen(client: Client): void {
+    client.reportedAtMs = this.#clock.monotonicMs();
+    this.#report(client.id, 'clientSeen');
+  }
+
+  #report(clientId: string, kind: 'clientSeen' | 'clientGone'): void {
+    this.#background.submit(`client ${clientId}`, { kind, clientId });
+  }
+
+  /** An open stream is a sign of life in itself; without one, silence ends in being forgotten. */
+  #sweep(): void {
+    const nowMs = this.#clock.monotonicMs();
+    for (const client of this.#clients.values()) {
+      const hasStream = client.streams.size > 0;
+      if (hasStream && nowMs - client.reportedAtMs >= CLIENT_REPORT_INTERVAL_MS_MAX) {
+        this.#reportSeen(client);
+      }
+      if (!hasStream && nowMs - client.heardAtMs >= CLIENT_SILENCE_MS_MAX) this.#gone(client);
+    }
+    this.#sweepTimer = this.#clock.setTimer(CLIENT_SWEEP_MS, () => this.#sweep());
+  }
+}

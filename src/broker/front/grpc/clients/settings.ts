@@ -1,0 +1,138 @@
+/**
+ * The settings that a client gets back: its own, word for word, with the server's part filled in.
+ * Clients are particular: a producer without exponential backoff ends the Node process, a consumer
+ * without batch size asks for nothing, and two languages understand only one kind of backoff each.
+ */
+
+import { CLIENT_TYPE, LANGUAGE } from '../../../../protocol/grpc-v2/enums.ts';
+import { msToWireTime } from '../../../../protocol/grpc-v2/time.ts';
+import type {
+  BackoffPolicy,
+  Publishing,
+  Settings,
+  Subscription,
+  WireTime,
+} from '../../../../protocol/grpc-v2/types.ts';
+import {
+  CONSUME_LIMITS,
+  DEFAULT_MAX_ATTEMPTS,
+  LITE_LIMITS,
+  MESSAGE_LIMITS,
+} from '../../../common/limits.ts';
+import type { ConsumerGroupView, RetryDelays } from '../../../common/views.ts';
+import { LONG_POLL_MS_MAX, PRODUCER_ATTEMPTS } from '../limits.ts';
+
+/** What the settings of a consumer depend on. */
+export type GroupTraits = Pick<ConsumerGroupView, 'maxAttempts' | 'fifo' | 'retry'>;
+
+export const DEFAULT_GROUP_TRAITS: GroupTraits = {
+  maxAttempts: DEFAULT_MAX_ATTEMPTS,
+  fifo: false,
+  retry: null,
+};
+
+const PRODUCER_BACKOFF = { initialMs: 10, maxMs: 1_000 };
+const MULTIPLIER = 2;
+const SECOND_MS = 1_000;
+const MINUTE_MS = 60 * SECOND_MS;
+const HOUR_MS = 60 * MINUTE_MS;
+
+/** RocketMQ's delays before each next delivery; the last one repeats. */
+const CONSUMER_DELAYS_MS = [
+  ...[1, 5, 10, 30].map((seconds) => seconds * SECOND_MS),
+  ...[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 20, 30].map((minutes) => minutes * MINUTE_MS),
+  ...[1, 2].map((hours) => hours * HOUR_MS),
+];
+/** For Node, which knows no list: from the first delay to the last, doubling. */
+const NODE_CONSUMER_BACKOFF = { firstMs: SECOND_MS, lastMs: 2 * HOUR_MS };
+
+/** @returns null when the settings belong to neither a producer nor a consumer */
+export function answerSettings(
+  settings: Settings,
+  group: GroupTraits,
+  maxBodySize: number = MESSAGE_LIMITS.bodySizeBytesMax,
+): Settings | null {
+  const base = { ...settings, metric: { on: false } };
+  if (settings.publishing !== null) {
+    const publishing = filled(settings.publishing, maxBodySize);
+    return { ...base, backoffPolicy: producerBackoff(), publishing };
+  }
+  if (settings.subscription === null) return null;
+  return {
+    ...base,
+    backoffPolicy: consumerBackoff(languageOf(settings), group),
+    subscription: filledSubscription(settings, settings.subscription, group),
+  };
+}
+
+/** The language that counts: the Node client says HTTP in its headers. */
+export function languageOf(settings: Settings): number {
+  return settings.userAgent?.language ?? 0;
+}
+
+/** Clients that check the type of a message say that the topic is of another type; our refusals say what helps. */
+function filled(publishing: Publishing, maxBodySize: number): Publishing {
+  return { ...publishing, maxBodySize, validateMessageType: false };
+}
+
+function filledSubscription(
+  settings: Settings,
+  subscription: Subscription,
+  group: GroupTraits,
+): Subscription {
+  return {
+    ...subscription,
+    fifo: group.fifo,
+    receiveBatchSize: CONSUME_LIMITS.batchSizeMax,
+    longPollingTimeout: msToWireTime(LONG_POLL_MS_MAX),
+    ...(isLiteClient(settings) === true && {
+      // Each lite topic is in order for every group. Told so, clients try again by themselves what fails, and say
+      // `suspend` only when the application does.
+      fifo: true,
+      liteSubscriptionQuota: LITE_LIMITS.subscriptionsPerClientMax,
+      maxLiteTopicSize: LITE_LIMITS.nameSizeBytesMax,
+    }),
+  };
+}
+
+function producerBackoff(): BackoffPolicy {
+  return {
+    maxAttempts: PRODUCER_ATTEMPTS,
+    exponentialBackoff: {
+      initial: msToWireTime(PRODUCER_BACKOFF.initialMs),
+      max: msToWireTime(PRODUCER_BACKOFF.maxMs),
+      multiplier: MULTIPLIER,
+    },
+  };
+}
+
+function consumerBackoff(language: number, { maxAttempts, retry }: GroupTraits): BackoffPolicy {
+  if (language !== LANGUAGE.nodeJs) {
+    const delaysMs = retry === null ? CONSUMER_DELAYS_MS : delaysOf(retry);
+    return { maxAttempts, customizedBackoff: { next: delaysMs.map(msToWireTime) } };
+  }
+  const { firstMs, lastMs } = retry ?? NODE_CONSUMER_BACKOFF;
+  const [initial, max] = [msAsSeconds(firstMs), msAsSeconds(lastMs)];
+  return { maxAttempts, exponentialBackoff: { initial, max, multiplier: MULTIPLIER } };
+}
+
+/** One by one, which every client but that for Node understands; Python no other way. */
+function delaysOf({ firstMs, lastMs }: RetryDelays): readonly number[] {
+  const delaysMs: number[] = [];
+  for (let ms = firstMs; ms < lastMs; ms *= MULTIPLIER) delaysMs.push(ms);
+  return [...delaysMs, lastMs];
+}
+
+/** The Node client reads the seconds of its backoff as milliseconds. */
+function msAsSeconds(ms: number): WireTime {
+  return { seconds: ms, nanos: 0 };
+}
+
+/** null: the client has said nothing about itself at this node. */
+export function isLiteClient(settings: Settings | null): boolean | null {
+  if (settings === null) return null;
+  const { clientType } = settings;
+  return (
+    clientType === CLIENT_TYPE.litePushConsumer || clientType === CLIENT_TYPE.liteSimpleConsumer
+  );
+}

@@ -1,0 +1,200 @@
+/**
+ * PullMessage and the calls about offsets: a consumer reads a queue at places of its own, and says how far its group is.
+ * The same services as for members of a group that pull by the classic protocol.
+ */
+
+import { QueueOffset } from '../../../../base/units.ts';
+import type { StreamingCall } from '../../../../io/grpc-direct-call.ts';
+import { QUERY_OFFSET_POLICY } from '../../../../protocol/grpc-v2/enums.ts';
+import { wireTimeToMs } from '../../../../protocol/grpc-v2/time.ts';
+import type {
+  GetOffsetRequest,
+  MessageQueue,
+  PullMessageRequest,
+  QueryOffsetRequest,
+  Resource,
+  Status,
+  UpdateOffsetRequest,
+  WireMessage,
+} from '../../../../protocol/grpc-v2/types.ts';
+import {
+  decodeMessageRecords,
+  type StoredMessage,
+} from '../../../../protocol/message/message-record.ts';
+import {
+  type AnswerTo,
+  ask,
+  type CallContext,
+  type PullOutcome,
+  type PullRequest,
+} from '../../../common/broker-api.ts';
+import { CONSUME_LIMITS } from '../../../common/limits.ts';
+import { deliveredMessageOf } from '../../../common/message-contents.ts';
+import { pollBudget, remainingMs } from '../budgets.ts';
+import { type Caller, callerOf } from '../caller.ts';
+import { toWireMessage } from '../delivery.ts';
+import type { Environment } from '../environment.ts';
+import { REQUEST_TIMEOUT_MS_DEFAULT } from '../limits.ts';
+import { storageName } from '../resource-names.ts';
+import { CODE, OK, StatusError } from '../status-codes.ts';
+import { admitted, serve, type UnaryResponse } from '../unary.ts';
+import { writeAll } from '../writing.ts';
+import { messageFilterOf } from './receiving.ts';
+
+/** Content of one element of the stream: exactly one field. */
+type PullMessageResponse =
+  | { readonly status: Status }
+  | { readonly message: WireMessage }
+  | { readonly nextOffset: number };
+
+type PullCall = StreamingCall<PullMessageRequest, PullMessageResponse>;
+
+interface OffsetResponse extends UnaryResponse {
+  readonly offset: number;
+}
+
+const STATUS_OF: Readonly<Record<PullOutcome, Status>> = {
+  found: OK,
+  passed: { code: CODE.messageNotFound, message: 'The filter leaves out the messages up to here' },
+  nothingNew: { code: CODE.messageNotFound, message: 'The queue has no message from there on' },
+  moved: {
+    code: CODE.illegalOffset,
+    message: 'The queue has no such offset; the answer names the nearest one',
+  },
+};
+
+export function pullMessage(environment: Environment): (call: PullCall) => void {
+  return (call) => environment.inFlight.track(answerPull(environment, call));
+}
+
+async function answerPull(environment: Environment, call: PullCall): Promise<void> {
+  const abort = new AbortController();
+  call.on('cancelled', () => abort.abort());
+  const forget = environment.closing.onClose(() => abort.abort());
+  let rest: readonly PullMessageResponse[] = [];
+  const { status } = await serve(environment, 'PullMessage', call, async () => {
+    const caller = callerOf(call);
+    const own = admitted(environment, 'PullMessage', call);
+    const pulled = await pull(own, call, caller, abort.signal);
+    const topic = call.request.messageQueue?.topic ?? null;
+    const stored = decodeMessageRecords(pulled.records);
+    const fitting = await environment.bodies.fit(stored, 'grpc');
+    rest = [
+      ...fitting.map((each) => ({ message: pulledMessageOf(each, topic, caller.namespace) })),
+      { nextOffset: stored[fitting.length]?.queueOffset ?? pulled.nextOffset },
+    ];
+    return { status: STATUS_OF[pulled.outcome] };
+  });
+  forget();
+  if (call.cancelled) return;
+  await writeAll(call, [{ status }, ...rest]);
+  call.end();
+}
+
+function pull(
+  { clock, gateway }: Environment,
+  call: PullCall,
+  caller: Caller,
+  signal: AbortSignal,
+): Promise<AnswerTo<PullRequest>> {
+  const { request } = call;
+  const wantedMs =
+    request.longPollingTimeout === null ? 0 : wireTimeToMs(request.longPollingTimeout);
+  if (wantedMs === null) {
+    throw new StatusError(CODE.illegalPollingTime, 'The long polling timeout is out of range');
+  }
+  const leftMs = remainingMs(call.getDeadline(), clock);
+  const { waitMs, totalMs } = pollBudget(wantedMs, leftMs, REQUEST_TIMEOUT_MS_DEFAULT);
+  const pulling: PullRequest = {
+    kind: 'pull',
+    ...queueOf(request, caller),
+    queueOffset: offsetOf(request.offset),
+    filter: messageFilterOf(request.filterExpression),
+    countMax: Math.min(Math.max(request.batchSize, 1), CONSUME_LIMITS.batchSizeMax),
+    waitMs,
+  };
+  return ask(gateway, pulling, { deadlineAtMonotonicMs: clock.monotonicMs() + totalMs, signal });
+}
+
+/** Nobody acknowledges them one by one, so they have no receipt handle. */
+function pulledMessageOf(
+  stored: StoredMessage,
+  topic: Resource | null,
+  namespace: string,
+): WireMessage {
+  const delivery = { attempt: stored.reconsumeTimes + 1, handle: '', invisibleMs: 0 };
+  const message = toWireMessage(deliveredMessageOf(stored, delivery), topic, namespace);
+  const systemProperties = { ...message.systemProperties, receiptHandle: null };
+  return { ...message, systemProperties } as WireMessage;
+}
+
+export async function updateOffset(
+  { gateway }: Environment,
+  request: UpdateOffsetRequest,
+  caller: Caller,
+  context: CallContext,
+): Promise<UnaryResponse> {
+  const queueOffset = offsetOf(request.offset);
+  await ask(gateway, { kind: 'offsetPut', ...queueOf(request, caller), queueOffset }, context);
+  return { status: OK };
+}
+
+export async function getOffset(
+  { gateway }: Environment,
+  request: GetOffsetRequest,
+  caller: Caller,
+  context: CallContext,
+): Promise<OffsetResponse> {
+  const queue = queueOf(request, caller);
+  const { queueOffset } = await ask(gateway, { kind: 'offsetGet', ...queue }, context);
+  if (queueOffset !== null) return { status: OK, offset: queueOffset };
+  throw new StatusError(
+    CODE.offsetNotFound,
+    `Group "${queue.group}" has never been in queue ${queue.queueId} of topic "${queue.topic}". Choose where it begins.`,
+  );
+}
+
+export async function queryOffset(
+  { gateway }: Environment,
+  { messageQueue, queryOffsetPolicy, timestamp }: QueryOffsetRequest,
+  { namespace }: Caller,
+  context: CallContext,
+): Promise<OffsetResponse> {
+  const topic = storageName(messageQueue?.topic ?? null, namespace);
+  const queueId = queueIdOf(messageQueue);
+  if (queryOffsetPolicy === QUERY_OFFSET_POLICY.timestamp) {
+    const atMs = timestamp === null ? null : wireTimeToMs(timestamp);
+    if (atMs === null) throw new StatusError(CODE.badRequest, 'The time to look for is missing');
+    const request = { kind: 'offsetAtTime', topic, queueId, atMs } as const;
+    return { status: OK, offset: (await ask(gateway, request, context)).queueOffset };
+  }
+  const { queues } = (await ask(gateway, { kind: 'topicDescribe', topic }, context)).topic;
+  const queue = queues.find((each) => each.queueId === queueId);
+  if (queue === undefined) {
+    throw new StatusError(CODE.badRequest, `Topic "${topic}" has no queue ${queueId}`);
+  }
+  const isEnd = queryOffsetPolicy === QUERY_OFFSET_POLICY.end;
+  return { status: OK, offset: isEnd ? queue.nextOffset : queue.minOffset };
+}
+
+function queueOf(
+  { group, messageQueue }: GetOffsetRequest,
+  { namespace }: Caller,
+): { readonly group: string; readonly topic: string; readonly queueId: number } {
+  return {
+    group: storageName(group, namespace),
+    topic: storageName(messageQueue?.topic ?? null, namespace),
+    queueId: queueIdOf(messageQueue),
+  };
+}
+
+function queueIdOf(queue: MessageQueue | null): number {
+  const id = queue?.id ?? 0;
+  if (id >= 0) return id;
+  throw new StatusError(CODE.badRequest, `There is no queue ${id}: name one of the route`);
+}
+
+function offsetOf(offset: number): QueueOffset {
+  if (Number.isSafeInteger(offset) && offset >= 0) return QueueOffset(offset);
+  throw new StatusError(CODE.illegalOffset, `The offset is ${offset}; the first one is 0`);
+}

@@ -1,0 +1,258 @@
+/**
+ * Where clients go: QueryRoute and QueryAssignment. Both are answered from what this node knows, so
+ * that they work during elections; the leader is asked only about topics that are unknown here.
+ *
+ * Routes name nodes, never the leader: every node serves every request, so a change of leader
+ * changes no route. A broker is named after the nodes whose addresses it has, because the Node client
+ * follows a broker whose addresses changed only when its name changed too.
+ *
+ * A topic may be in several broker groups: the queues of each follow each other, this node's group first, so that a
+ * client that tries again at once nearly always stays in a group, which then recognises the message.
+ */
+import type { NodeId } from '../../../../base/units.ts';
+import { PERMISSION } from '../../../../protocol/grpc-v2/enums.ts';
+import type {
+  MessageQueue,
+  QueryAssignmentRequest,
+  QueryRouteRequest,
+  Resource,
+  WireBroker,
+} from '../../../../protocol/grpc-v2/types.ts';
+import { consumes, type Needs, onTopic } from '../../../../protocol/security/access.ts';
+import {
+  ask,
+  BrokerError,
+  type CallContext,
+  type TopicDescription,
+  type TopicRoute,
+} from '../../../common/broker-api.ts';
+import { DEFAULT_QUEUE_COUNT } from '../../../common/limits.ts';
+import { checkTopicName, isReservedKind } from '../../../common/names.ts';
+import { routableNodes } from '../../../common/routable-nodes.ts';
+import { endpointsOf } from '../addresses.ts';
+import type { Caller } from '../caller.ts';
+import { endpointsWithSecond } from '../dialing.ts';
+import type { Environment } from '../environment.ts';
+import { storageName } from '../resource-names.ts';
+import { CODE, OK, StatusError } from '../status-codes.ts';
+import type { UnaryResponse } from '../unary.ts';
+import { typesKnownTo } from './known-types.ts';
+
+/** Of RocketMQ's permission bits. */
+const READ_BIT = 4;
+const WRITE_BIT = 2;
+/** "The server picks the queue". */
+const ANY_QUEUE = -1;
+/** Clients send to brokers of this id only: it marks what RocketMQ calls the master. */
+const MASTER_BROKER_ID = 0;
+
+export interface QueryRouteResponse extends UnaryResponse {
+  readonly messageQueues: readonly MessageQueue[];
+}
+
+/** Routes are answered from what a node knows: no request to the broker is looked at. */
+export function usesTopic({ topic }: QueryRouteRequest, { namespace }: Caller): Needs {
+  return [onTopic(storageName(topic, namespace), 'get', 'pub', 'sub')];
+}
+
+export async function queryRoute(
+  environment: Environment,
+  request: QueryRouteRequest,
+  caller: Caller,
+  context: CallContext,
+): Promise<QueryRouteResponse> {
+  const routes = await findTopic(environment, request.topic, caller, context, true);
+  const isStorable = routes.some(({ hasLeader }) => hasLeader);
+  const messageQueues = routes.flatMap((route) => {
+    // Producers go where messages can be stored, consumers everywhere.
+    const bits = isStorable && !route.hasLeader ? READ_BIT : READ_BIT | WRITE_BIT;
+    const permission = wirePermission(route.topic.permission & bits);
+    const acceptMessageTypes = typesKnownTo(caller.software, route.topic.messageTypes);
+    const brokers = brokersFor(environment, route, caller);
+    return queuesInTurn(brokers, route.topic.queueCount).map((queue) => ({
+      ...queue,
+      topic: request.topic,
+      permission,
+      acceptMessageTypes,
+    }));
+  });
+  if (messageQueues.every(({ permission }) => permission === PERMISSION.none)) {
+    throw new StatusError(
+      CODE.forbidden,
+      `The topic "${request.topic?.name}" has no queue that can be read or written`,
+    );
+  }
+  return { status: OK, messageQueues };
+}
+
+/**
+ * Queue 0 of every broker, then queue 1 of every broker, and so on. After a failure some clients
+ * try the next entry of the list at once (Python), others the next entry of another broker name
+ * (Java, Go, Node, C#, C++). In this order both meet each node once before they meet one again:
+ * any run of as many entries as there are brokers names every broker.
+ */
+export function queuesInTurn<Broker>(
+  brokers: readonly Broker[],
+  queueCount: number,
+): readonly { readonly id: number; readonly broker: Broker }[] {
+  return Array.from({ length: queueCount }, (_, id) => id).flatMap((id) =>
+    brokers.map((broker) => ({ id, broker })),
+  );
+}
+
+export interface QueryAssignmentResponse extends UnaryResponse {
+  readonly assignments: readonly { readonly messageQueue: MessageQueue }[];
+}
+
+export function consumesTopic(
+  { topic, group }: QueryAssignmentRequest,
+  { namespace }: Caller,
+): Needs {
+  return consumes({ topic: storageName(topic, namespace), group: storageName(group, namespace) });
+}
+
+/**
+ * Every consumer gets the same list, one entry per way into the group: who gets which message is
+ * decided by receiving. The list is never empty with OK, which would make clients drop their work.
+ */
+export async function queryAssignment(
+  environment: Environment,
+  request: QueryAssignmentRequest,
+  caller: Caller,
+  context: CallContext,
+): Promise<QueryAssignmentResponse> {
+  const routes = await findTopic(environment, request.topic, caller, context, false);
+  if (routes.every(({ topic }) => (topic.permission & READ_BIT) === 0)) {
+    throw new StatusError(CODE.forbidden, `The topic "${request.topic?.name}" is not readable`);
+  }
+  const brokers = routes.flatMap((route) => brokersFor(environment, route, caller));
+  const assignments = brokers.map((broker) => ({
+    messageQueue: {
+      topic: request.topic,
+      id: ANY_QUEUE,
+      permission: PERMISSION.readWrite,
+      broker,
+      acceptMessageTypes: [],
+    },
+  }));
+  return { status: OK, assignments };
+}
+
+/** The topic in one broker group. */
+interface Route extends Omit<TopicRoute, 'topic'> {
+  readonly topic: TopicDescription;
+  /** Begins the names of its brokers. */
+  readonly brokerPrefix: string;
+}
+
+async function findTopic(
+  environment: Environment,
+  resource: Resource | null,
+  caller: Caller,
+  context: CallContext,
+  mayCreate: boolean,
+): Promise<readonly Route[]> {
+  const name = storageName(resource, caller.namespace);
+  checkTopicName(name);
+  const known = await routesOf(environment, name, environment.gateway.local.topic(name));
+  if (known.length > 0) return known;
+  const described = await describe(environment, name, context);
+  if (described === null && mayCreate) await create(environment, name, context);
+  const topic = described ?? (mayCreate ? await describe(environment, name, context) : null);
+  const found = await routesOf(environment, name, topic);
+  if (found.length > 0) return found;
+  // Clients and their tests look for this very sentence, two blanks included.
+  throw new StatusError(
+    CODE.topicNotFound,
+    `CODE: 17  DESC: No topic route info in name server for the topic: ${resource?.name ?? ''}`,
+  );
+}
+
+/** @param topic what this node's group has */
+async function routesOf(
+  { clusterName, gateway, groupId }: Environment,
+  name: string,
+  topic: TopicDescription | null,
+): Promise<readonly Route[]> {
+  const nodes = gateway.local.liveNodes();
+  const own = { group: groupId, topic, nodes, hasLeader: gateway.local.hasLeader() };
+  const routes = [own, ...(await gateway.elsewhere(name))];
+  // Groups may have nodes of one name. The first keeps the names that it had when it was the only one.
+  const [first] = routes.map(({ group }) => group).sort();
+  return routes.flatMap((route) => {
+    if (route.topic === null) return [];
+    const brokerPrefix =
+      route.group === first ? `${clusterName}-` : `${clusterName}-${route.group}.`;
+    return [{ ...route, topic: route.topic, brokerPrefix }];
+  });
+}
+
+async function describe(
+  environment: Environment,
+  topic: string,
+  context: CallContext,
+): Promise<TopicDescription | null> {
+  try {
+    const response = await ask(environment.gateway, { kind: 'topicDescribe', topic }, context);
+    return response.topic;
+  } catch (error) {
+    if (error instanceof BrokerError && error.code === 'topicNotFound') return null;
+    throw error;
+  }
+}
+
+/**
+ * Clients ask for the route before the first send and take "no such topic" for final, so a topic
+ * that the first send shall create must be created here.
+ */
+async function create(
+  environment: Environment,
+  topic: string,
+  context: CallContext,
+): Promise<void> {
+  const { autoCreateTopics, gateway, logger } = environment;
+  if (!autoCreateTopics || isReservedKind(topic)) return;
+  try {
+    await gateway.makeTopic(topic, DEFAULT_QUEUE_COUNT, context);
+    logger.info({ event: 'topic.autoCreated', topic }, 'Created a topic for a route query');
+  } catch (error) {
+    // Somebody created it meanwhile with more queues, and queues never become fewer.
+    if (!(error instanceof BrokerError && error.code === 'badRequest')) throw error;
+  }
+}
+
+function wirePermission(bits: number): number {
+  const readable = (bits & READ_BIT) !== 0;
+  const writable = (bits & WRITE_BIT) !== 0;
+  if (readable && writable) return PERMISSION.readWrite;
+  if (readable) return PERMISSION.read;
+  return writable ? PERMISSION.write : PERMISSION.none;
+}
+
+function brokersFor(environment: Environment, route: Route, caller: Caller): WireBroker[] {
+  const { groupId, nodeId, advertisedAddress } = environment;
+  const known = route.nodes.flatMap((node) => {
+    // A peer that announced something else than an address is of no use to a client.
+    const isAsked = route.group === groupId && node.nodeId === nodeId;
+    const address = isAsked ? advertisedAddress : node.grpcAddress;
+    const endpoints = endpointsOf(address);
+    return endpoints === null ? [] : [{ ...node, endpoints }];
+  });
+  const nodes = routableNodes(known, nodeId);
+  return nodes.map((node) => {
+    const next = nodeAfter(node, nodes);
+    const endpoints = endpointsWithSecond(node.endpoints, next.endpoints, caller.software);
+    const suffix = endpoints === node.endpoints ? '' : `-${next.nodeId}`;
+    const name = `${route.brokerPrefix}${node.nodeId}${suffix}`;
+    return { name, id: MASTER_BROKER_ID, endpoints };
+  });
+}
+
+/** By name, the first one after the last one: whichever node is asked, an entry has the same addresses. */
+function nodeAfter<Node extends { readonly nodeId: NodeId }>(
+  node: Node,
+  nodes: readonly Node[],
+): Node {
+  const byName = nodes.toSorted((a, b) => (a.nodeId < b.nodeId ? -1 : 1));
+  return byName[(byName.indexOf(node) + 1) % byName.length] ?? node;
+}

@@ -1,0 +1,145 @@
+/**
+ * Broker.Call and Broker.Calls on the port for peers and administration: the answering side of forwarding. A client
+ * that cancels a call, or whose connection breaks, cancels what is done for it.
+ */
+
+import { setMaxListeners } from 'node:events';
+import {
+  type ServerUnaryCall,
+  type ServiceDefinition,
+  type sendUnaryData,
+  status,
+  type UntypedServiceImplementation,
+} from '@grpc/grpc-js';
+import { assert } from '../../../base/assert.ts';
+import { InFlightMap } from '../../../base/in-flight-map.ts';
+import { CallPipe } from '../../../client/call-pipe.ts';
+import { decodeCallFrame, type NumberedBytes } from '../../../protocol/call-frames.ts';
+import { BROKER_CALLS } from '../../../protocol/requests/broker-requests.ts';
+import { CodecError } from '../../../protocol/schema.ts';
+import type { InboundStream } from '../../../rpc/framed/framed-door.ts';
+import type { Gateway } from '../../cluster/gateway.ts';
+import {
+  type BrokerCall,
+  BrokerError,
+  type BrokerReply,
+  type BrokerResponse,
+} from '../../common/broker-api.ts';
+import { type AccessGate, type Asker, isOperation, openGate } from '../access/access-gate.ts';
+import { askerOfCall, judgedReply, type SignedCall } from '../access/grpc-asker.ts';
+import type { Lookup } from '../access/touched.ts';
+import { chargedTo } from '../quotas/quota-gate.ts';
+
+export interface BrokerService {
+  readonly definition: ServiceDefinition;
+  readonly implementation: UntypedServiceImplementation;
+}
+
+const UNREAD = new Uint8Array(0);
+
+/** For `server.addService(definition, implementation)`. */
+export function brokerService(
+  gateway: Pick<Gateway, 'answer'>,
+  gate: AccessGate = openGate(),
+): BrokerService {
+  return {
+    definition: BROKER_CALLS.definition(),
+    implementation: {
+      call: (
+        call: ServerUnaryCall<BrokerCall, BrokerReply>,
+        callback: sendUnaryData<BrokerReply>,
+      ) => {
+        const controller = new AbortController();
+        const abort = (): void => controller.abort();
+        call.on('cancelled', abort);
+        // The gateway turns what a caller can cause into replies; a rejection is a bug and stays
+        // unhandled, which ends this program.
+        void behind(gate, call, gateway)
+          .answer(call.request, controller.signal)
+          .then((reply) => {
+            // grpc-js emits the event at the end of answered calls too, and an abort is expensive.
+            call.off('cancelled', abort);
+            callback(null, reply);
+          });
+      },
+      calls: (stream: InboundStream) => answerStream(behind(gate, stream, gateway), stream),
+    },
+  };
+}
+
+/** Nodes forward for callers whom they have looked at; others are looked at here. */
+function behind(
+  gate: AccessGate,
+  call: SignedCall,
+  gateway: Pick<Gateway, 'answer'>,
+): Pick<Gateway, 'answer'> {
+  const asker = askerOfCall(gate, call);
+  const isTrusted = asker.kind === 'node' || gate.isAdminNetwork(asker.from);
+  return {
+    answer: (asked, signal) => {
+      // For each call: a stream outlives a change of what the group requires.
+      if (!gate.isOn && isTrusted) return gateway.answer(asked, signal);
+      const { request } = asked;
+      const form = BROKER_CALLS.formOf(request);
+      if (!gate.isOn && !isOperation(form.needsOf(request))) return gateway.answer(asked, signal);
+      const answer = () => gateway.answer({ ...asked, request: chargedTo(asker, request) }, signal);
+      const lookup: Lookup = (about) =>
+        gateway.answer({ ...asked, request: about, hops: 0 }, signal).then(responseOf);
+      const act = (caller: Asker) => gate.touching(caller, request, lookup, answer);
+      return judgedReply(gate, asker, { form, request }, act, ({ code }) => code);
+    },
+  };
+}
+
+function responseOf(reply: BrokerReply): BrokerResponse {
+  assert(reply.kind !== 'notLeader', 'a call that was not forwarded finds the leader');
+  if (reply.kind === 'failure') throw new BrokerError(reply.code, reply.message);
+  return reply.response;
+}
+
+function answerStream(gateway: Pick<Gateway, 'answer'>, stream: InboundStream): void {
+  const controller = new AbortController();
+  const { signal } = controller;
+  // All calls except polls share this signal: they end soon, so they are not cancelled one by one.
+  setMaxListeners(0, signal);
+  const polls = new InFlightMap<number, AbortController>();
+  signal.addEventListener('abort', () => {
+    for (const poll of polls.values()) poll.abort();
+  });
+  const pipe = new CallPipe((frame, onWritten) => void stream.write(frame, onWritten));
+  const answer = async ({ number, bytes }: NumberedBytes): Promise<void> => {
+    if (bytes.length === 0) return polls.get(number)?.abort();
+    const call = decodeKnown(bytes);
+    if (call === null) return pipe.push({ number, bytes: UNREAD });
+    const isPoll = BROKER_CALLS.formOf(call.request).stream === 'polls';
+    const own = isPoll ? new AbortController() : controller;
+    if (own !== controller) polls.set(number, own);
+    const reply = await gateway.answer(call, own.signal);
+    polls.delete(number);
+    if (!own.signal.aborted) pipe.push({ number, bytes: BROKER_CALLS.encodeReply(reply) });
+  };
+  stream.on('cancelled', () => controller.abort());
+  stream.on('end', () => stream.end());
+  stream.on('data', (frame: Buffer) => {
+    if (signal.aborted) return;
+    try {
+      // A rejection is a bug, as above.
+      for (const part of decodeCallFrame(frame)) void answer(part);
+    } catch (error) {
+      if (!(error instanceof CodecError)) throw error;
+      controller.abort();
+      // This is how gRPC ends a stream with a status; destroyed it would leave the caller waiting.
+      stream.emit('error', { code: status.INVALID_ARGUMENT, details: error.message });
+    }
+  });
+}
+
+/** null: a newer program asks for something that this one does not know. */
+function decodeKnown(bytes: Uint8Array): BrokerCall | null {
+  try {
+    return BROKER_CALLS.decodeCall(bytes);
+  } catch (error) {
+    if (!(error instanceof CodecError)) throw error;
+    return null;
+  }
+}
