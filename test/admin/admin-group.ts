@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { NodeId } from '../../src/base/units.ts';
 import { NodeSecurity } from '../../src/broker/front/access/node-security.ts';
-import { type Admin, createAdmin } from '../../src/broker/group/admin/admin.ts';
+import { Admin } from '../../src/broker/group/admin/admin.ts';
 import type {
   AdminTransport,
   NodeFacts,
@@ -117,7 +117,7 @@ export class AdminGroup {
     if (this.noted !== null) security.learn(this.noted);
     security.follow(replica);
     this.securities.set(nodeId, security);
-    const admin = createAdmin({
+    const admin = new Admin({
       replica,
       security: () => security.report(),
       featureLevelMax: this.featureLevelMax,

@@ -3,7 +3,7 @@
 import { advance, LogIndex, Term } from '../../src/base/units.ts';
 import { createGateway, type Gateway } from '../../src/broker/cluster/gateway.ts';
 import type { TransactionCheckRequest } from '../../src/broker/common/broker-api.ts';
-import { type Admin, createAdmin } from '../../src/broker/group/admin/admin.ts';
+import { Admin } from '../../src/broker/group/admin/admin.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
 import { type SettledFounding, settleFounding } from '../../src/node/broker/bootstrap.ts';
 import type { Message } from '../../src/raft/messages.ts';
@@ -291,7 +291,7 @@ function serve(node: StackNode, running: Incarnation, watched: Watched): void {
   broker.producers.add(world.bugs.wrapProducers(producers, clock));
   if (world.group !== null) {
     const random = node.adminRandom();
-    const admin = createAdmin({
+    const admin = new Admin({
       replica: world.bugs.wrapAdminReplica(inner),
       clock,
       founders,

@@ -25,11 +25,10 @@ import { LiteLosses } from '../front/sessions/lite-losses.ts';
 import { ProducerStreams } from '../front/sessions/producer-streams.ts';
 import { ReplyTakers, replyHandlers } from '../front/sessions/reply-takers.ts';
 import { ToldReceipts } from '../front/sessions/told-receipts.ts';
-import { type ActivityOptions, activityHandlers } from './activity/handlers.ts';
+import { type ActivitySources, activityHandlers } from './activity/handlers.ts';
 import { storedVolumes } from './activity/stored-volumes.ts';
 import { type IntegrityReport, nodeReport } from './admin/node-report.ts';
 import { ClientTable } from './consume/clients.ts';
-import { GroupOffsets } from './consume/group-offsets.ts';
 import { consumeHandlers } from './consume/handlers.ts';
 import { MessageLocks } from './consume/message-locks.ts';
 import { Subscribers } from './consume/subscribers.ts';
@@ -38,6 +37,7 @@ import {
   type SubscriptionEvent,
   Subscriptions,
 } from './consume/subscriptions.ts';
+import type { GroupContext, LeaderTask, WaitingConsumers } from './context.ts';
 import { DeadLetterMover } from './dead-letters/dead-letter-mover.ts';
 import { DeadLetters } from './dead-letters/dead-letters.ts';
 import { DELAY_LIMITS, type DelayLimits } from './holds/delivery-time.ts';
@@ -45,7 +45,6 @@ import { holdHandlers } from './holds/handlers.ts';
 import { HoldCarrier } from './holds/hold-carrier.ts';
 import { Holding } from './holds/holding.ts';
 import { importHandlers } from './imports/handlers.ts';
-import { Background } from './leader/background.ts';
 import { freshAnswer } from './leader/fresh-answer.ts';
 import { type AnyHandler, decided, type Handlers, type ServeContext } from './leader/handlers.ts';
 import { LeaderTime } from './leader/leader-time.ts';
@@ -55,8 +54,6 @@ import { LiteTopics } from './lite/lite-topics.ts';
 import { traceHandlers } from './message-trace/message-tracer.ts';
 import { metadataHandlers } from './metadata/handlers.ts';
 import { Metadata } from './metadata/metadata.ts';
-import { AckMessage } from './pop/ack-message.ts';
-import { ChangeInvisible } from './pop/change-invisible.ts';
 import { InvisibilityRenewer } from './pop/invisibility-renewer.ts';
 import { ReceiveMessage } from './pop/receive-message.ts';
 import { Claims } from './produce/claims.ts';
@@ -111,47 +108,13 @@ export interface BrokerOptions {
   /** Left out: bodies are expanded on this thread. */
   readonly expander?: Expander;
   /** Files for a support bundle. Left out: none. */
-  readonly diagnostics?: ActivityOptions['diagnostics'];
+  readonly diagnostics?: ActivitySources['diagnostics'];
   /** Where clients can go in this group. Left out: nowhere. */
   readonly liveNodes?: () => readonly LiveNode[];
   /** Left out: nobody listens. */
   readonly onTransactionParked?: (parked: TransactionParked) => void;
   /** Left out: nobody listens. */
   readonly onSubscriptionEvent?: (event: SubscriptionEvent) => void;
-}
-
-export interface Broker {
-  /**
-   * @throws LeadershipLost when this node does not lead, or ceased to while it worked
-   * @throws BrokerError for everything the caller can understand
-   * @throws CorruptionError when a record could not be read
-   */
-  serve(request: BrokerRequest, context: ServeContext): Promise<BrokerResponse>;
-  readonly counters: BrokerCounters;
-  /** For administration, which compares it with the clocks of the other members. */
-  readonly time: LeaderTime;
-  /** How far the consumer groups are. */
-  readonly lags: LagWatch;
-  /** For endpoints to say which producers are connected. */
-  readonly producers: ProducerStreams;
-  /** For endpoints to say which consumers are connected. */
-  readonly consumers: ConnectedConsumers;
-  /** For endpoints to say which clients wait for replies. */
-  readonly replyTakers: ReplyTakers;
-  /** For the classic port to say which receipts it has given. */
-  readonly told: ToldReceipts;
-  /** For endpoints to say which consumers of lite topics are connected. */
-  readonly liteLosses: LiteLosses;
-  /** For endpoints to put in front of each client's requests. */
-  readonly quotas: QuotaGate;
-  /** For endpoints to expand what their clients cannot. */
-  readonly bodies: ReadableBodies;
-  /** Long polls that wait here. */
-  readonly pollCount: number;
-  /** While this node leads: groups whose members have different filters, and skip messages. */
-  mixedSubscriptions(): readonly MixedSubscription[];
-  /** Ends timers and polls; what is being proposed ends with the replica. Idempotent. */
-  close(): void;
 }
 
 /** @throws FatalError when `storeHost` cannot be stored */
@@ -162,92 +125,71 @@ export function createBroker(options: BrokerOptions): Broker {
       `The store host "${options.storeHost}" is not an IP address with a port, such as 10.0.0.9:8081`,
     );
   }
-  return new LocalBroker(options);
+  return new Broker(options);
 }
 
-class LocalBroker implements Broker {
+export class Broker {
   readonly counters = newBrokerCounters();
   readonly producers = new ProducerStreams();
   readonly consumers = new ConnectedConsumers();
   readonly replyTakers = new ReplyTakers();
   readonly liteLosses = new LiteLosses();
+  /** Administration compares it with the clocks of the other members. */
   readonly time: LeaderTime;
   readonly lags: LagWatch;
   readonly quotas: QuotaGate;
   readonly bodies: ReadableBodies;
   readonly told: ToldReceipts;
-  readonly #replica: Replica;
-  readonly #clock: Clock;
-  readonly #clients: ClientTable;
-  readonly #subscriptions: Subscriptions;
+  readonly #context: GroupContext;
   readonly #receive: ReceiveMessage;
   readonly #pulling: Pulling;
-  readonly #keeper: InvisibilityRenewer;
-  readonly #retention: Retention;
-  readonly #lite: LiteTopics;
   readonly #holding: Holding;
-  readonly #nodes: GroupNodes;
-  readonly #checker: TransactionChecker;
+  readonly #tasks: readonly LeaderTask[];
   readonly #handlers: Handlers;
   #closed = false;
 
   constructor(options: BrokerOptions) {
     const { replica, clock } = options;
-    [this.#replica, this.#clock] = [replica, clock];
-    this.time = new LeaderTime(clock);
-    const room = options.diskRoom ?? (() => null);
-    const { state } = replica;
-    this.lags = new LagWatch({ state, clock });
-    this.quotas = new QuotaGate(new Meters(state), clock);
-    this.bodies = new ReadableBodies(options.expander);
-    const onEvent = options.onSubscriptionEvent ?? (() => undefined);
-    this.#subscriptions = new Subscriptions({ clock, counters: this.counters, onEvent });
-    const shared = this.#sharedParts(options, new RoomGate(room));
-    this.#clients = shared.clients;
-    this.#holding = new Holding(shared);
-    this.#nodes = new GroupNodes(replica, options.transport ?? null);
-    this.told = new ToldReceipts(this.#nodes, clock);
-    this.#checker = new TransactionChecker({
-      ...shared,
-      producers: this.producers,
-      nodes: this.#nodes,
-      onTransactionParked: options.onTransactionParked ?? (() => undefined),
-    });
-    this.#lite = new LiteTopics({ ...shared, losses: this.liteLosses, nodes: this.#nodes });
-    this.#pulling = new Pulling(shared);
-    const { retries, turns } = this.#pulling;
-    const own = { retries, turns, lite: this.#lite, deadLetterMover: new DeadLetterMover(shared) };
-    const consuming = { ...shared, ...own };
-    this.#receive = new ReceiveMessage(consuming);
-    this.#keeper = new InvisibilityRenewer(consuming);
-    const [carrier, purger] = [new HoldCarrier(shared), new TopicPurger(shared)];
-    this.#retention = new Retention({ ...shared, carrier, purger, ...retentionOf(options) });
+    const context = openContext(options, this.counters, this.#waitingConsumers());
+    this.#context = context;
+    this.time = context.time;
+    this.lags = new LagWatch(context);
+    this.quotas = new QuotaGate(new Meters(context.state), clock);
+    this.bodies = context.bodies;
+    this.told = new ToldReceipts(context.nodes, clock);
+    this.#holding = new Holding(context);
+    const onParked = options.onTransactionParked ?? (() => undefined);
+    const checker = new TransactionChecker(context, this.producers, onParked);
+    const lite = new LiteTopics(context, this.liteLosses);
+    const pulling = new Pulling(context);
+    this.#pulling = pulling;
+    const { retries, turns } = pulling;
+    const deadLetterMover = new DeadLetterMover(context);
+    const receiving = new ReceiveMessage(context, { turns, retries, lite, deadLetterMover });
+    this.#receive = receiving;
+    const renewer = new InvisibilityRenewer(context, deadLetterMover);
+    const purger = new TopicPurger(context);
+    this.#tasks = [renewer, retentionOf(context, purger, options), this.#holding, checker, lite];
+
     const claims = new Claims();
-    const send = new SendMessage(consuming, claims);
-    const handlers = withQuotas(shared, {
-      ...produceHandlers(send, new SendDrafts(consuming, claims), this.#lite),
+    const sending = { ...context, lite, meters: this.quotas.meters };
+    const send = new SendMessage(sending, claims);
+    const deadLetters = new DeadLetters(context, send, turns);
+    const handlers = withQuotas(sending, {
+      ...produceHandlers(send, new SendDrafts(sending, claims), lite),
       ...this.told.handlers(),
-      ...holdHandlers(shared),
-      ...transactionHandlers({ ...shared, producers: this.producers }),
-      ...consumeHandlers({
-        ...consuming,
-        receiving: this.#receive,
-        sendingBack: this.#pulling.sendingBack,
-        acknowledging: new AckMessage(shared),
-        hiding: new ChangeInvisible(consuming),
-        deadLetters: new DeadLetters({ ...consuming, send }),
-        renewer: this.#keeper,
-      }),
-      ...this.#pulling.handlers(),
+      ...holdHandlers(context),
+      ...transactionHandlers(context, this.producers),
+      ...consumeHandlers(context, { receiving, pulling, deadLetterMover, deadLetters, renewer }),
+      ...pulling.handlers(),
       ...this.#monitoringHandlers(options),
-      ...findHandlers(shared),
-      ...traceHandlers(shared),
-      ...importHandlers({ ...shared, offsets: new GroupOffsets(consuming) }),
-      ...accessHandlers(shared, options.access ?? openGate(), replica.status().clusterId),
-      ...replyHandlers({ ...shared, replyTakers: this.replyTakers, nodes: this.#nodes }),
-      ...metadataHandlers(shared),
+      ...findHandlers(context),
+      ...traceHandlers(context),
+      ...importHandlers(context, pulling.offsets),
+      ...accessHandlers(context, options.access ?? openGate()),
+      ...replyHandlers({ ...context, replyTakers: this.replyTakers }),
+      ...metadataHandlers(context),
       ...purger.handlers(),
-      status: decided(() => statusOf(replica, room(), options.integrity?.() ?? UNKNOWN_INTEGRITY)),
     });
     this.#handlers = withListedBodies(this.bodies, handlers);
     replica.onLeadership((leadership) => this.#onLeadership(leadership));
@@ -255,136 +197,104 @@ class LocalBroker implements Broker {
     this.#onLeadership(replica.leadership());
   }
 
-  /** What the services of one broker have in common. */
-  #sharedParts(options: BrokerOptions, gate: RoomGate) {
-    const { replica, clock, autoCreateTopics, storeHost } = options;
-    const { state } = replica;
-    const { time } = this;
-    const proposer = new Proposer(replica);
-    const appender = new QueueAppender(state, proposer, time);
-    const metadata = new Metadata({ state, proposer, time, gate, autoCreateTopics });
-    const locks = new MessageLocks();
-    return {
-      replica,
-      state,
-      clock,
-      time,
-      proposer,
-      appender,
-      metadata,
-      gate,
-      storeHost,
-      locks,
-      meters: this.quotas.meters,
-      bodies: this.bodies,
-      subscribers: new Subscribers({ state, clock, proposer, metadata, locks }),
-      ...settingsOf(options),
-      clients: new ClientTable(clock),
-      background: new Background(),
-      liveNodes: options.liveNodes ?? (() => []),
-      counters: this.counters,
-      subscriptions: this.#subscriptions,
-      ...this.#consumerHooks(),
-    };
-  }
-
-  #monitoringHandlers({ replica, clock, diagnostics = async () => [] }: BrokerOptions) {
-    const { consumers, counters, lags } = this;
+  #monitoringHandlers({
+    replica,
+    diskRoom,
+    integrity,
+    diagnostics = async () => [],
+  }: BrokerOptions) {
+    const { consumers, lags } = this;
     const pollers = () => this.#receive.pollers.list();
-    const sources = { consumers, counters, lags, pollers, diagnostics, nodes: this.#nodes };
-    return { ...lags.handlers(), ...activityHandlers({ replica, clock, ...sources }) };
-  }
-
-  /** For services that are made before those that serve consumers. */
-  #consumerHooks() {
+    const report = () =>
+      nodeReport(replica, diskRoom?.() ?? null, integrity?.() ?? UNKNOWN_INTEGRITY);
     return {
-      wake: (group: string, topic: string) => this.#receive.wake(group, topic),
-      wakePulls: (topic: string) => this.#pulling.wakeTopic(topic),
-      consumersOf: (group: string) => this.#consumersOf(group),
-      passAll: (group: string, home: string) => this.#receive.passAll(group, home),
-      wakeTopic: (topic: string) => this.#wakeTopic(topic),
-      refusePolls: (topic: string) => this.#receive.refusePolls(topic),
+      ...lags.handlers(),
+      ...activityHandlers(this.#context, { consumers, lags, pollers, diagnostics }),
+      status: decided(() => ({ kind: 'status', status: report() }) as const),
     };
   }
 
-  #wakeTopic(topic: string): void {
-    this.#receive.wakeTopic(topic);
-    this.#pulling.wakeTopic(topic);
+  /** Bound late: the context exists before the services that serve consumers. */
+  #waitingConsumers(): WaitingConsumers {
+    return {
+      wake: (group, topic) => this.#receive.wake(group, topic),
+      wakePulls: (topic) => this.#pulling.wakeTopic(topic),
+      wakeTopic: (topic) => {
+        this.#receive.wakeTopic(topic);
+        this.#pulling.wakeTopic(topic);
+      },
+      refusePolls: (topic) => this.#receive.refusePolls(topic),
+      passAll: (group, home) => this.#receive.passAll(group, home),
+      consumersOf: (group) => [
+        ...new Set([...this.#receive.clientsOf(group), ...this.#pulling.clientsOf(group)]),
+      ],
+    };
   }
 
-  #consumersOf(group: string): readonly string[] {
-    return [...new Set([...this.#receive.clientsOf(group), ...this.#pulling.clientsOf(group)])];
-  }
-
+  /** Long polls that wait here. */
   get pollCount(): number {
     return this.#receive.pollCount + this.#pulling.waitingCount;
   }
 
+  /** Consumer groups whose members have different filters and so skip messages. Known only to the leader. */
   mixedSubscriptions(): readonly MixedSubscription[] {
-    return this.#subscriptions.mixed();
+    return this.#context.subscriptions.mixed();
   }
 
+  /**
+   * @throws LeadershipLost when this node does not lead, or lost leadership meanwhile
+   * @throws BrokerError for every refusal that the caller can act on
+   * @throws CorruptionError when a record could not be read
+   */
   async serve(request: BrokerRequest, context: ServeContext): Promise<BrokerResponse> {
     const handler: AnyHandler = this.#handlers[request.kind];
     const { answeredBy } = BROKER_CALLS.formOf(request);
     if (answeredBy === 'askedNode') return handler.answer(request, context);
-    if (!this.time.isKnown && this.#replica.leadership() !== null) {
+    if (!this.time.isKnown && this.#context.replica.leadership() !== null) {
       await new Promise<void>((resolve) => this.time.whenKnown(resolve));
     }
-    if (this.#closed || this.#replica.leadership() === null) throw new LeadershipLost();
+    if (this.#closed || this.#context.replica.leadership() === null) throw new LeadershipLost();
     return freshAnswer(
-      this.#replica,
+      this.#context.replica,
       () => handler.answer(request, context),
       (made) => handler.isOnlyRead(made),
     );
   }
 
+  /** Ends timers and polls; pending proposals end with the replica. Idempotent. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
     this.lags.close();
-    this.#keeper.stop();
-    this.#retention.stop();
-    this.#holding.stop();
-    this.#checker.stop();
-    this.#lite.stop();
-    this.#nodes.close();
-    this.#receive.failAll(new LeadershipLost());
-    this.#pulling.failAll(new LeadershipLost());
+    this.#context.nodes.close();
+    this.#stopLeading();
   }
 
   #onLeadership(leadership: Leadership | null): void {
     if (this.#closed) return;
-    this.#clients.reset();
-    this.#subscriptions.reset();
+    this.#context.clients.reset();
+    this.#context.subscriptions.reset();
     this.#pulling.reset();
-    if (leadership !== null) {
-      this.time.whenKnown(() => this.#startTimers(leadership));
-      return;
-    }
-    this.#keeper.stop();
-    this.#retention.stop();
-    this.#holding.stop();
-    this.#checker.stop();
-    this.#lite.stop();
+    if (leadership === null) this.#stopLeading();
+    else this.time.whenKnown(() => this.#startLeading(leadership));
+  }
+
+  #startLeading({ term }: Leadership): void {
+    if (this.#closed || this.#context.replica.leadership()?.term !== term) return;
+    for (const task of this.#tasks) task.start();
+  }
+
+  #stopLeading(): void {
+    for (const task of this.#tasks) task.stop();
     // The gateway takes them to the next leader.
     this.#receive.failAll(new LeadershipLost());
     this.#pulling.failAll(new LeadershipLost());
   }
 
-  #startTimers({ term }: Leadership): void {
-    if (this.#closed || this.#replica.leadership()?.term !== term) return;
-    this.#keeper.start();
-    this.#retention.start();
-    this.#holding.start();
-    this.#checker.start();
-    this.#lite.start();
-  }
-
   #onApplied(_entry: CommittedEntry, results: readonly RecordResult[]): void {
-    const nowMs = this.#clock.monotonicMs();
+    const nowMs = this.#context.clock.monotonicMs();
     const { traffic } = this.counters;
-    const isLeading = this.#replica.leadership() !== null;
+    const isLeading = this.#context.replica.leadership() !== null;
     for (const [topic, { messageCount, sizeBytes }] of storedVolumes(results)) {
       traffic.store(topic, messageCount, sizeBytes, nowMs);
       if (isLeading) traffic.recent.add({ kind: 'stored', topic }, messageCount, sizeBytes, nowMs);
@@ -395,24 +305,56 @@ class LocalBroker implements Broker {
   }
 }
 
-function settingsOf({ bodySizeBytesMax, delays, transactions }: BrokerOptions) {
+function openContext(
+  options: BrokerOptions,
+  counters: BrokerCounters,
+  waiting: WaitingConsumers,
+): GroupContext {
+  const { replica, clock, autoCreateTopics } = options;
+  const { state } = replica;
+  const time = new LeaderTime(clock);
+  const proposer = new Proposer(replica);
+  const gate = new RoomGate(options.diskRoom ?? (() => null));
+  const metadata = new Metadata({ state, proposer, time, gate, autoCreateTopics });
+  const locks = new MessageLocks();
+  const onEvent = options.onSubscriptionEvent ?? (() => undefined);
   return {
-    bodySizeBytesMax: bodySizeBytesMax ?? MESSAGE_LIMITS.bodySizeBytesMax,
-    delays: delays ?? DELAY_LIMITS,
-    transactions: transactions ?? TRANSACTION_SETTINGS,
+    replica,
+    state,
+    clock,
+    time,
+    proposer,
+    appender: new QueueAppender(state, proposer, time),
+    metadata,
+    gate,
+    locks,
+    clients: new ClientTable(clock),
+    subscribers: new Subscribers({ state, clock, proposer, metadata, locks }),
+    subscriptions: new Subscriptions({ clock, counters, onEvent }),
+    nodes: new GroupNodes(replica, options.transport ?? null),
+    bodies: new ReadableBodies(options.expander),
+    counters,
+    liveNodes: options.liveNodes ?? (() => []),
+    storeHost: options.storeHost,
+    bodySizeBytesMax: options.bodySizeBytesMax ?? MESSAGE_LIMITS.bodySizeBytesMax,
+    delays: options.delays ?? DELAY_LIMITS,
+    transactions: options.transactions ?? TRANSACTION_SETTINGS,
+    ...waiting,
   };
 }
 
-function retentionOf({ retention, retentionBounds, retentionPeriodMs }: BrokerOptions) {
-  return {
-    limits: retention ?? { ageMsMax: RETENTION.ageMsDefault, sizeBytesMax: null },
-    bounds: retentionBounds ?? NOTHING_MAY_GO,
-    periodMs: retentionPeriodMs ?? RETENTION.checkPeriodMs,
-  };
-}
-
-function statusOf(...parts: Parameters<typeof nodeReport>) {
-  return { kind: 'status', status: nodeReport(...parts) } as const;
+function retentionOf(
+  context: GroupContext,
+  purger: TopicPurger,
+  options: BrokerOptions,
+): Retention {
+  return new Retention(context, {
+    carrier: new HoldCarrier(context),
+    purger,
+    limits: options.retention ?? { ageMsMax: RETENTION.ageMsDefault, sizeBytesMax: null },
+    bounds: options.retentionBounds ?? NOTHING_MAY_GO,
+    periodMs: options.retentionPeriodMs ?? RETENTION.checkPeriodMs,
+  });
 }
 
 const UNKNOWN_INTEGRITY: IntegrityReport = {

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { KIB } from '../../base/sizes.ts';
 import type { NodeSecurity } from '../../broker/front/access/node-security.ts';
-import { type Admin, createAdmin } from '../../broker/group/admin/admin.ts';
+import { Admin } from '../../broker/group/admin/admin.ts';
 import {
   createGrpcAdminTransport,
   type NodeFacts,
@@ -44,7 +44,7 @@ export interface NodeAdminOptions {
 export function startAdmin(
   options: BrokerOptions,
   { replica, clock, diskRoom, integrity, departure, broker, logger, ...told }: NodeAdminOptions,
-): Admin {
+): Pick<Admin, 'answer' | 'stepAside' | 'close'> {
   const { nameConflict, security } = told;
   const { members, zone, featureLevelMax } = options;
   const delays = monitorEventLoopDelay();
@@ -64,7 +64,7 @@ export function startAdmin(
     nameConflict: nameConflict(),
     exposure: exposureOf(options, security),
   });
-  const admin = createAdmin({
+  const admin = new Admin({
     replica,
     clock,
     diskRoom,

@@ -7,47 +7,43 @@ import type {
   QueueHead,
   TopicActivity,
 } from '../../../protocol/requests/activity.ts';
-import type { Replica } from '../../../replica/replica.ts';
-import type { BrokerCounters } from '../../common/counters.ts';
 import { checkGroupName } from '../../common/names.ts';
 import { forEachInSlices } from '../../common/slices.ts';
 import type { Traffic } from '../../common/traffic.ts';
 import type { ConnectedConsumers } from '../../front/sessions/connected-consumers.ts';
+import type { GroupContext } from '../context.ts';
 import { decided, type Handlers, read } from '../leader/handlers.ts';
 import { topicsConsumedBy } from '../metadata/group-topics.ts';
 import type { LagWatch } from '../query/lag-watch.ts';
-import type { GroupNodes } from '../transactions/group-nodes.ts';
 import { mergeMembers, type Poller } from './merge-members.ts';
 
-export interface ActivityOptions {
-  readonly replica: Replica;
-  readonly clock: Clock;
-  readonly counters: BrokerCounters;
+/** What only the broker knows about consumers and about this node. */
+export interface ActivitySources {
   readonly lags: LagWatch;
-  readonly nodes: GroupNodes;
   readonly consumers: ConnectedConsumers;
   readonly pollers: () => Iterable<Poller>;
   readonly diagnostics: () => Promise<readonly DiagnosticFile[]>;
 }
 
 export function activityHandlers(
-  options: ActivityOptions,
+  context: GroupContext,
+  sources: ActivitySources,
 ): Handlers<'nodeConsumers' | 'groupDetails' | 'activity' | 'diagnostics'> {
   return {
-    nodeConsumers: decided(({ group }) => localConsumers(options, group)),
-    groupDetails: read(({ group }) => detailsOf(options, group)),
+    nodeConsumers: decided(({ group }) => localConsumers(sources, group)),
+    groupDetails: read(({ group }) => detailsOf(context, sources, group)),
     activity: read(async ({ withTopics }) => ({
       kind: 'activity',
-      groups: await groupActivities(options),
-      topics: withTopics ? topicActivities(options.counters.traffic) : [],
-      term: options.replica.status().term,
-      monotonicMs: Math.round(options.clock.monotonicMs()),
+      groups: await groupActivities(context, sources),
+      topics: withTopics ? topicActivities(context.counters.traffic) : [],
+      term: context.replica.status().term,
+      monotonicMs: Math.round(context.clock.monotonicMs()),
     })),
-    diagnostics: decided(async () => ({ kind: 'diagnostics', files: await options.diagnostics() })),
+    diagnostics: decided(async () => ({ kind: 'diagnostics', files: await sources.diagnostics() })),
   };
 }
 
-function localConsumers({ consumers }: ActivityOptions, group: string | null) {
+function localConsumers({ consumers }: ActivitySources, group: string | null) {
   return {
     kind: 'nodeConsumers',
     consumers: group === null ? [] : consumers.describe(group),
@@ -55,23 +51,20 @@ function localConsumers({ consumers }: ActivityOptions, group: string | null) {
   } as const;
 }
 
-async function askAllNodes(options: ActivityOptions, group: string | null) {
-  const others = options.nodes.others();
+async function askAllNodes(context: GroupContext, sources: ActivitySources, group: string | null) {
+  const others = context.nodes.others();
   const request = { kind: 'nodeConsumers', group } as const;
-  const answers = await Promise.all(others.map((nodeId) => options.nodes.ask(nodeId, request)));
+  const answers = await Promise.all(others.map((nodeId) => context.nodes.ask(nodeId, request)));
   return {
-    answers: [...answers.filter((answer) => answer !== null), localConsumers(options, group)],
+    answers: [...answers.filter((answer) => answer !== null), localConsumers(sources, group)],
     silentNodes: others.filter((_, i) => answers[i] === null),
   };
 }
 
-async function detailsOf(options: ActivityOptions, group: string) {
+async function detailsOf(context: GroupContext, sources: ActivitySources, group: string) {
   checkGroupName(group);
-  const {
-    clock,
-    replica: { state },
-  } = options;
-  const { answers, silentNodes } = await askAllNodes(options, group);
+  const { clock, state } = context;
+  const { answers, silentNodes } = await askAllNodes(context, sources, group);
   const heads: QueueHead[] = [];
   const inFlightCounts = new Map<string, number>();
   await forEachInSlices(clock, topicsConsumedBy(state, group), (topic) => {
@@ -96,17 +89,17 @@ async function detailsOf(options: ActivityOptions, group: string) {
     }
   });
   const sessions = answers.flatMap(({ consumers }) => consumers);
-  const pollers = [...options.pollers()].filter((poller) => poller.group === group);
+  const pollers = [...sources.pollers()].filter((poller) => poller.group === group);
   const members = mergeMembers({ sessions, pollers, inFlightCounts });
   return { kind: 'groupDetails', members, heads, silentNodes } as const;
 }
 
-async function groupActivities(options: ActivityOptions) {
+async function groupActivities(context: GroupContext, sources: ActivitySources) {
   const [{ answers }, cached] = await Promise.all([
-    askAllNodes(options, null),
-    options.lags.groups(),
+    askAllNodes(context, sources, null),
+    sources.lags.groups(),
   ]);
-  const { state } = options.replica;
+  const { state } = context.replica;
   // A group that is newer than the cached lags has members and traffic all the same.
   const byGroup = new Map(cached.map((each) => [each.group, each]));
   const lags = state
@@ -116,8 +109,8 @@ async function groupActivities(options: ActivityOptions) {
   for (const { group, clientIds } of answers.flatMap(({ groups }) => groups)) {
     for (const clientId of clientIds) members.get(group)?.add(clientId);
   }
-  for (const { group, clientId } of options.pollers()) members.get(group)?.add(clientId);
-  const { traffic } = options.counters;
+  for (const { group, clientId } of sources.pollers()) members.get(group)?.add(clientId);
+  const { traffic } = context.counters;
   traffic.keepOnly(
     (topic) => state.topic(topic) !== null,
     (group) => state.group(group) !== null,
@@ -128,7 +121,7 @@ async function groupActivities(options: ActivityOptions) {
     group,
     lag,
     inFlightCount,
-    lagMs: oldestMs === null ? 0 : ageOf(options.clock, oldestMs),
+    lagMs: oldestMs === null ? 0 : ageOf(context.clock, oldestMs),
     memberCount: members.get(group)?.size ?? 0,
     deliveredCount: delivered.get(group) ?? 0,
   }));

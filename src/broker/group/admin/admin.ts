@@ -40,19 +40,6 @@ import { type QuestionHandler, type QuestionHandlers, questionHandlers } from '.
 import { RequirementKeeper } from './requirement-keeper.ts';
 import { Situation } from './situation.ts';
 
-export interface Admin {
-  /** A call that came in over the port for peers and administration. Never rejects but for bugs. */
-  answer(call: AdminCall, signal: AbortSignal): Promise<AdminReply>;
-  /** Hands leadership over where this node has it and somebody is fit; as well as that goes. */
-  stepAside(): Promise<void>;
-  /** Ends its timers. Idempotent. */
-  close(): void;
-}
-
-export function createAdmin(options: AdminOptions): Admin {
-  return new GroupAdmin(options);
-}
-
 /** `again`: in a moment, of whoever leads then. */
 type TryResult =
   | { readonly kind: 'reply'; readonly reply: AdminReply }
@@ -64,7 +51,7 @@ const INTERRUPTED: TryResult = { kind: 'interrupted' };
 /** The leader, in the audit trail. */
 const BY_ITSELF: ChangeOptions = { ...NO_OPTIONS, actor: 'mq-raft' };
 
-class GroupAdmin implements Admin {
+export class Admin {
   readonly #options: AdminOptions;
   readonly #self: NodeId;
   readonly #situation: Situation;
@@ -114,6 +101,7 @@ class GroupAdmin implements Admin {
     });
   }
 
+  /** Answers a call from the peer port. Rejects only on a bug. */
   async answer(call: AdminCall, signal: AbortSignal): Promise<AdminReply> {
     if (this.#openCount >= ADMIN_CALLS_MAX) {
       return failure('busy', `${this.#openCount} calls of administration are open. Ask again.`);
@@ -126,6 +114,7 @@ class GroupAdmin implements Admin {
     }
   }
 
+  /** If this node leads, tries to transfer leadership to a suitable voter. */
   async stepAside(): Promise<void> {
     const { replica } = this.#options;
     if (replica.leadership() === null) return;
@@ -134,6 +123,7 @@ class GroupAdmin implements Admin {
     if (heir !== null) await replica.transferLeadership(heir);
   }
 
+  /** Idempotent. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;

@@ -2,44 +2,40 @@
  * Where a group goes on in a queue, for members that keep count themselves. It is the offset that members have who receive
  * message by message: what those had in flight when they left is consumed when the others have passed it.
  */
+
 import { QueueOffset } from '../../../base/units.ts';
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/tables/commands.ts';
 import { BrokerError, type OffsetPutRequest } from '../../common/broker-api.ts';
 import { checkGroupName, checkTopicName } from '../../common/names.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import { commandRecord, type Proposer } from '../leader/proposer.ts';
+import type { GroupContext } from '../context.ts';
+import { commandRecord } from '../leader/proposer.ts';
 import { traceTime } from '../message-trace/trace-time.ts';
 import { groupNotFound, topicNotFound } from '../metadata/metadata.ts';
 import { firstLeftOf, resetOf } from '../pull/pull-scan.ts';
 import type { GroupQueue, PullTurns } from '../pull/pull-turns.ts';
 
-export interface GroupOffsetsOptions {
-  readonly state: DerivedState;
-  readonly proposer: Proposer;
-  readonly time: LeaderTime;
-  readonly turns: PullTurns;
-}
-
 export class GroupOffsets {
-  readonly #options: GroupOffsetsOptions;
+  readonly #context: GroupContext;
+  readonly #turns: PullTurns;
 
-  constructor(options: GroupOffsetsOptions) {
-    this.#options = options;
+  constructor(context: GroupContext, turns: PullTurns) {
+    this.#context = context;
+    this.#turns = turns;
   }
 
   /** null: the group has never been there. */
   get(queue: GroupQueue): QueueOffset | null {
-    const { state, turns } = this.#options;
+    const { state } = this.#context;
     checkGroupName(queue.group);
     queueOf(state, queue);
-    if (!turns.isKnown(queue)) return resetOf(state, queue);
+    if (!this.#turns.isKnown(queue)) return resetOf(state, queue);
     return state.progress(queue.group, queue.topic, queue.queueId).consumerOffset;
   }
 
   /** Writes nothing where it changes nothing. */
   async put(request: OffsetPutRequest): Promise<void> {
-    const { proposer, state } = this.#options;
+    const { proposer, state } = this.#context;
     checkGroupName(request.group);
     queueOf(state, request);
     if (state.group(request.group) === null) throw groupNotFound(request.group);
@@ -47,7 +43,7 @@ export class GroupOffsets {
     if ((resetOf(state, request) ?? request.queueOffset) !== request.queueOffset) return;
     const commands = commandsOf(state, request);
     if (commands.length === 0) return;
-    const when = traceTime(state, this.#options.time);
+    const when = traceTime(state, this.#context.time);
     const records = commands.map((command) => commandRecord({ ...command, ...when }));
     await proposer.propose(proposer.requireTerm(), records);
   }

@@ -1,22 +1,24 @@
 /** The requests of consumers, and those about them. */
+
 import { BrokerError } from '../../common/broker-api.ts';
 import { NAME_LIMITS } from '../../common/limits.ts';
-import { type DeadLetterOptions, deadLetter } from '../dead-letters/dead-letter-record.ts';
+import type { GroupContext } from '../context.ts';
+import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
+import { deadLetter } from '../dead-letters/dead-letter-record.ts';
 import type { DeadLetters } from '../dead-letters/dead-letters.ts';
 import { decided, type Handlers, read } from '../leader/handlers.ts';
-import type { AckMessage } from '../pop/ack-message.ts';
-import type { ChangeInvisible } from '../pop/change-invisible.ts';
+import { AckMessage } from '../pop/ack-message.ts';
+import { ChangeInvisible } from '../pop/change-invisible.ts';
 import type { InvisibilityRenewer } from '../pop/invisibility-renewer.ts';
 import type { ReceiveMessage } from '../pop/receive-message.ts';
-import type { ClientTable } from './clients.ts';
-import { type ResetOffsetOptions, resetOffset } from './reset-offset.ts';
+import type { Pulling } from '../pull/pulling.ts';
+import { resetOffset } from './reset-offset.ts';
 
-export interface ConsumeServices extends DeadLetterOptions, ResetOffsetOptions {
+export interface ConsumeServices {
   readonly receiving: ReceiveMessage;
-  readonly acknowledging: AckMessage;
-  readonly hiding: ChangeInvisible;
+  readonly pulling: Pulling;
+  readonly deadLetterMover: DeadLetterMover;
   readonly deadLetters: DeadLetters;
-  readonly clients: ClientTable;
   readonly renewer: InvisibilityRenewer;
 }
 
@@ -25,13 +27,16 @@ type LetterKind = 'deadLetterList' | 'deadLetterReplay';
 type MessageKind = 'receive' | 'ack' | 'changeInvisible' | 'deadLetter';
 
 export function consumeHandlers(
-  services: ConsumeServices,
+  context: GroupContext,
+  { receiving, pulling, deadLetterMover, deadLetters, renewer }: ConsumeServices,
 ): Handlers<MessageKind | ClientKind | LetterKind | 'resetOffset'> {
-  const { receiving, acknowledging, hiding, deadLetters, clients, renewer } = services;
+  const { clients } = context;
+  const acknowledging = new AckMessage(context);
+  const hiding = new ChangeInvisible(context, deadLetterMover);
   return {
-    receive: decided(async (request, context) => ({
+    receive: decided(async (request, call) => ({
       kind: 'received',
-      messages: await receiving.receive(request, context),
+      messages: await receiving.receive(request, call),
     })),
     ack: decided(async (request) => ({
       kind: 'acked',
@@ -42,7 +47,7 @@ export function consumeHandlers(
       handle: await hiding.change(request, isRetry),
     })),
     deadLetter: decided(async (request) => {
-      await deadLetter(request, services);
+      await deadLetter(request, context, deadLetterMover);
       return { kind: 'deadLettered' };
     }),
     deadLetterList: read((request) => deadLetters.list(request)),
@@ -52,7 +57,7 @@ export function consumeHandlers(
     })),
     resetOffset: read(async (request) => ({
       kind: 'offsetReset',
-      queues: await resetOffset(services, request),
+      queues: await resetOffset(context, pulling, request),
     })),
     clientSeen: decided(({ clientId }) => {
       clients.seen(checkedClientId(clientId));

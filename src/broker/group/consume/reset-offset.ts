@@ -3,6 +3,7 @@
  * delivered. A reset that moves forward, or to the present, skips all earlier messages, with their deliveries in flight
  * and their retries. One that goes back leaves those alone: the operator asks for more messages, not for fewer.
  */
+
 import { assert, unreachable } from '../../../base/assert.ts';
 import { QueueOffset } from '../../../base/units.ts';
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
@@ -15,19 +16,13 @@ import {
 } from '../../common/broker-api.ts';
 import { RESET } from '../../common/limits.ts';
 import { checkGroupName, checkTopicName, retryTopicOf } from '../../common/names.ts';
+import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { traceTime } from '../message-trace/trace-time.ts';
 import { groupNotFound, topicNotFound } from '../metadata/metadata.ts';
+import type { PullTurns } from '../pull/pull-turns.ts';
 import type { SendBack } from '../pull/send-back.ts';
-import { type Skip, type SkipRetriesOptions, skipRetries } from '../pull/skipped-retries.ts';
-
-export interface ResetOffsetOptions extends SkipRetriesOptions {
-  readonly state: DerivedState;
-  readonly sendingBack: SendBack;
-  readonly wake: (group: string, topic: string) => void;
-  /** Members that pull from the topic, and wait. */
-  readonly wakePulls: (topic: string) => void;
-}
+import { type Skip, skipRetries } from '../pull/skipped-retries.ts';
 
 interface Plan extends Skip {
   readonly resets: readonly QueueReset[];
@@ -38,23 +33,24 @@ interface Plan extends Skip {
  * @throws BrokerError groupNotFound, topicNotFound, badRequest
  */
 export async function resetOffset(
-  options: ResetOffsetOptions,
+  context: GroupContext,
+  { turns, sendingBack }: { readonly turns: PullTurns; readonly sendingBack: SendBack },
   request: ResetOffsetRequest,
 ): Promise<readonly QueueReset[]> {
-  const first = planOf(options, request);
+  const first = planOf(context, request);
   if (request.dryRun) return first.resets;
   // Before the move: once the offsets have moved, a repeated request could not tell that it skips.
-  const hasRetries = options.state.topic(retryTopicOf(request.group)) !== null;
-  if (hasRetries) await skipRetries(options, first);
-  const plan = hasRetries ? planOf(options, request) : first;
-  await move(options, plan);
+  const hasRetries = context.state.topic(retryTopicOf(request.group)) !== null;
+  if (hasRetries) await skipRetries(context, turns, first);
+  const plan = hasRetries ? planOf(context, request) : first;
+  await move(context, sendingBack, plan);
   // What members gave back meanwhile.
-  await skipRetries(options, plan);
+  await skipRetries(context, turns, plan);
   return plan.resets;
 }
 
 function planOf(
-  { state, time }: ResetOffsetOptions,
+  { state, time }: GroupContext,
   { group, topic: name, queueId, to }: ResetOffsetRequest,
 ): Plan {
   checkGroupName(group);
@@ -78,7 +74,8 @@ function planOf(
 }
 
 async function move(
-  { state, proposer, sendingBack, time, wake, wakePulls }: ResetOffsetOptions,
+  { state, proposer, time, wake, wakePulls }: GroupContext,
+  sendingBack: SendBack,
   { group, topic: name, resets, ends }: Plan,
 ): Promise<void> {
   sendingBack.noteReset(group);

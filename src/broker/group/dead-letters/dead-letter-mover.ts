@@ -9,39 +9,21 @@ import { assert } from '../../../base/assert.ts';
 import type { Term } from '../../../base/units.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { DeathReason } from '../../../protocol/requests/dead-letters.ts';
-import type { Replica } from '../../../replica/replica.ts';
 import type {
   GroupConfig,
   HandleOutcome,
   InFlight,
   TopicConfig,
 } from '../../../store/state/derived-state.ts';
-import type { BrokerCounters } from '../../common/counters.ts';
 import { deadLetterOf } from '../../common/message-contents.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
-import { type MessageLocks, messageKey } from '../consume/message-locks.ts';
+import { messageKey } from '../consume/message-locks.ts';
 import { readMessage } from '../consume/message-reader.ts';
-import type { Background } from '../leader/background.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import { commandRecord, type Proposer } from '../leader/proposer.ts';
+import type { GroupContext } from '../context.ts';
+import { runInBackground } from '../leader/background.ts';
+import { commandRecord } from '../leader/proposer.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
-import type { Metadata } from '../metadata/metadata.ts';
 import { type DeliveryName, deliveryOf, hasSuccessor } from '../pop/in-flight.ts';
-import type { QueueAppender } from '../produce/queue-appender.ts';
-
-export interface DeadLetterMoverOptions {
-  readonly replica: Replica;
-  readonly time: LeaderTime;
-  readonly proposer: Proposer;
-  readonly appender: QueueAppender;
-  readonly metadata: Metadata;
-  readonly locks: MessageLocks;
-  readonly background: Background;
-  readonly counters: BrokerCounters;
-  readonly storeHost: string;
-  /** A message of the group and topic may be deliverable. */
-  readonly wake: (group: string, topic: string) => void;
-}
 
 export interface ExpiredDelivery {
   readonly group: GroupConfig;
@@ -65,15 +47,15 @@ const OUT_OF_ATTEMPTS: MoveConditions = {
 };
 
 export class DeadLetterMover {
-  readonly #options: DeadLetterMoverOptions;
+  readonly #context: GroupContext;
 
-  constructor(options: DeadLetterMoverOptions) {
-    this.#options = options;
+  constructor(context: GroupContext) {
+    this.#context = context;
   }
 
   /** On behalf of the holder of the delivery. */
   async move(name: DeliveryName, reason: DeathReason): Promise<HandleOutcome> {
-    const { locks, proposer, replica } = this.#options;
+    const { locks, proposer, replica } = this.#context;
     return locks.withLock(keyOf(name), async () => {
       const term = proposer.requireTerm();
       const held = deliveryOf(replica.state, name);
@@ -88,12 +70,12 @@ export class DeadLetterMover {
     { group, topic, queueId, inFlight }: ExpiredDelivery,
     { reason, mayMove, onMoved }: MoveConditions = OUT_OF_ATTEMPTS,
   ): void {
-    const { background, locks, proposer, replica, time } = this.#options;
+    const { locks, proposer, replica, time } = this.#context;
     const { queueOffset, deliveryId } = inFlight;
     const name = { group: group.group, topic: topic.topic, queueId, queueOffset, deliveryId };
     const release = locks.tryLock(keyOf(name));
     if (release === null) return;
-    background.run(async () => {
+    runInBackground(async () => {
       try {
         const term = proposer.requireTerm();
         const held = deliveryOf(replica.state, name);
@@ -114,7 +96,7 @@ export class DeadLetterMover {
     message: StoredMessage,
     { held, reason }: { readonly held: InFlight; readonly reason: DeathReason },
   ): Promise<HandleOutcome> {
-    const { appender, counters, metadata, replica, storeHost, wake } = this.#options;
+    const { appender, counters, metadata, replica, storeHost, wake } = this.#context;
     const { group, topic, queueId, queueOffset, deliveryId } = name;
     // A group that was deleted meanwhile has no settings: its letters go to the usual topic.
     const config = replica.state.group(group) ?? { group, deadLetterTopic: null };
@@ -143,7 +125,7 @@ export class DeadLetterMover {
 
   /** null when retention has taken the message. */
   async #read({ topic, queueId, queueOffset }: DeliveryName): Promise<StoredMessage | null> {
-    const { log, state } = this.#options.replica;
+    const { log, state } = this.#context.replica;
     const unit = state.queueUnit(topic, queueId, queueOffset);
     return unit === null ? null : readMessage(log, unit);
   }

@@ -13,7 +13,6 @@ import { assert } from '../../../base/assert.ts';
 import { PhysicalOffset, QueueOffset, type Term } from '../../../base/units.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import { messageIdOf, type StoredMessage } from '../../../protocol/message/message-record.ts';
-import type { Replica } from '../../../replica/replica.ts';
 import type { GroupConfig, QueueUnit } from '../../../store/state/derived-state.ts';
 import { replays } from '../../../store/state/tables/dead-letters/replay-table.ts';
 import {
@@ -29,33 +28,15 @@ import { type DeathInGroup, parseDeath } from '../../common/death.ts';
 import { DEAD_LETTERS } from '../../common/limits.ts';
 import { contentsOf, isOrderedType } from '../../common/message-contents.ts';
 import { checkGroupName, deadLetterTopicOf, groupOfReservedTopic } from '../../common/names.ts';
-import type { ReadableBodies } from '../../common/readable-bodies.ts';
-import { type MessageLocks, messageKey } from '../consume/message-locks.ts';
+import { messageKey } from '../consume/message-locks.ts';
 import { readMessage } from '../consume/message-reader.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import { commandRecord, type Proposer } from '../leader/proposer.ts';
+import type { GroupContext } from '../context.ts';
+import { commandRecord } from '../leader/proposer.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
-import type { RoomGate } from '../leader/room-gate.ts';
-import { groupNotFound, type Metadata } from '../metadata/metadata.ts';
-import type { QueueAppender } from '../produce/queue-appender.ts';
+import { groupNotFound } from '../metadata/metadata.ts';
 import type { SendMessage } from '../produce/send-message.ts';
 import type { PullTurns } from '../pull/pull-turns.ts';
 import { consumedTopicOf, formatDescent, originalOf } from '../pull/retry-copy.ts';
-
-export interface DeadLettersOptions {
-  readonly replica: Replica;
-  readonly bodies: ReadableBodies;
-  readonly proposer: Proposer;
-  readonly time: LeaderTime;
-  readonly locks: MessageLocks;
-  readonly appender: QueueAppender;
-  readonly metadata: Metadata;
-  readonly gate: RoomGate;
-  readonly storeHost: string;
-  readonly send: SendMessage;
-  readonly turns: PullTurns;
-  readonly wake: (group: string, topic: string) => void;
-}
 
 /** Dead letters lie in the first queue of their topic. */
 const QUEUE_ID = 0;
@@ -71,15 +52,19 @@ interface Letter {
 }
 
 export class DeadLetters {
-  readonly #options: DeadLettersOptions;
+  readonly #context: GroupContext;
+  readonly #send: SendMessage;
+  readonly #turns: PullTurns;
 
-  constructor(options: DeadLettersOptions) {
-    this.#options = options;
+  constructor(context: GroupContext, send: SendMessage, turns: PullTurns) {
+    this.#context = context;
+    this.#send = send;
+    this.#turns = turns;
   }
 
   /** @throws BrokerError groupNotFound, illegalGroup */
   async list({ group, from, countMax }: DeadLetterListRequest): Promise<DeadLetterPage> {
-    const { state } = this.#options.replica;
+    const { state } = this.#context.replica;
     const topic = deadLetterTopicOf(this.#groupNamed(group));
     const { min, next: end } = state.queueRange(topic, QUEUE_ID);
     const letters: DeadLetter[] = [];
@@ -113,7 +98,7 @@ export class DeadLetters {
     for (const offset of offsets) {
       const key = messageKey(group, topic, QUEUE_ID, offset);
       outcomes.push(
-        await this.#options.locks.withLock(key, () => this.#replay(topic, offset, order)),
+        await this.#context.locks.withLock(key, () => this.#replay(topic, offset, order)),
       );
     }
     return outcomes;
@@ -124,7 +109,7 @@ export class DeadLetters {
     offset: QueueOffset,
     order: DeadLetterReplayRequest,
   ): Promise<ReplayOutcome> {
-    const { proposer, time } = this.#options;
+    const { proposer, time } = this.#context;
     const term = proposer.requireTerm();
     const letter = await this.#read(topic, order.group, offset);
     if (letter === null) return 'gone';
@@ -143,7 +128,7 @@ export class DeadLetters {
     const { isTransactional, producerGroup, deliverAtMs, liteTopic, ...contents } = contentsOf(
       letter.message,
     );
-    await this.#options.send.copy(
+    await this.#send.copy(
       term,
       { ...contents, topic: order.copyTo },
       { kind: 'deadLetterCopied', ...note },
@@ -157,7 +142,7 @@ export class DeadLetters {
     group: string,
     note: ReplayNote,
   ): Promise<ReplayOutcome> {
-    return this.#options.turns.whileReceiving(group, () =>
+    return this.#turns.whileReceiving(group, () =>
       this.#redeliverInTurn(term, letter, group, note),
     );
   }
@@ -168,7 +153,7 @@ export class DeadLetters {
     group: string,
     note: ReplayNote,
   ): Promise<ReplayOutcome> {
-    const { proposer, replica, wake } = this.#options;
+    const { proposer, replica, wake } = this.#context;
     const topic = topicOfDeath(letter);
     const original = await this.#originalOf(letter, group, topic);
     if (replica.state.pulling.queues(group, topic).size > 0) {
@@ -196,7 +181,7 @@ export class DeadLetters {
     group: string,
     note: ReplayNote,
   ): Promise<void> {
-    const { appender, gate, metadata, storeHost } = this.#options;
+    const { appender, gate, metadata, storeHost } = this.#context;
     gate.requireRoom();
     const { topic } = await metadata.retryTopic(group);
     await appender.append(topic, 0, {
@@ -213,7 +198,7 @@ export class DeadLetters {
     group: string,
     topic: string,
   ): Promise<StoredMessage | null> {
-    const { replica } = this.#options;
+    const { replica } = this.#context;
     if (death?.topic === topic) {
       const unit = replica.state.queueUnit(topic, death.queueId, death.queueOffset);
       const found = unit === null ? null : await readMessage(replica.log, unit);
@@ -222,12 +207,12 @@ export class DeadLetters {
       if (death.clientId !== '') return null;
     }
     // What died was a copy, which is not what the group has to get again.
-    return originalOf(this.#options, { group, topic }, message);
+    return originalOf(this.#context, { group, topic }, message);
   }
 
   /** null: nothing is there, or it is no dead letter of the group. */
   async #read(topic: string, group: string, queueOffset: QueueOffset): Promise<Letter | null> {
-    const { log, state } = this.#options.replica;
+    const { log, state } = this.#context.replica;
     const unit = state.queueUnit(topic, QUEUE_ID, queueOffset);
     const message = unit === null ? null : await readMessage(log, unit);
     if (unit === null || message === null) return null;
@@ -250,14 +235,14 @@ export class DeadLetters {
   }
 
   #replayOf(topic: string, queueOffset: QueueOffset) {
-    const { state } = this.#options.replica;
+    const { state } = this.#context.replica;
     const topicNumber = state.topicNumber(topic);
     return state.rows(replays).get({ topicNumber, queueId: QUEUE_ID, queueOffset });
   }
 
   #groupNamed(group: string): GroupConfig {
     checkGroupName(group);
-    const config = this.#options.replica.state.group(group);
+    const config = this.#context.replica.state.group(group);
     if (config === null) throw groupNotFound(group);
     return config;
   }

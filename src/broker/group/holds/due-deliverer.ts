@@ -4,6 +4,7 @@
  *
  * A message that cannot be read here, because a sector rots, holds up no other one: it is tried again later.
  */
+
 import { readU64, viewOf } from '../../../base/bytes.ts';
 import { CorruptionError } from '../../../base/errors.ts';
 import type { Term } from '../../../base/units.ts';
@@ -14,29 +15,17 @@ import {
   queuedRecordOf,
   verifyBody,
 } from '../../../protocol/message/message-record.ts';
-import type { Replica } from '../../../replica/replica.ts';
 import { type CommitLog, EntriesGone } from '../../../store/log/commit-log.ts';
 import type { TopicConfig } from '../../../store/state/derived-state.ts';
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
-import type { BrokerCounters } from '../../common/counters.ts';
 import { HOLDS } from '../../common/limits.ts';
-import type { MessageLocks, ReleaseLock } from '../consume/message-locks.ts';
+import type { ReleaseLock } from '../consume/message-locks.ts';
+import type { GroupContext } from '../context.ts';
 import { isExpected } from '../leader/background.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import { commandRecord, type Proposer } from '../leader/proposer.ts';
-import type { QueueAppender } from '../produce/queue-appender.ts';
+import { commandRecord } from '../leader/proposer.ts';
 import { plainQueueOf } from '../produce/queue-choice.ts';
 import { holdKey } from './hold-key.ts';
 import { queueOfHeld } from './hold-records.ts';
-
-export interface DueDelivererOptions {
-  readonly replica: Replica;
-  readonly time: LeaderTime;
-  readonly proposer: Proposer;
-  readonly appender: QueueAppender;
-  readonly locks: MessageLocks;
-  readonly counters: BrokerCounters;
-}
 
 interface DueMessage {
   readonly hold: Hold;
@@ -44,16 +33,16 @@ interface DueMessage {
 }
 
 export class DueDeliverer {
-  readonly #options: DueDelivererOptions;
+  readonly #context: GroupContext;
   #nextQueue = 0;
 
-  constructor(options: DueDelivererOptions) {
-    this.#options = options;
+  constructor(context: GroupContext) {
+    this.#context = context;
   }
 
   /** Some of what is due in each topic. It has failed if no topic got on: one that is stuck slows no other. */
   async deliver(): Promise<'done' | 'failed'> {
-    const { replica, time } = this.#options;
+    const { replica, time } = this.#context;
     let outcome: 'done' | 'failed' = 'failed';
     for (const topic of replica.state.holds.topicsDue(HOLD_KIND.delivery, time.nowMs())) {
       try {
@@ -67,7 +56,7 @@ export class DueDeliverer {
 
   /** The first batch of which anything can be delivered. @returns false when there is none */
   async #deliverFirst(topic: string): Promise<boolean> {
-    const { replica, time } = this.#options;
+    const { replica, time } = this.#context;
     const nowMs = time.nowMs();
     // Ends: each batch lies behind the last one.
     for (let after: Hold | null = null; ; ) {
@@ -82,7 +71,7 @@ export class DueDeliverer {
 
   /** @returns false when nothing could be delivered */
   async #deliverOf(topic: string, due: readonly Hold[]): Promise<boolean> {
-    const { locks, proposer, replica } = this.#options;
+    const { locks, proposer, replica } = this.#context;
     const term = proposer.requireTerm();
     const releases: ReleaseLock[] = [];
     try {
@@ -130,7 +119,7 @@ export class DueDeliverer {
     queueId: number,
     due: readonly DueMessage[],
   ): Promise<void> {
-    const { appender, counters, time } = this.#options;
+    const { appender, counters, time } = this.#context;
     const { topic } = config;
     const holds = due.map(({ hold: { holdId } }) => ({ holdId }));
     const end = { kind: 'holdEnd', topic, holds, outcome: 'delivered', knownUntilMs: 0 } as const;
@@ -151,7 +140,7 @@ export class DueDeliverer {
 
   /** In the order of their times. */
   async #read(batch: readonly Hold[]): Promise<readonly DueMessage[]> {
-    const { log } = this.#options.replica;
+    const { log } = this.#context.replica;
     // In the order of the log, which then needs few reads.
     const places = [...batch].sort((a, b) => a.physicalOffset - b.physicalOffset);
     const reading = places.map(async (hold) => [hold, await readRecordOf(log, hold)] as const);

@@ -3,17 +3,14 @@
  * none while nothing waits.
  */
 
-import type { Clock, Timer } from '../../../io/clock.ts';
+import type { Timer } from '../../../io/clock.ts';
 import type { Pause } from '../../../protocol/admin/pause.ts';
-import type { DerivedState, RecordResult } from '../../../store/state/derived-state.ts';
+import type { RecordResult } from '../../../store/state/derived-state.ts';
 import type { HoldKind } from '../../../store/state/tables/holds/hold-table.ts';
 import { HOLDS } from '../../common/limits.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
+import type { GroupContext } from '../context.ts';
 
 export interface DueTimesOptions {
-  readonly state: DerivedState;
-  readonly clock: Clock;
-  readonly time: LeaderTime;
   readonly kind: HoldKind;
   /** Nothing is due while the group has this pause. */
   readonly pause: Pause;
@@ -30,13 +27,15 @@ const WAKING_RESULTS = new Set<RecordResult['kind']>([
 ]);
 
 export class DueTimes {
+  readonly #context: GroupContext;
   readonly #options: DueTimesOptions;
   #timer: Timer | null = null;
   #timerAtMs = Number.POSITIVE_INFINITY;
   #isLeading = false;
   #isWorking = false;
 
-  constructor(options: DueTimesOptions) {
+  constructor(context: GroupContext, options: DueTimesOptions) {
+    this.#context = context;
     this.#options = options;
   }
 
@@ -60,7 +59,8 @@ export class DueTimes {
   /** @param pauseMs at least so long */
   #sleep(pauseMs = 0): void {
     if (this.#isWorking || !this.#isLeading) return;
-    const { clock, kind, pause, state, time } = this.#options;
+    const { clock, state, time } = this.#context;
+    const { kind, pause } = this.#options;
     const earliestMs = state.admin.paused.includes(pause) ? null : state.holds.earliestMs(kind);
     if (earliestMs !== null && earliestMs >= this.#timerAtMs && pauseMs === 0) return;
     this.#cancel();
@@ -75,7 +75,8 @@ export class DueTimes {
   }
 
   #wake(): void {
-    const { kind, state, time, work } = this.#options;
+    const { state, time } = this.#context;
+    const { kind, work } = this.#options;
     if (state.holds.topicsDue(kind, time.nowMs()).length === 0) {
       this.#sleep();
       return;

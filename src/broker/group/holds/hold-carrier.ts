@@ -2,30 +2,21 @@
  * The log may lose its beginning although a message there waits for its time: the message is written again at the end,
  * and its hold says so. Its name stays, so a recall finds it.
  */
+
 import type { PhysicalOffset } from '../../../base/units.ts';
 import { writeStoreTimestamp } from '../../../protocol/message/message-record.ts';
-import type { Replica } from '../../../replica/replica.ts';
 import type { HoldOfTopic } from '../../../store/state/tables/holds/holds-view.ts';
 import { HOLDS } from '../../common/limits.ts';
-import type { MessageLocks, ReleaseLock } from '../consume/message-locks.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import { commandRecord, type EncodedRecord, type Proposer } from '../leader/proposer.ts';
-import type { QueueAppender } from '../produce/queue-appender.ts';
+import type { ReleaseLock } from '../consume/message-locks.ts';
+import type { GroupContext } from '../context.ts';
+import { commandRecord, type EncodedRecord } from '../leader/proposer.ts';
 import { holdKey } from './hold-key.ts';
 
-export interface HoldCarrierOptions {
-  readonly replica: Replica;
-  readonly proposer: Proposer;
-  readonly appender: QueueAppender;
-  readonly time: LeaderTime;
-  readonly locks: MessageLocks;
-}
-
 export class HoldCarrier {
-  readonly #options: HoldCarrierOptions;
+  readonly #context: GroupContext;
 
-  constructor(options: HoldCarrierOptions) {
-    this.#options = options;
+  constructor(context: GroupContext) {
+    this.#context = context;
   }
 
   /**
@@ -34,7 +25,7 @@ export class HoldCarrier {
    * @returns whether nothing is left there
    */
   async carryFrom(offset: PhysicalOffset): Promise<boolean> {
-    const { holds } = this.#options.replica.state;
+    const { holds } = this.#context.replica.state;
     let leftBytes: number = HOLDS.carriedSizeBytesMax;
     while (leftBytes > 0) {
       const found = holds.before(offset, HOLDS.batchCountMax);
@@ -49,7 +40,7 @@ export class HoldCarrier {
 
   /** Of one topic, what fits in one entry. */
   async #carry(found: readonly HoldOfTopic[]): Promise<number> {
-    const { appender, locks, proposer } = this.#options;
+    const { appender, locks, proposer } = this.#context;
     const term = proposer.requireTerm();
     const topic = found[0]?.topic ?? '';
     const releases: ReleaseLock[] = [];
@@ -75,12 +66,12 @@ export class HoldCarrier {
 
   /** Nothing, when it was delivered before it was locked. */
   async #recordsOf({ topic, holdId }: HoldOfTopic): Promise<readonly EncodedRecord[]> {
-    const { log, state } = this.#options.replica;
+    const { log, state } = this.#context.replica;
     const hold = state.holds.get(topic, holdId);
     if (hold === null) return [];
     const bytes = (await log.readRecord(hold.physicalOffset, hold.sizeBytes)).slice();
     // It is as old as its place: else the next look would carry it again.
-    writeStoreTimestamp(bytes, this.#options.time.nowMs());
+    writeStoreTimestamp(bytes, this.#context.time.nowMs());
     return [commandRecord({ kind: 'holdMove', topic, holdId }), { kind: 'message', bytes }];
   }
 }

@@ -3,32 +3,21 @@
  * hears OK can rely on it, also when the leader dies in the same moment: the outcome stays known for a while, and a
  * repeated recall gets it again.
  */
+
 import { assert } from '../../../base/assert.ts';
-import type { Replica } from '../../../replica/replica.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import type { BrokerCounters } from '../../common/counters.ts';
 import { HOLDS } from '../../common/limits.ts';
-import type { MessageLocks } from '../consume/message-locks.ts';
+import type { GroupContext } from '../context.ts';
 import { freshAnswer } from '../leader/fresh-answer.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import type { Proposer } from '../leader/proposer.ts';
 import { decodeHoldHandle, type HoldName } from './hold-handle.ts';
 import { holdKey } from './hold-key.ts';
 
 const RECALLED = 'recalled';
 
-export interface RecallMessageOptions {
-  readonly replica: Replica;
-  readonly proposer: Proposer;
-  readonly time: LeaderTime;
-  readonly locks: MessageLocks;
-  readonly counters: BrokerCounters;
-}
-
 /** @returns the id of the message, which nobody will get */
 export async function recallMessage(
-  options: RecallMessageOptions,
+  context: GroupContext,
   request: {
     readonly topic: string;
     readonly handle: string;
@@ -43,14 +32,14 @@ export async function recallMessage(
     );
   }
   const recalled = () =>
-    options.locks.withLock(holdKey(name), () => recall(options, name, request.isDryRun === true));
-  await freshAnswer(options.replica, recalled, ({ isNew }) => !isNew);
+    context.locks.withLock(holdKey(name), () => recall(context, name, request.isDryRun === true));
+  await freshAnswer(context.replica, recalled, ({ isNew }) => !isNew);
   return name.messageId;
 }
 
 /** @throws BrokerError when it is too late */
 async function recall(
-  { replica, proposer, time, counters }: RecallMessageOptions,
+  { replica, proposer, time, counters }: GroupContext,
   { topic, holdId, messageId }: HoldName,
   isDryRun: boolean,
 ): Promise<{ readonly isNew: boolean }> {

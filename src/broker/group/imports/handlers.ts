@@ -1,18 +1,18 @@
 /** The requests of `mq-raft import`. */
+import type { GroupOffsets } from '../consume/group-offsets.ts';
+import type { GroupContext } from '../context.ts';
 import { decided, type Handlers, read } from '../leader/handlers.ts';
-import { type ImportMessagesOptions, importMessages, progressOf } from './import-messages.ts';
-import { type ImportOffsetsOptions, importOffsets } from './import-offsets.ts';
+import { importMessages, progressOf } from './import-messages.ts';
+import { importOffsets } from './import-offsets.ts';
 
 type Kind = 'importMessages' | 'importOffsets' | 'importProgress';
 
-export function importHandlers(
-  options: ImportMessagesOptions & ImportOffsetsOptions,
-): Handlers<Kind> {
-  const { state } = options;
+export function importHandlers(context: GroupContext, offsets: GroupOffsets): Handlers<Kind> {
+  const { state } = context;
   return {
     importMessages: decided(async (request) => ({
       kind: 'messagesImported',
-      isStored: await importMessages(options, request),
+      isStored: await importMessages(context, request),
       progress: progressOf(state, request.topic),
     })),
     importProgress: read(({ topic }) => ({
@@ -21,7 +21,7 @@ export function importHandlers(
     })),
     importOffsets: read(async (request) => ({
       kind: 'offsetsImported',
-      queues: await importOffsets(options, request),
+      queues: await importOffsets(context, offsets, request),
     })),
   };
 }

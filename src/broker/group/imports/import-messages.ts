@@ -28,35 +28,21 @@ import { IMPORT_LIMITS } from '../../common/limits.ts';
 import { groupOfRetryTopic } from '../../common/names.ts';
 import { recordProblemOf } from '../../common/request-bounds.ts';
 import { queueOf } from '../consume/group-offsets.ts';
-import type { MessageLocks } from '../consume/message-locks.ts';
-import { commandRecord, type Proposer } from '../leader/proposer.ts';
-import type { RoomGate } from '../leader/room-gate.ts';
-import type { Metadata } from '../metadata/metadata.ts';
-import type { QueueAppender } from '../produce/queue-appender.ts';
-
-export interface ImportMessagesOptions {
-  readonly state: DerivedState;
-  readonly proposer: Proposer;
-  readonly appender: QueueAppender;
-  readonly metadata: Metadata;
-  readonly gate: RoomGate;
-  readonly locks: MessageLocks;
-  readonly storeHost: string;
-  readonly bodySizeBytesMax: number;
-}
+import type { GroupContext } from '../context.ts';
+import { commandRecord } from '../leader/proposer.ts';
 
 /** @returns whether they are stored; not when the progress is elsewhere than the request expects */
 export function importMessages(
-  options: ImportMessagesOptions,
+  context: GroupContext,
   request: ImportMessagesRequest,
 ): Promise<boolean> {
   const { topic, source, sourceQueueId } = request;
   const key = `import ${topic} ${sourceQueueId} ${source}`;
-  return options.locks.withLock(key, () => store(options, request));
+  return context.locks.withLock(key, () => store(context, request));
 }
 
 async function store(
-  { state, proposer, appender, metadata, gate, storeHost, bodySizeBytesMax }: ImportMessagesOptions,
+  { state, proposer, appender, metadata, gate, storeHost, bodySizeBytesMax }: GroupContext,
   request: ImportMessagesRequest,
 ): Promise<boolean> {
   const { topic, queueId, source, sourceQueueId, expected, sourceNext } = request;

@@ -4,25 +4,20 @@
  * Invariant: it passes over no message that it has not consumed there. Where messages of other producers lie between
  * those that were taken over, it begins at the first of them, and gets some messages once more.
  */
+
 import { QueueOffset } from '../../../base/units.ts';
-import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { AnswerTo, ImportOffsetsRequest, ImportProgress } from '../../common/broker-api.ts';
 import { checkGroupName } from '../../common/names.ts';
 import type { GroupOffsets } from '../consume/group-offsets.ts';
-import type { Proposer } from '../leader/proposer.ts';
+import type { GroupContext } from '../context.ts';
 import { groupNotFound } from '../metadata/metadata.ts';
 import { progressOf } from './import-messages.ts';
-
-export interface ImportOffsetsOptions {
-  readonly state: DerivedState;
-  readonly proposer: Proposer;
-  readonly offsets: GroupOffsets;
-}
 
 type MovedQueue = AnswerTo<ImportOffsetsRequest>['queues'][number];
 
 export async function importOffsets(
-  { state, proposer, offsets }: ImportOffsetsOptions,
+  { state, proposer }: GroupContext,
+  offsets: GroupOffsets,
   { group, topic, queues }: ImportOffsetsRequest,
 ): Promise<readonly MovedQueue[]> {
   checkGroupName(group);

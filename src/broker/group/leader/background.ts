@@ -16,12 +16,10 @@ export function isExpected(error: unknown): boolean {
   );
 }
 
-export class Background {
-  /** Never rejects for what is expected; its proposals end at the latest when the replica closes. */
-  run(act: () => Promise<void>): void {
-    // A rejection stays unhandled on purpose: the runtime ends this program.
-    void guarded(act);
-  }
+/** Its proposals end at the latest when the replica closes. */
+export function runInBackground(act: () => Promise<void>): void {
+  // A rejection stays unhandled on purpose: it ends the process.
+  void guarded(act);
 }
 
 async function guarded(act: () => Promise<void>): Promise<void> {

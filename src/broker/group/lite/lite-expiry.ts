@@ -4,8 +4,8 @@
  *
  * What a consumer holds at the moment keeps its lite topic.
  */
+
 import type { QueueOffset } from '../../../base/units.ts';
-import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/tables/commands.ts';
 import { liteExpiries } from '../../../store/state/tables/lite/lite-choices.ts';
 import {
@@ -16,27 +16,19 @@ import {
 import { LITE_LIMITS as LIMITS } from '../../common/limits.ts';
 import { topicOfLiteHome } from '../../common/names.ts';
 import { firstStoredFrom } from '../consume/reset-offset.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import { commandRecord, type Proposer } from '../leader/proposer.ts';
-
-export interface LiteExpiryOptions {
-  readonly state: DerivedState;
-  readonly time: LeaderTime;
-  readonly proposer: Proposer;
-  /** The group has looked at every message of the topic when it settles. */
-  readonly passAll: (group: string, home: string) => Promise<void>;
-}
+import type { GroupContext } from '../context.ts';
+import { commandRecord } from '../leader/proposer.ts';
 
 export class LiteExpiry {
-  readonly #options: LiteExpiryOptions;
+  readonly #context: GroupContext;
 
-  constructor(options: LiteExpiryOptions) {
-    this.#options = options;
+  constructor(context: GroupContext) {
+    this.#context = context;
   }
 
   /** Looks at the next lite topics by name, as many as one sweep does. */
   async lookAt(home: string, fromName: string): Promise<void> {
-    const { passAll, proposer, state } = this.#options;
+    const { passAll, proposer, state } = this.#context;
     const rows = state.rows(liteGroups).rows({ topicNumber: state.topicNumber(home) });
     const groups = [...rows].flatMap(({ group }) => (state.group(group) === null ? [] : group));
     const { min } = state.queueRange(home, LITE_QUEUE_ID);
@@ -55,7 +47,7 @@ export class LiteExpiry {
 
   /** Messages from there on are young. */
   #quietFrom(home: string): { readonly queueOffset: QueueOffset; readonly isChosen: boolean } {
-    const { state, time } = this.#options;
+    const { state, time } = this.#context;
     const topicNumber = state.topicNumber(topicOfLiteHome(home) ?? '');
     const chosenMs = state.rows(liteExpiries).get({ topicNumber })?.expiryMs;
     const beforeMs = time.nowMs() - (chosenMs ?? LIMITS.unwantedMsMax);
@@ -64,7 +56,7 @@ export class LiteExpiry {
   }
 
   #movesOf(home: string, fromName: string, groups: readonly string[]): readonly Command[] {
-    const { state } = this.#options;
+    const { state } = this.#context;
     const { queueOffset, isChosen } = this.#quietFrom(home);
     const topicNumber = state.topicNumber(home);
     const moves: Command[] = [];
@@ -84,7 +76,7 @@ export class LiteExpiry {
 
   /** The group has messages of it to consume, and no consumer holds one. */
   #isWaiting(group: string, home: string, orderKey: number): boolean {
-    const { state, time } = this.#options;
+    const { state, time } = this.#context;
     const { deliveries, order } = state.heldOf(group, home, LITE_QUEUE_ID);
     const inFlight = order.inFlight(orderKey);
     const nowMs = time.nowMs();

@@ -2,8 +2,8 @@
  * What nobody uses any more: consumers of lite topics that are gone, and lite topics without messages and subscribers.
  * A lite topic is there as long as the log has a message of it.
  */
-import type { Clock, Timer } from '../../../io/clock.ts';
-import type { DerivedState } from '../../../store/state/derived-state.ts';
+
+import type { Timer } from '../../../io/clock.ts';
 import {
   LITE_QUEUE_ID,
   liteClients,
@@ -11,9 +11,8 @@ import {
 } from '../../../store/state/tables/lite/lite-topics.ts';
 import { LITE_LIMITS as LIMITS } from '../../common/limits.ts';
 import { isLiteHome } from '../../common/names.ts';
-import type { ClientTable } from '../consume/clients.ts';
-import type { Background } from '../leader/background.ts';
-import type { Proposer } from '../leader/proposer.ts';
+import type { GroupContext } from '../context.ts';
+import { runInBackground } from '../leader/background.ts';
 import type { LiteExpiry } from './lite-expiry.ts';
 import type { LiteUses } from './lite-uses.ts';
 
@@ -25,11 +24,6 @@ export interface LiteClient {
 }
 
 export interface LiteKeeperOptions {
-  readonly state: DerivedState;
-  readonly clock: Clock;
-  readonly proposer: Proposer;
-  readonly clients: ClientTable;
-  readonly background: Background;
   readonly uses: LiteUses;
   readonly expiry: Pick<LiteExpiry, 'lookAt'>;
   /** Ends its subscriptions. */
@@ -37,6 +31,7 @@ export interface LiteKeeperOptions {
 }
 
 export class LiteKeeper {
+  readonly #context: GroupContext;
   readonly #options: LiteKeeperOptions;
   #timer: Timer | null = null;
   #isSweeping = false;
@@ -45,14 +40,15 @@ export class LiteKeeper {
   /** By home: where the next sweep goes on. */
   readonly #nextOf = new Map<string, string>();
 
-  constructor(options: LiteKeeperOptions) {
+  constructor(context: GroupContext, options: LiteKeeperOptions) {
+    this.#context = context;
     this.#options = options;
   }
 
   /** While this node leads. */
   start(): void {
     this.#timer?.cancel();
-    this.#timer = this.#options.clock.setTimer(LIMITS.sweepPeriodMs, () => {
+    this.#timer = this.#context.clock.setTimer(LIMITS.sweepPeriodMs, () => {
       this.sweep();
       this.start();
     });
@@ -66,11 +62,11 @@ export class LiteKeeper {
   }
 
   sweep(): void {
-    const { background, state } = this.#options;
+    const { state } = this.#context;
     const homes = state.topics().filter(({ topic }) => isLiteHome(topic));
     if (this.#isSweeping || homes.length === 0) return;
     this.#isSweeping = true;
-    background.run(async () => {
+    runInBackground(async () => {
       try {
         await this.#endSilent(homes.map(({ topic }) => topic));
         if (state.admin.paused.includes('deletion')) return;
@@ -86,7 +82,8 @@ export class LiteKeeper {
   }
 
   async #endSilent(homes: readonly string[]): Promise<void> {
-    const { clients, leave, state } = this.#options;
+    const { clients, state } = this.#context;
+    const { leave } = this.#options;
     const silent: LiteClient[] = homes.flatMap((home) => {
       const rows = state.rows(liteClients).rows({ topicNumber: state.topicNumber(home) });
       return [...rows]
@@ -99,7 +96,8 @@ export class LiteKeeper {
   }
 
   async #forgetUnused(home: string): Promise<void> {
-    const { proposer, state, uses } = this.#options;
+    const { proposer, state } = this.#context;
+    const { uses } = this.#options;
     const names = this.#unusedOf(home);
     if (names.length === 0 || state.topic(home) === null) return;
     await uses.forget(home, async () => {
@@ -110,7 +108,8 @@ export class LiteKeeper {
 
   /** Among the next ones of the topic. */
   #unusedOf(home: string): readonly { readonly liteTopic: string }[] {
-    const { state, uses } = this.#options;
+    const { state } = this.#context;
+    const { uses } = this.#options;
     const { min } = state.queueRange(home, LITE_QUEUE_ID);
     const topicNumber = state.topicNumber(home);
     const from = { topicNumber, liteTopic: this.#nextOf.get(home) ?? '' };

@@ -8,9 +8,7 @@
 
 import { assert } from '../../../base/assert.ts';
 import type { QueueOffset } from '../../../base/units.ts';
-import type { Clock } from '../../../io/clock.ts';
 import { MESSAGE_TYPES } from '../../../protocol/message/message-types.ts';
-import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { LruCache } from '../../../store/state/kv/lru-cache.ts';
 import {
   LITE_ORDER_KEY_MAX,
@@ -39,53 +37,31 @@ import {
   liteHomeOf,
 } from '../../common/names.ts';
 import type { LiteLosses } from '../../front/sessions/lite-losses.ts';
-import type { ClientTable } from '../consume/clients.ts';
-import type { Subscribers } from '../consume/subscribers.ts';
-import type { Background } from '../leader/background.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import type { Proposer } from '../leader/proposer.ts';
-import type { Metadata } from '../metadata/metadata.ts';
+import type { GroupContext, LeaderTask } from '../context.ts';
+import { runInBackground } from '../leader/background.ts';
 import { checkType } from '../produce/message-type.ts';
 import { checkWritable } from '../produce/send-message.ts';
 import { checkSend } from '../produce/send-validation.ts';
-import type { GroupNodes } from '../transactions/group-nodes.ts';
 import { liteChangeOf } from './lite-change.ts';
 import { LiteExpiry } from './lite-expiry.ts';
 import { type LiteClient, LiteKeeper } from './lite-keeper.ts';
 import { placeInHome } from './lite-place.ts';
 import { LiteUses } from './lite-uses.ts';
 
-export interface LiteTopicsOptions {
-  readonly state: DerivedState;
-  readonly clock: Clock;
-  readonly background: Background;
-  readonly proposer: Proposer;
-  readonly time: LeaderTime;
-  readonly metadata: Metadata;
-  readonly clients: ClientTable;
-  readonly subscribers: Subscribers;
-  readonly wake: (group: string, topic: string) => void;
-  /** The group has looked at every message of the topic when it settles. */
-  readonly passAll: (group: string, home: string) => Promise<void>;
+export class LiteTopics implements LeaderTask {
+  readonly #context: GroupContext;
   readonly losses: LiteLosses;
-  readonly nodes: GroupNodes;
-}
-
-export class LiteTopics {
-  readonly losses: LiteLosses;
-  readonly #options: LiteTopicsOptions;
   readonly #uses = new LiteUses();
   readonly #keeper: LiteKeeper;
   /** By home, group and client: numbers of the lite topics that it subscribes to. */
   readonly #orderKeys = new LruCache<string, ReadonlySet<number>>(LIMITS.clientsKnownMax);
 
-  constructor(options: LiteTopicsOptions) {
-    this.#options = options;
-    this.losses = options.losses;
-    this.#keeper = new LiteKeeper({
-      ...options,
+  constructor(context: GroupContext, losses: LiteLosses) {
+    this.#context = context;
+    this.losses = losses;
+    this.#keeper = new LiteKeeper(context, {
       uses: this.#uses,
-      expiry: new LiteExpiry(options),
+      expiry: new LiteExpiry(context),
       leave: (client) => this.#leave(client),
     });
   }
@@ -109,7 +85,7 @@ export class LiteTopics {
     const liteTopic = first?.liteTopic;
     if (first === undefined || liteTopic === undefined) return send(request);
     if (isLiteHome(first.topic)) throw isOfLiteTopics(first.topic);
-    const { metadata } = this.#options;
+    const { metadata } = this.#context;
     const topic = checkSend(request);
     const config = await metadata.topicForSend(topic);
     checkWritable(config);
@@ -124,7 +100,7 @@ export class LiteTopics {
 
   /** Consumers of lite topics name the topic itself, and poll its home. */
   async pollOf(request: ReceiveRequest): Promise<ReceiveRequest> {
-    const { metadata, state } = this.#options;
+    const { metadata, state } = this.#context;
     const { clientId, group, topic } = request;
     const topicNumber = state.topicNumber(liteHomeOf(topic));
     const isKnown = () => state.rows(liteClients).get({ topicNumber, group, clientId }) !== null;
@@ -136,7 +112,7 @@ export class LiteTopics {
   /** null: everything, in a poll of another consumer. */
   orderKeysFor({ topic, group, clientId, isLite }: ReceiveRequest): ReadonlySet<number> | null {
     if (isLite !== true) return null;
-    const { state } = this.#options;
+    const { state } = this.#context;
     const subscriber = { topicNumber: state.topicNumber(topic), group, clientId };
     const key = keyOf(subscriber);
     const known = this.#orderKeys.get(key);
@@ -154,7 +130,7 @@ export class LiteTopics {
 
   /** @returns false when everything was so already */
   async sync(request: LiteSyncRequest): Promise<boolean> {
-    const { clients, metadata } = this.#options;
+    const { clients, metadata } = this.#context;
     const { clientId, group, topic, action } = request;
     checkTopicName(topic);
     checkGroupName(group);
@@ -164,13 +140,13 @@ export class LiteTopics {
     checkType(await metadata.topicForSend(topic), MESSAGE_TYPES.lite);
     await metadata.groupForReceive(group);
     const home = await metadata.liteHome(topic);
-    await this.#options.subscribers.share(group, home);
+    await this.#context.subscribers.share(group, home);
     return this.#uses.use(home, request.liteTopics, () => this.#change(home, request));
   }
 
   /** The consumer is no more. @returns false when it was not known */
   async #leave({ home: topic, group, clientId }: LiteClient): Promise<boolean> {
-    const { proposer, state } = this.#options;
+    const { proposer, state } = this.#context;
     const subscriber = { topicNumber: state.topicNumber(topic), group, clientId };
     if (state.rows(liteClients).get(subscriber) === null) return false;
     const names = { topic, group, clientId, added: [], removed: [] };
@@ -182,7 +158,7 @@ export class LiteTopics {
   }
 
   async #change(home: string, request: LiteSyncRequest): Promise<boolean> {
-    const { proposer, state, wake } = this.#options;
+    const { proposer, state, wake } = this.#context;
     const { clientId, group, from } = request;
     // Before it subscribes: it would get messages that it does not want.
     if (from !== null) await this.#move(home, request, from);
@@ -216,7 +192,7 @@ export class LiteTopics {
   }
 
   async #move(home: string, { group, liteTopics: names }: LiteSyncRequest, from: LitePlace) {
-    const { passAll, proposer, state } = this.#options;
+    const { passAll, proposer, state } = this.#context;
     // A group has a place in a lite topic only behind what it has looked at.
     await passAll(group, home);
     for (const liteTopic of names) {
@@ -228,12 +204,12 @@ export class LiteTopics {
 
   /** Another consumer of its group has taken the lite topic from the client. */
   #tellLoss(loss: Omit<LiteLostRequest, 'kind'>): void {
-    const { background, nodes } = this.#options;
-    background.run(() => this.losses.tell(nodes, { kind: 'liteLost', ...loss }));
+    const { nodes } = this.#context;
+    runInBackground(() => this.losses.tell(nodes, { kind: 'liteLost', ...loss }));
   }
 
   async #begin(home: string, liteTopic: string): Promise<void> {
-    const { proposer, state } = this.#options;
+    const { proposer, state } = this.#context;
     const topicNumber = state.topicNumber(home);
     if (state.rows(liteTopics).get({ topicNumber, liteTopic }) !== null) return;
     this.#checkRoom(home, home, [liteTopic], 0);
@@ -242,7 +218,7 @@ export class LiteTopics {
   }
 
   #checkRoom(home: string, topic: string, added: readonly string[], ownCount: number): void {
-    const { state } = this.#options;
+    const { state } = this.#context;
     const topicNumber = state.topicNumber(home);
     const counts = state.rows(liteCounts).get({ topicNumber }) ?? NO_COUNTS;
     const known = state.rows(liteTopics);

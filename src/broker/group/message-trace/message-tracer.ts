@@ -2,15 +2,14 @@
  * The history of a message. Every delivery and acknowledgement is a command in the log, so nothing is recorded for
  * traces: a trace reads the log from the message on, one bounded page per request.
  */
+
 import { assert } from '../../../base/assert.ts';
 import { viewOf } from '../../../base/bytes.ts';
 import { advance, LogIndex, PhysicalOffset } from '../../../base/units.ts';
-import type { Clock } from '../../../io/clock.ts';
 import { recordPlaceAt } from '../../../protocol/log/records.ts';
 import { messageIndexFieldsAt } from '../../../protocol/message/message-index-fields.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
-import type { Replica } from '../../../replica/replica.ts';
 import { EntriesGone, type StoredEntry } from '../../../store/log/commit-log.ts';
 import { COMMANDS } from '../../../store/state/tables/commands.ts';
 import {
@@ -20,6 +19,7 @@ import {
   type TraceCursor,
   type TraceEvent,
 } from '../../common/broker-api.ts';
+import type { GroupContext } from '../context.ts';
 import { isHeld } from '../holds/hold-records.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
@@ -29,17 +29,12 @@ import { CommandEvents } from './command-events.ts';
 import { copiesOf, eventsOfCopies } from './copies.ts';
 import { TRACE_LIMITS as LIMITS } from './limits.ts';
 
-export interface TracerOptions {
-  readonly replica: Pick<Replica, 'log' | 'state'>;
-  readonly clock: Clock;
-}
-
 type Page = Omit<AnswerTo<MessageTraceRequest>, 'kind'>;
 
 const PAST_THE_LOG = PhysicalOffset(Number.MAX_SAFE_INTEGER);
 const NO_MESSAGE: Page = { events: [], groups: [], isPurged: false, scannedBytes: 0, next: null };
 
-export function traceHandlers(options: TracerOptions): Handlers<'messageTrace'> {
+export function traceHandlers(context: GroupContext): Handlers<'messageTrace'> {
   let runningCount = 0;
   return {
     messageTrace: read(async (request) => {
@@ -48,7 +43,7 @@ export function traceHandlers(options: TracerOptions): Handlers<'messageTrace'> 
       }
       runningCount++;
       try {
-        return { kind: 'messageTraced', ...(await pageOf(options, request)) };
+        return { kind: 'messageTraced', ...(await pageOf(context, request)) };
       } catch (error) {
         if (!(error instanceof EntriesGone)) throw error;
         throw new BrokerError('busy', 'Retention removed the log being traced. Try again.');
@@ -59,17 +54,17 @@ export function traceHandlers(options: TracerOptions): Handlers<'messageTrace'> 
   };
 }
 
-async function pageOf(options: TracerOptions, request: MessageTraceRequest): Promise<Page> {
-  const { state } = options.replica;
+async function pageOf(context: GroupContext, request: MessageTraceRequest): Promise<Page> {
+  const { state } = context.replica;
   if (state.topic(request.topic) === null) throw topicNotFound(request.topic);
-  const copies = await copiesOf(options.replica, request);
+  const copies = await copiesOf(context.replica, request);
   const [first] = copies;
   if (first === undefined) return NO_MESSAGE;
   const known = eventsOfCopies(copies);
-  const cursor = request.cursor ?? (await startOf(options, first, request.fromMs ?? 0));
+  const cursor = request.cursor ?? (await startOf(context, first, request.fromMs ?? 0));
   const commands = new CommandEvents(state, copies, cursor);
-  const { scannedBytes, index } = await scan(options, commands, cursor.index);
-  const found = commands.events.filter((event) => !isPartOfDeath(options, event, known));
+  const { scannedBytes, index } = await scan(context, commands, cursor.index);
+  const found = commands.events.filter((event) => !isPartOfDeath(context, event, known));
   const events = request.cursor === undefined ? [...known, ...found] : found;
   const queued = copies.findLast((copy) => copy.topic === first.topic && !isHeld(copy));
   const isGone = queued !== undefined && isPurged(state, queued);
@@ -84,7 +79,7 @@ async function pageOf(options: TracerOptions, request: MessageTraceRequest): Pro
 
 /** The entry that stores a dead letter also acknowledges the original. No consumer did that. */
 function isPartOfDeath(
-  { replica: { log } }: TracerOptions,
+  { replica: { log } }: GroupContext,
   ack: TraceEvent,
   known: readonly TraceEvent[],
 ): boolean {
@@ -96,7 +91,7 @@ function isPartOfDeath(
 
 /** The entry of the message, or, by binary search, the one after the last message stored before `fromMs`. */
 async function startOf(
-  { replica: { log, state } }: TracerOptions,
+  { replica: { log, state } }: GroupContext,
   first: StoredMessage,
   fromMs: number,
 ): Promise<TraceCursor> {
@@ -117,7 +112,7 @@ async function startOf(
 
 /** @returns the index to continue at; null at the end of the log */
 async function scan(
-  { clock, replica: { log, state } }: TracerOptions,
+  { clock, replica: { log, state } }: GroupContext,
   commands: CommandEvents,
   from: LogIndex,
 ) {

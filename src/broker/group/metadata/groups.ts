@@ -1,8 +1,7 @@
 /** Consumer groups by command: put, change, delete and describe. */
 
 import { assert } from '../../../base/assert.ts';
-import type { Clock } from '../../../io/clock.ts';
-import type { DerivedState, GroupConfig } from '../../../store/state/derived-state.ts';
+import type { GroupConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/tables/commands.ts';
 import { exclusiveGroups } from '../../../store/state/tables/lite/lite-choices.ts';
 import {
@@ -19,35 +18,23 @@ import {
   retryTopicOf,
 } from '../../common/names.ts';
 import { forEachInSlices } from '../../common/slices.ts';
-import type { MessageLocks } from '../consume/message-locks.ts';
-import { commandRecord, type Proposer } from '../leader/proposer.ts';
-import type { RoomGate } from '../leader/room-gate.ts';
+import type { GroupContext } from '../context.ts';
+import { commandRecord } from '../leader/proposer.ts';
 import { describeGroup, describeQueues } from './group-description.ts';
 import { topicsConsumedBy } from './group-topics.ts';
-import { groupNotFound, type Metadata } from './metadata.ts';
+import { groupNotFound } from './metadata.ts';
 import type { Topics } from './topics.ts';
 
-export interface GroupsOptions {
-  readonly state: DerivedState;
-  readonly clock: Clock;
-  readonly proposer: Proposer;
-  readonly metadata: Metadata;
-  readonly gate: RoomGate;
-  readonly locks: MessageLocks;
-  /** Consumers of the group that are there now, by client id. */
-  readonly consumersOf: (group: string) => readonly string[];
-}
-
 export class Groups {
-  readonly #options: GroupsOptions;
+  readonly #context: GroupContext;
 
-  constructor(options: GroupsOptions) {
-    this.#options = options;
+  constructor(context: GroupContext) {
+    this.#context = context;
   }
 
   /** @returns whether it is new */
   async put(group: string, maxAttempts: number): Promise<boolean> {
-    const { proposer, metadata, gate } = this.#options;
+    const { proposer, metadata, gate } = this.#context;
     checkGroupName(group);
     checkMaxAttempts(maxAttempts);
     gate.requireRoom();
@@ -62,8 +49,8 @@ export class Groups {
     const { group } = change;
     checkChange(change);
     // Two changes of one group at once: the second one keeps what the first one has set.
-    return this.#options.locks.withLock(group, async () => {
-      const { gate, proposer, state } = this.#options;
+    return this.#context.locks.withLock(group, async () => {
+      const { gate, proposer, state } = this.#context;
       const term = proposer.requireTerm();
       const before = state.group(group);
       if (before === null && !change.mayCreate) throw groupNotFound(group);
@@ -85,10 +72,10 @@ export class Groups {
     topics: Pick<Topics, 'delete'>,
   ): Promise<boolean> {
     checkGroupName(group);
-    return this.#options.locks.withLock(group, async () => {
+    return this.#context.locks.withLock(group, async () => {
       this.#requireNoConsumer(group);
       if (withTopics) for (const topic of this.#ownTopics(group)) await topics.delete(topic);
-      const { proposer, state } = this.#options;
+      const { proposer, state } = this.#context;
       const isNothingLeft = !withOffsets || state.topicsOf(group).length === 0;
       if (state.group(group) === null && isNothingLeft) return false;
       const command = { kind: 'groupDelete', group, withOffsets } as const;
@@ -100,7 +87,7 @@ export class Groups {
 
   /** They would go on, make the group anew and consume everything again. */
   #requireNoConsumer(group: string): void {
-    const clientIds = this.#options.consumersOf(group);
+    const clientIds = this.#context.consumersOf(group);
     const [first] = clientIds;
     if (first === undefined) return;
     const others = clientIds.length === 1 ? '' : ` and ${clientIds.length - 1} more`;
@@ -112,7 +99,7 @@ export class Groups {
 
   #ownTopics(group: string): readonly string[] {
     const letters = deadLetterTopicOf({ group, deadLetterTopic: null });
-    const isShared = this.#options.state
+    const isShared = this.#context.state
       .groups()
       .some((other) => other.group !== group && deadLetterTopicOf(other) === letters);
     return [retryTopicOf(group), ...(isShared ? [] : [letters])];
@@ -120,7 +107,7 @@ export class Groups {
 
   #commandsFor(change: GroupChangeRequest, before: GroupConfig | null): readonly Command[] {
     const { group, maxAttempts = before?.maxAttempts ?? DEFAULT_MAX_ATTEMPTS } = change;
-    const put = this.#options.metadata.groupPut(group, maxAttempts);
+    const put = this.#context.metadata.groupPut(group, maxAttempts);
     const had = {
       firstDelayMs: before?.retry?.firstMs ?? 0,
       lastDelayMs: before?.retry?.lastMs ?? 0,
@@ -146,12 +133,12 @@ export class Groups {
   }
 
   #isExclusive(group: string): boolean {
-    return this.#options.state.rows(exclusiveGroups).get({ group }) !== null;
+    return this.#context.state.rows(exclusiveGroups).get({ group }) !== null;
   }
 
   #checkDeadLetterTopic(group: string, topic: string): void {
     checkTopicName(topic);
-    if (!topicsConsumedBy(this.#options.state, group).includes(topic)) return;
+    if (!topicsConsumedBy(this.#context.state, group).includes(topic)) return;
     throw new BrokerError(
       'badRequest',
       `Group "${group}" consumes topic "${topic}": its dead letters would come back to it. Choose another topic for them.`,
@@ -161,7 +148,7 @@ export class Groups {
   /** @throws BrokerError groupNotFound, illegalGroup */
   async describe(group: string): Promise<GroupDescription> {
     checkGroupName(group);
-    const { clock, state } = this.#options;
+    const { clock, state } = this.#context;
     const config = state.group(group);
     if (config === null) throw groupNotFound(group);
     const queues: GroupDescription['queues'][] = [];
@@ -173,7 +160,7 @@ export class Groups {
 
   /** By name, without their queues. */
   async list(): Promise<readonly GroupDescription[]> {
-    const { clock, state } = this.#options;
+    const { clock, state } = this.#context;
     const groups: GroupDescription[] = [];
     await forEachInSlices(clock, state.groups(), (config) => {
       groups.push(describeGroup(state, config));
@@ -187,7 +174,7 @@ export class Groups {
     readonly group: GroupDescription;
   } {
     checkChange(change);
-    const { clock, state } = this.#options;
+    const { clock, state } = this.#context;
     const { group, isExclusive = this.#isExclusive(group) } = change;
     const before = state.group(group);
     if (before === null && !change.mayCreate) throw groupNotFound(group);

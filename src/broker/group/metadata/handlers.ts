@@ -1,9 +1,10 @@
 /** The requests about topics and consumer groups. */
 
-import { type RouteOptions, routeOf } from '../../cluster/topic-route.ts';
+import { routeOf } from '../../cluster/topic-route.ts';
+import type { GroupContext } from '../context.ts';
 import { changed, decided, type Handlers, read } from '../leader/handlers.ts';
-import { Groups, type GroupsOptions } from './groups.ts';
-import { Topics, type TopicsOptions } from './topics.ts';
+import { Groups } from './groups.ts';
+import { Topics } from './topics.ts';
 
 type GroupKind = 'groupPut' | 'groupChange' | 'groupDelete' | 'groupDescribe' | 'groupList';
 type TopicKind =
@@ -15,9 +16,9 @@ type TopicKind =
   | 'topicList';
 
 export function metadataHandlers(
-  options: TopicsOptions & GroupsOptions & RouteOptions,
+  context: GroupContext,
 ): Handlers<TopicKind | GroupKind | 'topicRoute'> {
-  const [topics, groups] = [new Topics(options), new Groups(options)];
+  const [topics, groups] = [new Topics(context), new Groups(context)];
   return {
     topicPut: changed(
       async ({ topic, queueCount }) => ({
@@ -42,7 +43,7 @@ export function metadataHandlers(
       ({ existed }) => existed,
     ),
     topicDescribe: read(({ topic }) => ({ kind: 'topic', topic: topics.describe(topic) })),
-    topicRoute: decided(({ topic }) => ({ kind: 'topicRoute', route: routeOf(options, topic) })),
+    topicRoute: decided(({ topic }) => ({ kind: 'topicRoute', route: routeOf(context, topic) })),
     topicList: read(async () => ({ kind: 'topicList', topics: await topics.list() })),
     groupPut: changed(
       async ({ group, maxAttempts }) => ({

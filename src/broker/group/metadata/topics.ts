@@ -2,7 +2,6 @@
 
 import { assert } from '../../../base/assert.ts';
 import { QueueOffset } from '../../../base/units.ts';
-import type { Clock } from '../../../io/clock.ts';
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/tables/commands.ts';
 import { FORMER_QUEUES_LEVEL } from '../../../store/state/tables/consumers/former-queues.ts';
@@ -14,39 +13,23 @@ import {
   type TopicChangeRequest,
   type TopicDescription,
 } from '../../common/broker-api.ts';
-import type { BrokerCounters } from '../../common/counters.ts';
 import { DEFAULT_QUEUE_COUNT, LITE_LIMITS, METADATA_LIMITS } from '../../common/limits.ts';
 import { checkTopicName, liteHomeOf } from '../../common/names.ts';
-import type { MessageLocks } from '../consume/message-locks.ts';
-import { commandRecord, type Proposer } from '../leader/proposer.ts';
-import type { RoomGate } from '../leader/room-gate.ts';
+import type { GroupContext } from '../context.ts';
+import { commandRecord } from '../leader/proposer.ts';
 import { acceptedTypes, chosenTypes, isClassicExempt } from '../produce/message-type.ts';
-import type { QueueAppender } from '../produce/queue-appender.ts';
-import { type Metadata, PERMISSION, topicNotFound } from './metadata.ts';
-
-export interface TopicsOptions {
-  readonly state: DerivedState;
-  readonly proposer: Proposer;
-  readonly appender: QueueAppender;
-  readonly metadata: Metadata;
-  readonly gate: RoomGate;
-  readonly clock: Clock;
-  readonly counters: BrokerCounters;
-  readonly locks: MessageLocks;
-  readonly refusePolls: (topic: string) => void;
-  readonly wakePulls: (topic: string) => void;
-}
+import { PERMISSION, topicNotFound } from './metadata.ts';
 
 export class Topics {
-  readonly #options: TopicsOptions;
+  readonly #context: GroupContext;
 
-  constructor(options: TopicsOptions) {
-    this.#options = options;
+  constructor(context: GroupContext) {
+    this.#context = context;
   }
 
   /** @returns whether it is new */
   async put(topic: string, queueCount: number): Promise<boolean> {
-    const { proposer, metadata, gate } = this.#options;
+    const { proposer, metadata, gate } = this.#context;
     checkTopicName(topic);
     this.#checkQueueCount(topic, queueCount);
     gate.requireRoom();
@@ -60,7 +43,7 @@ export class Topics {
    * @returns whether the topic is new
    */
   change(change: TopicChangeRequest): Promise<boolean> {
-    const { state, proposer, gate, refusePolls, wakePulls } = this.#options;
+    const { state, proposer, gate, refusePolls, wakePulls } = this.#context;
     const { topic, permission } = change;
     checkTopicName(topic);
     return this.#serialized(topic, async () => {
@@ -82,7 +65,7 @@ export class Topics {
   preview(change: TopicChangeRequest): TopicDescription {
     checkTopicName(change.topic);
     // Before the topic is required, so that the settings of a new one are validated too.
-    const commands = this.#commandsFor(change, this.#options.state.topic(change.topic));
+    const commands = this.#commandsFor(change, this.#context.state.topic(change.topic));
     const {
       liteExpiryMs: expiryNowMs,
       maxRetentionMs: maxNowMs,
@@ -108,7 +91,7 @@ export class Topics {
   /** `topicPut` carries the permission along, and the retentions bound each other: a change must see the one before it. */
   #serialized<T>(topic: string, change: () => Promise<T>): Promise<T> {
     // All other lock names contain a blank.
-    return this.#options.locks.withLock(topic, change);
+    return this.#context.locks.withLock(topic, change);
   }
 
   /** Each sets one thing, so that changes made at the same time keep each other's. */
@@ -120,19 +103,19 @@ export class Topics {
         ? (before?.queueCount ?? DEFAULT_QUEUE_COUNT)
         : change.queueCount + (before?.priorityQueues.length ?? 0);
     if (change.permission !== undefined) checkPermission(change.permission);
-    const put = this.#options.metadata.topicPut(topic, queueCount, change.permission);
+    const put = this.#context.metadata.topicPut(topic, queueCount, change.permission);
     const commands = put === null ? [] : [put];
     if (minRetentionMs !== undefined && minRetentionMs !== (before?.minRetentionMs ?? 0)) {
       commands.push({ kind: 'topicRetentionPut', topic, minRetentionMs });
     }
-    const maxBeforeMs = maxRetentionOf(this.#options.state, topic) ?? 0;
+    const maxBeforeMs = maxRetentionOf(this.#context.state, topic) ?? 0;
     const { maxRetentionMs = maxBeforeMs } = change;
     checkRetention(minRetentionMs ?? before?.minRetentionMs ?? 0, maxRetentionMs);
     if (maxRetentionMs !== maxBeforeMs) {
       commands.push({ kind: 'topicMaxRetentionPut', topic, maxRetentionMs });
     }
     const { liteExpiryMs: expiryMs } = change;
-    if (expiryMs !== undefined && expiryMs !== (liteExpiryOf(this.#options.state, topic) ?? 0)) {
+    if (expiryMs !== undefined && expiryMs !== (liteExpiryOf(this.#context.state, topic) ?? 0)) {
       checkLiteExpiry(expiryMs);
       commands.push({ kind: 'topicExpiryPut', topic, expiryMs });
     }
@@ -143,7 +126,7 @@ export class Topics {
     if (change.isClassicExempt === true && chosen.length > 0) {
       // A tool that sends back what it has read does not loosen the operator's choice.
       if (!isSame) commands.push({ ...types, isClassicExempt: true });
-    } else if (!isSame || isClassicExempt(this.#options.state, topic)) commands.push(types);
+    } else if (!isSame || isClassicExempt(this.#context.state, topic)) commands.push(types);
     return commands;
   }
 
@@ -155,7 +138,7 @@ export class Topics {
         `The queue count is ${queueCount}, from 1 to ${countMax} are allowed. More throughput comes from more broker groups.`,
       );
     }
-    const known = this.#options.state.topic(topic);
+    const known = this.#context.state.topic(topic);
     // The requested queue count does not include the queues for priorities.
     const before = known === null ? 0 : known.queueCount - known.priorityQueues.length;
     if (queueCount < before) {
@@ -168,7 +151,7 @@ export class Topics {
 
   /** @throws BrokerError topicNotFound */
   async setMinRetention(topic: string, minRetentionMs: number): Promise<TopicDescription> {
-    const { state, proposer } = this.#options;
+    const { state, proposer } = this.#context;
     checkTopicName(topic);
     await this.#serialized(topic, async () => {
       const known = state.topic(topic);
@@ -183,7 +166,7 @@ export class Topics {
 
   /** With its lite topics. @returns whether it existed */
   async delete(topic: string): Promise<boolean> {
-    const { state, proposer, appender, wakePulls } = this.#options;
+    const { state, proposer, appender, wakePulls } = this.#context;
     if (state.topic(liteHomeOf(topic)) !== null) await this.delete(liteHomeOf(topic));
     if (state.topic(topic) === null) return false;
     return appender.exclusively(topic, async () => {
@@ -199,9 +182,9 @@ export class Topics {
   /** @throws BrokerError topicNotFound, illegalTopic */
   describe(topic: string): TopicDescription {
     checkTopicName(topic);
-    const config = this.#options.state.topic(topic);
+    const config = this.#context.state.topic(topic);
     if (config === null) throw topicNotFound(topic);
-    const { clock, counters, state } = this.#options;
+    const { clock, counters, state } = this.#context;
     const { stored, delivered } = counters.traffic.lastMinuteOf(topic, clock.monotonicMs());
     return {
       ...describeTopic(state, config),
@@ -215,7 +198,7 @@ export class Topics {
 
   /** Read in slices: messages do not wait for thousands of topics. */
   async list(): Promise<readonly TopicDescription[]> {
-    const { clock, state } = this.#options;
+    const { clock, state } = this.#context;
     const topics: TopicDescription[] = [];
     let sliceAtMs = clock.monotonicMs();
     for (const { topic } of state.topics()) {

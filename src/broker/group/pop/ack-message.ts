@@ -5,32 +5,20 @@
  *
  * What the state already answers is not proposed; a majority confirms instead that the state is current.
  */
+
 import { assert, unreachable } from '../../../base/assert.ts';
-import type { Replica } from '../../../replica/replica.ts';
 import type { HandleOutcome } from '../../../store/state/derived-state.ts';
 import type { AcknowledgedDelivery } from '../../../store/state/tables/consumers/commands.ts';
 import { type AckOutcome, type AckRequest, BrokerError } from '../../common/broker-api.ts';
-import type { BrokerCounters } from '../../common/counters.ts';
 import { CONSUME_LIMITS } from '../../common/limits.ts';
 import type { ReceiptHandle } from '../../common/receipt-handle.ts';
-import { type MessageLocks, messageKey } from '../consume/message-locks.ts';
+import { messageKey } from '../consume/message-locks.ts';
+import type { GroupContext } from '../context.ts';
 import { freshAnswer } from '../leader/fresh-answer.ts';
 import { GroupCommitQueue } from '../leader/group-commit-queue.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import type { Proposer } from '../leader/proposer.ts';
 import { traceTime } from '../message-trace/trace-time.ts';
 import { handleFor } from './handles.ts';
 import { deliveryOf, hasSuccessor } from './in-flight.ts';
-
-export interface AckMessageOptions {
-  readonly replica: Replica;
-  readonly proposer: Proposer;
-  readonly time: LeaderTime;
-  readonly locks: MessageLocks;
-  readonly counters: BrokerCounters;
-  /** A message of the group and topic may be deliverable again. */
-  readonly wake: (group: string, topic: string) => void;
-}
 
 interface AckEnd {
   readonly outcome: AckOutcome;
@@ -44,17 +32,17 @@ type Lane = GroupCommitQueue<AcknowledgedDelivery, HandleOutcome>;
 const DELIVERY_SIZE_BYTES = 48;
 
 export class AckMessage {
-  readonly #options: AckMessageOptions;
+  readonly #context: GroupContext;
   readonly #lanes = new Map<string, Lane>();
 
-  constructor(options: AckMessageOptions) {
-    this.#options = options;
+  constructor(context: GroupContext) {
+    this.#context = context;
   }
 
   async acknowledge(request: AckRequest): Promise<readonly AckOutcome[]> {
     checkCount(request.handles.length);
     const ends = await freshAnswer(
-      this.#options.replica,
+      this.#context.replica,
       () => Promise.all(request.handles.map((text) => this.#acknowledgeOne(request, text))),
       (made) => made.some(({ isRead }) => isRead),
     );
@@ -62,7 +50,7 @@ export class AckMessage {
   }
 
   async #acknowledgeOne(request: AckRequest, text: string): Promise<AckEnd> {
-    const { replica, locks, counters, wake } = this.#options;
+    const { replica, locks, counters, wake } = this.#context;
     const handle = handleFor(replica.state, request, text);
     if (handle === null) return { outcome: 'invalidHandle', isRead: false };
     const { group, topic, queueId, queueOffset, deliveryId } = handle;
@@ -103,7 +91,7 @@ export class AckMessage {
     topic: string,
     deliveries: readonly AcknowledgedDelivery[],
   ): Promise<readonly HandleOutcome[]> {
-    const { proposer, replica, time } = this.#options;
+    const { proposer, replica, time } = this.#context;
     const when = traceTime(replica.state, time);
     const command = { kind: 'acknowledge', group, topic, deliveries, ...when } as const;
     const result = await proposer.proposeCommand(proposer.requireTerm(), command);

@@ -11,8 +11,8 @@
  * A repeated call whose first answer was lost finds the successor of its handle in force: that was
  * its own doing, so it gets the answer that was lost.
  */
+
 import { assert } from '../../../base/assert.ts';
-import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { BrokerError, type ChangeInvisibleRequest } from '../../common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../common/limits.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
@@ -21,10 +21,9 @@ import {
   type ReceiptHandle,
   successorOf,
 } from '../../common/receipt-handle.ts';
-import { type MessageLocks, messageKey } from '../consume/message-locks.ts';
+import { messageKey } from '../consume/message-locks.ts';
+import type { GroupContext } from '../context.ts';
 import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import type { Proposer } from '../leader/proposer.ts';
 import { traceTime } from '../message-trace/trace-time.ts';
 import { isExhausted } from './delivery-plan.ts';
 import { handleFor, invalidHandle } from './handles.ts';
@@ -33,26 +32,18 @@ import { deliveryOf } from './in-flight.ts';
 /** From then on the log can say it. */
 const SUSPEND_LEVEL = 2;
 
-export interface ChangeInvisibleOptions {
-  readonly state: DerivedState;
-  readonly deadLetterMover: DeadLetterMover;
-  readonly proposer: Proposer;
-  readonly locks: MessageLocks;
-  readonly time: LeaderTime;
-  /** The deadline of a delivery of the group and topic has moved. */
-  readonly wake: (group: string, topic: string) => void;
-}
-
 export class ChangeInvisible {
-  readonly #options: ChangeInvisibleOptions;
+  readonly #context: GroupContext;
+  readonly #deadLetterMover: DeadLetterMover;
 
-  constructor(options: ChangeInvisibleOptions) {
-    this.#options = options;
+  constructor(context: GroupContext, deadLetterMover: DeadLetterMover) {
+    this.#context = context;
+    this.#deadLetterMover = deadLetterMover;
   }
 
   /** @returns the new handle */
   async change(request: ChangeInvisibleRequest, isRetry: boolean): Promise<string> {
-    const { deadLetterMover, locks, state, wake } = this.#options;
+    const { locks, state, wake } = this.#context;
     checkInvisibleMs(request.invisibleMs);
     const handle = handleFor(state, request, request.handle);
     if (handle === null || state.topic(handle.topic) === null) {
@@ -63,7 +54,7 @@ export class ChangeInvisible {
     try {
       const isSuspended = request.isSuspended === true && state.featureLevel >= SUSPEND_LEVEL;
       if (!isSuspended && this.#isLastFailure(handle)) {
-        const outcome = await deadLetterMover.move(handle, 'failed');
+        const outcome = await this.#deadLetterMover.move(handle, 'failed');
         if (outcome !== 'ok') throw noLongerHeld(outcome);
         return encodeReceiptHandle(successor);
       }
@@ -81,7 +72,7 @@ export class ChangeInvisible {
   }
 
   #isLastFailure(handle: ReceiptHandle): boolean {
-    const { state } = this.#options;
+    const { state } = this.#context;
     const held = deliveryOf(state, handle);
     const group = state.group(handle.group);
     if (typeof held === 'string' || group === null || !held.autoRenew) return false;
@@ -93,12 +84,12 @@ export class ChangeInvisible {
     change: { readonly newDeliveryId: string; readonly isSuspended: boolean },
     invisibleMs: number,
   ): Promise<void> {
-    const { proposer, time } = this.#options;
+    const { proposer, time } = this.#context;
     const result = await proposer.proposeCommand(proposer.requireTerm(), {
       kind: 'changeInvisible',
       ...handle,
       ...change,
-      ...traceTime(this.#options.state, time),
+      ...traceTime(this.#context.state, time),
       invisibleUntilMs: time.nowMs() + invisibleMs,
     });
     assert(result.kind === 'invisibleChanged', 'a change has its own result');

@@ -8,46 +8,23 @@
  *
  * Timers only propose; what happens is in the log.
  */
+
 import { assert } from '../../../base/assert.ts';
-import type { Clock, Timer } from '../../../io/clock.ts';
-import type { Replica } from '../../../replica/replica.ts';
-import type {
-  DerivedState,
-  GroupConfig,
-  InFlight,
-  TopicConfig,
-} from '../../../store/state/derived-state.ts';
+import type { Timer } from '../../../io/clock.ts';
+import type { GroupConfig, InFlight, TopicConfig } from '../../../store/state/derived-state.ts';
 import {
   type ChangeInvisibleCommand,
   RELAY_LEVEL,
 } from '../../../store/state/tables/consumers/commands.ts';
-import type { BrokerCounters } from '../../common/counters.ts';
 import { AUTO_RENEW, DEAD_LETTERS_PER_SWEEP_MAX, SUBSCRIPTIONS } from '../../common/limits.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
-import type { ClientTable } from '../consume/clients.ts';
-import { type MessageLocks, messageKey } from '../consume/message-locks.ts';
-import type { Subscriptions } from '../consume/subscriptions.ts';
+import { messageKey } from '../consume/message-locks.ts';
+import type { GroupContext, LeaderTask } from '../context.ts';
 import type { DeadLetterMover, MoveConditions } from '../dead-letters/dead-letter-mover.ts';
-import type { Background } from '../leader/background.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import { commandRecord, type Proposer } from '../leader/proposer.ts';
+import { runInBackground } from '../leader/background.ts';
+import { commandRecord } from '../leader/proposer.ts';
 import { isExhausted } from './delivery-plan.ts';
 import { allInFlight } from './in-flight.ts';
-
-export interface InvisibilityRenewerOptions {
-  readonly replica: Replica;
-  readonly state: DerivedState;
-  readonly clock: Clock;
-  readonly time: LeaderTime;
-  readonly proposer: Proposer;
-  readonly locks: MessageLocks;
-  readonly clients: ClientTable;
-  readonly deadLetterMover: DeadLetterMover;
-  readonly background: Background;
-  readonly counters: BrokerCounters;
-  readonly subscriptions: Subscriptions;
-  readonly wake: (group: string, topic: string) => void;
-}
 
 interface HeldMessage {
   readonly group: GroupConfig;
@@ -56,8 +33,9 @@ interface HeldMessage {
   readonly inFlight: InFlight;
 }
 
-export class InvisibilityRenewer {
-  readonly #options: InvisibilityRenewerOptions;
+export class InvisibilityRenewer implements LeaderTask {
+  readonly #context: GroupContext;
+  readonly #deadLetterMover: DeadLetterMover;
   #timer: Timer | null = null;
   #renewing = false;
   #knownBoots: ReadonlySet<string> = new Set();
@@ -66,18 +44,18 @@ export class InvisibilityRenewer {
   /** Deliveries that an earlier sweep of this round tried to move; those that stay must not keep others waiting. */
   #triedIds: ReadonlySet<string> = new Set();
 
-  constructor(options: InvisibilityRenewerOptions) {
-    this.#options = options;
-    options.time.onSetBack((byMs) => this.#bringForward(byMs));
+  constructor(context: GroupContext, deadLetterMover: DeadLetterMover) {
+    this.#context = context;
+    this.#deadLetterMover = deadLetterMover;
+    context.time.onSetBack((byMs) => this.#bringForward(byMs));
   }
 
-  /** While this node leads. */
   start(): void {
     // A correction from before this leadership is noticed now, while it changes no deadline: the last leader did that.
-    this.#options.time.nowMs();
+    this.#context.time.nowMs();
     this.#knownBoots = this.#liveBoots();
     this.#timer?.cancel();
-    this.#timer = this.#options.clock.setTimer(AUTO_RENEW.scanPeriodMs, () => {
+    this.#timer = this.#context.clock.setTimer(AUTO_RENEW.scanPeriodMs, () => {
       this.scan();
       this.start();
     });
@@ -89,7 +67,7 @@ export class InvisibilityRenewer {
   }
 
   scan(): void {
-    const nowMs = this.#options.time.nowMs();
+    const nowMs = this.#context.time.nowMs();
     const boots = this.#liveBoots();
     this.#noteLostNodes(boots);
     const renewals: ChangeInvisibleCommand[] = [];
@@ -116,7 +94,7 @@ export class InvisibilityRenewer {
       if (conditions === null) continue;
       deadLetters++;
       triedIds.add(inFlight.deliveryId);
-      this.#options.deadLetterMover.moveInBackground(held, conditions);
+      this.#deadLetterMover.moveInBackground(held, conditions);
     }
     this.#triedIds = deadLetters < DEAD_LETTERS_PER_SWEEP_MAX ? new Set() : triedIds;
     this.#renew(renewals);
@@ -124,7 +102,7 @@ export class InvisibilityRenewer {
 
   /** Its late answers may still land: the handles stay valid, only the time is cut short. */
   release(clientId: string): void {
-    const untilMs = this.#options.time.nowMs() + AUTO_RENEW.releaseDelayMs;
+    const untilMs = this.#context.time.nowMs() + AUTO_RENEW.releaseDelayMs;
     const changes: ChangeInvisibleCommand[] = [];
     for (const held of this.#heldMessages()) {
       const { inFlight } = held;
@@ -144,16 +122,16 @@ export class InvisibilityRenewer {
   }
 
   #shorten(changes: readonly ChangeInvisibleCommand[]): void {
-    this.#options.background.run(async () => {
+    runInBackground(async () => {
       await this.#change(changes);
-      for (const { group, topic } of changes) this.#options.wake(group, topic);
+      for (const { group, topic } of changes) this.#context.wake(group, topic);
     });
   }
 
   /** null: it stays for a member that comes for it. */
   #ifUnwanted({ group, topic, inFlight }: HeldMessage, nowMs: number): MoveConditions | null {
     if (nowMs - inFlight.invisibleUntilMs < SUBSCRIPTIONS.absenceMsMax) return null;
-    const { subscriptions } = this.#options;
+    const { subscriptions } = this.#context;
     const isUnwanted = subscriptions.unwanted(group.group, topic.topic);
     if (isUnwanted === null) return null;
     return {
@@ -175,13 +153,13 @@ export class InvisibilityRenewer {
       inFlight.autoRenew &&
       inFlight.invisibleUntilMs - nowMs < AUTO_RENEW.renewBelowMs &&
       nowMs - inFlight.firstDeliveredAtMs < AUTO_RENEW.totalMsMax &&
-      this.#options.clients.isAlive(inFlight.clientId)
+      this.#context.clients.isAlive(inFlight.clientId)
     );
   }
 
   /** While a group is being upgraded its log names no relay, so a lost node may have been that of any delivery. */
   #noteLostNodes(liveBoots: ReadonlySet<string>): void {
-    if (this.#options.state.featureLevel >= RELAY_LEVEL) return;
+    if (this.#context.state.featureLevel >= RELAY_LEVEL) return;
     if ([...this.#knownBoots].every((boot) => liveBoots.has(boot))) return;
     this.#doubtfulIds = new Set(
       Array.from(this.#heldMessages(), ({ inFlight }) => inFlight.deliveryId),
@@ -190,23 +168,23 @@ export class InvisibilityRenewer {
 
   /** Nodes that are heard, by their present start. */
   #liveBoots(): ReadonlySet<string> {
-    const { bootId, peers } = this.#options.replica.status();
+    const { bootId, peers } = this.#context.replica.status();
     const heard = peers.filter(({ isActive }) => isActive !== false);
     return new Set([bootId, ...heard.flatMap((peer) => peer.bootId ?? [])]);
   }
 
   #isLocked({ group, topic, queueId, inFlight }: HeldMessage): boolean {
     const key = messageKey(group.group, topic.topic, queueId, inFlight.queueOffset);
-    return this.#options.locks.isLocked(key);
+    return this.#context.locks.isLocked(key);
   }
 
   #renew(renewals: readonly ChangeInvisibleCommand[]): void {
     // A round that takes longer than the period is not doubled; the next one finds what is left.
     if (this.#renewing || renewals.length === 0) return;
     this.#renewing = true;
-    this.#options.background.run(async () => {
+    runInBackground(async () => {
       try {
-        this.#options.counters.renewed += await this.#change(renewals);
+        this.#context.counters.renewed += await this.#change(renewals);
       } finally {
         this.#renewing = false;
       }
@@ -215,7 +193,7 @@ export class InvisibilityRenewer {
 
   /** @returns how many took effect */
   async #change(changes: readonly ChangeInvisibleCommand[]): Promise<number> {
-    const { proposer } = this.#options;
+    const { proposer } = this.#context;
     let count = 0;
     for (let at = 0; at < changes.length; at += AUTO_RENEW.renewalsPerProposalMax) {
       const part = changes.slice(at, at + AUTO_RENEW.renewalsPerProposalMax);
@@ -230,7 +208,7 @@ export class InvisibilityRenewer {
 
   /** What is over, and what soon will be. */
   *#messagesDue(nowMs: number, untilMs: number): Generator<HeldMessage> {
-    const { state } = this.#options;
+    const { state } = this.#context;
     for (const { group: groupName, topic: topicName, queueId } of state.queuesDue(untilMs)) {
       const [group, topic] = [state.group(groupName), state.topic(topicName)];
       if (group === null || topic === null) continue;
@@ -245,7 +223,7 @@ export class InvisibilityRenewer {
   }
 
   *#heldMessages(): Generator<HeldMessage> {
-    const { state } = this.#options;
+    const { state } = this.#context;
     for (const group of state.groups()) {
       for (const name of state.topicsOf(group.group)) {
         const topic = state.topic(name);

@@ -6,37 +6,26 @@
  * each poll. A client that asks again and again cannot read something of the answer: each further one has
  * half of the messages, and the rest goes to whoever polls, so that one bad message stays alone.
  */
+
 import type { Term } from '../../../base/units.ts';
-import type { Replica } from '../../../replica/replica.ts';
 import type { InFlight, TopicConfig } from '../../../store/state/derived-state.ts';
 import { LruCache } from '../../../store/state/kv/lru-cache.ts';
 import type { DeliveredMessage, ReceiveRequest } from '../../common/broker-api.ts';
 import { AUTO_RENEW, LOST_ANSWERS } from '../../common/limits.ts';
 import { deliveredMessageOf } from '../../common/message-contents.ts';
-import { isForeign, type ReadableBodies } from '../../common/readable-bodies.ts';
+import { isForeign } from '../../common/readable-bodies.ts';
 import {
   encodeReceiptHandle,
   isFirstOfDelivery,
   successorOf,
 } from '../../common/receipt-handle.ts';
 import type { Matcher } from '../consume/matcher.ts';
-import { type MessageLocks, messageKey } from '../consume/message-locks.ts';
+import { messageKey } from '../consume/message-locks.ts';
 import { readMessage } from '../consume/message-reader.ts';
+import type { GroupContext } from '../context.ts';
 import { freshAnswer } from '../leader/fresh-answer.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import type { Proposer } from '../leader/proposer.ts';
 import { allInFlight, type DeliveryName, deliveryOf } from './in-flight.ts';
 import { readerOf } from './poll.ts';
-
-export interface LostAnswersOptions {
-  readonly replica: Replica;
-  readonly time: LeaderTime;
-  readonly proposer: Proposer;
-  readonly locks: MessageLocks;
-  readonly bodies: ReadableBodies;
-  /** Messages of the group and topic have become visible. */
-  readonly wake: (group: string, topic: string) => void;
-}
 
 /** What one poll was given. */
 interface Attempt {
@@ -54,11 +43,11 @@ interface Attempts {
 }
 
 export class LostAnswers {
-  readonly #options: LostAnswersOptions;
+  readonly #context: GroupContext;
   readonly #attempts = new LruCache<string, Attempts>(LOST_ANSWERS.lanesMax);
 
-  constructor(options: LostAnswersOptions) {
-    this.#options = options;
+  constructor(context: GroupContext) {
+    this.#context = context;
   }
 
   /** The poll is about to be answered with these. */
@@ -86,7 +75,7 @@ export class LostAnswers {
     this.#replace(request, attempt, next);
     const pauseMs = deliveries.length === 1 ? LOST_ANSWERS.pauseMs : 0;
     const repeated = await freshAnswer(
-      this.#options.replica,
+      this.#context.replica,
       async () => {
         await Promise.all(deliveries.slice(count).map((name) => this.#giveBack(name, pauseMs)));
         return Promise.all(next.deliveries.map((name) => this.#repeatOne(request, matcher, name)));
@@ -108,7 +97,7 @@ export class LostAnswers {
   }
 
   #attemptsOf(request: ReceiveRequest, topic: TopicConfig): Attempts {
-    const { replica, proposer } = this.#options;
+    const { replica, proposer } = this.#context;
     const term = proposer.requireTerm();
     const lane = laneOf(request);
     const known = this.#attempts.get(lane);
@@ -135,7 +124,7 @@ export class LostAnswers {
     matcher: Matcher,
     name: DeliveryName,
   ): Promise<DeliveredMessage | null> {
-    const { bodies, replica, time, locks } = this.#options;
+    const { bodies, replica, time, locks } = this.#context;
     const { group, topic, queueId, queueOffset } = name;
     return locks.withLock(messageKey(group, topic, queueId, queueOffset), async () => {
       const held = deliveryOf(replica.state, name);
@@ -162,7 +151,7 @@ export class LostAnswers {
   }
 
   async #giveBack(name: DeliveryName, pauseMs: number): Promise<void> {
-    const { replica, locks } = this.#options;
+    const { replica, locks } = this.#context;
     const { group, topic, queueId, queueOffset } = name;
     await locks.withLock(messageKey(group, topic, queueId, queueOffset), async () => {
       if (typeof deliveryOf(replica.state, name) === 'string') return;
@@ -176,7 +165,7 @@ export class LostAnswers {
     invisibleMs: number,
     newDeliveryId: string | null = null,
   ): Promise<void> {
-    const { proposer, time, wake } = this.#options;
+    const { proposer, time, wake } = this.#context;
     const invisibleUntilMs = time.nowMs() + invisibleMs;
     await proposer.proposeCommand(proposer.requireTerm(), {
       kind: 'changeInvisible',

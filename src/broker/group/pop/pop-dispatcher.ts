@@ -8,11 +8,11 @@
  * - A poll that has gone away before the proposal costs nothing; after it, what it was given becomes
  *   visible again at once.
  */
+
 import { assert } from '../../../base/assert.ts';
 import type { QueueOffset, Term } from '../../../base/units.ts';
-import type { Clock, Timer } from '../../../io/clock.ts';
+import type { Timer } from '../../../io/clock.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
-import type { Replica } from '../../../replica/replica.ts';
 import type { GroupConfig, TopicConfig } from '../../../store/state/derived-state.ts';
 import {
   type Delivery,
@@ -20,19 +20,18 @@ import {
   RELAY_LEVEL,
 } from '../../../store/state/tables/consumers/commands.ts';
 import type { DeliveredMessage } from '../../common/broker-api.ts';
-import type { BrokerCounters } from '../../common/counters.ts';
 import { AUTO_RENEW, EXPANDING } from '../../common/limits.ts';
 import { deliveredMessageOf } from '../../common/message-contents.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
-import { isForeign, type ReadableBodies } from '../../common/readable-bodies.ts';
+import { isForeign } from '../../common/readable-bodies.ts';
 import { encodeReceiptHandle } from '../../common/receipt-handle.ts';
-import { type MessageLocks, messageKey, type ReleaseLock } from '../consume/message-locks.ts';
+import { messageKey, type ReleaseLock } from '../consume/message-locks.ts';
 import { readMessage } from '../consume/message-reader.ts';
 import { RecordScan, type UnreadMessage } from '../consume/record-scan.ts';
+import type { GroupContext } from '../context.ts';
 import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
-import { type Background, isExpected } from '../leader/background.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import { commandRecord, type EncodedRecord, type Proposer } from '../leader/proposer.ts';
+import { isExpected, runInBackground } from '../leader/background.ts';
+import { commandRecord, type EncodedRecord } from '../leader/proposer.ts';
 import type { LiteTopics } from '../lite/lite-topics.ts';
 import { groupNotFound, topicNotFound } from '../metadata/metadata.ts';
 import {
@@ -53,17 +52,9 @@ const ORDER_LEVEL = 2;
 export interface PopDispatcherOptions {
   readonly group: string;
   readonly topic: string;
-  readonly replica: Replica;
-  readonly clock: Clock;
-  readonly time: LeaderTime;
-  readonly proposer: Proposer;
-  readonly locks: MessageLocks;
   readonly deadLetterMover: DeadLetterMover;
   readonly lostAnswers: LostAnswers;
   readonly lite: Pick<LiteTopics, 'orderKeysFor'>;
-  readonly bodies: ReadableBodies;
-  readonly background: Background;
-  readonly counters: BrokerCounters;
   readonly nextDeliveryId: (term: Term) => string;
   /** Nothing waits here any more. */
   readonly onIdle: () => void;
@@ -93,6 +84,7 @@ interface Decision {
 }
 
 export class PopDispatcher {
+  readonly #context: GroupContext;
   readonly #options: PopDispatcherOptions;
   readonly #scan: RecordScan;
   readonly #polls = new Set<Poll>();
@@ -104,9 +96,10 @@ export class PopDispatcher {
   #expiryTimer: Timer | null = null;
   #startQueue = 0;
 
-  constructor(options: PopDispatcherOptions) {
+  constructor(context: GroupContext, options: PopDispatcherOptions) {
+    this.#context = context;
     this.#options = options;
-    this.#scan = new RecordScan(options.replica.log, options.clock);
+    this.#scan = new RecordScan(context.replica.log, context.clock);
   }
 
   add(poll: Poll): void {
@@ -184,7 +177,8 @@ export class PopDispatcher {
   }
 
   #decide(): Decision {
-    const { proposer, replica, deadLetterMover } = this.#options;
+    const { proposer, replica } = this.#context;
+    const { deadLetterMover } = this.#options;
     const term = proposer.requireTerm();
     const topic = replica.state.topic(this.#options.topic);
     if (topic === null) throw topicNotFound(this.#options.topic);
@@ -200,7 +194,7 @@ export class PopDispatcher {
   }
 
   #survey(topic: TopicConfig, group: GroupConfig): QueueSurvey {
-    const { replica, time, locks } = this.#options;
+    const { replica, time, locks } = this.#context;
     return surveyQueues({
       state: replica.state,
       topic,
@@ -212,7 +206,7 @@ export class PopDispatcher {
   }
 
   #plan(survey: QueueSurvey): Omit<Decision, 'term'> {
-    const { replica } = this.#options;
+    const { replica } = this.#context;
     const planned: PlannedPoll[] = [];
     const unread: UnreadMessage[] = [];
     for (const poll of [...this.#polls]) {
@@ -250,7 +244,7 @@ export class PopDispatcher {
     const releases: ReleaseLock[] = [];
     for (const { queueId, queueOffset, isAgain } of planned.flatMap(({ plan }) => plan.picks)) {
       if (!isAgain) continue;
-      const release = this.#options.locks.tryLock(this.#keyOf(queueId, queueOffset));
+      const release = this.#context.locks.tryLock(this.#keyOf(queueId, queueOffset));
       assert(release !== null, 'the survey leaves locked messages out');
       releases.push(release);
     }
@@ -258,7 +252,7 @@ export class PopDispatcher {
   }
 
   async #deliver(term: Term, all: readonly PlannedPoll[]): Promise<void> {
-    const { clock, replica } = this.#options;
+    const { clock, replica } = this.#context;
     const lateAtMs = clock.monotonicMs() + EXPANDING.answerMsMax;
     const planned: PlannedPoll[] = [];
     for (const each of all) {
@@ -274,7 +268,7 @@ export class PopDispatcher {
     this.#startQueue -= all.length - planned.length;
     // Later plans build on the offsets of earlier ones: when one falls, all are made again.
     if (planned.some(({ poll }) => poll.isGone)) return;
-    const { proposer, time } = this.#options;
+    const { proposer, time } = this.#context;
     const atMs = time.nowMs();
     const changing = planned.filter(({ queues }) => queues.length > 0);
     if (changing.length === 0) return;
@@ -293,7 +287,7 @@ export class PopDispatcher {
   async #read(term: Term, { poll, plan }: PlannedPoll): Promise<readonly PlannedMessage[]> {
     const messages: PlannedMessage[] = [];
     for (const pick of plan.picks) {
-      const message = await readMessage(this.#options.replica.log, pick.unit);
+      const message = await readMessage(this.#context.replica.log, pick.unit);
       if (message === null || !poll.matcher.matches(message)) {
         // A new one counts as consumed; one that came back is left for others.
         if (pick.isAgain) poll.passOver(pick.queueId, pick.queueOffset);
@@ -310,7 +304,7 @@ export class PopDispatcher {
     const stored = messages.map(({ message }) => message);
     const fitting =
       poll.expandedBefore(stored) ??
-      (await this.#options.bodies.fit(stored, readerOf(poll.request)));
+      (await this.#context.bodies.fit(stored, readerOf(poll.request)));
     const firstLeft = messages[fitting.length];
     if (firstLeft !== undefined) {
       poll.shrink(plan.picks.indexOf(firstLeft.pick), fitting);
@@ -321,7 +315,8 @@ export class PopDispatcher {
   }
 
   #record({ poll, queues }: PlannedPoll, atMs: number): EncodedRecord {
-    const { group, topic, replica } = this.#options;
+    const { replica } = this.#context;
+    const { group, topic } = this.#options;
     const { clientId, attemptId, autoRenew, relay = '' } = poll.request;
     const isRelayKept = autoRenew && replica.state.featureLevel >= RELAY_LEVEL;
     return commandRecord({
@@ -356,7 +351,8 @@ export class PopDispatcher {
       this.#takeBack(term, given);
       return;
     }
-    const { counters, group, topic } = this.#options;
+    const { counters } = this.#context;
+    const { group, topic } = this.#options;
     counters.received += given.length;
     const sizeBytes = given.reduce((sum, { pick }) => sum + pick.unit.sizeBytes, 0);
     counters.traffic.deliver(
@@ -364,7 +360,7 @@ export class PopDispatcher {
       topic,
       given.length,
       sizeBytes,
-      this.#options.clock.monotonicMs(),
+      this.#context.clock.monotonicMs(),
     );
     counters.redelivered += given.filter(({ pick }) => pick.isAgain).length;
     latest.deliver(given.map((each) => this.#delivered(poll, each)));
@@ -384,10 +380,10 @@ export class PopDispatcher {
   }
 
   #takeBack(term: Term, given: readonly PlannedMessage[]): void {
-    const { background, time } = this.#options;
+    const { time } = this.#context;
     const nowMs = time.nowMs();
-    background.run(async () => {
-      await this.#options.proposer.propose(
+    runInBackground(async () => {
+      await this.#context.proposer.propose(
         term,
         given.map((each) =>
           commandRecord({
@@ -404,7 +400,7 @@ export class PopDispatcher {
   }
 
   #armExpiryTimer(nextExpiryMs: number | null): void {
-    const { clock, time } = this.#options;
+    const { clock, time } = this.#context;
     this.#expiryTimer?.cancel();
     this.#expiryTimer =
       nextExpiryMs === null

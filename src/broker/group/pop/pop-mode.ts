@@ -1,22 +1,15 @@
 /** How members of a group consume a topic that leave it to the broker (tables/consumers/pop-modes.ts). */
-import type { DerivedState } from '../../../store/state/derived-state.ts';
+
 import { popModes } from '../../../store/state/tables/consumers/pop-modes.ts';
 import type { PopModeRequest } from '../../common/broker-api.ts';
 import { checkGroupName } from '../../common/names.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import type { Proposer } from '../leader/proposer.ts';
+import type { GroupContext } from '../context.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
-
-export interface PopModeOptions {
-  readonly state: DerivedState;
-  readonly proposer: Proposer;
-  readonly time: LeaderTime;
-}
 
 /** @returns whether they receive message by message from now on */
 export async function popMode(
   { group, topic, wanted }: PopModeRequest,
-  { proposer, state, time }: PopModeOptions,
+  { proposer, state, time }: GroupContext,
 ): Promise<boolean> {
   checkGroupName(group);
   if (state.topic(topic) === null) throw topicNotFound(topic);

@@ -5,35 +5,20 @@
  */
 
 import type { Term } from '../../../base/units.ts';
-import type { Clock } from '../../../io/clock.ts';
-import type { Replica } from '../../../replica/replica.ts';
 import type { TopicConfig } from '../../../store/state/derived-state.ts';
 import {
   BrokerError,
   type DeliveredMessage,
   type ReceiveRequest,
 } from '../../common/broker-api.ts';
-import type { BrokerCounters } from '../../common/counters.ts';
 import { CONSUME_LIMITS as LIMITS, NAME_LIMITS } from '../../common/limits.ts';
 import { checkGroupName, checkTopicName, liteHomeOf, quoted } from '../../common/names.ts';
-import type { ReadableBodies } from '../../common/readable-bodies.ts';
 import { RecentPollers } from '../activity/recent-pollers.ts';
-import type { ClientTable } from '../consume/clients.ts';
 import { type Matcher, Matchers } from '../consume/matcher.ts';
-import type { MessageLocks } from '../consume/message-locks.ts';
-import type { Subscribers } from '../consume/subscribers.ts';
-import type { Subscriptions } from '../consume/subscriptions.ts';
+import type { GroupContext } from '../context.ts';
 import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
-import type { Background } from '../leader/background.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import type { Proposer } from '../leader/proposer.ts';
 import type { LiteTopics } from '../lite/lite-topics.ts';
-import {
-  type Metadata,
-  PERMISSION,
-  topicNotFound,
-  topicNotReadable,
-} from '../metadata/metadata.ts';
+import { PERMISSION, topicNotFound, topicNotReadable } from '../metadata/metadata.ts';
 import type { PullTurns } from '../pull/pull-turns.ts';
 import type { RetryHandOver } from '../pull/retry-hand-over.ts';
 import { LostAnswers } from './lost-answers.ts';
@@ -41,22 +26,10 @@ import { Poll } from './poll.ts';
 import { PopDispatcher } from './pop-dispatcher.ts';
 
 export interface ReceiveMessageOptions {
-  readonly replica: Replica;
-  readonly clock: Clock;
-  readonly time: LeaderTime;
-  readonly proposer: Proposer;
-  readonly locks: MessageLocks;
-  readonly metadata: Metadata;
-  readonly clients: ClientTable;
-  readonly subscribers: Subscribers;
-  readonly subscriptions: Subscriptions;
   readonly turns: PullTurns;
   readonly retries: RetryHandOver;
   readonly lite: LiteTopics;
   readonly deadLetterMover: DeadLetterMover;
-  readonly bodies: ReadableBodies;
-  readonly background: Background;
-  readonly counters: BrokerCounters;
 }
 
 /** How long a call may take, and who listens. */
@@ -67,6 +40,7 @@ export interface ReceiveContext {
 
 export class ReceiveMessage {
   readonly pollers: RecentPollers;
+  readonly #context: GroupContext;
   readonly #options: ReceiveMessageOptions;
   /** By topic, then group. */
   readonly #lanes = new Map<string, Map<string, PopDispatcher>>();
@@ -75,20 +49,19 @@ export class ReceiveMessage {
   #pollCount = 0;
   #deliveryCount = 0;
 
-  constructor(options: ReceiveMessageOptions) {
+  constructor(context: GroupContext, options: ReceiveMessageOptions) {
+    this.#context = context;
     this.#options = options;
-    this.pollers = new RecentPollers(options.clock);
-    this.#lostAnswers = new LostAnswers({
-      ...options,
-      wake: (group, topic) => this.wake(group, topic),
-    });
+    this.pollers = new RecentPollers(context.clock);
+    this.#lostAnswers = new LostAnswers(context);
   }
 
   async receive(
     asked: ReceiveRequest,
     context: ReceiveContext,
   ): Promise<readonly DeliveredMessage[]> {
-    const { replica, metadata, clients, retries, subscriptions, turns, lite } = this.#options;
+    const { replica, metadata, clients, subscriptions } = this.#context;
+    const { retries, turns, lite } = this.#options;
     checkReceive(asked);
     const matcher = this.#matchers.of(asked);
     clients.seen(asked.clientId);
@@ -97,7 +70,7 @@ export class ReceiveMessage {
     const topic = replica.state.topic(request.topic);
     if (topic === null) throw topicNotFound(request.topic);
     await metadata.groupForReceive(request.group);
-    await this.#options.subscribers.share(request.group, request.topic);
+    await this.#context.subscribers.share(request.group, request.topic);
     turns.giveBackIfSilent(request.group, request.topic);
     retries.begin(request.group);
     subscriptions.polled(request, matcher.condition);
@@ -182,7 +155,7 @@ export class ReceiveMessage {
         request: { ...request, batchSize: clamp(request.batchSize, 1, LIMITS.batchSizeMax) },
         matcher,
         waitMs: Math.max(0, waitMs),
-        clock: this.#options.clock,
+        clock: this.#context.clock,
         signal,
         resolve,
         reject,
@@ -203,8 +176,9 @@ export class ReceiveMessage {
     }
     const known = lanes.get(group);
     if (known !== undefined) return known;
-    const lane = new PopDispatcher({
-      ...this.#options,
+    const lane = new PopDispatcher(this.#context, {
+      lite: this.#options.lite,
+      deadLetterMover: this.#options.deadLetterMover,
       group,
       topic,
       lostAnswers: this.#lostAnswers,

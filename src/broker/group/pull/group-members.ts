@@ -4,45 +4,37 @@
  * Invariant: a client gets the complete list or none. With a part of it, a client would take over queues that others
  * consume, and a client that is missing in it would release all of its own.
  */
-import type { Clock } from '../../../io/clock.ts';
-import type { Replica } from '../../../replica/replica.ts';
+
 import type { GroupMembers } from '../../common/broker-api.ts';
 import { PULL_LIMITS as LIMITS } from '../../common/limits.ts';
 import { checkGroupName, retryTopicOf } from '../../common/names.ts';
-import type { Background } from '../leader/background.ts';
-import type { Metadata } from '../metadata/metadata.ts';
+import type { GroupContext } from '../context.ts';
+import { runInBackground } from '../leader/background.ts';
 
 interface Report {
   readonly atMs: number;
   readonly groups: readonly GroupMembers[];
 }
 
-export interface GroupMembersOptions {
-  readonly clock: Clock;
-  readonly replica: Pick<Replica, 'status' | 'state'>;
-  readonly metadata: Metadata;
-  readonly background: Background;
-}
-
 export class GroupMemberTable {
-  readonly #options: GroupMembersOptions;
+  readonly #context: GroupContext;
   /** By boot id of the node. */
   readonly #reports = new Map<string, Report>();
   #leadingSinceMs: number;
 
-  constructor(options: GroupMembersOptions) {
-    this.#options = options;
-    this.#leadingSinceMs = options.clock.monotonicMs();
+  constructor(context: GroupContext) {
+    this.#context = context;
+    this.#leadingSinceMs = context.clock.monotonicMs();
   }
 
   reset(): void {
     this.#reports.clear();
-    this.#leadingSinceMs = this.#options.clock.monotonicMs();
+    this.#leadingSinceMs = this.#context.clock.monotonicMs();
   }
 
   /** @returns the members of the same groups, of all nodes; nothing while some node has not spoken */
   report(bootId: string, groups: readonly GroupMembers[]): readonly GroupMembers[] {
-    const nowMs = this.#options.clock.monotonicMs();
+    const nowMs = this.#context.clock.monotonicMs();
     this.#reports.set(bootId, { atMs: nowMs, groups });
     for (const { group } of groups) this.#prepare(group);
     for (const [id, { atMs }] of this.#reports) {
@@ -60,7 +52,7 @@ export class GroupMemberTable {
 
   /** As far as nodes have said theirs. */
   clientsOf(group: string): readonly string[] {
-    const sinceMs = this.#options.clock.monotonicMs() - LIMITS.reportSilenceMsMax;
+    const sinceMs = this.#context.clock.monotonicMs() - LIMITS.reportSilenceMsMax;
     return [...this.#reports.values()]
       .filter(({ atMs }) => atMs > sinceMs)
       .flatMap(({ groups }) => groups.filter((each) => each.group === group))
@@ -69,10 +61,10 @@ export class GroupMemberTable {
 
   /** Members subscribe to the retry topic from the start, and tools list groups by it. */
   #prepare(group: string): void {
-    const { background, metadata, replica } = this.#options;
+    const { metadata, replica } = this.#context;
     const { state } = replica;
     if (state.group(group) !== null && state.topic(retryTopicOf(group)) !== null) return;
-    background.run(async () => {
+    runInBackground(async () => {
       checkGroupName(group);
       await metadata.groupForReceive(group);
       await metadata.retryTopic(group);
@@ -82,7 +74,7 @@ export class GroupMemberTable {
   /** Every live node has reported, or has had time to. */
   #isWhole(nowMs: number): boolean {
     if (nowMs - this.#leadingSinceMs >= LIMITS.reportSilenceMsMax) return true;
-    const { bootId, peers } = this.#options.replica.status();
+    const { bootId, peers } = this.#context.replica.status();
     const live = peers.filter(({ connected }) => connected).map((peer) => peer.bootId);
     return [bootId, ...live].every((id) => id === null || this.#reports.has(id));
   }

@@ -6,60 +6,49 @@
 import { assert } from '../../../base/assert.ts';
 import { joinBytes } from '../../../base/bytes.ts';
 import type { QueueOffset } from '../../../base/units.ts';
-import type { Clock } from '../../../io/clock.ts';
 import type { AnswerTo } from '../../../protocol/broker-api.ts';
 import {
   decodeMessageRecord,
   encodePlacedRecord,
 } from '../../../protocol/message/message-record.ts';
-import type { Replica } from '../../../replica/replica.ts';
 import { BrokerError, type PullOutcome, type PullRequest } from '../../common/broker-api.ts';
-import type { BrokerCounters } from '../../common/counters.ts';
 import { CONSUME_LIMITS, PULL_LIMITS as LIMITS } from '../../common/limits.ts';
 import { checkGroupName } from '../../common/names.ts';
 import { queueOf } from '../consume/group-offsets.ts';
 import { type Matcher, Matchers } from '../consume/matcher.ts';
 import { readRecordsUnlessGone } from '../consume/message-reader.ts';
-import { type Subscribers, TOOLS_GROUP } from '../consume/subscribers.ts';
+import { TOOLS_GROUP } from '../consume/subscribers.ts';
+import type { GroupContext } from '../context.ts';
 import type { ServeContext } from '../leader/handlers.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import { type Metadata, PERMISSION, topicNotReadable } from '../metadata/metadata.ts';
+import { PERMISSION, topicNotReadable } from '../metadata/metadata.ts';
 import { type FoundUnit, resetOf, scanQueue } from './pull-scan.ts';
 import type { PullTurns } from './pull-turns.ts';
-
-export interface PullMessagesOptions {
-  readonly replica: Replica;
-  readonly clock: Clock;
-  readonly time: LeaderTime;
-  readonly metadata: Metadata;
-  readonly turns: PullTurns;
-  readonly subscribers: Subscribers;
-  readonly counters: BrokerCounters;
-}
 
 type Pulled = AnswerTo<PullRequest>;
 
 export class PullMessages {
-  readonly #options: PullMessagesOptions;
+  readonly #context: GroupContext;
+  readonly #turns: PullTurns;
   readonly #matchers = new Matchers();
   /** By topic: the waiting pulls, each with a test of whether its queue has grown. */
   readonly #waiting = new Map<string, Map<(error?: Error) => void, () => boolean>>();
   #waitingCount = 0;
 
-  constructor(options: PullMessagesOptions) {
-    this.#options = options;
+  constructor(context: GroupContext, turns: PullTurns) {
+    this.#context = context;
+    this.#turns = turns;
   }
 
   get waitingCount(): number {
     return this.#waitingCount;
   }
 
-  async pull(request: PullRequest, context: ServeContext): Promise<Pulled> {
-    const { clock, metadata, replica } = this.#options;
+  async pull(request: PullRequest, call: ServeContext): Promise<Pulled> {
+    const { clock, metadata, replica } = this.#context;
     const matcher = this.#matchers.of(request);
     checkGroupName(request.group);
     if (request.group !== TOOLS_GROUP) await metadata.groupForReceive(request.group);
-    const waitMs = Math.min(request.waitMs, context.remainingMs - CONSUME_LIMITS.answerMarginMs);
+    const waitMs = Math.min(request.waitMs, call.remainingMs - CONSUME_LIMITS.answerMarginMs);
     const untilMs = clock.monotonicMs() + waitMs;
     let from = request.queueOffset;
     for (;;) {
@@ -77,7 +66,7 @@ export class PullMessages {
       const sentTo = resetOf(replica.state, request);
       if (sentTo !== null && sentTo !== from) return this.#answer(request, 'moved', sentTo);
       const leftMs = untilMs - clock.monotonicMs();
-      if (leftMs <= 0 || context.signal.aborted) {
+      if (leftMs <= 0 || call.signal.aborted) {
         const outcome = from > request.queueOffset ? 'passed' : 'nothingNew';
         return this.#answer(request, outcome, from);
       }
@@ -85,7 +74,7 @@ export class PullMessages {
       if (heldUntilMs !== null) pauseMs = Math.min(leftMs, LIMITS.heldPauseMs);
       // The scan was cut at its limit: continue without a pause, after other requests.
       else if (from < end) pauseMs = 0;
-      await this.#somethingNew(request, pauseMs, context.signal);
+      await this.#somethingNew(request, pauseMs, call.signal);
     }
   }
 
@@ -106,7 +95,7 @@ export class PullMessages {
 
   /** @returns the answer that sends the member to another offset; null: it may read at this one */
   async #redirect(request: PullRequest, from: QueueOffset): Promise<Pulled | null> {
-    const { replica, subscribers, turns } = this.#options;
+    const { replica, subscribers } = this.#context;
     const { state } = replica;
     const { broadcaster, topic, topicNumber } = request;
     const { min, next } = state.queueRange(topic, request.queueId);
@@ -120,18 +109,18 @@ export class PullMessages {
     }
     const [reset, sentTo] = [state.pulling.reset(request), resetOf(state, request)];
     if (sentTo === null && from > next) return this.#answer(request, 'moved', next);
-    turns.note(request);
+    this.#turns.note(request);
     // Also for a member that is sent elsewhere: members that receive would move that offset on, and a new group would be
     // told again that it has no offset, start at 0 again and be moved again.
     const start = sentTo ?? (from < min ? min : from);
-    const back = request.group === TOOLS_GROUP ? null : await turns.begin(request, start);
+    const back = request.group === TOOLS_GROUP ? null : await this.#turns.begin(request, start);
     const to = back ?? start;
-    if (reset !== null && sentTo === from) await turns.arrived(request, reset);
+    if (reset !== null && sentTo === from) await this.#turns.arrived(request, reset);
     return to === from ? null : this.#answer(request, 'moved', to);
   }
 
   async #look(request: PullRequest, matcher: Matcher, from: QueueOffset) {
-    const { replica, time } = this.#options;
+    const { replica, time } = this.#context;
     const scan = scanQueue({
       state: replica.state,
       queue: request,
@@ -159,7 +148,7 @@ export class PullMessages {
     nextOffset: QueueOffset,
     records: readonly Uint8Array[] = [],
   ): Pulled {
-    const { clock, counters, replica } = this.#options;
+    const { clock, counters, replica } = this.#context;
     const { min, next } = replica.state.queueRange(topic, queueId);
     const bytes = joinBytes(records);
     if (records.length > 0) {
@@ -184,7 +173,7 @@ export class PullMessages {
       );
     }
     const waiting = this.#waiting.get(topic) ?? new Map();
-    const endOf = () => this.#options.replica.state.queueRange(topic, queueId).next;
+    const endOf = () => this.#context.replica.state.queueRange(topic, queueId).next;
     const end = endOf();
     this.#waiting.set(topic, waiting);
     this.#waitingCount++;
@@ -199,7 +188,7 @@ export class PullMessages {
         else reject(error);
       };
       const onAbort = (): void => wake();
-      const timer = this.#options.clock.setTimer(leftMs, wake);
+      const timer = this.#context.clock.setTimer(leftMs, wake);
       signal.addEventListener('abort', onAbort, { once: true });
       waiting.set(wake, () => endOf() !== end);
     });

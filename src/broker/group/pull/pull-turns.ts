@@ -8,27 +8,16 @@
  * Invariant: who begins to pull a queue begins at the first message that the group has left there, or before it. What is
  * behind him counts as consumed when he saves his offset.
  */
+
 import { QueueOffset } from '../../../base/units.ts';
-import type { Clock } from '../../../io/clock.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { LruCache } from '../../../store/state/kv/lru-cache.ts';
 import type { Command } from '../../../store/state/tables/commands.ts';
 import { PULL_LIMITS as LIMITS } from '../../common/limits.ts';
-import type { MessageLocks } from '../consume/message-locks.ts';
-import type { Background } from '../leader/background.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import { commandRecord, type Proposer } from '../leader/proposer.ts';
+import type { GroupContext } from '../context.ts';
+import { runInBackground } from '../leader/background.ts';
+import { commandRecord } from '../leader/proposer.ts';
 import { firstLeftOf } from './pull-scan.ts';
-
-export interface PullTurnsOptions {
-  readonly state: DerivedState;
-  readonly clock: Clock;
-  readonly time: LeaderTime;
-  readonly proposer: Proposer;
-  readonly background: Background;
-  readonly locks: MessageLocks;
-  readonly wake: (group: string, topic: string) => void;
-}
 
 export interface GroupQueue {
   readonly group: string;
@@ -37,31 +26,33 @@ export interface GroupQueue {
 }
 
 export class PullTurns {
-  readonly #options: PullTurnsOptions;
+  readonly #context: GroupContext;
+  readonly #wake: (group: string, topic: string) => void;
   /** By group and topic: when somebody pulled last. */
   #pulledAtMs = new LruCache<string, number>(LIMITS.rememberedMax);
   readonly #givingBack = new Set<string>();
   #leadingSinceMs: number;
 
-  constructor(options: PullTurnsOptions) {
-    this.#options = options;
-    this.#leadingSinceMs = options.clock.monotonicMs();
+  constructor(context: GroupContext, wake: (group: string, topic: string) => void) {
+    this.#context = context;
+    this.#wake = wake;
+    this.#leadingSinceMs = context.clock.monotonicMs();
   }
 
   /** A new leader does not know who pulls, so it waits before it gives queues away. */
   reset(): void {
     this.#pulledAtMs = new LruCache(LIMITS.rememberedMax);
-    this.#leadingSinceMs = this.#options.clock.monotonicMs();
+    this.#leadingSinceMs = this.#context.clock.monotonicMs();
   }
 
   /** Somebody pulls. */
   note({ group, topic }: GroupQueue): void {
-    this.#pulledAtMs.set(keyOf(group, topic), this.#options.clock.monotonicMs());
+    this.#pulledAtMs.set(keyOf(group, topic), this.#context.clock.monotonicMs());
   }
 
   /** Whether the group has a place in the queue of which its members know. */
   isKnown({ group, topic, queueId }: GroupQueue): boolean {
-    const { state } = this.#options;
+    const { state } = this.#context;
     const pulled = state.pulling.queues(group, topic);
     if (pulled.size === 0) return state.topicsOf(group).includes(topic);
     if (pulled.has(queueId)) return true;
@@ -75,18 +66,18 @@ export class PullTurns {
    * @returns where it has to begin instead; null: it may begin there
    */
   async begin(queue: GroupQueue, from: QueueOffset): Promise<QueueOffset | null> {
-    const { state } = this.#options;
+    const { state } = this.#context;
     if (state.pulling.isPulled(queue)) return null;
     return this.whileReceiving(queue.group, () => this.#begin(queue, from));
   }
 
   /** Nobody begins to pull before the action has ended. */
   whileReceiving<T>(group: string, act: () => Promise<T>): Promise<T> {
-    return this.#options.locks.withLock(`turns of ${group}`, act);
+    return this.#context.locks.withLock(`turns of ${group}`, act);
   }
 
   async #begin(queue: GroupQueue, from: QueueOffset): Promise<QueueOffset | null> {
-    const { proposer, state, time } = this.#options;
+    const { proposer, state, time } = this.#context;
     const { group, topic, queueId } = queue;
     const pulled = state.pulling.queues(group, topic);
     if (pulled.has(queueId)) return null;
@@ -106,7 +97,7 @@ export class PullTurns {
 
   /** A member is where an operator has sent it. */
   async arrived({ group, topic, queueId }: GroupQueue, queueOffset: QueueOffset): Promise<void> {
-    const { proposer } = this.#options;
+    const { proposer } = this.#context;
     const queues = [{ queueId, queueOffset }];
     const command = { kind: 'queueReset', group, topic, queues, isDone: true } as const;
     await proposer.proposeCommand(proposer.requireTerm(), command);
@@ -114,14 +105,14 @@ export class PullTurns {
 
   /** A consumer polls for messages. Gives it the queues if no consumer has pulled for a while. */
   giveBackIfSilent(group: string, topic: string): void {
-    const { background, clock, proposer, state, time, wake } = this.#options;
+    const { clock, proposer, state, time } = this.#context;
     const pulled = state.pulling.queues(group, topic);
     const key = keyOf(group, topic);
     if (pulled.size === 0 || this.#givingBack.has(key)) return;
     const sinceMs = Math.max(this.#leadingSinceMs, this.#pulledAtMs.get(key) ?? 0);
     if (clock.monotonicMs() - sinceMs < LIMITS.silenceMsMax) return;
     this.#givingBack.add(key);
-    background.run(async () => {
+    runInBackground(async () => {
       try {
         const [queueIds, atMs] = [[...pulled], time.nowMs()];
         const command = {
@@ -133,7 +124,7 @@ export class PullTurns {
           atMs,
         } as const;
         await proposer.proposeCommand(proposer.requireTerm(), command);
-        wake(group, topic);
+        this.#wake(group, topic);
       } finally {
         this.#givingBack.delete(key);
       }

@@ -1,23 +1,17 @@
 /** Members that divide the queues of their group among themselves and pull them, as RocketMQ 4 has it: all services for them. */
 
 import { groupOfRetryTopic } from '../../common/names.ts';
-import { GroupOffsets, type GroupOffsetsOptions, queueOf } from '../consume/group-offsets.ts';
+import { GroupOffsets, queueOf } from '../consume/group-offsets.ts';
 import { firstStoredFrom } from '../consume/reset-offset.ts';
+import type { GroupContext } from '../context.ts';
 import { decided, type Handlers, read } from '../leader/handlers.ts';
 import { popMode } from '../pop/pop-mode.ts';
-import { type GroupMembersOptions, GroupMemberTable } from './group-members.ts';
-import { PullMessages, type PullMessagesOptions } from './pull-messages.ts';
-import { PullTurns, type PullTurnsOptions } from './pull-turns.ts';
-import { lockQueues, type QueueLocksOptions } from './queue-locks.ts';
-import { RetryHandOver, type RetryHandOverOptions } from './retry-hand-over.ts';
-import { SendBack, type SendBackOptions } from './send-back.ts';
-
-export type PullingOptions = GroupMembersOptions &
-  Omit<GroupOffsetsOptions & PullMessagesOptions, 'turns'> &
-  PullTurnsOptions &
-  QueueLocksOptions &
-  Omit<RetryHandOverOptions, 'turns'> &
-  SendBackOptions;
+import { GroupMemberTable } from './group-members.ts';
+import { PullMessages } from './pull-messages.ts';
+import { PullTurns } from './pull-turns.ts';
+import { lockQueues } from './queue-locks.ts';
+import { RetryHandOver } from './retry-hand-over.ts';
+import { SendBack } from './send-back.ts';
 
 type Kind =
   | 'pull'
@@ -34,23 +28,22 @@ export class Pulling {
   readonly turns: PullTurns;
   readonly retries: RetryHandOver;
   readonly sendingBack: SendBack;
-  readonly #options: PullingOptions;
+  readonly offsets: GroupOffsets;
+  readonly #context: GroupContext;
   readonly #pulls: PullMessages;
   readonly #members: GroupMemberTable;
 
-  constructor(options: PullingOptions) {
-    this.#options = options;
-    this.turns = new PullTurns({
-      ...options,
-      wake: (group, topic) => {
-        options.wake(group, topic);
-        this.retries.begin(group);
-      },
+  constructor(context: GroupContext) {
+    this.#context = context;
+    this.turns = new PullTurns(context, (group, topic) => {
+      context.wake(group, topic);
+      this.retries.begin(group);
     });
-    this.retries = new RetryHandOver({ ...options, turns: this.turns });
-    this.sendingBack = new SendBack(options);
-    this.#pulls = new PullMessages({ ...options, turns: this.turns });
-    this.#members = new GroupMemberTable(options);
+    this.retries = new RetryHandOver(context, this.turns);
+    this.sendingBack = new SendBack(context);
+    this.offsets = new GroupOffsets(context, this.turns);
+    this.#pulls = new PullMessages(context, this.turns);
+    this.#members = new GroupMemberTable(context);
   }
 
   get waitingCount(): number {
@@ -63,13 +56,13 @@ export class Pulling {
   }
 
   handlers(): Handlers<Kind> {
-    const { state, subscribers } = this.#options;
-    const offsets = new GroupOffsets({ ...this.#options, turns: this.turns });
+    const { state, subscribers } = this.#context;
+    const { offsets } = this;
     return {
       // Messages are committed and need no confirmation. A former leader may not know the end of the queue, so a
       // majority has to confirm `moved`.
       pull: {
-        answer: (request, context) => this.#pulls.pull(request, context),
+        answer: (request, call) => this.#pulls.pull(request, call),
         isOnlyRead: ({ outcome }) => outcome === 'moved',
       },
       subscribe: decided(async ({ group, topics }) => {
@@ -96,11 +89,11 @@ export class Pulling {
       })),
       popMode: read(async (request) => ({
         kind: 'popMode',
-        isPop: await popMode(request, this.#options),
+        isPop: await popMode(request, this.#context),
       })),
       queueLock: read(async (request) => ({
         kind: 'queuesLocked',
-        queueIds: await lockQueues(request, this.#options),
+        queueIds: await lockQueues(request, this.#context),
       })),
     };
   }

@@ -1,24 +1,19 @@
 /** Locks of queues (tables/consumers/queue-locks.ts): who has none must not consume them. */
+
 import { assert } from '../../../base/assert.ts';
-import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { BrokerError, type QueueLockRequest } from '../../common/broker-api.ts';
 import { CLOCKS, QUEUE_LOCKS as LIMITS, NAME_LIMITS } from '../../common/limits.ts';
 import { checkGroupName } from '../../common/names.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import { commandRecord, type Proposer } from '../leader/proposer.ts';
+import type { GroupContext } from '../context.ts';
+import { commandRecord } from '../leader/proposer.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
-
-export interface QueueLocksOptions {
-  readonly state: DerivedState;
-  readonly proposer: Proposer;
-  readonly time: LeaderTime;
-}
 
 /** @returns the queues that the member has now, or that it has no more */
 export async function lockQueues(
   { clientId, group, isLocked, queueIds, topic }: QueueLockRequest,
-  { proposer, state, time }: QueueLocksOptions,
+  context: GroupContext,
 ): Promise<readonly number[]> {
+  const { proposer, state, time } = context;
   checkGroupName(group);
   if (clientId === '' || clientId.length > NAME_LIMITS.clientIdLengthMax) {
     throw new BrokerError(
@@ -28,7 +23,7 @@ export async function lockQueues(
   }
   if (state.topic(topic) === null) throw topicNotFound(topic);
   const term = proposer.requireTerm();
-  await shortenLocks({ group, topic }, { proposer, state, time });
+  await shortenLocks({ group, topic }, context);
   const atMs = time.nowMs();
   const locks = state.pulling.locks(group, topic);
   const free = [...new Set(queueIds)].filter((queueId) => {
@@ -53,7 +48,7 @@ export async function lockQueues(
 /** Locks that were given before the time was set back: their holders keep them, for the usual time from now. */
 async function shortenLocks(
   { group, topic }: Pick<QueueLockRequest, 'group' | 'topic'>,
-  { proposer, state, time }: QueueLocksOptions,
+  { proposer, state, time }: GroupContext,
 ): Promise<void> {
   const atMs = time.nowMs();
   const untilMs = atMs + LIMITS.lockMs;

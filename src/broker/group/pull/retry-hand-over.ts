@@ -11,36 +11,17 @@
 import { assert } from '../../../base/assert.ts';
 import { advance, QueueOffset } from '../../../base/units.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
-import type { Replica } from '../../../replica/replica.ts';
 import { replays } from '../../../store/state/tables/dead-letters/replay-table.ts';
-import type { BrokerCounters } from '../../common/counters.ts';
 import { RETRY_HAND_OVER as LIMITS } from '../../common/limits.ts';
 import { deadLetterOf } from '../../common/message-contents.ts';
 import { deadLetterTopicOf, retryTopicOf } from '../../common/names.ts';
-import type { ReadableBodies } from '../../common/readable-bodies.ts';
 import { readMessage } from '../consume/message-reader.ts';
-import type { Background } from '../leader/background.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import { commandRecord, type Proposer } from '../leader/proposer.ts';
+import type { GroupContext } from '../context.ts';
+import { runInBackground } from '../leader/background.ts';
+import { commandRecord } from '../leader/proposer.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
-import type { Metadata } from '../metadata/metadata.ts';
-import type { QueueAppender } from '../produce/queue-appender.ts';
 import type { GroupQueue, PullTurns } from './pull-turns.ts';
 import { consumedTopicOf, descentOf, originalOf } from './retry-copy.ts';
-
-export interface RetryHandOverOptions {
-  readonly replica: Replica;
-  readonly bodies: ReadableBodies;
-  readonly time: LeaderTime;
-  readonly proposer: Proposer;
-  readonly appender: QueueAppender;
-  readonly metadata: Metadata;
-  readonly background: Background;
-  readonly counters: BrokerCounters;
-  readonly turns: PullTurns;
-  readonly storeHost: string;
-  readonly wake: (group: string, topic: string) => void;
-}
 
 /** In the retry topic. */
 interface Copy {
@@ -55,27 +36,29 @@ interface Copy {
 const RUN_ID = 'retry';
 
 export class RetryHandOver {
-  readonly #options: RetryHandOverOptions;
+  readonly #context: GroupContext;
+  readonly #turns: PullTurns;
   readonly #running = new Set<string>();
 
-  constructor(options: RetryHandOverOptions) {
-    this.#options = options;
+  constructor(context: GroupContext, turns: PullTurns) {
+    this.#context = context;
+    this.#turns = turns;
   }
 
   /** A member of the group receives, or there is something new in its retry topic. */
   begin(group: string): void {
-    const { background, replica, turns } = this.#options;
+    const { replica } = this.#context;
     const topic = retryTopicOf(group);
     if (replica.leadership() === null || this.#running.has(group)) return;
     if (replica.state.topic(topic) === null) return;
-    turns.giveBackIfSilent(group, topic);
+    this.#turns.giveBackIfSilent(group, topic);
     if (this.#next(group) === null) return;
     this.#running.add(group);
-    background.run(async () => {
+    runInBackground(async () => {
       try {
         for (let next = this.#next(group); next !== null; next = this.#next(group)) {
           const queue = next;
-          if (!(await turns.whileReceiving(group, () => this.#handOver(queue)))) return;
+          if (!(await this.#turns.whileReceiving(group, () => this.#handOver(queue)))) return;
         }
       } finally {
         this.#running.delete(group);
@@ -85,7 +68,7 @@ export class RetryHandOver {
 
   /** The first queue of the retry topic with something new in it; null while members pull. */
   #next(group: string): GroupQueue | null {
-    const { state } = this.#options.replica;
+    const { state } = this.#context.replica;
     const topic = retryTopicOf(group);
     if (state.group(group) === null || state.pulling.queues(group, topic).size > 0) return null;
     for (let queueId = 0; queueId < (state.topic(topic)?.queueCount ?? 0); queueId++) {
@@ -96,7 +79,7 @@ export class RetryHandOver {
   }
 
   #firstOf({ group, topic, queueId }: GroupQueue): QueueOffset {
-    const { state } = this.#options.replica;
+    const { state } = this.#context.replica;
     const { min } = state.queueRange(topic, queueId);
     const { nextOffset } = state.heldOf(group, topic, queueId);
     return QueueOffset(Math.max(min, nextOffset));
@@ -104,7 +87,7 @@ export class RetryHandOver {
 
   /** @returns false when the next one has to wait */
   async #handOver(queue: GroupQueue): Promise<boolean> {
-    const { proposer, replica } = this.#options;
+    const { proposer, replica } = this.#context;
     if (this.#next(queue.group) === null) return false;
     const term = proposer.requireTerm();
     const { group, topic, queueId } = queue;
@@ -116,7 +99,7 @@ export class RetryHandOver {
       if (copy === null) continue;
       if (replica.state.pulling.queues(group, copy.origin).size > 0) {
         // Nobody may ever poll that topic again, and this copy would hold up those of all others.
-        this.#options.turns.giveBackIfSilent(group, copy.origin);
+        this.#turns.giveBackIfSilent(group, copy.origin);
         break;
       }
       copies.push(copy);
@@ -131,7 +114,7 @@ export class RetryHandOver {
 
   /** null: retention has taken it, or its topic was deleted. */
   async #read({ group, topic, queueId }: GroupQueue, queueOffset: QueueOffset) {
-    const { log, state } = this.#options.replica;
+    const { log, state } = this.#context.replica;
     const unit = state.queueUnit(topic, queueId, queueOffset);
     const message = unit === null ? null : await readMessage(log, unit);
     if (message === null) return null;
@@ -141,7 +124,7 @@ export class RetryHandOver {
   }
 
   async #settle(copy: Copy): Promise<void> {
-    const { proposer, replica, time, wake } = this.#options;
+    const { proposer, replica, time, wake } = this.#context;
     const { group, message, origin: topic } = copy;
     const { queueId: letterQueueId, queueOffset: letterOffset } = message;
     const topicNumber = replica.state.topicNumber(message.topic);
@@ -156,7 +139,7 @@ export class RetryHandOver {
       runId: RUN_ID,
     };
     const original =
-      topic === message.topic ? null : await originalOf(this.#options, { group, topic }, message);
+      topic === message.topic ? null : await originalOf(this.#context, { group, topic }, message);
     if (original !== null) {
       const { physicalOffset, queueId, queueOffset } = original;
       const result = await proposer.proposeCommand(proposer.requireTerm(), {
@@ -181,7 +164,7 @@ export class RetryHandOver {
     { group, message, origin }: Copy,
     note: ReturnType<typeof commandRecord>,
   ): Promise<void> {
-    const { appender, counters, metadata, proposer, replica, storeHost } = this.#options;
+    const { appender, counters, metadata, proposer, replica, storeHost } = this.#context;
     const config = replica.state.group(group);
     if (config === null) return;
     const { topic } = await metadata.deadLetterTopic(deadLetterTopicOf(config));

@@ -7,16 +7,13 @@
  */
 
 import { type LogIndex, PhysicalOffset } from '../../../base/units.ts';
-import type { Clock } from '../../../io/clock.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import { messageIdOf, type StoredMessage } from '../../../protocol/message/message-record.ts';
-import type { Replica } from '../../../replica/replica.ts';
 import type { GroupConfig } from '../../../store/state/derived-state.ts';
 import { LruCache } from '../../../store/state/kv/lru-cache.ts';
 import { replays } from '../../../store/state/tables/dead-letters/replay-table.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError, type DeathReason, type SendBackRequest } from '../../common/broker-api.ts';
-import type { BrokerCounters } from '../../common/counters.ts';
 import { parseDeath } from '../../common/death.ts';
 import { DELAY_LEVELS_MS, SEND_BACK } from '../../common/limits.ts';
 import { deadLetterOf, isOrderedType, storedMessageOf } from '../../common/message-contents.ts';
@@ -26,15 +23,10 @@ import {
   deadLetterTopicOf,
   retryTopicOf,
 } from '../../common/names.ts';
-import type { MessageLocks } from '../consume/message-locks.ts';
 import { findMessageAt, readMessageAt } from '../consume/message-reader.ts';
+import type { GroupContext } from '../context.ts';
 import { holdRecordsOf, isHeld, unqueuedAt } from '../holds/hold-records.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import type { Proposer } from '../leader/proposer.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
-import type { RoomGate } from '../leader/room-gate.ts';
-import type { Metadata } from '../metadata/metadata.ts';
-import type { QueueAppender } from '../produce/queue-appender.ts';
 import { checkMessage } from '../produce/send-validation.ts';
 import { consumedTopicOf, descentOf, formatDescent } from './retry-copy.ts';
 import { isSkippedRetry } from './skipped-retries.ts';
@@ -42,36 +34,23 @@ import { isSkippedRetry } from './skipped-retries.ts';
 /** A record keeps the count as a signed 32-bit number. */
 const RECONSUME_TIMES_MAX = 2 ** 30;
 
-export interface SendBackOptions {
-  readonly replica: Replica;
-  readonly clock: Clock;
-  readonly time: LeaderTime;
-  readonly proposer: Proposer;
-  readonly appender: QueueAppender;
-  readonly metadata: Metadata;
-  readonly gate: RoomGate;
-  readonly locks: MessageLocks;
-  readonly counters: BrokerCounters;
-  readonly storeHost: string;
-}
-
 export class SendBack {
-  readonly #options: SendBackOptions;
+  readonly #context: GroupContext;
   /** By group: the applied index at its last reset. */
   readonly #resets = new LruCache<string, LogIndex>(SEND_BACK.resetsMax);
 
-  constructor(options: SendBackOptions) {
-    this.#options = options;
+  constructor(context: GroupContext) {
+    this.#context = context;
   }
 
   /** What fails from here on is a new death, also if the message has a dead letter already. */
   noteReset(group: string): void {
-    this.#resets.set(group, this.#options.replica.state.appliedIndex);
+    this.#resets.set(group, this.#context.replica.state.appliedIndex);
   }
 
   /** @returns whether it is a dead letter now */
   async sendBack(request: SendBackRequest): Promise<boolean> {
-    const { gate, locks, metadata, replica } = this.#options;
+    const { gate, locks, metadata, replica } = this.#context;
     checkGroupName(request.group);
     if (request.copy !== null) {
       checkTopicName(request.copy.topic);
@@ -97,13 +76,13 @@ export class SendBack {
   }
 
   #count(group: string, message: StoredMessage): void {
-    const { clock, counters } = this.#options;
+    const { clock, counters } = this.#context;
     const flow = { kind: 'sentBack', group, topic: consumedTopicOf(group, message) } as const;
     counters.traffic.recent.add(flow, 1, message.body.length, clock.monotonicMs());
   }
 
   async #messageOf({ copy, group, physicalOffset, reconsumeTimes }: SendBackRequest) {
-    const { replica, storeHost, time } = this.#options;
+    const { replica, storeHost, time } = this.#context;
     if (copy !== null) {
       const place = unqueuedAt(time.nowMs());
       return { ...storedMessageOf(copy, null, place, storeHost), reconsumeTimes };
@@ -136,13 +115,13 @@ export class SendBack {
 
   #isOrderly({ copy, group }: SendBackRequest): boolean {
     if (copy === null) return false;
-    const { replica, time } = this.#options;
+    const { replica, time } = this.#context;
     const locks = replica.state.pulling.locks(group, copy.topic);
     return [...locks.values()].some(({ untilMs }) => untilMs > time.nowMs());
   }
 
   async #isRepeated(topic: string, message: StoredMessage, group: string): Promise<boolean> {
-    const { log, state } = this.#options.replica;
+    const { log, state } = this.#context.replica;
     const places = state.findByKey(topic, messageIdOf(message) ?? '', SEND_BACK.comparedMax);
     for (const place of places) {
       const copy = await readMessageAt(log, place);
@@ -158,7 +137,7 @@ export class SendBack {
 
   /** A new leader knows no resets. At worst a message that died twice within a minute then has one dead letter. */
   #isRecentLetter(letter: StoredMessage, group: string): boolean {
-    const { replica, time } = this.#options;
+    const { replica, time } = this.#context;
     const { log, state } = replica;
     const { topic, queueId, queueOffset } = letter;
     const place = { topicNumber: state.topicNumber(topic), queueId, queueOffset };
@@ -172,7 +151,7 @@ export class SendBack {
   }
 
   async #hold(topic: string, copy: StoredMessage, delayMs: number): Promise<void> {
-    const { appender, proposer, storeHost, time } = this.#options;
+    const { appender, proposer, storeHost, time } = this.#context;
     const nowMs = time.nowMs();
     const held = { ...copy, ...unqueuedAt(nowMs), topic, storeHost };
     // By way of the appender: a hold that follows the deletion of its topic would stop every replica.
@@ -185,7 +164,7 @@ export class SendBack {
   }
 
   async #bury(topic: string, message: StoredMessage, request: SendBackRequest): Promise<void> {
-    const { appender, counters, proposer, storeHost } = this.#options;
+    const { appender, counters, proposer, storeHost } = this.#context;
     const { group, isGivenUp } = request;
     const copy = { ...copyOf(message, request), topic: consumedTopicOf(group, message) };
     const { queueId, queueOffset } = message;

@@ -3,9 +3,9 @@
  * offset cannot simply move: a copy that waits for its time loses its hold, and one in the queue gets a note, for which pulls
  * and the hand-over pass it.
  */
+
 import { advance, PhysicalOffset, QueueOffset } from '../../../base/units.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
-import type { Replica } from '../../../replica/replica.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/tables/commands.ts';
 import { replays } from '../../../store/state/tables/dead-letters/replay-table.ts';
@@ -13,22 +13,12 @@ import { holdsByTime } from '../../../store/state/tables/holds/hold-forms.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { RESET as LIMITS } from '../../common/limits.ts';
 import { retryTopicOf } from '../../common/names.ts';
-import type { ReadableBodies } from '../../common/readable-bodies.ts';
-import type { MessageLocks, ReleaseLock } from '../consume/message-locks.ts';
+import type { ReleaseLock } from '../consume/message-locks.ts';
 import { readMessage, readMessageAt } from '../consume/message-reader.ts';
+import type { GroupContext } from '../context.ts';
 import { holdKey } from '../holds/hold-key.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import { commandRecord, type Proposer } from '../leader/proposer.ts';
+import { commandRecord } from '../leader/proposer.ts';
 import { consumedTopicOf, originalsOf } from './retry-copy.ts';
-
-export interface SkipRetriesOptions {
-  readonly replica: Replica;
-  readonly bodies: ReadableBodies;
-  readonly proposer: Proposer;
-  readonly time: LeaderTime;
-  readonly locks: MessageLocks;
-  readonly turns: { whileReceiving<T>(group: string, act: () => Promise<T>): Promise<T> };
-}
 
 export interface Skip {
   readonly group: string;
@@ -52,24 +42,28 @@ export function isSkippedRetry(state: DerivedState, group: string, place: Place)
 }
 
 /** Held copies first: one that becomes due meanwhile is found in the queue. */
-export async function skipRetries(options: SkipRetriesOptions, skip: Skip): Promise<void> {
-  const { replica, turns } = options;
+export async function skipRetries(
+  context: GroupContext,
+  turns: { whileReceiving<T>(group: string, act: () => Promise<T>): Promise<T> },
+  skip: Skip,
+): Promise<void> {
+  const { replica } = context;
   const config = replica.state.topic(retryTopicOf(skip.group));
   if (config === null || skip.ends.size === 0) return;
   const { topic, queueCount } = config;
-  await skipHeld(options, skip, topic);
+  await skipHeld(context, skip, topic);
   for (let queueId = 0; queueId < queueCount; queueId++) {
     const { next: end } = replica.state.queueRange(topic, queueId);
     let from = replica.state.heldOf(skip.group, topic, queueId).nextOffset;
     for (; from < end; from = advance(from, LIMITS.batchCountMax)) {
       const first = { topic, queueId, queueOffset: from };
-      await turns.whileReceiving(skip.group, () => skipQueued(options, skip, first));
+      await turns.whileReceiving(skip.group, () => skipQueued(context, skip, first));
     }
   }
 }
 
-async function skipHeld(options: SkipRetriesOptions, skip: Skip, topic: string): Promise<void> {
-  const { log, state } = options.replica;
+async function skipHeld(context: GroupContext, skip: Skip, topic: string): Promise<void> {
+  const { log, state } = context.replica;
   const waiting = { topicNumber: state.topicNumber(topic), holdKind: HOLD_KIND.delivery };
   let from = { ...waiting, dueMs: 0, holdId: PhysicalOffset(0) };
   // Ends with the last hold.
@@ -84,15 +78,15 @@ async function skipHeld(options: SkipRetriesOptions, skip: Skip, topic: string):
     for (const holdId of holdIds) {
       const hold = state.holds.get(topic, holdId);
       const copy = hold === null ? null : await readMessageAt(log, hold.physicalOffset);
-      if (copy !== null && (await isSkipped(options, skip, copy))) skipped.push(holdId);
+      if (copy !== null && (await isSkipped(context, skip, copy))) skipped.push(holdId);
     }
-    await endHolds(options, topic, skipped);
+    await endHolds(context, topic, skipped);
   }
 }
 
 /** Locks in the order of due times, as a purge does, so the two cannot deadlock. */
 async function endHolds(
-  { locks, proposer, replica }: SkipRetriesOptions,
+  { locks, proposer, replica }: GroupContext,
   topic: string,
   holdIds: readonly PhysicalOffset[],
 ): Promise<void> {
@@ -112,11 +106,11 @@ async function endHolds(
 
 /** One batch. The offset of the group moves over skipped copies that no other one precedes, so that they are no lag. */
 async function skipQueued(
-  options: SkipRetriesOptions,
+  context: GroupContext,
   skip: Skip,
   { topic, queueId, queueOffset: first }: Place,
 ): Promise<void> {
-  const { proposer, replica, time } = options;
+  const { proposer, replica, time } = context;
   const { log, state } = replica;
   const { group } = skip;
   const term = proposer.requireTerm();
@@ -127,7 +121,7 @@ async function skipQueued(
   for (let at = first; at < end; at = advance(at, 1)) {
     const unit = isNoted(at) ? null : state.queueUnit(topic, queueId, at);
     const copy = unit === null ? null : await readMessage(log, unit);
-    if (copy !== null && (await isSkipped(options, skip, copy))) skipped.add(at);
+    if (copy !== null && (await isSkipped(context, skip, copy))) skipped.add(at);
   }
   const note = { deadLetterTopic: topic, letterQueueId: queueId, runId: SKIPPED_BY_RESET };
   const commands = [...skipped].map((letterOffset): Command => {
@@ -145,14 +139,10 @@ async function skipQueued(
 }
 
 /** Where the copy may come from several messages, all of them must be skipped. */
-async function isSkipped(
-  options: SkipRetriesOptions,
-  skip: Skip,
-  copy: StoredMessage,
-): Promise<boolean> {
+async function isSkipped(context: GroupContext, skip: Skip, copy: StoredMessage): Promise<boolean> {
   const { allUntilMs, ends, group, topic } = skip;
   if (consumedTopicOf(group, copy) !== topic) return false;
-  const originals = await originalsOf(options, topic, copy);
+  const originals = await originalsOf(context, topic, copy);
   if (originals.length === 0) return allUntilMs !== null && copy.storeTimestampMs <= allUntilMs;
   return originals.every(({ queueId, queueOffset }) => queueOffset < (ends.get(queueId) ?? 0));
 }

@@ -11,9 +11,9 @@ import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { FindByKeyRequest, QueueStats } from '../../common/broker-api.ts';
 import { FOUND } from '../../common/limits.ts';
 import { findMessageAt, readMessageAt } from '../consume/message-reader.ts';
+import type { GroupContext } from '../context.ts';
 import { isHeld } from '../holds/hold-records.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
 import { topicsBroadcastTo, topicsConsumedBy } from '../metadata/group-topics.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { SameQuestions } from '../pop/same-questions.ts';
@@ -26,10 +26,7 @@ type Source = Pick<Replica, 'log' | 'state'>;
 export function findHandlers({
   replica,
   time,
-}: {
-  readonly replica: Source;
-  readonly time: LeaderTime;
-}): Handlers<
+}: GroupContext): Handlers<
   'findByKey' | 'findByPlace' | 'groupsOfTopic' | 'queueProgress' | 'messageFind' | 'messageBrowse'
 > {
   const sameQuestions = new SameQuestions();

@@ -8,14 +8,10 @@
 
 import { assert } from '../../../base/assert.ts';
 import { LogIndex, PhysicalOffset } from '../../../base/units.ts';
-import type { Clock, Timer } from '../../../io/clock.ts';
-import type { DerivedState } from '../../../store/state/derived-state.ts';
-import type { BrokerCounters } from '../../common/counters.ts';
-import type { Subscribers } from '../consume/subscribers.ts';
+import type { Timer } from '../../../io/clock.ts';
+import type { GroupContext, LeaderTask } from '../context.ts';
 import type { HoldCarrier } from '../holds/hold-carrier.ts';
-import type { Background } from '../leader/background.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import type { Proposer } from '../leader/proposer.ts';
+import { runInBackground } from '../leader/background.ts';
 import { decideLogStart, type LogExtent, type RetentionLimits } from './retention-decision.ts';
 import type { TopicPurger } from './topic-purger.ts';
 
@@ -30,21 +26,15 @@ export const NOTHING_MAY_GO: RetentionBounds = () => ({
 });
 
 export interface RetentionOptions {
-  readonly state: DerivedState;
-  readonly clock: Clock;
-  readonly time: LeaderTime;
-  readonly proposer: Proposer;
-  readonly background: Background;
-  readonly counters: BrokerCounters;
   readonly carrier: HoldCarrier;
   readonly purger: TopicPurger;
-  readonly subscribers: Subscribers;
   readonly limits: RetentionLimits;
   readonly bounds: RetentionBounds;
   readonly periodMs: number;
 }
 
-export class Retention {
+export class Retention implements LeaderTask {
+  readonly #context: GroupContext;
   readonly #options: RetentionOptions;
   #timer: Timer | null = null;
   #proposing = false;
@@ -52,13 +42,13 @@ export class Retention {
   /** Wall time less monotonic time when this leadership began. */
   #wallAheadMs = 0;
 
-  constructor(options: RetentionOptions) {
+  constructor(context: GroupContext, options: RetentionOptions) {
+    this.#context = context;
     this.#options = options;
   }
 
-  /** While this node leads. */
   start(): void {
-    const { clock, time } = this.#options;
+    const { clock, time } = this.#context;
     this.#wallAheadMs = time.nowMs() - clock.monotonicMs();
     this.#checkLater();
   }
@@ -69,19 +59,20 @@ export class Retention {
   }
 
   check(): void {
-    const { background, bounds, carrier, clock, limits, state, time } = this.#options;
+    const { clock, state, time } = this.#context;
+    const { bounds, carrier, limits } = this.#options;
     if (this.#proposing || state.admin.paused.includes('deletion')) return;
     const nowMs = Math.min(time.nowMs(), Math.floor(this.#wallAheadMs + clock.monotonicMs()));
     this.#expire(nowMs);
     const extent = bounds();
     const decide = () => {
-      const broadcastFrom = this.#options.subscribers.firstUnpulledOffset();
+      const broadcastFrom = this.#context.subscribers.firstUnpulledOffset();
       return decideLogStart({ state, extent, limits, nowMs, broadcastFrom });
     };
     const decision = decide();
     if (decision === null) return;
     this.#proposing = true;
-    background.run(async () => {
+    runInBackground(async () => {
       try {
         const { start, reason } = decision;
         const { appliedIndex } = state;
@@ -101,7 +92,7 @@ export class Retention {
   #expire(nowMs: number): void {
     if (this.#isExpiring) return;
     this.#isExpiring = true;
-    this.#options.background.run(async () => {
+    runInBackground(async () => {
       try {
         await this.#options.purger.expire(nowMs);
       } finally {
@@ -112,7 +103,7 @@ export class Retention {
 
   #checkLater(): void {
     this.#timer?.cancel();
-    this.#timer = this.#options.clock.setTimer(this.#options.periodMs, () => {
+    this.#timer = this.#context.clock.setTimer(this.#options.periodMs, () => {
       this.check();
       this.#checkLater();
     });
@@ -124,7 +115,7 @@ export class Retention {
     reason: string,
     atMs: number,
   ): Promise<void> {
-    const { counters, proposer, state } = this.#options;
+    const { counters, proposer, state } = this.#context;
     const storeTimestampMs = state.storeTimeFrom(physicalOffset) ?? 0;
     const command = { firstIndex, physicalOffset, reason, storeTimestampMs, atMs };
     const result = await proposer.proposeCommand(proposer.requireTerm(), {

@@ -7,7 +7,6 @@ import { assert } from '../../../base/assert.ts';
 import { advance, PhysicalOffset, type QueueOffset } from '../../../base/units.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
-import type { Replica } from '../../../replica/replica.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { holdsByTime } from '../../../store/state/tables/holds/hold-forms.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
@@ -18,29 +17,17 @@ import {
   type TopicPurgePlanRequest,
   type TopicPurgeRequest,
 } from '../../common/broker-api.ts';
-import type { BrokerCounters } from '../../common/counters.ts';
 import { HOLDS, RETENTION } from '../../common/limits.ts';
 import { checkTopicName, liteHomeOf } from '../../common/names.ts';
-import type { MessageLocks, ReleaseLock } from '../consume/message-locks.ts';
+import type { ReleaseLock } from '../consume/message-locks.ts';
 import { firstStoredFrom } from '../consume/reset-offset.ts';
+import type { GroupContext } from '../context.ts';
 import { holdKey } from '../holds/hold-key.ts';
 import { isHeld } from '../holds/hold-records.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import { commandRecord, type Proposer } from '../leader/proposer.ts';
+import { commandRecord } from '../leader/proposer.ts';
 import { topicsConsumedBy } from '../metadata/group-topics.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
-
-export interface TopicPurgerOptions {
-  readonly replica: Pick<Replica, 'log'>;
-  readonly state: DerivedState;
-  readonly proposer: Proposer;
-  readonly time: LeaderTime;
-  readonly locks: MessageLocks;
-  readonly counters: BrokerCounters;
-  /** Wakes the consumers of the topic: a purged delivery no longer blocks its message group. */
-  readonly wakeTopic: (topic: string) => void;
-}
 
 interface Cut {
   readonly topic: string;
@@ -56,10 +43,10 @@ interface QueuePrefix {
 }
 
 export class TopicPurger {
-  readonly #options: TopicPurgerOptions;
+  readonly #context: GroupContext;
 
-  constructor(options: TopicPurgerOptions) {
-    this.#options = options;
+  constructor(context: GroupContext) {
+    this.#context = context;
   }
 
   handlers(): Handlers<'topicPurgePlan' | 'topicPurge'> {
@@ -77,7 +64,7 @@ export class TopicPurger {
 
   /** Purges what is past its topic's maximum retention. Proposes nothing if there is no such message. */
   async expire(nowMs: number): Promise<void> {
-    const { counters, state } = this.#options;
+    const { counters, state } = this.#context;
     const rows = [...state.rows(maxRetentions).rows()];
     if (rows.length === 0) return;
     const ages = new Map(rows.map((row) => [row.topicNumber, row.maxRetentionMs]));
@@ -96,7 +83,7 @@ export class TopicPurger {
   }
 
   async #plan({ topic, storedBeforeMs }: TopicPurgePlanRequest): Promise<PurgePlan> {
-    const { state } = this.#options;
+    const { state } = this.#context;
     requireTopic(state, topic);
     const prefixes = prefixesOf(state, topic, storedBeforeMs ?? Number.POSITIVE_INFINITY);
     const { holds } = state;
@@ -113,7 +100,7 @@ export class TopicPurger {
   }
 
   async #appliedEnd(): Promise<PhysicalOffset> {
-    const { replica, state } = this.#options;
+    const { replica, state } = this.#context;
     const [entry] = await replica.log.readEntries(state.appliedIndex, state.appliedIndex, 1);
     assert(entry !== undefined, 'a leader has its last applied entry');
     const { physicalOffset, payloadSizeBytes } = entry.desc;
@@ -121,7 +108,7 @@ export class TopicPurger {
   }
 
   async #purge(request: TopicPurgeRequest, signal: AbortSignal): Promise<void> {
-    const { state } = this.#options;
+    const { state } = this.#context;
     requireTopic(state, request.topic);
     const cuts = cutsOf(state, request);
     if (cuts.length > 0) await this.#cut(cuts);
@@ -129,7 +116,7 @@ export class TopicPurger {
   }
 
   async #cut(cuts: readonly Cut[]) {
-    const { proposer, time, wakeTopic } = this.#options;
+    const { proposer, time, wakeTopic } = this.#context;
     const atMs = time.nowMs();
     const records = cuts.map((cut) => commandRecord({ kind: 'topicPurge', ...cut, atMs }));
     const results = await proposer.propose(proposer.requireTerm(), records);
@@ -139,7 +126,7 @@ export class TopicPurger {
 
   /** In batches, the earliest due first. A repeated request continues with what is left. */
   async #purgeDelayed({ topic, beforeOffset }: Cut, signal: AbortSignal): Promise<void> {
-    const { state } = this.#options;
+    const { state } = this.#context;
     const delayed = { topicNumber: state.topicNumber(topic), holdKind: HOLD_KIND.delivery };
     let from = { ...delayed, dueMs: 0, holdId: PhysicalOffset(0) };
     while (!signal.aborted) {
@@ -156,7 +143,7 @@ export class TopicPurger {
 
   /** Locks in the order of due times, so two purges cannot deadlock. */
   async #endHolds(topic: string, holdIds: readonly PhysicalOffset[]): Promise<void> {
-    const { locks, proposer, state } = this.#options;
+    const { locks, proposer, state } = this.#context;
     const releases: ReleaseLock[] = [];
     try {
       for (const holdId of holdIds) releases.push(await locks.lock(holdKey({ topic, holdId })));

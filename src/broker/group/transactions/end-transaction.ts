@@ -3,6 +3,7 @@
  * the log, which for a commit holds the real message too. Its outcome stays known for a while, so a repeated decision
  * has the same answer, and one that contradicts it is told so.
  */
+
 import { assert } from '../../../base/assert.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';
 import {
@@ -10,22 +11,17 @@ import {
   TRANSACTION_ID_PROPERTY,
 } from '../../../protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
-import type { Replica } from '../../../replica/replica.ts';
 import type { TopicConfig } from '../../../store/state/derived-state.ts';
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError, type Decision, type TransactionEndRequest } from '../../common/broker-api.ts';
-import type { BrokerCounters } from '../../common/counters.ts';
 import { HOLDS } from '../../common/limits.ts';
-import type { MessageLocks } from '../consume/message-locks.ts';
 import { readMessageAt } from '../consume/message-reader.ts';
+import type { GroupContext } from '../context.ts';
 import { decodeHoldHandle } from '../holds/hold-handle.ts';
 import { holdKey } from '../holds/hold-key.ts';
 import { deliveredAt, queueOfHeld } from '../holds/hold-records.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import { commandRecord, type Proposer } from '../leader/proposer.ts';
-import type { RoomGate } from '../leader/room-gate.ts';
+import { commandRecord } from '../leader/proposer.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
-import type { QueueAppender } from '../produce/queue-appender.ts';
 import { plainQueueOf } from '../produce/queue-choice.ts';
 
 /** In the log: for ever. */
@@ -34,23 +30,12 @@ export const OUTCOMES: Readonly<Record<Decision, string>> = {
   rollback: 'rolled back',
 };
 
-export interface EndTransactionOptions {
-  readonly replica: Replica;
-  readonly proposer: Proposer;
-  readonly appender: QueueAppender;
-  readonly time: LeaderTime;
-  readonly gate: RoomGate;
-  readonly locks: MessageLocks;
-  readonly counters: BrokerCounters;
-  readonly storeHost: string;
-}
-
 export class EndTransaction {
-  readonly #options: EndTransactionOptions;
+  readonly #context: GroupContext;
   #nextQueue = 0;
 
-  constructor(options: EndTransactionOptions) {
-    this.#options = options;
+  constructor(context: GroupContext) {
+    this.#context = context;
   }
 
   /**
@@ -61,7 +46,7 @@ export class EndTransaction {
     const { topic, transactionId, decision } = request;
     const name = decodeHoldHandle(topic, transactionId);
     if (name === null) throw unknown(request);
-    const { locks, replica } = this.#options;
+    const { locks, replica } = this.#context;
     return locks.withLock(holdKey(name), async () => {
       const config = replica.state.topic(topic);
       if (config === null) throw topicNotFound(topic);
@@ -86,7 +71,7 @@ export class EndTransaction {
     { holdId, physicalOffset, rounds, sizeBytes }: Hold,
     { decision, transactionId }: TransactionEndRequest,
   ): Promise<string | null> {
-    const { appender, counters, gate, proposer, storeHost } = this.#options;
+    const { appender, counters, gate, proposer, storeHost } = this.#context;
     const term = proposer.requireTerm();
     const end = this.#endOf(config.topic, holdId, decision);
     if (decision === 'rollback') {
@@ -97,7 +82,7 @@ export class EndTransaction {
     }
     // The message is in the log twice until retention takes the first one.
     gate.requireRoom();
-    const message = await readMessageAt(this.#options.replica.log, physicalOffset);
+    const message = await readMessageAt(this.#context.replica.log, physicalOffset);
     assert(message !== null, 'the log does not lose a message that is held');
     const queueId = queueOfHeld(config, message) ?? plainQueueOf(config, this.#nextQueue++);
     const { others } = await appender.append(config.topic, queueId, {
@@ -116,7 +101,7 @@ export class EndTransaction {
   }
 
   #endOf(topic: string, holdId: PhysicalOffset, decision: Decision) {
-    const knownUntilMs = this.#options.time.nowMs() + HOLDS.outcomeKnownMs;
+    const knownUntilMs = this.#context.time.nowMs() + HOLDS.outcomeKnownMs;
     const outcome = OUTCOMES[decision];
     return { kind: 'holdEnd', topic, holds: [{ holdId }], outcome, knownUntilMs } as const;
   }

@@ -1,20 +1,16 @@
 /** The requests about transactions. */
-import type { Replica } from '../../../replica/replica.ts';
+
 import type { ProducerStreams } from '../../front/sessions/producer-streams.ts';
+import type { GroupContext } from '../context.ts';
 import { changed, decided, type Handlers, read } from '../leader/handlers.ts';
-import { EndTransaction, type EndTransactionOptions } from './end-transaction.ts';
+import { EndTransaction } from './end-transaction.ts';
 import { openTransactions } from './open-transactions.ts';
 
-export interface TransactionHandlersOptions extends EndTransactionOptions {
-  readonly replica: Replica;
-  readonly producers: ProducerStreams;
-}
-
 export function transactionHandlers(
-  options: TransactionHandlersOptions,
+  context: GroupContext,
+  producers: ProducerStreams,
 ): Handlers<'transactionEnd' | 'transactionProducers' | 'transactionCheck' | 'transactionList'> {
-  const { producers, replica } = options;
-  const ending = new EndTransaction(options);
+  const ending = new EndTransaction(context);
   return {
     transactionEnd: changed(
       async (request) => ({ kind: 'transactionEnded', ...(await ending.end(request)) }),
@@ -29,6 +25,6 @@ export function transactionHandlers(
       kind: 'transactionChecked',
       isAsked: producers.check(request),
     })),
-    transactionList: read((request) => openTransactions(replica, request)),
+    transactionList: read((request) => openTransactions(context.replica, request)),
   };
 }

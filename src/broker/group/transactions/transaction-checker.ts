@@ -7,48 +7,30 @@
  * - Transactions that nobody can be asked about hold up no others (check-order.ts).
  * - When the checks are used up, the message is parked: it stays, and an operator or a late producer decides.
  */
+
 import { assert } from '../../../base/assert.ts';
 import { CorruptionError } from '../../../base/errors.ts';
 import type { NodeId } from '../../../base/units.ts';
-import type { Clock, Timer } from '../../../io/clock.ts';
+import type { Timer } from '../../../io/clock.ts';
 import { CHECK_TIMES_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import { messageIdOf } from '../../../protocol/message/message-record.ts';
-import type { Replica } from '../../../replica/replica.ts';
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
 import type { HoldOfTopic } from '../../../store/state/tables/holds/holds-view.ts';
 import type { ProducersOfTopic, TransactionCheckRequest } from '../../common/broker-api.ts';
-import type { BrokerCounters } from '../../common/counters.ts';
 import { deliveredMessageOf } from '../../common/message-contents.ts';
 import type { ProducerStreams } from '../../front/sessions/producer-streams.ts';
-import type { MessageLocks } from '../consume/message-locks.ts';
 import { readMessageAt } from '../consume/message-reader.ts';
+import type { GroupContext, LeaderTask } from '../context.ts';
 import { encodeHoldHandle } from '../holds/hold-handle.ts';
 import { holdKey } from '../holds/hold-key.ts';
-import type { Background } from '../leader/background.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import type { Proposer } from '../leader/proposer.ts';
+import { runInBackground } from '../leader/background.ts';
 import { CheckOrder } from './check-order.ts';
-import type { GroupNodes } from './group-nodes.ts';
-import { TRANSACTIONS, type TransactionSettings } from './transaction-limits.ts';
+import { TRANSACTIONS } from './transaction-limits.ts';
 
 /** Its producers were asked as often as they may be. */
 export interface TransactionParked {
   readonly topic: string;
   readonly messageId: string;
-}
-
-export interface TransactionCheckerOptions {
-  readonly replica: Replica;
-  readonly clock: Clock;
-  readonly time: LeaderTime;
-  readonly proposer: Proposer;
-  readonly locks: MessageLocks;
-  readonly background: Background;
-  readonly counters: BrokerCounters;
-  readonly transactions: TransactionSettings;
-  readonly producers: ProducerStreams;
-  readonly nodes: GroupNodes;
-  readonly onTransactionParked: (parked: TransactionParked) => void;
 }
 
 /** null: this node. */
@@ -66,21 +48,28 @@ interface FoundProducers {
 /** Of a message that is told to its producer, and to no consumer. */
 const NO_DELIVERY = { attempt: 1, handle: '', invisibleMs: 0 };
 
-export class TransactionChecker {
-  readonly #options: TransactionCheckerOptions;
+export class TransactionChecker implements LeaderTask {
+  readonly #context: GroupContext;
+  readonly #producers: ProducerStreams;
+  readonly #onTransactionParked: (parked: TransactionParked) => void;
   #timer: Timer | null = null;
   #isChecking = false;
   readonly #order: CheckOrder;
 
-  constructor(options: TransactionCheckerOptions) {
-    this.#options = options;
-    this.#order = new CheckOrder(options.replica.state, options.clock);
+  constructor(
+    context: GroupContext,
+    producers: ProducerStreams,
+    onTransactionParked: (parked: TransactionParked) => void,
+  ) {
+    this.#context = context;
+    this.#producers = producers;
+    this.#onTransactionParked = onTransactionParked;
+    this.#order = new CheckOrder(context.replica.state, context.clock);
   }
 
-  /** While this node leads. */
   start(): void {
     this.#timer?.cancel();
-    this.#timer = this.#options.clock.setTimer(TRANSACTIONS.scanPeriodMs, () => {
+    this.#timer = this.#context.clock.setTimer(TRANSACTIONS.scanPeriodMs, () => {
       this.scan();
       this.start();
     });
@@ -93,7 +82,7 @@ export class TransactionChecker {
   }
 
   scan(): void {
-    const { background, replica, time } = this.#options;
+    const { replica, time } = this.#context;
     if (this.#isChecking || replica.state.admin.paused.includes('timers')) return;
     const nowMs = time.nowMs();
     const topics = replica.state.holds.topicsDue(HOLD_KIND.transaction, nowMs);
@@ -106,7 +95,7 @@ export class TransactionChecker {
       .filter(({ holds }) => holds.length > 0);
     if (batches.length === 0) return;
     this.#isChecking = true;
-    background.run(async () => {
+    runInBackground(async () => {
       try {
         const found = await this.#findProducers(batches.map(({ topic }) => topic));
         for (const { topic, holds } of batches) await this.#checkTopic(topic, holds, found);
@@ -128,13 +117,13 @@ export class TransactionChecker {
       passedCount += holds.length - count;
       if (askedCount >= TRANSACTIONS.checksPerScanMax) return;
       if (passedCount >= TRANSACTIONS.passedPerScanMax) return;
-      holds = this.#order.takeNew(topic, this.#options.time.nowMs());
+      holds = this.#order.takeNew(topic, this.#context.time.nowMs());
     }
   }
 
   /** @returns how many had a producer */
   async #checkAll(due: readonly HoldOfTopic[], found: FoundProducers): Promise<number> {
-    const isOver = ({ rounds }: Hold): boolean => rounds >= this.#options.transactions.checksMax;
+    const isOver = ({ rounds }: Hold): boolean => rounds >= this.#context.transactions.checksMax;
     for (const hold of due.filter(isOver)) await this.#park(hold);
     const open = due.filter(
       (hold) => !isOver(hold) && (found.ofTopic.has(hold.topic) || found.ofGroup.size > 0),
@@ -149,12 +138,12 @@ export class TransactionChecker {
   }
 
   async #findProducers(topics: readonly string[]): Promise<FoundProducers> {
-    const { nodes, producers } = this.#options;
+    const { nodes } = this.#context;
     const request = { kind: 'transactionProducers', topics } as const;
     const here = {
       place: null,
-      topics: topics.flatMap((topic) => producers.producersOf(topic) ?? []),
-      groups: producers.groups(),
+      topics: topics.flatMap((topic) => this.#producers.producersOf(topic) ?? []),
+      groups: this.#producers.groups(),
     };
     const elsewhere = nodes.others().map(async (place) => {
       const answer = await nodes.ask(place, request);
@@ -171,7 +160,7 @@ export class TransactionChecker {
 
   /** @returns false if no producer could be asked; such a check is not counted */
   async #checkOne(due: HoldOfTopic, { ofGroup, ofTopic }: FoundProducers): Promise<boolean> {
-    const { counters, replica } = this.#options;
+    const { counters, replica } = this.#context;
     const { topic, holdId } = due;
     const message = await this.#read(due);
     if (message === null) return false;
@@ -204,14 +193,14 @@ export class TransactionChecker {
   }
 
   async #tell(place: Place, request: TransactionCheckRequest): Promise<boolean> {
-    const { nodes, producers } = this.#options;
-    if (place === null) return producers.check(request);
+    const { nodes } = this.#context;
+    if (place === null) return this.#producers.check(request);
     return (await nodes.ask(place, request))?.isAsked ?? false;
   }
 
   /** @returns which check it is; 0: somebody decides, or has decided */
   async #countCheck({ topic, holdId }: HoldOfTopic): Promise<number> {
-    const { locks, proposer, replica, time, transactions } = this.#options;
+    const { locks, proposer, replica, time, transactions } = this.#context;
     const release = locks.tryLock(holdKey({ topic, holdId }));
     if (release === null) return 0;
     try {
@@ -228,7 +217,7 @@ export class TransactionChecker {
   }
 
   async #park(due: HoldOfTopic): Promise<void> {
-    const { locks, onTransactionParked, proposer, time } = this.#options;
+    const { locks, proposer, time } = this.#context;
     const { topic, holdId } = due;
     const release = locks.tryLock(holdKey(due));
     if (release === null) return;
@@ -241,13 +230,13 @@ export class TransactionChecker {
       release();
     }
     const message = await this.#read(due);
-    onTransactionParked({ topic, messageId: message?.messageId ?? '' });
+    this.#onTransactionParked({ topic, messageId: message?.messageId ?? '' });
   }
 
   /** null: it cannot be read here, or was decided meanwhile and is gone. */
   async #read({ physicalOffset }: Hold) {
     try {
-      const stored = await readMessageAt(this.#options.replica.log, physicalOffset);
+      const stored = await readMessageAt(this.#context.replica.log, physicalOffset);
       if (stored === null || messageIdOf(stored) === null) return null;
       return deliveredMessageOf(stored, NO_DELIVERY);
     } catch (error) {

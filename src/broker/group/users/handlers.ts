@@ -1,8 +1,9 @@
 /** The requests about users and their rules. */
 
 import type { AccessGate } from '../../front/access/access-gate.ts';
+import type { GroupContext } from '../context.ts';
 import { decided, type Handlers, read } from '../leader/handlers.ts';
-import { Users, type UsersOptions } from './users.ts';
+import { Users } from './users.ts';
 
 type Kind =
   | 'userChange'
@@ -16,14 +17,13 @@ type Kind =
   | 'accessReport';
 
 export function accessHandlers(
-  options: Omit<UsersOptions, 'sealKey' | 'clusterId'>,
+  context: GroupContext,
   gate: Pick<
     AccessGate,
     'mode' | 'refusals' | 'oldSecretUses' | 'sealKey' | 'searchAudit' | 'tokenFor'
   >,
-  clusterId: string,
 ): Handlers<Kind> {
-  const users = new Users({ ...options, clusterId, sealKey: gate.sealKey });
+  const users = new Users(context, gate.sealKey, context.replica.status().clusterId);
   return {
     userChange: read(async (request) => ({ kind: 'user', user: await users.change(request) })),
     userDelete: read(async ({ user }) => ({

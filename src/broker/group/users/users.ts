@@ -11,7 +11,6 @@ import {
 } from '../../../protocol/security/access.ts';
 import { TOKEN_VALIDITY_MS_MAX } from '../../../protocol/security/access-token.ts';
 import { parseAddressRange } from '../../../protocol/security/address-range.ts';
-import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { oldSecrets } from '../../../store/state/tables/access/access-forms.ts';
 import type { AccessRule, User } from '../../../store/state/tables/access/access-table.ts';
 import type { Command } from '../../../store/state/tables/commands.ts';
@@ -31,29 +30,23 @@ import { isReservedKind, quoted } from '../../common/names.ts';
 import { openSecret, sealSecret } from '../../common/secret-seal.ts';
 import { validOldSecrets } from '../../common/views.ts';
 import type { AccessGate } from '../../front/access/access-gate.ts';
-import type { MessageLocks } from '../consume/message-locks.ts';
-import type { LeaderTime } from '../leader/leader-time.ts';
-import { commandRecord, type Proposer } from '../leader/proposer.ts';
-
-export interface UsersOptions {
-  readonly state: DerivedState;
-  readonly proposer: Proposer;
-  readonly time: LeaderTime;
-  readonly locks: MessageLocks;
-  /** With which secrets are sealed; null: this node has none. */
-  readonly sealKey: Uint8Array | null;
-  readonly clusterId: string;
-}
+import type { GroupContext } from '../context.ts';
+import { commandRecord } from '../leader/proposer.ts';
 
 export class Users {
-  readonly #options: UsersOptions;
+  readonly #context: GroupContext;
+  /** With which secrets are sealed; null: this node has none. */
+  readonly #sealKey: Uint8Array | null;
+  readonly #clusterId: string;
 
-  constructor(options: UsersOptions) {
-    this.#options = options;
+  constructor(context: GroupContext, sealKey: Uint8Array | null, clusterId: string) {
+    this.#context = context;
+    this.#sealKey = sealKey;
+    this.#clusterId = clusterId;
   }
 
   list(): readonly UserDescription[] {
-    return this.#options.state.access.users().map((user) => this.#describe(user));
+    return this.#context.state.access.users().map((user) => this.#describe(user));
   }
 
   /** All of it or nothing. */
@@ -68,14 +61,14 @@ export class Users {
       this.#checkRoom(before);
       const { isSuper = before?.isSuper ?? false, isEnabled = before?.isEnabled ?? true } = change;
       const isSame = before?.isSuper === isSuper && before.isEnabled === isEnabled;
-      const atMs = this.#options.time.nowMs();
+      const atMs = this.#context.time.nowMs();
       const facts = { kind: 'userPut', user, isSuper, isEnabled, atMs } as const;
       return [...(isSame ? [] : [facts]), ...this.#secretCommands(change, before, atMs)];
     });
   }
 
   token(name: string, validForMs: number, gate: Pick<AccessGate, 'tokenFor'>) {
-    const { state, time } = this.#options;
+    const { state, time } = this.#context;
     const user = state.access.user(name);
     if (user === null) throw userNotFound(name);
     if (validForMs <= 0 || validForMs > TOKEN_VALIDITY_MS_MAX) {
@@ -91,7 +84,7 @@ export class Users {
   }
 
   async delete(user: string): Promise<boolean> {
-    if (this.#options.state.access.user(user) === null) return false;
+    if (this.#context.state.access.user(user) === null) return false;
     await this.#propose([{ kind: 'userDelete', user }]);
     return true;
   }
@@ -138,7 +131,7 @@ export class Users {
 
   explain(request: AccessExplainRequest): Omit<AnswerTo<AccessExplainRequest>, 'kind'> {
     const { resource, name, action, from } = request;
-    const user = this.#options.state.access.user(request.user);
+    const user = this.#context.state.access.user(request.user);
     if (user === null || !user.isEnabled) return { isAllowed: false, why: 'noUser', rule: null };
     const need = { resource, name: resource === 'cluster' ? '' : name, anyOf: [action] };
     const verdict = judge(user, need, from);
@@ -151,7 +144,7 @@ export class Users {
     { user, isDryRun }: Pick<UserChangeRequest, 'user' | 'isDryRun'>,
     commandsFor: (before: User | null) => readonly Command[],
   ): Promise<UserDescription> {
-    const { locks, state } = this.#options;
+    const { locks, state } = this.#context;
     // No group has such a name.
     return locks.withLock(`user: ${user}`, async () => {
       const before = state.access.user(user);
@@ -169,14 +162,14 @@ export class Users {
   }
 
   async #propose(commands: readonly Command[]): Promise<void> {
-    const { proposer } = this.#options;
+    const { proposer } = this.#context;
     if (commands.length === 0) return;
     await proposer.propose(proposer.requireTerm(), commands.map(commandRecord));
   }
 
   #describe(found: User): UserDescription {
     const { user, isSuper, isEnabled, createdAtMs, rules } = found;
-    const ends = validOldSecrets(found, this.#options.time.nowMs()).map((old) => old.validUntilMs);
+    const ends = validOldSecrets(found, this.#context.time.nowMs()).map((old) => old.validUntilMs);
     return {
       user,
       isSuper,
@@ -209,7 +202,7 @@ export class Users {
   }
 
   #checkKeeping(user: User, keepOldMs: number, atMs: number): void {
-    if (this.#options.state.featureLevel < oldSecrets.since) {
+    if (this.#context.state.featureLevel < oldSecrets.since) {
       const sentence = `Keeping the old secret takes feature level ${oldSecrets.since}. Finish the upgrade first: see mq-raft features.`;
       throw new BrokerError('unsupported', sentence);
     }
@@ -228,7 +221,7 @@ export class Users {
       const sentence = `The secret has ${secret.length} characters; ${min} to ${max} are possible.`;
       throw new BrokerError('badRequest', sentence);
     }
-    const { sealKey } = this.#options;
+    const sealKey = this.#sealKey;
     if (sealKey !== null) return { sealKey, sealedSecret: sealSecret(sealKey, user, secret) };
     throw new BrokerError(
       'unsupported',
@@ -237,7 +230,7 @@ export class Users {
   }
 
   #checkRoom(before: User | null): void {
-    const count = this.#options.state.access.users().length;
+    const count = this.#context.state.access.users().length;
     if (before !== null || count < LIMITS.userCountMax) return;
     throw new BrokerError('forbidden', `There are ${count} users, the most. Delete some.`);
   }
@@ -269,12 +262,11 @@ export class Users {
   }
 
   #patternOf(resource: ResourceKind, pattern: string): string {
-    const { clusterId } = this.#options;
     if (resource === 'cluster') {
-      if (pattern === '*' || pattern === clusterId) return '*';
+      if (pattern === '*' || pattern === this.#clusterId) return '*';
       throw new BrokerError(
         'badRequest',
-        `This is the cluster "${clusterId}". Write * or its name.`,
+        `This is the cluster "${this.#clusterId}". Write * or its name.`,
       );
     }
     if (/^[%|a-zA-Z0-9_-]{1,127}\*?$|^\*$/.test(pattern)) return pattern;

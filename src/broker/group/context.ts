@@ -1,0 +1,69 @@
+/** What the services of one broker group share on one node. Created once, by the broker. */
+import type { Clock } from '../../io/clock.ts';
+import type { Replica } from '../../replica/replica.ts';
+import type { DerivedState } from '../../store/state/derived-state.ts';
+import type { LiveNode } from '../common/broker-api.ts';
+import type { BrokerCounters } from '../common/counters.ts';
+import type { ReadableBodies } from '../common/readable-bodies.ts';
+import type { ClientTable } from './consume/clients.ts';
+import type { MessageLocks } from './consume/message-locks.ts';
+import type { Subscribers } from './consume/subscribers.ts';
+import type { Subscriptions } from './consume/subscriptions.ts';
+import type { DelayLimits } from './holds/delivery-time.ts';
+import type { LeaderTime } from './leader/leader-time.ts';
+import type { Proposer } from './leader/proposer.ts';
+import type { RoomGate } from './leader/room-gate.ts';
+import type { Metadata } from './metadata/metadata.ts';
+import type { QueueAppender } from './produce/queue-appender.ts';
+import type { GroupNodes } from './transactions/group-nodes.ts';
+import type { TransactionSettings } from './transactions/transaction-limits.ts';
+
+export interface GroupContext extends GroupSettings, WaitingConsumers {
+  readonly replica: Replica;
+  readonly state: DerivedState;
+  readonly clock: Clock;
+  readonly time: LeaderTime;
+  readonly proposer: Proposer;
+  readonly appender: QueueAppender;
+  readonly metadata: Metadata;
+  readonly gate: RoomGate;
+  readonly locks: MessageLocks;
+  readonly clients: ClientTable;
+  readonly subscribers: Subscribers;
+  readonly subscriptions: Subscriptions;
+  readonly nodes: GroupNodes;
+  readonly bodies: ReadableBodies;
+  readonly counters: BrokerCounters;
+  /** The nodes of this broker group that accept clients. */
+  readonly liveNodes: () => readonly LiveNode[];
+}
+
+export interface GroupSettings {
+  /** The `ip:port` written into stored messages. */
+  readonly storeHost: string;
+  readonly bodySizeBytesMax: number;
+  readonly delays: DelayLimits;
+  readonly transactions: TransactionSettings;
+}
+
+/** Lets any service reach the waiting polls and pulls without depending on pop/ and pull/. */
+export interface WaitingConsumers {
+  /** Wakes the consumer group's polls on the topic: a message may have become deliverable. */
+  readonly wake: (group: string, topic: string) => void;
+  readonly wakePulls: (topic: string) => void;
+  /** Wakes all polls and pulls on the topic. */
+  readonly wakeTopic: (topic: string) => void;
+  /** Fails the waiting polls of a topic that has lost its read permission. */
+  readonly refusePolls: (topic: string) => void;
+  /** Moves the consumer group past the unread messages in a home of lite topics, delivering none. */
+  readonly passAll: (group: string, home: string) => Promise<void>;
+  /** Client ids of the consumer group's current consumers. */
+  readonly consumersOf: (group: string) => readonly string[];
+}
+
+/** Timed work that runs only while this node leads. */
+export interface LeaderTask {
+  start(): void;
+  /** Idempotent, and may be called before `start`. */
+  stop(): void;
+}
