@@ -1,12 +1,10 @@
 /** What a broker's reply, or the lack of one, means for a call: an answer, another attempt, or an error. */
 
 import {
-  type AnswerTo,
   BrokerError,
   type BrokerReply,
   type BrokerRequest,
   type BrokerResponse,
-  isAnswerTo,
 } from '../protocol/broker-api.ts';
 import { SERVES_NOBODY } from '../protocol/requests/security.ts';
 import { type AttemptOutcome, attemptsText, type FailedAttempt } from './rounds.ts';
@@ -34,14 +32,6 @@ export function outcomeOf(reply: BrokerReply): AttemptOutcome<BrokerResponse, Br
 
 export function troubled(...words: ConstructorParameters<typeof BrokerError>) {
   return { kind: 'trouble', trouble: new BrokerError(...words) } as const;
-}
-
-export function checked<R extends BrokerRequest>(
-  request: R,
-  response: BrokerResponse,
-): AnswerTo<R> {
-  if (isAnswerTo(request, response)) return response;
-  throw new BrokerError('internal', `The broker answered ${response.kind} to ${request.kind}`);
 }
 
 /** One attempt whose outcome is unknown makes the outcome of the whole call unknown. */

@@ -7,6 +7,8 @@
  *
  * Not here: which errors a user sees and how (cli/).
  */
+
+import { unreachable } from '../base/assert.ts';
 import { type QueueOffset, Term } from '../base/units.ts';
 import type { Clock } from '../io/clock.ts';
 import {
@@ -46,13 +48,17 @@ import {
   type UserChangeRequest,
   type UserDescription,
 } from '../protocol/broker-api.ts';
-import { readHandle } from '../protocol/message/named-handle.ts';
-import { BROKER_CALLS } from '../protocol/requests/broker-requests.ts';
+import {
+  BROKER_CALLS,
+  checkedAnswer,
+  routeOf,
+  splitHandle,
+} from '../protocol/requests/broker-requests.ts';
 import { GroupUnclear } from './admin-client.ts';
 import { type BrokerCallClient, BrokerCallFailure } from './broker-call-client.ts';
-import { checked, outcomeOf, summaryOf, troubled, unknownOutcome } from './call-outcome.ts';
+import { outcomeOf, summaryOf, troubled, unknownOutcome } from './call-outcome.ts';
 import { Connections } from './connections.ts';
-import { askEvery, isShared, type Located } from './every-group.ts';
+import { askEvery, type Located } from './every-group.ts';
 import { ATTEMPT_TIMEOUT_MS, LONG_POLL_SLACK_MS, STATUS_TIMEOUT_MS } from './limits.ts';
 import {
   type KnownGroup,
@@ -147,8 +153,7 @@ export class MqClient {
     options: CallOptions = {},
   ): Promise<readonly Located<QueueReset>[]> {
     const asked = { kind: 'resetOffset', ...request } as const;
-    if (brokerGroup === undefined) return (await this.#ask(asked, options)).queues;
-    return (await this.askGroup(brokerGroup, asked, options)).queues;
+    return (await this.#ask(asked, options, brokerGroup)).queues;
   }
 
   async topicDelete(topic: string, options: CallOptions = {}): Promise<boolean> {
@@ -166,7 +171,7 @@ export class MqClient {
     { brokerGroup, ...request }: Located<Omit<TopicPurgeRequest, 'kind'>>,
     options: CallOptions = {},
   ): Promise<void> {
-    await this.#askOne(brokerGroup, { kind: 'topicPurge', ...request }, options);
+    await this.#ask({ kind: 'topicPurge', ...request }, options, brokerGroup);
   }
 
   async topicDescribe(topic: string, options: CallOptions = {}): Promise<TopicDescription> {
@@ -223,13 +228,7 @@ export class MqClient {
     request: Omit<TransactionListRequest, 'kind'>,
     options: CallOptions = {},
   ): Promise<Omit<AnswerTo<TransactionListRequest>, 'kind'>> {
-    const { handle: id, group } = readHandle(request.id, await this.#groupNames());
-    const asked = { kind: 'transactionList', ...request, id } as const;
-    const ask = (name: string) => this.askGroup(name, asked, options);
-    const answer =
-      group === null
-        ? await this.#ask(asked, options)
-        : checked(asked, await askEvery([group], ask));
+    const answer = await this.#ask({ kind: 'transactionList', ...request }, options);
     return { ...answer, transactions: answer.transactions.slice(0, request.countMax) };
   }
 
@@ -240,7 +239,7 @@ export class MqClient {
     options: CallOptions = {},
   ): Promise<AnswerTo<R>> {
     const find = (): Promise<KnownGroup> => this.directory.groupNamed(group);
-    return checked(request, await this.#callGroup(find, request, options, group));
+    return checkedAnswer(request, await this.#callGroup(find, request, options, group));
   }
 
   async groupChange(
@@ -266,7 +265,7 @@ export class MqClient {
     { brokerGroup, ...request }: Located<Omit<MessageTraceRequest, 'kind'>>,
     options: CallOptions = {},
   ): Promise<AnswerTo<MessageTraceRequest>> {
-    return this.#askOne(brokerGroup, { kind: 'messageTrace', ...request }, options);
+    return this.#ask({ kind: 'messageTrace', ...request }, options, brokerGroup);
   }
 
   /** From an offset of a queue on, consuming nothing. */
@@ -274,7 +273,7 @@ export class MqClient {
     { brokerGroup, ...request }: Located<Omit<MessageBrowseRequest, 'kind'>>,
     options: CallOptions = {},
   ): Promise<{ readonly messages: readonly DeliveredMessage[]; readonly next: QueueOffset }> {
-    return this.#askOne(brokerGroup, { kind: 'messageBrowse', ...request }, options);
+    return this.#ask({ kind: 'messageBrowse', ...request }, options, brokerGroup);
   }
 
   /** The first message of a queue that was stored at this time or later. */
@@ -283,7 +282,7 @@ export class MqClient {
     options: CallOptions = {},
   ): Promise<QueueOffset> {
     const request = { kind: 'offsetAtTime', ...place } as const;
-    return (await this.#askOne(brokerGroup, request, options)).queueOffset;
+    return (await this.#ask(request, options, brokerGroup)).queueOffset;
   }
 
   /** Letters have their numbers in one broker group. */
@@ -291,7 +290,7 @@ export class MqClient {
     { brokerGroup, ...request }: Located<Omit<DeadLetterListRequest, 'kind'>>,
     options: CallOptions = {},
   ): Promise<DeadLetterPage> {
-    return this.#askOne(brokerGroup, { kind: 'deadLetterList', ...request }, options);
+    return this.#ask({ kind: 'deadLetterList', ...request }, options, brokerGroup);
   }
 
   /** @returns an outcome for each letter */
@@ -300,7 +299,7 @@ export class MqClient {
     options: CallOptions = {},
   ): Promise<readonly ReplayOutcome[]> {
     const asked = { kind: 'deadLetterReplay', ...request } as const;
-    return (await this.#askOne(brokerGroup, asked, options)).outcomes;
+    return (await this.#ask(asked, options, brokerGroup)).outcomes;
   }
 
   async quotas(options: CallOptions = {}): Promise<readonly Located<QuotaDescription>[]> {
@@ -362,7 +361,7 @@ export class MqClient {
     leftMs = STATUS_TIMEOUT_MS,
   ): Promise<AnswerTo<R> | string> {
     const outcome = await this.#attempt(node, request, { leftMs, isRetry: false }, signal);
-    if (outcome.kind === 'answer') return checked(request, outcome.answer);
+    if (outcome.kind === 'answer') return checkedAnswer(request, outcome.answer);
     signal.throwIfAborted();
     return outcome.trouble.message;
   }
@@ -372,27 +371,53 @@ export class MqClient {
     this.#connections.close();
   }
 
-  async #ask<R extends BrokerRequest>(request: R, options: CallOptions): Promise<AnswerTo<R>> {
-    const groups = isShared(request) ? await this.#groupNames() : [];
-    if (groups.length > 1) {
-      const ask = (group: string) => this.askGroup(group, request, options);
-      return checked(request, await askEvery(groups, ask));
+  /**
+   * Follows the request's declared route, unless the caller names a broker group.
+   *
+   * @throws GroupUnclear if the request needs a named group and there are several
+   */
+  async #ask<R extends BrokerRequest>(
+    request: R,
+    options: CallOptions,
+    brokerGroup?: string,
+  ): Promise<AnswerTo<R>> {
+    if (brokerGroup !== undefined) return this.askGroup(brokerGroup, request, options);
+    const route = routeOf(request);
+    switch (route.to) {
+      case 'everyGroup': {
+        const names = await this.#groupNames();
+        const { issuer, bare } = splitHandle(request, names);
+        if (issuer === null && names.length < 2) break;
+        const ask = (name: string) => this.askGroup(name, bare, options);
+        return askEvery(issuer === null ? names : [issuer], bare, ask);
+      }
+      case 'namedGroup': {
+        const names = await this.#groupNames();
+        if (names.length > 1) throw new GroupUnclear(null, names);
+        break;
+      }
+      case 'orderHome':
+      case 'holder':
+      case 'holdersInTurn':
+        return this.#askAnyNode(route.topic, request, options);
+      case 'askedGroup':
+      case 'issuer':
+      case 'issuers':
+        break;
+      default:
+        unreachable(route);
     }
-    const topic = topicOf(request);
-    const find = (): Promise<KnownGroup> => this.directory.groupOf(topic);
-    return checked(request, await this.#callGroup(find, request, options));
+    return this.#askAnyNode('topic' in request ? request.topic : null, request, options);
   }
 
-  /** @throws GroupUnclear where there are several and none was named */
-  async #askOne<R extends BrokerRequest>(
-    group: string | undefined,
+  /** Prefers a broker group that has the topic. The node passes the request on if it belongs elsewhere. */
+  async #askAnyNode<R extends BrokerRequest>(
+    topic: string | null,
     request: R,
     options: CallOptions,
   ): Promise<AnswerTo<R>> {
-    if (group !== undefined) return this.askGroup(group, request, options);
-    const names = await this.#groupNames();
-    if (names.length > 1) throw new GroupUnclear(null, names);
-    return this.#ask(request, options);
+    const find = (): Promise<KnownGroup> => this.directory.groupOf(topic);
+    return checkedAnswer(request, await this.#callGroup(find, request, options));
   }
 
   /** Empty if no name server answers yet; the call itself then retries. */
@@ -457,8 +482,3 @@ export class MqClient {
 }
 
 const STATUS = { kind: 'status' } as const;
-
-function topicOf(request: BrokerRequest): string | null {
-  if (request.kind === 'send') return request.messages[0]?.topic ?? null;
-  return 'topic' in request ? request.topic : null;
-}

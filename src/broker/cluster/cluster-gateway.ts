@@ -1,17 +1,10 @@
 /**
- * The door of a node in a cluster with several broker groups. Routes send a client to the nodes of each group, and
- * most requests are for the group of the node that is asked. The others are passed on:
- *
- * - what names a handle, to the group that gave it;
- * - a message with a message group or a lite topic, and whoever consumes lite topics, to the group in which the first
- *   such message of the topic was stored: order holds in one group only. While that is unknown they are refused;
- * - what is about a topic that only other groups have, to one of them; a new topic is made in one group;
- * - a poll that is the only one of its client looks into all groups in turn.
- *
- * Where there is one group, everything goes straight to its gateway.
+ * A node's gateway in a cluster with several broker groups. Requests go through the router, which passes on those that
+ * belong to another group. If there is one broker group, they go straight to its gateway.
  */
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../io/clock.ts';
+import { routeOf } from '../../protocol/requests/broker-requests.ts';
 import {
   type BrokerCall,
   BrokerError,
@@ -23,8 +16,9 @@ import {
 } from '../common/broker-api.ts';
 import { GATEWAY_LIMITS } from '../common/limits.ts';
 import type { Gateway } from './gateway.ts';
-import { type AskOwn, GroupChoice, homeUnknown, orderedTopicOf } from './group-choice.ts';
 import type { OtherGroups } from './other-groups.ts';
+import { orderHomeUnknown } from './placement.ts';
+import { type AskOwn, Router } from './router.ts';
 
 export interface ClusterGatewayOptions {
   readonly own: Gateway;
@@ -83,12 +77,12 @@ export class ClusterGateway implements Gateway {
   ): Promise<BrokerResponse> {
     if (this.#mayBeElsewhere(request)) await this.#options.others.refresh();
     if (this.#mayBeElsewhere(request)) {
-      throw homeUnknown(orderedTopicOf(request) ?? '', 'a name server answers');
+      throw orderHomeUnknown(orderedTopicOf(request) ?? '', 'a name server answers');
     }
-    return this.#isAlone ? askOwn(request, context) : this.#choice(askOwn).answer(request, context);
+    return this.#isAlone ? askOwn(request, context) : this.#router(askOwn).answer(request, context);
   }
 
-  /** A node that has heard no name server yet must not begin an order that a group unknown to it may have. */
+  /** Until a name server has answered, the topic's order home may be a broker group that this node does not know. */
   #mayBeElsewhere(request: BrokerRequest): boolean {
     const topic = this.#options.others.isKnown ? null : orderedTopicOf(request);
     return topic !== null && this.local.topic(topic)?.hasOrder !== true;
@@ -97,7 +91,7 @@ export class ClusterGateway implements Gateway {
   makeTopic(topic: string, queueCount: number, context: CallContext): Promise<void> {
     const { own } = this.#options;
     if (this.#isAlone) return own.makeTopic(topic, queueCount, context);
-    return this.#choice((...asked) => own.call(...asked)).makeTopic(topic, queueCount, context);
+    return this.#router((...asked) => own.call(...asked)).makeTopic(topic, queueCount, context);
   }
 
   async answer(call: BrokerCall, signal: AbortSignal): Promise<BrokerReply> {
@@ -123,13 +117,18 @@ export class ClusterGateway implements Gateway {
     }
   }
 
-  #choice(askOwn: AskOwn): GroupChoice {
+  #router(askOwn: AskOwn): Router {
     const { own, ...options } = this.#options;
     const nextTurn = (): number => this.#pollCount++;
-    return new GroupChoice({ ...options, local: own.local, nextTurn }, askOwn);
+    return new Router({ ...options, local: own.local, nextTurn }, askOwn);
   }
 
   get #isAlone(): boolean {
     return this.#options.others.names.length === 0;
   }
+}
+
+function orderedTopicOf(request: BrokerRequest): string | null {
+  const route = routeOf(request);
+  return route.to === 'orderHome' ? route.topic : null;
 }

@@ -5,14 +5,14 @@
  * A group that does not answer is named beside the answer of the others: half a picture is worth more than none.
  */
 import { Term } from '../../base/units.ts';
-import { askEvery } from '../../client/every-group.ts';
+import { askEvery, isAbsence } from '../../client/every-group.ts';
 import type { Clock } from '../../io/clock.ts';
+import { checkedAnswer } from '../../protocol/requests/broker-requests.ts';
 import {
   type AnswerTo,
   BrokerError,
   type BrokerRequest,
   type BrokerResponse,
-  isAnswerTo,
 } from '../common/broker-api.ts';
 import type { Gateway } from './gateway.ts';
 import type { OtherGroups } from './other-groups.ts';
@@ -66,7 +66,7 @@ export class WholeCluster {
     const reply = await gateway.answer({ ...call, request, group }, signal);
     if (reply.kind === 'failure') throw new BrokerError(reply.code, reply.message);
     if (reply.kind === 'notLeader') throw new BrokerError('timeout', 'The group has no leader.');
-    return checked(request, reply.response);
+    return checkedAnswer(request, reply.response);
   }
 
   /** @throws BrokerError when no group has an answer */
@@ -90,24 +90,16 @@ export class WholeCluster {
     };
     await Promise.all(groups.map(ask));
     const silent = [...outcomes].flatMap(([group, outcome]) =>
-      outcome instanceof BrokerError && !ABSENT.includes(outcome.code)
+      outcome instanceof BrokerError && !isAbsence(outcome)
         ? [{ group, why: outcome.message }]
         : [],
     );
     const asked = groups.filter((group) => !silent.some((each) => each.group === group));
-    const answer = await askEvery(asked.length > 0 ? asked : groups, async (group) => {
+    const answer = await askEvery(asked.length > 0 ? asked : groups, request, async (group) => {
       const outcome = outcomes.get(group);
       if (outcome === undefined || outcome instanceof BrokerError) throw outcome;
       return outcome;
     });
-    return { answer: checked(request, answer), silent };
+    return { answer, silent };
   }
-}
-
-/** The group has answered: it has no such thing. */
-const ABSENT: readonly BrokerError['code'][] = ['topicNotFound', 'groupNotFound'];
-
-function checked<R extends BrokerRequest>(request: R, response: BrokerResponse): AnswerTo<R> {
-  if (isAnswerTo(request, response)) return response;
-  throw new BrokerError('internal', `The broker answered ${response.kind} to ${request.kind}.`);
 }

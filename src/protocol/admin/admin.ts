@@ -56,6 +56,7 @@ const members = defineRequest('members', 10, {
   needs: 'anyUser',
   fields: {},
   answer: answerWith('members', 10, 'report', membersReport),
+  routeBy: 'namedGroup',
 });
 /** About the asked node only. */
 const health = defineRequest('health', 11, {
@@ -63,26 +64,31 @@ const health = defineRequest('health', 11, {
   fields: {},
   answer: answerWith('health', 11, 'health', nodeHealth),
   answeredBy: 'askedNode',
+  routeBy: 'namedGroup',
 });
 const check = defineRequest('check', 12, {
   needs: [onCluster('get')],
   fields: {},
   answer: answerWith('check', 12, 'report', checkReport),
+  routeBy: 'namedGroup',
 });
 const events = defineRequest('events', 13, {
   needs: [onCluster('get')],
   fields: { afterSequence: field(1, u64), countMax: field(2, u32) },
   answer: answerWith('events', 13, 'report', eventsReport),
+  routeBy: 'namedGroup',
 });
 const catchup = defineRequest('catchup', 14, {
   needs: [onCluster('get')],
   fields: aboutNode,
   answer: answerWith('catchup', 14, 'report', catchupReport),
+  routeBy: 'namedGroup',
 });
 const features = defineRequest('features', 15, {
   needs: [onCluster('get')],
   fields: {},
   answer: answerWith('features', 15, 'report', featuresReport),
+  routeBy: 'namedGroup',
 });
 
 const QUESTIONS = [members, health, check, events, catchup, features] as const;
@@ -138,17 +144,20 @@ const add = defineRequest('add', 20, {
   needs: changes,
   fields: { nodeId: field(1, nodeId), raftAddress: field(2, text) },
   answer: outcomes,
+  routeBy: 'namedGroup',
 });
 /** All of them in one joint change: three voters become five, and never four. */
 const promote = defineRequest('promote', 21, {
   needs: changes,
   fields: aboutNodes,
   answer: outcomes,
+  routeBy: 'namedGroup',
 });
 const remove = defineRequest('remove', 22, {
   needs: changes,
   fields: aboutNodes,
   answer: outcomes,
+  routeBy: 'namedGroup',
 });
 /** Phases: `addLearner`, `join`, `catchUp`, `joint`, `leaveJoint`, then done. */
 const replace = defineRequest('replace', 23, {
@@ -160,52 +169,61 @@ const replace = defineRequest('replace', 23, {
     raftAddress: field(3, text),
   },
   answer: outcomes,
+  routeBy: 'namedGroup',
 });
 /** null: whoever is fittest. */
 const transfer = defineRequest('transfer', 24, {
   needs: changes,
   fields: { to: field(1, orNull(nodeId)) },
   answer: outcomes,
+  routeBy: 'namedGroup',
 });
 /** The node does not lead until `undrain`: what it leads it hands over, what it wins as well. */
 const drain = defineRequest('drain', 25, {
   needs: changes,
   fields: aboutNode,
   answer: outcomes,
+  routeBy: 'namedGroup',
 });
 const undrain = defineRequest('undrain', 26, {
   needs: changes,
   fields: aboutNode,
   answer: outcomes,
+  routeBy: 'namedGroup',
 });
 /** Done when it is durable. `stale`: of the asked node, without a leader. */
 const snapshot = defineRequest('snapshot', 27, {
   needs: changes,
   fields: aboutNode,
   answer: outcomes,
+  routeBy: 'namedGroup',
 });
 /** Done when it is begun. */
 const scrub = defineRequest('scrub', 28, {
   needs: changes,
   fields: aboutNode,
   answer: outcomes,
+  routeBy: 'namedGroup',
 });
 const finalizeFeatures = defineRequest('finalizeFeatures', 29, {
   needs: changes,
   fields: { level: field(1, u32) },
   answer: outcomes,
+  routeBy: 'namedGroup',
 });
 /** Gives up the operation that holds the operator lock. With `steal` also that of somebody else. */
 const unlock = defineRequest('unlock', 30, {
   needs: changes,
   fields: {},
   answer: outcomes,
+  routeBy: 'namedGroup',
 });
 /** For its plan only: asked without `dryRun` it is refused. */
 const rollingRestart = defineRequest('rollingRestart', 31, {
   needs: changes,
   fields: {},
   answer: outcomes,
+  routeBy: 'namedGroup',
 });
 /** Ends the pause of a restored group. */
 const resume = defineRequest('resume', 39, {
@@ -213,6 +231,7 @@ const resume = defineRequest('resume', 39, {
   since: 3,
   fields: { keepsMessages: field(1, flag) },
   answer: outcomes,
+  routeBy: 'namedGroup',
 });
 
 /** What every node must have, at least. What is left out stays as it is. */
@@ -226,6 +245,7 @@ const requireSecurity = defineRequest('require', 32, {
     mayLower: field(4, flag),
   },
   answer: outcomes,
+  routeBy: 'namedGroup',
 });
 
 const CHANGES = [
@@ -297,6 +317,7 @@ const join = defineRequest('join', 40, {
     security: field(9, optional(message(securityReport))),
   },
   answer: answerWith('granted', 40, 'grant', grant),
+  routeBy: 'namedGroup',
 });
 
 const options = {

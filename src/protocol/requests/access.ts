@@ -3,6 +3,7 @@ import { ACTIONS, onCluster, RESOURCE_KINDS } from '../security/access.ts';
 import { field, flag, list, message, text, u64, type ValueOf } from '../wire/record-fields.ts';
 import { listOf, optional, orNull, word } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
+import { existedInAny, keepFirst, mergeByName } from './route-by.ts';
 
 const rule = {
   resource: field(1, word(RESOURCE_KINDS)),
@@ -43,6 +44,8 @@ export const userChange = defineRequest('userChange', 31, {
     keepOldMs: field(7, optional(u64), { since: 3 }),
   },
   answer: described,
+  routeBy: 'everyGroup',
+  merge: keepFirst,
 });
 
 export const userDelete = defineRequest('userDelete', 32, {
@@ -50,6 +53,8 @@ export const userDelete = defineRequest('userDelete', 32, {
   needs: 'operator',
   fields: { user: field(1, text) },
   answer: answer('userDeleted', 32, { existed: field(1, flag) }),
+  routeBy: 'everyGroup',
+  merge: existedInAny,
 });
 
 /** Stores nothing: see access-token.ts. */
@@ -58,6 +63,7 @@ export const userToken = defineRequest('userToken', 78, {
   needs: 'operator',
   fields: { user: field(1, text), validForMs: field(2, u64) },
   answer: answer('userToken', 78, { token: field(1, text), expiresAtMs: field(2, u64) }),
+  routeBy: 'askedGroup',
 });
 
 export const userList = defineRequest('userList', 33, {
@@ -65,6 +71,11 @@ export const userList = defineRequest('userList', 33, {
   needs: 'operator',
   fields: {},
   answer: answer('users', 33, { users: field(1, list(user)) }),
+  routeBy: 'everyGroup',
+  merge: (a, b) => ({
+    ...a,
+    users: mergeByName([...a.users, ...b.users], ({ user }) => user, keepFirst),
+  }),
 });
 
 export const accessPut = defineRequest('accessPut', 34, {
@@ -79,6 +90,8 @@ export const accessPut = defineRequest('accessPut', 34, {
     isDryRun: field(4, optional(flag)),
   },
   answer: described,
+  routeBy: 'everyGroup',
+  merge: keepFirst,
 });
 
 /** Takes actions out of the rules that a user has for a resource; a rule without any is gone. */
@@ -95,6 +108,8 @@ export const accessTake = defineRequest('accessTake', 35, {
     isDryRun: field(5, optional(flag)),
   },
   answer: described,
+  routeBy: 'everyGroup',
+  merge: keepFirst,
 });
 
 /** `superUser`: no rule is asked. `noRule`: none fits. `noUser`: there is none, or he is disabled. */
@@ -117,6 +132,7 @@ export const accessExplain = defineRequest('accessExplain', 36, {
     why: field(2, word(REASONS)),
     rule: field(3, orNull(message(rule))),
   }),
+  routeBy: 'askedGroup',
 });
 
 const refusal = {
@@ -150,6 +166,7 @@ export const accessReport = defineRequest('accessReport', 37, {
     /** Of secrets that are still valid; the last ones first. */
     oldSecretUses: field(3, list(oldSecretUse)),
   }),
+  routeBy: 'askedGroup',
 });
 
 export type AccessRuleDescription = ValueOf<typeof rule>;

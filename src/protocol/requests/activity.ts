@@ -71,6 +71,7 @@ export const nodeConsumers = defineRequest('nodeConsumers', 56, {
     consumers: field(1, list(consumer)),
     groups: field(2, list({ group: field(1, text), clientIds: field(2, listOf(text)) })),
   }),
+  routeBy: 'askedGroup',
 });
 
 export const groupDetails = defineRequest('groupDetails', 57, {
@@ -83,6 +84,7 @@ export const groupDetails = defineRequest('groupDetails', 57, {
     /** Members that are connected only to these nodes are missing. */
     silentNodes: field(3, listOf(text)),
   }),
+  routeBy: 'askedGroup',
 });
 
 const groupActivity = {
@@ -113,6 +115,7 @@ export const activity = defineRequest('activity', 58, {
     groups: field(3, list(groupActivity)),
     topics: field(4, list(topicActivity)),
   }),
+  routeBy: 'askedGroup',
 });
 
 const diagnosticFile = { name: field(1, text), text: field(2, text) };
@@ -124,6 +127,7 @@ export const diagnostics = defineRequest('diagnostics', 59, {
   needs: 'operator',
   fields: {},
   answer: answer('diagnostics', 59, { files: field(1, list(diagnosticFile)) }),
+  routeBy: 'askedGroup',
 });
 
 export type ConnectedConsumer = ValueOf<typeof consumer>;

@@ -40,6 +40,7 @@ export const auditSearch = defineRequest('auditSearch', 79, {
   needs: 'operator',
   fields: query,
   answer: answer('auditFound', 79, search),
+  routeBy: 'askedGroup',
 });
 
 export type AuditQuery = ValueOf<typeof query>;

@@ -4,7 +4,8 @@
  * rest of it is in the file of its feature.
  */
 
-import { BROKER_ERROR_CODES, type BrokerErrorCode } from '../broker-error.ts';
+import { BROKER_ERROR_CODES, BrokerError, type BrokerErrorCode } from '../broker-error.ts';
+import { nameHandle, readHandle } from '../message/named-handle.ts';
 import { field, flag, text, u32 } from '../wire/record-fields.ts';
 import {
   accessExplain,
@@ -66,6 +67,7 @@ import {
 } from './pull.ts';
 import { quotaList, quotaPut } from './quotas.ts';
 import { reply } from './replies.ts';
+import type { Route } from './route-by.ts';
 import { topicRoute } from './routing.ts';
 import { status } from './status.ts';
 import {
@@ -160,6 +162,40 @@ export const BROKER_CALLS = new CallCodec<
   failureCodes: BROKER_ERROR_CODES,
   otherFailure: 'internal',
 });
+
+export function routeOf(request: BrokerRequest): Route<BrokerRequest> {
+  return BROKER_CALLS.formOf(request).routing.routeOf(request);
+}
+
+/** The broker group that the request's handle names, if any, and the request with the bare handle. */
+export function splitHandle<R extends BrokerRequest>(
+  request: R,
+  brokerGroups: readonly string[],
+): { readonly issuer: string | null; readonly bare: R } {
+  const { handleField } = BROKER_CALLS.formOf(request).routing;
+  if (handleField === undefined) return { issuer: null, bare: request };
+  const { handle, group } = readHandle(String(Reflect.get(request, handleField)), brokerGroups);
+  return { issuer: group, bare: { ...request, [handleField]: handle } };
+}
+
+/** Adds the name of the answering broker group to the handles in its answer. */
+export function withNamedHandles(
+  request: BrokerRequest,
+  response: BrokerResponse,
+  brokerGroup: string,
+): BrokerResponse {
+  const name = (handle: string): string => nameHandle(handle, brokerGroup);
+  return BROKER_CALLS.formOf(request).routing.nameHandles?.(response, name) ?? response;
+}
+
+/** @throws BrokerError if the answer's kind does not belong to the request */
+export function checkedAnswer<R extends BrokerRequest>(
+  request: R,
+  response: BrokerResponse,
+): AnswerTo<R> {
+  if (isAnswerTo(request, response)) return response;
+  throw new BrokerError('internal', `The broker answered ${response.kind} to ${request.kind}.`);
+}
 
 /** Whether an answer has the kind that belongs to the request; another node may say anything. */
 export function isAnswerTo<R extends BrokerRequest>(

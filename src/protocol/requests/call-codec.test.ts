@@ -21,12 +21,18 @@ function serviceOf(...requests: readonly RequestForm<AnyMessage, AnyMessage>[]) 
 
 const done = answer('done', 10, { count: field(1, u32) });
 const old = serviceOf(
-  defineRequest('put', 10, { needs: 'anybody', fields: { name: field(1, text) }, answer: done }),
-  defineRequest('count', 11, { needs: 'anybody', fields: {}, answer: done }),
+  defineRequest('put', 10, {
+    needs: 'anybody',
+    routeBy: 'askedGroup',
+    fields: { name: field(1, text) },
+    answer: done,
+  }),
+  defineRequest('count', 11, { needs: 'anybody', routeBy: 'askedGroup', fields: {}, answer: done }),
 );
 const later = serviceOf(
   defineRequest('put', 10, {
     needs: 'anybody',
+    routeBy: 'askedGroup',
     fields: {
       name: field(1, text),
       note: field(2, optional(text)),
@@ -39,6 +45,7 @@ const later = serviceOf(
   }),
   defineRequest('drop', 12, {
     needs: 'anybody',
+    routeBy: 'askedGroup',
     since: 2,
     fields: {},
     answer: answer('dropped', 11, {}),
@@ -84,9 +91,24 @@ test('a failure that only a newer program knows keeps its sentence', () => {
 });
 
 test('kinds and numbers are given once', () => {
-  const again = defineRequest('put', 12, { needs: 'anybody', fields: {}, answer: done });
-  const sameNumber = defineRequest('other', 10, { needs: 'anybody', fields: {}, answer: done });
-  const first = defineRequest('put', 10, { needs: 'anybody', fields: {}, answer: done });
+  const again = defineRequest('put', 12, {
+    needs: 'anybody',
+    routeBy: 'askedGroup',
+    fields: {},
+    answer: done,
+  });
+  const sameNumber = defineRequest('other', 10, {
+    needs: 'anybody',
+    routeBy: 'askedGroup',
+    fields: {},
+    answer: done,
+  });
+  const first = defineRequest('put', 10, {
+    needs: 'anybody',
+    routeBy: 'askedGroup',
+    fields: {},
+    answer: done,
+  });
   throws(() => serviceOf(first, again), /a kind of its own/);
   throws(() => serviceOf(first, sameNumber), /a number of its own/);
   equal(serviceOf(first).formOf({ kind: 'put' }).repeat, 'safe');

@@ -94,6 +94,11 @@ export const receive = defineRequest('receive', 11, {
     quotaUser: field(15, optional(text)),
   },
   answer: answer('received', 11, { messages: field(1, list(delivered)) }),
+  routeBy: ({ topic, isLite }) => ({ to: isLite === true ? 'orderHome' : 'holdersInTurn', topic }),
+  nameHandles: (received, name) => ({
+    ...received,
+    messages: received.messages.map((each) => ({ ...each, handle: name(each.handle) })),
+  }),
 });
 
 /** `staleHandle`: the delivery was replaced; the caller no longer holds the message. */
@@ -105,6 +110,7 @@ export const ack = defineRequest('ack', 12, {
   fields: { group: field(1, text), topic: field(2, text), handles: field(3, listOf(text)) },
   /** In the order of the handles. */
   answer: answer('acked', 12, { outcomes: field(1, listOf(word(ACK_OUTCOMES))) }),
+  routeBy: 'issuers',
 });
 
 export const changeInvisible = defineRequest('changeInvisible', 13, {
@@ -119,6 +125,9 @@ export const changeInvisible = defineRequest('changeInvisible', 13, {
     isSuspended: field(5, optional(flag)),
   },
   answer: answer('invisibleChanged', 13, { handle: field(1, text) }),
+  routeBy: 'issuer',
+  handleField: 'handle',
+  nameHandles: (changed, name) => ({ ...changed, handle: name(changed.handle) }),
 });
 
 export const deadLetter = defineRequest('deadLetter', 14, {
@@ -130,6 +139,8 @@ export const deadLetter = defineRequest('deadLetter', 14, {
     messageId: field(4, text),
   },
   answer: answer('deadLettered', 14, {}),
+  routeBy: 'issuer',
+  handleField: 'handle',
 });
 
 const noted = answer('noted', 21, {});
@@ -139,6 +150,7 @@ export const clientSeen = defineRequest('clientSeen', 21, {
   needs: 'operator',
   fields: { clientId: field(1, text) },
   answer: noted,
+  routeBy: 'askedGroup',
 });
 
 /** The client is gone: what it holds under auto-renew becomes visible soon. */
@@ -146,6 +158,7 @@ export const clientGone = defineRequest('clientGone', 22, {
   needs: 'operator',
   fields: { clientId: field(1, text) },
   answer: noted,
+  routeBy: 'askedGroup',
 });
 
 /** `time`: the first message that was stored then or later. */
@@ -208,6 +221,9 @@ export const resetOffset = defineRequest('resetOffset', 24, {
     dryRun: field(6, flag),
   },
   answer: answer('offsetReset', 23, { queues: field(1, list(queueReset)) }),
+  routeBy: 'everyGroup',
+  merge: (a, b) => ({ ...a, queues: [...a.queues, ...b.queues] }),
+  locate: (part, mark) => ({ ...part, queues: mark(part.queues) }),
 });
 
 export type DeliveredMessage = ValueOf<typeof delivered>;

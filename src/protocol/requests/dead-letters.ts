@@ -56,6 +56,7 @@ export const deadLetterList = defineRequest('deadLetterList', 40, {
     next: field(2, queueOffset),
     end: field(3, queueOffset),
   }),
+  routeBy: 'namedGroup',
 });
 
 /**
@@ -87,6 +88,7 @@ export const deadLetterReplay = defineRequest('deadLetterReplay', 41, {
   answer: answer('deadLettersReplayed', 41, {
     outcomes: field(1, listOf(word(REPLAY_OUTCOMES))),
   }),
+  routeBy: 'namedGroup',
 });
 
 export type DeadLetterListRequest = RequestOf<typeof deadLetterList>;

@@ -1,13 +1,14 @@
 /**
- * The form of a request: one declaration says its fields, its answer, since which feature level it exists,
- * who answers it, and whether it may be asked again. It stands in the file of its feature and in the list of
- * its service (broker-requests.ts); what a node does with it is in the folder of the feature in
- * src/broker. docs/compatibility.md has the steps.
+ * One declaration gives a request's fields, its answer, its feature level, the rights it needs, its route between
+ * broker groups, and whether it may be repeated. It stands in the file of its feature and in the list of its service
+ * (broker-requests.ts); its handler is in src/broker. docs/compatibility.md has the steps.
  *
  *     export const topicDelete = defineRequest('topicDelete', 16, {
  *       needs: ({ topic }) => [onTopic(topic, 'delete')],
  *       fields: { topic: field(1, text) },
  *       answer: answer('topicDeleted', 16, { existed: field(1, flag) }),
+ *       routeBy: 'everyGroup',
+ *       merge: existedInAny,
  *     });
  */
 import type { Needs } from '../security/access.ts';
@@ -19,6 +20,7 @@ import {
   MessageShape,
   type ValueOf,
 } from '../wire/record-fields.ts';
+import { type RouteDeclaration, type Routing, routingOf } from './route-by.ts';
 
 export interface AnyMessage {
   readonly kind: string;
@@ -52,7 +54,8 @@ export interface RequestForm<
   readonly repeat: 'safe' | 'never';
   /** The stream on which nodes forward it; null: as a gRPC call of its own. */
   readonly stream: 'writes' | 'polls' | null;
-  /** Who may have it answered. */
+  readonly routing: Routing<R, A>;
+  /** The rights that the caller must have. */
   needsOf(request: R): Needs;
 }
 
@@ -80,7 +83,7 @@ export function defineRequest<const Kind extends string, F extends Fields, A ext
     readonly repeat?: 'safe' | 'never';
     /** For frequent requests. Polls have their own, because their large answers would delay those of sends. */
     readonly stream?: 'writes' | 'polls';
-  },
+  } & NoInfer<RouteDeclaration<Kinded<Kind, F>, A>>,
 ): RequestForm<Kinded<Kind, F>, A, Kind> {
   const { fields, answer: answers, since = FIRST_LEVEL, answeredBy = 'leader' } = declared;
   const { needs } = declared;
@@ -93,6 +96,7 @@ export function defineRequest<const Kind extends string, F extends Fields, A ext
     answeredBy,
     repeat: declared.repeat ?? 'safe',
     stream: declared.stream ?? null,
+    routing: routingOf(declared),
     answers: 'kind' in answers ? [answers] : answers,
     levelMax: Math.max(since, shape.levelMax),
     levelOf: (request) => Math.max(since, shape.levelOf(request)),

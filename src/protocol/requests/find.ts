@@ -33,6 +33,7 @@ export const findByKey = defineRequest('findByKey', 67, {
     askedNode: field(7, optional(text)),
   },
   answer: answer('found', 67, records),
+  routeBy: 'askedGroup',
 });
 
 /** By its place in the log; no record: there is none. */
@@ -41,6 +42,7 @@ export const findByPlace = defineRequest('findByPlace', 68, {
   since: 2,
   fields: { physicalOffset: field(1, physicalOffset) },
   answer: answer('foundAt', 68, records),
+  routeBy: 'askedGroup',
 });
 
 const queueStats = {
@@ -68,6 +70,7 @@ export const queueProgress = defineRequest('queueProgress', 69, {
   since: 2,
   fields: { topic: field(1, text), group: field(2, orNull(text)) },
   answer: answer('queueProgress', 69, { queues: field(1, list(queueStats)) }),
+  routeBy: 'askedGroup',
 });
 
 /** Groups that have consumed from a topic. */
@@ -76,6 +79,7 @@ export const groupsOfTopic = defineRequest('groupsOfTopic', 71, {
   since: 2,
   fields: { topic: field(1, text) },
   answer: answer('groupsOfTopic', 71, { groups: field(1, listOf(text)) }),
+  routeBy: 'askedGroup',
 });
 
 export type QueueStats = ValueOf<typeof queueStats>;

@@ -52,6 +52,7 @@ export const importMessages = defineRequest('importMessages', 85, {
     isStored: field(1, flag),
     progress: field(2, list(progress)),
   }),
+  routeBy: 'askedGroup',
 });
 
 export const importProgress = defineRequest('importProgress', 86, {
@@ -59,6 +60,7 @@ export const importProgress = defineRequest('importProgress', 86, {
   since: 2,
   fields: { topic: field(1, text) },
   answer: answer('importProgress', 86, { progress: field(1, list(progress)) }),
+  routeBy: 'askedGroup',
 });
 
 /** Moves a group to where it is there, and never back. */
@@ -91,6 +93,7 @@ export const importOffsets = defineRequest('importOffsets', 87, {
       }),
     ),
   }),
+  routeBy: 'askedGroup',
 });
 
 export type ImportMessagesRequest = RequestOf<typeof importMessages>;

@@ -3,6 +3,7 @@ import { onCluster, onGroup } from '../security/access.ts';
 import { field, list, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
 import { listOf, orNull } from './call-fields.ts';
 import { answer, defineRequest } from './define-request.ts';
+import { mergeByName } from './route-by.ts';
 
 const groupLag = {
   group: field(1, text),
@@ -23,6 +24,11 @@ export const groupLags = defineRequest('groupLags', 98, {
   needs: [onCluster('list')],
   fields: {},
   answer: answer('groupLags', 98, { groups: field(1, list(groupLag)) }),
+  routeBy: 'everyGroup',
+  merge: (a, b) => ({
+    ...a,
+    groups: mergeByName([...a.groups, ...b.groups], ({ group }) => group, mergeLags),
+  }),
 });
 
 /** Samples of one group since the asked node runs, at most an hour; the oldest first. */
@@ -34,6 +40,21 @@ export const lagHistory = defineRequest('lagHistory', 99, {
   answer: answer('lagHistory', 99, {
     samples: field(1, list({ atMs: field(1, u64), lag: field(2, u64) })),
   }),
+  routeBy: 'askedGroup',
 });
+
+function mergeLags(a: GroupLag, b: GroupLag): GroupLag {
+  const oldestMs = Math.min(a.oldestMs ?? Infinity, b.oldestMs ?? Infinity);
+  const topics = [...new Set([...a.topics, ...b.topics])];
+  return {
+    group: a.group,
+    topics,
+    lag: a.lag + b.lag,
+    inFlightCount: a.inFlightCount + b.inFlightCount,
+    oldestMs: oldestMs === Infinity ? null : oldestMs,
+    // A lower bound: the topics that are not listed may overlap.
+    topicCount: Math.max(a.topicCount, b.topicCount, topics.length),
+  };
+}
 
 export type GroupLag = ValueOf<typeof groupLag>;

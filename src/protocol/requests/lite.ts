@@ -26,6 +26,7 @@ export const liteSync = defineRequest('liteSync', 95, {
     from: field(6, orNull(message(place))),
   },
   answer: answer('liteSynced', 95, { hasChanged: field(1, flag) }),
+  routeBy: ({ topic }) => ({ to: 'orderHome', topic }),
 });
 
 /** Of the leader to the node with the client: another consumer of its group has the lite topic now. */
@@ -36,6 +37,7 @@ export const liteLost = defineRequest('liteLost', 96, {
   repeat: 'never',
   fields: { clientId: field(1, text), liteTopic: field(2, text) },
   answer: answer('liteLossTold', 96, { isTold: field(1, flag) }),
+  routeBy: 'askedGroup',
 });
 
 export type LiteLostRequest = RequestOf<typeof liteLost>;

@@ -83,6 +83,7 @@ export const messageTrace = defineRequest('messageTrace', 75, {
     /** null: the log was read to its end. */
     next: field(5, orNull(message(cursor))),
   }),
+  routeBy: 'namedGroup',
 });
 
 export type MessageTraceRequest = RequestOf<typeof messageTrace>;

@@ -53,6 +53,9 @@ export const messageFind = defineRequest('messageFind', 90, {
     withRemoved: field(7, optional(flag)),
   },
   answer: answer('messagesFound', 90, { messages: field(1, list(foundMessage)) }),
+  routeBy: 'everyGroup',
+  merge: (a, b) => ({ ...a, messages: [...a.messages, ...b.messages].sort(newestFirst) }),
+  locate: (part, mark) => ({ ...part, messages: mark(part.messages) }),
 });
 
 /** Reads one queue from an offset on. */
@@ -70,7 +73,12 @@ export const messageBrowse = defineRequest('messageBrowse', 91, {
     /** Where to go on. */
     next: field(2, queueOffset),
   }),
+  routeBy: 'namedGroup',
 });
+
+function newestFirst(a: FoundMessage, b: FoundMessage): number {
+  return b.message.storeTimestampMs - a.message.storeTimestampMs;
+}
 
 export type MessageFindRequest = RequestOf<typeof messageFind>;
 export type MessageBrowseRequest = RequestOf<typeof messageBrowse>;

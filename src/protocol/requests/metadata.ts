@@ -15,6 +15,7 @@ import {
 } from '../wire/record-fields.ts';
 import { optional, orNull } from './call-fields.ts';
 import { answer, answerWith, defineRequest, type RequestOf } from './define-request.ts';
+import { createdInAny, existedInAny, type Mark, mergeByName } from './route-by.ts';
 
 export const topic = {
   topic: field(1, text),
@@ -93,6 +94,8 @@ export const topicPut = defineRequest('topicPut', 15, {
   needs: ({ topic }) => [onTopic(topic, 'create'), onTopic(topic, 'update')],
   fields: { topic: field(1, text), queueCount: field(2, u32) },
   answer: answer('topicPut', 15, { created: field(1, flag) }),
+  routeBy: 'everyGroup',
+  merge: createdInAny,
 });
 
 /** Messages of the topic are kept at least so long; 0 for no minimum of its own. */
@@ -100,36 +103,58 @@ export const topicSet = defineRequest('topicSet', 25, {
   needs: ({ topic }) => [onTopic(topic, 'update')],
   fields: { topic: field(1, text), minRetentionMs: field(2, u64) },
   answer: described,
+  routeBy: 'everyGroup',
+  merge: (a, b) => ({ ...a, topic: mergeTopics(a.topic, b.topic) }),
+  locate: locateTopic,
 });
 
 export const topicDelete = defineRequest('topicDelete', 16, {
   needs: ({ topic }) => [onTopic(topic, 'delete')],
   fields: { topic: field(1, text) },
   answer: answer('topicDeleted', 16, { existed: field(1, flag) }),
+  routeBy: 'everyGroup',
+  merge: existedInAny,
 });
 
 export const topicDescribe = defineRequest('topicDescribe', 17, {
   needs: ({ topic }) => [onTopic(topic, 'get', 'pub', 'sub')],
   fields: { topic: field(1, text) },
   answer: described,
+  routeBy: 'everyGroup',
+  merge: (a, b) => ({ ...a, topic: mergeTopics(a.topic, b.topic) }),
+  locate: locateTopic,
 });
 
 export const topicList = defineRequest('topicList', 18, {
   needs: [onCluster('list')],
   fields: {},
   answer: answer('topicList', 18, { topics: field(1, list(topic)) }),
+  routeBy: 'everyGroup',
+  merge: (a, b) => ({
+    ...a,
+    topics: mergeByName([...a.topics, ...b.topics], ({ topic }) => topic, mergeTopics),
+  }),
+  locate: (part, mark) => ({
+    ...part,
+    topics: part.topics.map((each) => ({ ...each, queues: mark(each.queues) })),
+  }),
 });
 
 export const groupPut = defineRequest('groupPut', 19, {
   needs: ({ group }) => [onGroup(group, 'create'), onGroup(group, 'update')],
   fields: { group: field(1, text), maxAttempts: field(2, u32) },
   answer: answer('groupPut', 19, { created: field(1, flag) }),
+  routeBy: 'everyGroup',
+  merge: createdInAny,
 });
 
 export const groupDescribe = defineRequest('groupDescribe', 20, {
   needs: ({ group }) => [onGroup(group, 'get', 'sub')],
   fields: { group: field(1, text) },
   answer: answerWith('group', 20, 'group', group),
+  routeBy: 'everyGroup',
+  merge: (a, b) => ({ ...a, group: mergeGroups(a.group, b.group) }),
+  locate: locateGroup,
 });
 
 /** Creates or changes a topic, all at once. What is left out, or an empty list, stays as it is. */
@@ -162,6 +187,9 @@ export const topicChange = defineRequest('topicChange', 42, {
     created: field(1, flag),
     topic: field(2, message(topic)),
   }),
+  routeBy: 'everyGroup',
+  merge: (a, b) => ({ ...createdInAny(a, b), topic: mergeTopics(a.topic, b.topic) }),
+  locate: locateTopic,
 });
 
 const purgePlan = {
@@ -184,6 +212,9 @@ export const topicPurgePlan = defineRequest('topicPurgePlan', 73, {
   since: 2,
   fields: { topic: field(1, text), storedBeforeMs: field(2, optional(u64)) },
   answer: answer('topicPurgePlanned', 73, { plans: field(1, list(purgePlan)) }),
+  routeBy: 'everyGroup',
+  merge: (a, b) => ({ ...a, plans: [...a.plans, ...b.plans] }),
+  locate: (part, mark) => ({ ...part, plans: mark(part.plans) }),
 });
 
 /** Takes the offset from a plan, so a repeated request never removes messages that were sent meanwhile. */
@@ -196,6 +227,7 @@ export const topicPurge = defineRequest('topicPurge', 74, {
     withDelayed: field(3, flag),
   },
   answer: answer('topicPurged', 74, {}),
+  routeBy: 'namedGroup',
 });
 
 /** Creates or changes a consumer group, as `topicChange` does a topic. */
@@ -222,6 +254,9 @@ export const groupChange = defineRequest('groupChange', 43, {
     created: field(1, flag),
     group: field(2, message(group)),
   }),
+  routeBy: 'everyGroup',
+  merge: (a, b) => ({ ...createdInAny(a, b), group: mergeGroups(a.group, b.group) }),
+  locate: locateGroup,
 });
 
 /** Without their queues. */
@@ -230,6 +265,11 @@ export const groupList = defineRequest('groupList', 44, {
   since: 2,
   fields: {},
   answer: answer('groupList', 44, { groups: field(1, list(group)) }),
+  routeBy: 'everyGroup',
+  merge: (a, b) => ({
+    ...a,
+    groups: mergeByName([...a.groups, ...b.groups], ({ group }) => group, mergeGroups),
+  }),
 });
 
 /** Refused while consumers of the group are there. */
@@ -244,7 +284,57 @@ export const groupDelete = defineRequest('groupDelete', 45, {
     withTopics: field(3, flag),
   },
   answer: answer('groupDeleted', 45, { existed: field(1, flag) }),
+  routeBy: 'everyGroup',
+  merge: existedInAny,
 });
+
+const SUMMED = [
+  'sizeBytes',
+  'storedPerMinute',
+  'storedBytesPerMinute',
+  'deliveredPerMinute',
+  'deliveredBytesPerMinute',
+] as const;
+
+function mergeTopics(a: TopicDescription, b: TopicDescription): TopicDescription {
+  const nextMs = Math.min(a.nextDeliveryAtMs ?? Infinity, b.nextDeliveryAtMs ?? Infinity);
+  return {
+    ...a,
+    queueCount: a.queueCount + b.queueCount,
+    queues: [...a.queues, ...b.queues],
+    delayedCount: (a.delayedCount ?? 0) + (b.delayedCount ?? 0),
+    ...(nextMs !== Infinity && { nextDeliveryAtMs: nextMs }),
+    ...(b.hasOrder === true && { hasOrder: true }),
+    ...Object.fromEntries(
+      SUMMED.flatMap((name) => (a[name] === undefined ? [] : [[name, a[name] + (b[name] ?? 0)]])),
+    ),
+  };
+}
+
+/** Keeps the settings of the first, and adds up the dead letters. */
+function mergeGroups(a: GroupDescription, b: GroupDescription): GroupDescription {
+  const letters = [a.deadLetters, b.deadLetters].flatMap((counts) => counts ?? []);
+  const sum = (of: (counts: ValueOf<typeof deadLetterCounts>) => number): number =>
+    letters.reduce((total, counts) => total + of(counts), 0);
+  const deadLetters = {
+    messageCount: sum(({ messageCount }) => messageCount),
+    replayedCount: sum(({ replayedCount }) => replayedCount),
+    lastAtMs: Math.max(0, ...letters.map(({ lastAtMs }) => lastAtMs)),
+  };
+  return {
+    ...a,
+    queues: [...a.queues, ...b.queues],
+    deadLetters: letters.length === 0 ? null : deadLetters,
+  };
+}
+
+function locateTopic<A extends { readonly topic: TopicDescription }>(part: A, mark: Mark): A {
+  return { ...part, topic: { ...part.topic, queues: mark(part.topic.queues) } };
+}
+
+function locateGroup<A extends { readonly group: GroupDescription }>(part: A, mark: Mark): A {
+  return { ...part, group: { ...part.group, queues: mark(part.group.queues) } };
+}
 
 export type TopicChangeRequest = RequestOf<typeof topicChange>;
 export type GroupChangeRequest = RequestOf<typeof groupChange>;

@@ -16,6 +16,7 @@ import {
 import { body, listOf, optional, word } from './call-fields.ts';
 import { contents } from './contents.ts';
 import { type AnswerOf, answer, defineRequest, type RequestOf } from './define-request.ts';
+import type { TopicRouting } from './route-by.ts';
 
 const receipt = {
   messageId: field(1, text),
@@ -46,12 +47,32 @@ function publishes(messages: readonly { readonly topic: string }[]): Needs {
   return [...new Set(messages.map(({ topic }) => topic))].map((topic) => onTopic(topic, 'pub'));
 }
 
+function routeOfSend<R extends Send>(request: R): TopicRouting<R> {
+  const { messages, queueId, clientId } = request;
+  const ordered = messages.find(({ messageGroup, liteTopic }) => {
+    return messageGroup !== undefined || liteTopic !== undefined;
+  });
+  if (ordered !== undefined) return { to: 'orderHome', topic: ordered.topic };
+  const topic = messages[0]?.topic ?? '';
+  if (queueId === undefined || clientId === undefined) return { to: 'holder', topic };
+  // Only the asked broker group knows whether a classic producer got its receipt, so the sender's name includes it.
+  const passedOn = (from: string): R => ({ ...request, clientId: `${clientId} ${from}` });
+  return { to: 'holder', topic, passedOn };
+}
+
 /** All messages have the same topic; they are stored together or not at all. */
 export const send = defineRequest('send', 10, {
   stream: 'writes',
   needs: ({ messages }) => publishes(messages),
   fields: sendFields,
   answer: answer('sent', 10, { receipts: field(1, list(receipt)) }),
+  routeBy: routeOfSend,
+  nameHandles: (sent, name) => ({
+    ...sent,
+    receipts: sent.receipts.map((each) =>
+      each.recallHandle === undefined ? each : { ...each, recallHandle: name(each.recallHandle) },
+    ),
+  }),
 });
 
 /**
@@ -73,6 +94,7 @@ export const sendEach = defineRequest('sendEach', 26, {
       }),
     ),
   }),
+  routeBy: 'askedGroup',
 });
 
 /**
@@ -85,6 +107,7 @@ export const sendDrafts = defineRequest('sendDrafts', 27, {
   since: 2,
   fields: { topics: field(1, listOf(text)), drafts: field(2, body) },
   answer: answer('draftsSent', 27, { receipts: field(1, body) }),
+  routeBy: 'askedGroup',
 });
 
 /** Between nodes: whether a classic producer has heard the receipt of the message at this place. */
@@ -100,6 +123,7 @@ export const receiptHeard = defineRequest('receiptHeard', 28, {
     isKnownHeard: field(3, flag),
   },
   answer: answer('receiptFate', 28, { isHeard: field(1, flag) }),
+  routeBy: 'askedGroup',
 });
 
 /** Takes back a message that waits for its time. */
@@ -108,6 +132,8 @@ export const recall = defineRequest('recall', 30, {
   since: 2,
   fields: { topic: field(1, text), handle: field(2, text), isDryRun: field(3, optional(flag)) },
   answer: answer('recalled', 30, { messageId: field(1, text) }),
+  routeBy: 'issuer',
+  handleField: 'handle',
 });
 
 export type SendReceipt = ValueOf<typeof receipt>;

@@ -55,6 +55,7 @@ export const pull = defineRequest('pull', 60, {
     /** For a `broadcaster`. A topic that is deleted and created again has another number. */
     topicNumber: field(7, optional(u32)),
   }),
+  routeBy: 'askedGroup',
 });
 
 /** The members of the group share the messages of these topics: it has a lag there before it has had any. */
@@ -66,6 +67,7 @@ export const subscribe = defineRequest('subscribe', 83, {
   since: 3,
   fields: { group: field(1, text), topics: field(2, listOf(text)) },
   answer: answer('subscribed', 83, {}),
+  routeBy: 'askedGroup',
 });
 
 /** Where the group goes on in a queue; none: it has never been there, and a member may choose. */
@@ -74,6 +76,7 @@ export const offsetGet = defineRequest('offsetGet', 61, {
   since: 2,
   fields: queue,
   answer: answer('offsetOfGroup', 61, { queueOffset: field(1, orNull(queueOffset)) }),
+  routeBy: 'askedGroup',
 });
 
 /** The group has consumed everything before the offset, and goes on there. */
@@ -83,6 +86,7 @@ export const offsetPut = defineRequest('offsetPut', 62, {
   since: 2,
   fields: { ...queue, queueOffset: field(5, queueOffset) },
   answer: answer('offsetKept', 62, {}),
+  routeBy: 'askedGroup',
 });
 
 /** The first message of the queue that was stored at this time or later. */
@@ -91,6 +95,7 @@ export const offsetAtTime = defineRequest('offsetAtTime', 63, {
   since: 2,
   fields: { topic: field(1, text), queueId: field(2, u32), atMs: field(3, u64) },
   answer: answer('offsetOfTime', 63, { queueOffset: field(1, queueOffset) }),
+  routeBy: 'namedGroup',
 });
 
 /** One member consumes queues alone, in the order of their messages, until its time is over or it unlocks them. */
@@ -107,6 +112,7 @@ export const queueLock = defineRequest('queueLock', 66, {
   },
   /** Those that the member has now, or had. */
   answer: answer('queuesLocked', 66, { queueIds: field(1, u32List) }),
+  routeBy: 'askedGroup',
 });
 
 const groupMembers = { group: field(1, text), clientIds: field(2, listOf(text)) };
@@ -120,6 +126,7 @@ export const membersReport = defineRequest('membersReport', 64, {
   since: 2,
   fields: { bootId: field(1, text), groups: field(2, list(groupMembers)) },
   answer: answer('members', 64, { groups: field(1, list(groupMembers)) }),
+  routeBy: 'askedGroup',
 });
 
 /**
@@ -137,6 +144,7 @@ export const popMode = defineRequest('popMode', 77, {
     wanted: field(3, orNull(flag)),
   },
   answer: answer('popMode', 77, { isPop: field(1, flag) }),
+  routeBy: 'askedGroup',
 });
 
 /** A member could not consume a message. The group gets it again later, or it is a dead letter. */
@@ -159,6 +167,7 @@ export const sendBack = defineRequest('sendBack', 65, {
     isGivenUp: field(7, flag),
   },
   answer: answer('sentBack', 65, { isDead: field(1, flag) }),
+  routeBy: 'askedGroup',
 });
 
 export type SendBackRequest = RequestOf<typeof sendBack>;

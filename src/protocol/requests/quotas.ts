@@ -5,6 +5,7 @@ import { onCluster } from '../security/access.ts';
 import { field, flag, list, text, u64, type ValueOf } from '../wire/record-fields.ts';
 import { word } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
+import { keepFirst } from './route-by.ts';
 
 export const quotaFields = {
   scope: field(1, word(QUOTA_SCOPES)),
@@ -26,6 +27,8 @@ export const quotaPut = defineRequest('quotaPut', 92, {
   since: 2,
   fields: { quotas: field(1, list(quotaFields)), isDryRun: field(2, flag) },
   answer: answer('quotaPut', 92, {}),
+  routeBy: 'everyGroup',
+  merge: keepFirst,
 });
 
 export const quotaList = defineRequest('quotaList', 93, {
@@ -33,6 +36,9 @@ export const quotaList = defineRequest('quotaList', 93, {
   since: 2,
   fields: {},
   answer: answer('quotas', 93, { quotas: field(1, list(described)) }),
+  routeBy: 'everyGroup',
+  merge: (a, b) => ({ ...a, quotas: [...a.quotas, ...b.quotas] }),
+  locate: (part, mark) => ({ ...part, quotas: mark(part.quotas) }),
 });
 
 export type QuotaPutRequest = RequestOf<typeof quotaPut>;

@@ -24,6 +24,7 @@ export const reply = defineRequest('reply', 70, {
     isLast: field(10, flag),
   },
   answer: answer('replied', 70, { isTaken: field(1, flag) }),
+  routeBy: 'askedGroup',
 });
 
 export type ReplyRequest = RequestOf<typeof reply>;

@@ -30,6 +30,7 @@ export const topicRoute = defineRequest('topicRoute', 80, {
   answeredBy: 'askedNode',
   fields: { topic: field(1, text) },
   answer: answerWith('topicRoute', 80, 'route', route),
+  routeBy: 'askedGroup',
 });
 
 export type LiveNode = ValueOf<typeof liveNode>;

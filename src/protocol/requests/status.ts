@@ -169,6 +169,7 @@ export const status = defineRequest('status', 23, {
   fields: {},
   answer: answerWith('status', 22, 'status', node),
   answeredBy: 'askedNode',
+  routeBy: 'askedGroup',
 });
 
 export type InstallPhase = (typeof INSTALL_PHASES)[number];

@@ -23,6 +23,8 @@ export const transactionEnd = defineRequest('transactionEnd', 50, {
     /** The same was decided before. */
     repeated: field(1, flag),
   }),
+  routeBy: 'issuer',
+  handleField: 'transactionId',
 });
 
 const producersOfTopic = {
@@ -44,6 +46,7 @@ export const transactionProducers = defineRequest('transactionProducers', 51, {
     topics: field(1, list(producersOfTopic)),
     groups: field(2, listOf(text)),
   }),
+  routeBy: 'askedGroup',
 });
 
 /** The asked node asks one of its producers how a transaction ended, who answers with a decision. */
@@ -59,6 +62,7 @@ export const transactionCheck = defineRequest('transactionCheck', 52, {
     onlyProven: field(3, flag),
   },
   answer: answer('transactionChecked', 52, { isAsked: field(1, flag) }),
+  routeBy: 'askedGroup',
 });
 
 const openTransaction = {
@@ -88,6 +92,21 @@ export const transactionList = defineRequest('transactionList', 53, {
     openCount: field(2, u64),
     /** Of these, for an operator. */
     parkedCount: field(3, u64),
+  }),
+  routeBy: 'everyGroup',
+  handleField: 'id',
+  merge: (a, b) => ({
+    ...a,
+    transactions: [...a.transactions, ...b.transactions],
+    openCount: a.openCount + b.openCount,
+    parkedCount: a.parkedCount + b.parkedCount,
+  }),
+  nameHandles: (part, name) => ({
+    ...part,
+    transactions: part.transactions.map((each) => ({
+      ...each,
+      transactionId: name(each.transactionId),
+    })),
   }),
 });
 

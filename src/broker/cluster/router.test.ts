@@ -14,7 +14,7 @@ import {
   type ReceiveRequest,
   type TopicRoute,
 } from '../common/broker-api.ts';
-import { GroupChoice } from './group-choice.ts';
+import { Router } from './router.ts';
 
 const TOPIC = 'orders';
 const NAMES = ['a', 'b', 'c'];
@@ -23,7 +23,7 @@ const CONTEXT: CallContext = {
   signal: new AbortController().signal,
 };
 
-/** Three groups in memory, and the door of a node of each. */
+/** Three groups in memory, and the router of a node of each. */
 function aCluster(holders: readonly string[] = NAMES) {
   const clock = new ManualClock();
   const groups = new Map(NAMES.map((name) => [name, new MemoryGateway(clock)]));
@@ -45,10 +45,10 @@ function aCluster(holders: readonly string[] = NAMES) {
       routes: async (topic: string) => names.map((name) => routeOf(name, topic)),
     };
     const options = { groupId, local: own.local, others, clock, nextTurn: () => turn++ };
-    const choice = new GroupChoice(options, (...asked) => own.call(...asked));
+    const router = new Router(options, (...asked) => own.call(...asked));
     return {
-      call: (request) => choice.answer(request, CONTEXT),
-      makeTopic: (topic) => choice.makeTopic(topic, 2, CONTEXT),
+      call: (request) => router.answer(request, CONTEXT),
+      makeTopic: (topic) => router.makeTopic(topic, 2, CONTEXT),
     };
   });
   const at = (node: number) => doors[node % doors.length] as (typeof doors)[number];

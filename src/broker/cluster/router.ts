@@ -1,0 +1,169 @@
+/** Takes a request to the broker group that its declaration names (protocol/requests/route-by.ts). */
+import { assert, unreachable } from '../../base/assert.ts';
+import type { Clock } from '../../io/clock.ts';
+import { type NamedHandle, readHandle } from '../../protocol/message/named-handle.ts';
+import {
+  checkedAnswer,
+  routeOf,
+  splitHandle,
+  withNamedHandles,
+} from '../../protocol/requests/broker-requests.ts';
+import {
+  type AckOutcome,
+  type AckRequest,
+  type AnswerTo,
+  BrokerError,
+  type BrokerErrorCode,
+  type BrokerRequest,
+  type BrokerResponse,
+  type CallContext,
+  type ReceiveRequest,
+} from '../common/broker-api.ts';
+import { OTHER_GROUPS } from '../common/limits.ts';
+import type { OtherGroups } from './other-groups.ts';
+import { Placement, type PlacementOptions } from './placement.ts';
+
+/** Asks the broker group of this node. */
+export type AskOwn = (request: BrokerRequest, context: CallContext) => Promise<BrokerResponse>;
+
+export interface RouterOptions extends PlacementOptions {
+  readonly others: Pick<OtherGroups, 'names' | 'ask' | 'routes' | 'forget'>;
+  readonly clock: Clock;
+  /** Counts polls, so that each begins with a different broker group. */
+  readonly nextTurn: () => number;
+}
+
+/** A poll skips a broker group that fails with one of these, and tries the next. */
+const SKIPPED: readonly BrokerErrorCode[] = ['timeout', 'busy', 'quotaExceeded', 'topicNotFound'];
+
+export class Router {
+  readonly #options: RouterOptions;
+  readonly #placement: Placement;
+  readonly #askOwn: AskOwn;
+
+  constructor(options: RouterOptions, askOwn: AskOwn) {
+    this.#options = options;
+    this.#placement = new Placement(options);
+    this.#askOwn = askOwn;
+  }
+
+  async answer(request: BrokerRequest, context: CallContext): Promise<BrokerResponse> {
+    const { groupId } = this.#options;
+    const placement = this.#placement;
+    const route = routeOf(request);
+    switch (route.to) {
+      case 'askedGroup':
+      case 'namedGroup':
+      case 'everyGroup':
+        return this.#ask(groupId, splitHandle(request, placement.brokerGroups).bare, context);
+      case 'issuer': {
+        const { issuer, bare } = splitHandle(request, placement.brokerGroups);
+        return this.#ask(issuer ?? groupId, bare, context);
+      }
+      case 'issuers':
+        assert(request.kind === 'ack', 'only acknowledgements are split by handle');
+        return this.#acknowledge(request, context);
+      case 'orderHome':
+        return this.#ask(await this.#orderHome(route.topic, context), request, context);
+      case 'holder': {
+        if (placement.isHere(route.topic)) return this.#ask(groupId, request, context);
+        const holder = await placement.holderElsewhere(route.topic);
+        const passed = holder === groupId ? undefined : route.passedOn?.(groupId);
+        return this.#ask(holder, passed ?? request, context);
+      }
+      case 'holdersInTurn':
+        assert(request.kind === 'receive', 'only polls go to groups in turn');
+        return this.#receive(request, context);
+      default:
+        return unreachable(route);
+    }
+  }
+
+  async makeTopic(topic: string, queueCount: number, context: CallContext): Promise<void> {
+    const home = await this.#placement.homeOfNew(topic);
+    if (home === null) return;
+    await this.#ask(home, { kind: 'topicPut', topic, queueCount }, context);
+    this.#options.others.forget(topic);
+  }
+
+  #orderHome(topic: string, context: CallContext): Promise<string> {
+    return this.#placement.orderHome(topic, async (brokerGroup) => {
+      return (await this.#ask(brokerGroup, { kind: 'topicDescribe', topic }, context)).topic;
+    });
+  }
+
+  /**
+   * A push consumer polls every node that its assignments name. Other consumers may poll one node at a time, and would
+   * wait there while their messages are in another broker group.
+   */
+  async #receive(request: ReceiveRequest, context: CallContext): Promise<BrokerResponse> {
+    const { clock, groupId, nextTurn } = this.#options;
+    if (request.autoRenew && this.#placement.isHere(request.topic))
+      return this.#ask(groupId, request, context);
+    const holders = await this.#placement.holders(request.topic);
+    if (holders.length < 2) return this.#ask(holders[0] ?? groupId, request, context);
+    const turn = nextTurn();
+    const firstAt = turn % holders.length;
+    const inTurn = [...holders.slice(firstAt), ...holders.slice(0, firstAt)];
+    const attemptId = request.attemptId || `${groupId}.${clock.wallMs()}.${turn}`;
+    const endMs = Math.min(clock.monotonicMs() + request.waitMs, context.deadlineAtMonotonicMs);
+    for (let waitMs = 0; ; waitMs = OTHER_GROUPS.pollMs) {
+      const failures: BrokerError[] = [];
+      for (const brokerGroup of inTurn) {
+        const leftMs = Math.max(0, endMs - clock.monotonicMs());
+        const poll = { ...request, attemptId, waitMs: Math.min(waitMs, leftMs) };
+        const found = await this.#poll(brokerGroup, poll, context);
+        if (found instanceof BrokerError) failures.push(found);
+        else if (found.messages.length > 0) return found;
+      }
+      const [failure] = failures;
+      if (failure !== undefined && failures.length === inTurn.length) throw failure;
+      if (clock.monotonicMs() >= endMs) return { kind: 'received', messages: [] };
+    }
+  }
+
+  /** @returns the error, if the poll should go on with the next broker group */
+  async #poll(
+    brokerGroup: string,
+    request: ReceiveRequest,
+    { deadlineAtMonotonicMs, signal }: CallContext,
+  ): Promise<AnswerTo<ReceiveRequest> | BrokerError> {
+    const patienceMs = request.waitMs + OTHER_GROUPS.pollSlackMs;
+    const untilMs = this.#options.clock.monotonicMs() + patienceMs;
+    const context = { signal, deadlineAtMonotonicMs: Math.min(deadlineAtMonotonicMs, untilMs) };
+    try {
+      return await this.#ask(brokerGroup, request, context);
+    } catch (error) {
+      const isSkipped = error instanceof BrokerError && SKIPPED.includes(error.code);
+      if (!isSkipped || signal.aborted) throw error;
+      return error;
+    }
+  }
+
+  async #acknowledge(request: AckRequest, context: CallContext): Promise<BrokerResponse> {
+    const { brokerGroups } = this.#placement;
+    const read = request.handles.map((handle) => readHandle(handle, brokerGroups));
+    const outcomes = new Map<NamedHandle, AckOutcome | undefined>();
+    await Promise.all(
+      [...new Set(read.map(({ group }) => group))].map(async (issuer) => {
+        const issued = read.filter(({ group }) => group === issuer);
+        const part = { ...request, handles: issued.map(({ handle }) => handle) };
+        const answer = await this.#ask(issuer ?? this.#options.groupId, part, context);
+        for (const [at, each] of issued.entries()) outcomes.set(each, answer.outcomes[at]);
+      }),
+    );
+    return { kind: 'acked', outcomes: read.map((each) => outcomes.get(each) ?? 'invalidHandle') };
+  }
+
+  async #ask<R extends BrokerRequest>(
+    brokerGroup: string,
+    request: R,
+    context: CallContext,
+  ): Promise<AnswerTo<R>> {
+    const { groupId, others } = this.#options;
+    const response = await (brokerGroup === groupId
+      ? this.#askOwn(request, context)
+      : others.ask(brokerGroup, request, context));
+    return checkedAnswer(request, withNamedHandles(request, response, brokerGroup));
+  }
+}
