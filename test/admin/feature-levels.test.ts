@@ -1,14 +1,14 @@
 /** The feature level of a group follows the programs of its members. */
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { FeatureKeeper } from '../../src/broker/group/admin/feature-keeper.ts';
+import { FeatureKeeper } from '../../src/broker/group/admin/keepers/feature-keeper.ts';
 import {
   FEATURE_LOOK_PERIOD_MS,
   FEATURE_NEW_GROUP_LOOK_MS,
   FEATURE_NEW_GROUP_MS,
   FEATURE_SETTLED_MS,
 } from '../../src/broker/group/admin/limits.ts';
-import type { Situation } from '../../src/broker/group/admin/situation.ts';
+import type { GroupObserver } from '../../src/broker/group/admin/view/group-observer.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { type ApplyRules, standardApplyRules } from '../../src/store/state/apply-rules.ts';
 import { FEATURE_LEVEL_MAX } from '../../src/store/state/tables/feature-levels.ts';
@@ -110,7 +110,7 @@ function aKeeper({ firstStoredAtMs }: { firstStoredAtMs: number | null }) {
   };
   const keeper = new FeatureKeeper({
     replica: replica as unknown as Replica,
-    situation: { answers: async () => new Map([[n(1), { health }]]) } as unknown as Situation,
+    observer: { answers: async () => new Map([[n(1), { health }]]) } as unknown as GroupObserver,
     clock,
     levelMax: null,
     raise: async (level) => {

@@ -18,7 +18,7 @@ import {
 } from '../../src/broker/front/access/access-gate.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
 import type { SubscriptionEvent } from '../../src/broker/group/consume/subscriptions.ts';
-import type { DelayLimits } from '../../src/broker/group/holds/delivery-time.ts';
+import type { DelayLimits } from '../../src/broker/group/messages/delivery-time.ts';
 import type { RetentionBounds } from '../../src/broker/group/retention/retention.ts';
 import type { RetentionLimits } from '../../src/broker/group/retention/retention-decision.ts';
 import type { TransactionParked } from '../../src/broker/group/transactions/transaction-checker.ts';

@@ -6,8 +6,8 @@ import { ByteBuilder } from '../../src/base/byte-builder.ts';
 import { viewOf } from '../../src/base/bytes.ts';
 import { BrokerError, type BrokerGateway } from '../../src/broker/common/broker-api.ts';
 import { physicalOffsetOf } from '../../src/broker/front/classic/place-id.ts';
-import { readMessageAt } from '../../src/broker/group/consume/message-reader.ts';
 import { RecordBatch } from '../../src/broker/group/leader/record-batch.ts';
+import { readMessageAt } from '../../src/broker/group/messages/message-reader.ts';
 import {
   decodeMessageRecord,
   encodeMessageRecord,

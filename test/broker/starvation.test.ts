@@ -9,7 +9,7 @@ import {
   PULL_LIMITS,
   SUBSCRIPTIONS,
 } from '../../src/broker/common/limits.ts';
-import { TRANSACTIONS } from '../../src/broker/group/transactions/transaction-limits.ts';
+import { TRANSACTIONS } from '../../src/broker/group/messages/transaction-limits.ts';
 import { type Fixture, GROUP, ids, openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 
 const SECOND_MS = 1_000;

@@ -3,7 +3,7 @@ import { QueueOffset } from '../../src/base/units.ts';
 import type { BrokerResponse, SendRequest } from '../../src/broker/common/broker-api.ts';
 import { deadLetterTopicOf } from '../../src/broker/common/names.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
-import { findMessageAt } from '../../src/broker/group/consume/message-reader.ts';
+import { findMessageAt } from '../../src/broker/group/messages/message-reader.ts';
 import { OUTCOMES } from '../../src/broker/group/transactions/end-transaction.ts';
 import { messageIdOf } from '../../src/protocol/message/message-record.ts';
 import type { DerivedState } from '../../src/store/state/derived-state.ts';

@@ -3,7 +3,7 @@
  * and the config entry that the answer names; `refused` must have changed nothing; and what changed must have been
  * allowed by whoever asked for it.
  */
-import { actionOf } from '../../src/broker/group/admin/desired-membership.ts';
+import { actionOf } from '../../src/broker/group/admin/plan/desired-membership.ts';
 import type { AdminChange, AdminResponse, ChangeOptions } from '../../src/protocol/admin/admin.ts';
 import type { Allowance } from '../../src/protocol/admin/admin-plan.ts';
 import { isJoint } from '../../src/raft/membership.ts';

@@ -3,7 +3,7 @@
  * one more node can come into it.
  */
 import { NodeId } from '../../src/base/units.ts';
-import { actionOf } from '../../src/broker/group/admin/desired-membership.ts';
+import { actionOf } from '../../src/broker/group/admin/plan/desired-membership.ts';
 import type { AdminChange, AdminReply, ChangeOptions } from '../../src/protocol/admin/admin.ts';
 import { ALLOWANCES } from '../../src/protocol/admin/admin-plan.ts';
 import type { GroupWatch } from './group-watch.ts';

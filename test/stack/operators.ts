@@ -5,7 +5,7 @@
  */
 import { Prng } from '../../src/base/prng.ts';
 import type { NodeId } from '../../src/base/units.ts';
-import { actionOf } from '../../src/broker/group/admin/desired-membership.ts';
+import { actionOf } from '../../src/broker/group/admin/plan/desired-membership.ts';
 import {
   type AdminChange,
   type AdminReply,

@@ -10,7 +10,7 @@ import {
   type OutgoingMessage,
   type TransactionCheckRequest,
 } from '../../src/broker/common/broker-api.ts';
-import type { TransactionSettings } from '../../src/broker/group/transactions/transaction-limits.ts';
+import type { TransactionSettings } from '../../src/broker/group/messages/transaction-limits.ts';
 import type { CallResult, StackWorld } from './stack-world.ts';
 
 const TOPIC = 'transfers';

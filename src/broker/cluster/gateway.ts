@@ -34,7 +34,7 @@ import { LeadershipLost } from '../common/leadership-lost.ts';
 import { GATEWAY_LIMITS } from '../common/limits.ts';
 import { checkNumbers, checkRequestBounds } from '../common/request-bounds.ts';
 import type { Broker } from '../group/broker.ts';
-import { describeTopic } from '../group/metadata/topics.ts';
+import { describeTopic } from '../group/management/topics.ts';
 import { asBrokerError, ignoreExpected, noLeader, tooOld } from './gateway-errors.ts';
 import { JOINT_ACKS, JOINT_SENDS, JointCalls } from './joint-calls.ts';
 

@@ -1,7 +1,7 @@
 /** What this node knows of a topic of its own group, without its leader. */
 import type { Replica } from '../../replica/replica.ts';
 import type { LiveNode, TopicRoute } from '../common/broker-api.ts';
-import { describeTopic } from '../group/metadata/topics.ts';
+import { describeTopic } from '../group/management/topics.ts';
 
 export interface RouteOptions {
   readonly replica: Replica;

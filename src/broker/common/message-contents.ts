@@ -17,7 +17,7 @@ import {
   type StoredMessage,
   tagOf,
 } from '../../protocol/message/message-record.ts';
-import type { QueuePlace } from '../group/produce/queue-appender.ts';
+import type { QueuePlace } from '../group/leader/queue-appender.ts';
 import { compressionFlagsOf } from './body-compression.ts';
 import type { DeliveredMessage, MessageContents, OutgoingMessage } from './broker-api.ts';
 import { type DeathInGroup, formatDeath } from './death.ts';

@@ -18,6 +18,7 @@ import type { ForwardTransport } from '../common/forward-transport.ts';
 import { LeadershipLost } from '../common/leadership-lost.ts';
 import { MESSAGE_LIMITS, RETENTION } from '../common/limits.ts';
 import { type Expander, ReadableBodies } from '../common/readable-bodies.ts';
+import type { Volume } from '../common/traffic.ts';
 import { type AccessGate, openGate } from '../front/access/access-gate.ts';
 import { QuotaGate } from '../front/quotas/quota-gate.ts';
 import { ConnectedConsumers } from '../front/sessions/connected-consumers.ts';
@@ -26,11 +27,8 @@ import { ProducerStreams } from '../front/sessions/producer-streams.ts';
 import { ReplyTakers, replyHandlers } from '../front/sessions/reply-takers.ts';
 import { ToldReceipts } from '../front/sessions/told-receipts.ts';
 import { type ActivitySources, activityHandlers } from './activity/handlers.ts';
-import { storedVolumes } from './activity/stored-volumes.ts';
-import { type IntegrityReport, nodeReport } from './admin/node-report.ts';
+import { type IntegrityReport, nodeReport } from './admin/view/node-report.ts';
 import { ClientTable } from './consume/clients.ts';
-import { consumeHandlers } from './consume/handlers.ts';
-import { MessageLocks } from './consume/message-locks.ts';
 import { Subscribers } from './consume/subscribers.ts';
 import {
   type MixedSubscription,
@@ -40,25 +38,29 @@ import {
 import type { GroupContext, LeaderTask, WaitingConsumers } from './context.ts';
 import { DeadLetterMover } from './dead-letters/dead-letter-mover.ts';
 import { DeadLetters } from './dead-letters/dead-letters.ts';
-import { DELAY_LIMITS, type DelayLimits } from './holds/delivery-time.ts';
-import { holdHandlers } from './holds/handlers.ts';
 import { HoldCarrier } from './holds/hold-carrier.ts';
 import { Holding } from './holds/holding.ts';
+import { holdHandlers } from './holds/recall-message.ts';
 import { importHandlers } from './imports/handlers.ts';
 import { freshAnswer } from './leader/fresh-answer.ts';
+import { GroupNodes } from './leader/group-nodes.ts';
 import { type AnyHandler, decided, type Handlers, type ServeContext } from './leader/handlers.ts';
 import { LeaderTime } from './leader/leader-time.ts';
+import { MessageLocks } from './leader/message-locks.ts';
 import { Proposer } from './leader/proposer.ts';
+import { QueueAppender } from './leader/queue-appender.ts';
 import { RoomGate } from './leader/room-gate.ts';
 import { LiteTopics } from './lite/lite-topics.ts';
+import { metadataHandlers } from './management/handlers.ts';
 import { traceHandlers } from './message-trace/message-tracer.ts';
-import { metadataHandlers } from './metadata/handlers.ts';
+import { DELAY_LIMITS, type DelayLimits } from './messages/delivery-time.ts';
+import { TRANSACTION_SETTINGS, type TransactionSettings } from './messages/transaction-limits.ts';
 import { Metadata } from './metadata/metadata.ts';
+import { consumeHandlers } from './pop/handlers.ts';
 import { InvisibilityRenewer } from './pop/invisibility-renewer.ts';
 import { ReceiveMessage } from './pop/receive-message.ts';
 import { Claims } from './produce/claims.ts';
 import { produceHandlers } from './produce/handlers.ts';
-import { QueueAppender } from './produce/queue-appender.ts';
 import { SendDrafts } from './produce/send-drafts.ts';
 import { SendMessage } from './produce/send-message.ts';
 import { Pulling } from './pull/pulling.ts';
@@ -70,13 +72,8 @@ import { Meters } from './quotas/meters.ts';
 import { NOTHING_MAY_GO, Retention, type RetentionBounds } from './retention/retention.ts';
 import type { RetentionLimits } from './retention/retention-decision.ts';
 import { TopicPurger } from './retention/topic-purger.ts';
-import { GroupNodes } from './transactions/group-nodes.ts';
 import { transactionHandlers } from './transactions/handlers.ts';
 import { TransactionChecker, type TransactionParked } from './transactions/transaction-checker.ts';
-import {
-  TRANSACTION_SETTINGS,
-  type TransactionSettings,
-} from './transactions/transaction-limits.ts';
 import { accessHandlers } from './users/handlers.ts';
 
 export interface BrokerOptions {
@@ -361,3 +358,16 @@ const UNKNOWN_INTEGRITY: IntegrityReport = {
   scrub: null,
   checkpoints: { lastIndex: null, agreedIndex: null, divergence: null },
 };
+
+/** The messages that an entry stored, by topic. */
+function storedVolumes(results: readonly RecordResult[]): ReadonlyMap<string, Volume> {
+  const volumes = new Map<string, Volume>();
+  for (const result of results) {
+    if (result.kind !== 'messageStored') continue;
+    const { topic, sizeBytes } = result;
+    const volume = volumes.get(topic) ?? { messageCount: 0, sizeBytes: 0 };
+    if (volume.messageCount++ === 0) volumes.set(topic, volume);
+    volume.sizeBytes += sizeBytes;
+  }
+  return volumes;
+}

@@ -6,17 +6,17 @@ import type { LiveNode } from '../common/broker-api.ts';
 import type { BrokerCounters } from '../common/counters.ts';
 import type { ReadableBodies } from '../common/readable-bodies.ts';
 import type { ClientTable } from './consume/clients.ts';
-import type { MessageLocks } from './consume/message-locks.ts';
 import type { Subscribers } from './consume/subscribers.ts';
 import type { Subscriptions } from './consume/subscriptions.ts';
-import type { DelayLimits } from './holds/delivery-time.ts';
+import type { GroupNodes } from './leader/group-nodes.ts';
 import type { LeaderTime } from './leader/leader-time.ts';
+import type { MessageLocks } from './leader/message-locks.ts';
 import type { Proposer } from './leader/proposer.ts';
+import type { QueueAppender } from './leader/queue-appender.ts';
 import type { RoomGate } from './leader/room-gate.ts';
+import type { DelayLimits } from './messages/delivery-time.ts';
+import type { TransactionSettings } from './messages/transaction-limits.ts';
 import type { Metadata } from './metadata/metadata.ts';
-import type { QueueAppender } from './produce/queue-appender.ts';
-import type { GroupNodes } from './transactions/group-nodes.ts';
-import type { TransactionSettings } from './transactions/transaction-limits.ts';
 
 export interface GroupContext extends GroupSettings, WaitingConsumers {
   readonly replica: Replica;

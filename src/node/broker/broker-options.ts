@@ -1,8 +1,8 @@
 /** What a broker process is told, as its object graph wants it. */
 import { NodeId } from '../../base/units.ts';
-import type { DelayLimits } from '../../broker/group/holds/delivery-time.ts';
+import type { DelayLimits } from '../../broker/group/messages/delivery-time.ts';
+import type { TransactionSettings } from '../../broker/group/messages/transaction-limits.ts';
 import type { RetentionLimits } from '../../broker/group/retention/retention-decision.ts';
-import type { TransactionSettings } from '../../broker/group/transactions/transaction-limits.ts';
 import {
   type Addresses,
   advertisedAddresses,

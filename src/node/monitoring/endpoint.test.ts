@@ -5,7 +5,7 @@ import { LogIndex, NodeId, PhysicalOffset, Term } from '../../base/units.ts';
 import type { RoomReport } from '../../broker/common/broker-api.ts';
 import { newBrokerCounters } from '../../broker/common/counters.ts';
 import { openGate } from '../../broker/front/access/access-gate.ts';
-import type { IntegrityReport } from '../../broker/group/admin/node-report.ts';
+import type { IntegrityReport } from '../../broker/group/admin/view/node-report.ts';
 import type { TopicLag } from '../../broker/group/query/lag-watch.ts';
 import { logOrigin } from '../../raft/entry.ts';
 import { foundingMembership } from '../../raft/membership.ts';

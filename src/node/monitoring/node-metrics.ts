@@ -9,7 +9,10 @@ import { ROOM_LEVELS, type RoomReport } from '../../broker/common/broker-api.ts'
 import type { BrokerCounters } from '../../broker/common/counters.ts';
 import type { EndpointCounts } from '../../broker/front/grpc/counters.ts';
 import type { QuotaGate } from '../../broker/front/quotas/quota-gate.ts';
-import { type IntegrityReport, transactionCounts } from '../../broker/group/admin/node-report.ts';
+import {
+  type IntegrityReport,
+  transactionCounts,
+} from '../../broker/group/admin/view/node-report.ts';
 import type { LagWatch, TopicLag } from '../../broker/group/query/lag-watch.ts';
 import { DEPARTURE_STATES, type Departure } from '../../protocol/admin/admin-report.ts';
 import { INSTALL_PHASES } from '../../protocol/broker-api.ts';

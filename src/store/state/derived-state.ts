@@ -115,7 +115,7 @@ export interface QueueProgress {
 }
 
 /** What a group holds of one queue. */
-export interface HeldMessages {
+export interface InFlightMessages {
   /** First offset that the group has not passed. */
   readonly nextOffset: QueueOffset;
   readonly deliveries: DeliveriesView;
@@ -199,7 +199,7 @@ export interface DerivedState {
   /** A group that never received from the queue is at its first offset. */
   progress(group: string, topic: string, queueId: number): QueueProgress;
   /** The same without a copy, for look-ups: valid until the next entry is applied. */
-  heldOf(group: string, topic: string, queueId: number): HeldMessages;
+  inFlightOf(group: string, topic: string, queueId: number): InFlightMessages;
   /** Where a delivery ends at this moment or before, and comes again, is renewed or given up. */
   queuesDue(atMs: number): readonly QueueOfGroup[];
   /** Topics that the group has received from. */

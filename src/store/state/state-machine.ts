@@ -27,7 +27,7 @@ import type {
   CommittedEntry,
   DerivedState,
   GroupConfig,
-  HeldMessages,
+  InFlightMessages,
   MessagePlace,
   QueueOfGroup,
   QueueProgress,
@@ -167,7 +167,7 @@ export class StateMachine implements DerivedState {
   }
 
   storeTimeFrom(offset: PhysicalOffset): number | null {
-    return this.#tables.journal.storeTimeFrom(offset);
+    return this.#tables.catalog.storeTimeFrom(offset);
   }
 
   get unflushedEntries(): number {
@@ -181,13 +181,13 @@ export class StateMachine implements DerivedState {
       appliedIndex: this.#appliedIndex,
     }));
     assert(entry.term >= this.#appliedTerm, 'terms do not decrease');
-    const messagesBefore = this.#tables.journal.next;
+    const messagesBefore = this.#tables.catalog.next;
     const applied: AppliedRecords = { results: [], rules: [] };
     // The checksum comes first, because its sequential read brings the records into the processor's cache.
     const payloadCrc = crc32(entry.payload);
     if (entry.type === 'data') this.#applyWhole(entry, applied);
     this.#tables.purge.step();
-    this.#tables.trim.step(this.#tables.journal.next - messagesBefore);
+    this.#tables.trim.step(this.#tables.catalog.next - messagesBefore);
     this.#tables.hashes.trim();
     this.#digest.addEntry(entry, payloadCrc);
     let commandCount = 0;
@@ -296,25 +296,27 @@ export class StateMachine implements DerivedState {
   progress(group: string, topic: string, queueId: number): QueueProgress {
     const topicNumber = this.topicNumber(topic);
     const { min } = this.#tables.queues.range(topicNumber, queueId);
-    return this.#tables.progress.progress({ group, topicNumber, queueId }, min);
+    return this.#tables.consumerOffsets.progress({ group, topicNumber, queueId }, min);
   }
 
-  heldOf(group: string, topic: string, queueId: number): HeldMessages {
+  inFlightOf(group: string, topic: string, queueId: number): InFlightMessages {
     const topicNumber = this.topicNumber(topic);
     const key = { group, topicNumber, queueId };
     const { min } = this.#tables.queues.range(topicNumber, queueId);
-    return this.#tables.progress.held(key, min);
+    return this.#tables.consumerOffsets.inFlight(key, min);
   }
 
   queuesDue(atMs: number): readonly QueueOfGroup[] {
-    return this.#tables.progress.queuesDue(atMs).flatMap(({ group, topicNumber, queueId }) => {
-      const topic = this.#tables.topics.byNumber(topicNumber)?.config.topic;
-      return topic === undefined ? [] : [{ group, topic, queueId }];
-    });
+    return this.#tables.consumerOffsets
+      .queuesDue(atMs)
+      .flatMap(({ group, topicNumber, queueId }) => {
+        const topic = this.#tables.topics.byNumber(topicNumber)?.config.topic;
+        return topic === undefined ? [] : [{ group, topic, queueId }];
+      });
   }
 
   topicsOf(group: string): readonly string[] {
-    const numbers = this.#tables.progress.topicNumbersOf(group);
+    const numbers = this.#tables.consumerOffsets.topicNumbersOf(group);
     const topics = numbers.map((number) => this.#tables.topics.byNumber(number));
     return topics.flatMap((topic) => (topic === null ? [] : [topic.config.topic])).sort();
   }
@@ -386,7 +388,7 @@ export class StateMachine implements DerivedState {
     const viewWaiters = this.#takeViewWaiters();
     this.#flushAgain = false;
     this.#tables.queues.writeDirty();
-    this.#tables.journal.writeDirty();
+    this.#tables.catalog.writeDirty();
     this.#tables.window.writeDirty();
     this.#tables.trim.writeDirty();
     const meta = encodeMeta(this.#rows, {

@@ -7,7 +7,7 @@ import type {
   CommittedEntry,
   DerivedState,
   GroupConfig,
-  HeldMessages,
+  InFlightMessages,
   LogStart,
   MessagePlace,
   QueueOfGroup,
@@ -185,8 +185,8 @@ export class SwitchableState implements DerivedState {
     return this.#current.progress(group, topic, queueId);
   }
 
-  heldOf(group: string, topic: string, queueId: number): HeldMessages {
-    return this.#current.heldOf(group, topic, queueId);
+  inFlightOf(group: string, topic: string, queueId: number): InFlightMessages {
+    return this.#current.inFlightOf(group, topic, queueId);
   }
 
   queuesDue(atMs: number): readonly QueueOfGroup[] {

@@ -7,7 +7,7 @@ import { type EndpointLogger, SILENT_LOGGER } from '../../../src/broker/front/en
 import { environmentOf, implementation } from '../../../src/broker/front/grpc/endpoint.ts';
 import { OpenConnections } from '../../../src/broker/front/grpc/open-connections.ts';
 import { type Broker, type BrokerOptions, createBroker } from '../../../src/broker/group/broker.ts';
-import { TRANSACTION_SETTINGS } from '../../../src/broker/group/transactions/transaction-limits.ts';
+import { TRANSACTION_SETTINGS } from '../../../src/broker/group/messages/transaction-limits.ts';
 import { BrokerCallFailure } from '../../../src/client/broker-call-client.ts';
 import type { Clock } from '../../../src/io/clock.ts';
 import { BROKER_CALLS } from '../../../src/protocol/requests/broker-requests.ts';

@@ -1,7 +1,7 @@
 /** The production keeper that compares the clocks of the nodes. Of the administration port it needs the health answer alone. */
 import type { NodeId } from '../../../src/base/units.ts';
 import type { AdminTransport } from '../../../src/broker/group/admin/admin-ports.ts';
-import { ClockKeeper } from '../../../src/broker/group/admin/clock-keeper.ts';
+import { ClockKeeper } from '../../../src/broker/group/admin/keepers/clock-keeper.ts';
 import { BrokerCallFailure } from '../../../src/client/broker-call-client.ts';
 import type { NodeHealth } from '../../../src/protocol/admin/admin-report.ts';
 import type { BrokerGroup } from './broker-group.ts';

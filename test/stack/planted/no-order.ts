@@ -4,9 +4,9 @@ import { withOverrides } from './with-overrides.ts';
 
 export function seesNothingInFlight(replica: Replica): Replica {
   const { state } = replica;
-  const heldOf: typeof state.heldOf = (group, topic, queueId) => {
-    const held = state.heldOf(group, topic, queueId);
+  const inFlightOf: typeof state.inFlightOf = (group, topic, queueId) => {
+    const held = state.inFlightOf(group, topic, queueId);
     return { ...held, order: withOverrides(held.order, { inFlight: () => [] }) };
   };
-  return withOverrides(replica, { state: withOverrides(state, { heldOf }) });
+  return withOverrides(replica, { state: withOverrides(state, { inFlightOf }) });
 }

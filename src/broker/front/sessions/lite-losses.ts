@@ -3,8 +3,8 @@
  * One that is not reached goes on naming the topic, and is told again when it does.
  */
 import type { LiteLostRequest } from '../../common/broker-api.ts';
+import type { GroupNodes } from '../../group/leader/group-nodes.ts';
 import { decided, type Handlers } from '../../group/leader/handlers.ts';
-import type { GroupNodes } from '../../group/transactions/group-nodes.ts';
 
 /** @returns false when the client is not there */
 export type LiteLoser = (loss: LiteLostRequest) => boolean;

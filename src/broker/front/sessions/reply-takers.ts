@@ -3,8 +3,8 @@
 import type { ReplyRequest } from '../../common/broker-api.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { MESSAGE_LIMITS } from '../../common/limits.ts';
+import type { GroupNodes } from '../../group/leader/group-nodes.ts';
 import { decided, type Handlers } from '../../group/leader/handlers.ts';
-import type { GroupNodes } from '../../group/transactions/group-nodes.ts';
 
 /** @returns false when the client is not there */
 export type ReplyTaker = (reply: ReplyRequest) => boolean;

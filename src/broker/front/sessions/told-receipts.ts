@@ -9,8 +9,8 @@ import type { PhysicalOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { LruCache } from '../../../store/state/kv/lru-cache.ts';
 import { CLASSIC_REPEATS as LIMITS } from '../../common/limits.ts';
+import type { GroupNodes } from '../../group/leader/group-nodes.ts';
 import { decided, type Handlers } from '../../group/leader/handlers.ts';
-import type { GroupNodes } from '../../group/transactions/group-nodes.ts';
 
 const CHUNK_LENGTH = 1_024;
 

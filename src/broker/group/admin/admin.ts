@@ -23,22 +23,23 @@ import { BrokerError } from '../../common/broker-api.ts';
 import { LeadershipLost } from '../../common/leadership-lost.ts';
 import { LeaderTime } from '../leader/leader-time.ts';
 import { Proposer } from '../leader/proposer.ts';
-import { AdminLog } from './admin-log.ts';
 import type { AdminOptions } from './admin-ports.ts';
-import { CatchupMeter } from './catchup-meter.ts';
-import { ChangeRunner } from './change-runner.ts';
-import { ClockKeeper } from './clock-keeper.ts';
-import { DrainKeeper } from './drain-keeper.ts';
-import { FeatureKeeper } from './feature-keeper.ts';
-import { JoinDesk } from './join-desk.ts';
+import { AdminLog } from './changes/admin-log.ts';
+import { ChangeRunner } from './changes/change-runner.ts';
+import { JoinHandler } from './changes/join-handler.ts';
+import { MembershipRunner } from './changes/membership-runner.ts';
+import { NodeWork } from './changes/node-work.ts';
+import { ClockKeeper } from './keepers/clock-keeper.ts';
+import { DrainKeeper } from './keepers/drain-keeper.ts';
+import { FeatureKeeper } from './keepers/feature-keeper.ts';
+import type { LeaderTimer } from './keepers/leader-timer.ts';
+import { keepRequirement } from './keepers/requirement-keeper.ts';
 import { ADMIN_CALL_MS_MAX, ADMIN_CALLS_MAX, ADMIN_RETRY_MS } from './limits.ts';
-import { localHealth } from './local-health.ts';
-import { MembershipRunner } from './membership-runner.ts';
-import { NodeWork } from './node-work.ts';
-import { bestHeir } from './plan.ts';
+import { bestSuccessor } from './plan/plan.ts';
 import { type QuestionHandler, type QuestionHandlers, questionHandlers } from './questions.ts';
-import { RequirementKeeper } from './requirement-keeper.ts';
-import { Situation } from './situation.ts';
+import { CatchupMeter } from './view/catchup-meter.ts';
+import { GroupObserver } from './view/group-observer.ts';
+import { localHealth } from './view/local-health.ts';
 
 /** `again`: in a moment, of whoever leads then. */
 type TryResult =
@@ -54,13 +55,13 @@ const BY_ITSELF: ChangeOptions = { ...NO_OPTIONS, actor: 'mq-raft' };
 export class Admin {
   readonly #options: AdminOptions;
   readonly #self: NodeId;
-  readonly #situation: Situation;
+  readonly #observer: GroupObserver;
   readonly #work: NodeWork;
   readonly #runner: ChangeRunner;
   readonly #questions: QuestionHandlers;
-  readonly #keeper: DrainKeeper;
+  readonly #drain: DrainKeeper;
   readonly #features: FeatureKeeper;
-  readonly #requirement: RequirementKeeper;
+  readonly #requirement: LeaderTimer;
   readonly #clocks: ClockKeeper | null;
   #openCount = 0;
   #isClosed = false;
@@ -70,8 +71,8 @@ export class Admin {
     this.#options = options;
     this.#self = replica.status().nodeId;
     const ownHealth = () => localHealth(options);
-    this.#situation = new Situation({ replica, clock, transport, ownHealth });
-    const situation = this.#situation;
+    this.#observer = new GroupObserver({ replica, clock, transport, ownHealth });
+    const observer = this.#observer;
     const proposer = new Proposer(replica);
     const { time = new LeaderTime(clock), onClockOff = () => undefined } = options;
     const watched = { replica, clock, transport, ownHealth, time, onClockOff };
@@ -80,22 +81,22 @@ export class Admin {
     const meter = new CatchupMeter(clock);
     this.#work = new NodeWork({ replica, clock, transport, tasks });
     const { adminFrom = [], security } = options;
-    const members = new MembershipRunner({ replica, situation, log, meter, adminFrom, security });
-    this.#runner = new ChangeRunner({ replica, situation, log, members, work: this.#work });
+    const members = new MembershipRunner({ replica, observer, log, meter, adminFrom, security });
+    this.#runner = new ChangeRunner({ replica, observer, log, members, work: this.#work });
     const known = () => options.security?.().required ?? null;
-    this.#requirement = new RequirementKeeper({
+    this.#requirement = keepRequirement({
       replica,
       clock,
       known,
       run: (change) => this.#runner.run(change, BY_ITSELF),
     });
-    const desk = new JoinDesk({ replica, founders, situation, log, security: options.security });
-    this.#questions = questionHandlers(options, { situation, meter, desk, time });
-    this.#keeper = new DrainKeeper(replica, clock, situation);
+    const joins = new JoinHandler({ replica, founders, observer, log, security: options.security });
+    this.#questions = questionHandlers(options, { observer, meter, joins, time });
+    this.#drain = new DrainKeeper(replica, clock, observer);
     this.#features = new FeatureKeeper({
       replica,
       clock,
-      situation,
+      observer,
       levelMax: options.featureLevelMax ?? null,
       raise: (level) => this.#runner.run({ kind: 'finalizeFeatures', level }, BY_ITSELF),
     });
@@ -118,16 +119,16 @@ export class Admin {
   async stepAside(): Promise<void> {
     const { replica } = this.#options;
     if (replica.leadership() === null) return;
-    const heir = bestHeir(this.#situation.glance(), [this.#self]);
+    const successor = bestSuccessor(this.#observer.glance(), [this.#self]);
     // It never rejects; when it fails, the others elect somebody after this node is gone.
-    if (heir !== null) await replica.transferLeadership(heir);
+    if (successor !== null) await replica.transferLeadership(successor);
   }
 
   /** Idempotent. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#keeper.close();
+    this.#drain.close();
     this.#features.close();
     this.#requirement.close();
     this.#clocks?.close();

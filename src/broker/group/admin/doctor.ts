@@ -8,25 +8,27 @@ import type {
   MemberHealth,
   NodeHealth,
 } from '../../../protocol/admin/admin-report.ts';
-import type { MixedSubscription } from '../consume/subscriptions.ts';
-import { check, checkOf, repairCheck, settledChecks } from './check-builder.ts';
-import { twoCopiesCheck } from './copy-checks.ts';
-import { type GroupView, isWellIn } from './group-view.ts';
-import { historyChecks } from './history-checks.ts';
+import { type Pause, pausedText } from '../../../protocol/admin/pause.ts';
+import type { MessageFilter } from '../../common/broker-api.ts';
+import { quoted } from '../../common/names.ts';
+import type { MixedSubscription, Subscriber } from '../consume/subscriptions.ts';
 import {
   CLOCK_SKEW_MS_MAX,
   DISK_FREE_SHARE_MIN,
   DISK_FREE_SIZE_BYTES_MIN,
   LOOP_DELAY_MS_P99_MAX,
+  MIXED_SUBSCRIPTIONS_TOLD_MAX,
   SCRUB_AGE_MS_MAX,
   SWAP_SIZE_BYTES_MAX,
   SYNC_MS_P99_MAX,
 } from './limits.ts';
-import { arithmeticOf, arithmeticText } from './quorum-arithmetic.ts';
-import { sameSecurityCheck } from './requirement.ts';
-import { subscriptionCheck } from './subscription-check.ts';
-import type { Answers } from './survey.ts';
-import { zoneChecks } from './zone-checks.ts';
+import { check, checkOf, repairCheck, settledChecks } from './plan/check-builder.ts';
+import { twoCopiesCheck } from './plan/copy-checks.ts';
+import { arithmeticOf, arithmeticText } from './plan/quorum-arithmetic.ts';
+import { sameSecurityCheck } from './plan/requirement.ts';
+import { zoneChecks } from './plan/zone-checks.ts';
+import { type GroupView, isWellIn } from './view/group-view.ts';
+import type { Answers } from './view/survey.ts';
 
 const MS_PER_HOUR = 3_600_000;
 
@@ -234,4 +236,56 @@ function hoursText(ms: number): string {
 
 function msText(ms: number | null, what: string): string {
   return ms === null ? `${what}: not measured yet` : `${what} ${ms.toFixed(1)} ms`;
+}
+
+/** Checks for the steps that remain after a restore. Reported only while one remains. */
+function historyChecks(paused: readonly Pause[], healths: readonly NodeHealth[]): Check[] {
+  const checks: Check[] = [];
+  const conflicts = healths.flatMap(({ nameConflict }) => nameConflict ?? []);
+  const conflict = conflicts.find(({ refusedByCount }) => refusedByCount > 0) ?? conflicts[0];
+  if (conflict !== undefined) {
+    checks.push(
+      checkOf('oneHistory', conflict.refusedByCount > 0 ? 'failed' : 'warning', {
+        observed: conflict.sentence,
+        limit: 'one cluster id for each broker name',
+        remedy:
+          'stop the group that does not count, or give it name servers of its own; choose with serve-only on the name servers (docs/operations/backup.md)',
+      }),
+    );
+  }
+  if (paused.length > 0) {
+    checks.push(
+      checkOf('resumed', 'warning', {
+        observed: `paused since the restore: ${pausedText(paused)}`,
+        limit: 'a group in service is not paused',
+        remedy: 'check the retention settings, then `mq-raft resume`',
+      }),
+    );
+  }
+  return checks;
+}
+
+/** Of the consumers: members of one group with different filters skip each other's messages. */
+function subscriptionCheck(mixed: readonly MixedSubscription[]): Check {
+  const told = mixed.slice(0, MIXED_SUBSCRIPTIONS_TOLD_MAX).map(sentenceOf);
+  const moreCount = mixed.length - told.length;
+  if (moreCount > 0) told.push(`${moreCount} more`);
+  return checkOf('sameSubscriptions', mixed.length === 0 ? 'ok' : 'warning', {
+    observed: mixed.length === 0 ? 'no group is seen to disagree' : told.join('; '),
+    limit: 'all members of a group have the same filter for a topic',
+    remedy: 'give each filter a consumer group of its own: these members skip messages',
+  });
+}
+
+function sentenceOf({ group, topic, subscribers: [one, other] }: MixedSubscription): string {
+  return `group ${group}, topic ${topic}: ${askText(one)}, ${askText(other)}`;
+}
+
+function askText(subscriber: Subscriber): string {
+  return `${subscriber.clientId} asks for ${filterText(subscriber)}`;
+}
+
+function filterText(filter: MessageFilter): string {
+  if ('sql' in filter) return `SQL "${quoted(filter.sql)}"`;
+  return filter.tags.length === 0 ? 'everything' : `"${filter.tags.join(' || ')}"`;
 }

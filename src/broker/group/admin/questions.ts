@@ -15,15 +15,15 @@ import type { AnswerOf, RequestOf } from '../../../protocol/requests/define-requ
 import { freshAnswer } from '../leader/fresh-answer.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import type { AdminOptions } from './admin-ports.ts';
-import type { CatchupMeter } from './catchup-meter.ts';
-import { isKnown } from './desired-membership.ts';
+import type { JoinHandler } from './changes/join-handler.ts';
 import { examine } from './doctor.ts';
-import type { GroupView } from './group-view.ts';
-import type { JoinDesk } from './join-desk.ts';
-import { localHealth } from './local-health.ts';
-import { transactionCounts } from './node-report.ts';
-import { eventsReport, featuresReport, membersReport } from './reports.ts';
-import type { Situation } from './situation.ts';
+import { isKnown } from './plan/desired-membership.ts';
+import type { CatchupMeter } from './view/catchup-meter.ts';
+import type { GroupObserver } from './view/group-observer.ts';
+import type { GroupView } from './view/group-view.ts';
+import { localHealth } from './view/local-health.ts';
+import { transactionCounts } from './view/node-report.ts';
+import { eventsReport, featuresReport, membersReport } from './view/reports.ts';
 
 /** Methods, not functions: admin.ts dispatches by kind. */
 export interface QuestionHandler<R extends AdminRequest, A extends AdminResponse> {
@@ -39,26 +39,26 @@ export type QuestionHandlers = {
 };
 
 export interface QuestionParts {
-  readonly situation: Situation;
+  readonly observer: GroupObserver;
   readonly meter: CatchupMeter;
-  readonly desk: JoinDesk;
+  readonly joins: JoinHandler;
   readonly time: LeaderTime;
 }
 
 export function questionHandlers(
   options: AdminOptions,
-  { situation, meter, desk, time }: QuestionParts,
+  { observer, meter, joins, time }: QuestionParts,
 ): QuestionHandlers {
   const { replica, facts, mixedSubscriptions } = options;
   const { nodeId: self } = replica.status();
   const fresh = <A>(answer: () => A): Promise<A> => freshAnswer(replica, answer, () => true);
   const features = async () =>
-    ({ kind: 'features', report: featuresReport(replica, await situation.answers()) }) as const;
+    ({ kind: 'features', report: featuresReport(replica, await observer.answers()) }) as const;
   return {
     health: { answer: () => ({ kind: 'health', health: localHealth(options) }) },
     members: {
       answer: async () => {
-        const zones = await situation.zones();
+        const zones = await observer.zones();
         return fresh(() => ({ kind: 'members', report: membersReport(replica, zones) }));
       },
       // Who answers alone asks nobody.
@@ -74,8 +74,8 @@ export function questionHandlers(
     },
     check: {
       answer: async () => {
-        const answers = await situation.answers();
-        const view = situation.viewWith(answers);
+        const answers = await observer.answers();
+        const view = observer.viewWith(answers);
         const { parkedCount } = transactionCounts(replica);
         const trouble = { mixed: mixedSubscriptions(), parkedCount };
         const own = { nodeId: self, nowMs: time.nowMs(), wallAheadMs: time.wallAheadMs() };
@@ -85,13 +85,13 @@ export function questionHandlers(
     },
     catchup: {
       answer: ({ nodeId }) => {
-        const view = situation.glance();
+        const view = observer.glance();
         if (!isKnown(view, nodeId)) throw stranger(nodeId, view);
         return { kind: 'catchup', report: meter.report(nodeId, view) };
       },
     },
     features: { answer: features, alone: features },
-    join: { answer: async (request) => ({ kind: 'granted', grant: await desk.admit(request) }) },
+    join: { answer: async (request) => ({ kind: 'granted', grant: await joins.admit(request) }) },
   };
 }
 

@@ -9,10 +9,10 @@ import { LruCache } from '../../../store/state/kv/lru-cache.ts';
 import { SUBSCRIBED_LEVEL } from '../../../store/state/tables/consumers/subscribed-topics.ts';
 import { PULL_LIMITS as LIMITS } from '../../common/limits.ts';
 import { checkGroupName, retryTopicOf } from '../../common/names.ts';
+import type { MessageLocks } from '../leader/message-locks.ts';
 import type { Proposer } from '../leader/proposer.ts';
+import type { GroupQueue } from '../messages/queues.ts';
 import type { Metadata } from '../metadata/metadata.ts';
-import type { GroupQueue } from '../pull/pull-turns.ts';
-import type { MessageLocks } from './message-locks.ts';
 
 /** mqadmin and the dashboard browse queues as this group. An offset for it would show as lag and hold back retention. */
 export const TOOLS_GROUP = 'TOOLS_CONSUMER';

@@ -17,13 +17,13 @@ import type {
 } from '../../../store/state/derived-state.ts';
 import { deadLetterOf } from '../../common/message-contents.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
-import { messageKey } from '../consume/message-locks.ts';
-import { readMessage } from '../consume/message-reader.ts';
 import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
+import { messageKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
-import { type DeliveryName, deliveryOf, hasSuccessor } from '../pop/in-flight.ts';
+import { type DeliveryName, deliveryOf, hasSuccessor } from '../messages/in-flight.ts';
+import { readMessage } from '../messages/message-reader.ts';
 
 export interface ExpiredDelivery {
   readonly group: GroupConfig;
@@ -58,10 +58,12 @@ export class DeadLetterMover {
     const { locks, proposer, replica } = this.#context;
     return locks.withLock(keyOf(name), async () => {
       const term = proposer.requireTerm();
-      const held = deliveryOf(replica.state, name);
-      if (typeof held === 'string') return held;
+      const inFlight = deliveryOf(replica.state, name);
+      if (typeof inFlight === 'string') return inFlight;
       const message = await this.#read(name);
-      return message === null ? 'gone' : this.#moveLocked(term, name, message, { held, reason });
+      return message === null
+        ? 'gone'
+        : this.#moveLocked(term, name, message, { inFlight, reason });
     });
   }
 
@@ -78,11 +80,11 @@ export class DeadLetterMover {
     runInBackground(async () => {
       try {
         const term = proposer.requireTerm();
-        const held = deliveryOf(replica.state, name);
-        if (typeof held === 'string' || held.invisibleUntilMs > time.nowMs()) return;
+        const inFlight = deliveryOf(replica.state, name);
+        if (typeof inFlight === 'string' || inFlight.invisibleUntilMs > time.nowMs()) return;
         const message = await this.#read(name);
         if (message === null || !mayMove(message)) return;
-        const outcome = await this.#moveLocked(term, name, message, { held, reason });
+        const outcome = await this.#moveLocked(term, name, message, { inFlight, reason });
         if (outcome === 'ok') onMoved(message);
       } finally {
         release();
@@ -94,14 +96,14 @@ export class DeadLetterMover {
     term: Term,
     name: DeliveryName,
     message: StoredMessage,
-    { held, reason }: { readonly held: InFlight; readonly reason: DeathReason },
+    { inFlight, reason }: { readonly inFlight: InFlight; readonly reason: DeathReason },
   ): Promise<HandleOutcome> {
     const { appender, counters, metadata, replica, storeHost, wake } = this.#context;
     const { group, topic, queueId, queueOffset, deliveryId } = name;
     // A group that was deleted meanwhile has no settings: its letters go to the usual topic.
     const config = replica.state.group(group) ?? { group, deadLetterTopic: null };
     const target = (await metadata.deadLetterTopic(deadLetterTopicOf(config))).topic;
-    const { attempt: attempts, clientId } = held;
+    const { attempt: attempts, clientId } = inFlight;
     const death = { group, topic, queueId, queueOffset, attempts, reason, clientId };
     const { others } = await appender.append(target, 0, {
       term,

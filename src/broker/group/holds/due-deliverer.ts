@@ -19,13 +19,13 @@ import { type CommitLog, EntriesGone } from '../../../store/log/commit-log.ts';
 import type { TopicConfig } from '../../../store/state/derived-state.ts';
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
 import { HOLDS } from '../../common/limits.ts';
-import type { ReleaseLock } from '../consume/message-locks.ts';
 import type { GroupContext } from '../context.ts';
 import { isExpected } from '../leader/background.ts';
+import type { ReleaseLock } from '../leader/message-locks.ts';
+import { holdKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
-import { plainQueueOf } from '../produce/queue-choice.ts';
-import { holdKey } from './hold-key.ts';
-import { queueOfHeld } from './hold-records.ts';
+import { queueOfHeld } from '../messages/hold-records.ts';
+import { plainQueueOf } from '../messages/queue-choice.ts';
 
 interface DueMessage {
   readonly hold: Hold;

@@ -7,10 +7,10 @@ import type { PhysicalOffset } from '../../../base/units.ts';
 import { writeStoreTimestamp } from '../../../protocol/message/message-record.ts';
 import type { HoldOfTopic } from '../../../store/state/tables/holds/holds-view.ts';
 import { HOLDS } from '../../common/limits.ts';
-import type { ReleaseLock } from '../consume/message-locks.ts';
 import type { GroupContext } from '../context.ts';
+import type { ReleaseLock } from '../leader/message-locks.ts';
+import { holdKey } from '../leader/message-locks.ts';
 import { commandRecord, type EncodedRecord } from '../leader/proposer.ts';
-import { holdKey } from './hold-key.ts';
 
 export class HoldCarrier {
   readonly #context: GroupContext;

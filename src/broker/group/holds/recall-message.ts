@@ -10,8 +10,9 @@ import { BrokerError } from '../../common/broker-api.ts';
 import { HOLDS } from '../../common/limits.ts';
 import type { GroupContext } from '../context.ts';
 import { freshAnswer } from '../leader/fresh-answer.ts';
-import { decodeHoldHandle, type HoldName } from './hold-handle.ts';
-import { holdKey } from './hold-key.ts';
+import { decided, type Handlers } from '../leader/handlers.ts';
+import { holdKey } from '../leader/message-locks.ts';
+import { decodeHoldHandle, type HoldName } from '../messages/hold-handle.ts';
 
 const RECALLED = 'recalled';
 
@@ -64,4 +65,13 @@ async function recall(
     'invalidHandle',
     `Message ${messageId} does not wait any more: it was delivered, or recalled some time ago.`,
   );
+}
+
+export function holdHandlers(context: GroupContext): Handlers<'recall'> {
+  return {
+    recall: decided(async (request) => ({
+      kind: 'recalled',
+      messageId: await recallMessage(context, request),
+    })),
+  };
 }

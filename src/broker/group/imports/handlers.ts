@@ -1,7 +1,8 @@
 /** The requests of `mq-raft import`. */
-import type { GroupOffsets } from '../consume/group-offsets.ts';
+
 import type { GroupContext } from '../context.ts';
 import { decided, type Handlers, read } from '../leader/handlers.ts';
+import type { GroupOffsets } from '../pull/group-offsets.ts';
 import { importMessages, progressOf } from './import-messages.ts';
 import { importOffsets } from './import-offsets.ts';
 

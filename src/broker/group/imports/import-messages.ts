@@ -27,9 +27,9 @@ import {
 import { IMPORT_LIMITS } from '../../common/limits.ts';
 import { groupOfRetryTopic } from '../../common/names.ts';
 import { recordProblemOf } from '../../common/request-bounds.ts';
-import { queueOf } from '../consume/group-offsets.ts';
 import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
+import { queueOf } from '../messages/queues.ts';
 
 /** @returns whether they are stored; not when the progress is elsewhere than the request expects */
 export function importMessages(

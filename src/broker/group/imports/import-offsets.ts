@@ -8,9 +8,9 @@
 import { QueueOffset } from '../../../base/units.ts';
 import type { AnswerTo, ImportOffsetsRequest, ImportProgress } from '../../common/broker-api.ts';
 import { checkGroupName } from '../../common/names.ts';
-import type { GroupOffsets } from '../consume/group-offsets.ts';
 import type { GroupContext } from '../context.ts';
 import { groupNotFound } from '../metadata/metadata.ts';
+import type { GroupOffsets } from '../pull/group-offsets.ts';
 import { progressOf } from './import-messages.ts';
 
 type MovedQueue = AnswerTo<ImportOffsetsRequest>['queues'][number];
@@ -32,7 +32,7 @@ export async function importOffsets(
     const { queueId } = known;
     const place = placeOf(known, sourceOffset);
     const queue = { group, topic, queueId };
-    const before = state.heldOf(group, topic, queueId).nextOffset;
+    const before = state.inFlightOf(group, topic, queueId).nextOffset;
     const isAhead = before > place.queueOffset;
     if (isNew && place.queueOffset === before) {
       // Its members must not take it for a new group, which may begin at the end.

@@ -5,7 +5,10 @@
  *
  * It stands still instead of going back a little. It goes back far only when most clocks were corrected.
  */
+
 import type { Clock } from '../../../io/clock.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { TRACE_TIME_LEVEL } from '../../../store/state/tables/consumers/commands.ts';
 import { CLOCKS } from '../../common/limits.ts';
 import { isNear, type OriginMs, SteadyClock } from './steady-clock.ts';
 
@@ -116,4 +119,9 @@ export class LeaderTime {
 function middlesOf(clocks: OriginMs[]): readonly [OriginMs, OriginMs] {
   clocks.sort((a, b) => a - b);
   return [clocks[(clocks.length - 1) >> 1] ?? 0, clocks[clocks.length >> 1] ?? 0];
+}
+
+/** The time that a command carries for message traces, once the group's feature level allows it. */
+export function traceTime(state: DerivedState, time: LeaderTime): { readonly atMs?: number } {
+  return state.featureLevel >= TRACE_TIME_LEVEL ? { atMs: time.nowMs() } : {};
 }

@@ -15,9 +15,9 @@ import {
 } from '../../../store/state/tables/lite/lite-topics.ts';
 import { LITE_LIMITS as LIMITS } from '../../common/limits.ts';
 import { topicOfLiteHome } from '../../common/names.ts';
-import { firstStoredFrom } from '../consume/reset-offset.ts';
 import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
+import { firstStoredFrom } from '../messages/queues.ts';
 
 export class LiteExpiry {
   readonly #context: GroupContext;
@@ -35,7 +35,7 @@ export class LiteExpiry {
     if (groups.length === 0 || this.#quietFrom(home).queueOffset === min) return;
     for (const group of groups) {
       // A group has a place in a lite topic only behind what it has looked at.
-      const { nextOffset } = state.heldOf(group, home, LITE_QUEUE_ID);
+      const { nextOffset } = state.inFlightOf(group, home, LITE_QUEUE_ID);
       if (nextOffset < this.#quietFrom(home).queueOffset) await passAll(group, home);
     }
     const moves = this.#movesOf(home, fromName, groups);
@@ -77,7 +77,7 @@ export class LiteExpiry {
   /** The group has messages of it to consume, and no consumer holds one. */
   #isWaiting(group: string, home: string, orderKey: number): boolean {
     const { state, time } = this.#context;
-    const { deliveries, order } = state.heldOf(group, home, LITE_QUEUE_ID);
+    const { deliveries, order } = state.inFlightOf(group, home, LITE_QUEUE_ID);
     const inFlight = order.inFlight(orderKey);
     const nowMs = time.nowMs();
     const isHeld = inFlight.some((at) => (deliveries.at(at)?.invisibleUntilMs ?? 0) > nowMs);

@@ -4,7 +4,7 @@ import { advance, QueueOffset } from '../../../base/units.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { LITE_QUEUE_ID, liteTopics } from '../../../store/state/tables/lite/lite-topics.ts';
 import type { LitePlace } from '../../common/broker-api.ts';
-import { firstStoredFrom } from '../consume/reset-offset.ts';
+import { firstStoredFrom } from '../messages/queues.ts';
 
 export function placeInHome(
   state: DerivedState,

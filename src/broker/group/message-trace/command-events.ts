@@ -6,7 +6,7 @@ import type { Command } from '../../../store/state/tables/commands.ts';
 import type { DeliverCommand } from '../../../store/state/tables/consumers/commands.ts';
 import type { TraceCursor, TraceEvent } from '../../common/broker-api.ts';
 import { HOLDS } from '../../common/limits.ts';
-import { isHeld } from '../holds/hold-records.ts';
+import { isHeld } from '../messages/hold-records.ts';
 import { SKIPPED_BY_RESET } from '../pull/skipped-retries.ts';
 
 type Track = TraceCursor['tracks'][number];

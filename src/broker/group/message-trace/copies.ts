@@ -12,8 +12,8 @@ import {
   liteHomeOf,
   retryTopicOf,
 } from '../../common/names.ts';
-import { readMessageAt } from '../consume/message-reader.ts';
-import { isHeld } from '../holds/hold-records.ts';
+import { isHeld } from '../messages/hold-records.ts';
+import { readMessageAt } from '../messages/message-reader.ts';
 import { TRACE_LIMITS as LIMITS } from './limits.ts';
 
 type Source = Pick<Replica, 'log' | 'state'>;

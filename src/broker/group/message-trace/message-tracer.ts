@@ -20,11 +20,11 @@ import {
   type TraceEvent,
 } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
-import { isHeld } from '../holds/hold-records.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
+import { isHeld } from '../messages/hold-records.ts';
+import { isPurged } from '../messages/queues.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { groupsOf } from '../query/message-views.ts';
-import { isPurged } from '../retention/topic-purger.ts';
 import { CommandEvents } from './command-events.ts';
 import { copiesOf, eventsOfCopies } from './copies.ts';
 import { TRACE_LIMITS as LIMITS } from './limits.ts';

@@ -12,13 +12,12 @@ import type { AcknowledgedDelivery } from '../../../store/state/tables/consumers
 import { type AckOutcome, type AckRequest, BrokerError } from '../../common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../common/limits.ts';
 import type { ReceiptHandle } from '../../common/receipt-handle.ts';
-import { messageKey } from '../consume/message-locks.ts';
 import type { GroupContext } from '../context.ts';
 import { freshAnswer } from '../leader/fresh-answer.ts';
 import { GroupCommitQueue } from '../leader/group-commit-queue.ts';
-import { traceTime } from '../message-trace/trace-time.ts';
-import { handleFor } from './handles.ts';
-import { deliveryOf, hasSuccessor } from './in-flight.ts';
+import { traceTime } from '../leader/leader-time.ts';
+import { messageKey } from '../leader/message-locks.ts';
+import { deliveryOf, handleFor, hasSuccessor } from '../messages/in-flight.ts';
 
 interface AckEnd {
   readonly outcome: AckOutcome;
@@ -57,8 +56,8 @@ export class AckMessage {
     if (replica.state.topic(topic) === null) return { outcome: 'invalidHandle', isRead: true };
     const key = messageKey(group, topic, queueId, queueOffset);
     return locks.withLock(key, async () => {
-      const held = deliveryOf(replica.state, handle);
-      if (typeof held === 'string') return { outcome: ackOutcomeOf(held), isRead: true };
+      const inFlight = deliveryOf(replica.state, handle);
+      if (typeof inFlight === 'string') return { outcome: ackOutcomeOf(inFlight), isRead: true };
       try {
         const delivery = { queueId, queueOffset, deliveryId };
         const outcome = await this.#laneOf(handle).run(delivery, DELIVERY_SIZE_BYTES);

@@ -21,13 +21,12 @@ import {
   type ReceiptHandle,
   successorOf,
 } from '../../common/receipt-handle.ts';
-import { messageKey } from '../consume/message-locks.ts';
 import type { GroupContext } from '../context.ts';
 import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
-import { traceTime } from '../message-trace/trace-time.ts';
+import { traceTime } from '../leader/leader-time.ts';
+import { messageKey } from '../leader/message-locks.ts';
+import { deliveryOf, handleFor, invalidHandle } from '../messages/in-flight.ts';
 import { isExhausted } from './delivery-plan.ts';
-import { handleFor, invalidHandle } from './handles.ts';
-import { deliveryOf } from './in-flight.ts';
 
 /** From then on the log can say it. */
 const SUSPEND_LEVEL = 2;
@@ -55,13 +54,13 @@ export class ChangeInvisible {
       const isSuspended = request.isSuspended === true && state.featureLevel >= SUSPEND_LEVEL;
       if (!isSuspended && this.#isLastFailure(handle)) {
         const outcome = await this.#deadLetterMover.move(handle, 'failed');
-        if (outcome !== 'ok') throw noLongerHeld(outcome);
+        if (outcome !== 'ok') throw noLongerInFlight(outcome);
         return encodeReceiptHandle(successor);
       }
       await locks.withLock(messageKey(group, topic, queueId, queueOffset), async () => {
         if (isRetry && typeof deliveryOf(state, successor) !== 'string') return;
-        const held = deliveryOf(state, handle);
-        if (typeof held === 'string') throw noLongerHeld(held);
+        const inFlight = deliveryOf(state, handle);
+        if (typeof inFlight === 'string') throw noLongerInFlight(inFlight);
         const change = { newDeliveryId: successor.deliveryId, isSuspended };
         await this.#propose(handle, change, request.invisibleMs);
       });
@@ -73,10 +72,10 @@ export class ChangeInvisible {
 
   #isLastFailure(handle: ReceiptHandle): boolean {
     const { state } = this.#context;
-    const held = deliveryOf(state, handle);
+    const inFlight = deliveryOf(state, handle);
     const group = state.group(handle.group);
-    if (typeof held === 'string' || group === null || !held.autoRenew) return false;
-    return isExhausted(held, group, handle.topic === deadLetterTopicOf(group));
+    if (typeof inFlight === 'string' || group === null || !inFlight.autoRenew) return false;
+    return isExhausted(inFlight, group, handle.topic === deadLetterTopicOf(group));
   }
 
   async #propose(
@@ -93,11 +92,11 @@ export class ChangeInvisible {
       invisibleUntilMs: time.nowMs() + invisibleMs,
     });
     assert(result.kind === 'invisibleChanged', 'a change has its own result');
-    if (result.outcome !== 'ok') throw noLongerHeld(result.outcome);
+    if (result.outcome !== 'ok') throw noLongerInFlight(result.outcome);
   }
 }
 
-function noLongerHeld(why: 'gone' | 'stale'): BrokerError {
+function noLongerInFlight(why: 'gone' | 'stale'): BrokerError {
   return invalidHandle(
     why === 'gone'
       ? 'belongs to a message that was acknowledged'

@@ -98,25 +98,25 @@ export function surveyQueues(options: SurveyOptions): QueueSurvey {
   for (let queueId = 0; queueId < topic.queueCount; queueId++) {
     if (pulled.has(queueId)) continue;
     const range = state.queueRange(topic.topic, queueId);
-    const held = state.heldOf(group.group, topic.topic, queueId);
+    const progress = state.inFlightOf(group.group, topic.topic, queueId);
     const due: InFlight[] = [];
-    for (const inFlight of held.deliveries.dueUntil(nowMs)) {
+    for (const inFlight of progress.deliveries.dueUntil(nowMs)) {
       if (options.isLocked(queueId, inFlight.queueOffset)) continue;
       if (isExhausted(inFlight, group, options.isDeadLetterTopic)) {
         exhausted.push({ queueId, inFlight });
       } else due.push(inFlight);
     }
     due.sort((a, b) => a.queueOffset - b.queueOffset);
-    const nextMs = held.deliveries.nextDueAfter(nowMs);
+    const nextMs = progress.deliveries.nextDueAfter(nowMs);
     if (nextMs !== null) nextExpiryMs = Math.min(nextExpiryMs ?? Infinity, nextMs);
     // Retention may have passed what the group never read.
-    const nextOffset = QueueOffset(Math.max(held.nextOffset, range.min));
-    const hasWaiting = held.order.waitingCount > 0;
+    const nextOffset = QueueOffset(Math.max(progress.nextOffset, range.min));
+    const hasWaiting = progress.order.waitingCount > 0;
     if (due.length === 0 && nextOffset >= range.next && !hasWaiting) continue;
-    const order = new TurnOrder(state, topic.topic, queueId, held.order, (at) => {
-      return (held.deliveries.at(at)?.invisibleUntilMs ?? 0) > nowMs;
+    const order = new TurnOrder(state, topic.topic, queueId, progress.order, (at) => {
+      return (progress.deliveries.at(at)?.invisibleUntilMs ?? 0) > nowMs;
     });
-    const busyCount = held.deliveries.length - due.length;
+    const busyCount = progress.deliveries.length - due.length;
     views.push({ queueId, nextOffset, end: range.next, due, busyCount, order, hasWaiting });
   }
   return { views, exhausted, nextExpiryMs };

@@ -18,15 +18,15 @@ import {
 } from '../../../store/state/tables/consumers/commands.ts';
 import { AUTO_RENEW, DEAD_LETTERS_PER_SWEEP_MAX, SUBSCRIPTIONS } from '../../common/limits.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
-import { messageKey } from '../consume/message-locks.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import type { DeadLetterMover, MoveConditions } from '../dead-letters/dead-letter-mover.ts';
 import { runInBackground } from '../leader/background.ts';
+import { messageKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
+import { allInFlight } from '../messages/in-flight.ts';
 import { isExhausted } from './delivery-plan.ts';
-import { allInFlight } from './in-flight.ts';
 
-interface HeldMessage {
+interface InFlightMessage {
   readonly group: GroupConfig;
   readonly topic: TopicConfig;
   readonly queueId: number;
@@ -73,11 +73,11 @@ export class InvisibilityRenewer implements LeaderTask {
     const renewals: ChangeInvisibleCommand[] = [];
     const triedIds = new Set<string>();
     let deadLetters = 0;
-    for (const held of this.#messagesDue(nowMs, nowMs + AUTO_RENEW.renewBelowMs)) {
-      const { group, topic, inFlight } = held;
+    for (const message of this.#messagesDue(nowMs, nowMs + AUTO_RENEW.renewBelowMs)) {
+      const { group, topic, inFlight } = message;
       if (inFlight.invisibleUntilMs > nowMs) {
-        if (this.#needsRenewal(inFlight, nowMs, boots) && !this.#isLocked(held)) {
-          renewals.push(changeOf(held, nowMs + AUTO_RENEW.invisibleMs));
+        if (this.#needsRenewal(inFlight, nowMs, boots) && !this.#isLocked(message)) {
+          renewals.push(changeOf(message, nowMs + AUTO_RENEW.invisibleMs));
         }
         continue;
       }
@@ -90,11 +90,11 @@ export class InvisibilityRenewer implements LeaderTask {
       if (deadLetters >= DEAD_LETTERS_PER_SWEEP_MAX) continue;
       const conditions = isExhausted(inFlight, group, false)
         ? undefined
-        : this.#ifUnwanted(held, nowMs);
+        : this.#ifUnwanted(message, nowMs);
       if (conditions === null) continue;
       deadLetters++;
       triedIds.add(inFlight.deliveryId);
-      this.#deadLetterMover.moveInBackground(held, conditions);
+      this.#deadLetterMover.moveInBackground(message, conditions);
     }
     this.#triedIds = deadLetters < DEAD_LETTERS_PER_SWEEP_MAX ? new Set() : triedIds;
     this.#renew(renewals);
@@ -104,10 +104,10 @@ export class InvisibilityRenewer implements LeaderTask {
   release(clientId: string): void {
     const untilMs = this.#context.time.nowMs() + AUTO_RENEW.releaseDelayMs;
     const changes: ChangeInvisibleCommand[] = [];
-    for (const held of this.#heldMessages()) {
-      const { inFlight } = held;
+    for (const message of this.#inFlightMessages()) {
+      const { inFlight } = message;
       if (!inFlight.autoRenew || inFlight.clientId !== clientId) continue;
-      if (inFlight.invisibleUntilMs > untilMs) changes.push(changeOf(held, untilMs));
+      if (inFlight.invisibleUntilMs > untilMs) changes.push(changeOf(message, untilMs));
     }
     this.#shorten(changes);
   }
@@ -115,9 +115,11 @@ export class InvisibilityRenewer implements LeaderTask {
   /** Else each delivery, and every message in order behind it, would wait longer by so much. */
   #bringForward(byMs: number): void {
     if (this.#timer === null) return;
-    const free = [...this.#heldMessages()].filter((held) => !this.#isLocked(held));
+    const free = [...this.#inFlightMessages()].filter((message) => !this.#isLocked(message));
     this.#shorten(
-      free.map((held) => changeOf(held, Math.max(0, held.inFlight.invisibleUntilMs - byMs))),
+      free.map((message) =>
+        changeOf(message, Math.max(0, message.inFlight.invisibleUntilMs - byMs)),
+      ),
     );
   }
 
@@ -129,7 +131,7 @@ export class InvisibilityRenewer implements LeaderTask {
   }
 
   /** null: it stays for a member that comes for it. */
-  #ifUnwanted({ group, topic, inFlight }: HeldMessage, nowMs: number): MoveConditions | null {
+  #ifUnwanted({ group, topic, inFlight }: InFlightMessage, nowMs: number): MoveConditions | null {
     if (nowMs - inFlight.invisibleUntilMs < SUBSCRIPTIONS.absenceMsMax) return null;
     const { subscriptions } = this.#context;
     const isUnwanted = subscriptions.unwanted(group.group, topic.topic);
@@ -162,7 +164,7 @@ export class InvisibilityRenewer implements LeaderTask {
     if (this.#context.state.featureLevel >= RELAY_LEVEL) return;
     if ([...this.#knownBoots].every((boot) => liveBoots.has(boot))) return;
     this.#doubtfulIds = new Set(
-      Array.from(this.#heldMessages(), ({ inFlight }) => inFlight.deliveryId),
+      Array.from(this.#inFlightMessages(), ({ inFlight }) => inFlight.deliveryId),
     );
   }
 
@@ -173,7 +175,7 @@ export class InvisibilityRenewer implements LeaderTask {
     return new Set([bootId, ...heard.flatMap((peer) => peer.bootId ?? [])]);
   }
 
-  #isLocked({ group, topic, queueId, inFlight }: HeldMessage): boolean {
+  #isLocked({ group, topic, queueId, inFlight }: InFlightMessage): boolean {
     const key = messageKey(group.group, topic.topic, queueId, inFlight.queueOffset);
     return this.#context.locks.isLocked(key);
   }
@@ -207,14 +209,14 @@ export class InvisibilityRenewer implements LeaderTask {
   }
 
   /** What is over, and what soon will be. */
-  *#messagesDue(nowMs: number, untilMs: number): Generator<HeldMessage> {
+  *#messagesDue(nowMs: number, untilMs: number): Generator<InFlightMessage> {
     const { state } = this.#context;
     for (const { group: groupName, topic: topicName, queueId } of state.queuesDue(untilMs)) {
       const [group, topic] = [state.group(groupName), state.topic(topicName)];
       if (group === null || topic === null) continue;
       // Members that pull get what is over, and nobody else.
       const isPulled = state.pulling.queues(groupName, topicName).has(queueId);
-      const { deliveries } = state.heldOf(groupName, topicName, queueId);
+      const { deliveries } = state.inFlightOf(groupName, topicName, queueId);
       for (const inFlight of deliveries.dueUntil(untilMs)) {
         if (isPulled && inFlight.invisibleUntilMs <= nowMs) continue;
         yield { group, topic, queueId, inFlight };
@@ -222,13 +224,14 @@ export class InvisibilityRenewer implements LeaderTask {
     }
   }
 
-  *#heldMessages(): Generator<HeldMessage> {
+  *#inFlightMessages(): Generator<InFlightMessage> {
     const { state } = this.#context;
     for (const group of state.groups()) {
       for (const name of state.topicsOf(group.group)) {
         const topic = state.topic(name);
         if (topic === null) continue;
-        for (const held of allInFlight(state, group.group, topic)) yield { group, topic, ...held };
+        for (const message of allInFlight(state, group.group, topic))
+          yield { group, topic, ...message };
       }
     }
   }
@@ -236,7 +239,7 @@ export class InvisibilityRenewer implements LeaderTask {
 
 /** Keeps the handle. */
 function changeOf(
-  { group, topic, queueId, inFlight }: HeldMessage,
+  { group, topic, queueId, inFlight }: InFlightMessage,
   invisibleUntilMs: number,
 ): ChangeInvisibleCommand {
   return {

@@ -20,11 +20,11 @@ import {
   successorOf,
 } from '../../common/receipt-handle.ts';
 import type { Matcher } from '../consume/matcher.ts';
-import { messageKey } from '../consume/message-locks.ts';
-import { readMessage } from '../consume/message-reader.ts';
 import type { GroupContext } from '../context.ts';
 import { freshAnswer } from '../leader/fresh-answer.ts';
-import { allInFlight, type DeliveryName, deliveryOf } from './in-flight.ts';
+import { messageKey } from '../leader/message-locks.ts';
+import { allInFlight, type DeliveryName, deliveryOf } from '../messages/in-flight.ts';
+import { readMessage } from '../messages/message-reader.ts';
 import { readerOf } from './poll.ts';
 
 /** What one poll was given. */
@@ -127,14 +127,14 @@ export class LostAnswers {
     const { bodies, replica, time, locks } = this.#context;
     const { group, topic, queueId, queueOffset } = name;
     return locks.withLock(messageKey(group, topic, queueId, queueOffset), async () => {
-      const held = deliveryOf(replica.state, name);
+      const inFlight = deliveryOf(replica.state, name);
       const unit = replica.state.queueUnit(topic, queueId, queueOffset);
-      if (typeof held === 'string' || unit === null) return null;
+      if (typeof inFlight === 'string' || unit === null) return null;
       const stored = await readMessage(replica.log, unit);
       if (stored === null) return null;
       const reader = readerOf(request);
       const message = isForeign(stored, reader) ? await bodies.one(stored, reader) : stored;
-      const leftMs = held.invisibleUntilMs - time.nowMs();
+      const leftMs = inFlight.invisibleUntilMs - time.nowMs();
       if (!matcher.matches(message)) {
         if (leftMs > 0) await this.#change(name, 0);
         return null;
@@ -143,7 +143,7 @@ export class LostAnswers {
       const isNearlyOver = leftMs < fullMs / 2;
       if (isNearlyOver) await this.#change(name, fullMs);
       return deliveredMessageOf(message, {
-        attempt: held.attempt,
+        attempt: inFlight.attempt,
         handle: encodeReceiptHandle(name),
         invisibleMs: isNearlyOver ? fullMs : leftMs,
       });

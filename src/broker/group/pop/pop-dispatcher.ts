@@ -25,14 +25,15 @@ import { deliveredMessageOf } from '../../common/message-contents.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
 import { isForeign } from '../../common/readable-bodies.ts';
 import { encodeReceiptHandle } from '../../common/receipt-handle.ts';
-import { messageKey, type ReleaseLock } from '../consume/message-locks.ts';
-import { readMessage } from '../consume/message-reader.ts';
 import { RecordScan, type UnreadMessage } from '../consume/record-scan.ts';
 import type { GroupContext } from '../context.ts';
 import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
 import { isExpected, runInBackground } from '../leader/background.ts';
+import { messageKey, type ReleaseLock } from '../leader/message-locks.ts';
 import { commandRecord, type EncodedRecord } from '../leader/proposer.ts';
 import type { LiteTopics } from '../lite/lite-topics.ts';
+import type { DeliveryName } from '../messages/in-flight.ts';
+import { readMessage } from '../messages/message-reader.ts';
 import { groupNotFound, topicNotFound } from '../metadata/metadata.ts';
 import {
   type DeliveryPlan,
@@ -42,7 +43,6 @@ import {
   type QueueSurvey,
   surveyQueues,
 } from './delivery-plan.ts';
-import type { DeliveryName } from './in-flight.ts';
 import { type LostAnswers, nameOf } from './lost-answers.ts';
 import { type Poll, readerOf } from './poll.ts';
 

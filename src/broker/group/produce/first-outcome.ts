@@ -9,9 +9,9 @@ import { idTermOf } from '../../../store/state/tables/messages/index-terms.ts';
 import type { OutgoingMessage } from '../../common/broker-api.ts';
 import { RECENT_SENDS } from '../../common/limits.ts';
 import { originOf } from '../../common/message-identity.ts';
-import { heldPlaceOf, isHeld } from '../holds/hold-records.ts';
+import { heldPlaceOf, isHeld } from '../messages/hold-records.ts';
+import type { TransactionSettings } from '../messages/transaction-limits.ts';
 import { OUTCOMES } from '../transactions/end-transaction.ts';
-import type { TransactionSettings } from '../transactions/transaction-limits.ts';
 import type { MessagePlace } from './recent-sends.ts';
 
 export interface OutcomeJudge {

@@ -23,9 +23,9 @@ import {
   originOf,
   printOf,
 } from '../../common/message-identity.ts';
-import { readMessageAt } from '../consume/message-reader.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
-import type { TransactionSettings } from '../transactions/transaction-limits.ts';
+import { readMessageAt } from '../messages/message-reader.ts';
+import type { TransactionSettings } from '../messages/transaction-limits.ts';
 import { firstOutcomesOf } from './first-outcome.ts';
 import { PlaceIndex } from './place-index.ts';
 

@@ -35,9 +35,9 @@ import { IndexTerms, idHashOf } from '../../../store/state/tables/messages/index
 import { BrokerError, type SendDraftsRequest } from '../../common/broker-api.ts';
 import { JOINT_CALLS as LIMITS } from '../../common/limits.ts';
 import { plainIdIn } from '../../common/plain-properties.ts';
+import { chosenQueueOf, plainQueueOf } from '../messages/queue-choice.ts';
 import type { Claims } from './claims.ts';
 import { checkClassicType } from './message-type.ts';
-import { chosenQueueOf, plainQueueOf } from './queue-choice.ts';
 import { checkWritable, type SendMessageOptions } from './send-message.ts';
 import { checkPlainTopic } from './send-validation.ts';
 

@@ -30,9 +30,9 @@ import {
   quoted,
 } from '../../common/names.ts';
 import { propertiesProblemOf } from '../../common/request-bounds.ts';
-import { isDelayed } from '../holds/delivery-time.ts';
 import { textsLengthOf } from '../leader/record-batch.ts';
-import { TRANSACTIONS } from '../transactions/transaction-limits.ts';
+import { isDelayed } from '../messages/delivery-time.ts';
+import { TRANSACTIONS } from '../messages/transaction-limits.ts';
 import { checkGrpcRules } from './grpc-rules.ts';
 
 /** What a decoder puts where bytes were no text. */

@@ -14,12 +14,12 @@ import {
 import { BrokerError, type PullOutcome, type PullRequest } from '../../common/broker-api.ts';
 import { CONSUME_LIMITS, PULL_LIMITS as LIMITS } from '../../common/limits.ts';
 import { checkGroupName } from '../../common/names.ts';
-import { queueOf } from '../consume/group-offsets.ts';
 import { type Matcher, Matchers } from '../consume/matcher.ts';
-import { readRecordsUnlessGone } from '../consume/message-reader.ts';
 import { TOOLS_GROUP } from '../consume/subscribers.ts';
 import type { GroupContext } from '../context.ts';
 import type { ServeContext } from '../leader/handlers.ts';
+import { readRecordsUnlessGone } from '../messages/message-reader.ts';
+import { queueOf } from '../messages/queues.ts';
 import { PERMISSION, topicNotReadable } from '../metadata/metadata.ts';
 import { type FoundUnit, resetOf, scanQueue } from './pull-scan.ts';
 import type { PullTurns } from './pull-turns.ts';

@@ -6,9 +6,13 @@
  */
 import { advance, QueueOffset } from '../../../base/units.ts';
 import { NO_ORDER } from '../../../protocol/message/message-group.ts';
-import type { DerivedState, HeldMessages, QueueUnit } from '../../../store/state/derived-state.ts';
+import type {
+  DerivedState,
+  InFlightMessages,
+  QueueUnit,
+} from '../../../store/state/derived-state.ts';
 import { CONSUME_LIMITS } from '../../common/limits.ts';
-import type { GroupQueue } from './pull-turns.ts';
+import type { GroupQueue } from '../messages/queues.ts';
 import { isSkippedRetry } from './skipped-retries.ts';
 
 export interface FoundUnit {
@@ -39,15 +43,15 @@ export function scanQueue(options: PullScanOptions): PullScan {
   const { state, queue, from, countMax, nowMs, mayMatch } = options;
   const { group, topic, queueId } = queue;
   const end = state.queueRange(topic, queueId).next;
-  const held = state.heldOf(group, topic, queueId);
-  const firstLeft = firstLeftOf(state, queue, held);
+  const progress = state.inFlightOf(group, topic, queueId);
+  const firstLeft = firstLeftOf(state, queue, progress);
   const units: FoundUnit[] = [];
   let sizeBytes = 0;
   let at = from;
   for (let scansLeft = CONSUME_LIMITS.scannedUnitsMax; at < end && scansLeft > 0; scansLeft--) {
     const unit = state.queueUnit(topic, queueId, at);
-    if (unit !== null && !(at >= firstLeft && isConsumed(held, at, unit))) {
-      const delivery = held.deliveries.at(at);
+    if (unit !== null && !(at >= firstLeft && isConsumed(progress, at, unit))) {
+      const delivery = progress.deliveries.at(at);
       const heldUntilMs = delivery?.invisibleUntilMs ?? 0;
       if (heldUntilMs > nowMs) return { units, nextOffset: at, heldUntilMs };
       if (mayMatch(unit) && !isSkippedRetry(state, group, { topic, queueId, queueOffset: at })) {
@@ -75,14 +79,14 @@ export function resetOf(state: DerivedState, queue: GroupQueue): QueueOffset | n
 export function firstLeftOf(
   state: DerivedState,
   { group, topic, queueId }: GroupQueue,
-  { deliveries, order }: HeldMessages,
+  { deliveries, order }: InFlightMessages,
 ): number {
   if (deliveries.length === 0 && order.waitingCount === 0) return Number.POSITIVE_INFINITY;
   return state.progress(group, topic, queueId).consumerOffset;
 }
 
 function isConsumed(
-  { nextOffset, deliveries, order }: HeldMessages,
+  { nextOffset, deliveries, order }: InFlightMessages,
   at: QueueOffset,
   unit: QueueUnit,
 ) {

@@ -17,13 +17,8 @@ import { PULL_LIMITS as LIMITS } from '../../common/limits.ts';
 import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
 import { commandRecord } from '../leader/proposer.ts';
+import type { GroupQueue } from '../messages/queues.ts';
 import { firstLeftOf } from './pull-scan.ts';
-
-export interface GroupQueue {
-  readonly group: string;
-  readonly topic: string;
-  readonly queueId: number;
-}
 
 export class PullTurns {
   readonly #context: GroupContext;
@@ -57,7 +52,9 @@ export class PullTurns {
     if (pulled.size === 0) return state.topicsOf(group).includes(topic);
     if (pulled.has(queueId)) return true;
     // Others may have received from it meanwhile.
-    return state.heldOf(group, topic, queueId).nextOffset > state.queueRange(topic, queueId).min;
+    return (
+      state.inFlightOf(group, topic, queueId).nextOffset > state.queueRange(topic, queueId).min
+    );
   }
 
   /**
@@ -81,7 +78,7 @@ export class PullTurns {
     const { group, topic, queueId } = queue;
     const pulled = state.pulling.queues(group, topic);
     if (pulled.has(queueId)) return null;
-    const firstLeft = firstLeftOf(state, queue, state.heldOf(group, topic, queueId));
+    const firstLeft = firstLeftOf(state, queue, state.inFlightOf(group, topic, queueId));
     if (firstLeft < from) return QueueOffset(firstLeft);
     const isKnown = this.isKnown(queue);
     // The group has a place in all queues of a topic from which its members received.

@@ -1,12 +1,12 @@
 /** Members that divide the queues of their group among themselves and pull them, as RocketMQ 4 has it: all services for them. */
 
 import { groupOfRetryTopic } from '../../common/names.ts';
-import { GroupOffsets, queueOf } from '../consume/group-offsets.ts';
-import { firstStoredFrom } from '../consume/reset-offset.ts';
 import type { GroupContext } from '../context.ts';
 import { decided, type Handlers, read } from '../leader/handlers.ts';
-import { popMode } from '../pop/pop-mode.ts';
+import { firstStoredFrom, queueOf } from '../messages/queues.ts';
 import { GroupMemberTable } from './group-members.ts';
+import { GroupOffsets } from './group-offsets.ts';
+import { popMode } from './pop-mode.ts';
 import { PullMessages } from './pull-messages.ts';
 import { PullTurns } from './pull-turns.ts';
 import { lockQueues } from './queue-locks.ts';

@@ -9,8 +9,8 @@ import type { Replica } from '../../../replica/replica.ts';
 import { RETRY_HAND_OVER as LIMITS } from '../../common/limits.ts';
 import { retryTopicOf } from '../../common/names.ts';
 import type { ReadableBodies } from '../../common/readable-bodies.ts';
-import { readMessage, readMessageAt } from '../consume/message-reader.ts';
-import { isHeld } from '../holds/hold-records.ts';
+import { isHeld } from '../messages/hold-records.ts';
+import { readMessage, readMessageAt } from '../messages/message-reader.ts';
 
 export type OriginalPlace = Pick<StoredMessage, 'queueId' | 'queueOffset' | 'physicalOffset'>;
 
@@ -88,7 +88,7 @@ export async function originalOf(
 ): Promise<StoredMessage | null> {
   const found = await originalsOf(sources, topic, copy);
   const isDone = ({ queueId, queueOffset }: StoredMessage): boolean => {
-    const { deliveries, nextOffset } = sources.replica.state.heldOf(group, topic, queueId);
+    const { deliveries, nextOffset } = sources.replica.state.inFlightOf(group, topic, queueId);
     return queueOffset < nextOffset && deliveries.at(queueOffset) === null;
   };
   return found.find(isDone) ?? found[0] ?? null;

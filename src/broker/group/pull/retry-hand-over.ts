@@ -15,12 +15,13 @@ import { replays } from '../../../store/state/tables/dead-letters/replay-table.t
 import { RETRY_HAND_OVER as LIMITS } from '../../common/limits.ts';
 import { deadLetterOf } from '../../common/message-contents.ts';
 import { deadLetterTopicOf, retryTopicOf } from '../../common/names.ts';
-import { readMessage } from '../consume/message-reader.ts';
 import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
-import type { GroupQueue, PullTurns } from './pull-turns.ts';
+import { readMessage } from '../messages/message-reader.ts';
+import type { GroupQueue } from '../messages/queues.ts';
+import type { PullTurns } from './pull-turns.ts';
 import { consumedTopicOf, descentOf, originalOf } from './retry-copy.ts';
 
 /** In the retry topic. */
@@ -81,7 +82,7 @@ export class RetryHandOver {
   #firstOf({ group, topic, queueId }: GroupQueue): QueueOffset {
     const { state } = this.#context.replica;
     const { min } = state.queueRange(topic, queueId);
-    const { nextOffset } = state.heldOf(group, topic, queueId);
+    const { nextOffset } = state.inFlightOf(group, topic, queueId);
     return QueueOffset(Math.max(min, nextOffset));
   }
 

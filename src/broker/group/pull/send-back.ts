@@ -23,10 +23,10 @@ import {
   deadLetterTopicOf,
   retryTopicOf,
 } from '../../common/names.ts';
-import { findMessageAt, readMessageAt } from '../consume/message-reader.ts';
 import type { GroupContext } from '../context.ts';
-import { holdRecordsOf, isHeld, unqueuedAt } from '../holds/hold-records.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
+import { holdRecordsOf, isHeld, unqueuedAt } from '../messages/hold-records.ts';
+import { findMessageAt, readMessageAt } from '../messages/message-reader.ts';
 import { checkMessage } from '../produce/send-validation.ts';
 import { consumedTopicOf, descentOf, formatDescent } from './retry-copy.ts';
 import { isSkippedRetry } from './skipped-retries.ts';
@@ -91,7 +91,7 @@ export class SendBack {
     // No consumer was given a record that waits for its time or its producer, and a copy of it would be in no queue.
     if (message !== null && !isHeld(message)) {
       const { queueId, queueOffset, topic } = message;
-      const { deliveries } = replica.state.heldOf(group, topic, queueId);
+      const { deliveries } = replica.state.inFlightOf(group, topic, queueId);
       // Members that receive have had it before.
       const attempts = deliveries.at(queueOffset)?.attempt ?? 0;
       return { ...message, reconsumeTimes: message.reconsumeTimes + attempts };

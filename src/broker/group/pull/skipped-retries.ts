@@ -13,11 +13,11 @@ import { holdsByTime } from '../../../store/state/tables/holds/hold-forms.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { RESET as LIMITS } from '../../common/limits.ts';
 import { retryTopicOf } from '../../common/names.ts';
-import type { ReleaseLock } from '../consume/message-locks.ts';
-import { readMessage, readMessageAt } from '../consume/message-reader.ts';
 import type { GroupContext } from '../context.ts';
-import { holdKey } from '../holds/hold-key.ts';
+import type { ReleaseLock } from '../leader/message-locks.ts';
+import { holdKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
+import { readMessage, readMessageAt } from '../messages/message-reader.ts';
 import { consumedTopicOf, originalsOf } from './retry-copy.ts';
 
 export interface Skip {
@@ -54,7 +54,7 @@ export async function skipRetries(
   await skipHeld(context, skip, topic);
   for (let queueId = 0; queueId < queueCount; queueId++) {
     const { next: end } = replica.state.queueRange(topic, queueId);
-    let from = replica.state.heldOf(skip.group, topic, queueId).nextOffset;
+    let from = replica.state.inFlightOf(skip.group, topic, queueId).nextOffset;
     for (; from < end; from = advance(from, LIMITS.batchCountMax)) {
       const first = { topic, queueId, queueOffset: from };
       await turns.whileReceiving(skip.group, () => skipQueued(context, skip, first));
@@ -127,7 +127,7 @@ async function skipQueued(
   const commands = [...skipped].map((letterOffset): Command => {
     return { kind: 'deadLetterCopied', ...note, letterOffset, atMs: time.nowMs() };
   });
-  const { nextOffset } = state.heldOf(group, topic, queueId);
+  const { nextOffset } = state.inFlightOf(group, topic, queueId);
   let queueOffset = QueueOffset(nextOffset);
   while (queueOffset < end && (skipped.has(queueOffset) || isNoted(queueOffset))) {
     queueOffset = advance(queueOffset, 1);

@@ -10,16 +10,16 @@ import type { Replica } from '../../../replica/replica.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { FindByKeyRequest, QueueStats } from '../../common/broker-api.ts';
 import { FOUND } from '../../common/limits.ts';
-import { findMessageAt, readMessageAt } from '../consume/message-reader.ts';
 import type { GroupContext } from '../context.ts';
-import { isHeld } from '../holds/hold-records.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
+import { isHeld } from '../messages/hold-records.ts';
+import { findMessageAt, readMessageAt } from '../messages/message-reader.ts';
+import type { GroupQueue } from '../messages/queues.ts';
+import { isPurged } from '../messages/queues.ts';
 import { topicsBroadcastTo, topicsConsumedBy } from '../metadata/group-topics.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
-import { SameQuestions } from '../pop/same-questions.ts';
-import type { GroupQueue } from '../pull/pull-turns.ts';
-import { isPurged } from '../retention/topic-purger.ts';
 import { messageViewHandlers } from './message-views.ts';
+import { SameQuestions } from './same-questions.ts';
 
 type Source = Pick<Replica, 'log' | 'state'>;
 
@@ -122,7 +122,7 @@ function hasMessage(
   nowMs: number,
 ): boolean {
   if (state.pulling.queues(group, topic).has(queueId)) return false;
-  const { deliveries, nextOffset, order } = state.heldOf(group, topic, queueId);
+  const { deliveries, nextOffset, order } = state.inFlightOf(group, topic, queueId);
   const [due] = deliveries.dueUntil(nowMs);
   const { next } = state.queueRange(topic, queueId);
   return nextOffset < next || due !== undefined || order.ready.length > 0;

@@ -18,14 +18,12 @@ import type {
 } from '../../common/broker-api.ts';
 import { FOUND } from '../../common/limits.ts';
 import { deliveredMessageOf } from '../../common/message-contents.ts';
-import { queueOf } from '../consume/group-offsets.ts';
-import { readMessage, readMessageAt } from '../consume/message-reader.ts';
-import { firstStoredFrom } from '../consume/reset-offset.ts';
-import { isHeld } from '../holds/hold-records.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
+import { isHeld } from '../messages/hold-records.ts';
+import { readMessage, readMessageAt } from '../messages/message-reader.ts';
+import { firstStoredFrom, isPurged, queueOf } from '../messages/queues.ts';
 import { topicsConsumedBy } from '../metadata/group-topics.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
-import { isPurged } from '../retention/topic-purger.ts';
 
 type Source = Pick<Replica, 'log' | 'state'>;
 
@@ -138,7 +136,7 @@ export function groupsOf(state: DerivedState, message: StoredMessage): readonly 
     .groups()
     .filter(({ group }) => topicsConsumedBy(state, group).includes(topic));
   return ofTopic.map(({ group }) => {
-    const { deliveries, nextOffset, order } = state.heldOf(group, topic, queueId);
+    const { deliveries, nextOffset, order } = state.inFlightOf(group, topic, queueId);
     const delivery = deliveries.at(queueOffset);
     if (delivery !== null) {
       const { attempt, clientId, invisibleUntilMs: visibleAtMs } = delivery;

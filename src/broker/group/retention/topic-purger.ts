@@ -5,7 +5,6 @@
 
 import { assert } from '../../../base/assert.ts';
 import { advance, PhysicalOffset, type QueueOffset } from '../../../base/units.ts';
-import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { holdsByTime } from '../../../store/state/tables/holds/hold-forms.ts';
@@ -19,13 +18,12 @@ import {
 } from '../../common/broker-api.ts';
 import { HOLDS, RETENTION } from '../../common/limits.ts';
 import { checkTopicName, liteHomeOf } from '../../common/names.ts';
-import type { ReleaseLock } from '../consume/message-locks.ts';
-import { firstStoredFrom } from '../consume/reset-offset.ts';
 import type { GroupContext } from '../context.ts';
-import { holdKey } from '../holds/hold-key.ts';
-import { isHeld } from '../holds/hold-records.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
+import type { ReleaseLock } from '../leader/message-locks.ts';
+import { holdKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
+import { firstStoredFrom } from '../messages/queues.ts';
 import { topicsConsumedBy } from '../metadata/group-topics.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 
@@ -157,12 +155,6 @@ export class TopicPurger {
       for (const release of releases) release();
     }
   }
-}
-
-/** The key index still leads to a purged message, until the log loses its segment. */
-export function isPurged(state: DerivedState, message: StoredMessage): boolean {
-  const { topic, queueId, queueOffset } = message;
-  return !isHeld(message) && queueOffset < state.queueRange(topic, queueId).min;
 }
 
 function requireTopic(state: DerivedState, topic: string): void {

@@ -10,7 +10,7 @@ import {
   type Hold,
 } from '../../../store/state/tables/holds/hold-table.ts';
 import type { HoldsView } from '../../../store/state/tables/holds/holds-view.ts';
-import { TRANSACTIONS } from './transaction-limits.ts';
+import { TRANSACTIONS } from '../messages/transaction-limits.ts';
 
 interface Cursors {
   /** Everything up to here was looked at once. */

@@ -15,14 +15,14 @@ import type { TopicConfig } from '../../../store/state/derived-state.ts';
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError, type Decision, type TransactionEndRequest } from '../../common/broker-api.ts';
 import { HOLDS } from '../../common/limits.ts';
-import { readMessageAt } from '../consume/message-reader.ts';
 import type { GroupContext } from '../context.ts';
-import { decodeHoldHandle } from '../holds/hold-handle.ts';
-import { holdKey } from '../holds/hold-key.ts';
-import { deliveredAt, queueOfHeld } from '../holds/hold-records.ts';
+import { holdKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
+import { decodeHoldHandle } from '../messages/hold-handle.ts';
+import { deliveredAt, queueOfHeld } from '../messages/hold-records.ts';
+import { readMessageAt } from '../messages/message-reader.ts';
+import { plainQueueOf } from '../messages/queue-choice.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
-import { plainQueueOf } from '../produce/queue-choice.ts';
 
 /** In the log: for ever. */
 export const OUTCOMES: Readonly<Record<Decision, string>> = {

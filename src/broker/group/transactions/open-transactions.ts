@@ -11,10 +11,10 @@ import type { HoldOfTopic } from '../../../store/state/tables/holds/holds-view.t
 import type { AnswerTo, OpenTransaction, TransactionListRequest } from '../../common/broker-api.ts';
 import { FOUND } from '../../common/limits.ts';
 import { deliveredMessageOf } from '../../common/message-contents.ts';
-import { readMessageAt } from '../consume/message-reader.ts';
-import { decodeHoldHandle, encodeHoldHandle } from '../holds/hold-handle.ts';
+import { decodeHoldHandle, encodeHoldHandle } from '../messages/hold-handle.ts';
+import { readMessageAt } from '../messages/message-reader.ts';
+import { TRANSACTIONS } from '../messages/transaction-limits.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
-import { TRANSACTIONS } from './transaction-limits.ts';
 
 const NO_BODY = new Uint8Array(0);
 

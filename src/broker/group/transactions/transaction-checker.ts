@@ -19,13 +19,13 @@ import type { HoldOfTopic } from '../../../store/state/tables/holds/holds-view.t
 import type { ProducersOfTopic, TransactionCheckRequest } from '../../common/broker-api.ts';
 import { deliveredMessageOf } from '../../common/message-contents.ts';
 import type { ProducerStreams } from '../../front/sessions/producer-streams.ts';
-import { readMessageAt } from '../consume/message-reader.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
-import { encodeHoldHandle } from '../holds/hold-handle.ts';
-import { holdKey } from '../holds/hold-key.ts';
 import { runInBackground } from '../leader/background.ts';
+import { holdKey } from '../leader/message-locks.ts';
+import { encodeHoldHandle } from '../messages/hold-handle.ts';
+import { readMessageAt } from '../messages/message-reader.ts';
+import { TRANSACTIONS } from '../messages/transaction-limits.ts';
 import { CheckOrder } from './check-order.ts';
-import { TRANSACTIONS } from './transaction-limits.ts';
 
 /** Its producers were asked as often as they may be. */
 export interface TransactionParked {

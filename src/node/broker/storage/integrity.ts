@@ -3,7 +3,7 @@
  * and their comparison, verifying on demand, and what follows from what they find.
  */
 import { FatalError } from '../../../base/errors.ts';
-import type { IntegrityReport } from '../../../broker/group/admin/node-report.ts';
+import type { IntegrityReport } from '../../../broker/group/admin/view/node-report.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { Disk } from '../../../io/disk.ts';
 import { CheckpointJudge } from '../../../replica/consistency-check/checkpoint-judge.ts';

@@ -36,11 +36,11 @@ export interface Tables {
   readonly hashes: HashIndex;
   readonly recentIds: RecentIds;
   readonly window: DedupWindow;
-  readonly progress: ConsumerOffsetTable;
+  readonly consumerOffsets: ConsumerOffsetTable;
   readonly holds: HoldTable;
   readonly lite: LiteTopicTable;
   readonly purge: Purge;
-  readonly journal: MessageCatalog;
+  readonly catalog: MessageCatalog;
   readonly trim: RowTrim;
   readonly admin: AdminTable;
   readonly access: AccessTable;
@@ -58,13 +58,13 @@ export function openTables(
   windowBounds: DedupWindowBounds,
   forms: TableSet = TABLES,
 ): Tables {
-  const journal = new MessageCatalog(overlay, rows);
-  const window = new DedupWindow(overlay, rows, journal, windowBounds);
-  const hashes = new HashIndex(overlay, rows, journal);
-  const keys = new KeyIndex(overlay, rows, journal, hashes);
+  const catalog = new MessageCatalog(overlay, rows);
+  const window = new DedupWindow(overlay, rows, catalog, windowBounds);
+  const hashes = new HashIndex(overlay, rows, catalog);
+  const keys = new KeyIndex(overlay, rows, catalog, hashes);
   const queues = new ConsumeQueues(overlay, rows);
   const order = new MessageOrder(overlay, queues);
-  const progress = new ConsumerOffsetTable(overlay, rows, order);
+  const consumerOffsets = new ConsumerOffsetTable(overlay, rows, order);
   const topics = new TopicTable(overlay, rows, meta.nextTopicNumber);
   const rowTables = new Map<object, unknown>();
   return {
@@ -75,14 +75,14 @@ export function openTables(
     order,
     keys,
     hashes,
-    recentIds: new RecentIds(journal, window),
-    journal,
+    recentIds: new RecentIds(catalog, window),
+    catalog,
     window,
-    trim: new RowTrim(overlay, rows, { journal, window, keys, queues }),
-    progress,
+    trim: new RowTrim(overlay, rows, { catalog, window, keys, queues }),
+    consumerOffsets,
     holds: new HoldTable(overlay, rows, topics),
     lite: new LiteTopicTable(overlay, rows),
-    purge: new Purge(overlay, progress, forms),
+    purge: new Purge(overlay, consumerOffsets, forms),
     admin: new AdminTable(overlay, rows),
     access: new AccessTable(overlay, rows),
     quotas: new QuotaTable(overlay, rows),

@@ -100,7 +100,7 @@ export const deliver = defineCommand(deliverFormat, {
       // It was decided before the queue went to members that pull.
       if (tables.of(pulledQueues).get(key) !== null) return queue.deliveries.map(() => false);
       const range = tables.queues.range(topic.number, queue.queueId);
-      return tables.progress.deliver(key, command, queue, range);
+      return tables.consumerOffsets.deliver(key, command, queue, range);
     });
     return { kind: 'delivered', accepted };
   },
@@ -137,7 +137,7 @@ export const acknowledge = defineCommand(acknowledgeFormat, {
     const outcomes = command.deliveries.map((delivery): HandleOutcome => {
       if (topic === null) return 'gone';
       const key = { group: command.group, topicNumber: topic.number, queueId: delivery.queueId };
-      return tables.progress.acknowledge(key, delivery);
+      return tables.consumerOffsets.acknowledge(key, delivery);
     });
     return { kind: 'acknowledged', outcomes };
   },
@@ -174,7 +174,10 @@ export const changeInvisible = defineCommand(changeInvisibleFormat, {
     const topic = tables.topics.get(command.topic);
     if (topic === null) return { kind: 'invisibleChanged', outcome: 'gone' };
     const key = { group, topicNumber: topic.number, queueId };
-    return { kind: 'invisibleChanged', outcome: tables.progress.changeInvisible(key, command) };
+    return {
+      kind: 'invisibleChanged',
+      outcome: tables.consumerOffsets.changeInvisible(key, command),
+    };
   },
   digest: (words: DigestWords, { outcome }) => {
     words.u32(10);
@@ -202,7 +205,7 @@ export const offsetSave = defineCommand(offsetSaveFormat, {
     if (topic !== null) {
       const range = tables.queues.range(topic.number, queueId);
       const key = { group, topicNumber: topic.number, queueId };
-      tables.progress.reset(key, command.queueOffset, range);
+      tables.consumerOffsets.reset(key, command.queueOffset, range);
     }
     return { kind: 'offsetSaved' };
   },

@@ -10,7 +10,12 @@
 
 import { assert } from '../../../../base/assert.ts';
 import { advance, QueueOffset } from '../../../../base/units.ts';
-import type { HandleOutcome, HeldMessages, InFlight, QueueProgress } from '../../derived-state.ts';
+import type {
+  HandleOutcome,
+  InFlight,
+  InFlightMessages,
+  QueueProgress,
+} from '../../derived-state.ts';
 import {
   prefixEnd,
   readU32Key,
@@ -105,7 +110,7 @@ export class ConsumerOffsetTable {
   }
 
   /** The same without a copy. */
-  held(key: ProgressKey, queueMin: QueueOffset): HeldMessages {
+  inFlight(key: ProgressKey, queueMin: QueueOffset): InFlightMessages {
     const state = this.#stateOf(key);
     return {
       nextOffset: nextIn(state, queueMin),

@@ -23,7 +23,7 @@ interface QueueState {
   readonly isFormer: boolean;
 }
 
-type PullingTables = Pick<Tables, 'of' | 'topics' | 'queues' | 'progress'>;
+type PullingTables = Pick<Tables, 'of' | 'topics' | 'queues' | 'consumerOffsets'>;
 
 export class PullingView {
   readonly #tables: PullingTables;
@@ -72,11 +72,11 @@ export class PullingView {
   reset(queue: QueueOfGroup): QueueOffset | null {
     const { reset, isFormer } = this.#stateOf(queue);
     if (reset !== null || !isFormer) return reset;
-    const { progress, queues } = this.#tables;
+    const { consumerOffsets, queues } = this.#tables;
     const { group, queueId } = queue;
     const topicNumber = this.#numberOf(queue.topic) ?? 0;
     const { min } = queues.range(topicNumber, queueId);
-    return progress.progress({ group, topicNumber, queueId }, min).consumerOffset;
+    return consumerOffsets.progress({ group, topicNumber, queueId }, min).consumerOffset;
   }
 
   #stateOf({ group, topic, queueId }: QueueOfGroup): QueueState {

@@ -57,7 +57,7 @@ export const redeliver = defineCommand(redeliverFormat, {
       return { kind: 'redelivered', outcome: 'gone' };
     }
     const { min } = tables.queues.range(topicNumber, queueId);
-    const isGiven = tables.progress.giveAgain({ group, topicNumber, queueId }, command, min);
+    const isGiven = tables.consumerOffsets.giveAgain({ group, topicNumber, queueId }, command, min);
     // What was given back is settled by this, an operator may replay a dead letter once more.
     if (isGiven || command.attempts > 0) noteReplay(tables, letterOf(command));
     return { kind: 'redelivered', outcome: isGiven ? 'ok' : 'held' };

@@ -83,8 +83,8 @@ export const groupDelete = defineCommand(groupDeleteFormat, {
     tables.of(exclusiveGroups).delete({ group });
     tables.of(subscribedTopics).clear({ group });
     if (withOffsets) tables.of(formerQueues).clear({ group });
-    for (const topicNumber of withOffsets ? tables.progress.topicNumbersOf(group) : []) {
-      tables.progress.forgetGroup(group, topicNumber);
+    for (const topicNumber of withOffsets ? tables.consumerOffsets.topicNumbersOf(group) : []) {
+      tables.consumerOffsets.forgetGroup(group, topicNumber);
       tables.of(pulledQueues).clear({ topicNumber, group });
       tables.of(queueLocks).clear({ topicNumber, group });
       tables.of(queueResets).clear({ topicNumber, group });

@@ -106,7 +106,7 @@ export const liteMove = defineCommand(liteMoveFormat, {
     if (orderKey === null) return { kind: 'liteMoved', waitingCount: 0 };
     const key = { topicNumber, group, queueId: LITE_QUEUE_ID };
     const { min } = tables.queues.range(topicNumber, LITE_QUEUE_ID);
-    const waitingCount = tables.progress.moveOrder(key, { orderKey, from }, min);
+    const waitingCount = tables.consumerOffsets.moveOrder(key, { orderKey, from }, min);
     return { kind: 'liteMoved', waitingCount };
   },
   digest: (words, { waitingCount }) => {

@@ -54,9 +54,9 @@ export const advanceLogStart = defineCommand(advanceLogStartFormat, {
       const queues = tables.queues.advanceMin(number, offset);
       if (queues.length === 0) continue;
       for (const queue of queues) messageCount += queue.messageCount;
-      deliveryCount += tables.progress.advanceMin(number, queues);
+      deliveryCount += tables.consumerOffsets.advanceMin(number, queues);
     }
-    tables.journal.advanceFirst(offset);
+    tables.catalog.advanceFirst(offset);
     tables.keys.forgetRepeats(offset);
     tables.topics.forgetDeleted(offset);
     return { kind: 'logStartAdvanced', advanced: true, messageCount, deliveryCount };

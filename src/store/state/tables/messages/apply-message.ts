@@ -56,7 +56,7 @@ export function applyMessage(
 
   if (!message.isHeld) tables.queues.append(topic.number, queueId, queueOffset, message);
   if (tables.admin.featureLevel >= hashRuns.since) tables.hashes.begin();
-  tables.journal.append(topic.number, message, terms.read(bytes, view, message));
+  tables.catalog.append(topic.number, message, terms.read(bytes, view, message));
   tables.window.follow();
   tables.recentIds.follow(topic.number, terms);
   tables.hashes.follow(topic.number, terms);

@@ -24,8 +24,8 @@ test('the window starts at the first message that is not one too many and not to
       async (steps) => {
         const store = new MemoryKvStore();
         let overlay = new Overlay(store);
-        let journal = new MessageCatalog(overlay, new RowWriter());
-        let window = new DedupWindow(overlay, new RowWriter(), journal, BOUNDS);
+        let catalog = new MessageCatalog(overlay, new RowWriter());
+        let window = new DedupWindow(overlay, new RowWriter(), catalog, BOUNDS);
         const timesMs: number[] = [];
         let timeMs = 1_000;
         let head = 0;
@@ -38,7 +38,7 @@ test('the window starts at the first message that is not one too many and not to
             queueId: 0,
             queueOffset: QueueOffset(timesMs.length - 1),
           };
-          journal.append(1, place, new IndexTerms());
+          catalog.append(1, place, new IndexTerms());
           window.follow();
 
           const oldestMs = timesMs.at(-1)! - BOUNDS.ageMsMax;
@@ -48,12 +48,12 @@ test('the window starts at the first message that is not one too many and not to
           assert.equal(window.startOffset, (head + 1) * OFFSET_STEP);
 
           if (reopen > 0) continue;
-          journal.writeDirty();
+          catalog.writeDirty();
           window.writeDirty();
           await store.commit(overlay.freeze());
           overlay = new Overlay(store);
-          journal = new MessageCatalog(overlay, new RowWriter());
-          window = new DedupWindow(overlay, new RowWriter(), journal, BOUNDS);
+          catalog = new MessageCatalog(overlay, new RowWriter());
+          window = new DedupWindow(overlay, new RowWriter(), catalog, BOUNDS);
           assert.equal(window.startOffset, (head + 1) * OFFSET_STEP);
         }
       },

@@ -32,7 +32,7 @@ export const DEDUP_WINDOW_BOUNDS: DedupWindowBounds = {
 export class DedupWindow {
   readonly #overlay: Overlay;
   readonly #rows: RowWriter;
-  readonly #journal: MessageCatalog;
+  readonly #catalog: MessageCatalog;
   readonly #bounds: DedupWindowBounds;
   /** Number of the first message in the window, which ends with the journal. */
   #head = 0;
@@ -45,12 +45,12 @@ export class DedupWindow {
   constructor(
     overlay: Overlay,
     rows: RowWriter,
-    journal: MessageCatalog,
+    catalog: MessageCatalog,
     bounds: DedupWindowBounds,
   ) {
     this.#overlay = overlay;
     this.#rows = rows;
-    this.#journal = journal;
+    this.#catalog = catalog;
     this.#bounds = bounds;
     const meta = overlay.get(TABLE.windowMeta);
     if (meta === null) return;
@@ -65,15 +65,15 @@ export class DedupWindow {
 
   /** Messages from here on are in the window; infinite when it is empty. */
   get startOffset(): number {
-    if (this.#head >= this.#journal.next) return Number.POSITIVE_INFINITY;
-    this.#startOffset ??= this.#journal.physicalOffset(this.#head);
+    if (this.#head >= this.#catalog.next) return Number.POSITIVE_INFINITY;
+    this.#startOffset ??= this.#catalog.physicalOffset(this.#head);
     return this.#startOffset;
   }
 
   /** After a message was appended to the journal. */
   follow(): void {
     const { countMin, countMax, ageMsMax } = this.#bounds;
-    const { next, newestStoreTimestampMs } = this.#journal;
+    const { next, newestStoreTimestampMs } = this.#catalog;
     const oldestMs = newestStoreTimestampMs - ageMsMax;
     for (;;) {
       // Ends: the newest message is never too old, nor one too many.
@@ -86,7 +86,7 @@ export class DedupWindow {
   }
 
   #isHeadBefore(ms: number): boolean {
-    if (this.#earliestMs < ms) this.#earliestMs = this.#journal.storeTimestampMs(this.#head);
+    if (this.#earliestMs < ms) this.#earliestMs = this.#catalog.storeTimestampMs(this.#head);
     return this.#earliestMs < ms;
   }
 

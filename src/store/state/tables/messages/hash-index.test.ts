@@ -46,22 +46,22 @@ class Replica {
   open() {
     const overlay = new Overlay(this.store);
     const rows = new RowWriter();
-    const journal = new MessageCatalog(overlay, rows);
-    const window = new DedupWindow(overlay, rows, journal, WINDOW);
-    const index = new HashIndex(overlay, rows, journal, this.#shape);
-    return { overlay, journal, window, index, ids: new RecentIds(journal, window) };
+    const catalog = new MessageCatalog(overlay, rows);
+    const window = new DedupWindow(overlay, rows, catalog, WINDOW);
+    const index = new HashIndex(overlay, rows, catalog, this.#shape);
+    return { overlay, catalog, window, index, ids: new RecentIds(catalog, window) };
   }
 
   append(messageId: string, keys: string): void {
-    const { journal, window, index, ids } = this.tables;
+    const { catalog, window, index, ids } = this.tables;
     const record = Buffer.from(
       messageRecord({ topic: 't', queueId: 0, queueOffset: 0, messageId, keys }),
     );
     const message = messageIndexFieldsAt(record, viewOf(record), 0);
     const terms = new IndexTerms().read(record, viewOf(record), message);
-    journal.append(
+    catalog.append(
       TOPIC_NUMBER,
-      { ...message, physicalOffset: PhysicalOffset(journal.next) },
+      { ...message, physicalOffset: PhysicalOffset(catalog.next) },
       terms,
     );
     window.follow();
@@ -71,7 +71,7 @@ class Replica {
   }
 
   async restart(): Promise<void> {
-    this.tables.journal.writeDirty();
+    this.tables.catalog.writeDirty();
     this.tables.window.writeDirty();
     await this.store.commit(this.tables.overlay.freeze());
     this.tables = this.open();
@@ -107,10 +107,10 @@ test('a hash leads to exactly its live messages, newest first, through seals, me
           }
           if (after === 'begin') for (const each of [replica, keepsAll]) each.tables.index.begin();
           if (after === 'restart') await replica.restart();
-          const { journal, index } = replica.tables;
+          const { catalog, index } = replica.tables;
           const start = PhysicalOffset(Math.floor((keys.length * (100 - keptPercent)) / 100));
-          if (after === 'retention') journal.advanceFirst(start);
-          const live = [...keys.keys()].filter((at) => at >= journal.first && at >= index.from);
+          if (after === 'retention') catalog.advanceFirst(start);
+          const live = [...keys.keys()].filter((at) => at >= catalog.first && at >= index.from);
           for (const key of ['k0', 'k2', 'k39']) {
             deepEqual(
               [...index.numbersOf(hashOf(key))],
@@ -121,7 +121,7 @@ test('a hash leads to exactly its live messages, newest first, through seals, me
             deepEqual([...index.numbersOf(hashOf(`m${at}`))], live.includes(at) ? [at] : []);
           }
           const sumOf = ({ rows }: Replica) =>
-            rows.reduce((sum, row) => (sum + liveEntriesSum(row, journal.first, SHAPE)) | 0, 0);
+            rows.reduce((sum, row) => (sum + liveEntriesSum(row, catalog.first, SHAPE)) | 0, 0);
           equal(sumOf(replica), sumOf(keepsAll));
         }
       },
@@ -132,13 +132,13 @@ test('a hash leads to exactly its live messages, newest first, through seals, me
 
 test('a lookup reads few rows of a long log, and retention removes them all', (t) => {
   const replica = new Replica(SHAPE);
-  const { index, journal, overlay } = replica.tables;
+  const { index, catalog, overlay } = replica.tables;
   index.begin();
   for (let number = 0; number < 2_048; number++) replica.append(`m${number}`, 'frequent');
   const get = t.mock.method(overlay, 'get');
   deepEqual([...index.numbersOf(hashOf('m5'))], [5]);
   ok(get.mock.callCount() <= 24, `${get.mock.callCount()} reads for 128 blocks`);
-  journal.advanceFirst(PhysicalOffset(2_048));
+  catalog.advanceFirst(PhysicalOffset(2_048));
   for (let entry = 0; entry < 20; entry++) index.trim();
   deepEqual(replica.rows, []);
 });

@@ -36,7 +36,7 @@ const tally = new Uint32Array(1024);
 
 export class HashIndex {
   readonly #overlay: Overlay;
-  readonly #journal: MessageCatalog;
+  readonly #catalog: MessageCatalog;
   readonly #shape: RunShape;
   readonly #fromRow: RowTable<typeof hashedFrom.keyColumns, typeof hashedFrom.valueColumns>;
   readonly #blockSize: number;
@@ -46,9 +46,9 @@ export class HashIndex {
   /** Runs that end at or before this block have no rows. */
   #trimmedBlocks = 0;
 
-  constructor(overlay: Overlay, rows: RowWriter, journal: MessageCatalog, shape = RUN_SHAPE) {
+  constructor(overlay: Overlay, rows: RowWriter, catalog: MessageCatalog, shape = RUN_SHAPE) {
     this.#overlay = overlay;
-    this.#journal = journal;
+    this.#catalog = catalog;
     this.#shape = shape;
     this.#blockSize = runSizeOf(shape, 0);
     this.#fromRow = new RowTable(hashedFrom, overlay, rows);
@@ -62,14 +62,14 @@ export class HashIndex {
 
   /** Indexes the next message and all after it. Idempotent. */
   begin(): void {
-    if (this.#from <= this.#journal.next) return;
-    this.#from = this.#journal.next;
+    if (this.#from <= this.#catalog.next) return;
+    this.#from = this.#catalog.next;
     this.#fromRow.put({ number: this.#from });
   }
 
   /** Call it after each append to the journal. */
   follow(topicNumber: number, terms: IndexTerms): void {
-    const { next } = this.#journal;
+    const { next } = this.#catalog;
     if (next <= this.#from) return;
     const tail = this.#tailBefore(next - 1);
     this.#add(tail, next - 1, topicNumber, terms);
@@ -81,7 +81,7 @@ export class HashIndex {
 
   /** Live messages that have a term with the hash, newest first. Other terms can have it too. */
   *numbersOf(hash: number): Generator<number> {
-    const { next } = this.#journal;
+    const { next } = this.#catalog;
     if (next <= this.#from) return;
     const shape = this.#shape;
     const { view, length } = this.#tailBefore(next);
@@ -95,7 +95,7 @@ export class HashIndex {
 
   /** Removes a bounded number of rows whose messages are all before the start of the log. */
   trim(): void {
-    const { first } = this.#journal;
+    const { first } = this.#catalog;
     const deadBlocks = Math.floor(first / this.#blockSize);
     if (deadBlocks === this.#trimmedBlocks) return;
     const keys: string[] = [];
@@ -113,7 +113,7 @@ export class HashIndex {
 
   /** Number of the first message that a lookup may return. */
   get #floor(): number {
-    return Math.max(this.#from, this.#journal.first);
+    return Math.max(this.#from, this.#catalog.first);
   }
 
   #tailBefore(end: number): ByteBuilder {
@@ -125,7 +125,7 @@ export class HashIndex {
       number < end;
       number++
     ) {
-      this.#add(this.#tail, number, this.#journal.read(number, terms).topicNumber, terms);
+      this.#add(this.#tail, number, this.#catalog.read(number, terms).topicNumber, terms);
     }
     return this.#tail;
   }

@@ -35,11 +35,11 @@ export class KeyIndex {
   readonly #overlay: Overlay;
   readonly #rows: RowWriter;
   readonly #key = new ByteBuilder();
-  readonly #journal: MessageCatalog;
+  readonly #catalog: MessageCatalog;
   readonly #hashes: HashIndex;
 
-  constructor(overlay: Overlay, rows: RowWriter, journal: MessageCatalog, hashes: HashIndex) {
-    this.#journal = journal;
+  constructor(overlay: Overlay, rows: RowWriter, catalog: MessageCatalog, hashes: HashIndex) {
+    this.#catalog = catalog;
     this.#hashes = hashes;
     this.#overlay = overlay;
     this.#rows = rows;
@@ -64,7 +64,7 @@ export class KeyIndex {
   ): void {
     const { view, length } = terms.encoded;
     const { physicalOffset } = outcome;
-    const isHashed = this.#journal.next > this.#hashes.from;
+    const isHashed = this.#catalog.next > this.#hashes.from;
     for (let at = terms.idSizeBytes; at < length; at += termSizeBytesAt(view, at)) {
       if (!isHashed || !terms.isHashed(at)) this.#addEntry(topicNumber, view, at, physicalOffset);
     }
@@ -159,7 +159,7 @@ export class KeyIndex {
     let collisionCount = 0;
     for (const number of this.#hashes.numbersOf(termHash(topicNumber, term.view, 0, term.length))) {
       if (found.size >= countMax || collisionCount > HASH_COLLISIONS_MAX) break;
-      const unit = this.#journal.read(number, terms);
+      const unit = this.#catalog.read(number, terms);
       if (unit.topicNumber === topicNumber && terms.has(term)) found.add(unit.physicalOffset);
       else collisionCount++;
     }

@@ -228,7 +228,7 @@ export class MessageCatalog {
 
   #load(number: number): Chunk {
     const bytes = this.#overlay.get(journalChunkKey(number));
-    if (bytes === null) return this.#overlay.failOnLostRow(`chunk ${number} of the journal`);
+    if (bytes === null) return this.#overlay.failOnLostRow(`chunk ${number} of the catalog`);
     return { number, bytes, view: viewOf(bytes), unitAt: unitPlaces(bytes) };
   }
 }

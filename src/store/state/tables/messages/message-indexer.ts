@@ -60,7 +60,7 @@ export class MessageIndexer {
   readonly #queues: ConsumeQueues;
   readonly #keys: KeyIndex;
   readonly #hashes: HashIndex;
-  readonly #journal: MessageCatalog;
+  readonly #catalog: MessageCatalog;
   readonly #shortages: () => readonly QueueShortage[];
   readonly #wanted: { readonly next: number; readonly newestStoreTimestampMs: number };
 
@@ -77,11 +77,11 @@ export class MessageIndexer {
     this.#overlay = overlay;
     this.#topics = new TopicPlaces(overlay);
     this.#queues = new ConsumeQueues(overlay, this.#rows);
-    this.#journal = new MessageCatalog(overlay, this.#rows);
-    this.#hashes = new HashIndex(overlay, this.#rows, this.#journal);
-    this.#keys = new KeyIndex(overlay, this.#rows, this.#journal, this.#hashes);
+    this.#catalog = new MessageCatalog(overlay, this.#rows);
+    this.#hashes = new HashIndex(overlay, this.#rows, this.#catalog);
+    this.#keys = new KeyIndex(overlay, this.#rows, this.#catalog, this.#hashes);
     this.#shortages = this.#queues.rewind();
-    this.#wanted = this.#journal.rewind();
+    this.#wanted = this.#catalog.rewind();
   }
 
   add({ type, payload, payloadOffset }: CommittedEntry): void {
@@ -119,14 +119,14 @@ export class MessageIndexer {
     const place = { queueId: 0, queueOffset: QueueOffset(0), physicalOffset, storeTimestampMs };
     const noTerms = new IndexTerms();
     for (let i = 0; i < messageCount; i++) {
-      this.#journal.append(NO_TOPIC, place, noTerms);
+      this.#catalog.append(NO_TOPIC, place, noTerms);
       this.#hashes.follow(NO_TOPIC, noTerms);
     }
   }
 
   writeDirty(): void {
     this.#queues.writeDirty();
-    this.#journal.writeDirty();
+    this.#catalog.writeDirty();
   }
 
   /** @param nextOffset where the payload of the next entry lies, or would */
@@ -135,7 +135,7 @@ export class MessageIndexer {
     for (const { topicNumber, queueId, next, wanted } of this.#shortages()) {
       if (next < wanted) this.#fillQueue(topicNumber, queueId, next, wanted);
     }
-    const { next, newestStoreTimestampMs } = this.#journal;
+    const { next, newestStoreTimestampMs } = this.#catalog;
     refuseUnless(
       this.#shortages().length === 0 &&
         next === this.#wanted.next &&
@@ -144,8 +144,8 @@ export class MessageIndexer {
     );
     this.writeDirty();
     const trim = new RowTrim(this.#overlay, this.#rows, {
-      journal: this.#journal,
-      window: new DedupWindow(this.#overlay, this.#rows, this.#journal, DEDUP_WINDOW_BOUNDS),
+      catalog: this.#catalog,
+      window: new DedupWindow(this.#overlay, this.#rows, this.#catalog, DEDUP_WINDOW_BOUNDS),
       keys: this.#keys,
       queues: this.#queues,
     });
@@ -173,7 +173,7 @@ export class MessageIndexer {
     const found = this.#topics.find(topic, placedAt);
     refuseUnless(found !== null, 'a message of a topic that the snapshot does not know');
     const terms = this.#terms.read(bytes, view, message);
-    this.#journal.append(found.number, message, terms);
+    this.#catalog.append(found.number, message, terms);
     this.#hashes.follow(found.number, terms);
     if (!found.isLive) return;
     if (!message.isHeld) this.#addToQueue(found.number, message);

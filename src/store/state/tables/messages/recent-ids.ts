@@ -19,7 +19,7 @@ const NO_ID = -1;
 const NONE: readonly JournalHead[] = [];
 
 export class RecentIds {
-  readonly #journal: MessageCatalog;
+  readonly #catalog: MessageCatalog;
   readonly #window: DedupWindow;
   readonly #candidate = new IndexTerms();
   /** Number of the next message. */
@@ -32,13 +32,13 @@ export class RecentIds {
   /** By low bits of the hash: the low bits of the newest message's number, plus one; 0 for none. */
   #newest = new Int32Array(0);
 
-  constructor(journal: MessageCatalog, window: DedupWindow) {
-    this.#journal = journal;
+  constructor(catalog: MessageCatalog, window: DedupWindow) {
+    this.#catalog = catalog;
     this.#window = window;
-    this.#next = journal.next;
+    this.#next = catalog.next;
     this.#allocate(this.#next);
     for (let number = window.head; number < this.#next; number++) {
-      const { topicNumber } = journal.read(number, this.#candidate);
+      const { topicNumber } = catalog.read(number, this.#candidate);
       this.#ring[hashAt(number, this.#mask)] = hashOf(topicNumber, this.#candidate);
     }
     this.#link(this.#next);
@@ -69,7 +69,7 @@ export class RecentIds {
       // Indices in this file are masked. Bit operators keep the low bits of numbers above 2^32.
       back = this.#ring[hashAt(number, this.#mask) + 1]!;
       if (this.#ring[hashAt(number, this.#mask)] !== hash) continue;
-      const unit = this.#journal.read(number, this.#candidate);
+      const unit = this.#catalog.read(number, this.#candidate);
       if (unit.topicNumber !== topicNumber || !hasSameId(id, this.#candidate)) continue;
       if (unit.physicalOffset <= afterOffset) break;
       found ??= [];

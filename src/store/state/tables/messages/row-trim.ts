@@ -24,7 +24,7 @@ import {
 const ROW_SIZE_BYTES = 16;
 
 export interface TrimmedTables {
-  readonly journal: MessageCatalog;
+  readonly catalog: MessageCatalog;
   readonly window: DedupWindow;
   readonly keys: KeyIndex;
   readonly queues: ConsumeQueues;
@@ -55,29 +55,29 @@ export class RowTrim {
 
   /** @param messageCount of the entry that was applied */
   step(messageCount: number): void {
-    const { journal, window, keys } = this.#tables;
+    const { catalog, window, keys } = this.#tables;
     const countMax = TRIMMED_MESSAGES_PER_ENTRY + TRIMMED_MESSAGES_PER_MESSAGE * messageCount;
-    const idEnd = Math.min(window.head, journal.first, this.#idCursor + countMax);
-    const keyEnd = Math.min(journal.first, this.#keyCursor + countMax);
+    const idEnd = Math.min(window.head, catalog.first, this.#idCursor + countMax);
+    const keyEnd = Math.min(catalog.first, this.#keyCursor + countMax);
     if (idEnd === this.#idCursor && keyEnd === this.#keyCursor) return;
     const chunkBefore = this.#deadChunks;
     while (this.#idCursor < idEnd) {
       const isAlsoNextKey = this.#idCursor === this.#keyCursor && this.#keyCursor < keyEnd;
-      const unit = journal.read(this.#idCursor++, this.#terms);
+      const unit = catalog.read(this.#idCursor++, this.#terms);
       const stoodForId = keys.removeId(unit, this.#terms);
       if (isAlsoNextKey) this.#removeKeys(unit, stoodForId);
     }
     while (this.#keyCursor < keyEnd)
-      this.#removeKeys(journal.read(this.#keyCursor, this.#terms), false);
-    for (let number = chunkBefore; number < this.#deadChunks; number++) journal.deleteChunk(number);
+      this.#removeKeys(catalog.read(this.#keyCursor, this.#terms), false);
+    for (let number = chunkBefore; number < this.#deadChunks; number++) catalog.deleteChunk(number);
     this.#dirty = true;
   }
 
   /** Nothing dead is there: the tables were just made. */
   startClean(): void {
-    const { journal, window } = this.#tables;
-    this.#idCursor = Math.min(window.head, journal.first);
-    this.#keyCursor = journal.first;
+    const { catalog, window } = this.#tables;
+    this.#idCursor = Math.min(window.head, catalog.first);
+    this.#keyCursor = catalog.first;
     this.#dirty = this.#keyCursor > 0;
   }
 

@@ -13,17 +13,17 @@ const PENDING = Uint8Array.of(1);
 
 export class Purge {
   readonly #overlay: Overlay;
-  readonly #progress: ConsumerOffsetTable;
+  readonly #consumerOffsets: ConsumerOffsetTable;
   /** Of the tables in whose keys the number of a topic comes first. */
   readonly #letters: readonly string[];
   /** Topic numbers, first deleted first among those of one run; numbers only grow. */
   readonly #pending: number[];
 
-  constructor(overlay: Overlay, progress: ConsumerOffsetTable, tables: TableSet) {
+  constructor(overlay: Overlay, consumerOffsets: ConsumerOffsetTable, tables: TableSet) {
     const ofTopics = tables.all.filter(({ topicAt }) => topicAt === 'first');
     this.#letters = ofTopics.map(({ letter }) => letter);
     this.#overlay = overlay;
-    this.#progress = progress;
+    this.#consumerOffsets = consumerOffsets;
     this.#pending = [...overlay.range(TABLE.purge, prefixEnd(TABLE.purge))].map(({ key }) =>
       readU32Key(key, TOPIC_NUMBER_AT),
     );
@@ -60,7 +60,7 @@ export class Purge {
         keys.push(key);
       }
       for (const key of keys) {
-        if (table === TABLE.progress) this.#progress.forget(key);
+        if (table === TABLE.progress) this.#consumerOffsets.forget(key);
         else this.#overlay.delete(key);
       }
       count += keys.length;

@@ -31,7 +31,7 @@ export const topicPurge = defineCommand(topicPurgeFormat, {
     return {
       kind: 'topicPurged',
       messageCount: queues.reduce((sum, queue) => sum + queue.messageCount, 0),
-      deliveryCount: tables.progress.advanceMin(topic.number, queues),
+      deliveryCount: tables.consumerOffsets.advanceMin(topic.number, queues),
     };
   },
   digest: (words, { messageCount, deliveryCount }) => {

@@ -1,0 +1,102 @@
+/**
+ * Every node asks the other members for their clocks and tells its LeaderTime. It asks for their health, which every
+ * release answers. Clocks never enter consensus.
+ */
+import { PhysicalOffset } from '../../../../base/units.ts';
+import type { Timer } from '../../../../io/clock.ts';
+import type { MemberHealth } from '../../../../protocol/admin/admin-report.ts';
+import { CLOCKS } from '../../../common/limits.ts';
+import type { LeaderTime } from '../../leader/leader-time.ts';
+import type { OriginMs } from '../../leader/steady-clock.ts';
+import { HEALTH_ASK_MS_MAX } from '../limits.ts';
+import { type SurveyOptions, surveyMembers } from '../view/survey.ts';
+
+const PAST_THE_LOG = PhysicalOffset(Number.MAX_SAFE_INTEGER);
+
+export interface ClockKeeperOptions extends SurveyOptions {
+  readonly time: LeaderTime;
+  /** The wall clock is no longer gone by, because it is so far ahead; 0: it is again. */
+  readonly onClockOff: (aheadMs: number) => void;
+}
+
+export class ClockKeeper {
+  readonly #options: ClockKeeperOptions;
+  #timer: Timer | null = null;
+  #giveUpTimer: Timer | null = null;
+  #comparedAtMs = Number.NEGATIVE_INFINITY;
+  #isAsking = false;
+  #isOff = false;
+
+  constructor(options: ClockKeeperOptions) {
+    this.#options = options;
+    const { replica, time } = options;
+    time.waitForPeers();
+    replica.onLeadership((leadership) => {
+      if (leadership !== null && this.#timer !== null) this.#onLeading();
+    });
+    this.#look();
+    if (replica.leadership() !== null) this.#onLeading();
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+    this.#timer = null;
+    this.#giveUpTimer?.cancel();
+    this.#options.time.stopWaiting();
+  }
+
+  #onLeading(): void {
+    const { clock, time } = this.#options;
+    this.#compare();
+    if (time.isKnown) return;
+    // A group that serves by an unconfirmed clock is better than one that does not serve.
+    this.#giveUpTimer ??= clock.setTimer(CLOCKS.firstComparisonMsMax, () => time.stopWaiting());
+  }
+
+  #look(): void {
+    const { clock, onClockOff, time } = this.#options;
+    this.#timer = clock.setTimer(CLOCKS.lookPeriodMs, () => this.#look());
+    const aheadMs = time.wallAheadMs();
+    const isOff = aheadMs !== 0;
+    if (isOff !== this.#isOff) onClockOff(aheadMs);
+    this.#isOff = isOff;
+    if (isOff || clock.monotonicMs() - this.#comparedAtMs >= CLOCKS.comparePeriodMs) {
+      this.#compare();
+    }
+  }
+
+  #compare(): void {
+    if (this.#isAsking) return;
+    this.#isAsking = true;
+    // It rejects for bugs only, which end the process.
+    void this.#askPeers().then((peers) => {
+      this.#isAsking = false;
+      if (this.#timer === null) return;
+      const { clock, replica, time } = this.#options;
+      const { voters } = replica.status().membership.membership;
+      // A minority must not overrule what a majority said before.
+      if (2 * (peers.length + 1) <= voters.length) return;
+      this.#comparedAtMs = clock.monotonicMs();
+      time.compare(peers, replica.state.storeTimeFrom(PAST_THE_LOG) ?? 0);
+    });
+  }
+
+  async #askPeers(): Promise<readonly OriginMs[]> {
+    const { clock, replica } = this.#options;
+    const reachable = replica.status().peers.filter(({ isReachable }) => isReachable);
+    // Skews are measured against the monotonic clock, since the wall clock may jump meanwhile.
+    const monotonicMs = () => clock.monotonicMs();
+    const ruler = { monotonicMs, wallMs: monotonicMs, setTimer: clock.setTimer.bind(clock) };
+    const answers = await surveyMembers({ ...this.#options, clock: ruler }, (asked) =>
+      reachable.some(({ nodeId }) => nodeId === asked),
+    );
+    return [...answers.values()].flatMap((answer) => originOf(answer) ?? []);
+  }
+}
+
+/** null: no answer, or one so late that nobody knows when the clock was read. */
+function originOf({ health, clockSkewMs, roundTripMs }: MemberHealth): OriginMs | null {
+  if (health === null || clockSkewMs === null || (roundTripMs ?? 0) > HEALTH_ASK_MS_MAX)
+    return null;
+  return clockSkewMs + (health.steadyMs ?? health.wallMs) - health.wallMs;
+}

@@ -1,0 +1,78 @@
+/** How this node sees itself and its group; needs no leader. */
+
+import { pausedText } from '../../../../protocol/admin/pause.ts';
+import type { SecurityReport } from '../../../../protocol/requests/security.ts';
+import type { NameConflict } from '../../../../protocol/requests/status.ts';
+import type { Replica } from '../../../../replica/replica.ts';
+import { HOLD_KIND } from '../../../../store/state/tables/holds/hold-table.ts';
+import type { HoldsView } from '../../../../store/state/tables/holds/holds-view.ts';
+import type {
+  CertificateReport,
+  CheckpointReport,
+  NodeReport,
+  RoomReport,
+  ScrubReport,
+} from '../../../common/broker-api.ts';
+
+/** What this node knows of its own integrity. */
+export interface IntegrityReport {
+  /** null: scrubbing is switched off. */
+  readonly scrub: ScrubReport | null;
+  readonly checkpoints: CheckpointReport;
+  /** Default: TLS is switched off. */
+  readonly certificate?: CertificateReport | null;
+  /** As in NodeReport. */
+  readonly exposure?: string | undefined;
+  readonly security?: SecurityReport;
+  readonly nameConflict?: NameConflict | undefined;
+}
+
+/** Without a decision; of these, for an operator. */
+export function transactionCounts({
+  state,
+}: {
+  readonly state: { readonly holds: Pick<HoldsView, 'total'> };
+}) {
+  const parkedCount = state.holds.total(HOLD_KIND.parked);
+  return { openCount: parkedCount + state.holds.total(HOLD_KIND.transaction), parkedCount };
+}
+
+export function nodeReport(
+  replica: Replica,
+  room: RoomReport | null,
+  { scrub, checkpoints, certificate = null, exposure, security, nameConflict }: IntegrityReport,
+): NodeReport {
+  const { peers, firstIndex, keptBytes, install, ...own } = replica.status();
+  const { paused } = replica.state.admin;
+  const { diskStats } = replica.log;
+  return {
+    ...own,
+    serving: replica.leadership() !== null,
+    peers: peers.map(({ nodeId, connected, addresses, matchIndex, lagBytes }) => ({
+      nodeId,
+      connected,
+      raftAddress: addresses?.raft ?? null,
+      grpcAddress: addresses?.grpc ?? null,
+      httpAddress: addresses?.http ?? null,
+      matchIndex,
+      lagBytes,
+    })),
+    disk: {
+      syncCount: diskStats.syncCount,
+      writtenBytes: diskStats.writtenBytes,
+      oldestPendingMs: diskStats.oldestPendingMs(),
+      syncMsP50: diskStats.syncMsAt(0.5),
+      syncMsP99: diskStats.syncMsAt(0.99),
+      room,
+    },
+    log: { firstIndex, keptBytes, install },
+    scrub,
+    checkpoints,
+    certificate,
+    transactions: transactionCounts(replica),
+    ...(nameConflict !== undefined && { nameConflict }),
+    ...(paused.length > 0 && { paused: pausedText(paused) }),
+    ...(exposure !== undefined && { exposure }),
+    ...(security !== undefined && { security }),
+  };
+}

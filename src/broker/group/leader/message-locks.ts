@@ -1,0 +1,77 @@
+/**
+ * One decision at a time about one message of one group. The log orders decisions anyway and apply
+ * refuses outdated ones; but a dead letter carries a copy that apply cannot take back, so it must not
+ * race an acknowledgement or a redelivery.
+ *
+ * There is no deadlock: the holder of a message lock may wait for the turn lock of the group (pull-turns.ts), and the holder of
+ * a turn lock waits for no other lock.
+ */
+
+import { assert } from '../../../base/assert.ts';
+import type { PhysicalOffset } from '../../../base/units.ts';
+
+export type ReleaseLock = () => void;
+
+/** @returns the name under which the message is locked */
+export function messageKey(
+  group: string,
+  topic: string,
+  queueId: number,
+  queueOffset: number,
+): string {
+  // Names have no blanks.
+  return `${group} ${topic} ${queueId} ${queueOffset}`;
+}
+
+export class MessageLocks {
+  readonly #waitingByKey = new Map<string, (() => void)[]>();
+
+  tryLock(key: string): ReleaseLock | null {
+    if (this.#waitingByKey.has(key)) return null;
+    this.#waitingByKey.set(key, []);
+    return this.#releaseOf(key);
+  }
+
+  isLocked(key: string): boolean {
+    return this.#waitingByKey.has(key);
+  }
+
+  async lock(key: string): Promise<ReleaseLock> {
+    const waiting = this.#waitingByKey.get(key);
+    if (waiting === undefined) this.#waitingByKey.set(key, []);
+    else await new Promise<void>((resolve) => waiting.push(resolve));
+    return this.#releaseOf(key);
+  }
+
+  async withLock<T>(key: string, act: () => Promise<T>): Promise<T> {
+    const release = await this.lock(key);
+    try {
+      return await act();
+    } finally {
+      release();
+    }
+  }
+
+  #releaseOf(key: string): ReleaseLock {
+    let held = true;
+    return () => {
+      assert(held, 'a lock is released once');
+      held = false;
+      const next = this.#waitingByKey.get(key)?.shift();
+      if (next === undefined) this.#waitingByKey.delete(key);
+      else next();
+    };
+  }
+}
+
+/** One decision at a time about one held message (consume/message-locks.ts). */
+export function holdKey({
+  topic,
+  holdId,
+}: {
+  readonly topic: string;
+  readonly holdId: PhysicalOffset;
+}): string {
+  // Locks of deliveries begin with the name of a group, and have two blanks more.
+  return `${topic} ${holdId}`;
+}

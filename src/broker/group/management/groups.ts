@@ -1,0 +1,229 @@
+/** Consumer groups by command: put, change, delete and describe. */
+
+import { assert } from '../../../base/assert.ts';
+import type { GroupConfig } from '../../../store/state/derived-state.ts';
+import type { Command } from '../../../store/state/tables/commands.ts';
+import { exclusiveGroups } from '../../../store/state/tables/lite/lite-choices.ts';
+import {
+  BrokerError,
+  type GroupChangeRequest,
+  type GroupDeleteRequest,
+  type GroupDescription,
+} from '../../common/broker-api.ts';
+import { CONSUME_LIMITS, DEFAULT_MAX_ATTEMPTS, METADATA_LIMITS } from '../../common/limits.ts';
+import {
+  checkGroupName,
+  checkTopicName,
+  deadLetterTopicOf,
+  retryTopicOf,
+} from '../../common/names.ts';
+import { forEachInSlices } from '../../common/slices.ts';
+import type { GroupContext } from '../context.ts';
+import { commandRecord } from '../leader/proposer.ts';
+import { describeGroup, describeQueues } from '../metadata/group-description.ts';
+import { topicsConsumedBy } from '../metadata/group-topics.ts';
+import { groupNotFound } from '../metadata/metadata.ts';
+import type { Topics } from './topics.ts';
+
+export class Groups {
+  readonly #context: GroupContext;
+
+  constructor(context: GroupContext) {
+    this.#context = context;
+  }
+
+  /** @returns whether it is new */
+  async put(group: string, maxAttempts: number): Promise<boolean> {
+    const { proposer, metadata, gate } = this.#context;
+    checkGroupName(group);
+    checkMaxAttempts(maxAttempts);
+    gate.requireRoom();
+    return metadata.putGroup(proposer.requireTerm(), group, maxAttempts);
+  }
+
+  /**
+   * All of it or nothing.
+   * @returns whether the group is new
+   */
+  async change(change: GroupChangeRequest): Promise<boolean> {
+    const { group } = change;
+    checkChange(change);
+    // Two changes of one group at once: the second one keeps what the first one has set.
+    return this.#context.locks.withLock(group, async () => {
+      const { gate, proposer, state } = this.#context;
+      const term = proposer.requireTerm();
+      const before = state.group(group);
+      if (before === null && !change.mayCreate) throw groupNotFound(group);
+      const commands = this.#commandsFor(change, before);
+      if (commands.length > 0) {
+        gate.requireRoom();
+        await proposer.propose(term, commands.map(commandRecord));
+      }
+      return before === null;
+    });
+  }
+
+  /**
+   * The group itself goes last: whoever is interrupted asks again.
+   * @returns whether it existed
+   */
+  async delete(
+    { group, withOffsets, withTopics }: GroupDeleteRequest,
+    topics: Pick<Topics, 'delete'>,
+  ): Promise<boolean> {
+    checkGroupName(group);
+    return this.#context.locks.withLock(group, async () => {
+      this.#requireNoConsumer(group);
+      if (withTopics) for (const topic of this.#ownTopics(group)) await topics.delete(topic);
+      const { proposer, state } = this.#context;
+      const isNothingLeft = !withOffsets || state.topicsOf(group).length === 0;
+      if (state.group(group) === null && isNothingLeft) return false;
+      const command = { kind: 'groupDelete', group, withOffsets } as const;
+      const result = await proposer.proposeCommand(proposer.requireTerm(), command);
+      assert(result.kind === 'groupDeleted', 'a deletion has its own result');
+      return result.existed;
+    });
+  }
+
+  /** They would go on, make the group anew and consume everything again. */
+  #requireNoConsumer(group: string): void {
+    const clientIds = this.#context.consumersOf(group);
+    const [first] = clientIds;
+    if (first === undefined) return;
+    const others = clientIds.length === 1 ? '' : ` and ${clientIds.length - 1} more`;
+    throw new BrokerError(
+      'forbidden',
+      `Consumer group "${group}" has consumers: ${first}${others}. Stop them, then delete it.`,
+    );
+  }
+
+  #ownTopics(group: string): readonly string[] {
+    const letters = deadLetterTopicOf({ group, deadLetterTopic: null });
+    const isShared = this.#context.state
+      .groups()
+      .some((other) => other.group !== group && deadLetterTopicOf(other) === letters);
+    return [retryTopicOf(group), ...(isShared ? [] : [letters])];
+  }
+
+  #commandsFor(change: GroupChangeRequest, before: GroupConfig | null): readonly Command[] {
+    const { group, maxAttempts = before?.maxAttempts ?? DEFAULT_MAX_ATTEMPTS } = change;
+    const put = this.#context.metadata.groupPut(group, maxAttempts);
+    const had = {
+      firstDelayMs: before?.retry?.firstMs ?? 0,
+      lastDelayMs: before?.retry?.lastMs ?? 0,
+      deadLetterTopic: before?.deadLetterTopic ?? '',
+    };
+    const own = deadLetterTopicOf({ group, deadLetterTopic: null });
+    const wanted = change.deadLetterTopic ?? had.deadLetterTopic;
+    const deadLetterTopic = wanted === own ? '' : wanted;
+    if (deadLetterTopic !== '') this.#checkDeadLetterTopic(group, deadLetterTopic);
+    const { firstDelayMs = had.firstDelayMs, lastDelayMs = had.lastDelayMs } = change;
+    const isSame =
+      deadLetterTopic === had.deadLetterTopic &&
+      firstDelayMs === had.firstDelayMs &&
+      lastDelayMs === had.lastDelayMs;
+    const commands: Command[] = put === null ? [] : [put];
+    const { isExclusive = this.#isExclusive(group) } = change;
+    if (isExclusive !== this.#isExclusive(group)) {
+      commands.push({ kind: 'groupExclusivePut', group, isExclusive });
+    }
+    if (isSame) return commands;
+    const delays = { firstDelayMs, lastDelayMs };
+    return [...commands, { kind: 'groupPolicyPut', group, ...delays, deadLetterTopic }];
+  }
+
+  #isExclusive(group: string): boolean {
+    return this.#context.state.rows(exclusiveGroups).get({ group }) !== null;
+  }
+
+  #checkDeadLetterTopic(group: string, topic: string): void {
+    checkTopicName(topic);
+    if (!topicsConsumedBy(this.#context.state, group).includes(topic)) return;
+    throw new BrokerError(
+      'badRequest',
+      `Group "${group}" consumes topic "${topic}": its dead letters would come back to it. Choose another topic for them.`,
+    );
+  }
+
+  /** @throws BrokerError groupNotFound, illegalGroup */
+  async describe(group: string): Promise<GroupDescription> {
+    checkGroupName(group);
+    const { clock, state } = this.#context;
+    const config = state.group(group);
+    if (config === null) throw groupNotFound(group);
+    const queues: GroupDescription['queues'][] = [];
+    await forEachInSlices(clock, topicsConsumedBy(state, group), (topic) => {
+      queues.push(describeQueues(state, config, topic));
+    });
+    return { ...describeGroup(state, config), queues: queues.flat() };
+  }
+
+  /** By name, without their queues. */
+  async list(): Promise<readonly GroupDescription[]> {
+    const { clock, state } = this.#context;
+    const groups: GroupDescription[] = [];
+    await forEachInSlices(clock, state.groups(), (config) => {
+      groups.push(describeGroup(state, config));
+    });
+    return groups;
+  }
+
+  /** The group as {@link change} would leave it, after the same checks. */
+  preview(change: GroupChangeRequest): {
+    readonly created: boolean;
+    readonly group: GroupDescription;
+  } {
+    checkChange(change);
+    const { clock, state } = this.#context;
+    const { group, isExclusive = this.#isExclusive(group) } = change;
+    const before = state.group(group);
+    if (before === null && !change.mayCreate) throw groupNotFound(group);
+    const policy = this.#commandsFor(change, before).find((each) => each.kind === 'groupPolicyPut');
+    const config: GroupConfig = {
+      group,
+      fifo: false,
+      createdAtMs: clock.wallMs(),
+      retry: null,
+      deadLetterTopic: null,
+      ...before,
+      maxAttempts: change.maxAttempts ?? before?.maxAttempts ?? DEFAULT_MAX_ATTEMPTS,
+      ...(policy !== undefined && {
+        retry:
+          policy.firstDelayMs === 0
+            ? null
+            : { firstMs: policy.firstDelayMs, lastMs: policy.lastDelayMs },
+        deadLetterTopic: policy.deadLetterTopic || null,
+      }),
+    };
+    return { created: before === null, group: { ...describeGroup(state, config), isExclusive } };
+  }
+}
+
+function checkChange(change: GroupChangeRequest): void {
+  checkGroupName(change.group);
+  if (change.maxAttempts !== undefined) checkMaxAttempts(change.maxAttempts);
+  checkDelays(change.firstDelayMs ?? 0, change.lastDelayMs ?? 0);
+}
+
+function checkMaxAttempts(maxAttempts: number): void {
+  const { maxAttemptsMax } = METADATA_LIMITS;
+  if (Number.isSafeInteger(maxAttempts) && maxAttempts >= 1 && maxAttempts <= maxAttemptsMax) {
+    return;
+  }
+  throw new BrokerError(
+    'badRequest',
+    `The most attempts is given as ${maxAttempts}, from 1 to ${maxAttemptsMax} are allowed.`,
+  );
+}
+
+/** 0 and 0: RocketMQ's own. */
+function checkDelays(firstMs: number, lastMs: number): void {
+  if (firstMs === 0 && lastMs === 0) return;
+  const { retryDelayMsMin } = METADATA_LIMITS;
+  const { invisibleMsMax } = CONSUME_LIMITS;
+  if (firstMs >= retryDelayMsMin && firstMs <= lastMs && lastMs <= invisibleMsMax) return;
+  throw new BrokerError(
+    'badRequest',
+    `The delays go from ${firstMs} to ${lastMs} ms. They may grow, from ${retryDelayMsMin} ms on and to ${invisibleMsMax} ms at most.`,
+  );
+}

@@ -1,0 +1,291 @@
+/** Topics by command: put, delete, describe, list. */
+
+import { assert } from '../../../base/assert.ts';
+import { QueueOffset } from '../../../base/units.ts';
+import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
+import type { Command } from '../../../store/state/tables/commands.ts';
+import { FORMER_QUEUES_LEVEL } from '../../../store/state/tables/consumers/former-queues.ts';
+import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
+import { liteExpiries } from '../../../store/state/tables/lite/lite-choices.ts';
+import { maxRetentions } from '../../../store/state/tables/topics/topic-start.ts';
+import {
+  BrokerError,
+  type TopicChangeRequest,
+  type TopicDescription,
+} from '../../common/broker-api.ts';
+import { DEFAULT_QUEUE_COUNT, LITE_LIMITS, METADATA_LIMITS } from '../../common/limits.ts';
+import { checkTopicName, liteHomeOf } from '../../common/names.ts';
+import type { GroupContext } from '../context.ts';
+import { commandRecord } from '../leader/proposer.ts';
+import { PERMISSION, topicNotFound } from '../metadata/metadata.ts';
+import { acceptedTypes, chosenTypes, isClassicExempt } from '../produce/message-type.ts';
+
+export class Topics {
+  readonly #context: GroupContext;
+
+  constructor(context: GroupContext) {
+    this.#context = context;
+  }
+
+  /** @returns whether it is new */
+  async put(topic: string, queueCount: number): Promise<boolean> {
+    const { proposer, metadata, gate } = this.#context;
+    checkTopicName(topic);
+    this.#checkQueueCount(topic, queueCount);
+    gate.requireRoom();
+    return this.#serialized(topic, () =>
+      metadata.putTopic(proposer.requireTerm(), topic, queueCount),
+    );
+  }
+
+  /**
+   * All of it or nothing.
+   * @returns whether the topic is new
+   */
+  change(change: TopicChangeRequest): Promise<boolean> {
+    const { state, proposer, gate, refusePolls, wakePulls } = this.#context;
+    const { topic, permission } = change;
+    checkTopicName(topic);
+    return this.#serialized(topic, async () => {
+      const before = state.topic(topic);
+      if (before === null && !change.mayCreate) throw topicNotFound(topic);
+      const commands = this.#commandsFor(change, before);
+      if (commands.length === 0) return false;
+      gate.requireRoom();
+      await proposer.propose(proposer.requireTerm(), commands.map(commandRecord));
+      if (permission !== undefined && (permission & PERMISSION.read) === 0) {
+        refusePolls(topic);
+        wakePulls(topic);
+      }
+      return before === null;
+    });
+  }
+
+  /** The topic with the settings that the change would give it. @throws BrokerError as `change` does */
+  preview(change: TopicChangeRequest): TopicDescription {
+    checkTopicName(change.topic);
+    // Before the topic is required, so that the settings of a new one are validated too.
+    const commands = this.#commandsFor(change, this.#context.state.topic(change.topic));
+    const {
+      liteExpiryMs: expiryNowMs,
+      maxRetentionMs: maxNowMs,
+      isClassicExempt: isExemptNow = false,
+      ...now
+    } = this.describe(change.topic);
+    const { permission = now.permission, minRetentionMs = now.minRetentionMs } = change;
+    const { liteExpiryMs = expiryNowMs ?? 0, maxRetentionMs = maxNowMs ?? 0 } = change;
+    const chosen =
+      change.messageTypes.length === 0 ? now.messageTypes : chosenTypes(change.messageTypes);
+    return {
+      ...now,
+      permission,
+      minRetentionMs,
+      queueCount: commands.find((each) => each.kind === 'topicPut')?.queueCount ?? now.queueCount,
+      messageTypes: acceptedTypes({ messageTypes: chosen }),
+      ...(isExemptNow && change.messageTypes.length === 0 && { isClassicExempt: true }),
+      ...(liteExpiryMs > 0 && { liteExpiryMs }),
+      ...(maxRetentionMs > 0 && { maxRetentionMs }),
+    };
+  }
+
+  /** `topicPut` carries the permission along, and the retentions bound each other: a change must see the one before it. */
+  #serialized<T>(topic: string, change: () => Promise<T>): Promise<T> {
+    // All other lock names contain a blank.
+    return this.#context.locks.withLock(topic, change);
+  }
+
+  /** Each sets one thing, so that changes made at the same time keep each other's. */
+  #commandsFor(change: TopicChangeRequest, before: TopicConfig | null): readonly Command[] {
+    const { topic, minRetentionMs, messageTypes } = change;
+    if (change.queueCount !== undefined) this.#checkQueueCount(topic, change.queueCount);
+    const queueCount =
+      change.queueCount === undefined
+        ? (before?.queueCount ?? DEFAULT_QUEUE_COUNT)
+        : change.queueCount + (before?.priorityQueues.length ?? 0);
+    if (change.permission !== undefined) checkPermission(change.permission);
+    const put = this.#context.metadata.topicPut(topic, queueCount, change.permission);
+    const commands = put === null ? [] : [put];
+    if (minRetentionMs !== undefined && minRetentionMs !== (before?.minRetentionMs ?? 0)) {
+      commands.push({ kind: 'topicRetentionPut', topic, minRetentionMs });
+    }
+    const maxBeforeMs = maxRetentionOf(this.#context.state, topic) ?? 0;
+    const { maxRetentionMs = maxBeforeMs } = change;
+    checkRetention(minRetentionMs ?? before?.minRetentionMs ?? 0, maxRetentionMs);
+    if (maxRetentionMs !== maxBeforeMs) {
+      commands.push({ kind: 'topicMaxRetentionPut', topic, maxRetentionMs });
+    }
+    const { liteExpiryMs: expiryMs } = change;
+    if (expiryMs !== undefined && expiryMs !== (liteExpiryOf(this.#context.state, topic) ?? 0)) {
+      checkLiteExpiry(expiryMs);
+      commands.push({ kind: 'topicExpiryPut', topic, expiryMs });
+    }
+    if (messageTypes.length === 0) return commands;
+    const chosen = chosenTypes(messageTypes);
+    const isSame = chosen.join() === (before?.messageTypes ?? []).join();
+    const types: Command = { kind: 'topicTypesPut', topic, messageTypes: chosen };
+    if (change.isClassicExempt === true && chosen.length > 0) {
+      // A tool that sends back what it has read does not loosen the operator's choice.
+      if (!isSame) commands.push({ ...types, isClassicExempt: true });
+    } else if (!isSame || isClassicExempt(this.#context.state, topic)) commands.push(types);
+    return commands;
+  }
+
+  #checkQueueCount(topic: string, queueCount: number): void {
+    const countMax = METADATA_LIMITS.queueCountMax;
+    if (!Number.isSafeInteger(queueCount) || queueCount < 1 || queueCount > countMax) {
+      throw new BrokerError(
+        'badRequest',
+        `The queue count is ${queueCount}, from 1 to ${countMax} are allowed. More throughput comes from more broker groups.`,
+      );
+    }
+    const known = this.#context.state.topic(topic);
+    // The requested queue count does not include the queues for priorities.
+    const before = known === null ? 0 : known.queueCount - known.priorityQueues.length;
+    if (queueCount < before) {
+      throw new BrokerError(
+        'badRequest',
+        `Topic "${topic}" has ${before} queues; ${queueCount} would lose what lies in the others. Ask for ${before} or more.`,
+      );
+    }
+  }
+
+  /** @throws BrokerError topicNotFound */
+  async setMinRetention(topic: string, minRetentionMs: number): Promise<TopicDescription> {
+    const { state, proposer } = this.#context;
+    checkTopicName(topic);
+    await this.#serialized(topic, async () => {
+      const known = state.topic(topic);
+      if (known === null) throw topicNotFound(topic);
+      if (known.minRetentionMs === minRetentionMs) return;
+      checkRetention(minRetentionMs, maxRetentionOf(state, topic) ?? 0);
+      const command = { kind: 'topicRetentionPut', topic, minRetentionMs } as const;
+      await proposer.proposeCommand(proposer.requireTerm(), command);
+    });
+    return this.describe(topic);
+  }
+
+  /** With its lite topics. @returns whether it existed */
+  async delete(topic: string): Promise<boolean> {
+    const { state, proposer, appender, wakePulls } = this.#context;
+    if (state.topic(liteHomeOf(topic)) !== null) await this.delete(liteHomeOf(topic));
+    if (state.topic(topic) === null) return false;
+    return appender.exclusively(topic, async () => {
+      const keeps = state.featureLevel >= FORMER_QUEUES_LEVEL && { keepsFormerQueues: true };
+      const command = { kind: 'topicDelete', topic, ...keeps } as const;
+      const result = await proposer.proposeCommand(proposer.requireTerm(), command);
+      assert(result.kind === 'topicDeleted', 'a deletion has its own result');
+      wakePulls(topic);
+      return result.existed;
+    });
+  }
+
+  /** @throws BrokerError topicNotFound, illegalTopic */
+  describe(topic: string): TopicDescription {
+    checkTopicName(topic);
+    const config = this.#context.state.topic(topic);
+    if (config === null) throw topicNotFound(topic);
+    const { clock, counters, state } = this.#context;
+    const { stored, delivered } = counters.traffic.lastMinuteOf(topic, clock.monotonicMs());
+    return {
+      ...describeTopic(state, config),
+      sizeBytes: estimatedSizeBytes(state, config),
+      storedPerMinute: stored.messageCount,
+      storedBytesPerMinute: stored.sizeBytes,
+      deliveredPerMinute: delivered.messageCount,
+      deliveredBytesPerMinute: delivered.sizeBytes,
+    };
+  }
+
+  /** Read in slices: messages do not wait for thousands of topics. */
+  async list(): Promise<readonly TopicDescription[]> {
+    const { clock, state } = this.#context;
+    const topics: TopicDescription[] = [];
+    let sliceAtMs = clock.monotonicMs();
+    for (const { topic } of state.topics()) {
+      // In a pause it may have been changed or deleted.
+      const config = state.topic(topic);
+      if (config !== null) topics.push(describeTopic(state, config));
+      if (clock.monotonicMs() - sliceAtMs < METADATA_LIMITS.sliceMsMax) continue;
+      await new Promise<void>((resolve) => void clock.setTimer(0, resolve));
+      sliceAtMs = clock.monotonicMs();
+    }
+    return topics;
+  }
+}
+
+/** From messages at even distances in each queue; exact for short queues. */
+function estimatedSizeBytes(state: DerivedState, { queueCount, topic }: TopicConfig): number {
+  let sizeBytes = 0;
+  const perQueueMax = Math.ceil(METADATA_LIMITS.sizeSamplesMax / queueCount);
+  for (let queueId = 0; queueId < queueCount; queueId++) {
+    const { min, next } = state.queueRange(topic, queueId);
+    const step = Math.max(1, (next - min) / perQueueMax);
+    let [count, sampleBytes] = [0, 0];
+    for (let at: number = min; at < next; at += step) {
+      const offset = QueueOffset(Math.floor(at));
+      sampleBytes += state.queueUnit(topic, queueId, offset)?.sizeBytes ?? 0;
+      count++;
+    }
+    if (count > 0) sizeBytes += (sampleBytes / count) * (next - min);
+  }
+  return Math.round(sizeBytes);
+}
+
+export function describeTopic(state: DerivedState, config: TopicConfig): TopicDescription {
+  const queues = Array.from({ length: config.queueCount }, (_, queueId) => {
+    const { min, next } = state.queueRange(config.topic, queueId);
+    const priority = config.priorityQueues.find((each) => each.queueId === queueId)?.priority;
+    const offsets = { minOffset: min, nextOffset: next };
+    return { queueId, ...offsets, ...(priority !== undefined && { priority }) };
+  });
+  const delayedCount = state.holds.count(config.topic, HOLD_KIND.delivery);
+  const nextDeliveryAtMs = state.holds.nextDueMs(config.topic, HOLD_KIND.delivery);
+  const waiting = nextDeliveryAtMs === null ? {} : { delayedCount, nextDeliveryAtMs };
+  const liteExpiryMs = liteExpiryOf(state, config.topic);
+  const maxRetentionMs = maxRetentionOf(state, config.topic);
+  const expiry = {
+    ...(liteExpiryMs !== undefined && { liteExpiryMs }),
+    ...(maxRetentionMs !== undefined && { maxRetentionMs }),
+  };
+  const hasOrder =
+    state.orderedQueueCount(config.topic) !== null ||
+    state.topic(liteHomeOf(config.topic)) !== null;
+  const more = { ...waiting, ...expiry, ...(hasOrder && { hasOrder }) };
+  const isExempt = config.messageTypes.length > 0 && isClassicExempt(state, config.topic);
+  const types = { messageTypes: acceptedTypes(config), ...(isExempt && { isClassicExempt: true }) };
+  return { ...config, ...types, queues, ...more };
+}
+
+function maxRetentionOf(state: DerivedState, topic: string): number | undefined {
+  return state.rows(maxRetentions).get({ topicNumber: state.topicNumber(topic) })?.maxRetentionMs;
+}
+
+function checkRetention(minRetentionMs: number, maxRetentionMs: number): void {
+  if (maxRetentionMs === 0 || minRetentionMs <= maxRetentionMs) return;
+  throw new BrokerError(
+    'badRequest',
+    `The minimum retention (${minRetentionMs} ms) would exceed the maximum (${maxRetentionMs} ms). Change both together.`,
+  );
+}
+
+function checkPermission(permission: number): void {
+  if ((permission & (PERMISSION.read | PERMISSION.write)) === permission) return;
+  throw new BrokerError(
+    'badRequest',
+    `The permission is ${permission}. Use 6 (read and write), 4 (read), 2 (write) or 0 (none).`,
+  );
+}
+
+function liteExpiryOf(state: DerivedState, topic: string): number | undefined {
+  return state.rows(liteExpiries).get({ topicNumber: state.topicNumber(topic) })?.expiryMs;
+}
+
+/** 0: none. */
+function checkLiteExpiry(expiryMs: number): void {
+  const { expiryMsMax, expiryMsMin } = LITE_LIMITS;
+  if (expiryMs === 0 || (expiryMs >= expiryMsMin && expiryMs <= expiryMsMax)) return;
+  throw new BrokerError(
+    'badRequest',
+    `Lite topics are given up after ${expiryMs} ms without a message; from ${expiryMsMin} to ${expiryMsMax} ms are allowed, or 0 for no time.`,
+  );
+}

@@ -1,0 +1,74 @@
+/** Look-ups among the messages in flight, for all services: how they are found is said here only. */
+
+import type { QueueOffset } from '../../../base/units.ts';
+import { NO_ORDER } from '../../../protocol/message/message-group.ts';
+import type { DerivedState, InFlight, TopicConfig } from '../../../store/state/derived-state.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import { liteHomeOf } from '../../common/names.ts';
+import { decodeReceiptHandle, isAttempt, type ReceiptHandle } from '../../common/receipt-handle.ts';
+
+/** One delivery of one message. */
+export interface DeliveryName {
+  readonly group: string;
+  readonly topic: string;
+  readonly queueId: number;
+  readonly queueOffset: QueueOffset;
+  readonly deliveryId: string;
+}
+
+/** @returns `gone` when the message is not in flight, `stale` when another delivery holds it */
+export function deliveryOf(
+  state: DerivedState,
+  { group, topic, queueId, queueOffset, deliveryId }: DeliveryName,
+): InFlight | 'gone' | 'stale' {
+  const inFlight = state.inFlightOf(group, topic, queueId).deliveries.at(queueOffset);
+  if (inFlight === null) return 'gone';
+  return inFlight.deliveryId === deliveryId ? inFlight : 'stale';
+}
+
+/** Whether finishing this message may have unblocked the next of its message group, or of its queue for a poll in queue order. */
+export function hasSuccessor(
+  state: DerivedState,
+  { group, topic, queueId, queueOffset }: DeliveryName,
+): boolean {
+  const { deliveries, nextOffset, order } = state.inFlightOf(group, topic, queueId);
+  if (deliveries.length === 0 && nextOffset < state.queueRange(topic, queueId).next) return true;
+  const orderKey = state.queueUnit(topic, queueId, queueOffset)?.orderKey ?? NO_ORDER;
+  if (orderKey === NO_ORDER) return false;
+  return order.waiting(orderKey) !== null || order.inFlight(orderKey).length > 0;
+}
+
+/** Everything that the group holds of the topic. */
+export function* allInFlight(
+  state: DerivedState,
+  group: string,
+  { topic, queueCount }: TopicConfig,
+): Generator<{ readonly queueId: number; readonly inFlight: InFlight }> {
+  for (let queueId = 0; queueId < queueCount; queueId++) {
+    const { deliveries } = state.inFlightOf(group, topic, queueId);
+    for (const inFlight of deliveries) yield { queueId, inFlight };
+  }
+}
+
+/** @returns null unless the handle is one of ours for this group and topic */
+export function handleFor(
+  state: DerivedState,
+  request: { readonly group: string; readonly topic: string },
+  text: string,
+): ReceiptHandle | null {
+  const handle = decodeReceiptHandle(text);
+  if (handle === null) return null;
+  const { deliveryId, group, queueId, queueOffset, topic } = handle;
+  const isOfTopic = topic === request.topic || topic === liteHomeOf(request.topic);
+  if (group !== request.group || !isOfTopic) return null;
+  const inFlight = state.inFlightOf(group, topic, queueId).deliveries.at(queueOffset);
+  if (inFlight === null || !isAttempt(deliveryId, inFlight.attempt)) return handle;
+  return { ...handle, deliveryId: inFlight.deliveryId };
+}
+
+export function invalidHandle(why: string): BrokerError {
+  return new BrokerError(
+    'invalidHandle',
+    `The receipt handle ${why}. Receive the message again to get a valid one.`,
+  );
+}

@@ -1,0 +1,55 @@
+/** Look-ups in the queues of a topic. */
+
+import { QueueOffset } from '../../../base/units.ts';
+import type { StoredMessage } from '../../../protocol/message/message-record.ts';
+import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import { checkTopicName } from '../../common/names.ts';
+import { topicNotFound } from '../metadata/metadata.ts';
+import { isHeld } from './hold-records.ts';
+
+export interface GroupQueue {
+  readonly group: string;
+  readonly topic: string;
+  readonly queueId: number;
+}
+
+/** @throws BrokerError topicNotFound, badRequest */
+export function queueOf(
+  state: DerivedState,
+  { topic: name, queueId }: Pick<GroupQueue, 'topic' | 'queueId'>,
+): TopicConfig {
+  checkTopicName(name);
+  const topic = state.topic(name);
+  if (topic === null) throw topicNotFound(name);
+  if (queueId < topic.queueCount) return topic;
+  throw new BrokerError(
+    'badRequest',
+    `Topic "${name}" has no queue ${queueId}: they are 0 to ${topic.queueCount - 1}.`,
+  );
+}
+
+/** The first message that was stored at this time or later; the end of the queue when there is none. */
+export function firstStoredFrom(
+  state: DerivedState,
+  topic: string,
+  queueId: number,
+  atMs: number,
+): QueueOffset {
+  const { min, next } = state.queueRange(topic, queueId);
+  let low: number = min;
+  let high: number = next;
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2);
+    const unit = state.queueUnit(topic, queueId, QueueOffset(middle));
+    if (unit !== null && unit.storeTimestampMs < atMs) low = middle + 1;
+    else high = middle;
+  }
+  return QueueOffset(low);
+}
+
+/** The key index still leads to a purged message, until the log loses its segment. */
+export function isPurged(state: DerivedState, message: StoredMessage): boolean {
+  const { topic, queueId, queueOffset } = message;
+  return !isHeld(message) && queueOffset < state.queueRange(topic, queueId).min;
+}

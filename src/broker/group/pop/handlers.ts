@@ -1,0 +1,111 @@
+/** The requests of consumers, and those about them. */
+
+import { unreachable } from '../../../base/assert.ts';
+import type { HandleOutcome } from '../../../store/state/derived-state.ts';
+import type { DeadLetterRequest } from '../../common/broker-api.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import { NAME_LIMITS } from '../../common/limits.ts';
+import type { GroupContext } from '../context.ts';
+import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
+import type { DeadLetters } from '../dead-letters/dead-letters.ts';
+import { freshAnswer } from '../leader/fresh-answer.ts';
+import { decided, type Handlers, read } from '../leader/handlers.ts';
+import { handleFor, invalidHandle } from '../messages/in-flight.ts';
+import type { Pulling } from '../pull/pulling.ts';
+import { resetOffset } from '../pull/reset-offset.ts';
+import { AckMessage } from './ack-message.ts';
+import { ChangeInvisible } from './change-invisible.ts';
+import type { InvisibilityRenewer } from './invisibility-renewer.ts';
+import type { ReceiveMessage } from './receive-message.ts';
+
+export interface ConsumeServices {
+  readonly receiving: ReceiveMessage;
+  readonly pulling: Pulling;
+  readonly deadLetterMover: DeadLetterMover;
+  readonly deadLetters: DeadLetters;
+  readonly renewer: InvisibilityRenewer;
+}
+
+type ClientKind = 'clientSeen' | 'clientGone';
+type LetterKind = 'deadLetterList' | 'deadLetterReplay';
+type MessageKind = 'receive' | 'ack' | 'changeInvisible' | 'deadLetter';
+
+export function consumeHandlers(
+  context: GroupContext,
+  { receiving, pulling, deadLetterMover, deadLetters, renewer }: ConsumeServices,
+): Handlers<MessageKind | ClientKind | LetterKind | 'resetOffset'> {
+  const { clients } = context;
+  const acknowledging = new AckMessage(context);
+  const hiding = new ChangeInvisible(context, deadLetterMover);
+  return {
+    receive: decided(async (request, call) => ({
+      kind: 'received',
+      messages: await receiving.receive(request, call),
+    })),
+    ack: decided(async (request) => ({
+      kind: 'acked',
+      outcomes: await acknowledging.acknowledge(request),
+    })),
+    changeInvisible: decided(async (request, { isRetry }) => ({
+      kind: 'invisibleChanged',
+      handle: await hiding.change(request, isRetry),
+    })),
+    deadLetter: decided(async (request) => {
+      await deadLetter(request, context, deadLetterMover);
+      return { kind: 'deadLettered' };
+    }),
+    deadLetterList: read((request) => deadLetters.list(request)),
+    deadLetterReplay: read(async (request) => ({
+      kind: 'deadLettersReplayed',
+      outcomes: await deadLetters.replay(request),
+    })),
+    resetOffset: read(async (request) => ({
+      kind: 'offsetReset',
+      queues: await resetOffset(context, pulling, request),
+    })),
+    clientSeen: decided(({ clientId }) => {
+      clients.seen(checkedClientId(clientId));
+      return { kind: 'noted' };
+    }),
+    clientGone: decided(({ clientId }) => {
+      clients.gone(checkedClientId(clientId));
+      renewer.release(clientId);
+      return { kind: 'noted' };
+    }),
+  };
+}
+
+function checkedClientId(clientId: string): string {
+  if (clientId !== '' && clientId.length <= NAME_LIMITS.clientIdLengthMax) return clientId;
+  throw new BrokerError(
+    'badRequest',
+    `A client id has ${clientId.length} characters, from 1 to ${NAME_LIMITS.clientIdLengthMax} are allowed.`,
+  );
+}
+
+/**
+ * A consumer gives a message up. Clients repeat this until they hear that it worked, so a message
+ * that this handle no longer holds counts as done: it is acknowledged, or on its way to someone else.
+ */
+async function deadLetter(
+  request: DeadLetterRequest,
+  { replica, wake }: GroupContext,
+  deadLetterMover: DeadLetterMover,
+): Promise<void> {
+  const handle = handleFor(replica.state, request, request.handle);
+  if (handle === null) throw invalidHandle('is not one of this group and topic');
+  const move = async (): Promise<HandleOutcome> => {
+    if (replica.state.topic(handle.topic) === null) return 'gone';
+    return deadLetterMover.move(handle, 'givenUp').finally(() => wake(handle.group, handle.topic));
+  };
+  const outcome = await freshAnswer(replica, move, (made) => made === 'gone');
+  switch (outcome) {
+    case 'ok':
+    case 'gone':
+      return;
+    case 'stale':
+      throw invalidHandle('was replaced by a later delivery');
+    default:
+      unreachable(outcome);
+  }
+}

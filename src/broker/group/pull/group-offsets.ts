@@ -1,0 +1,73 @@
+/**
+ * Where a group goes on in a queue, for members that keep count themselves. It is the offset that members have who receive
+ * message by message: what those had in flight when they left is consumed when the others have passed it.
+ */
+
+import { QueueOffset } from '../../../base/units.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import type { Command } from '../../../store/state/tables/commands.ts';
+import type { OffsetPutRequest } from '../../common/broker-api.ts';
+import { checkGroupName } from '../../common/names.ts';
+import type { GroupContext } from '../context.ts';
+import { traceTime } from '../leader/leader-time.ts';
+import { commandRecord } from '../leader/proposer.ts';
+import type { GroupQueue } from '../messages/queues.ts';
+import { queueOf } from '../messages/queues.ts';
+import { groupNotFound } from '../metadata/metadata.ts';
+import { firstLeftOf, resetOf } from './pull-scan.ts';
+import type { PullTurns } from './pull-turns.ts';
+
+export class GroupOffsets {
+  readonly #context: GroupContext;
+  readonly #turns: PullTurns;
+
+  constructor(context: GroupContext, turns: PullTurns) {
+    this.#context = context;
+    this.#turns = turns;
+  }
+
+  /** null: the group has never been there. */
+  get(queue: GroupQueue): QueueOffset | null {
+    const { state } = this.#context;
+    checkGroupName(queue.group);
+    queueOf(state, queue);
+    if (!this.#turns.isKnown(queue)) return resetOf(state, queue);
+    return state.progress(queue.group, queue.topic, queue.queueId).consumerOffset;
+  }
+
+  /** Writes nothing where it changes nothing. */
+  async put(request: OffsetPutRequest): Promise<void> {
+    const { proposer, state } = this.#context;
+    checkGroupName(request.group);
+    queueOf(state, request);
+    if (state.group(request.group) === null) throw groupNotFound(request.group);
+    // Saved by a member that has not seen the reset yet, or that the topic was deleted and created again.
+    if ((resetOf(state, request) ?? request.queueOffset) !== request.queueOffset) return;
+    const commands = commandsOf(state, request);
+    if (commands.length === 0) return;
+    const when = traceTime(state, this.#context.time);
+    const records = commands.map((command) => commandRecord({ ...command, ...when }));
+    await proposer.propose(proposer.requireTerm(), records);
+  }
+}
+
+function commandsOf(state: DerivedState, request: OffsetPutRequest): readonly Command[] {
+  const { group, topic, queueId } = request;
+  const { min, next } = state.queueRange(topic, queueId);
+  const queueOffset = QueueOffset(Math.max(min, Math.min(request.queueOffset, next)));
+  const progress = state.inFlightOf(group, topic, queueId);
+  const save: Command = { kind: 'offsetSave', group, topic, queueId, queueOffset };
+  const firstLeft = firstLeftOf(state, request, progress);
+  if (firstLeft === Number.POSITIVE_INFINITY)
+    return progress.nextOffset === queueOffset ? [] : [save];
+  // A deliberate move backwards.
+  if (queueOffset < firstLeft) return [save];
+  const passed = [...progress.deliveries].filter((delivery) => delivery.queueOffset < queueOffset);
+  const deliveries = passed.map((delivery) => ({ ...delivery, queueId }));
+  const acknowledge: Command = { kind: 'acknowledge', group, topic, deliveries };
+  return [
+    ...(deliveries.length > 0 ? [acknowledge] : []),
+    // Also where the offset stays: only a save ends the wait of ordered messages that were never delivered.
+    ...(queueOffset >= progress.nextOffset ? [save] : []),
+  ];
+}

@@ -1,0 +1,150 @@
+/**
+ * Where a group goes on in a topic, set by an operator. From there on everything is as if it had never been
+ * delivered. A reset that moves forward, or to the present, skips all earlier messages, with their deliveries in flight
+ * and their retries. One that goes back leaves those alone: the operator asks for more messages, not for fewer.
+ */
+
+import { assert, unreachable } from '../../../base/assert.ts';
+import { QueueOffset } from '../../../base/units.ts';
+import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
+import type { Command } from '../../../store/state/tables/commands.ts';
+import {
+  BrokerError,
+  type QueueReset,
+  type ResetOffsetRequest,
+  type ResetTarget,
+} from '../../common/broker-api.ts';
+import { RESET } from '../../common/limits.ts';
+import { checkGroupName, checkTopicName, retryTopicOf } from '../../common/names.ts';
+import type { GroupContext } from '../context.ts';
+import { traceTime } from '../leader/leader-time.ts';
+import { commandRecord } from '../leader/proposer.ts';
+import { firstStoredFrom } from '../messages/queues.ts';
+import { groupNotFound, topicNotFound } from '../metadata/metadata.ts';
+import type { PullTurns } from './pull-turns.ts';
+import type { SendBack } from './send-back.ts';
+import { type Skip, skipRetries } from './skipped-retries.ts';
+
+interface Plan extends Skip {
+  readonly resets: readonly QueueReset[];
+}
+
+/**
+ * The offsets of all queues move at once, or none.
+ * @throws BrokerError groupNotFound, topicNotFound, badRequest
+ */
+export async function resetOffset(
+  context: GroupContext,
+  { turns, sendingBack }: { readonly turns: PullTurns; readonly sendingBack: SendBack },
+  request: ResetOffsetRequest,
+): Promise<readonly QueueReset[]> {
+  const first = planOf(context, request);
+  if (request.dryRun) return first.resets;
+  // Before the move: once the offsets have moved, a repeated request could not tell that it skips.
+  const hasRetries = context.state.topic(retryTopicOf(request.group)) !== null;
+  if (hasRetries) await skipRetries(context, turns, first);
+  const plan = hasRetries ? planOf(context, request) : first;
+  await move(context, sendingBack, plan);
+  // What members gave back meanwhile.
+  await skipRetries(context, turns, plan);
+  return plan.resets;
+}
+
+function planOf(
+  { state, time }: GroupContext,
+  { group, topic: name, queueId, to }: ResetOffsetRequest,
+): Plan {
+  checkGroupName(group);
+  checkTopicName(name);
+  if (state.group(group) === null) throw groupNotFound(group);
+  const topic = state.topic(name);
+  if (topic === null) throw topicNotFound(name);
+  const resets = queuesOf(topic, queueId, to).map((each): QueueReset => {
+    const { nextOffset: from } = state.inFlightOf(group, name, each);
+    return { queueId: each, from, to: offsetOf(state, name, each, to) };
+  });
+  const nowMs = time.nowMs();
+  const isNow = to.kind === 'latest' || (to.kind === 'time' && to.atMs >= nowMs - RESET.nowMsMax);
+  const skipping = resets.filter((each) => {
+    const isEnd = to.kind === 'offset' && each.to === state.queueRange(name, each.queueId).next;
+    return isNow || isEnd || each.to > each.from;
+  });
+  const ends = new Map(skipping.map((each) => [each.queueId, each.to]));
+  const allUntilMs = isNow && ends.size === topic.queueCount ? nowMs : null;
+  return { group, topic: name, resets, ends, allUntilMs };
+}
+
+async function move(
+  { state, proposer, time, wake, wakePulls }: GroupContext,
+  sendingBack: SendBack,
+  { group, topic: name, resets, ends }: Plan,
+): Promise<void> {
+  sendingBack.noteReset(group);
+  const when = traceTime(state, time);
+  const commands = resets.flatMap(({ queueId, from, to }): readonly Command[] => {
+    const save = { kind: 'offsetSave', group, topic: name, queueId, ...when } as const;
+    const { consumerOffset } = state.progress(group, name, queueId);
+    // A save forgets the deliveries at or above its offset, also those that are still on their way into the log.
+    if (ends.has(queueId) && consumerOffset < to) {
+      return [consumerOffset, to].map((queueOffset) => ({ ...save, queueOffset }));
+    }
+    return from === to ? [] : [{ ...save, queueOffset: to }];
+  });
+  const pulled = state.pulling.queues(group, name);
+  const queues = resets
+    .filter((each) => pulled.has(each.queueId))
+    .map((each) => ({ queueId: each.queueId, queueOffset: each.to }));
+  if (queues.length > 0) {
+    commands.push({ kind: 'queueReset', group, topic: name, queues, isDone: false });
+  }
+  if (commands.length === 0) return;
+  const results = await proposer.propose(proposer.requireTerm(), commands.map(commandRecord));
+  assert(
+    results.every(({ kind }) => kind === 'offsetSaved' || kind === 'queueReset'),
+    'a saved offset has its own result',
+  );
+  wake(group, name);
+  if (queues.length > 0) wakePulls(name);
+}
+
+function queuesOf(
+  { topic, queueCount }: TopicConfig,
+  queueId: number | null,
+  to: ResetTarget,
+): readonly number[] {
+  if (queueId === null) {
+    if (to.kind === 'offset' && queueCount > 1) {
+      throw new BrokerError(
+        'badRequest',
+        `An offset is a place in one queue, and topic "${topic}" has ${queueCount}. Name the queue, or give a time.`,
+      );
+    }
+    return Array.from({ length: queueCount }, (_, each) => each);
+  }
+  if (queueId < queueCount) return [queueId];
+  throw new BrokerError(
+    'badRequest',
+    `Topic "${topic}" has no queue ${queueId}: they are 0 to ${queueCount - 1}.`,
+  );
+}
+
+function offsetOf(
+  state: DerivedState,
+  topic: string,
+  queueId: number,
+  to: ResetTarget,
+): QueueOffset {
+  const { min, next } = state.queueRange(topic, queueId);
+  switch (to.kind) {
+    case 'earliest':
+      return min;
+    case 'latest':
+      return next;
+    case 'offset':
+      return QueueOffset(Math.max(min, Math.min(to.offset, next)));
+    case 'time':
+      return firstStoredFrom(state, topic, queueId, to.atMs);
+    default:
+      return unreachable(to);
+  }
+}
