@@ -70,6 +70,8 @@ const WORLD_EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
   'src/broker/front/http/': ['http', 'net'],
   'src/broker/front/classic/': ['net'],
   'src/rpc/framed/': ['net'],
+  // BlockList only computes.
+  'src/protocol/security/address-range.ts': ['net'],
 };
 
 interface Import {

@@ -14,13 +14,15 @@ import {
 } from '../node/library/library-security.ts';
 
 export type { Consumer, Handler } from '../client/messaging/consumer.ts';
-export type { MessageContent, NewMessage, Receipt } from '../client/messaging/messages.ts';
 export type {
-  MessagingClient,
+  MessageContent,
+  NewMessage,
+  Receipt,
   ReceivedMessage,
   ReceiveOptions,
   Subscription,
-} from '../client/messaging/messaging-client.ts';
+} from '../client/messaging/messages.ts';
+export type { MessagingClient } from '../client/messaging/messaging-client.ts';
 export { MessagingError } from '../client/messaging/messaging-error.ts';
 export type { Decision } from '../client/messaging/transaction-answers.ts';
 export type { ClientCredentials } from '../node/library/library-security.ts';

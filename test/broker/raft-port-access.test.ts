@@ -1,4 +1,5 @@
 /** Every declared request of the raft port, from another machine and without credentials (ADR-12). */
+
 import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type AccessGate, isOperation } from '../../src/broker/front/access/access-gate.ts';
@@ -6,6 +7,7 @@ import { judgedReply } from '../../src/broker/front/access/grpc-asker.ts';
 import { ADMIN_CALLS } from '../../src/protocol/admin/admin.ts';
 import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
 import type { AnyMessage, RequestForm } from '../../src/protocol/requests/define-request.ts';
+import { parseAddressRange } from '../../src/protocol/security/address-range.ts';
 import { openBroker } from './broker-fixture.ts';
 
 type Form = RequestForm<AnyMessage, AnyMessage>;
@@ -54,7 +56,7 @@ for (const accessMode of ['off', 'observe'] as const) {
   });
 
   test(`${accessMode}: admin-from brokers closes the rest, but not replication`, async () => {
-    const adminFrom = [{ ip: Uint8Array.of(10, 9, 0, 0), bitCount: 24 }];
+    const adminFrom = [parseAddressRange('10.9.0.0/24')!];
     const { access } = await openBroker({
       accessMode,
       gate: { isAdminFromBrokers: true, adminFrom },

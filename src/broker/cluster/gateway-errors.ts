@@ -4,7 +4,7 @@ import { CorruptionError } from '../../base/errors.ts';
 import type { NodeId } from '../../base/units.ts';
 import { BrokerCallFailure } from '../../client/broker-call-client.ts';
 import { BrokerError, type BrokerRequest } from '../common/broker-api.ts';
-import { isExpected } from '../group/leader/background.ts';
+import { isExpected } from '../common/leadership-lost.ts';
 
 /** Nobody waits for it any more, but a bug in it must still end this program. */
 export function ignoreExpected(abandoned: Promise<unknown>): void {

@@ -8,7 +8,6 @@
  *
  * A call is forwarded once at most: a node that was asked by another one and does not lead says so.
  */
-
 import { unreachable } from '../../base/assert.ts';
 import { InFlightMap } from '../../base/in-flight-map.ts';
 import type { NodeId, Term } from '../../base/units.ts';
@@ -26,22 +25,29 @@ import {
   type BrokerResponse,
   type CallContext,
   type SendRequest,
+  type TopicDescription,
 } from '../common/broker-api.ts';
 import { CallScope, type ScopeEnd } from '../common/call-scope.ts';
+import type { BrokerCounters } from '../common/counters.ts';
 import type { ForwardTransport } from '../common/forward-transport.ts';
 import { HeldBodies } from '../common/held-bodies.ts';
 import { LeadershipLost } from '../common/leadership-lost.ts';
 import { GATEWAY_LIMITS } from '../common/limits.ts';
 import { checkNumbers, checkRequestBounds } from '../common/request-bounds.ts';
-import type { Broker } from '../group/broker.ts';
-import { describeTopic } from '../group/management/topics.ts';
 import { asBrokerError, ignoreExpected, noLeader, tooOld } from './gateway-errors.ts';
 import { JOINT_ACKS, JOINT_SENDS, JointCalls } from './joint-calls.ts';
+
+/** This node's share of its broker group: group/broker.ts. */
+export interface LocalBroker {
+  serve(request: BrokerRequest, scope: CallScope): Promise<BrokerResponse>;
+  describeTopic(topic: string): TopicDescription | null;
+  readonly counters: BrokerCounters;
+}
 
 export interface GatewayOptions {
   readonly replica: Replica;
   readonly clock: Clock;
-  readonly broker: Broker;
+  readonly broker: LocalBroker;
   readonly transport: ForwardTransport;
   /** What this node tells clients about itself. */
   readonly ownAddresses: NodeAddresses;
@@ -121,10 +127,7 @@ class GroupGateway implements Gateway {
     replica.onRoleChange(() => this.#onChange());
     replica.onLeadership(() => this.#onChange());
     this.local = {
-      topic: (name) => {
-        const config = replica.state.topic(name);
-        return config === null ? null : describeTopic(replica.state, config);
-      },
+      topic: (name) => options.broker.describeTopic(name),
       group: (name) => replica.state.group(name),
       liveNodes: () => [
         {

@@ -4,7 +4,11 @@
  * Where no rule fits, nothing is allowed. (RocketMQ lets the one that allows win, against its own description.)
  */
 import { ACTION_BITS, type Need, RESOURCE_NUMBERS } from '../../protocol/security/access.ts';
-import { ipOf, isInRange, parseAddressRange } from '../../protocol/security/address-range.ts';
+import {
+  type AddressRange,
+  isInAnyRange,
+  parseAddressRange,
+} from '../../protocol/security/address-range.ts';
 import { groupOfReservedTopic, liteHomeOf } from './names.ts';
 import type { AccessRule, User } from './views.ts';
 
@@ -70,11 +74,18 @@ function isNamedBy({ pattern }: AccessRule, name: string): boolean {
 }
 
 function isFrom({ sources }: AccessRule, from: string): boolean {
-  if (sources === '') return true;
-  const ip = ipOf(from);
-  if (ip === null) return false;
-  return sources.split(',').some((source) => {
-    const range = parseAddressRange(source);
-    return range !== null && isInRange(ip, range);
-  });
+  return sources === '' || isInAnyRange(from, rangesOf(sources));
+}
+
+/** Rules are checked for every request, so their sources are parsed once. */
+const parsedSources = new Map<string, readonly AddressRange[]>();
+const PARSED_SOURCES_MAX = 4_096;
+
+function rangesOf(sources: string): readonly AddressRange[] {
+  const known = parsedSources.get(sources);
+  if (known !== undefined) return known;
+  const ranges = sources.split(',').flatMap((source) => parseAddressRange(source) ?? []);
+  if (parsedSources.size >= PARSED_SOURCES_MAX) parsedSources.clear();
+  parsedSources.set(sources, ranges);
+  return ranges;
 }

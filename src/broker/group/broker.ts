@@ -5,14 +5,19 @@
  * Invariant: nothing of one leadership reaches into the next. Claims, lanes and locks empty themselves
  * as their proposals end; what remains is reset here.
  */
-
 import { FatalError } from '../../base/errors.ts';
 import type { Clock } from '../../io/clock.ts';
 import { parseHostAddress } from '../../protocol/message/host-address.ts';
 import { BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
 import type { Leadership, Replica } from '../../replica/replica.ts';
 import type { CommittedEntry, RecordResult } from '../../store/state/derived-state.ts';
-import type { BrokerRequest, BrokerResponse, LiveNode, RoomReport } from '../common/broker-api.ts';
+import type {
+  BrokerRequest,
+  BrokerResponse,
+  LiveNode,
+  RoomReport,
+  TopicDescription,
+} from '../common/broker-api.ts';
 import { type BrokerCounters, newBrokerCounters } from '../common/counters.ts';
 import type { ForwardTransport } from '../common/forward-transport.ts';
 import { LeadershipLost } from '../common/leadership-lost.ts';
@@ -52,6 +57,7 @@ import { QueueAppender } from './leader/queue-appender.ts';
 import { RoomGate } from './leader/room-gate.ts';
 import { LiteTopics } from './lite/lite-topics.ts';
 import { metadataHandlers } from './management/handlers.ts';
+import { describeIfKnown } from './management/topics.ts';
 import { traceHandlers } from './message-trace/message-tracer.ts';
 import { DELAY_LIMITS, type DelayLimits } from './messages/delivery-time.ts';
 import { TRANSACTION_SETTINGS, type TransactionSettings } from './messages/transaction-limits.ts';
@@ -236,6 +242,10 @@ export class Broker {
   /** Consumer groups whose members have different filters and so skip messages. Known only to the leader. */
   mixedSubscriptions(): readonly MixedSubscription[] {
     return this.#context.subscriptions.mixed();
+  }
+
+  describeTopic(topic: string): TopicDescription | null {
+    return describeIfKnown(this.#context.replica.state, topic);
   }
 
   /**

@@ -4,8 +4,7 @@
  */
 import { type Members, unknownMembers } from '../../base/unknown-members.ts';
 import { MESSAGE_MEMBERS } from '../../protocol/message/message-members.ts';
-import type { NewMessage } from './messages.ts';
-import type { ReceiveOptions } from './messaging-client.ts';
+import type { NewMessage, ReceiveOptions } from './messages.ts';
 
 export type Warn = (text: string) => void;
 

@@ -1,7 +1,7 @@
 /** Hands messages to an application, several at a time, and acknowledges those that it is done with. */
 import type { Clock } from '../../io/clock.ts';
 import { delay } from '../delay.ts';
-import type { ReceivedMessage } from './messaging-client.ts';
+import type { ReceivedMessage } from './messages.ts';
 import { isTransient, MessagingError } from './messaging-error.ts';
 
 export type Handler = (message: ReceivedMessage) => Promise<void>;

@@ -19,6 +19,9 @@ import {
   type MessageContent,
   type NewMessage,
   type Receipt,
+  type ReceivedMessage,
+  type ReceiveOptions,
+  type Subscription,
   wireMessageOf,
 } from './messages.ts';
 import type { Answer, ChannelOptions } from './node-channel.ts';
@@ -36,34 +39,6 @@ export interface MessagingOptions extends ChannelOptions {
   readonly onHandlerError: (error: unknown, message: MessageContent) => void;
   /** Told what an application has thrown that was asked how a transaction ended. */
   readonly onDecideError: (error: unknown, message: MessageContent) => void;
-}
-
-export interface Subscription {
-  readonly topic: string;
-  readonly group: string;
-  /** `paid`, `paid || refunded`. Default: every message. */
-  readonly tag?: string;
-  /** Instead of a tag: `amount > 100 AND region = 'eu'`. */
-  readonly sql?: string;
-}
-
-export interface ReceiveOptions extends Subscription {
-  /** Default: 32, the maximum. */
-  readonly count?: number;
-  /** Until a message comes. Default: 5 s. */
-  readonly waitMs?: number;
-  /** A message that is not acknowledged by then comes again. Default: 60 s. */
-  readonly invisibleMs?: number;
-  readonly signal?: AbortSignal;
-}
-
-export interface ReceivedMessage extends MessageContent {
-  /** 1 when it comes for the first time. */
-  readonly attempt: number;
-  /** The group is done with it. */
-  ack(): Promise<void>;
-  /** It comes again after this time from now on; also to go on working on it. */
-  comeAgainAfter(ms: number): Promise<void>;
 }
 
 interface SendAnswer extends Answer {

@@ -1,7 +1,8 @@
 /**
- * Expands Zstandard frames (RFC 8878) by fzstd. That moves its whole window for each block, and takes as much memory as the
- * frame asks for, so the frame is looked at first.
+ * Expands Zstandard frames (RFC 8878) with Node's decoder, or with fzstd where Node has none. fzstd moves its whole
+ * window for each block and allocates what the frame asks for, so frames are measured first. The limits apply to both.
  */
+import zlib from 'node:zlib';
 import { Decompress } from 'fzstd';
 import { concatBytes, viewOf } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
@@ -21,6 +22,10 @@ const DESCRIPTOR_AT = 4;
 const BLOCK_HEADER_SIZE_BYTES = 3;
 const REPEATED_BYTE = 1;
 
+type Decoder = (frame: Uint8Array, options: { readonly maxOutputLength: number }) => Uint8Array;
+/** Since Node 22.15. */
+const nodeDecoder: Decoder | undefined = Reflect.get(zlib, 'zstdDecompressSync');
+
 /** @throws CorruptionError also when it grows beyond `sizeBytesMax` */
 export function expandZstdFrames(
   body: Uint8Array,
@@ -38,6 +43,7 @@ export function expandZstdFrames(
     frames.push(bytes.subarray(0, sizeBytes));
     return sizeBytes;
   });
+  if (nodeDecoder !== undefined) return expandAll(frames, sizeBytesMax);
   // fzstd does not check that a block stays within its size: one of 12 bytes can keep it copying for many seconds.
   const plain = withinTime(timeoutMs, () => expandAll(frames, sizeBytesMax));
   if (plain === null) throw broken('it takes too much time');
@@ -53,7 +59,10 @@ function expandAll(frames: readonly Uint8Array[], sizeBytesMax: number): Uint8Ar
     parts.push(part);
   };
   try {
-    for (const frame of frames) new Decompress(take).push(frame, true);
+    for (const frame of frames) {
+      if (nodeDecoder === undefined) new Decompress(take).push(frame, true);
+      else take(nodeDecoder(frame, { maxOutputLength: Math.max(1, sizeBytesMax - size) }));
+    }
   } catch (error) {
     if (!(error instanceof Error) || error instanceof CorruptionError) throw error;
     throw broken(error.message);

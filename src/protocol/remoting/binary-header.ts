@@ -7,9 +7,8 @@
  * An empty value is none.
  */
 import { CorruptionError } from '../../base/errors.ts';
-import type { FrameHeader } from './frame.ts';
-import { flagOf, isOneway, isResponse } from './header-flags.ts';
-import { LANGUAGES, languageOf } from './languages.ts';
+import type { FrameHeader } from './header-flags.ts';
+import { flagOf, isOneway, isResponse, LANGUAGES, languageOf } from './header-flags.ts';
 
 const LANGUAGE_AT = 2;
 const VERSION_AT = 3;

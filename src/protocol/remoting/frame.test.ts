@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { CorruptionError } from '../../base/errors.ts';
 import { encodeFrames, type Frame, FrameReader } from './frame.ts';
-import { LANGUAGES } from './languages.ts';
+import { LANGUAGES } from './header-flags.ts';
 
 const aText = fc.string({ unit: 'grapheme', maxLength: 20 });
 const anInt = fc.integer({ min: -(2 ** 31) + 1, max: 2 ** 31 - 1 });

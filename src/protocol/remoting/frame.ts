@@ -12,8 +12,8 @@ import { CorruptionError } from '../../base/errors.ts';
 import { type FrameSpan, FrameSplitter, SIZE_SIZE_BYTES } from '../../base/frame-splitter.ts';
 import { KIB } from '../../base/sizes.ts';
 import { decodeBinaryHeader, encodeBinaryHeader } from './binary-header.ts';
+import type { FrameHeader } from './header-flags.ts';
 import { decodeJsonHeader, writeJsonHeader } from './json-header.ts';
-import type { Language } from './languages.ts';
 import { FRAME_LIMITS as LIMITS } from './limits.ts';
 import type { ExtFields } from './object-fields.ts';
 
@@ -26,22 +26,7 @@ const HEADER_FORM_SHIFT = 24;
 const HEADER_FORMS = ['json', 'binary'] as const;
 export type HeaderForm = (typeof HEADER_FORMS)[number];
 
-export type { ExtFields };
-
-export interface FrameHeader {
-  /** Request code in a request, response code in an answer. */
-  readonly code: number;
-  readonly opaque: number;
-  readonly isResponse: boolean;
-  /** Nobody waits for an answer, and none is sent. */
-  readonly isOneway: boolean;
-  /** Language of the sender, by RocketMQ's names. */
-  readonly language: Language;
-  /** Version of the sender, as an ordinal of RocketMQ's versions. */
-  readonly version: number;
-  readonly remark: string | null;
-  readonly fields: ExtFields;
-}
+export type { ExtFields, FrameHeader };
 
 export interface Frame extends FrameHeader {
   readonly form: HeaderForm;

@@ -4,9 +4,8 @@
  */
 import type { ByteBuilder } from '../../base/byte-builder.ts';
 import { CorruptionError } from '../../base/errors.ts';
-import type { FrameHeader } from './frame.ts';
-import { flagOf, isOneway, isResponse } from './header-flags.ts';
-import { languageOf } from './languages.ts';
+import type { FrameHeader } from './header-flags.ts';
+import { flagOf, isOneway, isResponse, languageOf } from './header-flags.ts';
 import { type ExtFields, ObjectFields } from './object-fields.ts';
 
 const INT_MAX = 2 ** 31 - 1;

@@ -18,7 +18,6 @@ import { decodeCallFrame, type NumberedBytes } from '../../../protocol/call-fram
 import { BROKER_CALLS } from '../../../protocol/requests/broker-requests.ts';
 import { CodecError } from '../../../protocol/schema.ts';
 import type { InboundStream } from '../../../rpc/framed/framed-door.ts';
-import type { Gateway } from '../../cluster/gateway.ts';
 import {
   type BrokerCall,
   BrokerError,
@@ -35,13 +34,14 @@ export interface BrokerService {
   readonly implementation: UntypedServiceImplementation;
 }
 
+interface Answerer {
+  answer(call: BrokerCall, signal: AbortSignal): Promise<BrokerReply>;
+}
+
 const UNREAD = new Uint8Array(0);
 
 /** For `server.addService(definition, implementation)`. */
-export function brokerService(
-  gateway: Pick<Gateway, 'answer'>,
-  gate: AccessGate = openGate(),
-): BrokerService {
+export function brokerService(gateway: Answerer, gate: AccessGate = openGate()): BrokerService {
   return {
     definition: BROKER_CALLS.definition(),
     implementation: {
@@ -68,11 +68,7 @@ export function brokerService(
 }
 
 /** Nodes forward for callers whom they have looked at; others are looked at here. */
-function behind(
-  gate: AccessGate,
-  call: SignedCall,
-  gateway: Pick<Gateway, 'answer'>,
-): Pick<Gateway, 'answer'> {
+function behind(gate: AccessGate, call: SignedCall, gateway: Answerer): Answerer {
   const asker = askerOfCall(gate, call);
   const isTrusted = asker.kind === 'node' || gate.isAdminNetwork(asker.from);
   return {
@@ -97,7 +93,7 @@ function responseOf(reply: BrokerReply): BrokerResponse {
   return reply.response;
 }
 
-function answerStream(gateway: Pick<Gateway, 'answer'>, stream: InboundStream): void {
+function answerStream(gateway: Answerer, stream: InboundStream): void {
   const controller = new AbortController();
   const { signal } = controller;
   // All calls except polls share this signal: they end soon, so they are not cancelled one by one.

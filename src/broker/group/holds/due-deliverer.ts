@@ -4,7 +4,6 @@
  *
  * A message that cannot be read here, because a sector rots, holds up no other one: it is tried again later.
  */
-
 import { readU64, viewOf } from '../../../base/bytes.ts';
 import { CorruptionError } from '../../../base/errors.ts';
 import type { Term } from '../../../base/units.ts';
@@ -18,11 +17,10 @@ import {
 import { type CommitLog, EntriesGone } from '../../../store/log/commit-log.ts';
 import type { TopicConfig } from '../../../store/state/derived-state.ts';
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
+import { isExpected } from '../../common/leadership-lost.ts';
 import { HOLDS } from '../../common/limits.ts';
 import type { GroupContext } from '../context.ts';
-import { isExpected } from '../leader/background.ts';
-import type { ReleaseLock } from '../leader/message-locks.ts';
-import { holdKey } from '../leader/message-locks.ts';
+import { holdKey, type ReleaseLock } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { queueOfHeld } from '../messages/hold-records.ts';
 import { plainQueueOf } from '../messages/queue-choice.ts';

@@ -2,9 +2,9 @@
 
 import type { RecordResult } from '../../../store/state/derived-state.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
+import { isExpected } from '../../common/leadership-lost.ts';
 import { HOLDS } from '../../common/limits.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
-import { isExpected } from '../leader/background.ts';
 import { DueDeliverer } from './due-deliverer.ts';
 import { DueTimes } from './due-times.ts';
 

@@ -3,18 +3,7 @@
  * leadership or room, because a later round does it again; anything else is a bug and ends the
  * process as an unhandled rejection.
  */
-import { CorruptionError } from '../../../base/errors.ts';
-import { BrokerError } from '../../common/broker-api.ts';
-import { LeadershipLost } from '../../common/leadership-lost.ts';
-
-/** What a service may fail with. CorruptionError: a record could not be read here. */
-export function isExpected(error: unknown): boolean {
-  return (
-    error instanceof LeadershipLost ||
-    error instanceof BrokerError ||
-    error instanceof CorruptionError
-  );
-}
+import { isExpected } from '../../common/leadership-lost.ts';
 
 /** Its proposals end at the latest when the replica closes. */
 export function runInBackground(act: () => Promise<void>): void {

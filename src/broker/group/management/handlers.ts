@@ -1,10 +1,9 @@
 /** The requests about topics and consumer groups. */
 
-import { routeOf } from '../../cluster/topic-route.ts';
 import type { GroupContext } from '../context.ts';
 import { changed, decided, type Handlers, read } from '../leader/handlers.ts';
 import { Groups } from './groups.ts';
-import { Topics } from './topics.ts';
+import { describeIfKnown, Topics } from './topics.ts';
 
 type GroupKind = 'groupPut' | 'groupChange' | 'groupDelete' | 'groupDescribe' | 'groupList';
 type TopicKind =
@@ -43,7 +42,15 @@ export function metadataHandlers(
       ({ existed }) => existed,
     ),
     topicDescribe: read(({ topic }) => ({ kind: 'topic', topic: topics.describe(topic) })),
-    topicRoute: decided(({ topic }) => ({ kind: 'topicRoute', route: routeOf(context, topic) })),
+    topicRoute: decided(({ topic }) => ({
+      kind: 'topicRoute',
+      route: {
+        group: context.replica.status().groupId,
+        topic: describeIfKnown(context.replica.state, topic),
+        nodes: context.liveNodes(),
+        hasLeader: context.replica.leader() !== null,
+      },
+    })),
     topicList: read(async () => ({ kind: 'topicList', topics: await topics.list() })),
     groupPut: changed(
       async ({ group, maxAttempts }) => ({

@@ -256,6 +256,11 @@ export function describeTopic(state: DerivedState, config: TopicConfig): TopicDe
   return { ...config, ...types, queues, ...more };
 }
 
+export function describeIfKnown(state: DerivedState, topic: string): TopicDescription | null {
+  const config = state.topic(topic);
+  return config === null ? null : describeTopic(state, config);
+}
+
 function maxRetentionOf(state: DerivedState, topic: string): number | undefined {
   return state.rows(maxRetentions).get({ topicNumber: state.topicNumber(topic) })?.maxRetentionMs;
 }

@@ -8,7 +8,6 @@
  * - A poll that has gone away before the proposal costs nothing; after it, what it was given becomes
  *   visible again at once.
  */
-
 import { assert } from '../../../base/assert.ts';
 import type { QueueOffset, Term } from '../../../base/units.ts';
 import type { Timer } from '../../../io/clock.ts';
@@ -20,6 +19,7 @@ import {
   RELAY_LEVEL,
 } from '../../../store/state/tables/consumers/commands.ts';
 import type { DeliveredMessage } from '../../common/broker-api.ts';
+import { isExpected } from '../../common/leadership-lost.ts';
 import { AUTO_RENEW, EXPANDING } from '../../common/limits.ts';
 import { deliveredMessageOf } from '../../common/message-contents.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
@@ -28,7 +28,7 @@ import { encodeReceiptHandle } from '../../common/receipt-handle.ts';
 import { RecordScan, type UnreadMessage } from '../consume/record-scan.ts';
 import type { GroupContext } from '../context.ts';
 import type { DeadLetterMover } from '../dead-letters/dead-letter-mover.ts';
-import { isExpected, runInBackground } from '../leader/background.ts';
+import { runInBackground } from '../leader/background.ts';
 import { messageKey, type ReleaseLock } from '../leader/message-locks.ts';
 import { commandRecord, type EncodedRecord } from '../leader/proposer.ts';
 import type { LiteTopics } from '../lite/lite-topics.ts';
