@@ -31,7 +31,7 @@ import {
 } from '../../src/raft/entry.ts';
 import type { CommitLog, StoredEntry } from '../../src/store/log/commit-log.ts';
 import { openCommitLog } from '../../src/store/log/open-commit-log.ts';
-import { COMMANDS, encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
+import { COMMANDS, encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { BENCH_TOPIC } from '../raw-sender.ts';
 
 export interface EntryShape {

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { MIB } from '../base/sizes.ts';
 import { LogIndex, PhysicalOffset, Term } from '../base/units.ts';
 import type { CommittedEntry } from '../store/state/derived-state.ts';
-import { encodeCommandRecord } from '../store/state/tables/commands.ts';
+import { encodeCommandRecord } from '../store/state/features/commands.ts';
 import { QUEUED_COUNT_MAX } from './limits.ts';
 import { Proposals } from './proposals.ts';
 import type { ProposeOutcome } from './replica.ts';

@@ -11,7 +11,7 @@ import {
 import type { GroupObserver } from '../../src/broker/group/admin/view/group-observer.ts';
 import type { Replica } from '../../src/replica/replica.ts';
 import { type ApplyRules, standardApplyRules } from '../../src/store/state/apply-rules.ts';
-import { FEATURE_LEVEL_MAX } from '../../src/store/state/tables/feature-levels.ts';
+import { FEATURE_LEVEL_MAX } from '../../src/store/state/features/feature-levels.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { LATER_LEVEL, LATER_PROGRAM } from '../replica/later-program.ts';
 import { messageProposal } from '../replica/replica-group.ts';

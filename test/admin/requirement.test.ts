@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { SecurityReport } from '../../src/protocol/requests/security.ts';
-import { encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
+import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { AdminGroup, addressOf, LAX, n } from './admin-group.ts';
 
 type Own = Omit<SecurityReport, 'required'>;

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { NodeId } from '../../src/base/units.ts';
 import { AUTO_RENEW } from '../../src/broker/common/limits.ts';
 import { LEAVE_LIMITS } from '../../src/broker/front/grpc/limits.ts';
-import { RELAY_LEVEL } from '../../src/store/state/tables/consumers/commands.ts';
+import { RELAY_LEVEL } from '../../src/store/state/tables/consumers/formats.ts';
 import { type Fixture, ids, openBroker } from './broker-fixture.ts';
 
 const N2 = NodeId('n2');

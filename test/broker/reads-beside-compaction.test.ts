@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { advance } from '../../src/base/units.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../src/raft/entry.ts';
 import type { SegmentExtent } from '../../src/replica/replica.ts';
-import { encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
+import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { type Fixture, ids, openBroker } from './broker-fixture.ts';
 
 /** Two messages in entries of their own, and from where on the second one is all that is left. */

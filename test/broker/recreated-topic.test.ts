@@ -2,7 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { QueueOffset } from '../../src/base/units.ts';
-import { formerQueues } from '../../src/store/state/tables/consumers/former-queues.ts';
+import { formerQueues } from '../../src/store/state/features/consumers/former-queues.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
 import { openClassic } from './classic-client.ts';
 import { ClassicMember, type MemberOptions } from './classic-member.ts';

@@ -11,7 +11,7 @@ import {
   type SegmentStart,
 } from '../../src/broker/group/retention/retention-decision.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../src/raft/entry.ts';
-import { type Command, encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
+import { type Command, encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { firstPlaceOf } from '../store/first-place.ts';
 import { GROUP, outgoing, receiveRequest, TOPIC } from './broker-fixture.ts';

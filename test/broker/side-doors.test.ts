@@ -11,7 +11,7 @@ import { recordPlaceAt } from '../../src/protocol/log/records.ts';
 import { decodeMessageRecord } from '../../src/protocol/message/message-record.ts';
 import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
 import { ACTIONS, type Action, type ResourceKind } from '../../src/protocol/security/access.ts';
-import { decodeCommandRecord } from '../../src/store/state/tables/commands.ts';
+import { decodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { extent } from '../extent.ts';
 import { type Form, RequestDrawer } from './drawn-requests.ts';
 import {

@@ -2,7 +2,7 @@
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { EVERY_TYPE, MESSAGE_TYPES } from '../../src/protocol/message/message-types.ts';
-import { type Command, encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
+import { type Command, encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { type Fixture, openBroker, TOPIC } from './broker-fixture.ts';
 
 async function apply({ replica }: Fixture, command: Command): Promise<void> {

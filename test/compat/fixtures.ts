@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { gunzipSync } from 'node:zlib';
-import type { Command } from '../../src/store/state/tables/commands.ts';
+import type { Command } from '../../src/store/state/features/commands.ts';
 import type { DedupWindowBounds } from '../../src/store/state/tables/messages/dedup-window.ts';
 import type { Release } from './releases.ts';
 import { COMMANDS, ENTRIES } from './sample-commands.ts';

@@ -1,6 +1,6 @@
 /** Commands of every kind that c32f520 knows, and a log made of them: input of make-fixtures.mjs and of the tests. */
 
-import type { Command } from '../../src/store/state/tables/commands.ts';
+import type { Command } from '../../src/store/state/features/commands.ts';
 import type { TestLog, TestMessage } from '../store/command-log.ts';
 
 /** Numbers without their units, as literals are. */

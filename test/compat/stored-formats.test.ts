@@ -17,12 +17,15 @@ import { openCommitLog } from '../../src/store/log/open-commit-log.ts';
 import { readManifest, verifyBackup } from '../../src/store/offline/backup/verify-backup.ts';
 import { readAuditTrail } from '../../src/store/offline/inspect/audit-files.ts';
 import type { DerivedState } from '../../src/store/state/derived-state.ts';
+import {
+  decodeCommandRecord,
+  encodeCommandRecord,
+} from '../../src/store/state/features/commands.ts';
 import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
 import { rederive } from '../../src/store/state/rederive.ts';
 import { installSnapshot } from '../../src/store/state/snapshot/install-snapshot.ts';
 import { SnapshotFiles } from '../../src/store/state/snapshot/snapshot-files.ts';
-import { decodeCommandRecord, encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
 import { TestLog } from '../store/command-log.ts';
 import { bytesOf, liveDumpOf, sourceOf } from '../store/rows.ts';
 import { fixture, hex, knownPart, payloadText, type StateFixture, samplesOf } from './fixtures.ts';

@@ -7,7 +7,7 @@ import { findMessageAt } from '../../src/broker/group/messages/message-reader.ts
 import { OUTCOMES } from '../../src/broker/group/transactions/end-transaction.ts';
 import { messageIdOf } from '../../src/protocol/message/message-record.ts';
 import type { DerivedState } from '../../src/store/state/derived-state.ts';
-import { queueResets } from '../../src/store/state/tables/consumers/queue-resets.ts';
+import { queueResets } from '../../src/store/state/features/consumers/queue-resets.ts';
 import { withOverrides } from '../stack/planted/with-overrides.ts';
 import type { Plant } from './world/broker-node.ts';
 

@@ -11,9 +11,9 @@ import { readManifest, verifyBackup } from '../../src/store/offline/backup/verif
 import { restoreBackup } from '../../src/store/offline/restore/restore.ts';
 import { planRestore, type RestorePlan } from '../../src/store/offline/restore/restore-plan.ts';
 import type { CommittedEntry } from '../../src/store/state/derived-state.ts';
+import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
-import { encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
 import type { MemoryDisk } from '../memory/memory-disk.ts';
 import { liveDumpOf } from '../store/rows.ts';
 import { nextOffset, storedOf } from './group-views.ts';

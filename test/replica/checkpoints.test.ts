@@ -11,7 +11,7 @@ import type { Divergence, Standing } from '../../src/replica/consistency-check/d
 import type { RecordsProposal } from '../../src/replica/replica.ts';
 import type { LogDamage } from '../../src/store/log/log-on-disk.ts';
 import { type ApplyRules, standardApplyRules } from '../../src/store/state/apply-rules.ts';
-import { encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
+import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { type GroupOptions, messageProposal, ReplicaGroup } from './replica-group.ts';
 
 interface Watched {

@@ -5,7 +5,7 @@ import { FatalError } from '../../src/base/errors.ts';
 import { LogIndex, type NodeId } from '../../src/base/units.ts';
 import type { ProposeOutcome } from '../../src/replica/replica.ts';
 import { type ApplyRules, standardApplyRules } from '../../src/store/state/apply-rules.ts';
-import { type Command, encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
+import { type Command, encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { liveDumpOf } from '../store/rows.ts';
 import { LATER_LEVEL, LATER_PROGRAM, laterRecord } from './later-program.ts';
 import { ReplicaGroup } from './replica-group.ts';

@@ -20,10 +20,10 @@ import { snapshotService } from '../../src/replica/snapshot/snapshot-service.ts'
 import { type RunningReplica, startReplica } from '../../src/replica/start-replica.ts';
 import { openCommitLog } from '../../src/store/log/open-commit-log.ts';
 import { derivedHome } from '../../src/store/state/derived-home.ts';
+import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
 import { SnapshotFiles } from '../../src/store/state/snapshot/snapshot-files.ts';
-import { encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
 import { MemoryDisk } from '../memory/memory-disk.ts';
 import { messageProposal, topicProposal } from './replica-group.ts';
 import { waitFor } from './wait-for.ts';

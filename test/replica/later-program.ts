@@ -1,27 +1,24 @@
 /** A program that is one feature level ahead: it has one command and one table more. */
 import { field, text, u64 } from '../../src/protocol/wire/record-fields.ts';
 import { type ApplyRules, standardApplyRules } from '../../src/store/state/apply-rules.ts';
-import { CommandSet } from '../../src/store/state/tables/command-set.ts';
+import { CommandSet } from '../../src/store/state/features/command-set.ts';
 import {
   COMMANDS,
   type Command,
   type CommandResult,
-} from '../../src/store/state/tables/commands.ts';
-import {
-  type AnyCommand,
-  type CommandOf,
-  commandFormat,
-  defineCommand,
-} from '../../src/store/state/tables/define-command.ts';
+} from '../../src/store/state/features/commands.ts';
+import { type AnyCommand, defineCommand } from '../../src/store/state/features/define-command.ts';
+import { FEATURE_LEVEL_MAX } from '../../src/store/state/features/feature-levels.ts';
+import { TABLE_FORMS } from '../../src/store/state/features/table-forms.ts';
+import { type CommandOf, commandFormat } from '../../src/store/state/tables/command-format.ts';
 import {
   defineTable,
   flagColumn,
+  TableSet,
   textColumn,
   u32Column,
   u64Column,
 } from '../../src/store/state/tables/define-table.ts';
-import { FEATURE_LEVEL_MAX } from '../../src/store/state/tables/feature-levels.ts';
-import { TABLE_FORMS, TableSet } from '../../src/store/state/tables/table-forms.ts';
 
 export const LATER_LEVEL = FEATURE_LEVEL_MAX + 1;
 

@@ -15,6 +15,7 @@ import {
 } from '../../src/replica/start-replica.ts';
 import { type ApplyRules, standardApplyRules } from '../../src/store/state/apply-rules.ts';
 import { type DerivedHome, derivedHome } from '../../src/store/state/derived-home.ts';
+import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import {
   type OpenDerivedStateOptions,
@@ -25,7 +26,6 @@ import {
   SnapshotFiles,
 } from '../../src/store/state/snapshot/snapshot-files.ts';
 import type { SwitchableState } from '../../src/store/state/switchable-state.ts';
-import { encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { MemoryDisk } from '../memory/memory-disk.ts';
 import { messageRecord, type TestMessage } from '../store/command-log.ts';

@@ -6,7 +6,7 @@ import { Prng } from '../../src/base/prng.ts';
 import { KIB } from '../../src/base/sizes.ts';
 import { LogIndex, NodeId } from '../../src/base/units.ts';
 import type { ReplicaStatus } from '../../src/replica/replica.ts';
-import { encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
+import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { extent } from '../extent.ts';
 import { liveDumpOf } from '../store/rows.ts';
 import { nextOffset, storedOf } from './group-views.ts';

@@ -9,9 +9,9 @@ import { UNFLUSHED_MS_MAX } from '../../src/replica/limits.ts';
 import { VerifyStopped, verifyReplica } from '../../src/replica/verify/verify-run.ts';
 import type { LogDamage } from '../../src/store/log/log-on-disk.ts';
 import { type ApplyRules, standardApplyRules } from '../../src/store/state/apply-rules.ts';
+import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { TABLE } from '../../src/store/state/kv/key-codec.ts';
 import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
-import { encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
 import { messageProposal, ReplicaGroup } from './replica-group.ts';
 
 const SEGMENT = 16 * KIB;

@@ -11,12 +11,12 @@ import {
   type Membership,
 } from '../../src/raft/membership.ts';
 import type { CommittedEntry } from '../../src/store/state/derived-state.ts';
+import { recordsOf } from '../../src/store/state/features/records.ts';
 import type {
   AdminCommand,
   AdminOperation,
   AuditLine,
-} from '../../src/store/state/tables/admin/commands.ts';
-import { recordsOf } from '../../src/store/state/tables/records.ts';
+} from '../../src/store/state/tables/admin/formats.ts';
 import type { CheckId } from './check-id.ts';
 import { type ConfigStep, stepBetween } from './config-step.ts';
 

@@ -9,7 +9,7 @@ import type { LogIndex, NodeId, Term } from '../../src/base/units.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import type { RecoveredLog } from '../../src/store/log/commit-log.ts';
 import type { CommittedEntry } from '../../src/store/state/derived-state.ts';
-import { recordsOf } from '../../src/store/state/tables/records.ts';
+import { recordsOf } from '../../src/store/state/features/records.ts';
 import type { CheckId, Violation } from './check-id.ts';
 
 /** A directory in one line of its life: a copy that is started elsewhere is another store. */

@@ -1,6 +1,6 @@
 /** An operator who has agreed to every feature, in a group without administration. */
 import { LogIndex } from '../../src/base/units.ts';
-import { encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
+import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import type { StackWorld } from './stack-world.ts';
 
 const PAUSE_MS = 50;

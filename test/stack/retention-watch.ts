@@ -5,7 +5,7 @@
  */
 import { type LogIndex, type NodeId, Term } from '../../src/base/units.ts';
 import type { CommittedEntry } from '../../src/store/state/derived-state.ts';
-import { recordsOf } from '../../src/store/state/tables/records.ts';
+import { recordsOf } from '../../src/store/state/features/records.ts';
 import type { StackWorld } from './stack-world.ts';
 
 /** A member that was not heard for so long is left behind. */

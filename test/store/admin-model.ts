@@ -2,7 +2,7 @@
  * What operators decided, as plainly as it can be said: all commands that took effect are kept, and each
  * question is answered by going through them again.
  */
-import type { AdminCommand, AdminOperation } from '../../src/store/state/tables/admin/commands.ts';
+import type { AdminCommand, AdminOperation } from '../../src/store/state/tables/admin/formats.ts';
 
 interface Recorded extends AdminCommand {
   readonly logIndex: number;

@@ -13,7 +13,7 @@ import {
   SEGMENT_HEADER_SIZE_BYTES,
 } from '../../src/raft/entry.ts';
 import type { CommittedEntry } from '../../src/store/state/derived-state.ts';
-import { type Command, encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
+import { type Command, encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 
 export interface TestMessage {
   readonly topic: string;

@@ -2,7 +2,7 @@
 import { unreachable } from '../../src/base/assert.ts';
 import { PhysicalOffset } from '../../src/base/units.ts';
 import type { DerivedState } from '../../src/store/state/derived-state.ts';
-import type { Command } from '../../src/store/state/tables/commands.ts';
+import type { Command } from '../../src/store/state/features/commands.ts';
 import { HOLD_KIND, type Hold } from '../../src/store/state/tables/holds/hold-table.ts';
 
 type HoldsCommand = Extract<Command, { kind: `hold${string}` }>;

@@ -18,7 +18,7 @@ import {
   inspectStore,
 } from '../../src/store/offline/inspect/inspect-store.ts';
 import type { ReadDisk } from '../../src/store/offline/inspect/read-disk.ts';
-import { encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
+import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { MemoryDisk } from '../memory/memory-disk.ts';
 import {
   baseAt,

@@ -1,7 +1,7 @@
 /** Lite topics of one topic as plainly as it can be said, for comparison in tests. */
 import { unreachable } from '../../src/base/assert.ts';
 import type { DerivedState } from '../../src/store/state/derived-state.ts';
-import type { Command } from '../../src/store/state/tables/commands.ts';
+import type { Command } from '../../src/store/state/features/commands.ts';
 import {
   liteClients,
   liteCounts,

@@ -26,11 +26,11 @@ import {
 import type { RecoveryWorld } from '../../src/store/offline/disaster-recovery/recovered-store.ts';
 import { surveySurvivor } from '../../src/store/offline/disaster-recovery/survivor.ts';
 import type { CommittedEntry, DerivedState } from '../../src/store/state/derived-state.ts';
+import { type Command, encodeCommandRecord } from '../../src/store/state/features/commands.ts';
+import { WITHOUT_ORDER } from '../../src/store/state/features/consumers/commands.ts';
 import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
 import { SnapshotFiles } from '../../src/store/state/snapshot/snapshot-files.ts';
-import { type Command, encodeCommandRecord } from '../../src/store/state/tables/commands.ts';
-import { WITHOUT_ORDER } from '../../src/store/state/tables/consumers/commands.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import type { MemoryDisk } from '../memory/memory-disk.ts';
 import { messageRecord } from './command-log.ts';

@@ -6,17 +6,17 @@ import { unreachable } from '../../src/base/assert.ts';
 import { LogIndex } from '../../src/base/units.ts';
 import { quotaId } from '../../src/protocol/quota.ts';
 import type { GroupConfig } from '../../src/store/state/derived-state.ts';
+import type { Command } from '../../src/store/state/features/commands.ts';
+import type {
+  DeadLetterCopiedCommand,
+  RedeliverCommand,
+} from '../../src/store/state/features/dead-letters/commands.ts';
 import { CHECKPOINTS_KEPT_MAX } from '../../src/store/state/limits.ts';
-import type { Command } from '../../src/store/state/tables/commands.ts';
 import type {
   AcknowledgedDelivery,
   ChangeInvisibleCommand,
   DeliverCommand,
-} from '../../src/store/state/tables/consumers/commands.ts';
-import type {
-  DeadLetterCopiedCommand,
-  RedeliverCommand,
-} from '../../src/store/state/tables/dead-letters/commands.ts';
+} from '../../src/store/state/tables/consumers/formats.ts';
 import type { DedupWindowBounds } from '../../src/store/state/tables/messages/dedup-window.ts';
 import { AccessModel, isOfAccess } from './access-model.ts';
 import { AdminModel } from './admin-model.ts';

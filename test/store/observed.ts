@@ -4,7 +4,7 @@ import { QueueOffset } from '../../src/base/units.ts';
 import { javaHashCode } from '../../src/protocol/message/java-hash.ts';
 import { quotaId } from '../../src/protocol/quota.ts';
 import type { DerivedState } from '../../src/store/state/derived-state.ts';
-import { replays } from '../../src/store/state/tables/dead-letters/replay-table.ts';
+import { replays } from '../../src/store/state/features/dead-letters/replay-table.ts';
 import { observedAccess } from './access-model.ts';
 import { messageRecord } from './command-log.ts';
 import { firstPlaceOf } from './first-place.ts';

@@ -2,9 +2,9 @@
 import { unreachable } from '../../src/base/assert.ts';
 import type { QueueOffset } from '../../src/base/units.ts';
 import type { DerivedState } from '../../src/store/state/derived-state.ts';
-import type { Command } from '../../src/store/state/tables/commands.ts';
-import { popModes } from '../../src/store/state/tables/consumers/pop-modes.ts';
-import type { QueueLock } from '../../src/store/state/tables/consumers/pulling-view.ts';
+import type { Command } from '../../src/store/state/features/commands.ts';
+import { popModes } from '../../src/store/state/features/consumers/pop-modes.ts';
+import type { QueueLock } from '../../src/store/state/features/consumers/pulling-view.ts';
 
 export type PullingCommand = Extract<
   Command,

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { Producer } from 'rocketmq-client-nodejs';
 import definitions from 'rocketmq-client-nodejs/proto/apache/rocketmq/v2/definition_pb.js';
-import { FEATURE_LEVEL_MAX } from '../../src/store/state/tables/feature-levels.ts';
+import { FEATURE_LEVEL_MAX } from '../../src/store/state/features/feature-levels.ts';
 import { RELEASES, type Release } from '../compat/releases.ts';
 import { CLUSTER_KEY, OPERATOR_HEADERS } from '../interop/helpers/access-scene.ts';
 import { aWorkingDirectory } from '../interop/helpers/dev-process.ts';

@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { FEATURE_LEVEL_MAX } from '../../src/store/state/tables/feature-levels.ts';
+import { FEATURE_LEVEL_MAX } from '../../src/store/state/features/feature-levels.ts';
 import type { Owner } from '../interop/helpers/owner.ts';
 
 export const NEXT_LEVEL = FEATURE_LEVEL_MAX + 1;
@@ -19,7 +19,7 @@ export function nextProgram(owner: Owner): string {
   owner.after(async () => rmSync(folder, { recursive: true }));
   cpSync(build, folder, { recursive: true });
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }');
-  const levels = join(folder, 'store', 'state', 'tables', 'feature-levels.js');
+  const levels = join(folder, 'store', 'state', 'features', 'feature-levels.js');
   const text = readFileSync(levels, 'utf8');
   if (!text.includes(LEVEL_MAX)) throw new Error(`${levels} has no highest level`);
   writeFileSync(levels, text.replace(LEVEL_MAX, `${LEVEL_MAX}1 + `));

@@ -7,7 +7,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { ConsumeResult } from 'rocketmq-client-nodejs';
 import { EXIT_CODE } from '../../src/base/errors.ts';
-import { FEATURE_LEVEL_MAX } from '../../src/store/state/tables/feature-levels.ts';
+import { FEATURE_LEVEL_MAX } from '../../src/store/state/features/feature-levels.ts';
 import { FIRST_RELEASE, type Release } from '../compat/releases.ts';
 import { extent } from '../extent.ts';
 import { aWorkingDirectory } from '../interop/helpers/dev-process.ts';

@@ -6,7 +6,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import type { DeliveredMessage } from '../../src/protocol/broker-api.ts';
-import { FEATURE_LEVEL_MAX } from '../../src/store/state/tables/feature-levels.ts';
+import { FEATURE_LEVEL_MAX } from '../../src/store/state/features/feature-levels.ts';
 import { RELEASES } from '../compat/releases.ts';
 import { readWholeTopic } from '../interop/helpers/audit.ts';
 import { aWorkingDirectory, jsonLines, mqRaft } from '../interop/helpers/dev-process.ts';

@@ -2,7 +2,7 @@
 import { match, rejects } from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { EXIT_CODE } from '../../src/base/errors.ts';
-import { FEATURE_LEVEL_MAX } from '../../src/store/state/tables/feature-levels.ts';
+import { FEATURE_LEVEL_MAX } from '../../src/store/state/features/feature-levels.ts';
 import { aWorkingDirectory } from '../interop/helpers/dev-process.ts';
 import { owning } from '../interop/helpers/owner.ts';
 import { TestCluster } from '../interop/helpers/test-cluster.ts';

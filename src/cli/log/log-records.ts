@@ -12,8 +12,8 @@ import {
   tagOf,
 } from '../../protocol/message/message-record.ts';
 import { NewerRecord } from '../../protocol/wire/newer-record.ts';
-import type { Command } from '../../store/state/tables/commands.ts';
-import { type LogRecord, recordsOf } from '../../store/state/tables/records.ts';
+import type { Command } from '../../store/state/features/commands.ts';
+import { type LogRecord, recordsOf } from '../../store/state/features/records.ts';
 import { continued, labelled } from '../output/log-words.ts';
 import { type Paint, plural, printable } from '../output/text.ts';
 

@@ -13,8 +13,8 @@ import {
 import { EntryChain } from '../../../test/store/log-fixture.ts';
 import { LogIndex, QueueOffset, Term } from '../../base/units.ts';
 import { DiskError } from '../../io/disk.ts';
-import { encodeCommandRecord } from '../../store/state/tables/commands.ts';
-import { WITHOUT_ORDER } from '../../store/state/tables/consumers/commands.ts';
+import { encodeCommandRecord } from '../../store/state/features/commands.ts';
+import { WITHOUT_ORDER } from '../../store/state/features/consumers/commands.ts';
 
 const STORE = '/store';
 

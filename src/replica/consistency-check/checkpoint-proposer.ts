@@ -11,8 +11,8 @@ import type { Clock } from '../../io/clock.ts';
 import type { LogDamage } from '../../store/log/log-on-disk.ts';
 import { rangeDigest } from '../../store/log/scrub/range-digest.ts';
 import type { CommittedEntry, RecordResult } from '../../store/state/derived-state.ts';
+import { type Command, encodeCommandRecord } from '../../store/state/features/commands.ts';
 import type { Checkpoint } from '../../store/state/tables/checkpoints/checkpoint-table.ts';
-import { type Command, encodeCommandRecord } from '../../store/state/tables/commands.ts';
 import type { Replica } from '../replica.ts';
 import { CLAIM_BYTES_PER_SECOND_MAX, CLAIM_RANGE_SIZE_BYTES_MAX } from './limits.ts';
 

@@ -8,10 +8,11 @@
  * are written when a replica happens to commit, or removed when nobody sees them any more.
  */
 import { crc32, crc32OfBinary } from '../../base/crc32.ts';
-import type { CommittedEntry } from './derived-state.ts';
+import type { DigestWords } from './features/define-command.ts';
+import { TABLES } from './features/table-forms.ts';
 import type { KvKey } from './kv/kv-store.ts';
-import type { DigestWords } from './tables/define-command.ts';
-import { TABLES, type TableSet } from './tables/table-forms.ts';
+import type { TableSet } from './tables/define-table.ts';
+import type { CommittedEntry } from './tables/values.ts';
 
 const ENTRY_TYPE_CODE = { data: 1, noop: 2, config: 3, filler: 4 } as const;
 const TWO_TO_32 = 2 ** 32;

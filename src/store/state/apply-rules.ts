@@ -2,9 +2,9 @@
  * Where a test may make one replica apply something else than its log says, to prove that the others find out
  * (store-rules.ts is the same for the log). Production never passes anything but `standardApplyRules`.
  */
-import type { CommandSet } from './tables/command-set.ts';
-import type { Command, CommandResult } from './tables/commands.ts';
-import type { TableSet } from './tables/table-forms.ts';
+import type { CommandSet } from './features/command-set.ts';
+import type { Command, CommandResult } from './features/commands.ts';
+import type { TableSet } from './tables/define-table.ts';
 
 export interface ApplyRules {
   readonly commandOf: (written: Command) => Command;

@@ -3,6 +3,7 @@
  * in the background, at each replica's own pace: two sound replicas differ in them.
  */
 
+import { TABLES } from './features/table-forms.ts';
 import { readInvertedU64Key, readU32Key, TABLE } from './kv/key-codec.ts';
 import type { KvKey, KvRow, KvView } from './kv/kv-store.ts';
 import { RowReader } from './kv/row-codec.ts';
@@ -12,7 +13,6 @@ import { hashRuns } from './tables/messages/hash-runs.ts';
 import { outcomeOffset } from './tables/messages/key-index.ts';
 import { decodeJournalMeta, JOURNAL_UNITS_PER_CHUNK } from './tables/messages/message-catalog.ts';
 import { UNITS_PER_CHUNK } from './tables/messages/queue-unit.ts';
-import { TABLES } from './tables/table-forms.ts';
 import { decodeTopic } from './tables/topics/topic-table.ts';
 
 export type IsLive = (row: KvRow) => boolean;
@@ -83,9 +83,9 @@ function firstChunksOf(view: KvView): ReadonlyMap<KvKey, number> {
 }
 
 function firstJournalChunkOf(view: KvView): number {
-  const journal = view.get(TABLE.journalMeta);
+  const catalog = view.get(TABLE.journalMeta);
   const window = view.get(TABLE.windowMeta);
-  const first = journal === null ? 0 : decodeJournalMeta(journal).first;
+  const first = catalog === null ? 0 : decodeJournalMeta(catalog).first;
   const head = window === null ? 0 : new RowReader(window).u64();
   return Math.floor(Math.min(first, head) / JOURNAL_UNITS_PER_CHUNK);
 }

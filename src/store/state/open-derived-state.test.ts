@@ -11,10 +11,10 @@ import { LogIndex, QueueOffset } from '../../base/units.ts';
 import { NodeDisk } from '../../io/node/disk/node-disk.ts';
 import { DerivedDirectory } from './derived-directory.ts';
 import type { DerivedState } from './derived-state.ts';
+import { WITHOUT_ORDER } from './features/consumers/commands.ts';
 import { LmdbKvStore } from './kv/lmdb-kv-store.ts';
 import { MemoryKvStore } from './kv/memory-kv-store.ts';
 import { type DerivedEvent, openDerivedState } from './open-derived-state.ts';
-import { WITHOUT_ORDER } from './tables/consumers/commands.ts';
 
 const DISK = new NodeDisk({ keepsFilesOpen: true });
 after(() => DISK.close());

@@ -15,6 +15,7 @@ import { NewerRecord } from '../../protocol/wire/newer-record.ts';
 import type { ApplyRules } from './apply-rules.ts';
 import { DerivedDirectory } from './derived-directory.ts';
 import type { DerivedState } from './derived-state.ts';
+import { COMMANDS } from './features/commands.ts';
 import { DatabaseGuard } from './kv/database-guard.ts';
 import { END_KEY, FIRST_KEY, TABLE } from './kv/key-codec.ts';
 import type { KvStore } from './kv/kv-store.ts';
@@ -23,7 +24,6 @@ import { DERIVED_FORMAT_VERSION } from './limits.ts';
 import { decodeMeta, FRESH_META, type Meta } from './meta-row.ts';
 import type { RoomWait } from './room-wait.ts';
 import { StateMachine } from './state-machine.ts';
-import { COMMANDS } from './tables/commands.ts';
 import { DEDUP_WINDOW_BOUNDS, type DedupWindowBounds } from './tables/messages/dedup-window.ts';
 
 export type SetAsideReason =

@@ -9,7 +9,7 @@ import { advance, LogIndex } from '../../base/units.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../raft/entry.ts';
 import type { CommitLog, StoredEntry } from '../log/commit-log.ts';
 import { compareRows, type RowComparison } from './compare-rows.ts';
-import type { CommittedEntry, DerivedState } from './derived-state.ts';
+import type { DerivedState } from './derived-state.ts';
 import { TABLE } from './kv/key-codec.ts';
 import type { KvStore, KvView } from './kv/kv-store.ts';
 import { COMPARED_ROWS_PER_TURN, REDERIVE_READ_SIZE_BYTES } from './limits.ts';
@@ -20,6 +20,7 @@ import { type InstallSource, installSnapshot } from './snapshot/install-snapshot
 import { tableRows } from './snapshot/live-rows.ts';
 import { hashRuns, liveEntriesSum } from './tables/messages/hash-runs.ts';
 import { decodeJournalMeta } from './tables/messages/message-catalog.ts';
+import type { CommittedEntry } from './tables/values.ts';
 
 /** A log that does not begin at its first entry is derived from such a snapshot on. */
 export interface RederiveFrom {
@@ -101,8 +102,8 @@ async function hashIndexSum(
   expected: KvView,
   breathe: RederiveOptions['breathe'],
 ): Promise<number> {
-  const journal = expected.get(TABLE.journalMeta);
-  const first = journal === null ? 0 : decodeJournalMeta(journal).first;
+  const catalog = expected.get(TABLE.journalMeta);
+  const first = catalog === null ? 0 : decodeJournalMeta(catalog).first;
   let [sum, rowCount] = [0, 0];
   for (const row of tableRows(view, hashRuns.letter)) {
     sum = (sum + liveEntriesSum(row, first)) | 0;

@@ -13,13 +13,13 @@ import { ENTRY_HEADER_SIZE_BYTES } from '../../raft/entry.ts';
 import { DerivedDirectory } from './derived-directory.ts';
 import { derivedHome } from './derived-home.ts';
 import type { DerivedState } from './derived-state.ts';
+import type { Command } from './features/commands.ts';
 import { LmdbKvStore } from './kv/lmdb-kv-store.ts';
 import { MemoryKvStore } from './kv/memory-kv-store.ts';
 import { type OpenDerivedStateOptions, openDerivedState } from './open-derived-state.ts';
 import type { InstallSource } from './snapshot/install-snapshot.ts';
 import { stageDatabase } from './stage-database.ts';
 import { SwitchableState } from './switchable-state.ts';
-import type { Command } from './tables/commands.ts';
 
 const DISK = new NodeDisk({ keepsFilesOpen: true });
 after(() => DISK.close());

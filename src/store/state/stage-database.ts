@@ -7,7 +7,7 @@ import { DerivedDirectory } from './derived-directory.ts';
 import { LmdbKvStore } from './kv/lmdb-kv-store.ts';
 import { type InstallSource, installSnapshot } from './snapshot/install-snapshot.ts';
 import type { SnapshotHeader } from './snapshot/snapshot-format.ts';
-import type { TableSet } from './tables/table-forms.ts';
+import type { TableSet } from './tables/define-table.ts';
 
 export interface StagedDatabase {
   readonly number: number;

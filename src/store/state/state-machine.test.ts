@@ -11,13 +11,13 @@ import { bytesOf, dumpOf, liveDumpOf, sourceOf } from '../../../test/store/rows.
 import { advance, LogIndex, PhysicalOffset, QueueOffset } from '../../base/units.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../raft/entry.ts';
 import type { DerivedState } from './derived-state.ts';
+import type { Command } from './features/commands.ts';
+import { WITHOUT_ORDER } from './features/consumers/commands.ts';
 import type { KvStore } from './kv/kv-store.ts';
 import { MemoryKvStore } from './kv/memory-kv-store.ts';
 import { openDerivedState } from './open-derived-state.ts';
 import { installSnapshot } from './snapshot/install-snapshot.ts';
-import type { AdminCommand, AdminOperation } from './tables/admin/commands.ts';
-import type { Command } from './tables/commands.ts';
-import { WITHOUT_ORDER } from './tables/consumers/commands.ts';
+import type { AdminCommand, AdminOperation } from './tables/admin/formats.ts';
 
 const WORDS: Vocabulary = {
   topics: ['orders', 'zahlung-ü'],

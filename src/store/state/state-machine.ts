@@ -11,54 +11,30 @@ import { assert } from '../../base/assert.ts';
 import { viewOf } from '../../base/bytes.ts';
 import { crc32 } from '../../base/crc32.ts';
 import { FatalError } from '../../base/errors.ts';
-import {
-  advance,
-  type LogIndex,
-  type PhysicalOffset,
-  type QueueOffset,
-  type Term,
-} from '../../base/units.ts';
+import { advance, type LogIndex, type Term } from '../../base/units.ts';
 import { isMessageAt, newerRecordAt, recordPlaceAt } from '../../protocol/log/records.ts';
 import { messageIndexFieldsAt } from '../../protocol/message/message-index-fields.ts';
-import { FIRST_LEVEL } from '../../protocol/wire/record-fields.ts';
 import { ApplyDigest } from './apply-digest.ts';
 import { type ApplyRules, standardApplyRules } from './apply-rules.ts';
-import type {
-  CommittedEntry,
-  DerivedState,
-  GroupConfig,
-  InFlightMessages,
-  MessagePlace,
-  QueueOfGroup,
-  QueueProgress,
-  QueueUnit,
-  RecordResult,
-  TopicConfig,
-} from './derived-state.ts';
-import { binaryOf, indexedKey, TABLE } from './kv/key-codec.ts';
+import type { DerivedState, RecordResult } from './derived-state.ts';
+import { COMMANDS, type Command, type CommandResult } from './features/commands.ts';
+import { PullingView } from './features/consumers/pulling-view.ts';
+import type { CommandDeclaration } from './features/define-command.ts';
+import { HoldsView } from './features/holds/holds-view.ts';
+import { applyMessage, digestMessage } from './features/messages/apply-message.ts';
+import { TABLES } from './features/table-forms.ts';
+import { TABLE } from './kv/key-codec.ts';
 import type { KvStore, KvView } from './kv/kv-store.ts';
 import { type ChangeListener, Overlay } from './kv/overlay.ts';
 import { RowWriter } from './kv/row-codec.ts';
 import { AUTO_FLUSH_CHANGES, DERIVED_FORMAT_VERSION } from './limits.ts';
-import type { LogStart } from './log-start.ts';
 import { encodeMeta, type Meta } from './meta-row.ts';
 import { commitWithRoom, type RoomWait } from './room-wait.ts';
 import { type StateSnapshot, snapshotOf } from './snapshot/state-snapshot.ts';
-import type { AccessView } from './tables/access/access-table.ts';
-import type { AdminView } from './tables/admin/admin-view.ts';
-import type { Checkpoint } from './tables/checkpoints/checkpoint-table.ts';
-import { COMMANDS, type Command, type CommandResult } from './tables/commands.ts';
-import { PullingView } from './tables/consumers/pulling-view.ts';
-import type { CommandDeclaration } from './tables/define-command.ts';
-import type { Columns, RowForm } from './tables/define-table.ts';
-import { HoldsView } from './tables/holds/holds-view.ts';
-import { applyMessage, digestMessage } from './tables/messages/apply-message.ts';
+import { StateReader } from './state-reader.ts';
 import type { DedupWindowBounds } from './tables/messages/dedup-window.ts';
-import type { IndexTerms } from './tables/messages/index-terms.ts';
-import type { QuotaView } from './tables/quotas/quota-table.ts';
-import type { RowTableView } from './tables/row-table.ts';
 import { openTables, type Tables } from './tables/tables.ts';
-import { orderedTopics } from './tables/topics/ordered-topics.ts';
+import type { CommittedEntry } from './tables/values.ts';
 
 export interface StateMachineOptions {
   readonly store: KvStore;
@@ -86,11 +62,11 @@ interface ViewWaiter {
   readonly reject: (error: Error) => void;
 }
 
-export class StateMachine implements DerivedState {
+export class StateMachine extends StateReader implements DerivedState {
   readonly #store: KvStore;
   readonly #overlay: Overlay;
   readonly #rows = new RowWriter();
-  readonly #tables: Tables;
+  readonly tables: Tables;
   readonly holds: HoldsView;
   readonly pulling: PullingView;
   readonly #options: StateMachineOptions;
@@ -101,7 +77,7 @@ export class StateMachine implements DerivedState {
   #appliedIndex: LogIndex;
   #appliedTerm: Term;
   /** Applied index of the last finished commit. */
-  #committedIndex: LogIndex;
+  #flushedIndex: LogIndex;
   /** Owns the running commit; never rejects. */
   #commit: Promise<void> | null = null;
   #flushAgain = false;
@@ -111,17 +87,19 @@ export class StateMachine implements DerivedState {
   #closing: Promise<void> | null = null;
 
   constructor(options: StateMachineOptions) {
+    super();
     const { store, meta, windowBounds } = options;
     this.#options = options;
     this.#store = store;
     this.#overlay = new Overlay(store);
     this.#appliedIndex = meta.appliedIndex;
     this.#appliedTerm = meta.appliedTerm;
-    this.#committedIndex = meta.appliedIndex;
-    this.#digest = new ApplyDigest(meta.digest.high, meta.digest.low, options.rules?.tables);
-    this.#tables = openTables(this.#overlay, this.#rows, meta, windowBounds, options.rules?.tables);
-    this.holds = new HoldsView(this.#tables);
-    this.pulling = new PullingView(this.#tables);
+    this.#flushedIndex = meta.appliedIndex;
+    const forms = options.rules?.tables ?? TABLES;
+    this.#digest = new ApplyDigest(meta.digest.high, meta.digest.low, forms);
+    this.tables = openTables(this.#overlay, this.#rows, meta, windowBounds, forms);
+    this.holds = new HoldsView(this.tables);
+    this.pulling = new PullingView(this.tables);
   }
 
   get appliedIndex(): LogIndex {
@@ -132,32 +110,6 @@ export class StateMachine implements DerivedState {
     return this.#appliedTerm;
   }
 
-  get logStart(): LogStart {
-    return this.#tables.logStart;
-  }
-
-  get admin(): AdminView {
-    return this.#tables.admin;
-  }
-
-  get quotas(): QuotaView {
-    return this.#tables.quotas;
-  }
-
-  get access(): AccessView {
-    return this.#tables.access;
-  }
-
-  rows<Key extends Columns, Value extends Columns>(
-    form: RowForm<Key, Value>,
-  ): RowTableView<Key, Value> {
-    return this.#tables.of(form);
-  }
-
-  get featureLevel(): number {
-    return Math.max(FIRST_LEVEL, this.#tables.admin.featureLevel);
-  }
-
   get featureLevelMax(): number {
     return (this.#options.rules?.commands ?? COMMANDS).levelMax;
   }
@@ -166,12 +118,8 @@ export class StateMachine implements DerivedState {
     return this.#digest.toString();
   }
 
-  storeTimeFrom(offset: PhysicalOffset): number | null {
-    return this.#tables.catalog.storeTimeFrom(offset);
-  }
-
   get unflushedEntries(): number {
-    return this.#appliedIndex - this.#committedIndex;
+    return this.#appliedIndex - this.#flushedIndex;
   }
 
   apply(entry: CommittedEntry): readonly RecordResult[] {
@@ -181,14 +129,14 @@ export class StateMachine implements DerivedState {
       appliedIndex: this.#appliedIndex,
     }));
     assert(entry.term >= this.#appliedTerm, 'terms do not decrease');
-    const messagesBefore = this.#tables.catalog.next;
+    const messagesBefore = this.tables.catalog.next;
     const applied: AppliedRecords = { results: [], rules: [] };
     // The checksum comes first, because its sequential read brings the records into the processor's cache.
     const payloadCrc = crc32(entry.payload);
     if (entry.type === 'data') this.#applyWhole(entry, applied);
-    this.#tables.purge.step();
-    this.#tables.trim.step(this.#tables.catalog.next - messagesBefore);
-    this.#tables.hashes.trim();
+    this.tables.purge.step();
+    this.tables.trim.step(this.tables.catalog.next - messagesBefore);
+    this.tables.hashes.trim();
     this.#digest.addEntry(entry, payloadCrc);
     let commandCount = 0;
     for (const result of applied.results) {
@@ -238,114 +186,6 @@ export class StateMachine implements DerivedState {
     return this.#closing;
   }
 
-  topic(name: string): TopicConfig | null {
-    return this.#tables.topics.get(name)?.config ?? null;
-  }
-
-  topics(): readonly TopicConfig[] {
-    return this.#tables.topics.all().map(({ config }) => config);
-  }
-
-  group(name: string): GroupConfig | null {
-    return this.#tables.groups.get(name);
-  }
-
-  groups(): readonly GroupConfig[] {
-    return this.#tables.groups.all();
-  }
-
-  topicCount(): number {
-    return this.#tables.topics.count;
-  }
-
-  groupCount(): number {
-    return this.#tables.groups.count;
-  }
-
-  queueRange(topic: string, queueId: number) {
-    return this.#tables.queues.range(this.topicNumber(topic), queueId);
-  }
-
-  queueUnit(topic: string, queueId: number, at: QueueOffset): QueueUnit | null {
-    return this.#tables.queues.unit(this.topicNumber(topic), queueId, at);
-  }
-
-  orderedQueueCount(topic: string): number | null {
-    const row = this.#tables.of(orderedTopics).get({ topicNumber: this.topicNumber(topic) });
-    return row?.queueCount ?? null;
-  }
-
-  nextInOrder(
-    topic: string,
-    queueId: number,
-    orderKey: number,
-    from: QueueOffset,
-  ): QueueOffset | null {
-    const topicNumber = this.topicNumber(topic);
-    const { next } = this.#tables.queues.range(topicNumber, queueId);
-    const offsets = this.#tables.order.offsets({ topicNumber, queueId }, orderKey, from, next);
-    for (const queueOffset of offsets) return queueOffset;
-    return null;
-  }
-
-  findByKey(topic: string, key: string, countMax: number): readonly PhysicalOffset[] {
-    const { keys, logStart } = this.#tables;
-    return keys.find(this.topicNumber(topic), indexedKey(binaryOf(key)), countMax, logStart.offset);
-  }
-
-  progress(group: string, topic: string, queueId: number): QueueProgress {
-    const topicNumber = this.topicNumber(topic);
-    const { min } = this.#tables.queues.range(topicNumber, queueId);
-    return this.#tables.consumerOffsets.progress({ group, topicNumber, queueId }, min);
-  }
-
-  inFlightOf(group: string, topic: string, queueId: number): InFlightMessages {
-    const topicNumber = this.topicNumber(topic);
-    const key = { group, topicNumber, queueId };
-    const { min } = this.#tables.queues.range(topicNumber, queueId);
-    return this.#tables.consumerOffsets.inFlight(key, min);
-  }
-
-  queuesDue(atMs: number): readonly QueueOfGroup[] {
-    return this.#tables.consumerOffsets
-      .queuesDue(atMs)
-      .flatMap(({ group, topicNumber, queueId }) => {
-        const topic = this.#tables.topics.byNumber(topicNumber)?.config.topic;
-        return topic === undefined ? [] : [{ group, topic, queueId }];
-      });
-  }
-
-  topicsOf(group: string): readonly string[] {
-    const numbers = this.#tables.consumerOffsets.topicNumbersOf(group);
-    const topics = numbers.map((number) => this.#tables.topics.byNumber(number));
-    return topics.flatMap((topic) => (topic === null ? [] : [topic.config.topic])).sort();
-  }
-
-  placesOfId(
-    topic: string,
-    id: IndexTerms,
-    countMax: number,
-    afterOffset = -1,
-  ): readonly MessagePlace[] {
-    return this.#tables.recentIds.find(this.topicNumber(topic), id, countMax, afterOffset);
-  }
-
-  maybeKnownIds(topic: string, idHashes: readonly number[]): readonly number[] {
-    return this.#tables.recentIds.maybeKnown(this.topicNumber(topic), idHashes);
-  }
-
-  get dedupWindowStart(): number {
-    return this.#tables.window.startOffset;
-  }
-
-  checkpoints(): readonly Checkpoint[] {
-    return this.#tables.checkpoints.all();
-  }
-
-  topicNumber(topic: string): number {
-    return this.#tables.topics.get(topic)?.number ?? 0;
-  }
-
   /** An entry is applied whole or not at all: of one that cannot be, nothing may reach the database. */
   #applyWhole(entry: CommittedEntry, applied: AppliedRecords): void {
     try {
@@ -365,7 +205,7 @@ export class StateMachine implements DerivedState {
       const offset = advance(payloadOffset, at);
       if (isMessageAt(view, at)) {
         const message = messageIndexFieldsAt(bytes, view, at);
-        applied.results.push(applyMessage(this.#tables, bytes, view, message, offset));
+        applied.results.push(applyMessage(this.tables, bytes, view, message, offset));
         at += message.sizeBytes;
         continue;
       }
@@ -376,28 +216,28 @@ export class StateMachine implements DerivedState {
       const end = advance(offset, sizeBytes);
       const { levelMax } = commands;
       const place = { index, offset, end, digestBefore: this.#digest, levelMax };
-      applied.results.push(rules.apply(this.#tables, command, place));
+      applied.results.push(rules.apply(this.tables, command, place));
       applied.rules.push(rules);
       at += sizeBytes;
     }
-    this.#tables.holds.settle();
+    this.tables.holds.settle();
   }
 
   async #commitApplied(): Promise<void> {
     const index = this.#appliedIndex;
     const viewWaiters = this.#takeViewWaiters();
     this.#flushAgain = false;
-    this.#tables.queues.writeDirty();
-    this.#tables.catalog.writeDirty();
-    this.#tables.window.writeDirty();
-    this.#tables.trim.writeDirty();
+    this.tables.queues.writeDirty();
+    this.tables.catalog.writeDirty();
+    this.tables.window.writeDirty();
+    this.tables.trim.writeDirty();
     const meta = encodeMeta(this.#rows, {
       version: DERIVED_FORMAT_VERSION,
       appliedIndex: index,
       appliedTerm: this.#appliedTerm,
-      nextTopicNumber: this.#tables.topics.nextNumber,
+      nextTopicNumber: this.tables.topics.nextNumber,
       digest: this.#digest.words,
-      logStart: this.#tables.logStart,
+      logStart: this.tables.logStart,
     });
     this.#overlay.put(TABLE.meta, meta);
     try {
@@ -417,7 +257,7 @@ export class StateMachine implements DerivedState {
       return;
     }
     this.#overlay.thaw();
-    this.#committedIndex = index;
+    this.#flushedIndex = index;
     this.#commit = null;
     // Who came while it ran is content with it, if nothing was applied meanwhile.
     if (this.unflushedEntries === 0) viewWaiters.push(...this.#takeViewWaiters());

@@ -4,7 +4,7 @@
  */
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { RELAY_LEVEL } from '../../../src/store/state/tables/consumers/commands.ts';
+import { RELAY_LEVEL } from '../../../src/store/state/tables/consumers/formats.ts';
 import type { Answer, RawClient } from '../../grpc/raw-client.ts';
 import { Operator } from '../helpers/operator.ts';
 import { type Owner, owning } from '../helpers/owner.ts';

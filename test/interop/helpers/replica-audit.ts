@@ -14,7 +14,7 @@ import { isBodyCompressed, messageIdOf } from '../../../src/protocol/message/mes
 import { dumpLog } from '../../../src/store/offline/inspect/dump-log.ts';
 import { viewStore } from '../../../src/store/offline/inspect/store-view.ts';
 import type { WalkedEntry } from '../../../src/store/offline/inspect/walk-options.ts';
-import { recordsOf } from '../../../src/store/state/tables/records.ts';
+import { recordsOf } from '../../../src/store/state/features/records.ts';
 import type { TestCluster } from './test-cluster.ts';
 
 /** What a producer was told. */

@@ -15,9 +15,9 @@ import { messageIdOf, SYS_FLAG } from '../../../src/protocol/message/message-rec
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../src/raft/entry.ts';
 import { dumpLog } from '../../../src/store/offline/inspect/dump-log.ts';
 import type { WalkedEntry } from '../../../src/store/offline/inspect/walk-options.ts';
+import type { Command } from '../../../src/store/state/features/commands.ts';
+import { recordsOf } from '../../../src/store/state/features/records.ts';
 import { openDerivedState } from '../../../src/store/state/open-derived-state.ts';
-import type { Command } from '../../../src/store/state/tables/commands.ts';
-import { recordsOf } from '../../../src/store/state/tables/records.ts';
 import type { ReplicaLog, StoredPlace } from '../history/evidence.ts';
 import { readBody } from '../workloads/body.ts';
 

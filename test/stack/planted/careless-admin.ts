@@ -3,10 +3,10 @@ import type { NodeId } from '../../../src/base/units.ts';
 import type { Admin } from '../../../src/broker/group/admin/admin.ts';
 import type { LoggedMembership, Membership } from '../../../src/raft/membership.ts';
 import type { ProposeOutcome, RecordsProposal, Replica } from '../../../src/replica/replica.ts';
+import { encodeCommandRecord } from '../../../src/store/state/features/commands.ts';
+import { recordsOf } from '../../../src/store/state/features/records.ts';
 import type { AdminOutcome } from '../../../src/store/state/tables/admin/admin-view.ts';
-import type { AdminOperation } from '../../../src/store/state/tables/admin/commands.ts';
-import { encodeCommandRecord } from '../../../src/store/state/tables/commands.ts';
-import { recordsOf } from '../../../src/store/state/tables/records.ts';
+import type { AdminOperation } from '../../../src/store/state/tables/admin/formats.ts';
 import { withOverrides } from './with-overrides.ts';
 
 /** An operation takes a lock that another one holds, without being told to. */

@@ -1,6 +1,6 @@
 /** A leader that remembers its own replays and none of those before. */
 import type { Replica } from '../../../src/replica/replica.ts';
-import { replays } from '../../../src/store/state/tables/dead-letters/replay-table.ts';
+import { replays } from '../../../src/store/state/features/dead-letters/replay-table.ts';
 import { withOverrides } from './with-overrides.ts';
 
 export function forgetsOlderReplays(replica: Replica): Replica {

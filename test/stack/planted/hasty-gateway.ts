@@ -5,7 +5,7 @@ import { BrokerError } from '../../../src/broker/common/broker-api.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../src/raft/entry.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
 import type { CommitLog, StoredEntry } from '../../../src/store/log/commit-log.ts';
-import { recordsOf } from '../../../src/store/state/tables/records.ts';
+import { recordsOf } from '../../../src/store/state/features/records.ts';
 import { withOverrides } from './with-overrides.ts';
 
 /** A call that has run out of time is said to have had no effect (H29). */

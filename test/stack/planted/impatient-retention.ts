@@ -1,7 +1,7 @@
 /** Retention that gives up what waits, when that lies where the log is to lose its beginning. */
 import type { Replica } from '../../../src/replica/replica.ts';
-import { encodeCommandRecord } from '../../../src/store/state/tables/commands.ts';
-import { recordsOf } from '../../../src/store/state/tables/records.ts';
+import { encodeCommandRecord } from '../../../src/store/state/features/commands.ts';
+import { recordsOf } from '../../../src/store/state/features/records.ts';
 import { withOverrides } from './with-overrides.ts';
 
 const COUNT_MAX = 1_000;

@@ -1,8 +1,8 @@
 /** Leaders to whom time, or what they did, means little. */
 import type { Gateway } from '../../../src/broker/cluster/gateway.ts';
 import type { Replica } from '../../../src/replica/replica.ts';
+import type { HoldsView } from '../../../src/store/state/features/holds/holds-view.ts';
 import type { Hold } from '../../../src/store/state/tables/holds/hold-table.ts';
-import type { HoldsView } from '../../../src/store/state/tables/holds/holds-view.ts';
 import { withOverrides } from './with-overrides.ts';
 
 /** More than clocks differ. */

@@ -4,6 +4,7 @@
  */
 import type * as OpenTelemetry from '@opentelemetry/api';
 import { viewOf } from '../../../base/bytes.ts';
+import { LruCache } from '../../../base/lru-cache.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import {
@@ -11,7 +12,6 @@ import {
   messageIdOf,
   messageLayoutAt,
 } from '../../../protocol/message/message-record.ts';
-import { LruCache } from '../../../store/state/kv/lru-cache.ts';
 import {
   BrokerError,
   type BrokerGateway,

@@ -5,9 +5,10 @@
  * Invariant: a sender is taken to have heard at most one OK for a stored copy. A node notes a receipt before it asks the
  * others about it, so of two nodes that want to give the same one, at least one learns of the other.
  */
+
+import { LruCache } from '../../../base/lru-cache.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
-import { LruCache } from '../../../store/state/kv/lru-cache.ts';
 import { CLASSIC_REPEATS as LIMITS } from '../../common/limits.ts';
 import type { GroupNodes } from '../../group/leader/group-nodes.ts';
 import { decided, type Handlers } from '../../group/leader/handlers.ts';

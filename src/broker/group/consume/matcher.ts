@@ -2,6 +2,8 @@
  * A filter at work. The consume queue tells the hash of a tag and nothing else of a message, so a filter in
  * SQL has to read it: what it found is remembered, and plans are made of that.
  */
+
+import { LruCache } from '../../../base/lru-cache.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';
 import { tagsCodeOf } from '../../../protocol/message/java-hash.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
@@ -12,7 +14,6 @@ import {
   type SqlExpression,
 } from '../../../protocol/sql-filter/expression.ts';
 import type { QueueUnit } from '../../../store/state/derived-state.ts';
-import { LruCache } from '../../../store/state/kv/lru-cache.ts';
 import type { ReceiveRequest, TagFilter } from '../../common/broker-api.ts';
 import { MATCHERS as LIMITS } from '../../common/limits.ts';
 import { parseSqlFilter } from '../../common/parse-sql-filter.ts';

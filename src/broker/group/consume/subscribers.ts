@@ -2,11 +2,12 @@
  * Records which topics a group consumes, and whether by broadcast (tables/consumers/subscribed-topics.ts). Writes only
  * when that changes. Members that share the messages count for more than members that broadcast: the lag is theirs.
  */
+
+import { LruCache } from '../../../base/lru-cache.ts';
 import { QueueOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { LruCache } from '../../../store/state/kv/lru-cache.ts';
-import { SUBSCRIBED_LEVEL } from '../../../store/state/tables/consumers/subscribed-topics.ts';
+import { SUBSCRIBED_LEVEL } from '../../../store/state/features/consumers/subscribed-topics.ts';
 import { PULL_LIMITS as LIMITS } from '../../common/limits.ts';
 import { checkGroupName, retryTopicOf } from '../../common/names.ts';
 import type { MessageLocks } from '../leader/message-locks.ts';

@@ -14,7 +14,7 @@ import { PhysicalOffset, QueueOffset, type Term } from '../../../base/units.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import { messageIdOf, type StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { GroupConfig, QueueUnit } from '../../../store/state/derived-state.ts';
-import { replays } from '../../../store/state/tables/dead-letters/replay-table.ts';
+import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
 import {
   type AnswerTo,
   BrokerError,

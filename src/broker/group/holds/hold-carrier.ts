@@ -2,10 +2,9 @@
  * The log may lose its beginning although a message there waits for its time: the message is written again at the end,
  * and its hold says so. Its name stays, so a recall finds it.
  */
-
 import type { PhysicalOffset } from '../../../base/units.ts';
 import { writeStoreTimestamp } from '../../../protocol/message/message-record.ts';
-import type { HoldOfTopic } from '../../../store/state/tables/holds/holds-view.ts';
+import type { HoldOfTopic } from '../../../store/state/features/holds/holds-view.ts';
 import { HOLDS } from '../../common/limits.ts';
 import type { GroupContext } from '../context.ts';
 import type { ReleaseLock } from '../leader/message-locks.ts';

@@ -17,8 +17,8 @@ import {
 import { MESSAGE_TYPES } from '../../../protocol/message/message-types.ts';
 import { SEND_FLAG } from '../../../protocol/remoting/requests.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import type { Command } from '../../../store/state/tables/commands.ts';
-import { EVEN, importProgress } from '../../../store/state/tables/imports/import-progress.ts';
+import type { Command } from '../../../store/state/features/commands.ts';
+import { EVEN, importProgress } from '../../../store/state/features/imports/import-progress.ts';
 import {
   BrokerError,
   type ImportMessagesRequest,

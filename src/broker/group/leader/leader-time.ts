@@ -8,7 +8,7 @@
 
 import type { Clock } from '../../../io/clock.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { TRACE_TIME_LEVEL } from '../../../store/state/tables/consumers/commands.ts';
+import { TRACE_TIME_LEVEL } from '../../../store/state/tables/consumers/formats.ts';
 import { CLOCKS } from '../../common/limits.ts';
 import { isNear, type OriginMs, SteadyClock } from './steady-clock.ts';
 

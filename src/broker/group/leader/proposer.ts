@@ -10,7 +10,7 @@ import type { Term } from '../../../base/units.ts';
 import { UnstorableValue } from '../../../protocol/wire/protobuf-bytes.ts';
 import type { RefusalReason, Replica } from '../../../replica/replica.ts';
 import type { RecordResult } from '../../../store/state/derived-state.ts';
-import { type Command, encodeCommandRecord } from '../../../store/state/tables/commands.ts';
+import { type Command, encodeCommandRecord } from '../../../store/state/features/commands.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { LeadershipLost } from '../../common/leadership-lost.ts';
 import { checkNameSizes } from '../../common/request-bounds.ts';

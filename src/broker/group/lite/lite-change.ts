@@ -3,7 +3,7 @@
  * Who asks for it takes it from the other; the list of all that a client repeats every 30 s takes nothing from anybody.
  */
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { exclusiveGroups } from '../../../store/state/tables/lite/lite-choices.ts';
+import { exclusiveGroups } from '../../../store/state/features/lite/lite-choices.ts';
 import {
   type LiteSubscriber,
   liteOwners,

@@ -4,10 +4,9 @@
  *
  * What a consumer holds at the moment keeps its lite topic.
  */
-
 import type { QueueOffset } from '../../../base/units.ts';
-import type { Command } from '../../../store/state/tables/commands.ts';
-import { liteExpiries } from '../../../store/state/tables/lite/lite-choices.ts';
+import type { Command } from '../../../store/state/features/commands.ts';
+import { liteExpiries } from '../../../store/state/features/lite/lite-choices.ts';
 import {
   LITE_QUEUE_ID,
   liteGroups,

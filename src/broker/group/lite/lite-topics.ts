@@ -5,11 +5,10 @@
  *
  * Subscriptions are stored in the log, so they survive a leader change.
  */
-
 import { assert } from '../../../base/assert.ts';
+import { LruCache } from '../../../base/lru-cache.ts';
 import type { QueueOffset } from '../../../base/units.ts';
 import { MESSAGE_TYPES } from '../../../protocol/message/message-types.ts';
-import { LruCache } from '../../../store/state/kv/lru-cache.ts';
 import {
   LITE_ORDER_KEY_MAX,
   liteClients,

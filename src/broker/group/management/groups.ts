@@ -1,9 +1,8 @@
 /** Consumer groups by command: put, change, delete and describe. */
-
 import { assert } from '../../../base/assert.ts';
 import type { GroupConfig } from '../../../store/state/derived-state.ts';
-import type { Command } from '../../../store/state/tables/commands.ts';
-import { exclusiveGroups } from '../../../store/state/tables/lite/lite-choices.ts';
+import type { Command } from '../../../store/state/features/commands.ts';
+import { exclusiveGroups } from '../../../store/state/features/lite/lite-choices.ts';
 import {
   BrokerError,
   type GroupChangeRequest,

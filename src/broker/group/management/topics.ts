@@ -3,11 +3,11 @@
 import { assert } from '../../../base/assert.ts';
 import { QueueOffset } from '../../../base/units.ts';
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
-import type { Command } from '../../../store/state/tables/commands.ts';
-import { FORMER_QUEUES_LEVEL } from '../../../store/state/tables/consumers/former-queues.ts';
+import type { Command } from '../../../store/state/features/commands.ts';
+import { FORMER_QUEUES_LEVEL } from '../../../store/state/features/consumers/former-queues.ts';
+import { liteExpiries } from '../../../store/state/features/lite/lite-choices.ts';
+import { maxRetentions } from '../../../store/state/features/topics/topic-start.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
-import { liteExpiries } from '../../../store/state/tables/lite/lite-choices.ts';
-import { maxRetentions } from '../../../store/state/tables/topics/topic-start.ts';
 import {
   BrokerError,
   type TopicChangeRequest,

@@ -2,8 +2,8 @@
 import type { PhysicalOffset } from '../../../base/units.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import type { Command } from '../../../store/state/tables/commands.ts';
-import type { DeliverCommand } from '../../../store/state/tables/consumers/commands.ts';
+import type { Command } from '../../../store/state/features/commands.ts';
+import type { DeliverCommand } from '../../../store/state/tables/consumers/formats.ts';
 import type { TraceCursor, TraceEvent } from '../../common/broker-api.ts';
 import { HOLDS } from '../../common/limits.ts';
 import { isHeld } from '../messages/hold-records.ts';

@@ -11,7 +11,7 @@ import { messageIndexFieldsAt } from '../../../protocol/message/message-index-fi
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import { EntriesGone, type StoredEntry } from '../../../store/log/commit-log.ts';
-import { COMMANDS } from '../../../store/state/tables/commands.ts';
+import { COMMANDS } from '../../../store/state/features/commands.ts';
 import {
   type AnswerTo,
   BrokerError,

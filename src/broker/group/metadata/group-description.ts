@@ -1,8 +1,8 @@
 /** What a consumer group is, and how far it is, from derived state. */
 import type { QueueOffset } from '../../../base/units.ts';
 import type { DerivedState, GroupConfig } from '../../../store/state/derived-state.ts';
-import { replays } from '../../../store/state/tables/dead-letters/replay-table.ts';
-import { exclusiveGroups } from '../../../store/state/tables/lite/lite-choices.ts';
+import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
+import { exclusiveGroups } from '../../../store/state/features/lite/lite-choices.ts';
 import type { GroupDescription } from '../../common/broker-api.ts';
 import { DEAD_LETTERS } from '../../common/limits.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';

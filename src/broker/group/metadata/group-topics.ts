@@ -1,6 +1,6 @@
 /** Which topics a group consumes. Its lag, and what retention by size keeps for it, are counted in these. */
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { subscribedTopics } from '../../../store/state/tables/consumers/subscribed-topics.ts';
+import { subscribedTopics } from '../../../store/state/features/consumers/subscribed-topics.ts';
 import { retryTopicOf } from '../../common/names.ts';
 
 /** Where it has an offset, has subscribed, or has retries; without those that it consumes by broadcast. */

@@ -7,7 +7,7 @@ import { assert } from '../../../base/assert.ts';
 import type { Term } from '../../../base/units.ts';
 import { MESSAGE_TYPES } from '../../../protocol/message/message-types.ts';
 import type { DerivedState, GroupConfig, TopicConfig } from '../../../store/state/derived-state.ts';
-import type { Command } from '../../../store/state/tables/commands.ts';
+import type { Command } from '../../../store/state/features/commands.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { DEFAULT_MAX_ATTEMPTS, DEFAULT_QUEUE_COUNT, METADATA_LIMITS } from '../../common/limits.ts';
 import { isReservedKind, liteHomeOf, retryTopicOf } from '../../common/names.ts';

@@ -8,7 +8,7 @@
 
 import { assert, unreachable } from '../../../base/assert.ts';
 import type { HandleOutcome } from '../../../store/state/derived-state.ts';
-import type { AcknowledgedDelivery } from '../../../store/state/tables/consumers/commands.ts';
+import type { AcknowledgedDelivery } from '../../../store/state/tables/consumers/formats.ts';
 import { type AckOutcome, type AckRequest, BrokerError } from '../../common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../common/limits.ts';
 import type { ReceiptHandle } from '../../common/receipt-handle.ts';

@@ -8,14 +8,13 @@
  *
  * Timers only propose; what happens is in the log.
  */
-
 import { assert } from '../../../base/assert.ts';
 import type { Timer } from '../../../io/clock.ts';
 import type { GroupConfig, InFlight, TopicConfig } from '../../../store/state/derived-state.ts';
 import {
   type ChangeInvisibleCommand,
   RELAY_LEVEL,
-} from '../../../store/state/tables/consumers/commands.ts';
+} from '../../../store/state/tables/consumers/formats.ts';
 import { AUTO_RENEW, DEAD_LETTERS_PER_SWEEP_MAX, SUBSCRIPTIONS } from '../../common/limits.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';

@@ -7,9 +7,9 @@
  * half of the messages, and the rest goes to whoever polls, so that one bad message stays alone.
  */
 
+import { LruCache } from '../../../base/lru-cache.ts';
 import type { Term } from '../../../base/units.ts';
 import type { InFlight, TopicConfig } from '../../../store/state/derived-state.ts';
-import { LruCache } from '../../../store/state/kv/lru-cache.ts';
 import type { DeliveredMessage, ReceiveRequest } from '../../common/broker-api.ts';
 import { AUTO_RENEW, LOST_ANSWERS } from '../../common/limits.ts';
 import { deliveredMessageOf } from '../../common/message-contents.ts';

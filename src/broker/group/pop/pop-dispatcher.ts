@@ -17,7 +17,7 @@ import {
   type Delivery,
   type QueueDeliveries,
   RELAY_LEVEL,
-} from '../../../store/state/tables/consumers/commands.ts';
+} from '../../../store/state/tables/consumers/formats.ts';
 import type { DeliveredMessage } from '../../common/broker-api.ts';
 import { isExpected } from '../../common/leadership-lost.ts';
 import { AUTO_RENEW, EXPANDING } from '../../common/limits.ts';

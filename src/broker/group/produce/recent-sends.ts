@@ -7,11 +7,11 @@
  * stored twice rather than not at all.
  */
 import { CorruptionError } from '../../../base/errors.ts';
+import { LruCache } from '../../../base/lru-cache.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { MessagePlace as QueuedPlace } from '../../../store/state/derived-state.ts';
-import { LruCache } from '../../../store/state/kv/lru-cache.ts';
 import { idTermOf } from '../../../store/state/tables/messages/index-terms.ts';
 import type { OutgoingMessage } from '../../common/broker-api.ts';
 import { RECENT_SENDS as LIMITS } from '../../common/limits.ts';

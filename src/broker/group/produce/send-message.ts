@@ -8,13 +8,13 @@
  */
 
 import { assert } from '../../../base/assert.ts';
+import { LruCache } from '../../../base/lru-cache.ts';
 import type { PhysicalOffset, Term } from '../../../base/units.ts';
 import { queueOfGroup } from '../../../protocol/message/message-group.ts';
 import { MESSAGE_TYPES } from '../../../protocol/message/message-types.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
-import { LruCache } from '../../../store/state/kv/lru-cache.ts';
-import type { Command } from '../../../store/state/tables/commands.ts';
+import type { Command } from '../../../store/state/features/commands.ts';
 import { liteTopics } from '../../../store/state/tables/lite/lite-topics.ts';
 import {
   BrokerError,

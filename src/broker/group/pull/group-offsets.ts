@@ -2,17 +2,15 @@
  * Where a group goes on in a queue, for members that keep count themselves. It is the offset that members have who receive
  * message by message: what those had in flight when they left is consumed when the others have passed it.
  */
-
 import { QueueOffset } from '../../../base/units.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import type { Command } from '../../../store/state/tables/commands.ts';
+import type { Command } from '../../../store/state/features/commands.ts';
 import type { OffsetPutRequest } from '../../common/broker-api.ts';
 import { checkGroupName } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { traceTime } from '../leader/leader-time.ts';
 import { commandRecord } from '../leader/proposer.ts';
-import type { GroupQueue } from '../messages/queues.ts';
-import { queueOf } from '../messages/queues.ts';
+import { type GroupQueue, queueOf } from '../messages/queues.ts';
 import { groupNotFound } from '../metadata/metadata.ts';
 import { firstLeftOf, resetOf } from './pull-scan.ts';
 import type { PullTurns } from './pull-turns.ts';

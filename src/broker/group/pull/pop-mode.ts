@@ -1,6 +1,5 @@
 /** How members of a group consume a topic that leave it to the broker (tables/consumers/pop-modes.ts). */
-
-import { popModes } from '../../../store/state/tables/consumers/pop-modes.ts';
+import { popModes } from '../../../store/state/features/consumers/pop-modes.ts';
 import type { PopModeRequest } from '../../common/broker-api.ts';
 import { checkGroupName } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';

@@ -9,10 +9,10 @@
  * behind him counts as consumed when he saves his offset.
  */
 
+import { LruCache } from '../../../base/lru-cache.ts';
 import { QueueOffset } from '../../../base/units.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { LruCache } from '../../../store/state/kv/lru-cache.ts';
-import type { Command } from '../../../store/state/tables/commands.ts';
+import type { Command } from '../../../store/state/features/commands.ts';
 import { PULL_LIMITS as LIMITS } from '../../common/limits.ts';
 import type { GroupContext } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';

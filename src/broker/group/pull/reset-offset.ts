@@ -7,7 +7,7 @@
 import { assert, unreachable } from '../../../base/assert.ts';
 import { QueueOffset } from '../../../base/units.ts';
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
-import type { Command } from '../../../store/state/tables/commands.ts';
+import type { Command } from '../../../store/state/features/commands.ts';
 import {
   BrokerError,
   type QueueReset,

@@ -7,11 +7,10 @@
  * - A copy is settled once: the note about it is applied with what becomes of it.
  * - Nobody begins to pull meanwhile (PullTurns.whileReceiving).
  */
-
 import { assert } from '../../../base/assert.ts';
 import { advance, QueueOffset } from '../../../base/units.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
-import { replays } from '../../../store/state/tables/dead-letters/replay-table.ts';
+import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
 import { RETRY_HAND_OVER as LIMITS } from '../../common/limits.ts';
 import { deadLetterOf } from '../../common/message-contents.ts';
 import { deadLetterTopicOf, retryTopicOf } from '../../common/names.ts';

@@ -6,12 +6,12 @@
  * promised: a retry that waits for its time, or a recent dead letter. In doubt there are two copies.
  */
 
+import { LruCache } from '../../../base/lru-cache.ts';
 import { type LogIndex, PhysicalOffset } from '../../../base/units.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import { messageIdOf, type StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { GroupConfig } from '../../../store/state/derived-state.ts';
-import { LruCache } from '../../../store/state/kv/lru-cache.ts';
-import { replays } from '../../../store/state/tables/dead-letters/replay-table.ts';
+import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { BrokerError, type DeathReason, type SendBackRequest } from '../../common/broker-api.ts';
 import { parseDeath } from '../../common/death.ts';

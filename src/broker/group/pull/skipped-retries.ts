@@ -7,8 +7,8 @@
 import { advance, PhysicalOffset, QueueOffset } from '../../../base/units.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import type { Command } from '../../../store/state/tables/commands.ts';
-import { replays } from '../../../store/state/tables/dead-letters/replay-table.ts';
+import type { Command } from '../../../store/state/features/commands.ts';
+import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
 import { holdsByTime } from '../../../store/state/tables/holds/hold-forms.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { RESET as LIMITS } from '../../common/limits.ts';

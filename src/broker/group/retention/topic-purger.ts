@@ -7,9 +7,9 @@ import { assert } from '../../../base/assert.ts';
 import { advance, PhysicalOffset, type QueueOffset } from '../../../base/units.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { maxRetentions } from '../../../store/state/features/topics/topic-start.ts';
 import { holdsByTime } from '../../../store/state/tables/holds/hold-forms.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
-import { maxRetentions } from '../../../store/state/tables/topics/topic-start.ts';
 import {
   BrokerError,
   type PurgePlan,

@@ -1,7 +1,7 @@
 /** What retention by size keeps: every message in a queue until somebody has consumed it, and every group of its topic has. */
 import { advance, type QueueOffset } from '../../../base/units.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { replays } from '../../../store/state/tables/dead-letters/replay-table.ts';
+import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
 import { DEAD_LETTERS } from '../../common/limits.ts';
 import { topicsBroadcastTo, topicsConsumedBy } from '../metadata/group-topics.ts';
 

@@ -4,12 +4,12 @@
  * cursors: one passes every transaction once when it falls due, the other goes round those that were left behind.
  */
 import type { Clock } from '../../../io/clock.ts';
+import type { HoldsView } from '../../../store/state/features/holds/holds-view.ts';
 import {
   type DuePlace,
   HOLD_KIND,
   type Hold,
 } from '../../../store/state/tables/holds/hold-table.ts';
-import type { HoldsView } from '../../../store/state/tables/holds/holds-view.ts';
 import { TRANSACTIONS } from '../messages/transaction-limits.ts';
 
 interface Cursors {

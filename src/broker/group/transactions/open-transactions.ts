@@ -2,12 +2,12 @@
 import { CorruptionError } from '../../../base/errors.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
+import type { HoldOfTopic } from '../../../store/state/features/holds/holds-view.ts';
 import {
   HOLD_KIND,
   type Hold,
   type HoldKind,
 } from '../../../store/state/tables/holds/hold-table.ts';
-import type { HoldOfTopic } from '../../../store/state/tables/holds/holds-view.ts';
 import type { AnswerTo, OpenTransaction, TransactionListRequest } from '../../common/broker-api.ts';
 import { FOUND } from '../../common/limits.ts';
 import { deliveredMessageOf } from '../../common/message-contents.ts';

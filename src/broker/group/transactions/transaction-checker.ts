@@ -7,15 +7,14 @@
  * - Transactions that nobody can be asked about hold up no others (check-order.ts).
  * - When the checks are used up, the message is parked: it stays, and an operator or a late producer decides.
  */
-
 import { assert } from '../../../base/assert.ts';
 import { CorruptionError } from '../../../base/errors.ts';
 import type { NodeId } from '../../../base/units.ts';
 import type { Timer } from '../../../io/clock.ts';
 import { CHECK_TIMES_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import { messageIdOf } from '../../../protocol/message/message-record.ts';
+import type { HoldOfTopic } from '../../../store/state/features/holds/holds-view.ts';
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
-import type { HoldOfTopic } from '../../../store/state/tables/holds/holds-view.ts';
 import type { ProducersOfTopic, TransactionCheckRequest } from '../../common/broker-api.ts';
 import { deliveredMessageOf } from '../../common/message-contents.ts';
 import type { ProducerStreams } from '../../front/sessions/producer-streams.ts';

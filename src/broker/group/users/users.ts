@@ -11,9 +11,9 @@ import {
 } from '../../../protocol/security/access.ts';
 import { TOKEN_VALIDITY_MS_MAX } from '../../../protocol/security/access-token.ts';
 import { parseAddressRange } from '../../../protocol/security/address-range.ts';
+import type { Command } from '../../../store/state/features/commands.ts';
 import { oldSecrets } from '../../../store/state/tables/access/access-forms.ts';
 import type { AccessRule, User } from '../../../store/state/tables/access/access-table.ts';
-import type { Command } from '../../../store/state/tables/commands.ts';
 import {
   type AccessExplainRequest,
   type AccessPutRequest,

@@ -1,9 +1,9 @@
 /** What the snapshot and the log of a backup say about the security of their cluster, gathered while they are read. */
 import type { Requirement } from '../../../protocol/requests/security.ts';
+import { COMMANDS } from '../../state/features/commands.ts';
 import type { KvRow } from '../../state/kv/kv-store.ts';
 import { users } from '../../state/tables/access/access-forms.ts';
 import { requirementIn } from '../../state/tables/admin/admin-table.ts';
-import { COMMANDS } from '../../state/tables/commands.ts';
 
 export class BackupSecurity {
   /** null: never given. */

@@ -17,12 +17,12 @@ import { messageIndexFieldsAt } from '../../../protocol/message/message-index-fi
 import { ENTRY_HEADER_SIZE_BYTES, skipSegmentHeader } from '../../../raft/entry.ts';
 import type { StoredEntry } from '../../log/commit-log.ts';
 import type { CommittedEntry, DerivedState } from '../../state/derived-state.ts';
+import { encodeCommandRecord } from '../../state/features/commands.ts';
 import { prefixEnd, TABLE } from '../../state/kv/key-codec.ts';
 import type { KvStore } from '../../state/kv/kv-store.ts';
 import { openDerivedState } from '../../state/open-derived-state.ts';
 import { SnapshotInstaller } from '../../state/snapshot/install-snapshot.ts';
 import { readSnapshot } from '../../state/snapshot/read-snapshot.ts';
-import { encodeCommandRecord } from '../../state/tables/commands.ts';
 import { decodeJournalMeta } from '../../state/tables/messages/message-catalog.ts';
 import type { LostMessages, LostOffsets } from '../../state/tables/messages/message-indexer.ts';
 import { decodeTopic } from '../../state/tables/topics/topic-table.ts';

@@ -7,7 +7,7 @@ import { CorruptionError } from '../../../base/errors.ts';
 import { LogIndex, type NodeId, type Term } from '../../../base/units.ts';
 import { NewerRecord } from '../../../protocol/wire/newer-record.ts';
 import type { Membership } from '../../../raft/membership.ts';
-import { recordsOf } from '../../state/tables/records.ts';
+import { recordsOf } from '../../state/features/records.ts';
 import { dumpLog } from '../inspect/dump-log.ts';
 import { type Inspection, inspectStore } from '../inspect/inspect-store.ts';
 import type { ReadDisk } from '../inspect/read-disk.ts';

@@ -21,7 +21,7 @@ import {
 } from '../../../protocol/message/message-record.ts';
 import { NewerRecord } from '../../../protocol/wire/newer-record.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
-import { type Command, decodeCommandRecord } from '../../state/tables/commands.ts';
+import { type Command, decodeCommandRecord } from '../../state/features/commands.ts';
 import type { DamageKind } from './damage.ts';
 import type { WalkedEntry } from './walk-options.ts';
 

@@ -25,10 +25,10 @@ import {
   SUPERBLOCK_SIZE_BYTES,
 } from '../../log/segments/superblock.ts';
 import { encodeRing } from '../../log/segments/sync-watermark.ts';
+import { encodeCommandRecord } from '../../state/features/commands.ts';
 import { SNAPSHOT_CHUNK_SIZE_BYTES } from '../../state/limits.ts';
 import { readChunkAt } from '../../state/snapshot/snapshot-info.ts';
 import { pauseDeed } from '../../state/tables/admin/pause.ts';
-import { encodeCommandRecord } from '../../state/tables/commands.ts';
 import { BackupPaths, partOf, snapshotName } from '../backup/backup-paths.ts';
 import type { BackupSecurity } from '../backup/backup-security.ts';
 import { verifyBackup } from '../backup/verify-backup.ts';

@@ -8,20 +8,22 @@
 import { assert } from '../../../base/assert.ts';
 import { advance, type LogIndex, type PhysicalOffset } from '../../../base/units.ts';
 import { NewerRecord } from '../../../protocol/wire/newer-record.ts';
-import type { CommittedEntry } from '../derived-state.ts';
+import { TABLES } from '../features/table-forms.ts';
 import { END_KEY, FIRST_KEY, TABLE } from '../kv/key-codec.ts';
 import type { KvStore } from '../kv/kv-store.ts';
 import { Overlay } from '../kv/overlay.ts';
 import { INSTALL_COMMIT_ROWS } from '../limits.ts';
 import { decodeMeta } from '../meta-row.ts';
+import { refuseUnless } from '../refuse-snapshot.ts';
+import type { TableSet } from '../tables/define-table.ts';
 import {
   type LostMessages,
   type LostOffsets,
   MessageIndexer,
 } from '../tables/messages/message-indexer.ts';
-import { TABLES, type TableSet } from '../tables/table-forms.ts';
+import type { CommittedEntry } from '../tables/values.ts';
 import { readSnapshot } from './read-snapshot.ts';
-import { refuseUnless, type SnapshotHeader } from './snapshot-format.ts';
+import type { SnapshotHeader } from './snapshot-format.ts';
 
 export interface InstallSource {
   /** One chunk per item. */

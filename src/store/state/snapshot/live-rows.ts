@@ -4,10 +4,12 @@
  * removed so far is of no account.
  */
 import { assert } from '../../../base/assert.ts';
+import { TABLES } from '../features/table-forms.ts';
 import { prefixEnd, readU32Key, readU64Key, TABLE } from '../kv/key-codec.ts';
 import type { KvRow, KvView } from '../kv/kv-store.ts';
 import { RowReader } from '../kv/row-codec.ts';
 import { SNAPSHOT_ROWS_PER_TURN } from '../limits.ts';
+import type { TableSet } from '../tables/define-table.ts';
 import { idKey, outcomeOffset } from '../tables/messages/key-index.ts';
 import {
   decodeJournalMeta,
@@ -17,7 +19,6 @@ import {
   journalUnitsOf,
   unitPlaces,
 } from '../tables/messages/message-catalog.ts';
-import { TABLES, type TableSet } from '../tables/table-forms.ts';
 import { decodeTopic } from '../tables/topics/topic-table.ts';
 
 const TOPIC_NUMBER_SIZE_BYTES = 4;
@@ -85,7 +86,7 @@ function* windowUnitsBeforeLogStart(
 
 function journalChunk(view: KvView, number: number): Uint8Array {
   const chunk = view.get(journalChunkKey(number));
-  assert(chunk !== null, 'the journal reaches back as far as the window', () => ({ number }));
+  assert(chunk !== null, 'the catalog reaches back as far as the window', () => ({ number }));
   return chunk;
 }
 

@@ -5,11 +5,11 @@
  * A chunk can be checked alone, so that a transfer may stop and go on; only the last one says that
  * nothing is missing. Whatever does not fit is a CorruptionError.
  */
+
 import { createHash } from 'node:crypto';
 import { assert } from '../../../base/assert.ts';
 import { tryReadU64, viewOf, writeU64 } from '../../../base/bytes.ts';
 import { crc32 } from '../../../base/crc32.ts';
-import { CorruptionError } from '../../../base/errors.ts';
 import { LogIndex, PhysicalOffset, Term } from '../../../base/units.ts';
 import { NewerRecord } from '../../../protocol/wire/newer-record.ts';
 import {
@@ -18,6 +18,7 @@ import {
   SNAPSHOT_CHUNK_SIZE_BYTES,
 } from '../limits.ts';
 import type { LogStart } from '../log-start.ts';
+import { refuseUnless } from '../refuse-snapshot.ts';
 
 export const SNAPSHOT_FORMAT_VERSION = 1;
 /** `MQS1`. */
@@ -189,10 +190,6 @@ export function checkedChunk(bytes: Uint8Array, number: number): CheckedChunk {
   );
   const rowCount = safeU64(viewOf(body), 0);
   return { kind: 'end', rowCount, sha256: body.subarray(8) };
-}
-
-export function refuseUnless(condition: boolean, what: string): asserts condition {
-  if (!condition) throw new CorruptionError(`Snapshot: ${what}`);
 }
 
 function sealed(chunk: Uint8Array, kind: number, number: number): Uint8Array {

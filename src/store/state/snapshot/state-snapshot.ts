@@ -8,12 +8,13 @@
 import { assert } from '../../../base/assert.ts';
 import type { LogIndex, Term } from '../../../base/units.ts';
 import { ApplyDigest } from '../apply-digest.ts';
+import { TABLES } from '../features/table-forms.ts';
 import { TABLE } from '../kv/key-codec.ts';
 import type { KvView } from '../kv/kv-store.ts';
 import { SNAPSHOT_ROWS_PER_TURN } from '../limits.ts';
 import type { LogStart } from '../log-start.ts';
 import { decodeMeta } from '../meta-row.ts';
-import { TABLES, type TableSet } from '../tables/table-forms.ts';
+import type { TableSet } from '../tables/define-table.ts';
 import { liveRows } from './live-rows.ts';
 import { ChunkWriter, encodeSnapshotHeader } from './snapshot-format.ts';
 import { encodeRow } from './snapshot-rows.ts';

@@ -110,3 +110,23 @@ function namesOf(columns: Columns): string {
   });
   return words.join(', ');
 }
+
+export class TableSet {
+  readonly all: readonly TableForm[];
+  readonly #byLetter: ReadonlyMap<string, TableForm>;
+
+  constructor(all: readonly TableForm[]) {
+    this.all = all;
+    this.#byLetter = new Map(all.map((form) => [form.letter, form]));
+    assert(this.#byLetter.size === all.length, 'a table has a letter of its own');
+  }
+
+  /** null: a newer program has made the row. */
+  of(key: string): TableForm | null {
+    return this.#byLetter.get(key.charAt(0)) ?? null;
+  }
+
+  has(form: TableForm): boolean {
+    return this.#byLetter.get(form.letter) === form;
+  }
+}

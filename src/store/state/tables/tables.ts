@@ -9,7 +9,7 @@ import { AccessTable } from './access/access-table.ts';
 import { AdminTable } from './admin/admin-table.ts';
 import { CheckpointTable } from './checkpoints/checkpoint-table.ts';
 import { ConsumerOffsetTable } from './consumers/consumer-offset-table.ts';
-import type { Columns, RowForm } from './define-table.ts';
+import type { Columns, RowForm, TableSet } from './define-table.ts';
 import { GroupTable } from './groups/group-table.ts';
 import { HoldTable } from './holds/hold-table.ts';
 import { LiteTopicTable } from './lite/lite-topics.ts';
@@ -23,8 +23,7 @@ import { RecentIds } from './messages/recent-ids.ts';
 import { RowTrim } from './messages/row-trim.ts';
 import { QuotaTable } from './quotas/quota-table.ts';
 import { RowTable } from './row-table.ts';
-import { TABLES, type TableSet } from './table-forms.ts';
-import { Purge } from './topics/purge.ts';
+import { Purge } from './topic-purge.ts';
 import { TopicTable } from './topics/topic-table.ts';
 
 export interface Tables {
@@ -56,7 +55,7 @@ export function openTables(
   rows: RowWriter,
   meta: Meta,
   windowBounds: DedupWindowBounds,
-  forms: TableSet = TABLES,
+  forms: TableSet,
 ): Tables {
   const catalog = new MessageCatalog(overlay, rows);
   const window = new DedupWindow(overlay, rows, catalog, windowBounds);

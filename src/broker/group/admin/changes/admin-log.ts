@@ -4,7 +4,7 @@ import { assert } from '../../../../base/assert.ts';
 import type { NodeId } from '../../../../base/units.ts';
 import type { Replica } from '../../../../replica/replica.ts';
 import type { AdminOutcome } from '../../../../store/state/tables/admin/admin-view.ts';
-import type { AdminOperation } from '../../../../store/state/tables/admin/commands.ts';
+import type { AdminOperation } from '../../../../store/state/tables/admin/formats.ts';
 import type { LeaderTime } from '../../leader/leader-time.ts';
 import type { Proposer } from '../../leader/proposer.ts';
 import { TOKEN_LIFETIME_MS, TOKEN_SIZE_BYTES } from '../limits.ts';

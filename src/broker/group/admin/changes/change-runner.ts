@@ -2,7 +2,6 @@
  * Decides on what operators want changed: looks at the group, makes the plan and the checks, takes the
  * operator lock, and carries it out. On the leader only, one change after the other.
  */
-
 import { unreachable } from '../../../../base/assert.ts';
 import type { NodeId } from '../../../../base/units.ts';
 import {
@@ -18,7 +17,7 @@ import type { Pause } from '../../../../protocol/admin/pause.ts';
 import { securityText } from '../../../../protocol/requests/security.ts';
 import { MEMBER_COUNT_MAX } from '../../../../raft/membership.ts';
 import type { Replica } from '../../../../replica/replica.ts';
-import type { AdminOperation } from '../../../../store/state/tables/admin/commands.ts';
+import type { AdminOperation } from '../../../../store/state/tables/admin/formats.ts';
 import { PAUSE_FLAGS, pauseDeed } from '../../../../store/state/tables/admin/pause.ts';
 import { ACTOR_LENGTH_MAX } from '../limits.ts';
 import { checksOf, hasFailed } from '../plan/checks.ts';

@@ -1,11 +1,10 @@
 /** How this node sees itself and its group; needs no leader. */
-
 import { pausedText } from '../../../../protocol/admin/pause.ts';
 import type { SecurityReport } from '../../../../protocol/requests/security.ts';
 import type { NameConflict } from '../../../../protocol/requests/status.ts';
 import type { Replica } from '../../../../replica/replica.ts';
+import type { HoldsView } from '../../../../store/state/features/holds/holds-view.ts';
 import { HOLD_KIND } from '../../../../store/state/tables/holds/hold-table.ts';
-import type { HoldsView } from '../../../../store/state/tables/holds/holds-view.ts';
 import type {
   CertificateReport,
   CheckpointReport,

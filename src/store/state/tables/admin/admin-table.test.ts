@@ -8,7 +8,7 @@ import { Overlay } from '../../kv/overlay.ts';
 import { RowWriter } from '../../kv/row-codec.ts';
 import { AUDIT_LINES_MAX, JOIN_TOKENS_MAX } from '../../limits.ts';
 import { AdminTable } from './admin-table.ts';
-import type { AdminCommand, AdminOperation } from './commands.ts';
+import type { AdminCommand, AdminOperation } from './formats.ts';
 
 const nodeId = fc.constantFrom('n1', 'n2', 'n3').map(NodeId);
 const hash = fc.constantFrom(1, 2).map((byte) => new Uint8Array(32).fill(byte));

@@ -23,7 +23,7 @@ import type {
   OperatorLock,
   RetiredNode,
 } from './admin-view.ts';
-import type { AdminCommand, AdminOperation, AuditLine } from './commands.ts';
+import type { AdminCommand, AdminOperation, AuditLine } from './formats.ts';
 import { PAUSE_FLAGS } from './pause.ts';
 
 /** Second byte of the key. */

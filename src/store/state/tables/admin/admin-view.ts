@@ -3,7 +3,7 @@
 import type { LogIndex, NodeId } from '../../../../base/units.ts';
 import type { Pause } from '../../../../protocol/admin/pause.ts';
 import type { Requirement } from '../../../../protocol/requests/security.ts';
-import type { AuditLine } from './commands.ts';
+import type { AuditLine } from './formats.ts';
 
 /**
  * `lockHeld`: by another operation. `lockLost`: by another, or nobody. `noToken`: the node has none, or

@@ -6,7 +6,7 @@
  */
 import { NodeId } from '../../../../base/units.ts';
 import type { Pause } from '../../../../protocol/admin/pause.ts';
-import type { AdminOperation } from './commands.ts';
+import type { AdminOperation } from './formats.ts';
 
 export const PAUSE_FLAGS: Readonly<Record<Pause, NodeId>> = {
   deletion: NodeId('__paused-deletion'),

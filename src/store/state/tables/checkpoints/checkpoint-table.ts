@@ -10,7 +10,7 @@ import type { KvKey } from '../../kv/kv-store.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
 import { CHECKPOINTS_KEPT_MAX } from '../../limits.ts';
-import type { CheckpointClaimCommand } from './commands.ts';
+import type { CheckpointClaimCommand } from './formats.ts';
 
 /** What the leader said. */
 export type CheckpointClaim = Omit<CheckpointClaimCommand, 'kind' | 'index'>;

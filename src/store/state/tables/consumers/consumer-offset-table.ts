@@ -7,15 +7,10 @@
  * offset is at most the queue's. A group whose row is before the queue's first offset, or is not there,
  * is at the first.
  */
-
 import { assert } from '../../../../base/assert.ts';
+import { LruCache } from '../../../../base/lru-cache.ts';
 import { advance, QueueOffset } from '../../../../base/units.ts';
-import type {
-  HandleOutcome,
-  InFlight,
-  InFlightMessages,
-  QueueProgress,
-} from '../../derived-state.ts';
+import type { InFlightMessages } from '../../derived-state.ts';
 import {
   prefixEnd,
   readU32Key,
@@ -25,7 +20,6 @@ import {
   u32Key,
   u64Key,
 } from '../../kv/key-codec.ts';
-import { LruCache } from '../../kv/lru-cache.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
 import { PROGRESS_CACHE_MAX } from '../../limits.ts';
@@ -33,13 +27,15 @@ import { DueOrder } from '../due-order.ts';
 import type { AdvancedQueue, QueueRange } from '../messages/consume-queues.ts';
 import type { MessageOrder } from '../messages/message-order.ts';
 import { RowTable } from '../row-table.ts';
+import type { InFlight, QueueProgress } from '../values.ts';
+import { Deliveries, nextAttemptOf } from './deliveries.ts';
 import type {
   AcknowledgedDelivery,
   ChangeInvisibleCommand,
   DeliverCommand,
+  HandleOutcome,
   QueueDeliveries,
-} from './commands.ts';
-import { Deliveries, nextAttemptOf } from './deliveries.ts';
+} from './formats.ts';
 import { decodeInFlight, encodeInFlight, invisibleUntilIn } from './in-flight-row.ts';
 import { keyOf, type ProgressKey, QUEUE_ID_SIZE_BYTES, suffixOf } from './progress-key.ts';
 import { QueueOrder } from './queue-order.ts';

@@ -1,7 +1,7 @@
 /** What a group holds of one queue, found by offset and by deadline. Rows are the truth: in-flight-row.ts. */
 import type { QueueOffset } from '../../../../base/units.ts';
-import type { InFlight } from '../../derived-state.ts';
 import { SortedList } from '../sorted-list.ts';
+import type { InFlight } from '../values.ts';
 
 /** Valid until the next entry is applied. */
 export interface DeliveriesView extends Iterable<InFlight> {

@@ -1,8 +1,8 @@
 /** The row of a delivery that is not acknowledged; its queue offset is in the key. */
 import { readU64, viewOf } from '../../../../base/bytes.ts';
 import type { QueueOffset } from '../../../../base/units.ts';
-import type { InFlight } from '../../derived-state.ts';
 import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
+import type { InFlight } from '../values.ts';
 
 const ATTEMPT_SIZE_BYTES = 4;
 const FIXED_SIZE_BYTES = ATTEMPT_SIZE_BYTES + 8 + 1 + 8 + 1;

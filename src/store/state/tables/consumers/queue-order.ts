@@ -2,9 +2,11 @@
  * The order that a consumer group keeps in one queue: which message groups are in flight, and what waits for them.
  * Made from rows: deliveries are the locks, and nothing else is.
  */
+
 import type { QueueOffset } from '../../../../base/units.ts';
 import { NO_ORDER } from '../../../../protocol/message/message-group.ts';
 import { SortedList } from '../sorted-list.ts';
+import type { DeliveriesView } from './deliveries.ts';
 import type { WaitingMessages } from './waiting-messages.ts';
 
 /** Valid until the next entry is applied. */
@@ -96,4 +98,12 @@ export class QueueOrder implements QueueOrderView {
     this.#waiting.set(orderKey, next);
     if (isReady) this.ready.add(next);
   }
+}
+
+/** What a group holds of one queue. */
+export interface InFlightMessages {
+  /** First offset that the group has not passed. */
+  readonly nextOffset: QueueOffset;
+  readonly deliveries: DeliveriesView;
+  readonly order: QueueOrderView;
 }

@@ -1,11 +1,11 @@
 /** The consumer groups, all in memory. */
 
-import type { GroupConfig } from '../../derived-state.ts';
 import { prefixEnd, TABLE, textKey } from '../../kv/key-codec.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
 import { RowTable } from '../row-table.ts';
-import type { GroupPolicyPutCommand, GroupPutCommand } from './commands.ts';
+import type { GroupConfig } from '../values.ts';
+import type { GroupPolicyPutCommand, GroupPutCommand } from './formats.ts';
 import { groupPolicies } from './group-policies.ts';
 
 const FIXED_SIZE_BYTES = 4 + 1 + 8;

@@ -8,14 +8,14 @@
  */
 import { fail } from '../../../../base/assert.ts';
 import { viewOf } from '../../../../base/bytes.ts';
+import { LruCache } from '../../../../base/lru-cache.ts';
 import { advance, type PhysicalOffset, QueueOffset } from '../../../../base/units.ts';
 import { NO_ORDER } from '../../../../protocol/message/message-group.ts';
-import type { QueueUnit } from '../../derived-state.ts';
 import { prefixEnd, readU32Key, TABLE, u32Key, u64Key } from '../../kv/key-codec.ts';
-import { LruCache } from '../../kv/lru-cache.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
 import { CHUNK_CACHE_MAX, HOT_TAILS_MAX } from '../../limits.ts';
+import type { QueueUnit } from '../values.ts';
 import {
   QUEUE_CHUNK_SIZE_BYTES,
   QUEUE_UNIT_SIZE_BYTES,

@@ -12,9 +12,9 @@
 import { assert, fail } from '../../../../base/assert.ts';
 import { copyShort } from '../../../../base/byte-builder.ts';
 import { readU64, viewOf, writeU64 } from '../../../../base/bytes.ts';
+import { LruCache } from '../../../../base/lru-cache.ts';
 import { PhysicalOffset, QueueOffset } from '../../../../base/units.ts';
 import { TABLE, u64Key } from '../../kv/key-codec.ts';
-import { LruCache } from '../../kv/lru-cache.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
 import { JOURNAL_CACHE_MAX } from '../../limits.ts';
@@ -182,7 +182,7 @@ export class MessageCatalog {
    */
   rewind(): { readonly next: number; readonly newestStoreTimestampMs: number } {
     const wanted = { next: this.#next, newestStoreTimestampMs: this.#newestStoreTimestampMs };
-    assert(this.#tail === null, 'only a journal that was just opened is rewound');
+    assert(this.#tail === null, 'only a catalog that was just opened is rewound');
     this.#next = this.#first;
     this.#newestStoreTimestampMs = this.#floorStoreTimestampMs;
     this.#dirty = wanted.next > 0;

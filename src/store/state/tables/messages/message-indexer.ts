@@ -16,11 +16,11 @@ import {
   messageIndexFieldsAt,
 } from '../../../../protocol/message/message-index-fields.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../../raft/entry.ts';
-import type { CommittedEntry } from '../../derived-state.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import { RowWriter } from '../../kv/row-codec.ts';
-import { refuseUnless } from '../../snapshot/snapshot-format.ts';
+import { refuseUnless } from '../../refuse-snapshot.ts';
 import { TopicPlaces } from '../topics/topic-places.ts';
+import type { CommittedEntry } from '../values.ts';
 import { ConsumeQueues, type QueueShortage } from './consume-queues.ts';
 import { DEDUP_WINDOW_BOUNDS, DedupWindow } from './dedup-window.ts';
 import { HashIndex } from './hash-index.ts';

@@ -6,7 +6,7 @@ import { assert } from '../../../../base/assert.ts';
 import { u32At, u64At, writeU64 } from '../../../../base/bytes.ts';
 import { PhysicalOffset } from '../../../../base/units.ts';
 import { NO_ORDER } from '../../../../protocol/message/message-group.ts';
-import type { QueueUnit } from '../../derived-state.ts';
+import type { QueueUnit } from '../values.ts';
 
 const PHYSICAL_OFFSET_AT = 0; // u64
 const SIZE_AT = PHYSICAL_OFFSET_AT + 8; // u32

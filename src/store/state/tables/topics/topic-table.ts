@@ -8,18 +8,13 @@
  */
 import { assert } from '../../../../base/assert.ts';
 import type { PhysicalOffset } from '../../../../base/units.ts';
-import type { PriorityQueue, TopicConfig } from '../../derived-state.ts';
 import { prefixEnd, readU32Key, TABLE, textKey, u32Key } from '../../kv/key-codec.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
 import { RowTable } from '../row-table.ts';
-import type {
-  TopicPutCommand,
-  TopicRetentionPutCommand,
-  TopicTypesPutCommand,
-} from './commands.ts';
-import { priorityQueues } from './priority-queues.ts';
-import { CLASSIC_EXEMPTION, topicTypes } from './topic-types.ts';
+import type { PriorityQueue, TopicConfig } from '../values.ts';
+import type { TopicPutCommand, TopicRetentionPutCommand, TopicTypesPutCommand } from './formats.ts';
+import { CLASSIC_EXEMPTION, priorityQueues, topicTypes } from './topic-types.ts';
 
 export interface Topic {
   readonly number: number;

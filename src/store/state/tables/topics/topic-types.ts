@@ -15,3 +15,12 @@ export const topicTypes = defineTable({
  * checks a type.
  */
 export const CLASSIC_EXEMPTION = 0xffff_ffff;
+
+export const priorityQueues = defineTable({
+  letter: 'h',
+  name: 'priority queues',
+  since: 2,
+  topicAt: 'first',
+  keyColumns: { topicNumber: u32Column, queueId: u32Column },
+  valueColumns: { priority: u32Column },
+});

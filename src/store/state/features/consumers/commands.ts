@@ -1,0 +1,122 @@
+/** What consumers receive, acknowledge and want later, and where a group goes on. */
+
+import { field, queueOffset, text, u32 } from '../../../../protocol/wire/record-fields.ts';
+import { commandFormat } from '../../tables/command-format.ts';
+import {
+  acknowledgeFormat,
+  changeInvisibleFormat,
+  deliverFormat,
+  type HandleOutcome,
+  traceTimeField,
+} from '../../tables/consumers/formats.ts';
+import type { Tables } from '../../tables/tables.ts';
+import { type DigestWords, defineCommand } from '../define-command.ts';
+import { pulledQueues } from './pulled-queues.ts';
+
+const OUTCOME_CODE: Readonly<Record<HandleOutcome, number>> = { ok: 1, gone: 2, stale: 3 };
+
+/** Of a queue in which no message has a message group. */
+export const WITHOUT_ORDER = { passedCount: 0, waiting: [] } as const;
+
+export interface DeliveredResult {
+  readonly kind: 'delivered';
+  /** For each delivery of the command, queue by queue, whether it took effect. */
+  readonly accepted: readonly boolean[];
+}
+
+export const deliver = defineCommand(deliverFormat, {
+  summary: 'hands messages to a consumer and hides them from the rest of its group',
+  apply: (tables, command): DeliveredResult => {
+    const accepted = command.queues.flatMap((queue) => {
+      const topic = topicWithQueue(tables, command.topic, queue.queueId);
+      if (topic === null) return queue.deliveries.map(() => false);
+      const key = { group: command.group, topicNumber: topic.number, queueId: queue.queueId };
+      // It was decided before the queue went to members that pull.
+      if (tables.of(pulledQueues).get(key) !== null) return queue.deliveries.map(() => false);
+      const range = tables.queues.range(topic.number, queue.queueId);
+      return tables.consumerOffsets.deliver(key, command, queue, range);
+    });
+    return { kind: 'delivered', accepted };
+  },
+  digest: (words, { accepted }) => {
+    words.u32(8);
+    for (const isAccepted of accepted) words.u32(isAccepted ? 1 : 0);
+  },
+});
+
+export interface AcknowledgedResult {
+  readonly kind: 'acknowledged';
+  readonly outcomes: readonly HandleOutcome[];
+}
+
+export const acknowledge = defineCommand(acknowledgeFormat, {
+  summary: 'ends deliveries: their messages are consumed',
+  apply: (tables, command): AcknowledgedResult => {
+    const topic = tables.topics.get(command.topic);
+    const outcomes = command.deliveries.map((delivery): HandleOutcome => {
+      if (topic === null) return 'gone';
+      const key = { group: command.group, topicNumber: topic.number, queueId: delivery.queueId };
+      return tables.consumerOffsets.acknowledge(key, delivery);
+    });
+    return { kind: 'acknowledged', outcomes };
+  },
+  digest: (words, { outcomes }) => {
+    words.u32(9);
+    for (const outcome of outcomes) words.u32(OUTCOME_CODE[outcome]);
+  },
+});
+
+export interface InvisibleChangedResult {
+  readonly kind: 'invisibleChanged';
+  readonly outcome: HandleOutcome;
+}
+
+export const changeInvisible = defineCommand(changeInvisibleFormat, {
+  summary: 'moves the deadline of a delivery',
+  apply: (tables, command): InvisibleChangedResult => {
+    const { group, queueId } = command;
+    const topic = tables.topics.get(command.topic);
+    if (topic === null) return { kind: 'invisibleChanged', outcome: 'gone' };
+    const key = { group, topicNumber: topic.number, queueId };
+    return {
+      kind: 'invisibleChanged',
+      outcome: tables.consumerOffsets.changeInvisible(key, command),
+    };
+  },
+  digest: (words: DigestWords, { outcome }) => {
+    words.u32(10);
+    words.u32(OUTCOME_CODE[outcome]);
+  },
+});
+
+const offsetSaveFormat = commandFormat('offsetSave', 7, {
+  group: field(1, text),
+  topic: field(2, text),
+  queueId: field(3, u32),
+  queueOffset: field(4, queueOffset),
+  atMs: traceTimeField(5),
+});
+
+export interface OffsetSavedResult {
+  readonly kind: 'offsetSaved';
+}
+
+export const offsetSave = defineCommand(offsetSaveFormat, {
+  summary: 'sets the offset at which a group resumes; its deliveries at or above it are forgotten',
+  apply: (tables, command): OffsetSavedResult => {
+    const { group, queueId } = command;
+    const topic = topicWithQueue(tables, command.topic, queueId);
+    if (topic !== null) {
+      const range = tables.queues.range(topic.number, queueId);
+      const key = { group, topicNumber: topic.number, queueId };
+      tables.consumerOffsets.reset(key, command.queueOffset, range);
+    }
+    return { kind: 'offsetSaved' };
+  },
+  digest: (words) => words.u32(11),
+});
+
+function topicWithQueue(tables: Tables, name: string, queueId: number) {
+  const topic = tables.topics.get(name);
+  return topic !== null && queueId < topic.config.queueCount ? topic : null;
+}

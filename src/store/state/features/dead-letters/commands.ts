@@ -1,0 +1,91 @@
+/** What becomes of dead letters when somebody has mended why they died. */
+import {
+  field,
+  physicalOffset,
+  queueOffset,
+  text,
+  u32,
+  u64,
+} from '../../../../protocol/wire/record-fields.ts';
+import { type CommandOf, commandFormat } from '../../tables/command-format.ts';
+import { defineCommand } from '../define-command.ts';
+import { noteReplay } from './replay-table.ts';
+
+/** `held`: the group has the message, or is still to get it. `gone`: it is no longer in the log. */
+export type RedeliveryOutcome = 'ok' | 'held' | 'gone';
+const OUTCOME_CODE: Readonly<Record<RedeliveryOutcome, number>> = { ok: 1, held: 2, gone: 3 };
+
+const replayed = {
+  deadLetterTopic: field(1, text),
+  letterQueueId: field(2, u32),
+  letterOffset: field(3, queueOffset),
+  atMs: field(4, u64),
+  /** Identifies one run of the command, so that a repeated request replays nothing twice. */
+  runId: field(5, text),
+};
+
+const redeliverFormat = commandFormat(
+  'redeliver',
+  32,
+  {
+    ...replayed,
+    group: field(6, text),
+    topic: field(7, text),
+    queueId: field(8, u32),
+    queueOffset: field(9, queueOffset),
+    /** Tells the message from one of a later topic of the name. */
+    physicalOffset: field(10, physicalOffset),
+    /** How often members that pull have had it: they gave it back, and this is no replay of a dead letter. */
+    attempts: field(11, u32),
+  },
+  { since: 2 },
+);
+export type RedeliverCommand = CommandOf<typeof redeliverFormat>;
+
+export interface RedeliveredResult {
+  readonly kind: 'redelivered';
+  readonly outcome: RedeliveryOutcome;
+}
+
+export const redeliver = defineCommand(redeliverFormat, {
+  summary: 'redelivers a message that was dead-lettered or sent back by a pulling consumer',
+  apply: (tables, command): RedeliveredResult => {
+    const { group, queueId } = command;
+    const topicNumber = tables.topics.get(command.topic)?.number ?? null;
+    const unit =
+      topicNumber === null ? null : tables.queues.unit(topicNumber, queueId, command.queueOffset);
+    if (topicNumber === null || unit?.physicalOffset !== command.physicalOffset) {
+      return { kind: 'redelivered', outcome: 'gone' };
+    }
+    const { min } = tables.queues.range(topicNumber, queueId);
+    const isGiven = tables.consumerOffsets.giveAgain({ group, topicNumber, queueId }, command, min);
+    // What was given back is settled by this, an operator may replay a dead letter once more.
+    if (isGiven || command.attempts > 0) noteReplay(tables, letterOf(command));
+    return { kind: 'redelivered', outcome: isGiven ? 'ok' : 'held' };
+  },
+  digest: (words, { outcome }) => {
+    words.u32(32);
+    words.u32(OUTCOME_CODE[outcome]);
+  },
+});
+
+const deadLetterCopiedFormat = commandFormat('deadLetterCopied', 33, replayed, { since: 2 });
+export type DeadLetterCopiedCommand = CommandOf<typeof deadLetterCopiedFormat>;
+
+export interface DeadLetterCopiedResult {
+  readonly kind: 'deadLetterCopied';
+}
+
+export const deadLetterCopied = defineCommand(deadLetterCopiedFormat, {
+  summary: 'a dead letter was replayed: its copy is in the same entry',
+  apply: (tables, command): DeadLetterCopiedResult => {
+    noteReplay(tables, letterOf(command));
+    return { kind: 'deadLetterCopied' };
+  },
+  digest: (words) => words.u32(33),
+});
+
+function letterOf(command: RedeliverCommand | DeadLetterCopiedCommand) {
+  const { deadLetterTopic: topic, letterQueueId: queueId, letterOffset: queueOffset } = command;
+  return { topic, queueId, queueOffset, atMs: command.atMs, runId: command.runId };
+}

@@ -1,0 +1,74 @@
+/** Settings of consumer groups. */
+
+import { field, flag, text } from '../../../../protocol/wire/record-fields.ts';
+import { commandFormat } from '../../tables/command-format.ts';
+import { groupPolicyPutFormat, groupPutFormat } from '../../tables/groups/formats.ts';
+import { formerQueues } from '../consumers/former-queues.ts';
+import { popModes } from '../consumers/pop-modes.ts';
+import { pulledQueues } from '../consumers/pulled-queues.ts';
+import { queueLocks } from '../consumers/queue-locks.ts';
+import { queueResets } from '../consumers/queue-resets.ts';
+import { subscribedTopics } from '../consumers/subscribed-topics.ts';
+import { defineCommand } from '../define-command.ts';
+import { exclusiveGroups } from '../lite/lite-choices.ts';
+
+export interface GroupPutResult {
+  readonly kind: 'groupPut';
+  readonly created: boolean;
+}
+
+export const groupPut = defineCommand(groupPutFormat, {
+  summary: 'creates a consumer group or replaces its settings',
+  apply: (tables, command): GroupPutResult => {
+    return { kind: 'groupPut', created: tables.groups.put(command).created };
+  },
+  digest: (words, { created }) => words.u32(created ? 7 : 6),
+});
+
+export interface GroupPolicyPutResult {
+  readonly kind: 'groupPolicyPut';
+  readonly existed: boolean;
+}
+
+export const groupPolicyPut = defineCommand(groupPolicyPutFormat, {
+  summary: 'sets the retry backoff and dead-letter topic of a group',
+  apply: (tables, command): GroupPolicyPutResult => {
+    return { kind: 'groupPolicyPut', existed: tables.groups.putPolicy(command) };
+  },
+  digest: (words, { existed }) => words.u32(existed ? 35 : 34),
+});
+
+const groupDeleteFormat = commandFormat(
+  'groupDelete',
+  63,
+  {
+    group: field(1, text),
+    /** false: a group of the name that comes later goes on where this one was. */
+    withOffsets: field(2, flag),
+  },
+  { since: 2 },
+);
+
+export interface GroupDeletedResult {
+  readonly kind: 'groupDeleted';
+  readonly existed: boolean;
+}
+
+export const groupDelete = defineCommand(groupDeleteFormat, {
+  summary: 'deletes a consumer group, with or without its offsets',
+  apply: (tables, { group, withOffsets }): GroupDeletedResult => {
+    const existed = tables.groups.delete(group);
+    tables.of(exclusiveGroups).delete({ group });
+    tables.of(subscribedTopics).clear({ group });
+    if (withOffsets) tables.of(formerQueues).clear({ group });
+    for (const topicNumber of withOffsets ? tables.consumerOffsets.topicNumbersOf(group) : []) {
+      tables.consumerOffsets.forgetGroup(group, topicNumber);
+      tables.of(pulledQueues).clear({ topicNumber, group });
+      tables.of(queueLocks).clear({ topicNumber, group });
+      tables.of(queueResets).clear({ topicNumber, group });
+      tables.of(popModes).clear({ topicNumber, group });
+    }
+    return { kind: 'groupDeleted', existed };
+  },
+  digest: (words, { existed }) => words.u32(existed ? 64 : 63),
+});

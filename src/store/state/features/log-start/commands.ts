@@ -1,0 +1,78 @@
+/** Retention is a decision of the group: the log begins later on all replicas alike. */
+import type { PhysicalOffset } from '../../../../base/units.ts';
+import {
+  field,
+  logIndex,
+  physicalOffset,
+  text,
+  u64,
+} from '../../../../protocol/wire/record-fields.ts';
+import { commandFormat } from '../../tables/command-format.ts';
+import type { Tables } from '../../tables/tables.ts';
+import { defineCommand } from '../define-command.ts';
+
+const advanceLogStartFormat = commandFormat('advanceLogStart', 8, {
+  /** Of the header of the first entry that is kept: the start of a segment's entries. */
+  physicalOffset: field(1, physicalOffset),
+  firstIndex: field(2, logIndex),
+  /** For people: `age` or `size`. */
+  reason: field(3, text),
+  /** Store time of the first retained message; 0 if none. */
+  storeTimestampMs: field(4, u64),
+  atMs: field(5, u64),
+});
+
+export interface LogStartAdvancedResult {
+  readonly kind: 'logStartAdvanced';
+  /**
+   * False when it did not move the start forward, or beyond the command itself; or when a held message would be
+   * lost, which has to be carried forward first.
+   */
+  readonly advanced: boolean;
+  /** Messages that are gone from the queues of topics. */
+  readonly messageCount: number;
+  /** Deliveries of such messages that were not acknowledged. */
+  readonly deliveryCount: number;
+}
+
+/**
+ * What is before the new start is gone for everybody at once. A command that comes too late, because
+ * another one has moved the start further, does nothing.
+ */
+export const advanceLogStart = defineCommand(advanceLogStartFormat, {
+  summary: 'moves the log start to this entry and discards everything before it',
+  apply: (tables, command, place): LogStartAdvancedResult => {
+    const { physicalOffset: offset, firstIndex: index } = command;
+    const isForward = offset > tables.logStart.offset && index > tables.logStart.index;
+    const isThere = index <= place.index && offset <= place.offset;
+    if (!isForward || !isThere || holdsBefore(tables, offset)) {
+      return { kind: 'logStartAdvanced', advanced: false, messageCount: 0, deliveryCount: 0 };
+    }
+    tables.logStart = { index, offset };
+    let messageCount = 0;
+    let deliveryCount = 0;
+    for (const { number } of tables.topics.all()) {
+      const queues = tables.queues.advanceMin(number, offset);
+      if (queues.length === 0) continue;
+      for (const queue of queues) messageCount += queue.messageCount;
+      deliveryCount += tables.consumerOffsets.advanceMin(number, queues);
+    }
+    tables.catalog.advanceFirst(offset);
+    tables.keys.forgetRepeats(offset);
+    tables.topics.forgetDeleted(offset);
+    return { kind: 'logStartAdvanced', advanced: true, messageCount, deliveryCount };
+  },
+  digest: (words, { advanced, messageCount, deliveryCount }) => {
+    words.u32(advanced ? 13 : 12);
+    words.u64(messageCount);
+    words.u64(deliveryCount);
+  },
+});
+
+function holdsBefore({ holds, topics }: Tables, offset: PhysicalOffset): boolean {
+  return holds
+    .topicNumbers()
+    .some(
+      (number) => topics.byNumber(number) !== null && holds.before(number, offset, 1).length > 0,
+    );
+}

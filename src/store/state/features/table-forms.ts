@@ -1,0 +1,259 @@
+/**
+ * All tables of derived state, in the order in which snapshots carry them. A new one gets a line at the end, with
+ * its declaration in the folder of its feature; those of the first release have rows of their own making.
+ */
+
+import { TABLE } from '../kv/key-codec.ts';
+import { accessRules, oldSecrets, users } from '../tables/access/access-forms.ts';
+import { waitingMessages } from '../tables/consumers/waiting-messages.ts';
+import type { TableForm } from '../tables/define-table.ts';
+import { TableSet } from '../tables/define-table.ts';
+import { groupPolicies } from '../tables/groups/group-policies.ts';
+import { heldMessages, holdCounts, holdsByTime, movedHolds } from '../tables/holds/hold-forms.ts';
+import {
+  liteClients,
+  liteCounts,
+  liteGroups,
+  liteOwners,
+  liteSubscriptions,
+  liteTopics,
+} from '../tables/lite/lite-topics.ts';
+import { hashedFrom, hashRuns } from '../tables/messages/hash-runs.ts';
+import { quotaRows } from '../tables/quotas/quota-table.ts';
+import { priorityQueues, topicTypes } from '../tables/topics/topic-types.ts';
+import { formerQueues } from './consumers/former-queues.ts';
+import { popModes } from './consumers/pop-modes.ts';
+import { pulledQueues } from './consumers/pulled-queues.ts';
+import { queueLocks } from './consumers/queue-locks.ts';
+import { queueResets } from './consumers/queue-resets.ts';
+import { subscribedTopics } from './consumers/subscribed-topics.ts';
+import { replays } from './dead-letters/replay-table.ts';
+import { importProgress } from './imports/import-progress.ts';
+import { exclusiveGroups, liteExpiries } from './lite/lite-choices.ts';
+import { orderedTopics } from './topics/ordered-topics.ts';
+import { maxRetentions } from './topics/topic-start.ts';
+
+const FIRST_TABLES: readonly TableForm[] = [
+  {
+    letter: TABLE.admin,
+    name: 'administration',
+    since: 1,
+    snapshot: 'state',
+    isCompared: false,
+    topicAt: null,
+    key: 'a second letter, see below',
+    value: 'see below',
+  },
+  {
+    letter: TABLE.checkpoint,
+    name: 'checkpoints',
+    since: 1,
+    snapshot: 'state',
+    isCompared: false,
+    topicAt: null,
+    key: 'index u64',
+    value:
+      'index u64, own digest 8 bytes, claimed u8; if claimed: header CRC u32, digest 8 bytes, first index u64, SHA-256 32 bytes; the last 16',
+  },
+  {
+    letter: TABLE.deletedTopic,
+    name: 'deleted topics',
+    since: 1,
+    snapshot: 'state',
+    isCompared: true,
+    topicAt: null,
+    key: 'topic u32',
+    value:
+      'text topic, physical offsets of the commands that created and deleted it, u64 each; as long as the log reaches back before the deletion',
+  },
+  {
+    letter: TABLE.repeat,
+    name: 'repeats',
+    since: 1,
+    snapshot: 'state',
+    isCompared: false,
+    topicAt: null,
+    key: 'physical offset u64',
+    value: '`01`: the id was already in the window when the message was stored',
+  },
+  {
+    letter: TABLE.group,
+    name: 'groups',
+    since: 1,
+    snapshot: 'state',
+    isCompared: true,
+    topicAt: null,
+    key: 'text group',
+    value: 'text group, max attempts u32, fifo u8, created at u64',
+  },
+  {
+    letter: TABLE.journalMeta,
+    name: 'journal',
+    since: 1,
+    snapshot: 'state',
+    isCompared: false,
+    topicAt: null,
+    key: '-',
+    value:
+      'next u64, newest store time u64, first message at or after the start of the log u64, highest store time before it u64',
+  },
+  {
+    letter: TABLE.meta,
+    name: 'meta',
+    since: 1,
+    snapshot: 'state',
+    isCompared: false,
+    topicAt: null,
+    key: '-',
+    value:
+      'version u32 (3), applied index u64, applied term u64, next topic number u32, digest 8 bytes, index and physical offset of the first entry that is kept, u64 each',
+  },
+  {
+    letter: TABLE.topic,
+    name: 'topics',
+    since: 1,
+    snapshot: 'state',
+    isCompared: true,
+    topicAt: null,
+    key: 'text topic',
+    value:
+      'number u32, text topic, queue count u32, permission u32, created at u64, minimum retention in ms u64, physical offset of the command that created it u64, count u8, message types u32 each',
+  },
+  {
+    letter: TABLE.windowMeta,
+    name: 'window',
+    since: 1,
+    snapshot: 'state',
+    isCompared: false,
+    topicAt: null,
+    key: '-',
+    value: 'number of its first message u64',
+  },
+  {
+    letter: TABLE.inFlight,
+    name: 'in flight',
+    since: 1,
+    snapshot: 'state',
+    isCompared: true,
+    topicAt: 'first',
+    key: 'topic u32, text group, queue u32, queue offset u64',
+    value:
+      'text delivery id, attempt u32, invisible until u64, text client, auto-renew u8, text attempt id, first delivered at u64; since level 2, omitted when unset: text boot id of the relaying node, then u8 1 if suspended',
+  },
+  {
+    letter: TABLE.progress,
+    name: 'progress',
+    since: 1,
+    snapshot: 'state',
+    isCompared: true,
+    topicAt: 'first',
+    key: 'topic u32, text group, queue u32',
+    value: 'next offset u64',
+  },
+  {
+    letter: TABLE.queueRange,
+    name: 'queue ranges',
+    since: 1,
+    snapshot: 'state',
+    isCompared: false,
+    topicAt: 'first',
+    key: 'topic u32, queue u32',
+    value: 'first offset u64, next offset u64',
+  },
+  {
+    letter: TABLE.subscription,
+    name: 'subscriptions',
+    since: 1,
+    snapshot: 'state',
+    isCompared: true,
+    topicAt: 'last',
+    key: 'text group, topic u32',
+    value: '`01`',
+  },
+  {
+    letter: TABLE.journalChunk,
+    name: 'journal chunks',
+    since: 1,
+    snapshot: 'part',
+    isCompared: false,
+    topicAt: null,
+    key: 'chunk u64',
+    value: 'up to 64 journal units',
+  },
+  {
+    letter: TABLE.uniqueKey,
+    name: 'message ids',
+    since: 1,
+    snapshot: 'part',
+    isCompared: false,
+    topicAt: 'first',
+    key: 'topic u32, indexed id',
+    value: 'queue u32, queue offset u64, physical offset u64, store time u64',
+  },
+  {
+    letter: TABLE.key,
+    name: 'keys',
+    since: 1,
+    snapshot: 'derived',
+    isCompared: false,
+    topicAt: 'first',
+    key: 'topic u32, indexed key, physical offset ~u64',
+    value: '`01`',
+  },
+  {
+    letter: TABLE.queueChunk,
+    name: 'consume queue chunks',
+    since: 1,
+    snapshot: 'derived',
+    isCompared: false,
+    topicAt: 'first',
+    key: 'topic u32, queue u32, chunk u64',
+    value: 'up to 64 units; zeros below the first offset',
+  },
+  {
+    letter: TABLE.purge,
+    name: 'purge',
+    since: 1,
+    snapshot: 'derived',
+    isCompared: false,
+    topicAt: null,
+    key: 'topic u32',
+    value: '`01`, while rows of the deleted topic are left',
+  },
+  {
+    letter: TABLE.trim,
+    name: 'trim',
+    since: 1,
+    snapshot: 'derived',
+    isCompared: false,
+    topicAt: null,
+    key: '-',
+    value:
+      'numbers of the first messages whose id and journal (u64), and whose keys and units (u64), have not been removed',
+  },
+];
+
+export const TABLE_FORMS: readonly TableForm[] = [
+  ...FIRST_TABLES,
+  topicTypes,
+  ...[heldMessages, holdsByTime, movedHolds, holdCounts],
+  waitingMessages,
+  orderedTopics,
+  priorityQueues,
+  pulledQueues,
+  queueLocks,
+  queueResets,
+  groupPolicies,
+  replays,
+  popModes,
+  ...[liteTopics, liteCounts, liteSubscriptions, liteClients],
+  maxRetentions,
+  quotaRows,
+  importProgress,
+  ...[users, accessRules, oldSecrets],
+  ...[liteGroups, liteOwners, exclusiveGroups, liteExpiries],
+  ...[hashedFrom, hashRuns],
+  ...[formerQueues, subscribedTopics],
+];
+
+export const TABLES = new TableSet(TABLE_FORMS);

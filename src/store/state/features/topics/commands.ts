@@ -1,0 +1,83 @@
+/** Topics come, change and go. */
+
+import { optional } from '../../../../protocol/requests/call-fields.ts';
+import { field, flag, text } from '../../../../protocol/wire/record-fields.ts';
+import { commandFormat } from '../../tables/command-format.ts';
+import {
+  topicPutFormat,
+  topicRetentionPutFormat,
+  topicTypesPutFormat,
+} from '../../tables/topics/formats.ts';
+import { FORMER_QUEUES_LEVEL, keepFormerQueues } from '../consumers/former-queues.ts';
+import { forgetSubscribers } from '../consumers/subscribed-topics.ts';
+import { defineCommand } from '../define-command.ts';
+
+export interface TopicPutResult {
+  readonly kind: 'topicPut';
+  readonly created: boolean;
+}
+
+export const topicPut = defineCommand(topicPutFormat, {
+  summary: 'creates a topic or replaces its settings; the queue count never decreases',
+  apply: (tables, command, { offset }): TopicPutResult => {
+    return { kind: 'topicPut', created: tables.topics.put(command, offset).created };
+  },
+  digest: (words, { created }) => words.u32(created ? 3 : 2),
+});
+
+const topicDeleteFormat = commandFormat('topicDelete', 2, {
+  topic: field(1, text),
+  /** Members that pull the topic are kept from using their offsets in the next one of its name. */
+  keepsFormerQueues: field(2, optional(flag), { since: FORMER_QUEUES_LEVEL }),
+});
+
+export interface TopicDeletedResult {
+  readonly kind: 'topicDeleted';
+  readonly existed: boolean;
+}
+
+/**
+ * From here on nobody finds the topic's queues, progress or ids. Its messages stay in the log, and can still
+ * be read there by physical offset; their rows are purged in the background.
+ */
+export const topicDelete = defineCommand(topicDeleteFormat, {
+  summary: 'deletes a topic; a new one with the same name starts empty',
+  apply: (tables, command, { offset }): TopicDeletedResult => {
+    const topic = tables.topics.get(command.topic);
+    if (topic === null) return { kind: 'topicDeleted', existed: false };
+    if (command.keepsFormerQueues === true) keepFormerQueues(tables, topic);
+    forgetSubscribers(tables, command.topic);
+    tables.topics.delete(topic, offset);
+    tables.queues.drop(topic.number);
+    tables.holds.drop(topic.number);
+    tables.purge.add(topic.number);
+    return { kind: 'topicDeleted', existed: true };
+  },
+  digest: (words, { existed }) => words.u32(existed ? 5 : 4),
+});
+
+export interface TopicRetentionPutResult {
+  readonly kind: 'topicRetentionPut';
+  readonly existed: boolean;
+}
+
+export const topicRetentionPut = defineCommand(topicRetentionPutFormat, {
+  summary: 'sets the minimum retention of a topic, which overrides the limits of the group',
+  apply: (tables, command): TopicRetentionPutResult => {
+    return { kind: 'topicRetentionPut', existed: tables.topics.putRetention(command) };
+  },
+  digest: (words, { existed }) => words.u32(existed ? 15 : 14),
+});
+
+export interface TopicTypesPutResult {
+  readonly kind: 'topicTypesPut';
+  readonly existed: boolean;
+}
+
+export const topicTypesPut = defineCommand(topicTypesPutFormat, {
+  summary: 'restricts a topic to these message types; an empty list allows all',
+  apply: (tables, command): TopicTypesPutResult => {
+    return { kind: 'topicTypesPut', existed: tables.topics.putTypes(command) };
+  },
+  digest: (words, { existed }) => words.u32(existed ? 31 : 30),
+});

@@ -1,0 +1,72 @@
+/** A topic can lose its oldest messages before the log does: by a purge, or by a maximum retention of its own. */
+import { field, physicalOffset, text, u64 } from '../../../../protocol/wire/record-fields.ts';
+import { commandFormat } from '../../tables/command-format.ts';
+import { traceTimeField } from '../../tables/consumers/formats.ts';
+import { defineTable, u32Column, u64Column } from '../../tables/define-table.ts';
+import { defineCommand } from '../define-command.ts';
+
+const topicPurgeFormat = commandFormat(
+  'topicPurge',
+  130,
+  { topic: field(1, text), beforeOffset: field(2, physicalOffset), atMs: traceTimeField(3) },
+  { since: 2 },
+);
+
+export interface TopicPurgedResult {
+  readonly kind: 'topicPurged';
+  readonly messageCount: number;
+  /** Unacknowledged deliveries of those messages. */
+  readonly deliveryCount: number;
+}
+
+/**
+ * Does for one topic what `advanceLogStart` does for all. The records stay in the log and in the key index, so a
+ * producer's retry of a purged message is still recognized as a duplicate.
+ */
+export const topicPurge = defineCommand(topicPurgeFormat, {
+  summary: 'removes the messages before a physical offset from the queues of a topic',
+  apply: (tables, command): TopicPurgedResult => {
+    const topic = tables.topics.get(command.topic);
+    if (topic === null) return { kind: 'topicPurged', messageCount: 0, deliveryCount: 0 };
+    const queues = tables.queues.advanceMin(topic.number, command.beforeOffset);
+    return {
+      kind: 'topicPurged',
+      messageCount: queues.reduce((sum, queue) => sum + queue.messageCount, 0),
+      deliveryCount: tables.consumerOffsets.advanceMin(topic.number, queues),
+    };
+  },
+  digest: (words, { messageCount, deliveryCount }) => {
+    words.u32(130);
+    words.u64(messageCount);
+    words.u64(deliveryCount);
+  },
+});
+
+export const maxRetentions = defineTable({
+  letter: 'y',
+  name: 'maximum retentions',
+  since: 2,
+  topicAt: 'first',
+  keyColumns: { topicNumber: u32Column },
+  valueColumns: { maxRetentionMs: u64Column },
+});
+
+const topicMaxRetentionPutFormat = commandFormat(
+  'topicMaxRetentionPut',
+  131,
+  { topic: field(1, text), maxRetentionMs: field(2, u64) },
+  { since: 2 },
+);
+
+export const topicMaxRetentionPut = defineCommand(topicMaxRetentionPutFormat, {
+  summary: 'sets the age at which the leader purges messages of the topic; 0 for none',
+  apply: (tables, { topic, maxRetentionMs }): { readonly kind: 'topicMaxRetentionPut' } => {
+    const topicNumber = tables.topics.get(topic)?.number;
+    if (topicNumber !== undefined) {
+      if (maxRetentionMs === 0) tables.of(maxRetentions).delete({ topicNumber });
+      else tables.of(maxRetentions).put({ topicNumber, maxRetentionMs });
+    }
+    return { kind: 'topicMaxRetentionPut' };
+  },
+  digest: (words) => words.u32(131),
+});

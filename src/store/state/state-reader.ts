@@ -1,0 +1,195 @@
+/** What services read of derived state, by the names of topics and consumer groups. */
+import type { PhysicalOffset, QueueOffset } from '../../base/units.ts';
+import { FIRST_LEVEL } from '../../protocol/wire/record-fields.ts';
+import type { PullingView } from './features/consumers/pulling-view.ts';
+import type { HoldsView } from './features/holds/holds-view.ts';
+import { orderedTopics } from './features/topics/ordered-topics.ts';
+import { binaryOf, indexedKey } from './kv/key-codec.ts';
+import type { LogStart } from './log-start.ts';
+import type { AccessView } from './tables/access/access-table.ts';
+import type { AdminView } from './tables/admin/admin-view.ts';
+import type { Checkpoint } from './tables/checkpoints/checkpoint-table.ts';
+import type { InFlightMessages } from './tables/consumers/queue-order.ts';
+import type { Columns, RowForm } from './tables/define-table.ts';
+import type { IndexTerms } from './tables/messages/index-terms.ts';
+import type { QuotaView } from './tables/quotas/quota-table.ts';
+import type { RowTableView } from './tables/row-table.ts';
+import type { Tables } from './tables/tables.ts';
+import type {
+  GroupConfig,
+  MessagePlace,
+  QueueOfGroup,
+  QueueProgress,
+  QueueUnit,
+  TopicConfig,
+} from './tables/values.ts';
+
+export abstract class StateReader {
+  /** For reading only: they change when an entry is applied, and in no other way. */
+  abstract readonly tables: Tables;
+  /** Messages that wait for their time, or for their producer's decision. */
+  abstract readonly holds: HoldsView;
+  /** State of consumers that pull. */
+  abstract readonly pulling: PullingView;
+
+  /** Where the broker group has decided that the log begins. */
+  get logStart(): LogStart {
+    return this.tables.logStart;
+  }
+
+  /** What operators have decided. */
+  get admin(): AdminView {
+    return this.tables.admin;
+  }
+
+  get quotas(): QuotaView {
+    return this.tables.quotas;
+  }
+
+  /** Users and their rules. */
+  get access(): AccessView {
+    return this.tables.access;
+  }
+
+  /** The rows of a table that was declared by its columns. A feature reads its own this way. */
+  rows<Key extends Columns, Value extends Columns>(
+    form: RowForm<Key, Value>,
+  ): RowTableView<Key, Value> {
+    return this.tables.of(form);
+  }
+
+  /** The level that every member supports, from 1. The log takes nothing above it. */
+  get featureLevel(): number {
+    return Math.max(FIRST_LEVEL, this.tables.admin.featureLevel);
+  }
+
+  /**
+   * The highest store time up to the first message at or after the offset, or of all messages if none follows.
+   * null before the first message.
+   */
+  storeTimeFrom(offset: PhysicalOffset): number | null {
+    return this.tables.catalog.storeTimeFrom(offset);
+  }
+
+  topic(name: string): TopicConfig | null {
+    return this.tables.topics.get(name)?.config ?? null;
+  }
+
+  topics(): readonly TopicConfig[] {
+    return this.tables.topics.all().map(({ config }) => config);
+  }
+
+  group(name: string): GroupConfig | null {
+    return this.tables.groups.get(name);
+  }
+
+  groups(): readonly GroupConfig[] {
+    return this.tables.groups.all();
+  }
+
+  topicCount(): number {
+    return this.tables.topics.count;
+  }
+
+  groupCount(): number {
+    return this.tables.groups.count;
+  }
+
+  /** The first offset that exists, and the one that the next message gets. */
+  queueRange(topic: string, queueId: number) {
+    return this.tables.queues.range(this.topicNumber(topic), queueId);
+  }
+
+  /** null outside the range. */
+  queueUnit(topic: string, queueId: number, at: QueueOffset): QueueUnit | null {
+    return this.tables.queues.unit(this.topicNumber(topic), queueId, at);
+  }
+
+  /** Message groups use this many of the first queues. null: the topic has had no ordered message. */
+  orderedQueueCount(topic: string): number | null {
+    const row = this.tables.of(orderedTopics).get({ topicNumber: this.topicNumber(topic) });
+    return row?.queueCount ?? null;
+  }
+
+  /** The first message of a message group at or after the offset; null if there is none. */
+  nextInOrder(
+    topic: string,
+    queueId: number,
+    orderKey: number,
+    from: QueueOffset,
+  ): QueueOffset | null {
+    const topicNumber = this.topicNumber(topic);
+    const { next } = this.tables.queues.range(topicNumber, queueId);
+    const offsets = this.tables.order.offsets({ topicNumber, queueId }, orderKey, from, next);
+    for (const queueOffset of offsets) return queueOffset;
+    return null;
+  }
+
+  /** Physical offsets of the messages with the key, newest first. */
+  findByKey(topic: string, key: string, countMax: number): readonly PhysicalOffset[] {
+    const { keys, logStart } = this.tables;
+    return keys.find(this.topicNumber(topic), indexedKey(binaryOf(key)), countMax, logStart.offset);
+  }
+
+  /** A consumer group that never received from the queue is at its first offset. */
+  progress(group: string, topic: string, queueId: number): QueueProgress {
+    const topicNumber = this.topicNumber(topic);
+    const { min } = this.tables.queues.range(topicNumber, queueId);
+    return this.tables.consumerOffsets.progress({ group, topicNumber, queueId }, min);
+  }
+
+  /** Like `progress`, without a copy: valid until the next entry is applied. */
+  inFlightOf(group: string, topic: string, queueId: number): InFlightMessages {
+    const topicNumber = this.topicNumber(topic);
+    const key = { group, topicNumber, queueId };
+    const { min } = this.tables.queues.range(topicNumber, queueId);
+    return this.tables.consumerOffsets.inFlight(key, min);
+  }
+
+  /** Queues with a delivery whose invisible time ends at or before this time. */
+  queuesDue(atMs: number): readonly QueueOfGroup[] {
+    return this.tables.consumerOffsets
+      .queuesDue(atMs)
+      .flatMap(({ group, topicNumber, queueId }) => {
+        const topic = this.tables.topics.byNumber(topicNumber)?.config.topic;
+        return topic === undefined ? [] : [{ group, topic, queueId }];
+      });
+  }
+
+  /** Topics that the consumer group has received from. */
+  topicsOf(group: string): readonly string[] {
+    const numbers = this.tables.consumerOffsets.topicNumbersOf(group);
+    const topics = numbers.map((number) => this.tables.topics.byNumber(number));
+    return topics.flatMap((topic) => (topic === null ? [] : [topic.config.topic])).sort();
+  }
+
+  /** Messages in the de-duplication window that have the id, newest first. */
+  placesOfId(
+    topic: string,
+    id: IndexTerms,
+    countMax: number,
+    afterOffset = -1,
+  ): readonly MessagePlace[] {
+    return this.tables.recentIds.find(this.topicNumber(topic), id, countMax, afterOffset);
+  }
+
+  /** The indices of the hashes (index-terms.ts) whose ids `placesOfId` may find. Faster for many ids. */
+  maybeKnownIds(topic: string, idHashes: readonly number[]): readonly number[] {
+    return this.tables.recentIds.maybeKnown(this.topicNumber(topic), idHashes);
+  }
+
+  /** Physical offset at which the de-duplication window begins; infinite when it is empty. */
+  get dedupWindowStart(): number {
+    return this.tables.window.startOffset;
+  }
+
+  /** The most recent checkpoints, ascending. */
+  checkpoints(): readonly Checkpoint[] {
+    return this.tables.checkpoints.all();
+  }
+
+  /** The number that keys the rows of a topic; 0 if the topic does not exist, which finds no rows. */
+  topicNumber(topic: string): number {
+    return this.tables.topics.get(topic)?.number ?? 0;
+  }
+}

@@ -1,0 +1,110 @@
+/** Formats of the commands that the consumer offset table takes as they are. */
+
+import { optional } from '../../../../protocol/requests/call-fields.ts';
+import {
+  field,
+  flag,
+  list,
+  queueOffset,
+  text,
+  textOrNull,
+  u32,
+  u64,
+} from '../../../../protocol/wire/record-fields.ts';
+import { type CommandOf, commandFormat } from '../command-format.ts';
+
+/** `gone`: acknowledged before, or never delivered. `stale`: another delivery replaced this one. */
+export type HandleOutcome = 'ok' | 'gone' | 'stale';
+
+export const TRACE_TIME_LEVEL = 2;
+
+/** When the leader proposed the command. Only message traces read it. */
+export function traceTimeField(number: number) {
+  return field(number, optional(u64), { since: TRACE_TIME_LEVEL });
+}
+
+export const deliveries = list({
+  queueOffset: field(1, queueOffset),
+  /** 1 for the first delivery. */
+  attempt: field(2, u32),
+  /** Names this delivery in the receipt handle; unique in the group's history. */
+  deliveryId: field(3, text),
+});
+
+const waiting = list({
+  orderKey: field(1, u32),
+  firstOffset: field(2, queueOffset),
+  messageCount: field(3, u64),
+});
+
+export const queues = list({
+  queueId: field(1, u32),
+  /**
+   * First offset that was not looked at, after this command: everything below that is not in flight and does not
+   * wait counts as consumed, messages that the filter left out among it.
+   */
+  nextOffset: field(2, queueOffset),
+  deliveries: field(3, deliveries),
+  /**
+   * How far the next offset moves. If it has moved meanwhile, the decision is outdated and nothing of it happens.
+   * 0: not said, by a leader of the first level.
+   */
+  passedCount: field(4, u64, { since: 2 }),
+  /** What waits of a message group from here on, where that changes; no messages: nothing does. */
+  waiting: field(5, waiting, { since: 2 }),
+});
+
+/** Since when the log says by which node a delivery went to its client. */
+export const RELAY_LEVEL = 2;
+
+export const deliverFormat = commandFormat('deliver', 4, {
+  group: field(1, text),
+  topic: field(2, text),
+  clientId: field(3, text),
+  autoRenew: field(4, flag),
+  attemptId: field(5, text),
+  atMs: field(6, u64),
+  invisibleUntilMs: field(7, u64),
+  queues: field(8, queues),
+  /** Boot id of the node that hands the messages to the client. Empty: its fate does not matter. */
+  relay: field(9, text, { since: RELAY_LEVEL }),
+});
+
+export type DeliverCommand = CommandOf<typeof deliverFormat>;
+
+export type QueueDeliveries = DeliverCommand['queues'][number];
+
+export type Delivery = QueueDeliveries['deliveries'][number];
+
+const handles = list({
+  queueId: field(1, u32),
+  queueOffset: field(2, queueOffset),
+  deliveryId: field(3, text),
+});
+
+export const acknowledgeFormat = commandFormat('acknowledge', 5, {
+  group: field(1, text),
+  topic: field(2, text),
+  deliveries: field(3, handles),
+  atMs: traceTimeField(4),
+});
+
+export type AcknowledgeCommand = CommandOf<typeof acknowledgeFormat>;
+
+export type AcknowledgedDelivery = AcknowledgeCommand['deliveries'][number];
+
+export const changeInvisibleFormat = commandFormat('changeInvisible', 6, {
+  group: field(1, text),
+  topic: field(2, text),
+  queueId: field(3, u32),
+  queueOffset: field(4, queueOffset),
+  deliveryId: field(5, text),
+  invisibleUntilMs: field(6, u64),
+  /** Replaces the handle and ends automatic renewal. null keeps both: a renewal by the broker. */
+  newDeliveryId: field(7, textOrNull),
+  /** The consumer has put the message off, and not failed: its next delivery has the same number. */
+  isSuspended: field(8, flag, { since: 2 }),
+  atMs: traceTimeField(9),
+});
+
+export type ChangeInvisibleCommand = CommandOf<typeof changeInvisibleFormat>;

@@ -1,0 +1,98 @@
+/** The plain values that the tables take and return. */
+import type { LogIndex, PhysicalOffset, QueueOffset, Term } from '../../../base/units.ts';
+import type { EntryType } from '../../../raft/entry.ts';
+
+export interface CommittedEntry {
+  readonly index: LogIndex;
+  readonly term: Term;
+  readonly type: EntryType;
+  /** Where the payload starts: header offset plus 64. */
+  readonly payloadOffset: PhysicalOffset;
+  readonly payload: Uint8Array;
+}
+
+export interface TopicConfig {
+  readonly topic: string;
+  readonly queueCount: number;
+  readonly permission: number;
+  /** What it accepts, by the protocol's numbers, ascending; empty: every type, as long as nobody chose. */
+  readonly messageTypes: readonly number[];
+  readonly createdAtMs: number;
+  /** Its messages are kept at least this long; 0 for no minimum. */
+  readonly minRetentionMs: number;
+  /** Those that have messages of one priority only, ascending; all others have messages without one. */
+  readonly priorityQueues: readonly PriorityQueue[];
+}
+
+export interface PriorityQueue {
+  readonly queueId: number;
+  /** From 1 on; consumers get the highest first. */
+  readonly priority: number;
+}
+
+export interface GroupConfig {
+  readonly group: string;
+  readonly maxAttempts: number;
+  readonly fifo: boolean;
+  readonly createdAtMs: number;
+  readonly retry: RetryDelays | null;
+  /** null: the one that has the name of the group. */
+  readonly deadLetterTopic: string | null;
+}
+
+/** Pause before the second delivery, doubled before each next one up to the last; null: RocketMQ's own. */
+export interface RetryDelays {
+  readonly firstMs: number;
+  readonly lastMs: number;
+}
+
+/** One entry of a consume queue. */
+export interface QueueUnit {
+  readonly physicalOffset: PhysicalOffset;
+  readonly sizeBytes: number;
+  /** Java's String.hashCode of the tag, 0 without tag: a 64-bit value in RocketMQ, 32 bits used. */
+  readonly tagsCode: number;
+  readonly storeTimestampMs: number;
+  /** Of its message group (protocol/message/message-group.ts); 0 without one. */
+  readonly orderKey: number;
+}
+
+/** A message that a consumer of the group has received and not acknowledged. */
+export interface InFlight {
+  readonly queueOffset: QueueOffset;
+  readonly deliveryId: string;
+  readonly attempt: number;
+  readonly invisibleUntilMs: number;
+  readonly clientId: string;
+  readonly autoRenew: boolean;
+  readonly attemptId: string;
+  readonly firstDeliveredAtMs: number;
+  /** Boot id of the node by which it went to the client, until that is known to have it; then empty. */
+  readonly relay: string;
+  /** The next delivery does not count as another attempt. */
+  readonly isSuspended: boolean;
+}
+
+/** What a group has consumed of one queue. */
+export interface QueueProgress {
+  /** First offset that the group has not passed. All below it are consumed, in flight or waiting. */
+  readonly nextOffset: QueueOffset;
+  /** Ascending by queue offset, all below nextOffset. */
+  readonly inFlight: readonly InFlight[];
+  /** Messages that were passed, because one of their message group is in flight. */
+  readonly waitingCount: number;
+  /** min(in flight, waiting, nextOffset): what RocketMQ calls the consumer offset. */
+  readonly consumerOffset: QueueOffset;
+}
+
+export interface QueueOfGroup {
+  readonly group: string;
+  readonly topic: string;
+  readonly queueId: number;
+}
+
+export interface MessagePlace {
+  readonly queueId: number;
+  readonly queueOffset: QueueOffset;
+  readonly physicalOffset: PhysicalOffset;
+}
