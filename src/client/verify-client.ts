@@ -1,15 +1,16 @@
 /** The asking side of verification on one node after the other (proto/mqraft/verify.proto). */
-import { type ServiceError, status } from '@grpc/grpc-js';
+import { status } from '@grpc/grpc-js';
 import type { LogIndex } from '../base/units.ts';
 import { nodeClient } from '../io/node-channel.ts';
 import { BrokerError } from '../protocol/broker-api.ts';
 import {
-  type VerifyFrame,
+  VERIFY_METHODS,
   type VerifyProgress,
   type VerifyRun,
   type VerifyVerdict,
-  verifyMethods,
 } from '../protocol/nodes/verify.ts';
+import { call, stream } from '../rpc/client.ts';
+import { RpcError } from '../rpc/rpc-error.ts';
 import { VERIFY_KEEPALIVE_MS } from './limits.ts';
 
 /** Answers that are texts say why there is none. */
@@ -37,57 +38,37 @@ const CHANNEL_OPTIONS = {
   'grpc.enable_retries': 0,
 };
 
-function checkpoint(address: string, timeoutMs: number): Promise<LogIndex | null | string> {
-  const { checkpoint: method } = verifyMethods();
+async function checkpoint(address: string, timeoutMs: number): Promise<LogIndex | null | string> {
   const client = nodeClient(address, CHANNEL_OPTIONS);
-  return new Promise((resolve) => {
-    client.makeUnaryRequest(
-      method.path,
-      method.requestSerialize,
-      method.responseDeserialize,
-      {},
-      { deadline: new Date(Date.now() + timeoutMs) },
-      (error, reply) => {
-        client.close();
-        if (error !== null) resolve(error.details);
-        else resolve(reply?.value ?? null);
-      },
-    );
-  });
+  try {
+    return await call(client, VERIFY_METHODS.checkpoint, null, { timeoutMs });
+  } catch (error) {
+    if (!(error instanceof RpcError)) throw error;
+    return error.message;
+  } finally {
+    client.close();
+  }
 }
 
-function run(
+async function run(
   address: string,
   request: VerifyRun,
   onProgress: (progress: VerifyProgress) => void,
   signal: AbortSignal,
 ): Promise<VerifyVerdict | string> {
-  const { run: method } = verifyMethods();
   const client = nodeClient(address, CHANNEL_OPTIONS);
-  return new Promise((resolve, reject) => {
-    const call = client.makeServerStreamRequest<VerifyRun, VerifyFrame>(
-      method.path,
-      method.requestSerialize,
-      method.responseDeserialize,
-      request,
-    );
-    const onAbort = (): void => call.cancel();
-    const end = (outcome: VerifyVerdict | string | BrokerError): void => {
-      signal.removeEventListener('abort', onAbort);
-      client.close();
-      if (outcome instanceof BrokerError) reject(outcome);
-      else resolve(outcome);
-    };
-    signal.addEventListener('abort', onAbort, { once: true });
-    if (signal.aborted) onAbort();
-    let verdict: VerifyVerdict | null = null;
-    call.on('data', (frame: VerifyFrame) => {
+  let verdict: VerifyVerdict | null = null;
+  try {
+    for await (const frame of stream(client, VERIFY_METHODS.run, request, { signal })) {
       if (frame.kind === 'progress') onProgress(frame.progress);
       else verdict = frame.verdict;
-    });
-    call.on('error', ({ code, details }: ServiceError) =>
-      end(code === status.PERMISSION_DENIED ? new BrokerError('forbidden', details) : details),
-    );
-    call.on('end', () => end(verdict ?? 'The answer ended without a verdict'));
-  });
+    }
+    return verdict ?? 'The answer ended without a verdict';
+  } catch (error) {
+    if (!(error instanceof RpcError)) throw error;
+    if (error.code === status.PERMISSION_DENIED) throw new BrokerError('forbidden', error.message);
+    return error.message;
+  } finally {
+    client.close();
+  }
 }

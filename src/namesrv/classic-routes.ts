@@ -9,7 +9,7 @@
  * A client retries within the same list of queues that it shows to the application, so with the second name that list has
  * each queue twice. The operator can choose true lists instead.
  */
-import type { Registration } from '../protocol/nodes/name-server.ts';
+import type { ClassicPort, Registration } from '../protocol/nodes/name-server.ts';
 import type { GroupSaid } from './route-table.ts';
 
 /** RocketMQ's template for topics that come into being by their first message. */
@@ -45,7 +45,7 @@ interface ClassicGroup {
   readonly newest: ClassicNode;
 }
 
-type ClassicNode = Registration & Required<Pick<Registration, 'classic'>>;
+type ClassicNode = Registration & { readonly classic: ClassicPort };
 
 /** null: no group has the topic. */
 export function topicRoute(

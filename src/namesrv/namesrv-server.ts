@@ -5,35 +5,24 @@
  * Not here: the rules of routes (route-table.ts), logging (the caller turns events into lines).
  */
 
-import {
-  type Server,
-  ServerCredentials,
-  type ServerUnaryCall,
-  type ServiceError,
-  type sendUnaryData,
-  status,
-} from '@grpc/grpc-js';
-import { FatalError } from '../base/errors.ts';
+import { type Server, status } from '@grpc/grpc-js';
 import type { NodeId, Term } from '../base/units.ts';
 import type { Clock, Timer } from '../io/clock.ts';
 import { type ConnectionDoor, createGrpcServer } from '../io/grpc-server.ts';
 import { createSortingDoor } from '../io/sorting-door.ts';
 import {
   type ClaimRefusal,
-  groupsToWire,
+  type GroupRoute,
   historyRefusalText,
+  NAME_SERVER_METHODS,
   type NodeName,
-  nameServerMethods,
+  type RegisterOutcome,
   type Registration,
-  registerOutcomeToWire,
-  registrationFromWire,
-  routesRequestFromWire,
-  routesToWire,
+  type Routes,
   type Unregistration,
-  unregisterReplyToWire,
-  unregistrationFromWire,
 } from '../protocol/nodes/name-server.ts';
-import { CodecError } from '../protocol/schema.ts';
+import { RpcError } from '../rpc/rpc-error.ts';
+import { bind, type RpcCall, rpcService } from '../rpc/server.ts';
 import { ClassicPort, isClassic } from './classic-port.ts';
 import type { RouteOptions } from './classic-routes.ts';
 import { Histories, type HistoryVerdict } from './histories.ts';
@@ -111,14 +100,25 @@ export async function startNameServer(options: NameServerOptions): Promise<Runni
     'grpc.keepalive_time_ms': KEEPALIVE_TIME_MS,
     'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MS,
   });
-  const methods = nameServerMethods();
-  server.addService(methods as never, {
-    register: unary((call) => service.register(call)),
-    unregister: unary((call) => service.unregister(call)),
-    routes: unary(({ request }) => service.routes(request)),
-    groups: unary(() => service.groups()),
-  });
-  const port = await bind(server, options.listenAddress);
+  const { definition, implementation } = rpcService(
+    NAME_SERVER_METHODS,
+    {
+      register: (registration, call) => service.register(registration, call),
+      unregister: (unregistration, call) => service.unregister(unregistration, call),
+      routes: (topics) => service.routes(topics),
+      groups: () => service.groups(),
+    },
+    (error) => {
+      throw error;
+    },
+  );
+  server.addService(definition, implementation);
+  const { listenAddress } = options;
+  const port = await bind(
+    server,
+    listenAddress,
+    (why) => `Cannot listen on ${listenAddress}: ${why}`,
+  );
   service.startScanning();
   const host = options.listenAddress.slice(0, options.listenAddress.lastIndexOf(':'));
   let closing: Promise<void> | null = null;
@@ -130,8 +130,6 @@ export async function startNameServer(options: NameServerOptions): Promise<Runni
     },
   };
 }
-
-type Call = ServerUnaryCall<object, object>;
 
 /** Requests in, replies out; everything happens in one turn. */
 class NameServerService {
@@ -152,12 +150,14 @@ class NameServerService {
     this.#onEvent = onEvent ?? (() => {});
   }
 
-  register(call: Call): object {
-    const registration = registrationFromWire(call.request);
+  register(registration: Registration, call: RpcCall): RegisterOutcome {
     this.#requireMember(registration, call);
     const isNew = !this.#table.knows(registration);
     if (isNew && this.#table.nodeCount >= NODE_COUNT_MAX) {
-      throw new Refusal(`${NODE_COUNT_MAX} nodes are registered, which is the limit`);
+      throw new RpcError(
+        status.RESOURCE_EXHAUSTED,
+        `${NODE_COUNT_MAX} nodes are registered, which is the limit`,
+      );
     }
     refuseTooMany(registration.topics);
     const verdict = this.#histories.admit(registration, this.#clock.monotonicMs());
@@ -172,26 +172,22 @@ class NameServerService {
       this.#onEvent({ ...outcome, node: nameOf(registration), term });
     }
     this.#tellMasters();
-    if (outcome.kind !== 'recorded') return registerOutcomeToWire(outcome);
-    return registerOutcomeToWire({
-      ...outcome,
-      rivals: this.#histories.refusedAs(registration.group),
-    });
+    if (outcome.kind !== 'recorded') return outcome;
+    return { ...outcome, rivals: this.#histories.refusedAs(registration.group) };
   }
 
   #refuseHistory(
     registration: Registration,
     { served, isNews }: Extract<HistoryVerdict, { kind: 'refused' }>,
-  ): object {
+  ): RegisterOutcome {
     if (isNews) this.#onEvent({ kind: 'historyRefused', node: nameOf(registration), served });
     // An older broker would take the reply for consent.
     if (registration.standing === undefined)
-      throw new OtherHistory(historyRefusalText(registration, served));
-    return registerOutcomeToWire({ kind: 'historyRefused', served });
+      throw new RpcError(status.FAILED_PRECONDITION, historyRefusalText(registration, served));
+    return { kind: 'historyRefused', served };
   }
 
-  unregister(call: Call): object {
-    const unregistration = unregistrationFromWire(call.request);
+  unregister(unregistration: Unregistration, call: RpcCall): boolean {
     this.#requireMember(unregistration, call);
     this.#histories.forget(unregistration);
     const removed = this.#table.unregister(unregistration);
@@ -200,17 +196,16 @@ class NameServerService {
       this.#onEvent({ kind: 'nodeLeft', node, why: 'unregistered' });
     }
     this.#tellMasters();
-    return unregisterReplyToWire(removed);
+    return removed;
   }
 
-  routes(message: object): object {
-    const topics = routesRequestFromWire(message);
+  routes(topics: readonly string[]): Routes {
     refuseTooMany(topics);
-    return routesToWire(this.#table.routes(topics, this.#clock.monotonicMs()));
+    return this.#table.routes(topics, this.#clock.monotonicMs());
   }
 
-  groups(): object {
-    return groupsToWire(this.#table.groups(this.#clock.monotonicMs()));
+  groups(): readonly GroupRoute[] {
+    return this.#table.groups(this.#clock.monotonicMs());
   }
 
   said(nowMs: number): readonly GroupSaid[] {
@@ -232,17 +227,17 @@ class NameServerService {
     this.#scan?.cancel();
   }
 
-  #requireMember(request: Registration | Unregistration, call: Call): void {
+  #requireMember(request: Registration | Unregistration, call: RpcCall): void {
     const why = this.#proofs === null ? null : missingProof(this.#proofs, request, call.metadata);
     if (why === null) return;
     const count = ++this.#refusedCount;
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - this.#refusalLoggedAtMs >= REFUSAL_LOG_PERIOD_MS) {
-      this.#onEvent({ kind: 'registrationRefused', from: call.getPeer(), why, count });
+      this.#onEvent({ kind: 'registrationRefused', from: call.peer, why, count });
       this.#refusalLoggedAtMs = nowMs;
       this.#refusedCount = 0;
     }
-    throw new NotAMember(why);
+    throw new RpcError(status.PERMISSION_DENIED, why);
   }
 
   #tellMasters(): void {
@@ -260,60 +255,16 @@ class NameServerService {
   }
 }
 
-class NotAMember extends Error {
-  override readonly name = 'NotAMember';
-}
-
-class OtherHistory extends Error {
-  override readonly name = 'OtherHistory';
-}
-
-class Refusal extends Error {
-  override readonly name = 'Refusal';
-}
-
 function refuseTooMany(topics: readonly string[]): void {
   if (topics.length <= TOPIC_COUNT_MAX) return;
-  throw new Refusal(`${topics.length} topics: the limit is ${TOPIC_COUNT_MAX}`);
+  throw new RpcError(
+    status.RESOURCE_EXHAUSTED,
+    `${topics.length} topics: the limit is ${TOPIC_COUNT_MAX}`,
+  );
 }
 
 function nameOf({ cluster, group, nodeId }: NodeName): NodeName {
   return { cluster, group, nodeId };
-}
-
-function unary(answer: (call: Call) => object) {
-  return (call: Call, callback: sendUnaryData<object>): void => {
-    let reply: object;
-    try {
-      reply = answer(call);
-    } catch (error) {
-      const code = codeOf(error);
-      if (code === null) throw error;
-      callback({ code, details: (error as Error).message } as ServiceError);
-      return;
-    }
-    callback(null, reply);
-  };
-}
-
-function codeOf(error: unknown): status | null {
-  if (error instanceof NotAMember) return status.PERMISSION_DENIED;
-  if (error instanceof OtherHistory) return status.FAILED_PRECONDITION;
-  if (error instanceof CodecError) return status.INVALID_ARGUMENT;
-  return error instanceof Refusal ? status.RESOURCE_EXHAUSTED : null;
-}
-
-function bind(server: Server, listenAddress: string): Promise<number> {
-  return new Promise((resolve, reject) => {
-    server.bindAsync(listenAddress, ServerCredentials.createInsecure(), (error, port) => {
-      if (error === null) {
-        resolve(port);
-        return;
-      }
-      const sentence = `Cannot listen on ${listenAddress}: ${error.message}`;
-      reject(new FatalError('addressInUse', sentence, { cause: error }));
-    });
-  });
 }
 
 /** Calls in progress may finish; connections that stay open after that are cut. */

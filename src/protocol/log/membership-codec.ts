@@ -11,6 +11,7 @@
 import { assert } from '../../base/assert.ts';
 import { crc32 } from '../../base/crc32.ts';
 import { KIB } from '../../base/sizes.ts';
+import { NodeId } from '../../base/units.ts';
 import type { MembershipPayload } from '../../raft/core-types.ts';
 import { ENTRY_HEADER_SIZE_BYTES, type EntryDesc } from '../../raft/entry.ts';
 import {
@@ -22,7 +23,6 @@ import {
 } from '../../raft/membership.ts';
 import { problemOf } from '../../raft/membership-change.ts';
 import { CodecError, messageCodec } from '../schema.ts';
-import { checkedNodeId } from '../wire-checks.ts';
 
 export const MEMBERSHIP_FORMAT_VERSION = 1;
 /** Above the largest membership that makes sense; what is larger is not even parsed. */
@@ -160,6 +160,11 @@ function membershipOf({
     learners: nodeIds(learners, 'a learner'),
     removed: nodeIds(removed, 'a removed node'),
   };
+}
+
+function checkedNodeId(value: string, field: string): NodeId {
+  if (/^[A-Za-z0-9_-]{1,64}$/.test(value)) return NodeId(value);
+  throw new CodecError(`${field} is not a node id`);
 }
 
 function wrong(problem: string): { readonly kind: 'problem'; readonly problem: string } {

@@ -1,60 +1,40 @@
-/**
- * The name server protocol (proto/mqraft/namesrv.proto): wire shapes, the words the code uses, and
- * the way between them. Bytes come from brokers of any version, so decoding checks what the rest of
- * the code relies on: names are present and short, numbers are exact.
- */
+/** What brokers register with a name server, and the routes that it returns. */
+import { unreachable } from '../../base/assert.ts';
 import { NodeId, Term } from '../../base/units.ts';
-import { CodecError, type MethodDefinition, serviceDefinition } from '../schema.ts';
+import { listOf, optional, term } from '../requests/call-fields.ts';
+import {
+  type FieldType,
+  field,
+  flag,
+  list,
+  text,
+  textOrNull,
+  u32List,
+  u64,
+  type ValueOf,
+} from '../wire/record-fields.ts';
+import {
+  InvalidValue,
+  NODE_ID,
+  NOTHING,
+  requireValid,
+  single,
+  unary,
+  type ValueIn,
+  wireMessage,
+} from './define-method.ts';
 
-/** Where a node can be reached; empty strings where it does not listen. */
-export interface RegisteredAddresses {
-  readonly raft: string;
-  readonly grpc: string;
-  readonly http: string;
-}
-
-/** What clients of RocketMQ 4 are told of a node. */
-export interface ClassicPort {
-  readonly address: string;
-  /** One for each topic of the registration, in the same order. */
-  readonly queueCounts: readonly number[];
-  /** RocketMQ's bits. */
-  readonly permissions: readonly number[];
-  /** A topic comes into being by its first message. */
-  readonly createsTopics: boolean;
-}
-
-export interface NodeName {
-  readonly cluster: string;
-  readonly group: string;
-  readonly nodeId: NodeId;
-}
+export type NodeName = ValueOf<Pick<typeof NODE_FIELDS, 'cluster' | 'group' | 'nodeId'>>;
+export type RegisteredAddresses = ValueIn<typeof presentAddresses>;
+export type ClassicPort = ValueIn<typeof classicPort>;
+export type Registration = ValueIn<typeof registration>;
+export type Unregistration = ValueIn<typeof unregistration>;
+export type RegisteredNode = ValueIn<typeof registeredNode>;
+export type GroupRoute = ValueIn<typeof groupRoute>;
 
 /** What a name server last answered to a process. `new`: nothing yet. */
 const STANDINGS = ['new', 'served', 'refused'] as const;
 export type Standing = (typeof STANDINGS)[number];
-
-export interface Registration extends NodeName {
-  readonly storeUuid: string;
-  readonly term: Term;
-  readonly claimsLeadership: boolean;
-  readonly addresses: RegisteredAddresses;
-  readonly topics: readonly string[];
-  /** Applied index that `topics` belongs to. */
-  readonly topicsVersion: number;
-  /** Rises with everything that one node says. */
-  readonly sequence: number;
-  /** Left out: it serves no clients of RocketMQ 4. */
-  readonly classic?: ClassicPort;
-  /** Left out: a broker before 0.3.0. */
-  readonly standing?: Standing;
-}
-
-export interface Unregistration extends NodeName {
-  readonly storeUuid: string;
-  readonly term: Term;
-  readonly sequence: number;
-}
 
 /** `lowerTerm`: another claim has a higher term. `sameTerm`: another node claimed this very term. */
 export type ClaimRefusal = 'lowerTerm' | 'sameTerm';
@@ -72,23 +52,6 @@ export type RegisterOutcome =
     }
   | { readonly kind: 'stale'; readonly sequenceSeen: number };
 
-export interface RegisteredNode {
-  readonly nodeId: NodeId;
-  readonly storeUuid: string;
-  readonly term: Term;
-  readonly addresses: RegisteredAddresses;
-  readonly silentMs: number;
-}
-
-export interface GroupRoute {
-  readonly cluster: string;
-  readonly group: string;
-  readonly master: NodeId | null;
-  readonly claimTerm: Term;
-  readonly topicsVersion: number;
-  readonly nodes: readonly RegisteredNode[];
-}
-
 export interface TopicRoute {
   readonly topic: string;
   readonly groups: readonly GroupRoute[];
@@ -105,84 +68,116 @@ export function historyRefusalText({ cluster, group }: NodeName, served: string 
   return `refuses ${group} of ${cluster}: ${why}. If ${cluster} counts, restart the name servers with --serve-only ${group}=${cluster}`;
 }
 
-export type NameServerMethod = 'register' | 'unregister' | 'routes' | 'groups';
-
 /** RocketMQ allows 127 characters in a topic and 255 in a group; namespaces are folded in. */
 const NAME_LENGTH_MAX = 512;
 
-export function nameServerMethods(): Readonly<Record<NameServerMethod, MethodDefinition>> {
-  const methods = serviceDefinition('mqraft.NameServer');
-  const method = (name: NameServerMethod): MethodDefinition => {
-    const definition = methods[name];
-    if (definition === undefined) throw new CodecError(`namesrv.proto has no method ${name}`);
-    return definition;
-  };
-  return {
-    register: method('register'),
-    unregister: method('unregister'),
-    routes: method('routes'),
-    groups: method('groups'),
-  };
+function requireLength(value: string, name: string, lengthMin: number): void {
+  if (value.length >= lengthMin && value.length <= NAME_LENGTH_MAX) return;
+  throw new InvalidValue(
+    `Cannot decode ${name}: ${value.length} characters, not ${lengthMin} to ${NAME_LENGTH_MAX}`,
+  );
 }
 
-interface RegistrationWire {
-  readonly cluster: string;
-  readonly group: string;
-  readonly nodeId: string;
-  readonly storeUuid: string;
-  readonly term: number;
-  readonly claimsLeadership: boolean;
-  readonly addresses?: RegisteredAddresses | null;
-  readonly topics: readonly string[];
-  readonly topicsVersion: number;
-  readonly sequence: number;
-  readonly classic?: ClassicPort | null;
-  readonly standing: string;
+function checkedNodeId(value: string): NodeId {
+  if (NODE_ID.test(value)) return NodeId(value);
+  throw new InvalidValue(
+    `Cannot decode node_id: '${value.slice(0, 80)}' is not a short plain word`,
+  );
 }
 
-export const registrationToWire = (registration: Registration): object => ({ ...registration });
+const nodeId: FieldType<NodeId> = {
+  name: 'node id',
+  wireType: text.wireType,
+  absent: undefined,
+  write: text.write,
+  read: (reader) => checkedNodeId(reader.text()),
+};
 
-export function registrationFromWire(message: object): Registration {
-  const wire = message as RegistrationWire;
-  const standing = STANDINGS.find((known) => known === wire.standing);
-  return {
-    ...nodeNameFromWire(wire),
-    storeUuid: short(wire.storeUuid, 'store_uuid'),
-    term: Term(exact(wire.term, 'term')),
-    claimsLeadership: wire.claimsLeadership,
-    addresses: addressesFromWire(wire.addresses),
-    topics: wire.topics.map((topic) => name(topic, 'topic')),
-    topicsVersion: exact(wire.topicsVersion, 'topics_version'),
-    sequence: exact(wire.sequence, 'sequence'),
-    ...classicFromWire(wire),
-    ...(standing !== undefined && { standing }),
-  };
+/** An unknown word counts as absent. */
+const standing: FieldType<Standing | undefined> = {
+  ...optional(text),
+  absent: undefined,
+  read: (reader) => {
+    const value = reader.text();
+    return STANDINGS.find((known) => known === value);
+  },
+};
+
+/** Empty where the node does not listen. */
+const presentAddresses = wireMessage({
+  raft: field(1, text),
+  grpc: field(2, text),
+  http: field(3, text),
+}).checked((each) => {
+  for (const [port, address] of Object.entries(each)) requireLength(address, `${port} address`, 0);
+});
+const addresses: FieldType<RegisteredAddresses> = {
+  ...presentAddresses,
+  absent: { raft: '', grpc: '', http: '' },
+};
+
+/** What clients of RocketMQ 4 are told about a node. */
+const classicPort = wireMessage({
+  address: field(1, text),
+  /** One for each topic of the registration, in the same order. */
+  queueCounts: field(2, u32List),
+  /** RocketMQ's permission bits, in the same order. */
+  permissions: field(3, u32List),
+  /** The first message to a topic creates it. */
+  createsTopics: field(4, flag),
+}).checked(({ address }) => requireLength(address, 'classic address', 1));
+
+const NODE_FIELDS = {
+  cluster: field(1, text),
+  group: field(2, text),
+  nodeId: field(3, nodeId),
+  storeUuid: field(4, text),
+  term: field(5, term),
+};
+
+function checkNode({ cluster, group, storeUuid }: ValueOf<typeof NODE_FIELDS>): void {
+  requireLength(cluster, 'cluster', 1);
+  requireLength(group, 'group', 1);
+  requireLength(storeUuid, 'store_uuid', 0);
 }
 
-export const unregistrationToWire = (unregistration: Unregistration): object => ({
-  ...unregistration,
+const registration = wireMessage({
+  ...NODE_FIELDS,
+  claimsLeadership: field(6, flag),
+  addresses: field(7, addresses),
+  topics: field(8, listOf(text)),
+  /** The applied index that `topics` belongs to. */
+  topicsVersion: field(9, u64),
+  /** Rises with every registration and unregistration of a node. */
+  sequence: field(10, u64),
+  /** Absent: the node serves no clients of RocketMQ 4. */
+  classic: field(11, optional(classicPort)),
+  /** Absent: a broker before 0.3.0. */
+  standing: field(12, standing),
+}).checked((node) => {
+  checkNode(node);
+  const { topics, classic } = node;
+  for (const topic of topics) requireLength(topic, 'topic', 1);
+  if (classic === undefined) return;
+  requireValid(
+    classic.queueCounts.length === topics.length && classic.permissions.length === topics.length,
+    'Cannot decode classic: not one queue count for each of the topics',
+  );
 });
 
-export function unregistrationFromWire(message: object): Unregistration {
-  const wire = message as RegistrationWire;
-  return {
-    ...nodeNameFromWire(wire),
-    storeUuid: short(wire.storeUuid, 'store_uuid'),
-    term: Term(exact(wire.term, 'term')),
-    sequence: exact(wire.sequence, 'sequence'),
-  };
-}
+const unregistration = wireMessage({ ...NODE_FIELDS, sequence: field(6, u64) }).checked(checkNode);
 
-interface RegisterReplyWire {
-  readonly claimRefusal: string;
-  readonly highestClaimTerm: number;
-  readonly highestClaimNodeId: string;
-  readonly staleSequenceSeen: number;
-  readonly isHistoryRefused: boolean;
-  readonly otherClusters: readonly string[];
-}
+const REPLY_FIELDS = {
+  claimRefusal: field(1, optional(text)),
+  highestTerm: field(2, optional(term)),
+  highestNodeId: field(3, optional(text)),
+  sequenceSeen: field(4, optional(u64)),
+  isHistoryRefused: field(5, optional(flag)),
+  otherClusters: field(6, listOf(text)),
+};
+type RegisterReply = ValueOf<typeof REPLY_FIELDS>;
 
-export function registerOutcomeToWire(outcome: RegisterOutcome): object {
+function replyOf(outcome: RegisterOutcome): RegisterReply {
   switch (outcome.kind) {
     case 'recorded':
       return { otherClusters: outcome.rivals ?? [] };
@@ -192,168 +187,88 @@ export function registerOutcomeToWire(outcome: RegisterOutcome): object {
         otherClusters: outcome.served === null ? [] : [outcome.served],
       };
     case 'claimRefused':
-      return {
-        claimRefusal: outcome.why,
-        highestClaimTerm: outcome.highestTerm,
-        highestClaimNodeId: outcome.highestNodeId,
-      };
+      return { ...outcome, claimRefusal: outcome.why, otherClusters: [] };
     case 'stale':
-      return { staleSequenceSeen: outcome.sequenceSeen };
+      return { sequenceSeen: outcome.sequenceSeen, otherClusters: [] };
+    default:
+      return unreachable(outcome);
   }
 }
 
-export function registerOutcomeFromWire(message: object): RegisterOutcome {
-  const wire = message as RegisterReplyWire;
-  if (wire.staleSequenceSeen !== 0) {
-    const sequenceSeen = exact(wire.staleSequenceSeen, 'stale_sequence_seen');
-    return { kind: 'stale', sequenceSeen };
-  }
-  const rivals = wire.otherClusters;
-  if (wire.isHistoryRefused) return { kind: 'historyRefused', served: rivals[0] ?? null };
-  if (wire.claimRefusal === '') return { kind: 'recorded', ...(rivals.length > 0 && { rivals }) };
-  if (wire.claimRefusal !== 'lowerTerm' && wire.claimRefusal !== 'sameTerm') {
-    throw new CodecError(`Cannot decode RegisterReply: claim_refusal is '${wire.claimRefusal}'`);
-  }
-  return {
-    kind: 'claimRefused',
-    why: wire.claimRefusal,
-    highestTerm: Term(exact(wire.highestClaimTerm, 'highest_claim_term')),
-    highestNodeId: nodeId(wire.highestClaimNodeId),
-  };
+function outcomeOf(reply: RegisterReply): RegisterOutcome {
+  const { claimRefusal: why = '', sequenceSeen = 0, otherClusters: rivals } = reply;
+  if (sequenceSeen !== 0) return { kind: 'stale', sequenceSeen };
+  if (reply.isHistoryRefused) return { kind: 'historyRefused', served: rivals[0] ?? null };
+  if (why === '') return { kind: 'recorded', ...(rivals.length > 0 && { rivals }) };
+  requireValid(
+    why === 'lowerTerm' || why === 'sameTerm',
+    `Cannot decode RegisterReply: claim_refusal is '${why}'`,
+  );
+  const { highestTerm = Term(0), highestNodeId = '' } = reply;
+  return { kind: 'claimRefused', why, highestTerm, highestNodeId: checkedNodeId(highestNodeId) };
 }
 
-export const unregisterReplyToWire = (removed: boolean): object => ({ removed });
-export const unregisterReplyFromWire = (message: object): boolean =>
-  (message as { readonly removed: boolean }).removed;
-
-export const routesRequestToWire = (topics: readonly string[]): object => ({ topics });
-export const routesRequestFromWire = (message: object): readonly string[] =>
-  (message as { readonly topics: readonly string[] }).topics;
-
-interface GroupRouteWire {
-  readonly cluster: string;
-  readonly group: string;
-  readonly masterNodeId: string;
-  readonly claimTerm: number;
-  readonly topicsVersion: number;
-  readonly nodes: readonly {
-    readonly nodeId: string;
-    readonly storeUuid: string;
-    readonly term: number;
-    readonly addresses?: RegisteredAddresses | null;
-    readonly silentMs: number;
-  }[];
-}
-
-interface RoutesReplyWire {
-  readonly topics: readonly {
-    readonly topic: string;
-    readonly groupPositions: readonly number[];
-  }[];
-  readonly groups: readonly GroupRouteWire[];
-}
-
-export function routesToWire(routes: Routes): object {
-  const positions = new Map(routes.groups.map((group, position) => [group, position]));
-  return {
-    topics: routes.topics.map(({ topic, groups }) => ({
-      topic,
-      groupPositions: groups.map((group) => positions.get(group)),
-    })),
-    groups: routes.groups.map(groupToWire),
-  };
-}
-
-export function routesFromWire(message: object): Routes {
-  const wire = message as RoutesReplyWire;
-  const groups = wire.groups.map(groupFromWire);
-  const at = (position: number): GroupRoute => {
-    const group = groups[position];
-    if (group === undefined) {
-      throw new CodecError(`Cannot decode RoutesReply: group ${position} of ${groups.length}`);
-    }
-    return group;
-  };
-  const topics = wire.topics.map(({ topic, groupPositions }) => ({
-    topic,
-    groups: groupPositions.map(at),
-  }));
-  return { topics, groups };
-}
-
-export const groupsToWire = (groups: readonly GroupRoute[]): object => ({
-  groups: groups.map(groupToWire),
+const registeredNode = wireMessage({
+  nodeId: field(1, nodeId),
+  storeUuid: field(2, text),
+  term: field(3, term),
+  addresses: field(4, addresses),
+  silentMs: field(5, u64),
 });
-export const groupsFromWire = (message: object): readonly GroupRoute[] =>
-  (message as { readonly groups: readonly GroupRouteWire[] }).groups.map(groupFromWire);
 
-function groupToWire(route: GroupRoute): object {
-  return { ...route, masterNodeId: route.master ?? '' };
-}
+/** An empty text is null. */
+const master: FieldType<NodeId | null> = {
+  ...textOrNull,
+  absent: null,
+  read: (reader) => {
+    const value = reader.text();
+    return value === '' ? null : checkedNodeId(value);
+  },
+};
 
-function groupFromWire(wire: GroupRouteWire): GroupRoute {
-  return {
-    cluster: wire.cluster,
-    group: wire.group,
-    master: wire.masterNodeId === '' ? null : nodeId(wire.masterNodeId),
-    claimTerm: Term(exact(wire.claimTerm, 'claim_term')),
-    topicsVersion: exact(wire.topicsVersion, 'topics_version'),
-    nodes: wire.nodes.map((node) => ({
-      nodeId: nodeId(node.nodeId),
-      storeUuid: node.storeUuid,
-      term: Term(exact(node.term, 'term')),
-      addresses: addressesFromWire(node.addresses),
-      silentMs: exact(node.silentMs, 'silent_ms'),
-    })),
-  };
-}
+const groupRoute = wireMessage({
+  cluster: field(1, text),
+  group: field(2, text),
+  master: field(3, master),
+  claimTerm: field(4, term),
+  topicsVersion: field(5, u64),
+  nodes: field(6, listOf(registeredNode)),
+});
 
-function classicFromWire({ classic, topics }: RegistrationWire): Pick<Registration, 'classic'> {
-  if (classic === undefined || classic === null) return {};
-  const { address, queueCounts, permissions, createsTopics } = classic;
-  if (queueCounts.length !== topics.length || permissions.length !== topics.length) {
-    throw new CodecError(`Cannot decode classic: not one queue count for each of the topics`);
-  }
-  name(address, 'classic address');
-  return { classic: { address, queueCounts, permissions, createsTopics } };
-}
+/** Each broker group travels once; topics refer to it by position. */
+const routes = wireMessage({
+  topics: field(1, list({ topic: field(1, text), positions: field(2, u32List) })),
+  groups: field(2, listOf(groupRoute)),
+}).mapped<Routes>(
+  ({ topics, groups }) => {
+    const positions = new Map(groups.map((group, position) => [group, position]));
+    const positionOf = (group: GroupRoute) => positions.get(group)!; // see Routes
+    return {
+      topics: topics.map((each) => ({ topic: each.topic, positions: each.groups.map(positionOf) })),
+      groups,
+    };
+  },
+  ({ topics, groups }) => {
+    const groupAt = (position: number): GroupRoute => {
+      const group = groups[position];
+      if (group !== undefined) return group;
+      throw new InvalidValue(`Cannot decode RoutesReply: group ${position} of ${groups.length}`);
+    };
+    return {
+      topics: topics.map(({ topic, positions }) => ({ topic, groups: positions.map(groupAt) })),
+      groups,
+    };
+  },
+);
 
-function nodeNameFromWire(wire: RegistrationWire): NodeName {
-  return {
-    cluster: name(wire.cluster, 'cluster'),
-    group: name(wire.group, 'group'),
-    nodeId: nodeId(wire.nodeId),
-  };
-}
-
-function addressesFromWire(wire: RegisteredAddresses | null | undefined): RegisteredAddresses {
-  // An absent message is null or undefined to protobufjs, depending on how it was made.
-  if (wire === null || wire === undefined) return { raft: '', grpc: '', http: '' };
-  return {
-    raft: short(wire.raft, 'raft address'),
-    grpc: short(wire.grpc, 'grpc address'),
-    http: short(wire.http, 'http address'),
-  };
-}
-
-/** May be empty, but is kept for every node. */
-function short(value: string, field: string): string {
-  if (value.length <= NAME_LENGTH_MAX) return value;
-  throw new CodecError(`Cannot decode ${field}: ${value.length} characters, not 0 to 512`);
-}
-
-function name(value: string, field: string): string {
-  if (value.length > 0 && value.length <= NAME_LENGTH_MAX) return value;
-  throw new CodecError(`Cannot decode ${field}: ${value.length} characters, not 1 to 512`);
-}
-
-function nodeId(value: string): NodeId {
-  // The rule of NodeId(), which asserts and is therefore not for what others send.
-  if (/^[A-Za-z0-9_-]{1,64}$/.test(value)) return NodeId(value);
-  throw new CodecError(`Cannot decode node_id: '${value.slice(0, 80)}' is not a short plain word`);
-}
-
-function exact(value: number, field: string): number {
-  if (Number.isSafeInteger(value) && value >= 0) return value;
-  throw new CodecError(`Cannot decode ${field}: ${value} is not an exact number`);
-}
+export const NAME_SERVER_METHODS = {
+  register: unary(
+    '/mqraft.NameServer/Register',
+    registration,
+    wireMessage(REPLY_FIELDS).mapped(replyOf, outcomeOf),
+  ),
+  /** Returns whether the node was removed. */
+  unregister: unary('/mqraft.NameServer/Unregister', unregistration, single(flag)),
+  routes: unary('/mqraft.NameServer/Routes', single(listOf(text)), routes),
+  groups: unary('/mqraft.NameServer/Groups', NOTHING, single(listOf(groupRoute))),
+};

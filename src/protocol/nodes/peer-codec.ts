@@ -5,25 +5,21 @@
  * are read from their own headers. Whatever a peer sends is either a frame that holds together or a
  * problem in words; no input throws.
  */
+import { unreachable } from '../../base/assert.ts';
 import { totalSizeBytes } from '../../base/bytes.ts';
 import { crc32OfRange, crc32OfU32 } from '../../base/crc32.ts';
 import { CorruptionError } from '../../base/errors.ts';
-import { Term } from '../../base/units.ts';
+import { LogIndex, Term } from '../../base/units.ts';
 import type { EntryId } from '../../raft/entry.ts';
 import type { Message } from '../../raft/messages.ts';
 import { crcOverEntry } from '../log/entry-codec.ts';
 import { membershipsIn } from '../log/membership-codec.ts';
-import { CodecError, messageCodec } from '../schema.ts';
+import { CodecError } from '../schema.ts';
 import { ByteReader, ByteWriter, FIXED_32, SIZED, VARINT } from '../wire/protobuf-bytes.ts';
-import { isAppendMessage, readAppendBody, writeAppendBody } from './peer-appends.ts';
+import { MessageShape, type ValueOf } from '../wire/record-fields.ts';
+import { NODE_ID, requireValid } from './define-method.ts';
 import { type ReceivedEntry, readEntries } from './peer-entries.ts';
-import {
-  areCounts,
-  readEntryId,
-  readMessage,
-  type WireMessage,
-  wireMessage,
-} from './peer-messages.ts';
+import { BODY_FIELDS, type IDENTITY_FIELDS } from './peer-messages.ts';
 
 export type { ReceivedEntry } from './peer-entries.ts';
 
@@ -81,35 +77,11 @@ interface FrameFields {
   readonly entriesTo: number;
 }
 
-interface WireIdentity {
-  readonly protocolVersion: number;
-  readonly clusterId: string;
-  readonly groupId: string;
-  readonly nodeId: string;
-  readonly storeUuid: string;
-  readonly bootCount: number;
-  readonly bootIds: readonly string[];
-  readonly term: number;
-  readonly last: { readonly term: number; readonly index: number } | null;
-  readonly segmentSizeBytes: number;
-  readonly membershipIndex: number;
-  readonly voters: readonly string[];
-  readonly raftAddress: string;
-  readonly grpcAddress: string;
-  readonly httpAddress: string;
-}
+type WireIdentity = ValueOf<typeof IDENTITY_FIELDS>;
+type WireContent = ValueOf<typeof BODY_FIELDS>['content'];
 
-/** Exactly one member is present, here or among the messages. */
-interface WireBody extends WireMessage {
-  readonly hello?: { readonly from: WireIdentity | null; readonly toNodeId: string };
-  readonly welcome?: WireIdentity;
-  readonly refused?: { readonly code: string; readonly sentence: string };
-}
-
-const bodyCodec = messageCodec<WireBody>('mqraft.PeerBody');
+const BODY = new MessageShape(BODY_FIELDS);
 const COPIED_SIZE_BYTES_MAX = 8_192;
-/** Of each text in an identity: refusals repeat them to the other side and to the log. */
-const TEXT_LENGTH_MAX = 256;
 /** Receivers keep it for ever, of each member. */
 const STORE_UUID_LENGTH_MAX = 36;
 const BOOT_ID_COUNT_MAX = 64;
@@ -123,7 +95,7 @@ const FRAME_TAG = {
   body: 3 * 8 + SIZED,
   entries: 4 * 8 + SIZED,
 } as const;
-const head = new ByteWriter();
+const head = new ByteWriter('call');
 
 /**
  * @param entries the bytes of an appendRequest's entries, in order
@@ -141,7 +113,9 @@ export function peerFramePieces(
   const crcAt = head.sizeBytes;
   head.fixed32(0);
   head.varint(FRAME_TAG.body);
-  const bodyFrom = writeBody(content);
+  const start = head.beginMessage();
+  BODY.writeFields(head, { content: wireContent(content) });
+  const bodyFrom = start + head.endMessage(start);
   const bodyTo = head.sizeBytes;
   head.varint(FRAME_TAG.entries);
   head.varint(totalSizeBytes(entries));
@@ -150,18 +124,6 @@ export function peerFramePieces(
   for (const entry of entries) crc = crcOverEntry(entry, crc);
   bytes.writeUInt32LE(crc, crcAt);
   return [bytes, ...entries];
-}
-
-/** @returns where the body begins, behind its size */
-function writeBody(content: PeerContent): number {
-  if (content.kind === 'message' && isAppendMessage(content.message)) {
-    const start = head.beginMessage();
-    writeAppendBody(head, content.message);
-    return start + head.endMessage(start);
-  }
-  const body = bodyCodec.encode(bodyOf(content));
-  head.bytes(body);
-  return head.sizeBytes - body.length;
 }
 
 export function encodePeerFrame(...frame: Parameters<typeof peerFramePieces>): Uint8Array {
@@ -173,12 +135,14 @@ export function decodePeerFrame(bytes: Uint8Array, expectedSequence: number): De
   const buffer = Buffer.isBuffer(bytes)
     ? bytes
     : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  let frame: FrameFields | null = null;
   try {
-    return readFrame(buffer, readFields(buffer), expectedSequence);
+    frame = readFields(buffer);
+    return readFrame(buffer, frame, expectedSequence);
   } catch (error) {
-    if (error instanceof CodecError) return problem(error.message);
-    if (!(error instanceof CorruptionError)) throw error;
-    return problem(`Cannot decode mqraft.PeerFrame: ${error.message}`);
+    if (!(error instanceof CorruptionError || error instanceof CodecError)) throw error;
+    if (frame === null) return problem(`Cannot decode mqraft.PeerFrame: ${error.message}`);
+    return problem(`frame ${frame.sequence} has no valid content: ${error.message}`);
   }
 }
 
@@ -211,27 +175,23 @@ function readFrame(bytes: Buffer, frame: FrameFields, expectedSequence: number):
   if (frame.crc !== crc32OfRange(bytes, entriesFrom, entriesTo, bodyCrc)) {
     return problem(`the CRC of frame ${frame.sequence} is wrong`);
   }
-  const content = contentOf(bytes, bodyFrom, bodyTo);
-  if (content === null) return problem(`frame ${frame.sequence} has no valid content`);
-  if (content.kind !== 'message' || content.message.kind !== 'appendRequest') {
+  const reader = new ByteReader(bytes, bodyFrom, bodyTo, 'call');
+  // The shape makes values of its fields.
+  const { content } = BODY.readFields(reader, bodyTo) as ValueOf<typeof BODY_FIELDS>;
+  if (content.kind !== 'appendRequest') {
     if (entriesTo > entriesFrom) return problem(`frame ${frame.sequence} has stray entries`);
-    return { kind: 'frame', content, entries: [] };
+    return { kind: 'frame', content: contentOf(content), entries: [] };
   }
-  const entries = readEntries(keptBytes(bytes, entriesFrom, entriesTo), content.message.prev);
+  const { kind, term, prev, commitIndex } = content;
+  const entries = readEntries(keptBytes(bytes, entriesFrom, entriesTo), prev);
   if (typeof entries === 'string') return problem(entries);
-  const lastTerm = entries.at(-1)?.desc.term ?? content.message.prev.term;
-  if (lastTerm > content.message.term) return problem('an entry is of a later term than its frame');
+  const lastTerm = entries.at(-1)?.desc.term ?? prev.term;
+  if (lastTerm > term) return problem('an entry is of a later term than its frame');
   const decoded = membershipsIn(entries);
   if (decoded.kind === 'problem') return decoded;
-  const { kind, term, prev, commitIndex } = content.message;
-  const message = {
-    kind,
-    term,
-    prev,
-    commitIndex,
-    entries: entries.map((entry) => entry.desc),
-    memberships: decoded.memberships,
-  };
+  const { memberships } = decoded;
+  const descs = entries.map((entry) => entry.desc);
+  const message = { kind, term, prev, commitIndex, entries: descs, memberships };
   return { kind: 'frame', content: { kind: 'message', message }, entries };
 }
 
@@ -243,12 +203,6 @@ function keptBytes({ buffer, byteOffset }: Buffer, from: number, to: number): Ui
   return fillsBuffer ? entries : entries.slice();
 }
 
-function contentOf(bytes: Buffer, from: number, to: number): PeerContent | null {
-  const message = readAppendBody(new ByteReader(bytes, from, to, 'call'), to);
-  if (message !== null) return { kind: 'message', message };
-  return readBody(bodyCodec.decode(bytes.subarray(from, to)));
-}
-
 function problem(words: string): DecodedFrame {
   return { kind: 'problem', problem: words };
 }
@@ -257,83 +211,53 @@ function crcOfSequence(sequence: number): number {
   return crc32OfU32(sequence >>> 0, crc32OfU32(Math.floor(sequence / 2 ** 32)));
 }
 
-function bodyOf(content: PeerContent): WireBody {
+function wireContent(content: PeerContent): WireContent {
   switch (content.kind) {
     case 'hello':
       return {
-        hello: { from: wireIdentity(content.hello.from), toNodeId: content.hello.toNodeId },
+        kind: 'hello',
+        from: wireIdentity(content.hello.from),
+        toNodeId: content.hello.toNodeId,
       };
     case 'welcome':
-      return { welcome: wireIdentity(content.from) };
+      return { kind: 'welcome', ...wireIdentity(content.from) };
     case 'refused':
-      return { refused: { code: content.code, sentence: content.sentence } };
+      return content;
     case 'message':
-      return wireMessage(content.message);
+      return content.message;
+    default:
+      return unreachable(content);
   }
 }
 
-function wireIdentity(identity: PeerIdentity): WireIdentity {
-  const { addresses, ...rest } = identity;
-  return {
-    ...rest,
-    raftAddress: addresses.raft,
-    grpcAddress: addresses.grpc,
-    httpAddress: addresses.http,
-  };
+function contentOf(wire: Exclude<WireContent, { kind: 'appendRequest' }>): PeerContent {
+  if (wire.kind === 'hello') {
+    return { kind: 'hello', hello: { from: identityOf(wire.from), toNodeId: wire.toNodeId } };
+  }
+  if (wire.kind === 'welcome') {
+    const { kind, ...identity } = wire;
+    return { kind, from: identityOf(identity) };
+  }
+  if (wire.kind !== 'refused') return { kind: 'message', message: wire };
+  return { ...wire, sentence: wire.sentence.slice(0, SENTENCE_LENGTH_MAX) };
 }
 
-function readBody(body: WireBody): PeerContent | null {
-  if (body.hello) {
-    const { toNodeId } = body.hello;
-    const from = areShort(toNodeId) ? readIdentity(body.hello.from) : null;
-    return from && { kind: 'hello', hello: { from, toNodeId } };
-  }
-  if (body.welcome) {
-    const from = readIdentity(body.welcome);
-    return from && { kind: 'welcome', from };
-  }
-  if (body.refused) {
-    const { code, sentence } = body.refused;
-    return { kind: 'refused', code, sentence: sentence.slice(0, SENTENCE_LENGTH_MAX) };
-  }
-  const message = readMessage(body);
-  return message && { kind: 'message', message };
+function wireIdentity({ addresses, ...identity }: PeerIdentity): WireIdentity {
+  return { ...identity, raft: addresses.raft, grpc: addresses.grpc, http: addresses.http };
 }
 
-function readIdentity(wire: WireIdentity | null): PeerIdentity | null {
-  if (!wire || !areCounts(wire.bootCount, wire.segmentSizeBytes, wire.membershipIndex)) {
-    return null;
-  }
-  // Absent in earlier versions of the protocol, which must be understood to be refused in words.
-  const last = readEntryId(wire.last ?? { term: 0, index: 0 });
-  if (last === null || !areCounts(wire.term) || last.term > wire.term) return null;
-  if (wire.bootIds.length > Math.min(wire.bootCount, BOOT_ID_COUNT_MAX)) return null;
-  if (wire.protocolVersion === PEER_PROTOCOL_VERSION && wire.bootIds.length === 0) return null;
-  if (!wire.bootIds.every((id) => /^[0-9a-f]{16}$/.test(id))) return null;
-  const { clusterId, groupId, nodeId, storeUuid, raftAddress, grpcAddress, httpAddress } = wire;
-  if (!areShort(clusterId, groupId, nodeId) || storeUuid.length > STORE_UUID_LENGTH_MAX)
-    return null;
-  // The rule of NodeId(), which asserts and is therefore not for what others send.
-  if (!/^[A-Za-z0-9_-]{1,64}$/.test(nodeId)) return null;
-  if (wire.voters.length > VOTER_COUNT_MAX) return null;
-  if (!areShort(raftAddress, grpcAddress, httpAddress, ...wire.voters)) return null;
-  return {
-    protocolVersion: wire.protocolVersion,
-    clusterId,
-    groupId,
-    nodeId,
-    storeUuid,
-    bootCount: wire.bootCount,
-    bootIds: [...wire.bootIds],
-    term: Term(wire.term),
-    last,
-    segmentSizeBytes: wire.segmentSizeBytes,
-    membershipIndex: wire.membershipIndex,
-    voters: [...wire.voters],
-    addresses: { raft: raftAddress, grpc: grpcAddress, http: httpAddress },
-  };
-}
-
-function areShort(...texts: readonly string[]): boolean {
-  return texts.every((text) => text.length <= TEXT_LENGTH_MAX);
+function identityOf({ raft, grpc, http, ...wire }: WireIdentity): PeerIdentity {
+  const { bootIds } = wire;
+  const last = wire.last ?? { term: Term(0), index: LogIndex(0) };
+  requireValid(last.term <= wire.term, "the peer's last entry is of a later term than the peer");
+  requireValid(
+    bootIds.length <= Math.min(wire.bootCount, BOOT_ID_COUNT_MAX) &&
+      (bootIds.length > 0 || wire.protocolVersion !== PEER_PROTOCOL_VERSION) &&
+      bootIds.every((id) => /^[0-9a-f]{16}$/.test(id)),
+    "the peer's boot ids are invalid",
+  );
+  requireValid(NODE_ID.test(wire.nodeId), "the peer's node id is invalid");
+  requireValid(wire.storeUuid.length <= STORE_UUID_LENGTH_MAX, "the peer's store uuid is too long");
+  requireValid(wire.voters.length <= VOTER_COUNT_MAX, 'the peer names too many voters');
+  return { ...wire, last, addresses: { raft, grpc, http } };
 }

@@ -1,192 +1,120 @@
 /**
- * Raft messages as the bodies of peer frames: schema in proto/mqraft/peer.proto. The schema's names
- * are the kinds of the messages. Descriptors of entries and what config entries say are not in the
- * schema: both are read from the bytes of the entries themselves (peer-codec.ts).
+ * The bodies of peer frames (proto/mqraft/peer.proto). An append's entry descriptors and memberships are not among
+ * its fields: peer-codec.ts reads them from the entries themselves.
  */
-import { LogIndex, PhysicalOffset, Term } from '../../base/units.ts';
-import type { EntryId, SnapshotDesc } from '../../raft/entry.ts';
-import type { Message } from '../../raft/messages.ts';
+import type { SnapshotDesc } from '../../raft/entry.ts';
+import type { Membership } from '../../raft/membership.ts';
 import { decodeMembership, encodeMembership } from '../log/membership-codec.ts';
+import { body, listOf, orNull, term } from '../requests/call-fields.ts';
+import {
+  type FieldType,
+  field,
+  flag,
+  logIndex,
+  message,
+  oneOf,
+  physicalOffset,
+  text,
+  u32,
+  u64,
+  variant,
+} from '../wire/record-fields.ts';
+import { InvalidValue, requireValid, shortText, wireMessage } from './define-method.ts';
 
-interface WireEntryId {
-  readonly term: number;
-  readonly index: number;
-}
+/** In the encoding of a config entry. */
+export const membership: FieldType<Membership> = {
+  name: 'membership',
+  wireType: body.wireType,
+  absent: undefined,
+  write: (writer, tag, value) => body.write(writer, tag, encodeMembership(value)),
+  read: (reader) => {
+    const decoded = decodeMembership(reader.view());
+    if (decoded.kind === 'problem') throw new InvalidValue(`Bad membership: ${decoded.problem}`);
+    return decoded.membership;
+  },
+};
 
-export interface WireSnapshotDesc {
-  readonly last: WireEntryId | null;
-  readonly endOffset: number;
-  readonly membershipIndex: number;
-  readonly membership: Uint8Array;
-}
+const entryId = message({ term: field(1, term), index: field(2, logIndex) });
 
-/** One member at most is present. */
-export interface WireMessage {
-  readonly preVoteRequest?: { readonly term: number; readonly last: WireEntryId | null };
-  readonly preVoteReply?: {
-    readonly term: number;
-    readonly granted: boolean;
-    readonly last: WireEntryId | null;
-    readonly hasTornTail: boolean;
-  };
-  readonly voteRequest?: {
-    readonly term: number;
-    readonly last: WireEntryId | null;
-    readonly isTransfer: boolean;
-  };
-  readonly voteReply?: { readonly term: number; readonly granted: boolean };
-  readonly campaignNow?: { readonly term: number };
-  readonly appendRequest?: {
-    readonly term: number;
-    readonly prev: WireEntryId | null;
-    readonly commitIndex: number;
-  };
-  readonly appendAccepted?: { readonly term: number; readonly matchIndex: number };
-  readonly appendRejected?: {
-    readonly term: number;
-    readonly rejected: WireEntryId | null;
-    readonly hint: WireEntryId | null;
-  };
-  readonly installSnapshot?: { readonly term: number; readonly snapshot: WireSnapshotDesc | null };
-  readonly heartbeat?: {
-    readonly term: number;
-    readonly commitIndex: number;
-    readonly round: number;
-  };
-  readonly heartbeatReply?: {
-    readonly term: number;
-    readonly lastIndex: number;
-    readonly durableIndex: number;
-    readonly round: number;
-    readonly isDiskStalled: boolean;
-  };
-}
+export const snapshotDesc = wireMessage({
+  last: field(1, entryId),
+  endOffset: field(2, physicalOffset),
+  index: field(3, logIndex),
+  membership: field(4, membership),
+}).mapped<SnapshotDesc>(
+  (desc) => ({
+    last: desc.last,
+    endOffset: desc.endOffset,
+    index: desc.membership.index,
+    membership: desc.membership.membership,
+  }),
+  ({ last, endOffset, ...logged }) => {
+    requireValid(logged.index <= last.index, "A snapshot's membership is after its last entry");
+    return { last, endOffset, membership: logged };
+  },
+);
 
-export function wireMessage(message: Message): WireMessage {
-  if (message.kind !== 'installSnapshot') return { [message.kind]: message };
-  const { term, snapshot } = message;
-  return { installSnapshot: { term, snapshot: wireSnapshotDesc(snapshot) } };
-}
+export const IDENTITY_FIELDS = {
+  protocolVersion: field(1, u32),
+  clusterId: field(2, shortText),
+  groupId: field(3, shortText),
+  nodeId: field(4, text),
+  storeUuid: field(5, text),
+  bootCount: field(6, u64),
+  segmentSizeBytes: field(7, u64),
+  voters: field(8, listOf(shortText)),
+  raft: field(9, shortText),
+  grpc: field(10, shortText),
+  http: field(11, shortText),
+  membershipIndex: field(12, u64),
+  bootIds: field(13, listOf(text)),
+  term: field(14, term),
+  /** Absent in protocol version 1, which must be decoded to be refused with a reason. */
+  last: field(15, orNull(entryId)),
+};
 
-export function wireSnapshotDesc({ last, endOffset, membership }: SnapshotDesc): WireSnapshotDesc {
-  return {
-    last,
-    endOffset,
-    membershipIndex: membership.index,
-    membership: encodeMembership(membership.membership),
-  };
-}
-
-/** @returns null when no message is there, or one that does not hold together */
-export function readMessage(wire: WireMessage): Message | null {
-  return readElection(wire) ?? readAppending(wire) ?? readInstallation(wire) ?? readHealth(wire);
-}
-
-/** Beyond 2^53 a number has lost digits: such a frame is refused. */
-export function areCounts(...values: readonly number[]): boolean {
-  return values.every((value) => Number.isSafeInteger(value) && value >= 0);
-}
-
-function readElection(wire: WireMessage): Message | null {
-  const { preVoteRequest, preVoteReply, voteRequest, voteReply, campaignNow } = wire;
-  if (preVoteRequest) {
-    const last = readEntryId(preVoteRequest.last);
-    if (last === null || !areCounts(preVoteRequest.term)) return null;
-    return { kind: 'preVoteRequest', term: Term(preVoteRequest.term), last };
-  }
-  if (preVoteReply) {
-    const { term, granted, hasTornTail } = preVoteReply;
-    const last = readEntryId(preVoteReply.last);
-    if (last === null || !areCounts(term)) return null;
-    return { kind: 'preVoteReply', term: Term(term), granted, last, hasTornTail };
-  }
-  if (voteRequest) {
-    const { term, isTransfer } = voteRequest;
-    const last = readEntryId(voteRequest.last);
-    if (last === null || !areCounts(term)) return null;
-    return { kind: 'voteRequest', term: Term(term), last, isTransfer };
-  }
-  if (voteReply) {
-    const { term, granted } = voteReply;
-    return areCounts(term) ? { kind: 'voteReply', term: Term(term), granted } : null;
-  }
-  if (!campaignNow || !areCounts(campaignNow.term)) return null;
-  return { kind: 'campaignNow', term: Term(campaignNow.term) };
-}
-
-function readAppending({
-  appendRequest,
-  appendAccepted,
-  appendRejected,
-}: WireMessage): Message | null {
-  if (appendRequest) {
-    const { term, commitIndex } = appendRequest;
-    const prev = readEntryId(appendRequest.prev);
-    if (prev === null || !areCounts(term, commitIndex)) return null;
-    return {
-      kind: 'appendRequest',
-      term: Term(term),
-      prev,
-      entries: [],
-      memberships: [],
-      commitIndex: LogIndex(commitIndex),
-    };
-  }
-  if (appendAccepted) {
-    const { term, matchIndex } = appendAccepted;
-    if (!areCounts(term, matchIndex)) return null;
-    return { kind: 'appendAccepted', term: Term(term), matchIndex: LogIndex(matchIndex) };
-  }
-  if (!appendRejected) return null;
-  const rejected = readEntryId(appendRejected.rejected);
-  const hint = readEntryId(appendRejected.hint);
-  if (rejected === null || hint === null || !areCounts(appendRejected.term)) return null;
-  return { kind: 'appendRejected', term: Term(appendRejected.term), rejected, hint };
-}
-
-function readInstallation({ installSnapshot }: WireMessage): Message | null {
-  if (!installSnapshot || !areCounts(installSnapshot.term)) return null;
-  const snapshot = readSnapshotDesc(installSnapshot.snapshot);
-  if (snapshot === null) return null;
-  return { kind: 'installSnapshot', term: Term(installSnapshot.term), snapshot };
-}
-
-/** @returns null for what does not hold together */
-export function readSnapshotDesc(wire: WireSnapshotDesc | null): SnapshotDesc | null {
-  const last = wire && readEntryId(wire.last);
-  if (!wire || last === null || !areCounts(wire.endOffset, wire.membershipIndex)) return null;
-  // The schema's default for absent bytes is an empty array, not empty bytes.
-  if (!Object.hasOwn(wire, 'membership') || wire.membershipIndex > last.index) return null;
-  const decoded = decodeMembership(wire.membership);
-  if (decoded.kind === 'problem') return null;
-  const index = LogIndex(wire.membershipIndex);
-  return {
-    last,
-    endOffset: PhysicalOffset(wire.endOffset),
-    membership: { index, membership: decoded.membership },
-  };
-}
-
-function readHealth({ heartbeat, heartbeatReply }: WireMessage): Message | null {
-  if (heartbeat) {
-    const { term, round, commitIndex } = heartbeat;
-    if (!areCounts(term, round, commitIndex)) return null;
-    return { kind: 'heartbeat', term: Term(term), round, commitIndex: LogIndex(commitIndex) };
-  }
-  if (!heartbeatReply) return null;
-  const { term, round, lastIndex, durableIndex, isDiskStalled } = heartbeatReply;
-  if (!areCounts(term, round, lastIndex, durableIndex)) return null;
-  return {
-    kind: 'heartbeatReply',
-    term: Term(term),
-    round,
-    lastIndex: LogIndex(lastIndex),
-    durableIndex: LogIndex(durableIndex),
-    isDiskStalled,
-  };
-}
-
-export function readEntryId(wire: WireEntryId | null): EntryId | null {
-  if (!wire || !areCounts(wire.term, wire.index)) return null;
-  return { term: Term(wire.term), index: LogIndex(wire.index) };
-}
+export const BODY_FIELDS = {
+  content: oneOf({
+    hello: variant(1, { from: field(1, message(IDENTITY_FIELDS)), toNodeId: field(2, shortText) }),
+    welcome: variant(2, IDENTITY_FIELDS),
+    refused: variant(3, { code: field(1, text), sentence: field(2, text) }),
+    preVoteRequest: variant(10, { term: field(1, term), last: field(2, entryId) }),
+    preVoteReply: variant(11, {
+      term: field(1, term),
+      granted: field(2, flag),
+      last: field(3, entryId),
+      hasTornTail: field(4, flag),
+    }),
+    voteRequest: variant(12, {
+      term: field(1, term),
+      last: field(2, entryId),
+      isTransfer: field(3, flag),
+    }),
+    voteReply: variant(13, { term: field(1, term), granted: field(2, flag) }),
+    appendRequest: variant(14, {
+      term: field(1, term),
+      prev: field(2, entryId),
+      commitIndex: field(3, logIndex),
+    }),
+    appendAccepted: variant(15, { term: field(1, term), matchIndex: field(2, logIndex) }),
+    appendRejected: variant(16, {
+      term: field(1, term),
+      rejected: field(2, entryId),
+      hint: field(3, entryId),
+    }),
+    heartbeat: variant(17, {
+      term: field(1, term),
+      commitIndex: field(2, logIndex),
+      round: field(3, u64),
+    }),
+    heartbeatReply: variant(18, {
+      term: field(1, term),
+      lastIndex: field(2, logIndex),
+      durableIndex: field(3, logIndex),
+      round: field(4, u64),
+      isDiskStalled: field(5, flag),
+    }),
+    campaignNow: variant(19, { term: field(1, term) }),
+    installSnapshot: variant(20, { term: field(1, term), snapshot: field(2, snapshotDesc) }),
+  }),
+};

@@ -3,13 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { LogIndex, Term } from '../../base/units.ts';
 import { CodecError } from '../schema.ts';
-import {
-  decodeRepairFrame,
-  decodeRepairRead,
-  encodeRepairFrame,
-  encodeRepairRead,
-  splitEntries,
-} from './repair.ts';
+import { REPAIR_METHODS, splitEntries } from './repair.ts';
 
 const read = {
   clusterId: 'c',
@@ -23,7 +17,10 @@ const read = {
 };
 
 test('questions and frames come back as they went', () => {
-  assert.deepEqual(decodeRepairRead(encodeRepairRead(read)), read);
+  assert.deepEqual(
+    REPAIR_METHODS.read.request.decode(REPAIR_METHODS.read.request.encode(read)),
+    read,
+  );
   const head = {
     nodeId: 'n1',
     storeUuid: 'u',
@@ -36,13 +33,22 @@ test('questions and frames come back as they went', () => {
     { kind: 'head', head } as const,
     { kind: 'entries', bytes: new Uint8Array([1, 2, 3]) } as const,
   ]) {
-    assert.deepEqual(decodeRepairFrame(encodeRepairFrame(frame)), frame);
+    assert.deepEqual(
+      REPAIR_METHODS.read.response.decode(REPAIR_METHODS.read.response.encode(frame)),
+      frame,
+    );
   }
 });
 
 test('a range that is none, and names that are too long, are refused', () => {
   for (const change of [{ firstIndex: 0 }, { lastIndex: 2 }, { clusterId: 'x'.repeat(300) }]) {
-    assert.throws(() => decodeRepairRead(encodeRepairRead({ ...read, ...change })), CodecError);
+    assert.throws(
+      () =>
+        REPAIR_METHODS.read.request.decode(
+          REPAIR_METHODS.read.request.encode({ ...read, ...change }),
+        ),
+      CodecError,
+    );
   }
 });
 
@@ -56,8 +62,8 @@ test('any bytes are a question, a frame, entries, or a problem', () => {
   };
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
-      isExpected(() => decodeRepairRead(bytes));
-      isExpected(() => decodeRepairFrame(bytes));
+      isExpected(() => REPAIR_METHODS.read.request.decode(bytes));
+      isExpected(() => REPAIR_METHODS.read.response.decode(bytes));
       isExpected(() => splitEntries(bytes));
     }),
     { numRuns: 300 },

@@ -4,16 +4,7 @@ import fc from 'fast-check';
 import { LogIndex, NodeId, PhysicalOffset, Term } from '../../base/units.ts';
 import { foundingMembership } from '../../raft/membership.ts';
 import { CodecError } from '../schema.ts';
-import {
-  decodeSnapshotAsk,
-  decodeSnapshotChunk,
-  decodeSnapshotOffer,
-  decodeSnapshotRead,
-  encodeSnapshotAsk,
-  encodeSnapshotChunk,
-  encodeSnapshotOffer,
-  encodeSnapshotRead,
-} from './snapshots.ts';
+import { SNAPSHOT_METHODS } from './snapshots.ts';
 
 const big = fc.maxSafeNat();
 const word = fc.string({ maxLength: 20 });
@@ -74,11 +65,21 @@ test('what is said about snapshots comes back as it was', () => {
                 headerCrc: stood.crc,
               },
       };
-      const decoded = decodeSnapshotOffer(encodeSnapshotOffer(offer));
+      const decoded = SNAPSHOT_METHODS.offer.request.decode(
+        SNAPSHOT_METHODS.offer.request.encode(offer),
+      );
       deepEqual(JSON.parse(JSON.stringify(decoded)), JSON.parse(JSON.stringify(offer)));
       const read = { caller: from, snapshot: file, number: file.chunkCount - 1 };
-      deepEqual(decodeSnapshotRead(encodeSnapshotRead(read)), read);
-      deepEqual(decodeSnapshotAsk(encodeSnapshotAsk({ caller: from })), { caller: from });
+      deepEqual(
+        SNAPSHOT_METHODS.read.request.decode(SNAPSHOT_METHODS.read.request.encode(read)),
+        read,
+      );
+      deepEqual(
+        SNAPSHOT_METHODS.newest.request.decode(
+          SNAPSHOT_METHODS.newest.request.encode({ caller: from }),
+        ),
+        { caller: from },
+      );
     }),
   );
 });
@@ -86,17 +87,22 @@ test('what is said about snapshots comes back as it was', () => {
 test('a chunk travels as it is', () => {
   fc.assert(
     fc.property(fc.uint8Array({ minLength: 1 }), (chunk) => {
-      deepEqual(new Uint8Array(decodeSnapshotChunk(encodeSnapshotChunk(chunk))), chunk);
+      deepEqual(
+        new Uint8Array(
+          SNAPSHOT_METHODS.read.response.decode(SNAPSHOT_METHODS.read.response.encode(chunk)),
+        ),
+        chunk,
+      );
     }),
   );
 });
 
 test('whatever comes is a message or a CodecError', () => {
   const decoders = [
-    decodeSnapshotOffer,
-    decodeSnapshotRead,
-    decodeSnapshotAsk,
-    decodeSnapshotChunk,
+    SNAPSHOT_METHODS.offer.request.decode,
+    SNAPSHOT_METHODS.read.request.decode,
+    SNAPSHOT_METHODS.newest.request.decode,
+    SNAPSHOT_METHODS.read.response.decode,
   ];
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {

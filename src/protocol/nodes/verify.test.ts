@@ -2,21 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { LogIndex } from '../../base/units.ts';
-import {
-  decodeCheckpointReply,
-  decodeStandingCall,
-  decodeStandingReply,
-  decodeVerifyFrame,
-  decodeVerifyRun,
-  encodeCheckpointReply,
-  encodeStandingCall,
-  encodeStandingReply,
-  encodeVerifyFrame,
-  encodeVerifyRun,
-  STATE_OUTCOMES,
-  VERIFY_PHASES,
-  type VerifyFrame,
-} from './verify.ts';
+import { STATE_OUTCOMES, VERIFY_METHODS, VERIFY_PHASES, type VerifyFrame } from './verify.ts';
 
 const plain = { noNullPrototype: true } as const;
 const index = fc.maxSafeNat().map(LogIndex);
@@ -79,17 +65,39 @@ test('what was encoded is decoded: calls, frames and replies', () => {
   );
   fc.assert(
     fc.property(run, frame, fc.option(index), fc.option(standing), (aRun, aFrame, at, stand) => {
-      assert.deepEqual(decodeVerifyRun(encodeVerifyRun(aRun)), aRun);
-      assert.deepEqual(decodeVerifyFrame(encodeVerifyFrame(aFrame)), aFrame);
-      assert.equal(decodeCheckpointReply(encodeCheckpointReply(at)), at);
-      assert.equal(decodeStandingCall(encodeStandingCall(at ?? LogIndex(0))), at ?? 0);
-      assert.deepEqual(decodeStandingReply(encodeStandingReply(stand)), stand);
+      assert.deepEqual(
+        VERIFY_METHODS.run.request.decode(VERIFY_METHODS.run.request.encode(aRun)),
+        aRun,
+      );
+      assert.deepEqual(
+        VERIFY_METHODS.run.response.decode(VERIFY_METHODS.run.response.encode(aFrame)),
+        aFrame,
+      );
+      assert.equal(
+        VERIFY_METHODS.checkpoint.response.decode(VERIFY_METHODS.checkpoint.response.encode(at)),
+        at,
+      );
+      assert.equal(
+        VERIFY_METHODS.standing.request.decode(
+          VERIFY_METHODS.standing.request.encode(at ?? LogIndex(0)),
+        ),
+        at ?? 0,
+      );
+      assert.deepEqual(
+        VERIFY_METHODS.standing.response.decode(VERIFY_METHODS.standing.response.encode(stand)),
+        stand,
+      );
     }),
   );
 });
 
 test('bytes that are anything are a CodecError or a value, never another error', () => {
-  const decoders = [decodeVerifyRun, decodeVerifyFrame, decodeCheckpointReply, decodeStandingReply];
+  const decoders = [
+    VERIFY_METHODS.run.request.decode,
+    VERIFY_METHODS.run.response.decode,
+    VERIFY_METHODS.checkpoint.response.decode,
+    VERIFY_METHODS.standing.response.decode,
+  ];
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 40 }), (bytes) => {
       for (const decode of decoders) {

@@ -207,13 +207,6 @@ export class ByteReader {
     return first;
   }
 
-  /** Passes over a tag of one byte if it comes next, before `end`. */
-  takeTag(tag: number, end: number): boolean {
-    if (this.at >= end || this.#bytes[this.at] !== tag) return false;
-    this.at += 1;
-    return true;
-  }
-
   #longVarint(): number {
     const bytes = this.#bytes;
     let value = 0;

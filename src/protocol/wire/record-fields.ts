@@ -179,7 +179,8 @@ export const u32List: FieldType<readonly number[]> = {
     writer.endMessage(start);
   },
   read: (reader, before = []) => {
-    const values = [...before];
+    // Extended in place: copying would take quadratic time for a field that is repeated often.
+    const values = before.length === 0 ? [] : (before as number[]);
     const end = reader.endOf(reader.varint());
     while (reader.at < end) values.push(u32.read(reader, 0, 0));
     return values;

@@ -1,33 +1,28 @@
-/** How a replica asks others what they are at a checkpoint: Verify.Standing, on their port for peers. */
-import { LogIndex } from '../../base/units.ts';
+/** Asks other replicas for their state at a checkpoint. */
+import type { LogIndex } from '../../base/units.ts';
 import { nodeClient } from '../../io/node-channel.ts';
-import { verifyMethods } from '../../protocol/nodes/verify.ts';
+import { VERIFY_METHODS } from '../../protocol/nodes/verify.ts';
+import { call } from '../../rpc/client.ts';
+import { RpcError } from '../../rpc/rpc-error.ts';
 import { PEER_CHANNEL_OPTIONS } from '../peers/grpc-peer-method.ts';
 import type { Witnesses } from './checkpoint-judge.ts';
 import type { Standing } from './divergence.ts';
 import { WITNESS_ASK_MS_MAX } from './limits.ts';
 
-/** A connection for each question: they are rare. */
+/** Calls are rare, so each opens its own connection. */
 export function createGrpcWitnesses(): Witnesses {
-  return { standingAt: (address, index) => ask(address, index) };
+  return { standingAt };
 }
 
-function ask(address: string, index: LogIndex): Promise<Standing | null> {
-  const { standing: method } = verifyMethods();
+async function standingAt(address: string, index: LogIndex): Promise<Standing | null> {
   const client = nodeClient(address, PEER_CHANNEL_OPTIONS);
-  const deadline = new Date(Date.now() + WITNESS_ASK_MS_MAX);
-  return new Promise((resolve) => {
-    client.makeUnaryRequest(
-      method.path,
-      method.requestSerialize,
-      method.responseDeserialize,
-      { value: LogIndex(index) },
-      { deadline },
-      // No answer, whatever the reason, is no testimony.
-      (error, reply) => {
-        client.close();
-        resolve(error === null && reply !== undefined ? reply.value : null);
-      },
-    );
-  });
+  try {
+    return await call(client, VERIFY_METHODS.standing, index, { timeoutMs: WITNESS_ASK_MS_MAX });
+  } catch (error) {
+    if (!(error instanceof RpcError)) throw error;
+    // A replica that does not answer counts for neither side.
+    return null;
+  } finally {
+    client.close();
+  }
 }

@@ -18,7 +18,7 @@ import {
   STREAM_HEALTHY_MS,
 } from '../limits.ts';
 import { FramePipe } from './frame-pipe.ts';
-import { PEER_CHANNEL_OPTIONS, peerMethod } from './grpc-peer-method.ts';
+import { PEER_CHANNEL_OPTIONS, PEER_STREAM_PATH } from './grpc-peer-method.ts';
 import type { PeerRoster } from './handshake.ts';
 import type { PeerCounts } from './peer-counts.ts';
 import type { ManagedLink } from './peer-links.ts';
@@ -175,7 +175,7 @@ export class GrpcPeerLink implements ManagedLink {
     const { address, counts } = this.#options;
     return new OutboundStream({
       address,
-      path: peerMethod().path,
+      path: PEER_STREAM_PATH,
       channelOptions: PEER_CHANNEL_OPTIONS,
       onMessage: (frame) => {
         counts.framesReceived++;

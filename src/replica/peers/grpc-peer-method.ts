@@ -1,6 +1,5 @@
 /** The one method of the peer service, on bytes: frames are encoded and judged by peer sessions. */
-import type { ChannelOptions, ServerOptions } from '@grpc/grpc-js';
-import { type MethodDefinition, serviceDefinition } from '../../protocol/schema.ts';
+import type { ChannelOptions, ServerOptions, ServiceDefinition } from '@grpc/grpc-js';
 import {
   FLOW_WINDOW_SIZE_BYTES,
   FRAME_SIZE_BYTES_MAX,
@@ -29,36 +28,19 @@ export const PEER_CHANNEL_OPTIONS: ChannelOptions = {
   'grpc.enable_http_proxy': 0,
 };
 
-/** Keyed by the name that handlers have. */
-export interface PeerServiceDefinition {
-  readonly stream: Readonly<FrameMethod>;
-  readonly [name: string]: Readonly<FrameMethod>;
-}
+export const PEER_STREAM_PATH = '/mqraft.Peer/Stream';
 
-type FrameMethod = Pick<MethodDefinition, 'path' | 'requestStream' | 'responseStream'> & {
-  readonly requestSerialize: (frame: Uint8Array) => Buffer;
-  readonly requestDeserialize: (bytes: Buffer) => Buffer;
-  readonly responseSerialize: (frame: Uint8Array) => Buffer;
-  readonly responseDeserialize: (bytes: Buffer) => Buffer;
-};
-
-function asFrame(bytes: Uint8Array): Buffer {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-}
-
-export function peerMethod(): FrameMethod {
-  const method = serviceDefinition('mqraft.Peer')['stream']!; // in peer.proto
+export function peerServiceDefinition(): ServiceDefinition {
+  const asIs = (frame: Buffer): Buffer => frame;
   return {
-    path: method.path,
-    requestStream: method.requestStream,
-    responseStream: method.responseStream,
-    requestSerialize: asFrame,
-    requestDeserialize: asFrame,
-    responseSerialize: asFrame,
-    responseDeserialize: asFrame,
+    stream: {
+      path: PEER_STREAM_PATH,
+      requestStream: true,
+      responseStream: true,
+      requestSerialize: asIs,
+      requestDeserialize: asIs,
+      responseSerialize: asIs,
+      responseDeserialize: asIs,
+    },
   };
-}
-
-export function peerServiceDefinition(): PeerServiceDefinition {
-  return { stream: peerMethod() };
 }

@@ -4,6 +4,7 @@
  * `peerService()`.
  */
 
+import type { ServiceDefinition } from '@grpc/grpc-js';
 import { assert } from '../../base/assert.ts';
 import type { RandomSource } from '../../base/prng.ts';
 import type { NodeId } from '../../base/units.ts';
@@ -13,7 +14,7 @@ import type { Message } from '../../raft/messages.ts';
 import type { InboundStream } from '../../rpc/framed/framed-door.ts';
 import { HANDSHAKE_MS_MAX } from '../limits.ts';
 import { GrpcPeerLink } from './grpc-peer-link.ts';
-import { type PeerServiceDefinition, peerServiceDefinition } from './grpc-peer-method.ts';
+import { peerServiceDefinition } from './grpc-peer-method.ts';
 import type { LocalRosterOptions, PeerRoster } from './handshake.ts';
 import { PeerBook } from './peer-book.ts';
 import { newPeerCounts } from './peer-counts.ts';
@@ -46,7 +47,7 @@ export interface GrpcPeerTransport extends PeerTransport {
   callPeers(): void;
   /** For `server.addService` of a server made with PEER_SERVER_OPTIONS. */
   peerService(): {
-    readonly definition: PeerServiceDefinition;
+    readonly definition: ServiceDefinition;
     readonly implementation: {
       readonly stream: (call: InboundStream) => void;
     };

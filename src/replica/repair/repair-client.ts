@@ -1,14 +1,14 @@
-/** The asking side of repair on the wire: one question to one address, one answer or the reason for none. */
-import type { Client, ServiceError } from '@grpc/grpc-js';
+/** Fetches entries from another replica for repair. */
 import { joinBytes } from '../../base/bytes.ts';
-import { nodeClient } from '../../io/node-channel.ts';
 import {
+  REPAIR_METHODS,
   type RepairFrame,
   type RepairHead,
   type RepairRead,
-  repairMethod,
   splitEntries,
 } from '../../protocol/nodes/repair.ts';
+import { Connections, stream } from '../../rpc/client.ts';
+import { RpcError } from '../../rpc/rpc-error.ts';
 import type { RepairAnswer } from '../../store/log/repair/repair-source.ts';
 import { PEER_CHANNEL_OPTIONS } from '../peers/grpc-peer-method.ts';
 import { REPAIR_ANSWER_SIZE_BYTES_MAX, REPAIR_ASK_MS_MAX } from './limits.ts';
@@ -25,20 +25,22 @@ export interface RepairClient {
 }
 
 export function createRepairClient(): RepairClient {
-  const clients = new Map<string, Client>();
+  const connections = new Connections(CHANNEL_OPTIONS);
+  const options = { timeoutMs: REPAIR_ASK_MS_MAX };
   return {
-    ask: (address, read) => {
-      let client = clients.get(address);
-      if (client === undefined) {
-        client = nodeClient(address, CHANNEL_OPTIONS);
-        clients.set(address, client);
+    ask: async (address, read) => {
+      const failed = (why: string): AskOutcome => ({ kind: 'failed', why: `${address}: ${why}` });
+      try {
+        const outcome = await collect(
+          stream(connections.to(address), REPAIR_METHODS.read, read, options),
+        );
+        return typeof outcome === 'string' ? failed(outcome) : outcome;
+      } catch (error) {
+        if (!(error instanceof RpcError)) throw error;
+        return failed(error.message);
       }
-      return askOnce(client, address, read);
     },
-    close: () => {
-      for (const client of clients.values()) client.close();
-      clients.clear();
-    },
+    close: () => connections.close(),
   };
 }
 
@@ -50,62 +52,25 @@ const CHANNEL_OPTIONS = {
   'grpc.max_reconnect_backoff_ms': 1_000,
 };
 
-function askOnce(client: Client, address: string, read: RepairRead): Promise<AskOutcome> {
-  const method = repairMethod();
-  return new Promise((resolve) => {
-    const collected = new Collected();
-    const deadline = new Date(Date.now() + REPAIR_ASK_MS_MAX);
-    const call = client.makeServerStreamRequest<RepairRead, RepairFrame>(
-      method.path,
-      method.requestSerialize,
-      method.responseDeserialize,
-      read,
-      { deadline },
-    );
-    call.on('data', (frame: RepairFrame) => {
-      const problem = collected.add(frame);
-      if (problem === null) return;
-      call.cancel();
-      resolve({ kind: 'failed', why: `${address}: ${problem}` });
-    });
-    call.on('error', (error: ServiceError) => {
-      resolve({ kind: 'failed', why: `${address}: ${error.details}` });
-    });
-    call.on('end', () => {
-      const outcome = collected.outcome();
-      resolve(typeof outcome === 'string' ? failed(address, outcome) : outcome);
-    });
-  });
-}
-
-function failed(address: string, problem: string): AskOutcome {
-  return { kind: 'failed', why: `${address}: ${problem}` };
-}
-
-class Collected {
-  #head: RepairHead | null = null;
-  readonly #parts: Uint8Array[] = [];
-  #sizeBytes = 0;
-
-  /** @returns the problem in words */
-  add(frame: RepairFrame): string | null {
+/** @returns the answer, or what is wrong with it */
+async function collect(frames: AsyncIterable<RepairFrame>): Promise<AskOutcome | string> {
+  let head: RepairHead | null = null;
+  let sizeBytes = 0;
+  const parts: Uint8Array[] = [];
+  for await (const frame of frames) {
     if (frame.kind === 'head') {
-      if (this.#head !== null) return 'it sent two heads';
-      if (frame.head.sizeBytes > REPAIR_ANSWER_SIZE_BYTES_MAX) return 'it wants to send too much';
-      this.#head = frame.head;
-      return null;
+      if (head !== null) return 'it sent two heads';
+      head = frame.head;
+      if (head.sizeBytes > REPAIR_ANSWER_SIZE_BYTES_MAX) return 'it wants to send too much';
+    } else {
+      parts.push(frame.bytes);
+      sizeBytes += frame.bytes.length;
+      if (sizeBytes > (head?.sizeBytes ?? 0)) return 'it sent more than it said';
     }
-    this.#parts.push(frame.bytes);
-    this.#sizeBytes += frame.bytes.length;
-    return this.#sizeBytes > (this.#head?.sizeBytes ?? 0) ? 'it sent more than it said' : null;
   }
-
-  outcome(): AskOutcome | string {
-    const head = this.#head;
-    if (head === null || this.#sizeBytes !== head.sizeBytes) return 'its answer is cut off';
-    const entries = splitEntries(joinBytes(this.#parts));
-    if (typeof entries === 'string') return entries;
-    const { committed, firstIndex } = head;
-    return { kind: 'answer', from: head.nodeId, answer: { entries, committed, firstIndex } };
-  }
+  if (head === null || sizeBytes !== head.sizeBytes) return 'its answer is cut off';
+  const entries = splitEntries(joinBytes(parts));
+  if (typeof entries === 'string') return entries;
+  const { committed, firstIndex } = head;
+  return { kind: 'answer', from: head.nodeId, answer: { entries, committed, firstIndex } };
 }

@@ -3,17 +3,14 @@
  * what is good of one under repair. One after the other, at a bounded rate, and behind log writes that
  * wait, so that a healthy leader does not feel it.
  */
-import {
-  type ServerWritableStream,
-  type ServiceDefinition,
-  status,
-  type UntypedServiceImplementation,
-} from '@grpc/grpc-js';
+import { status } from '@grpc/grpc-js';
 import { joinBytes } from '../../base/bytes.ts';
 import { CorruptionError, FatalError } from '../../base/errors.ts';
 import { LogIndex } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
-import { type RepairFrame, type RepairRead, repairMethod } from '../../protocol/nodes/repair.ts';
+import { REPAIR_METHODS, type RepairFrame, type RepairRead } from '../../protocol/nodes/repair.ts';
+import { RpcError } from '../../rpc/rpc-error.ts';
+import { type RpcService, type RpcStream, rpcService } from '../../rpc/server.ts';
 import { REPAIR_READ_SIZE_BYTES_MAX } from '../../store/log/limits.ts';
 import type { RepairAnswer, RepairSource } from '../../store/log/repair/repair-source.ts';
 import {
@@ -48,23 +45,16 @@ export type RepairServiceEvent =
   /** A healthy node reads rot while it helps another one: it will have to be repaired itself. */
   | { readonly kind: 'repairSourceRotten'; readonly problem: string };
 
-export interface RepairService {
-  readonly definition: ServiceDefinition;
-  readonly implementation: UntypedServiceImplementation;
+export function repairService(options: RepairServiceOptions): RpcService {
+  const sender = new RepairSender(options);
+  return rpcService(
+    REPAIR_METHODS,
+    { read: (read, call) => sender.answer(read, call) },
+    options.onFatal,
+  );
 }
 
-/** For `server.addService(definition, implementation)`. */
-export function repairService(options: RepairServiceOptions): RepairService {
-  const giver = new Giver(options);
-  return {
-    definition: { read: repairMethod() },
-    implementation: { read: (call: ReadCall) => giver.answer(call) },
-  };
-}
-
-type ReadCall = ServerWritableStream<RepairRead, RepairFrame>;
-
-class Giver {
+class RepairSender {
   readonly #options: RepairServiceOptions;
   #openCount = 0;
   #lastTurn: Promise<void> = Promise.resolve();
@@ -75,37 +65,34 @@ class Giver {
     this.#options = options;
   }
 
-  answer(call: ReadCall): void {
+  answer(read: RepairRead, call: RpcStream<RepairFrame>): Promise<void> {
     const { onFatal, onEvent, source } = this.#options;
-    // An asker that went away while it was answered.
-    call.on('error', () => {});
-    const problem = problemOf(call.request, source);
+    const problem = problemOf(read, source);
     if (problem !== null) {
-      onEvent({ kind: 'repairRefused', to: call.request.nodeId, problem });
-      refuse(call, status.FAILED_PRECONDITION, problem);
-      return;
+      onEvent({ kind: 'repairRefused', to: read.nodeId, problem });
+      throw new RpcError(status.FAILED_PRECONDITION, problem);
     }
     if (this.#openCount >= REPAIR_READS_MAX) {
-      refuse(call, status.RESOURCE_EXHAUSTED, `${this.#openCount} other questions wait`);
-      return;
+      throw new RpcError(status.RESOURCE_EXHAUSTED, `${this.#openCount} other questions wait`);
     }
     this.#openCount += 1;
     this.#lastTurn = this.#lastTurn
-      .then(() => this.#give(call))
+      .then(() => this.#send(read, call))
       .catch(onFatal)
       .finally(() => {
         this.#openCount -= 1;
       });
+    return this.#lastTurn;
   }
 
-  async #give(call: ReadCall): Promise<void> {
+  async #send(read: RepairRead, call: RpcStream<RepairFrame>): Promise<void> {
     const { source, isUnderRepair, onEvent, clock } = this.#options;
-    if (call.cancelled) return;
+    if (call.signal.aborted) return;
     await this.#waitForRate();
     await this.#yieldToWrites();
-    if (call.cancelled) return;
+    if (call.signal.aborted) return;
     const startMs = clock.monotonicMs();
-    const answer = await this.#read(call.request);
+    const answer = await this.#read(read);
     const { entries, committed, firstIndex } = answer;
     const bytes = joinBytes(entries.map((entry) => entry.bytes));
     const { nodeId, storeUuid } = source.identity;
@@ -114,14 +101,13 @@ class Giver {
     for (let at = 0; at < bytes.length; at += REPAIR_FRAME_SIZE_BYTES_MAX) {
       call.write({ kind: 'entries', bytes: bytes.subarray(at, at + REPAIR_FRAME_SIZE_BYTES_MAX) });
     }
-    call.end();
     // A timer that came late costs nothing of the rate.
     const fromMs = Math.max(this.#freeAtMs, startMs - REPAIR_RATE_SLACK_MS);
     this.#freeAtMs = fromMs + (bytes.length * 1000) / REPAIR_BYTES_PER_SECOND_MAX;
     const [first, last] = [entries[0], entries.at(-1)];
     if (first === undefined || last === undefined) return;
     const range = { firstIndex: first.desc.index, lastIndex: last.desc.index };
-    onEvent({ kind: 'repairServed', to: call.request.nodeId, ...range });
+    onEvent({ kind: 'repairServed', to: read.nodeId, ...range });
   }
 
   async #read(read: RepairRead): Promise<RepairAnswer> {
@@ -168,8 +154,4 @@ function problemOf(read: RepairRead, { identity }: RepairSource): string | null 
     return `This node has segments of ${segmentSizeBytes} bytes, not of ${read.segmentSizeBytes}`;
   }
   return read.nodeId === nodeId ? `This node is ${nodeId} itself` : null;
-}
-
-function refuse(call: ReadCall, code: status, details: string): void {
-  call.emit('error', { code, details });
 }

@@ -1,74 +1,34 @@
-/** The asking side of snapshots on the wire: one question to one address, one answer or the reason for none. */
-import { type Client, type ServiceError, status } from '@grpc/grpc-js';
-import { nodeClient } from '../../io/node-channel.ts';
-import { snapshotMethods } from '../../protocol/nodes/snapshots.ts';
+/** Asks other replicas for snapshots, on separate connections so that chunks do not delay heartbeats. */
+import { status } from '@grpc/grpc-js';
+import type { Method } from '../../protocol/nodes/define-method.ts';
+import { SNAPSHOT_METHODS } from '../../protocol/nodes/snapshots.ts';
+import { Connections, call } from '../../rpc/client.ts';
+import { RpcError } from '../../rpc/rpc-error.ts';
 import { PEER_CHANNEL_OPTIONS } from '../peers/grpc-peer-method.ts';
 import { ASK_MS_MAX, CHUNK_MS_MAX } from './limits.ts';
 import type { Answer, PeerAddress, SnapshotPort } from './snapshot-port.ts';
 
-interface Method<Request, Response> {
-  readonly path: string;
-  readonly requestSerialize: (request: Request) => Buffer;
-  readonly responseDeserialize: (bytes: Buffer) => Response;
-}
-
 export function createSnapshotClient(): SnapshotPort {
-  const channels = new Channels();
-  const methods = snapshotMethods();
-  return {
-    offer: async (to, offer, timeoutMs) => {
-      const answer = await channels.call(to, methods.offer, offer, timeoutMs);
-      return answer.kind === 'answer' ? { kind: 'answer', value: null } : answer;
-    },
-    read: (from, read) => channels.call(from, methods.read, read, CHUNK_MS_MAX),
-    newest: (of, ask) => channels.call(of, methods.newest, ask, ASK_MS_MAX),
-    close: () => channels.close(),
-  };
-}
-
-/** Connections of their own: chunks shall not stand in the way of heartbeats. */
-class Channels {
-  readonly #clients = new Map<string, Client>();
-  #closed = false;
-
-  call<Request, Response>(
+  const connections = new Connections(PEER_CHANNEL_OPTIONS);
+  async function send<Request, Response>(
     { raftAddress }: PeerAddress,
-    method: Method<Request, Response>,
+    method: Method<Request, Response, false>,
     request: Request,
     timeoutMs: number,
   ): Promise<Answer<Response>> {
-    if (this.#closed) return Promise.resolve({ kind: 'failed', why: 'this node stops' });
-    return new Promise((resolve) => {
-      this.#clientOf(raftAddress).makeUnaryRequest(
-        method.path,
-        method.requestSerialize,
-        method.responseDeserialize,
-        request,
-        { deadline: new Date(Date.now() + timeoutMs) },
-        (error: ServiceError | null, response?: Response) => {
-          if (error === null && response !== undefined) {
-            resolve({ kind: 'answer', value: response });
-          } else if (error?.code === status.NOT_FOUND) {
-            resolve({ kind: 'gone' });
-          } else {
-            resolve({ kind: 'failed', why: `${raftAddress}: ${error?.details ?? 'no answer'}` });
-          }
-        },
-      );
-    });
+    try {
+      const value = await call(connections.to(raftAddress), method, request, { timeoutMs });
+      return { kind: 'answer', value };
+    } catch (error) {
+      if (!(error instanceof RpcError)) throw error;
+      if (error.code === status.NOT_FOUND) return { kind: 'gone' };
+      return { kind: 'failed', why: `${raftAddress}: ${error.message}` };
+    }
   }
-
-  close(): void {
-    this.#closed = true;
-    for (const client of this.#clients.values()) client.getChannel().close();
-    this.#clients.clear();
-  }
-
-  #clientOf(address: string): Client {
-    const known = this.#clients.get(address);
-    if (known !== undefined) return known;
-    const client = nodeClient(address, PEER_CHANNEL_OPTIONS);
-    this.#clients.set(address, client);
-    return client;
-  }
+  return {
+    offer: (to, offer, timeoutMs) => send(to, SNAPSHOT_METHODS.offer, offer, timeoutMs),
+    read: (from, read) => send(from, SNAPSHOT_METHODS.read, read, CHUNK_MS_MAX),
+    newest: (of, ask) => send(of, SNAPSHOT_METHODS.newest, ask, ASK_MS_MAX),
+    close: () => connections.close(),
+  };
 }

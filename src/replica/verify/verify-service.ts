@@ -1,21 +1,15 @@
 /** Verify on the port for peers and administration (proto/mqraft/verify.proto). One run at a time. */
-import {
-  type ServerUnaryCall,
-  type ServerWritableStream,
-  type ServiceDefinition,
-  type sendUnaryData,
-  status,
-  type UntypedServiceImplementation,
-} from '@grpc/grpc-js';
+import { status } from '@grpc/grpc-js';
 import type { LogIndex } from '../../base/units.ts';
 import { pause } from '../../io/pause.ts';
 import {
-  type Boxed,
-  type NodeStanding,
+  VERIFY_METHODS,
   type VerifyFrame,
+  type VerifyProgress,
   type VerifyRun,
-  verifyMethods,
 } from '../../protocol/nodes/verify.ts';
+import { RpcError } from '../../rpc/rpc-error.ts';
+import { type RpcService, type RpcStream, rpcService } from '../../rpc/server.ts';
 import type { LogDamage } from '../../store/log/log-on-disk.ts';
 import { VERDICT_DELIVERY_MS } from './limits.ts';
 import { type VerifyParts, VerifyStopped, verifyReplica } from './verify-run.ts';
@@ -27,37 +21,27 @@ export interface VerifyServiceOptions extends VerifyParts {
   readonly onFatal: (error: unknown) => void;
 }
 
-export interface VerifyService {
-  readonly definition: ServiceDefinition;
-  readonly implementation: UntypedServiceImplementation;
+export interface VerifyService extends RpcService {
   /** Ends a run that is under way. Idempotent. */
   stop(): Promise<void>;
 }
 
-type RunCall = ServerWritableStream<VerifyRun, VerifyFrame>;
-type CheckpointCall = ServerUnaryCall<object, Boxed<LogIndex>>;
-type StandingCall = ServerUnaryCall<Boxed<LogIndex>, Boxed<NodeStanding>>;
-
-/** For `server.addService(definition, implementation)`. */
 export function verifyService(options: VerifyServiceOptions): VerifyService {
   const { checkpoint, standingAt, onFatal } = options;
   const runner = new Runner(options);
-  return {
-    definition: { ...verifyMethods() },
-    implementation: {
-      run: (call: RunCall) => runner.answer(call),
-      checkpoint: (_call: CheckpointCall, callback: sendUnaryData<Boxed<LogIndex>>) => {
-        checkpoint().then((value) => callback(null, { value }), onFatal);
-      },
-      standing: ({ request }: StandingCall, callback: sendUnaryData<Boxed<NodeStanding>>) => {
-        const index = request.value;
-        const standing = index === null ? null : standingAt(index);
-        const isKnown = index !== null && standing !== null;
-        callback(null, { value: isKnown ? { index, ...standing } : null });
+  const service = rpcService(
+    VERIFY_METHODS,
+    {
+      run: (run, call) => runner.answer(run, call),
+      checkpoint: () => checkpoint(),
+      standing: (index) => {
+        const standing = standingAt(index);
+        return standing && { index, ...standing };
       },
     },
-    stop: () => runner.stop(),
-  };
+    onFatal,
+  );
+  return { ...service, stop: () => runner.stop() };
 }
 
 class Runner {
@@ -70,19 +54,24 @@ class Runner {
     this.#options = options;
   }
 
-  answer(call: RunCall): void {
-    // Whoever asked went away while it was answered.
-    call.on('error', () => {});
+  answer(run: VerifyRun, call: RpcStream<VerifyFrame>): Promise<void> {
     if (this.#running !== null || this.#stopping.signal.aborted) {
-      const details = 'Another verification is under way on this node';
-      call.emit('error', { code: status.RESOURCE_EXHAUSTED, details });
-      return;
+      throw new RpcError(
+        status.RESOURCE_EXHAUSTED,
+        'Another verification is under way on this node',
+      );
     }
-    this.#running = this.#run(call)
+    const damages: LogDamage[] = [];
+    const verifying = this.#run(run, call, damages);
+    const report = () => this.#reportLater(damages);
+    // The caller of this method handles a rejection of `verifying`.
+    this.#running = verifying
+      .then(report, report)
       .catch(this.#options.onFatal)
       .finally(() => {
         this.#running = null;
       });
+    return verifying;
   }
 
   async stop(): Promise<void> {
@@ -90,31 +79,23 @@ class Runner {
     await this.#running;
   }
 
-  async #run(call: RunCall): Promise<void> {
-    const gone = new AbortController();
-    call.on('cancelled', () => gone.abort());
-    const signal = AbortSignal.any([gone.signal, this.#stopping.signal]);
-    const damages: LogDamage[] = [];
+  async #run(run: VerifyRun, call: RpcStream<VerifyFrame>, damages: LogDamage[]): Promise<void> {
+    const signal = AbortSignal.any([call.signal, this.#stopping.signal]);
     const parts = { ...this.#options, onDamage: (each: LogDamage) => void damages.push(each) };
+    const onProgress = (progress: VerifyProgress) =>
+      void call.write({ kind: 'progress', progress });
     try {
-      const onProgress = (progress: Extract<VerifyFrame, { kind: 'progress' }>['progress']) => {
-        call.write({ kind: 'progress', progress });
-      };
-      const verdict = await verifyReplica(parts, call.request, onProgress, signal);
-      call.write({ kind: 'verdict', verdict });
-      call.end();
+      call.write({ kind: 'verdict', verdict: await verifyReplica(parts, run, onProgress, signal) });
     } catch (error) {
-      if (!(error instanceof VerifyStopped)) throw error;
-      if (!gone.signal.aborted) {
-        call.emit('error', { code: status.UNAVAILABLE, details: 'This node stops' });
-      }
-    } finally {
-      await this.#tellLater(damages);
+      if (error instanceof VerifyStopped) throw new RpcError(status.UNAVAILABLE, 'This node stops');
+      // The process ends with this error, so the damage is reported first.
+      await this.#reportLater(damages.splice(0));
+      throw error;
     }
   }
 
-  /** Damage may end this process: whoever asked shall have the verdict first. */
-  async #tellLater(damages: readonly LogDamage[]): Promise<void> {
+  /** Reporting damage may end this process, so the verdict gets time to reach the caller. */
+  async #reportLater(damages: readonly LogDamage[]): Promise<void> {
     const { clock, onDamage } = this.#options;
     if (damages.length === 0) return;
     await pause(clock, VERDICT_DELIVERY_MS, this.#stopping.signal);

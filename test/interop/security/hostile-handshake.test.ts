@@ -3,6 +3,7 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { after, before, suite, test } from 'node:test';
 import { Client, type ClientDuplexStream, credentials } from '@grpc/grpc-js';
+import { crc32 } from '../../../src/base/crc32.ts';
 import { LogIndex, Term } from '../../../src/base/units.ts';
 import { createBrokerCallClient } from '../../../src/client/broker-call-client.ts';
 import {
@@ -12,6 +13,7 @@ import {
   type PeerContent,
   type PeerIdentity,
 } from '../../../src/protocol/nodes/peer-codec.ts';
+import { messageCodec } from '../../../src/protocol/schema.ts';
 import { HostileCluster } from '../helpers/hostile-cluster.ts';
 import { waitFor } from '../helpers/test-cluster.ts';
 
@@ -24,7 +26,12 @@ const HEARTBEAT: PeerContent = {
   message: { kind: 'heartbeat', term: Term(1_000), round: 1, commitIndex: LogIndex(1_000) },
 };
 
-const OF_A_LATER_VERSION = { kind: 'message', message: { kind: 'news' } } as unknown as PeerContent;
+/** Frame 0 with an empty message in field 99 of its body. */
+function frameOfALaterVersion(): Uint8Array {
+  const body = Uint8Array.of(0x9a, 0x06, 0);
+  const crc = crc32(body, crc32(new Uint8Array(8)));
+  return messageCodec<object>('mqraft.PeerFrame').encode({ sequence: 0, crc, body });
+}
 
 interface Stream {
   say(bytes: Uint8Array): void;
@@ -169,7 +176,7 @@ suite('hostile handshakes', { timeout: 280_000 }, () => {
     ['no frame at all', () => [Buffer.from('0aff', 'hex')], /Cannot decode mqraft.PeerFrame/],
     [
       'a message that this version does not know',
-      () => [encodePeerFrame(0, OF_A_LATER_VERSION, [])],
+      () => [frameOfALaterVersion()],
       /no valid content/,
     ],
     [

@@ -1,11 +1,11 @@
-/** Round trips, and bytes of whoever comes along. */
+/** Round trips, and arbitrary bytes. */
 import { deepEqual, ok, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { LogIndex, NodeId, PhysicalOffset, Term } from '../../base/units.ts';
 import { foundingMembership } from '../../raft/membership.ts';
 import { CodecError } from '../schema.ts';
-import { backupMethods, decodeBackupChunk, encodeBackupChunk } from './backup-codec.ts';
+import { BACKUP_METHODS } from './backup.ts';
 
 const RUNS = 200;
 const record = <T>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }) =>
@@ -40,7 +40,7 @@ const aBase = fc.oneof(
     }),
   ),
 );
-const { mark, begin, snapshot, entries } = backupMethods();
+const { mark, begin, snapshot, entries } = BACKUP_METHODS;
 
 test('law: every message comes back as it was', () => {
   fc.assert(
@@ -52,7 +52,7 @@ test('law: every message comes back as it was', () => {
         committedIndex: fc.option(aCount.map(LogIndex)),
       }),
       (value) => {
-        deepEqual(mark.responseDeserialize(mark.responseSerialize(value)), value);
+        deepEqual(mark.response.decode(mark.response.encode(value)), value);
       },
     ),
   );
@@ -60,7 +60,7 @@ test('law: every message comes back as it was', () => {
     fc.property(
       record({ holder: aName, firstIndex: aCount, snapshot: fc.option(aSnapshot) }),
       (value) => {
-        deepEqual(begin.requestDeserialize(begin.requestSerialize(value)), value);
+        deepEqual(begin.request.decode(begin.request.encode(value)), value);
       },
     ),
   );
@@ -77,7 +77,7 @@ test('law: every message comes back as it was', () => {
   });
   fc.assert(
     fc.property(anOffer, (value) => {
-      deepEqual(begin.responseDeserialize(begin.responseSerialize(value)), value);
+      deepEqual(begin.response.decode(begin.response.encode(value)), value);
     }),
   );
   fc.assert(
@@ -89,7 +89,7 @@ test('law: every message comes back as it was', () => {
         bytesPerSecond: aCount,
       }),
       (value) => {
-        deepEqual(snapshot.requestDeserialize(snapshot.requestSerialize(value)), value);
+        deepEqual(snapshot.request.decode(snapshot.request.encode(value)), value);
       },
     ),
   );
@@ -102,7 +102,7 @@ test('law: every message comes back as it was', () => {
   }).map(({ first, more, ...rest }) => ({ ...rest, firstIndex: first, lastIndex: first + more }));
   fc.assert(
     fc.property(aPull, (value) => {
-      deepEqual(entries.requestDeserialize(entries.requestSerialize(value)), value);
+      deepEqual(entries.request.decode(entries.request.encode(value)), value);
     }),
   );
 });
@@ -110,28 +110,28 @@ test('law: every message comes back as it was', () => {
 test('law: a chunk in which one bit was flipped is no chunk, or the same bytes', () => {
   fc.assert(
     fc.property(fc.uint8Array({ minLength: 1, maxLength: 200 }), fc.nat(), (bytes, place) => {
-      const message = Uint8Array.from(encodeBackupChunk(bytes));
+      const message = Uint8Array.from(BACKUP_METHODS.entries.response.encode(bytes));
       const bit = place % (message.length * 8);
       message[bit >> 3] = message[bit >> 3]! ^ (1 << (bit & 7));
       try {
-        deepEqual(Uint8Array.from(decodeBackupChunk(message)), bytes);
+        deepEqual(Uint8Array.from(BACKUP_METHODS.entries.response.decode(message)), bytes);
       } catch (error) {
         ok(error instanceof CodecError, String(error));
       }
     }),
     { numRuns: RUNS },
   );
-  throws(() => decodeBackupChunk(new Uint8Array(0)), CodecError);
+  throws(() => BACKUP_METHODS.entries.response.decode(new Uint8Array(0)), CodecError);
 });
 
 test('law: arbitrary bytes are a message or a CodecError', () => {
   const decoders = [
-    mark.responseDeserialize,
-    begin.requestDeserialize,
-    begin.responseDeserialize,
-    snapshot.requestDeserialize,
-    entries.requestDeserialize,
-    entries.responseDeserialize,
+    mark.response.decode,
+    begin.request.decode,
+    begin.response.decode,
+    snapshot.request.decode,
+    entries.request.decode,
+    entries.response.decode,
   ];
   fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => {
