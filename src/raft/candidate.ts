@@ -1,5 +1,5 @@
 /**
- * Wanting to lead: first ask whether a campaign could succeed (pre-vote, Raft thesis 9.6), then enter
+ * The candidate roles: first ask whether a campaign could succeed (pre-vote, Raft thesis 9.6), then enter
  * a new term and campaign (Raft 5.2).
  *
  * Our own vote counts when it is durable, and vote requests wait for that same write. They could go
@@ -22,7 +22,7 @@ export function onElectionTick(state: CoreState): void {
   assert(state.role.kind !== 'leader', 'a leader does not campaign');
   state.electionElapsedTicks += 1;
   const { role } = state;
-  // The poll is over for everybody at once: a majority that was only waiting goes on now.
+  // The log-extent poll has ended: a pre-candidate that already has a majority campaigns now.
   const isPollOver = state.nowTicks === state.config.extentPollTicks;
   if (isPollOver && role.kind === 'preCandidate') decidePreVotes(state, role);
   if (state.electionElapsedTicks < state.electionTimeoutTicks) return;
@@ -94,7 +94,7 @@ export function onHardStateDurable(state: CoreState): void {
 }
 
 function mayCampaign(state: CoreState): boolean {
-  // Removed, a learner, or not a member yet: nobody would count what we won (N9). A node whose
+  // A removed node, a learner or a non-member cannot lead (N9). A node whose
   // removal is not in its own log is still a voter, and must campaign (cowsql #150, H20).
   if (!state.mayLead || state.isDiskStalled) return false;
   // On a stalled disk another campaign could only queue behind this one, in one more term.
@@ -152,7 +152,7 @@ function decidePreVotes(state: CoreState, role: PreCandidateState): void {
 }
 
 /**
- * After a power cut of the whole group the first majority must not decide alone: somebody lost a tail
+ * After a power cut of the whole group the first majority must not decide alone: a node lost a tail
  * of unknown fate, and another log may still have it. Nothing acknowledged depends on it, for that
  * is on a majority; but what was nearly acknowledged is kept where it can be (H30).
  */
@@ -162,7 +162,7 @@ function isPollingExtents(state: CoreState, role: PreCandidateState): boolean {
 }
 
 function decideVotes(state: CoreState, votes: ReadonlyMap<NodeId, boolean>): void {
-  // The answers may overtake the news that our own write is done; nobody leads before that.
+  // Votes may arrive before our own vote is durable; we must not lead until it is.
   if (!state.isHardStateDurable) return;
   const outcome = voteOutcome(state.decidingSets, votes);
   if (outcome === 'won') becomeLeader(state);

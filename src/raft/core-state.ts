@@ -1,5 +1,5 @@
 /**
- * The state of one replica of the group and the few moves that every role shares. The files of the
+ * The state of one replica of the group and the few transitions that every role shares. The files of the
  * roles decide; nothing here knows a message.
  *
  * Invariants (checked in invariants.ts after every step):
@@ -57,7 +57,7 @@ export class CoreState {
   electionTimeoutTicks = 0;
   /** When the leader of `term` was last heard; meaningless without a leader. */
   leaderHeardAtTicks = 0;
-  /** In this life, some leader was heard, or was ourselves. */
+  /** Since the start, we have heard a leader or have been one. */
   hasKnownLeader = false;
   isDiskStalled = false;
 
@@ -85,7 +85,7 @@ export class CoreState {
     }));
     assert(lastTerm <= this.term, 'no entry is newer than our term', () => ({ lastTerm }));
     this.drawElectionTimeout();
-    // A group that starts, or restarts as a whole, has nobody to disturb and clients waiting. A
+    // A group that starts, or restarts as a whole, has no leader to disturb, and clients wait. A
     // member that comes back to a living leader is refused by PreVote if it asks too soon.
     this.electionTimeoutTicks = Math.ceil(this.electionTimeoutTicks / FIRST_TIMEOUT_DIVISOR);
   }
@@ -124,7 +124,7 @@ export class CoreState {
     return this.rules.decidingSets(this.membership.membership);
   }
 
-  /** Everybody else who votes. */
+  /** All voters except this node. */
   get otherVoters(): readonly NodeId[] {
     const { voters, outgoing } = this.membership.membership;
     return [...new Set([...voters, ...outgoing])].filter((id) => id !== this.self);
@@ -135,7 +135,7 @@ export class CoreState {
   }
 
   /**
-   * May campaign. So may who is removed by a change that is not known to be committed: it may be the
+   * Whether this node may campaign. That includes a node removed by a change that is not known to be committed: it may be the
    * only one that holds the change, and then nobody else can win, for its log is the longest
    * (thesis 4.2.2, figure 4.6). It does not count itself. After a restart the commit index may lie
    * several changes back, so any membership from there on will do.
@@ -155,12 +155,12 @@ export class CoreState {
     return term === this.term && votedFor === this.votedFor;
   }
 
-  /** What of our own log may be acknowledged or counted (L3). */
+  /** The highest index of our log that may be acknowledged or counted (L3). */
   get countableIndex(): LogIndex {
     return this.rules.countableIndex(this.log.lastIndex, this.durability.durableIndex);
   }
 
-  /** Leader stickiness (Raft thesis 4.2.3): whoever hears a leader disturbs nobody. */
+  /** Leader stickiness (Raft thesis 4.2.3): a node that hears a leader does not help to replace it. */
   get hasHeardLeader(): boolean {
     if (this.leader === null) return false;
     if (this.leader === this.self) return true;
@@ -190,7 +190,7 @@ export class CoreState {
     const { electionTimeoutTicksMin, electionTimeoutTicksMax } = this.config;
     const spread = electionTimeoutTicksMax - electionTimeoutTicksMin;
     const drawn = electionTimeoutTicksMin + intBelow(this.#random, spread);
-    // Alone there is nobody to collide with and nobody to wait for.
+    // A single voter cannot split a vote, so it need not wait.
     this.electionTimeoutTicks = this.otherVoters.length === 0 ? 1 : drawn;
     this.electionElapsedTicks = 0;
   }
@@ -234,7 +234,7 @@ export class CoreState {
     const { index: logged, membership } = this.membership;
     const isSame = logged === before.index && describesSame(membership, before.membership);
     if (!isSame) this.#tellMembership();
-    // Ours was never committed, or the snapshot would name it; a later one may just have followed it.
+    // Had our membership been committed, the snapshot would name it or a later one.
     const isLost = before.index > this.#commitIndex && before.index >= logged && !isSame;
     if (isLost) this.#alarmRollback();
     this.tags.forgetThrough(index);

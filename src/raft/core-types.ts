@@ -1,4 +1,4 @@
-/** What the core is made from and what it tells about itself. Behaviour is in raft-core.ts. */
+/** The configuration, start state and status of the core. Behaviour is in raft-core.ts. */
 import type { LogIndex, NodeId, PhysicalOffset, Term } from '../base/units.ts';
 import type { HardState, Role } from './effects.ts';
 import type { EntryDesc, SnapshotDesc } from './entry.ts';
@@ -18,13 +18,13 @@ export interface CoreConfig {
   readonly uncommittedSizeBytesMax: number;
   /** Size and CRC of the payload of a config entry: its encoding is not the business of consensus. */
   readonly describeMembership: (membership: Membership) => MembershipPayload;
-  /** A leader steps down when no majority took over what it appended for so long (L8). */
+  /** A leader steps down when no majority has accepted its entries for this long (L8). */
   readonly progressTimeoutTicks: number;
-  /** So long after a start, a torn tail anywhere makes a candidate wait for everybody's answer. */
+  /** For this long after a start, a torn tail on any node makes a candidate wait for all answers. */
   readonly extentPollTicks: number;
   /** A node further behind is neither made leader nor promoted to a voter. */
   readonly handoverLagBytesMax: number;
-  /** A preferred node is made leader when all has been well for so long. */
+  /** A preferred node is made leader when the group has been healthy for this long. */
   readonly preferenceTicks: number;
 }
 
@@ -46,7 +46,7 @@ export interface CoreStart {
   readonly commitIndex: LogIndex;
   /** What derived state has finished; implies that it was committed. */
   readonly appliedIndex: LogIndex;
-  /** Recovery cut bytes whose fate nobody here can prove (log-extent poll). */
+  /** Recovery cut a tail that may or may not have been replicated (log-extent poll). */
   readonly hasTornTail: boolean;
 }
 

@@ -35,9 +35,9 @@ export type Input =
   | { readonly kind: 'resumed' }
   /** Messages can now travel to and from every other member. A hint: a transport need not give it. */
   | { readonly kind: 'allConnected' }
-  /** Said at every change: the oldest unfinished write is older than `DISK_STALLED_MS` (H11). */
+  /** Sent at every change: the oldest unfinished write is older than `DISK_STALLED_MS` (H11). */
   | { readonly kind: 'diskHealth'; readonly isStalled: boolean }
-  /** Wants an index: what is applied up to there includes everything acknowledged before (6.4). */
+  /** Asks for a read index: the state at that index includes everything acknowledged before (6.4). */
   | { readonly kind: 'read'; readonly tag: number }
   | { readonly kind: 'transfer'; readonly tag: number; readonly to: NodeId }
   /** Compare and set: holds only for the membership of `ifMembershipIndex`. */
@@ -127,7 +127,7 @@ export type ProposeResult =
 
 /**
  * `confirmed`: a majority still followed us after the read arrived; answer from what is applied up to
- * `index`. `refused`: ask whoever leads now.
+ * `index`. `refused`: ask the current leader.
  */
 export type ReadResult =
   | {
@@ -143,7 +143,7 @@ export type ReadResult =
       readonly why: 'notLeader' | 'tooMany';
     };
 
-/** `handedOver`: our term is over. `aborted`: the target did not take over in time; we lead on. */
+/** `handedOver`: our term is over. `aborted`: the target did not take over in time; we remain leader. */
 export type TransferResult =
   | {
       readonly kind: 'transferResult';

@@ -47,7 +47,7 @@ export class EntryColumns {
     return this.#endRow;
   }
 
-  /** What is allocated: the memory of this object in units of CHUNK_ENTRY_COUNT. */
+  /** Allocated memory, in chunks of CHUNK_ENTRY_COUNT rows. */
   get chunkCount(): number {
     return this.#chunks.length;
   }

@@ -1,5 +1,5 @@
 /**
- * Following: taking over the log of the leader of our term (Raft 5.3).
+ * The follower role: replicates the log of the leader of our term (Raft 5.3).
  *
  * - A cut needs a proven conflict in the message at hand; a message that is shorter than our log, or
  *   old, or repeated, proves nothing (H13).
@@ -54,7 +54,7 @@ export function onInstallSnapshot(
 export function onHeartbeat(state: CoreState, from: NodeId, heartbeat: Heartbeat): void {
   followLeader(state, from);
   // The leader names only what we have acknowledged to it in this term. If we do not hold that, our
-  // disk has forgotten: we advance nothing, and the reply shows it to the leader (H23).
+  // disk has lost data: we advance nothing, and the reply shows it to the leader (H23).
   if (heartbeat.commitIndex <= state.durability.durableIndex) {
     state.commitTo(heartbeat.commitIndex);
   }

@@ -26,7 +26,7 @@ export function onTransfer(state: CoreState, tag: number, to: NodeId): void {
   begin(state, state.role, to, tag);
 }
 
-/** Gives up what takes too long; starts what the priorities ask for. */
+/** Aborts a transfer that takes too long, or starts one to a node of higher priority. */
 export function tickHandover(state: CoreState, leader: LeaderState): void {
   const { handover } = leader;
   if (handover !== null) {
@@ -41,12 +41,12 @@ export function tickHandover(state: CoreState, leader: LeaderState): void {
   if (state.nowTicks - leader.wellSinceTicks < state.config.preferenceTicks) return;
   const to = preferredVoter(state, leader);
   if (to === null) return;
-  // Not again at once, should it fail.
+  // If this transfer fails, the next attempt waits again.
   leader.wellSinceTicks = state.nowTicks;
   begin(state, leader, to, null);
 }
 
-/** The target may have everything now. */
+/** Tells the target to campaign once it has the whole log. */
 export function continueHandover(state: CoreState, leader: LeaderState): void {
   const { handover } = leader;
   if (handover === null || handover.isAsked) return;
@@ -56,7 +56,7 @@ export function continueHandover(state: CoreState, leader: LeaderState): void {
   state.outbox.send(handover.to, { kind: 'campaignNow', term: state.term });
 }
 
-/** Leadership that ends anyway: whoever has most of the log should not wait for its timer. */
+/** When we step down anyway, tells the peer with the longest log to campaign at once. */
 export function passOn(state: CoreState, leader: LeaderState): void {
   const { voters } = state.membership.membership;
   let best: { readonly to: NodeId; readonly progress: Progress } | null = null;

@@ -1,6 +1,6 @@
 /**
  * What must be true after every step, whatever the input was. A violation is a bug of ours or a
- * broken promise of the world below (a disk that forgot): the process ends before it can answer
+ * failure below us, such as a disk that lost a synced write: the process ends before it can answer
  * anybody. Always on: some comparisons per step, and per message sent.
  *
  * The letters group them: N for any node, L for a leader.

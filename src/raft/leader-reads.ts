@@ -29,12 +29,12 @@ export function startRead(state: CoreState, leader: LeaderState, tag: number): v
 
 /**
  * After an answer, and at every tick: a membership that comes into force can complete a round without
- * any answer, when whoever is left to decide has answered already.
+ * any answer, when the remaining voters have already answered.
  */
 export function confirmReads(state: CoreState, leader: LeaderState): void {
   if (leader.reads.waitingCount === 0) return;
   for (;;) {
-    // Ends: each turn confirms the reads of a round, and none arrive meanwhile.
+    // The loop ends: each turn confirms the reads of a round, and none arrive meanwhile.
     const own = leader.reads.round;
     const answered = agreedNumber(state.decidingSets, (voter) =>
       voter === state.self ? own : (leader.peers.get(voter)?.confirmedRound ?? 0),

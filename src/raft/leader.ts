@@ -185,7 +185,7 @@ function isStuck(state: CoreState, leader: LeaderState): boolean {
   });
 }
 
-/** @returns null for a node that is not a member: what it says counts for nothing. */
+/** @returns null for a node that is not a member: its messages are ignored. */
 function heardFrom(state: CoreState, leader: LeaderState, peer: NodeId): Progress | null {
   const progress = leader.peers.get(peer) ?? null;
   progress?.onHeard(state.nowTicks);

@@ -42,17 +42,17 @@ export class LogView {
     for (const entry of entries) this.append(entry);
   }
 
-  /** Where the log stands on: the entries up to here are gone. 0: nothing was ever removed. */
+  /** The base of the log: the entries up to here are gone. 0: nothing was ever removed. */
   get baseIndex(): LogIndex {
     return this.#baseIndex;
   }
 
-  /** Of the first entry, there or to come. */
+  /** Index of the first entry, or of the next one if the log is empty. */
   get firstIndex(): LogIndex {
     return advance(this.#baseIndex, 1);
   }
 
-  /** The base for an empty log. */
+  /** The base index if the log is empty. */
   get lastIndex(): LogIndex {
     return this.#columns.endRow as LogIndex; // the row of the entry to come is one below its index
   }

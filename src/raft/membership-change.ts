@@ -60,7 +60,7 @@ export function applySteps(current: Membership, steps: readonly MembershipStep[]
   return { kind: 'ok', membership };
 }
 
-/** The membership after a joint one: the new set decides alone, who was only in the old one is gone. */
+/** The membership after a joint one: the new set decides alone, and voters that were only in the old set are removed. */
 export function leaveJoint(membership: Membership): Membership {
   assert(isJoint(membership), 'only a joint phase can be left');
   const leaving = leavingOf(membership);
@@ -96,7 +96,7 @@ export function describesSame(a: Membership, b: Membership): boolean {
   );
 }
 
-/** What speaks against one step alone. */
+/** Why one step is invalid by itself. */
 function reasonsAgainst(current: Membership, step: MembershipStep): string[] {
   switch (step.kind) {
     case 'addLearner': {
@@ -129,7 +129,7 @@ function reasonsAgainstDescription(current: Membership, member: Member): string[
   const reasons = problemsOfMember(member);
   const known = current.members.find((other) => other.nodeId === nodeId);
   if (known === undefined) return [...reasons, `${nodeId} is not a member`];
-  // Another store has not made the promises of this one: it is another node (H22).
+  // Another store lacks the votes and entries of this one, so it is another node (H22).
   if (known.storeUuid !== null && storeUuid !== known.storeUuid) {
     reasons.push(
       `${nodeId} stays pinned to store ${known.storeUuid}; ` +
@@ -139,7 +139,7 @@ function reasonsAgainstDescription(current: Membership, member: Member): string[
   return reasons;
 }
 
-/** What speaks against a step because of the others, and of what they all lead to. */
+/** Why steps are invalid in combination, or lead to an invalid membership. */
 function reasonsTogether(
   current: Membership,
   steps: readonly MembershipStep[],

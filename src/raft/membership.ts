@@ -58,7 +58,7 @@ export type ChangeProblem =
   /** The step makes no sense for the membership as it is. `reason` is a clause for people. */
   | { readonly kind: 'invalidStep'; readonly step: MembershipStep; readonly reason: string }
   | { readonly kind: 'learnerBehind'; readonly nodeId: NodeId; readonly lagBytes: number }
-  /** Of the voters after the change, too few answer now. */
+  /** Too few of the voters after the change answer now. */
   | { readonly kind: 'noQuorumAfter'; readonly active: number; readonly needed: number }
   | { readonly kind: 'noRoom' };
 
@@ -69,7 +69,7 @@ export function isJoint(membership: Membership): boolean {
   return membership.outgoing.length > 0;
 }
 
-/** Decides with others, in the new set, in the old one, or in both. */
+/** Whether the node votes in the new set, the old set, or both. */
 export function isVoter(membership: Membership, nodeId: NodeId): boolean {
   return membership.voters.includes(nodeId) || membership.outgoing.includes(nodeId);
 }

@@ -1,4 +1,4 @@
-/** What replicas say to each other. The type is the protocol page; the codec is in protocol/. */
+/** The messages between replicas. The type is the protocol page; the codec is in protocol/. */
 import type { LogIndex, NodeId, Term } from '../base/units.ts';
 import type { EntryDesc, EntryId, SnapshotDesc } from './entry.ts';
 import type { LoggedMembership } from './membership.ts';
@@ -90,7 +90,7 @@ export interface InstallSnapshot {
 export interface Heartbeat {
   readonly kind: 'heartbeat';
   readonly term: Term;
-  /** Number of a question to all, unique in the term: an answer to it is younger than it (H24). */
+  /** Heartbeat round, unique in the term. A reply with this number was sent after the round began (H24). */
   readonly round: number;
   /** min(leader's commit, match of the receiver): the receiver surely holds it. */
   readonly commitIndex: LogIndex;
@@ -99,7 +99,7 @@ export interface Heartbeat {
 export interface HeartbeatReply {
   readonly kind: 'heartbeatReply';
   readonly term: Term;
-  /** Of the heartbeat that is answered; 0 in an answer to anything else. */
+  /** Round of the heartbeat that is answered; 0 in an answer to anything else. */
   readonly round: number;
   /** The sender's last and durable index: lets the leader see loss and lag. */
   readonly lastIndex: LogIndex;

@@ -12,7 +12,7 @@ export function peersOf(state: CoreState): Map<NodeId, Progress> {
   return new Map(otherMembers(state).map((peer) => [peer, newProgress(state)]));
 }
 
-/** After a change of membership: whoever is new is unknown, whoever is gone counts no more. */
+/** After a change of membership: probes new members and forgets removed ones. */
 export function trackMembers(state: CoreState, leader: LeaderState): void {
   const others = otherMembers(state);
   for (const peer of others) {

@@ -120,12 +120,12 @@ export class Progress {
     return this.#confirmedRound;
   }
 
-  /** Has answered, and lately: may be counted on. */
+  /** The peer has answered recently. */
   isActive(nowTicks: number): boolean {
     return this.#hasAnswered && !this.isSilent(nowTicks);
   }
 
-  /** For too long nothing was heard; a leadership and a member that are new are given time. */
+  /** Nothing was heard for too long. A new leadership and a new member get a grace period. */
   isSilent(nowTicks: number): boolean {
     return nowTicks - this.#heardAtTicks > this.#limits.activeTicks;
   }
@@ -148,7 +148,7 @@ export class Progress {
     this.#heardAtTicks = nowTicks;
   }
 
-  /** An answer that was overtaken by a younger one takes nothing back. */
+  /** A late reply to an older round is ignored. */
   onRound(round: number): void {
     this.#confirmedRound = Math.max(this.#confirmedRound, round);
   }
@@ -202,7 +202,7 @@ export class Progress {
    */
   onRejected(rejectedIndex: LogIndex, mayMatchAt: LogIndex): boolean {
     if (rejectedIndex <= this.#matchIndex || this.#state === 'snapshot') return false;
-    // Of all messages that follow a lost one, only the first rejection moves us.
+    // After a lost message all later ones are rejected; only the first rejection counts.
     if (this.#state === 'probing' && rejectedIndex !== this.#nextIndex - 1) return false;
     this.becomeProbing(LogIndex(Math.min(rejectedIndex, mayMatchAt + 1)));
     return true;
@@ -275,7 +275,7 @@ export class Progress {
   /**
    * What is in flight is given up. A probe keeps its guess: a new leader knows no match yet, and going
    * back to it would send the whole log to a peer that was merely away during the election. A
-   * snapshot is the driver's affair until it is sent; then the message, or its answer, may be lost.
+   * snapshot is handled by the driver until it is sent; then the message, or its answer, may be lost.
    */
   onUnreachable(): void {
     if (this.#state === 'probing') this.#clearInflight();
@@ -309,7 +309,7 @@ export class Progress {
 
   /**
    * One short report may be an old message that was overtaken by an acknowledgement; nothing but
-   * short ones for longer than an election timeout is a disk that forgot (H23).
+   * short ones for longer than an election timeout means that the peer's disk has lost data (H23).
    */
   #isLogLost(report: LogReport, nowTicks: number): boolean {
     const short = this.#shortReports;

@@ -103,7 +103,7 @@ function secondLowestOf4<N extends number>(a: N, b: N, c: N, d: N): N {
   return lower(higherOfLows, lowerOfHighs);
 }
 
-/** Of two pairs, neither the lowest low nor the highest high can be the middle: three are left. */
+/** In two sorted pairs, neither the lowest low nor the highest high can be the median, which leaves three. */
 function middleOf5<N extends number>(a: N, b: N, c: N, d: N, e: N): N {
   const higherOfLows = higher(lower(a, b), lower(c, d));
   const lowerOfHighs = lower(higher(a, b), higher(c, d));

@@ -2,7 +2,7 @@
  * One replica's part in consensus: inputs in, effects out. No clock, no socket, no disk, no promise:
  * the same start, the same draws and the same inputs give the same effects.
  *
- * Here: dispatch by input, by the term of a message and by role. The moves are in follower.ts,
+ * Here: dispatch by input, by the term of a message and by role. The transitions are in follower.ts,
  * candidate.ts, leader.ts and vote.ts; what is assumed by all of them in core-state.ts.
  *
  * Requires of the driver:
@@ -225,7 +225,7 @@ export class RaftCore {
     }
   }
 
-  /** What became of something that was on its way to a peer. */
+  /** Handles the transport's report on a message or snapshot sent to a peer. */
   #onDelivery(
     input: Extract<Input, { kind: 'peerUnreachable' | 'snapshotSent' | 'snapshotFailed' }>,
   ): void {
@@ -238,7 +238,7 @@ export class RaftCore {
     else progress?.onSnapshotSent(input.index, nowTicks);
   }
 
-  /** Whoever cannot write must not lead: its heartbeats alone would keep others away (H11). */
+  /** A node that cannot write must not lead: its heartbeats would prevent an election (H11). */
   #onDiskHealth(isStalled: boolean): void {
     const state = this.#state;
     state.isDiskStalled = isStalled;
@@ -266,7 +266,7 @@ export class RaftCore {
   #onReceive(from: NodeId, message: Message): void {
     const state = this.#state;
     const { membership } = state.membership;
-    // The last words of whoever was removed are expected.
+    // Late messages from a removed node are expected.
     const isKnown = isMember(membership, from) || membership.removed.includes(from);
     if (!isKnown) this.#onStranger(from, message);
     switch (message.kind) {
@@ -336,7 +336,7 @@ export class RaftCore {
 
   /** One alarm per stranger. It is answered: it may be ahead of us in the memberships (Raft 6). */
   #onStranger(from: NodeId, message: Message): void {
-    assert(from !== this.#state.self, 'nobody writes letters to himself', () => message);
+    assert(from !== this.#state.self, 'the sender is another node', () => message);
     if (this.#strangers.has(from) || this.#strangers.size >= STRANGERS_REMEMBERED_MAX) return;
     this.#strangers.add(from);
     const details = { from, message: message.kind };

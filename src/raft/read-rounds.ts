@@ -5,7 +5,7 @@
  * A question is a round: a number in our heartbeats, never used twice in a term, and a term belongs to
  * one leadership. So an answer can never be taken for the answer to a later question, which has
  * returned stale data elsewhere (etcd #20418, H24). One round is under way at a time; reads that
- * arrive meanwhile share the next one. No clock is asked, so no pause can make a lease of it (H25).
+ * arrive meanwhile share the next one. No clock is asked, so a process pause cannot cause a stale read (H25).
  *
  * Not here: counting the answers (leader.ts).
  */

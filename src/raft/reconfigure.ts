@@ -3,7 +3,7 @@
  *
  *     old -- change is appended --> joint(old, new) -- committed --> new -- committed --> done
  *
- * Both phases are in force from their append on. The leader makes the second step by itself, whoever
+ * Both phases are in force from their append on. The second step is automatic, and made by the node that
  * leads then. Changes that leave the voters alone need one step only.
  *
  * One change at a time, none before an entry of the own term is committed (the bug of 2015: two
@@ -41,7 +41,7 @@ export function onChangeMembership(state: CoreState, input: ChangeInput): void {
   }
   const blockers = situationProblems(state, role, input);
   const { membership: current } = state.membership;
-  // Of a change that is under way only its end is known to come.
+  // During a change, judge the steps against the membership that it will end in.
   const settled = isJoint(current) ? leaveJoint(current) : current;
   const applied = applySteps(settled, input.steps);
   if (applied.kind === 'invalid') {
@@ -67,7 +67,7 @@ export function settleMembership(state: CoreState, leader: LeaderState): void {
     return;
   }
   if (isVoter(membership, state.self)) return;
-  // Removed, and everybody's majority knows: say so to the rest, and go.
+  // Our removal is committed: send the commit index to the others, then step down.
   sendHeartbeats(state, leader);
   passOn(state, leader);
   becomeFollower(state, state.term, null);

@@ -25,7 +25,7 @@ export function sendHeartbeats(state: CoreState, leader: LeaderState): void {
 /** Sends all that the peer's window takes. */
 export function sendAppends(state: CoreState, to: NodeId, progress: Progress): void {
   for (;;) {
-    // Ends: each message fills the window, and nothing is sent once the peer has everything.
+    // The loop ends: each message fills the window, and nothing is sent once the peer has everything.
     if (!sendOneAppend(state, to, progress)) return;
   }
 }

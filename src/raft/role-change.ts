@@ -1,4 +1,4 @@
-/** The way down: how any role becomes a follower. The ways up are in candidate.ts and leader.ts. */
+/** How any role becomes a follower. The other transitions are in candidate.ts and leader.ts. */
 import { assert } from '../base/assert.ts';
 import type { NodeId, Term } from '../base/units.ts';
 import type { CoreState } from './core-state.ts';
@@ -34,7 +34,7 @@ export function followLeader(state: CoreState, leader: NodeId): void {
   state.leaderHeardAtTicks = state.nowTicks;
 }
 
-/** What only the leader of this term could have answered. */
+/** Ends the reads and the transfer that only this leadership could have answered. */
 function resign(state: CoreState, leader: LeaderState): void {
   for (const tag of leader.reads.drain()) refuseRead(state, tag, 'notLeader');
   const { handover } = leader;

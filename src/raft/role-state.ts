@@ -15,7 +15,7 @@ export interface PreCandidateState {
   readonly votes: Map<NodeId, boolean>;
   /** The longest log among those who answered, ours included. */
   longest: EntryId;
-  /** Somebody, perhaps we, lost bytes of unknown fate in the last power cut. */
+  /** Some node, perhaps this one, had a torn tail after the last power cut. */
   hasSeenTornTail: boolean;
 }
 
@@ -41,7 +41,7 @@ export interface LeaderState {
 /** Leadership on its way to another node: proposals are refused until it is there or given up. */
 export interface Handover {
   readonly to: NodeId;
-  /** null: our own idea, nobody waits for the outcome. */
+  /** null: the leader began it itself, and no caller waits for the outcome. */
   readonly tag: number | null;
   readonly startedAtTicks: number;
   /** The target has everything and was told to campaign. */

@@ -1,5 +1,5 @@
 /**
- * The decisions on which safety hangs, each as one small function, so that the simulator can replace
+ * The decisions on which safety depends, each as one small function, so that the simulator can replace
  * one by a classic bug and prove that it finds it. Production never passes anything but
  * `standardRules`; there is no flag and no environment variable.
  */

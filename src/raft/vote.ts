@@ -1,5 +1,5 @@
 /**
- * Answering those who want to lead, in whatever role we are (Raft 5.2, 5.4.1; thesis 4.2.3, 9.6).
+ * Answers pre-vote and vote requests, in any role (Raft 5.2, 5.4.1; thesis 4.2.3, 9.6).
  *
  * A pre-vote changes nothing here and may be answered at once. A vote is a promise to a whole term:
  * the reply waits until the vote is on disk.
@@ -35,7 +35,7 @@ export function onVoteRequest(state: CoreState, from: NodeId, request: VoteReque
   // The promise could not be written, and a candidate should not wait for it (H11).
   if (state.isDiskStalled) return;
   const isUpToDate = state.isUpToDate(request.last);
-  // The term first, the log second: a stuck pair is the price of the other order (dledger #325).
+  // Adopt the term before comparing logs. In the other order two nodes can block each other for ever (dledger #325).
   const isAdopted = isUpToDate || state.rules.adoptsTermOfStaleCandidate();
   if (request.term > state.term && isAdopted) becomeFollower(state, request.term, null);
 
@@ -50,7 +50,7 @@ export function onVoteRequest(state: CoreState, from: NodeId, request: VoteReque
   else state.outbox.promise({ to: from, message: reply, durableThrough: LogIndex(0) });
 }
 
-/** The leader itself may ask: it has restarted, and waiting for it would be waiting for nobody. */
+/** The known leader itself may ask: it has restarted, so it no longer leads. */
 function mayDisturb(state: CoreState, candidate: NodeId): boolean {
   return !state.hasHeardLeader || state.leader === candidate;
 }

@@ -1,10 +1,10 @@
 /**
  * A running digest of everything that was applied and what came of it: two replicas that agree at an
  * index have applied the same records with the same results, and have written the same rows of metadata
- * (H19). It finds programs that went different ways, not forgers: 64 bits, mixed fast, because it runs for
+ * (H19). It detects divergence, not forgery: 64 bits, mixed fast, because it runs for
  * every record.
  *
- * Rows of messages are not among them: what they say is the record itself and its result. Nor are rows that
+ * Rows of messages are left out: they only repeat the record and its result. So are rows that
  * are written when a replica happens to commit, or removed when nobody sees them any more.
  */
 import { crc32, crc32OfBinary } from '../../base/crc32.ts';
@@ -54,7 +54,7 @@ export class ApplyDigest implements DigestWords {
     this.u32(payloadCrc);
   }
 
-  /** Of a row that a record has changed. */
+  /** Adds a row that a record has changed. */
   addChange(key: KvKey, value: Uint8Array | null): void {
     if (!this.#comparedTables.has(key.charCodeAt(0))) return;
     this.u32(crc32OfBinary(key));
@@ -66,7 +66,7 @@ export class ApplyDigest implements DigestWords {
     this.u32(value >>> 0);
   }
 
-  /** Each word changes both halves, and each half the other: order counts. */
+  /** Each word changes both halves, and each half changes the other, so the order of words matters. */
   u32(word: number): void {
     let high = Math.imul(this.#high ^ word, 0x85ebca6b);
     let low = Math.imul((this.#low + word) | 0, 0xc2b2ae35) ^ 0x9e3779b9;

@@ -8,7 +8,7 @@ import type { TableSet } from './tables/define-table.ts';
 
 export interface ApplyRules {
   readonly commandOf: (written: Command) => Command;
-  /** Of a program with fewer feature levels, or with commands of a later one. */
+  /** Simulates a program with fewer feature levels, or with commands of a later level. */
   readonly commands?: CommandSet<Command, CommandResult>;
   readonly tables?: TableSet;
 }

@@ -1,5 +1,5 @@
 /**
- * Two databases row by row. In pages, with a turn of the event loop between them, because there are millions
+ * Compares two databases row by row. It works in pages, with a turn of the event loop between them, because there are millions
  * of rows and a broker serves meanwhile.
  */
 
@@ -9,21 +9,21 @@ import { COMPARED_ROWS_PER_TURN, DIFFERENCES_TOLD_MAX } from './limits.ts';
 import type { IsLive } from './live-filter.ts';
 
 export interface RowComparison {
-  /** Of both together, equal ones once. */
+  /** Rows in both databases, counting equal ones once. */
   readonly rowCount: number;
   readonly differenceCount: number;
-  /** The first ones, in words. */
+  /** The first differences, as text. */
   readonly differences: readonly string[];
 }
 
 export interface CompareOptions {
-  /** What is, and what should be. */
+  /** The database under test; `expected` is the reference. */
   readonly found: Pick<KvView, 'range'>;
   readonly expected: Pick<KvView, 'range'>;
-  /** Rows that nobody sees are compared with nothing, on either side. */
+  /** Dead rows are skipped on both sides. */
   readonly isLive?: IsLive;
   readonly onProgress: (rowCount: number) => void;
-  /** Lets the event loop turn. @throws when the comparison is to end */
+  /** Lets the event loop turn. @throws to cancel the comparison */
   readonly breathe: () => Promise<void>;
 }
 

@@ -33,23 +33,23 @@ export class DerivedDirectory {
     return Math.max(1, ...numbersIn(names).filter((number) => !staged.has(number)));
   }
 
-  /** A number that nothing here has had. */
+  /** A number that no database here has used. */
   async next(): Promise<number> {
     const names = await this.#disk.list(this.#parent);
     return Math.max(1, ...numbersIn(names), ...stagedIn(names)) + 1;
   }
 
-  /** Before anything of the database is made. */
+  /** Call it before any file of the database is created. */
   async markStaged(number: number): Promise<void> {
     await this.#disk.writeFile(this.#markOf(number), new Uint8Array(0));
   }
 
-  /** From now on it is the current one. Repeating it is harmless. */
+  /** Makes it the current database. Idempotent. */
   async activate(number: number): Promise<void> {
     await this.#disk.remove(this.#markOf(number));
   }
 
-  /** What is in it is not what it should be: the next start makes another one. Durable when it resolves. */
+  /** Marks its content as wrong, so that the next start rebuilds it. Durable when it resolves. */
   async condemn(number: number, why: string): Promise<void> {
     await this.#disk.writeFile(this.#condemnationOf(number), Buffer.from(why));
   }
@@ -59,7 +59,7 @@ export class DerivedDirectory {
     return `${this.pathOf(number)}.damaged`;
   }
 
-  /** null: it is not. */
+  /** null: the database is not condemned. */
   whyCondemned(number: number): Promise<string | null> {
     return this.#textOf(this.#condemnationOf(number));
   }
@@ -70,7 +70,7 @@ export class DerivedDirectory {
   }
 
   /**
-   * Frees what staging left that came to nothing. The mark stays: an empty directory without it would be
+   * Deletes the files of abandoned staged databases. The mark stays: an empty directory without it would be
    * the current database.
    */
   async discardStaged(): Promise<void> {

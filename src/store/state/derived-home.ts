@@ -1,5 +1,5 @@
 /**
- * Where the derived state of a replica lives, for whoever makes it anew from a snapshot and entries while
+ * Where the derived state of a replica lives, so that it can be rebuilt from a snapshot and entries while
  * the present one is still open.
  */
 
@@ -13,18 +13,18 @@ import type { SwitchableState } from './switchable-state.ts';
 
 export interface StagedState {
   /**
-   * From then on it is the present one, here and for the next start; here before this resolves. The one
-   * before is closed, so nobody has a snapshot of it.
+   * Makes the staged state current, in this process and for the next start. The one
+   * before is closed, so no snapshot of it may be open.
    */
   activate(state: SwitchableState): Promise<void>;
-  /** It came to nothing. */
+  /** Deletes the staged database. */
   discard(): Promise<void>;
 }
 
 export interface DerivedHome {
   /**
-   * Whole and durable when it resolves, and nobody's yet.
-   * @throws CorruptionError when the source is not what it says; nothing of it is left then
+   * The staged state is complete and durable when this resolves, but not yet current.
+   * @throws CorruptionError when the source is damaged; the staged files are then removed
    */
   stage(source: InstallSource): Promise<StagedState>;
 }
@@ -53,7 +53,7 @@ function stagingInDirectory(
   };
 }
 
-/** A store has no room for two: a crash between leaves it empty, which a start takes for lost. */
+/** An injected store holds one database only. A crash during the switch leaves it empty, and the next start rebuilds it. */
 function stagingInStore(
   options: Extract<OpenDerivedStateOptions, { kv: unknown }>,
 ): DerivedHome['stage'] {

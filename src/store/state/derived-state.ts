@@ -27,7 +27,7 @@ export type { HandleOutcome };
 export interface DerivedState extends StateReader {
   readonly appliedIndex: LogIndex;
   readonly appliedTerm: Term;
-  /** Of all entries applied and their results: equal on two replicas at the same index (H19). */
+  /** Digest of all applied entries and their results: equal on two replicas at the same index (H19). */
   digest(): string;
 
   /** Requires `entry.index === appliedIndex + 1`. Throws InvariantError if the log is impossible. */
@@ -40,17 +40,17 @@ export interface DerivedState extends StateReader {
    */
   flush(): void;
   /**
-   * Resolves when no commit runs, in success or not. Whoever replays many entries awaits it between
+   * Resolves when no commit runs, in success or not. A caller that replays many entries awaits it between
    * batches: applied entries that the database has not taken yet are kept in memory.
    */
   flushed(): Promise<void>;
   /**
-   * What everything applied so far comes to, to be brought to others while applying goes on. Whoever
-   * takes it closes it, before this state is closed.
+   * A snapshot of everything applied so far, which can be exported while applying goes on. The caller
+   * closes it before this state is closed.
    * @throws FatalError when the database cannot be written
    */
   takeSnapshot(): Promise<StateSnapshot>;
-  /** The same as rows, all of them: to be compared. */
+  /** Like `takeSnapshot`, but with all rows, for comparison. */
   takeView(): Promise<KvView>;
   /** Commits what is applied, then releases the database. Idempotent. */
   close(): Promise<void>;

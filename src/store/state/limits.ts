@@ -16,8 +16,8 @@ export const DEDUP_WINDOW_MS = 10 * 60 * 1000;
 /** LOG. Rows of deleted topics removed with each applied entry: bounds the work of one apply. */
 export const PURGE_ROWS_PER_ENTRY = 256;
 /**
- * LOG. Dead messages whose rows go with each applied entry: some, and twice as many as it brings new
- * ones, so that what is dead never grows faster than it goes.
+ * LOG. Dead messages whose rows each applied entry removes: this many, plus two for each new
+ * message, so that removal keeps up.
  */
 export const TRIMMED_MESSAGES_PER_ENTRY = 64;
 export const TRIMMED_MESSAGES_PER_MESSAGE = 2;
@@ -43,8 +43,8 @@ export const CHECKPOINTS_KEPT_MAX = 16;
 export const HOT_TAILS_MAX = 4096;
 /** Full consume queue chunks kept after reading: consumers walk through them unit by unit. */
 export const CHUNK_CACHE_MAX = 1024;
-/** Journal chunks in memory, beside the last: for its readers, each of which walks upwards. */
-export const JOURNAL_CACHE_MAX = 16;
+/** Catalog chunks in memory, beside the last: for its readers, each of which walks upwards. */
+export const CATALOG_CACHE_MAX = 16;
 /** Progress of (group, topic, queue) kept in memory: every poll reads it. */
 export const PROGRESS_CACHE_MAX = 16_384;
 /** Pairs of group and topic whose set of pulled queues is kept in memory. */
@@ -70,7 +70,7 @@ export const ROW_BLOCK_SIZE_BYTES = 64 * KIB;
 export const SNAPSHOT_CHUNK_SIZE_BYTES = MIB;
 /** Rows of a snapshot that are read in one turn of the event loop: about a millisecond. */
 export const SNAPSHOT_ROWS_PER_TURN = 512;
-/** A row of a snapshot that claims more is no row: journal chunks are the largest, about 1.6 MiB. */
+/** A row of a snapshot that claims more is no row: catalog chunks are the largest, about 1.6 MiB. */
 export const SNAPSHOT_ROW_SIZE_BYTES_MAX = 16 * MIB;
 /** What the log side may add to a snapshot: a membership is below 128 KiB. */
 export const SNAPSHOT_ATTACHMENT_SIZE_BYTES_MAX = 256 * KIB;
@@ -78,7 +78,7 @@ export const SNAPSHOT_ATTACHMENT_SIZE_BYTES_MAX = 256 * KIB;
 export const INSTALL_COMMIT_ROWS = 4096;
 /** Rows of two databases that are compared in one turn of the event loop. */
 export const COMPARED_ROWS_PER_TURN = 256;
-/** Differences that are told one by one: more is a database to make anew, not to look at. */
+/** Differences that are listed one by one. A database with more should be rebuilt. */
 export const DIFFERENCES_TOLD_MAX = 10;
-/** Of the log, applied in one turn of the event loop when state is derived again: some milliseconds. */
+/** Log bytes applied in one turn of the event loop when state is derived again: some milliseconds. */
 export const REDERIVE_READ_SIZE_BYTES = 256 * KIB;

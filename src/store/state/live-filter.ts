@@ -1,5 +1,5 @@
 /**
- * Which rows of a database somebody can see. Rows of dead topics, and of messages that the log has lost, go
+ * Tells live rows from dead ones. Rows of deleted topics and of expired messages are removed
  * in the background, at each replica's own pace: two sound replicas differ in them.
  */
 
@@ -11,7 +11,7 @@ import { decodeMeta } from './meta-row.ts';
 import { liveRows, tableRows } from './snapshot/live-rows.ts';
 import { hashRuns } from './tables/messages/hash-runs.ts';
 import { outcomeOffset } from './tables/messages/key-index.ts';
-import { decodeJournalMeta, JOURNAL_UNITS_PER_CHUNK } from './tables/messages/message-catalog.ts';
+import { CATALOG_UNITS_PER_CHUNK, decodeCatalogMeta } from './tables/messages/message-catalog.ts';
 import { UNITS_PER_CHUNK } from './tables/messages/queue-unit.ts';
 import { decodeTopic } from './tables/topics/topic-table.ts';
 
@@ -20,13 +20,13 @@ export type IsLive = (row: KvRow) => boolean;
 const PLACE_SIZE_BYTES = 8;
 const TOPIC_NUMBER_AT = 1;
 const TOPIC_NUMBER_SIZE_BYTES = 4;
-/** Of a queue in the keys of its range and of its chunks: topic and queue. */
+/** Size of the topic number and queue id in the keys of a queue's range and chunks. */
 const QUEUE_NAME_SIZE_BYTES = 8;
 const QUEUE_CHUNK_NUMBER_AT = TABLE.queueChunk.length + QUEUE_NAME_SIZE_BYTES + 4;
-const JOURNAL_CHUNK_NUMBER_AT = TABLE.journalChunk.length + 4;
+const CATALOG_CHUNK_NUMBER_AT = TABLE.catalogChunk.length + 4;
 
 /**
- * What is dead is said by a view that is known to be right, for it and for another one of the same moment:
+ * The view must be a trusted one, and its filter also serves the view that is compared with it:
  * a row that rotted must not declare others dead. Rows of topics that never were are not dead, they are wrong.
  */
 export function liveFilterOf(view: KvView): IsLive {
@@ -39,7 +39,7 @@ export function liveFilterOf(view: KvView): IsLive {
   const remembered = new Set<KvKey>();
   for (const { key } of liveRows(view)) if (key.charAt(0) === TABLE.uniqueKey) remembered.add(key);
   const firstChunks = firstChunksOf(view);
-  const firstJournalChunk = firstJournalChunkOf(view);
+  const firstCatalogChunk = firstCatalogChunkOf(view);
   return ({ key, value }) => {
     const isNumberLive = (at: number): boolean => {
       const number = readU32Key(key, at);
@@ -54,7 +54,7 @@ export function liveFilterOf(view: KvView): IsLive {
         return false;
       case TABLE.key: {
         const offset = readInvertedU64Key(key, key.length - PLACE_SIZE_BYTES);
-        // A place that cannot be is nobody's garbage.
+        // An impossible offset is damage, so the row counts as live and is compared.
         return (offset < 0 || offset >= logStartOffset) && isOfTopic();
       }
       case TABLE.uniqueKey:
@@ -63,8 +63,8 @@ export function liveFilterOf(view: KvView): IsLive {
         const first = firstChunks.get(key.slice(1, 1 + QUEUE_NAME_SIZE_BYTES)) ?? Infinity;
         return readU32Key(key, QUEUE_CHUNK_NUMBER_AT) >= first && isOfTopic();
       }
-      case TABLE.journalChunk:
-        return readU32Key(key, JOURNAL_CHUNK_NUMBER_AT) >= firstJournalChunk;
+      case TABLE.catalogChunk:
+        return readU32Key(key, CATALOG_CHUNK_NUMBER_AT) >= firstCatalogChunk;
       default: {
         const topicAt = TABLES.of(key)?.topicAt ?? null;
         if (topicAt === 'last') return isNumberLive(key.length - TOPIC_NUMBER_SIZE_BYTES);
@@ -82,10 +82,10 @@ function firstChunksOf(view: KvView): ReadonlyMap<KvKey, number> {
   return firsts;
 }
 
-function firstJournalChunkOf(view: KvView): number {
-  const catalog = view.get(TABLE.journalMeta);
+function firstCatalogChunkOf(view: KvView): number {
+  const catalog = view.get(TABLE.catalogMeta);
   const window = view.get(TABLE.windowMeta);
-  const first = catalog === null ? 0 : decodeJournalMeta(catalog).first;
+  const first = catalog === null ? 0 : decodeCatalogMeta(catalog).first;
   const head = window === null ? 0 : new RowReader(window).u64();
-  return Math.floor(Math.min(first, head) / JOURNAL_UNITS_PER_CHUNK);
+  return Math.floor(Math.min(first, head) / CATALOG_UNITS_PER_CHUNK);
 }

@@ -1,4 +1,4 @@
-/** Where the log begins for everybody who asks: the group's decision, applied. */
+/** The start of the log that the broker group has agreed on. */
 import type { LogIndex, PhysicalOffset } from '../../base/units.ts';
 
 export interface LogStart {

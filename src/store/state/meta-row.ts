@@ -13,7 +13,7 @@ export interface Meta {
   readonly appliedTerm: Term;
   /** Number of the next topic to be created (topic-table.ts). */
   readonly nextTopicNumber: number;
-  /** Of all entries up to the applied index (apply-digest.ts). */
+  /** Digest of all entries up to the applied index (apply-digest.ts). */
   readonly digest: { readonly high: number; readonly low: number };
   readonly logStart: LogStart;
 }
@@ -21,7 +21,7 @@ export interface Meta {
 const SIZE_BYTES = 4 + 8 + 8 + 4 + 4 + 4 + 8 + 8;
 const VERSION_SIZE_BYTES = 4;
 
-/** Of an empty database. */
+/** The meta row of an empty database. */
 export const FRESH_META: Meta = {
   version: DERIVED_FORMAT_VERSION,
   appliedIndex: LogIndex(0),

@@ -3,7 +3,7 @@
  * the log, which it never overrules.
  *
  * The database lives in `derived/<number>/`, the highest number being the current one. One that cannot be
- * used is left where it is, for whoever wants to know why, and the next number begins empty. Whether the log
+ * used is left where it is, for diagnosis, and the next number begins empty. Whether the log
  * still has the next entry that it needs is not asked here: see derived-home.ts.
  */
 import { assert } from '../../base/assert.ts';
@@ -27,7 +27,7 @@ import { StateMachine } from './state-machine.ts';
 import { DEDUP_WINDOW_BOUNDS, type DedupWindowBounds } from './tables/messages/dedup-window.ts';
 
 export type SetAsideReason =
-  /** LMDB or our own rows do not make sense. */
+  /** LMDB's pages or our own rows cannot be decoded. */
   | 'unreadable'
   /** Written by another version of this program. */
   | 'otherFormat'
@@ -152,7 +152,7 @@ type Opened =
       readonly details: string;
       readonly store: KvStore | null;
     }
-  /** Not to be touched: a newer program goes on with it. */
+  /** Left unchanged, so that a newer program can continue with it. */
   | { readonly kind: 'newer'; readonly error: NewerRecord; readonly store: KvStore };
 
 function tryOpen(options: CommonOptions, openStore: () => KvStore): Opened {
@@ -178,13 +178,13 @@ function tryOpen(options: CommonOptions, openStore: () => KvStore): Opened {
     return { kind: 'newer', error, store };
   } catch (error) {
     // LMDB reports damage as a plain Error; rows that make no sense are RangeError or InvariantError.
-    // Whatever it is, the answer is the same: the rows can be made again, so they are not argued with.
+    // In every case the database is rebuilt from the log.
     if (!(error instanceof Error)) throw error;
     return { kind: 'unusable', why: 'unreadable', details: error.message, store };
   }
 }
 
-/** An empty store is fresh; one with rows but without the meta row is of nobody's format. */
+/** An empty store is fresh; one with rows but without the meta row has an unknown format. */
 function metaOf(store: KvStore): Meta | { readonly foreignVersion: number } {
   const value = store.get(TABLE.meta);
   if (value !== null) return decodeMeta(value);

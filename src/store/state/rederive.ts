@@ -19,7 +19,7 @@ import { openDerivedState } from './open-derived-state.ts';
 import { type InstallSource, installSnapshot } from './snapshot/install-snapshot.ts';
 import { tableRows } from './snapshot/live-rows.ts';
 import { hashRuns, liveEntriesSum } from './tables/messages/hash-runs.ts';
-import { decodeJournalMeta } from './tables/messages/message-catalog.ts';
+import { decodeCatalogMeta } from './tables/messages/message-catalog.ts';
 import type { CommittedEntry } from './tables/values.ts';
 
 /** A log that does not begin at its first entry is derived from such a snapshot on. */
@@ -36,7 +36,7 @@ export interface RederiveOptions {
   /** Empty; the caller closes and removes it. */
   readonly scratch: KvStore;
   readonly onProgress: (progress: RederiveProgress) => void;
-  /** Lets time pass after so much of the log, or of nothing. @throws when it is to end */
+  /** Paces the work by the log bytes just read, which may be 0. @throws to cancel */
   readonly breathe: (sizeBytes: number) => Promise<void>;
 }
 
@@ -102,8 +102,8 @@ async function hashIndexSum(
   expected: KvView,
   breathe: RederiveOptions['breathe'],
 ): Promise<number> {
-  const catalog = expected.get(TABLE.journalMeta);
-  const first = catalog === null ? 0 : decodeJournalMeta(catalog).first;
+  const catalog = expected.get(TABLE.catalogMeta);
+  const first = catalog === null ? 0 : decodeCatalogMeta(catalog).first;
   let [sum, rowCount] = [0, 0];
   for (const row of tableRows(view, hashRuns.letter)) {
     sum = (sum + liveEntriesSum(row, first)) | 0;

@@ -1,6 +1,6 @@
 /**
  * A database for something that is thrown away afterwards: `derived/scratch`, a name that no start takes for
- * one of a replica. What a process left that died is freed by the next use.
+ * one of a replica. The next use removes what a crashed process left.
  */
 import type { Disk } from '../../io/disk.ts';
 import type { KvStore } from './kv/kv-store.ts';

@@ -14,13 +14,13 @@ export interface StagedDatabase {
   readonly header: SnapshotHeader;
   /** The next start opens it. Durable when it resolves; repeating it is harmless. */
   activate(): Promise<void>;
-  /** It came to nothing. */
+  /** Deletes the staged database. */
   discard(): Promise<void>;
 }
 
 /**
  * Whole and durable when it resolves.
- * @throws CorruptionError when the source is not what it says; nothing of it is left then
+ * @throws CorruptionError when the source is damaged; the staged files are then removed
  */
 export async function stageDatabase(
   disk: Disk,
@@ -43,7 +43,7 @@ export async function stageDatabase(
     await store.close();
     if (header === null) await directory.discard(number);
   }
-  // Whether LMDB has made the names of its files durable is its own affair.
+  // LMDB does not promise to sync its directory.
   await disk.syncDirectory(path);
   return {
     number,

@@ -5,7 +5,7 @@
  * Invariants:
  * - Entries are applied in order, each exactly once; a commit never splits one.
  * - The rows at an index are the same bytes on every replica, whenever it flushed or restarted; but for
- *   dead rows, which nobody sees and which go with time, also on one that began with a snapshot.
+ *   dead rows, which are invisible and purged in the background. This includes a replica that began with a snapshot.
  */
 import { assert } from '../../base/assert.ts';
 import { viewOf } from '../../base/bytes.ts';
@@ -38,7 +38,7 @@ import type { CommittedEntry } from './tables/values.ts';
 
 export interface StateMachineOptions {
   readonly store: KvStore;
-  /** What the store was found at. */
+  /** The meta row that the store had when it was opened. */
   readonly meta: Meta;
   readonly windowBounds: DedupWindowBounds;
   /** Runs once, when a commit fails; the next `flush` throws. */
@@ -259,7 +259,7 @@ export class StateMachine extends StateReader implements DerivedState {
     this.#overlay.thaw();
     this.#flushedIndex = index;
     this.#commit = null;
-    // Who came while it ran is content with it, if nothing was applied meanwhile.
+    // This commit also serves later waiters, if nothing was applied meanwhile.
     if (this.unflushedEntries === 0) viewWaiters.push(...this.#takeViewWaiters());
     // Before the next commit begins: the view is of this index.
     for (const { resolve } of viewWaiters) resolve(this.#store.view());

@@ -1,5 +1,5 @@
 /**
- * Derived state that can be replaced as a whole: whoever holds this sees the new one from then on. A
+ * Derived state that can be replaced as a whole: every holder sees the new one from then on. A
  * replica that installs a snapshot goes on with another database.
  */
 import type { LogIndex, Term } from '../../base/units.ts';

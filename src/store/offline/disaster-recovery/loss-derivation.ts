@@ -23,7 +23,7 @@ import type { KvStore } from '../../state/kv/kv-store.ts';
 import { openDerivedState } from '../../state/open-derived-state.ts';
 import { SnapshotInstaller } from '../../state/snapshot/install-snapshot.ts';
 import { readSnapshot } from '../../state/snapshot/read-snapshot.ts';
-import { decodeJournalMeta } from '../../state/tables/messages/message-catalog.ts';
+import { decodeCatalogMeta } from '../../state/tables/messages/message-catalog.ts';
 import type { LostMessages, LostOffsets } from '../../state/tables/messages/message-indexer.ts';
 import { decodeTopic } from '../../state/tables/topics/topic-table.ts';
 import type { ReadDisk } from '../inspect/read-disk.ts';
@@ -187,7 +187,7 @@ async function lostMessagesOf({
   const { snapshot, union, lost } = plan;
   if (lost.length === 0) return null;
   const { appliedIndex, logStart } = snapshot.info;
-  const counted = await journalIn(disk, plan);
+  const counted = await catalogIn(disk, plan);
   let readCount = 0;
   let newestMs = counted.floorStoreTimestampMs;
   await union.read(
@@ -210,14 +210,14 @@ async function lostMessagesOf({
   };
 }
 
-async function journalIn(
+async function catalogIn(
   disk: ReadDisk,
   { snapshot }: LossPlan,
-): Promise<ReturnType<typeof decodeJournalMeta>> {
+): Promise<ReturnType<typeof decodeCatalogMeta>> {
   for await (const part of readSnapshot(chunksOf(disk, snapshot))) {
     const row =
-      part.kind === 'rows' ? part.rows.find(({ key }) => key === TABLE.journalMeta) : null;
-    if (row !== null && row !== undefined) return decodeJournalMeta(row.value);
+      part.kind === 'rows' ? part.rows.find(({ key }) => key === TABLE.catalogMeta) : null;
+    if (row !== null && row !== undefined) return decodeCatalogMeta(row.value);
   }
   return { next: 0, newestStoreTimestampMs: 0, first: 0, floorStoreTimestampMs: 0 };
 }

@@ -18,7 +18,7 @@ import type { AnyCommand, CommandDeclaration } from './define-command.ts';
 const SIZED = 2;
 
 export class CommandSet<C extends AnyCommand, R extends AnyCommand> {
-  /** What this program supports: a record that takes more is not read. */
+  /** The highest feature level of this program. A record of a higher level is not read. */
   readonly levelMax: number;
   readonly all: readonly CommandDeclaration<C, R>[];
   readonly #byKind = new Map<string, CommandDeclaration<C, R>>();
@@ -38,7 +38,7 @@ export class CommandSet<C extends AnyCommand, R extends AnyCommand> {
     }
   }
 
-  /** As a program that supports less would have it. */
+  /** The command set of a program that supports only this level. */
   upTo(levelMax: number): CommandSet<C, R> {
     const known = this.all.filter(({ format }) => format.since <= levelMax);
     return new CommandSet(known, levelMax);
@@ -65,7 +65,7 @@ export class CommandSet<C extends AnyCommand, R extends AnyCommand> {
     return record;
   }
 
-  /** Of the command record at `at`, without checking or decoding it; null: this set does not have it. */
+  /** The kind of the command record at `at`, without checking or decoding it; null: this set does not have it. */
   kindAt(bytes: Uint8Array, at: number): string | null {
     const record = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
     const tag = new ByteReader(record, at + COMMAND_HEADER_SIZE_BYTES, record.length).varint();

@@ -15,9 +15,9 @@ export interface CommandPlace {
   readonly offset: PhysicalOffset;
   /** Where the next record of the entry lies. */
   readonly end: PhysicalOffset;
-  /** Of everything before the entry. */
+  /** Digest of everything before the entry. */
   readonly digestBefore: { toString(): string };
-  /** What this program supports. */
+  /** The highest feature level that this program supports. */
   readonly levelMax: number;
 }
 

@@ -27,5 +27,5 @@ export const FEATURE_LEVELS: readonly [FeatureLevel, ...FeatureLevel[]] = [
   },
 ];
 
-/** What this program supports. */
+/** The highest feature level that this program supports. */
 export const FEATURE_LEVEL_MAX = FEATURE_LEVELS.length;

@@ -1,6 +1,6 @@
 /**
  * All tables of derived state, in the order in which snapshots carry them. A new one gets a line at the end, with
- * its declaration in the folder of its feature; those of the first release have rows of their own making.
+ * its declaration in the folder of its feature; the tables of the first release encode their rows by hand.
  */
 
 import { TABLE } from '../kv/key-codec.ts';
@@ -87,7 +87,7 @@ const FIRST_TABLES: readonly TableForm[] = [
     value: 'text group, max attempts u32, fifo u8, created at u64',
   },
   {
-    letter: TABLE.journalMeta,
+    letter: TABLE.catalogMeta,
     name: 'journal',
     since: 1,
     snapshot: 'state',
@@ -171,7 +171,7 @@ const FIRST_TABLES: readonly TableForm[] = [
     value: '`01`',
   },
   {
-    letter: TABLE.journalChunk,
+    letter: TABLE.catalogChunk,
     name: 'journal chunks',
     since: 1,
     snapshot: 'part',

@@ -1,5 +1,5 @@
 /**
- * What must be true before LMDB is let near a file: the package ends the whole process, by a
+ * Checks before LMDB opens a file: the package ends the whole process, by a
  * segmentation fault, whenever opening fails (lmdb 3.5), and LMDB itself trusts every page it maps.
  *
  * So the header is looked at first, and each attempt to open leaves a mark until it has succeeded. A
@@ -54,12 +54,12 @@ export class DatabaseGuard {
     return null;
   }
 
-  /** The attempt came to an end, good or bad. */
+  /** The attempt to open has ended, with or without success. */
   async end(): Promise<void> {
     await this.#disk.remove(this.#markPath);
   }
 
-  /** The run ends in order. */
+  /** Records an orderly close. */
   async closed(): Promise<void> {
     if ((await this.#disk.sizeOf(this.#runsPath)) !== null) await this.#disk.remove(this.#runsPath);
   }

@@ -15,7 +15,7 @@ const TEXT_SIZE_BYTES_MAX = 0xffff;
 export const TABLE = {
   /** What operators have decided, and the audit trail: admin-table.ts. */
   admin: 'A',
-  /** What this replica was at the last checkpoints, and should have been. */
+  /** This replica's digests at the last checkpoints, and the leader's. */
   checkpoint: 'C',
   /** Topics deleted while the log still has messages of theirs. */
   deletedTopic: 'D',
@@ -23,10 +23,10 @@ export const TABLE = {
   repeat: 'E',
   group: 'G',
   inFlight: 'I',
-  journalChunk: 'J',
+  catalogChunk: 'J',
   key: 'K',
   meta: 'M',
-  journalMeta: 'N',
+  catalogMeta: 'N',
   progress: 'P',
   queueChunk: 'Q',
   queueRange: 'R',

@@ -27,7 +27,7 @@ export interface KvChanges extends Iterable<KvChange> {
 
 /**
  * The store of a view was closed while it was open, because another database took its place: what it
- * showed is not there any more. An expected outcome for whoever looks for long.
+ * showed is not there any more. Long readers must expect this.
  */
 export class ViewRevoked extends Error {
   override readonly name = 'ViewRevoked';

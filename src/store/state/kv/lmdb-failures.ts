@@ -89,7 +89,7 @@ export class LmdbFailures {
       return room !== undefined && room.freeBytes < FULL_FREE_SIZE_BYTES_MAX;
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      // Then it is an error of the disk indeed.
+      // Treat it as an I/O error.
       return false;
     }
   }

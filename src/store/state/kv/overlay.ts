@@ -29,7 +29,7 @@ export class Overlay {
   readonly #key = new ByteBuilder();
   /** By first byte of the key. */
   readonly #versions = new Float64Array(TABLE_COUNT_MAX);
-  /** Hears of each change while somebody listens. */
+  /** Called for each change during `listenDuring`. */
   #listener: ChangeListener | null = null;
 
   constructor(store: KvStore) {

@@ -1,9 +1,9 @@
 /**
  * Makes derived state at an index out of a snapshot and the entries that the log still has: the rows of
- * the snapshot as they are, and consume queues, keys and journal from the messages of the entries, whose
+ * the snapshot as they are, and consume queues, keys and catalog from the messages of the entries, whose
  * commands are not applied again. The rows are those of a replica that has applied everything.
  *
- * The meta row comes last: a store without it is nobody's, whatever else is in it.
+ * The meta row comes last: a store without it is never used.
  */
 import { assert } from '../../../base/assert.ts';
 import { advance, type LogIndex, type PhysicalOffset } from '../../../base/units.ts';
@@ -51,7 +51,7 @@ export async function installSnapshot(
   return installer.header;
 }
 
-/** The same, for whoever has the entries come to it: from the first one of the log to that of the snapshot. */
+/** `installSnapshot` for a caller that pushes the entries, from the start of the log to the snapshot's index. */
 export class SnapshotInstaller {
   readonly header: SnapshotHeader;
   readonly #store: KvStore;
@@ -74,7 +74,7 @@ export class SnapshotInstaller {
     this.#next = header.logStart.index;
   }
 
-  /** @param lost null: no entry is */
+  /** @param lost null: no entry is lost */
   static async begin(
     store: KvStore,
     chunks: AsyncIterable<Uint8Array>,

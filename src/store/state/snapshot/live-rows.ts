@@ -1,7 +1,7 @@
 /**
  * The rows that are state, and cannot be made again from the entries that the log still has: what a
  * snapshot carries. A function of the log alone: which rows of dead topics and messages have been
- * removed so far is of no account.
+ * removed so far does not matter.
  */
 import { assert } from '../../../base/assert.ts';
 import { TABLES } from '../features/table-forms.ts';
@@ -12,11 +12,11 @@ import { SNAPSHOT_ROWS_PER_TURN } from '../limits.ts';
 import type { TableSet } from '../tables/define-table.ts';
 import { idKey, outcomeOffset } from '../tables/messages/key-index.ts';
 import {
-  decodeJournalMeta,
-  JOURNAL_UNITS_PER_CHUNK,
-  type JournalUnit,
-  journalChunkKey,
-  journalUnitsOf,
+  CATALOG_UNITS_PER_CHUNK,
+  type CatalogUnit,
+  catalogChunkKey,
+  catalogUnitsOf,
+  decodeCatalogMeta,
   unitPlaces,
 } from '../tables/messages/message-catalog.ts';
 import { decodeTopic } from '../tables/topics/topic-table.ts';
@@ -36,8 +36,8 @@ export function* liveRows(view: KvView, tables: TableSet = TABLES): Generator<Kv
       if (topicAt === null || liveTopics.has(readU32Key(key, numberAt))) yield row;
     }
   }
-  const bounds = journalBounds(view);
-  yield* journalBeforeLogStart(view, bounds);
+  const bounds = catalogBounds(view);
+  yield* catalogBeforeLogStart(view, bounds);
   for (const unit of windowUnitsBeforeLogStart(view, bounds)) {
     if (unit.id === null || !liveTopics.has(unit.topicNumber)) continue;
     const key = idKey(unit.topicNumber, unit.id);
@@ -46,46 +46,46 @@ export function* liveRows(view: KvView, tables: TableSet = TABLES): Generator<Kv
   }
 }
 
-interface JournalBounds {
+interface CatalogBounds {
   readonly first: number;
   readonly windowHead: number;
 }
 
-function journalBounds(view: KvView): JournalBounds {
-  const meta = view.get(TABLE.journalMeta);
+function catalogBounds(view: KvView): CatalogBounds {
+  const meta = view.get(TABLE.catalogMeta);
   const windowMeta = view.get(TABLE.windowMeta);
   if (meta === null || windowMeta === null) return { first: 0, windowHead: 0 };
-  const { first } = decodeJournalMeta(meta);
+  const { first } = decodeCatalogMeta(meta);
   return { first, windowHead: new RowReader(windowMeta).u64() };
 }
 
-/** The journal of messages that the log has no more: as far as the window reaches, in whole chunks. */
-function* journalBeforeLogStart(
+/** The catalog entries of messages that have left the log: as far as the window reaches, in whole chunks. */
+function* catalogBeforeLogStart(
   view: KvView,
-  { first, windowHead }: JournalBounds,
+  { first, windowHead }: CatalogBounds,
 ): Generator<KvRow> {
-  const from = Math.floor(Math.min(first, windowHead) / JOURNAL_UNITS_PER_CHUNK);
-  for (let number = from; number * JOURNAL_UNITS_PER_CHUNK < first; number++) {
-    const key = journalChunkKey(number);
-    const chunk = journalChunk(view, number);
-    const unitCount = first - number * JOURNAL_UNITS_PER_CHUNK;
-    const end = unitPlaces(chunk)[Math.min(unitCount, JOURNAL_UNITS_PER_CHUNK)];
+  const from = Math.floor(Math.min(first, windowHead) / CATALOG_UNITS_PER_CHUNK);
+  for (let number = from; number * CATALOG_UNITS_PER_CHUNK < first; number++) {
+    const key = catalogChunkKey(number);
+    const chunk = catalogChunk(view, number);
+    const unitCount = first - number * CATALOG_UNITS_PER_CHUNK;
+    const end = unitPlaces(chunk)[Math.min(unitCount, CATALOG_UNITS_PER_CHUNK)];
     yield { key, value: chunk.subarray(0, end) };
   }
 }
 
 function* windowUnitsBeforeLogStart(
   view: KvView,
-  { first, windowHead }: JournalBounds,
-): Generator<JournalUnit> {
-  for (const { key, value } of journalBeforeLogStart(view, { first, windowHead })) {
-    const number = readU64Key(key, TABLE.journalChunk.length) * JOURNAL_UNITS_PER_CHUNK;
-    yield* journalUnitsOf(value).slice(Math.max(0, windowHead - number));
+  { first, windowHead }: CatalogBounds,
+): Generator<CatalogUnit> {
+  for (const { key, value } of catalogBeforeLogStart(view, { first, windowHead })) {
+    const number = readU64Key(key, TABLE.catalogChunk.length) * CATALOG_UNITS_PER_CHUNK;
+    yield* catalogUnitsOf(value).slice(Math.max(0, windowHead - number));
   }
 }
 
-function journalChunk(view: KvView, number: number): Uint8Array {
-  const chunk = view.get(journalChunkKey(number));
+function catalogChunk(view: KvView, number: number): Uint8Array {
+  const chunk = view.get(catalogChunkKey(number));
   assert(chunk !== null, 'the catalog reaches back as far as the window', () => ({ number }));
   return chunk;
 }

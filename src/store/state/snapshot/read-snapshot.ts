@@ -1,4 +1,4 @@
-/** Reads a snapshot chunk by chunk, checking everything that a snapshot says of itself. */
+/** Reads a snapshot chunk by chunk, verifying all its checksums. */
 import { createHash } from 'node:crypto';
 import { concatBytes } from '../../../base/bytes.ts';
 import type { KvRow } from '../kv/kv-store.ts';

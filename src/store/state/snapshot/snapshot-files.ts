@@ -46,7 +46,7 @@ export class SnapshotFiles {
   readonly #onEvent: SnapshotFilesOptions['onEvent'];
   /** By applied index, ascending. */
   #known: readonly SnapshotInfo[] = [];
-  /** How many are reading each. */
+  /** Number of readers of each snapshot. */
   readonly #held = new Map<LogIndex, number>();
 
   private constructor({ disk, replicaDirectory, onEvent }: SnapshotFilesOptions) {
@@ -110,7 +110,7 @@ export class SnapshotFiles {
     }
   }
 
-  /** It stays until the result is called, once. */
+  /** Keeps the snapshot until the returned function is called, once. */
   hold(appliedIndex: LogIndex): () => void {
     this.#held.set(appliedIndex, (this.#held.get(appliedIndex) ?? 0) + 1);
     return () => {
@@ -121,8 +121,8 @@ export class SnapshotFiles {
   }
 
   /**
-   * Begins to take a snapshot from others, or goes on where it was left: also by an earlier process, of
-   * which only what can be verified counts. Of other snapshots nothing is left unfinished.
+   * Begins or resumes receiving a snapshot. Of what an earlier process received,
+   * only verified chunks count. Partial files of other snapshots are removed.
    *
    * @returns how many of its first chunks are here
    */
@@ -164,7 +164,7 @@ export class SnapshotFiles {
     await this.#publish(part, this.#pathOf(info.appliedIndex));
   }
 
-  /** It was read and is not what it should be: kept aside, never used again. */
+  /** Sets a damaged snapshot aside; it is never used again. */
   async setAside(appliedIndex: LogIndex, problem: string): Promise<void> {
     this.#known = this.#known.filter((info) => info.appliedIndex !== appliedIndex);
     await this.#setAside(this.#pathOf(appliedIndex), problem);

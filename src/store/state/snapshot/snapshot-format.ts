@@ -48,12 +48,12 @@ const DIGEST_AT = LOG_START_OFFSET_AT + 8; // two u32
 const ATTACHMENT_SIZE_AT = DIGEST_AT + 8; // u32
 export const STREAM_HEADER_SIZE_BYTES = ATTACHMENT_SIZE_AT + 4;
 
-/** What a snapshot says of itself before its rows. */
+/** The header that precedes the rows of a snapshot. */
 export interface SnapshotHeader {
   readonly appliedIndex: LogIndex;
   readonly appliedTerm: Term;
   readonly logStart: LogStart;
-  /** Of all entries up to the applied index. */
+  /** Digest of all entries up to the applied index. */
   readonly digest: { readonly high: number; readonly low: number };
   /** What the log side adds: the same bytes on every replica, meaningless here. */
   readonly attachment: Uint8Array;

@@ -12,12 +12,12 @@ import {
 } from './snapshot-format.ts';
 
 export interface SnapshotInfo {
-  /** S: the state after this entry. There is one snapshot for each S, whoever takes it. */
+  /** S: the state after this entry. Every replica produces the same snapshot for one S. */
   readonly appliedIndex: LogIndex;
   readonly appliedTerm: Term;
   /** Entries from here to S are needed beside it. */
   readonly logStart: LogStart;
-  /** Of the stream, as its last chunk says; in hex digits. */
+  /** SHA-256 of the stream in hex digits, as the last chunk records it. */
   readonly sha256: string;
   /** The last one included. */
   readonly chunkCount: number;
@@ -55,7 +55,7 @@ export async function readSnapshotInfo(
   return { appliedIndex, appliedTerm, logStart, sha256, chunkCount };
 }
 
-/** As it is; may be damaged, or too short. */
+/** Reads a chunk without verifying it: it may be damaged or short. */
 export async function readChunkAt(
   disk: Pick<Disk, 'read'>,
   path: string,

@@ -11,7 +11,7 @@ import type { KvKey } from '../kv/kv-store.ts';
 import type { RowReader, RowWriter } from '../kv/row-codec.ts';
 
 export interface TableForm {
-  /** First byte of its keys: for ever. */
+  /** First byte of its keys. Never reused. */
   readonly letter: string;
   readonly name: string;
   readonly since: number;
@@ -36,7 +36,7 @@ export interface Column<T> {
   fromKey(key: KvKey, at: number): { readonly value: T; readonly next: number };
   write(rows: RowWriter, value: T): void;
   read(row: RowReader): T;
-  /** Beside its text, if it is one. */
+  /** Fixed size, without the bytes of a text. */
   readonly sizeBytes: number;
 }
 
@@ -56,7 +56,7 @@ export const u64Column: Column<number> = {
   write: (rows, value) => void rows.u64(value),
   read: (row) => row.u64(),
 };
-/** A u64 that was one when it was written. */
+/** A u64 that holds a physical offset. */
 export const physicalOffsetColumn = u64Column as Column<PhysicalOffset>;
 export const flagColumn: Column<boolean> = {
   name: 'bool u8',

@@ -22,7 +22,7 @@ export class RowTable<Key extends Columns, Value extends Columns>
   readonly #rows: RowWriter;
   readonly #keyColumns: readonly (readonly [string, Column<unknown>])[];
   readonly #valueColumns: readonly (readonly [string, Column<unknown>])[];
-  /** Beside texts. */
+  /** Fixed size, without the bytes of texts. */
   readonly #valueSizeBytes: number;
   readonly #textNames: readonly string[];
 
@@ -74,7 +74,7 @@ export class RowTable<Key extends Columns, Value extends Columns>
     }
   }
 
-  /** Of the first columns, as far as they are given. */
+  /** The key prefix for the leading columns that are given. */
   #keyOf(columns: Partial<RowOf<Key>>): KvKey {
     let key = this.#form.letter;
     for (const [name, column] of this.#keyColumns) {

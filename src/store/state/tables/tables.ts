@@ -1,4 +1,4 @@
-/** All tables over one overlay, as the rows are found. */
+/** Opens all tables over one overlay. */
 
 import { assert } from '../../../base/assert.ts';
 import type { Overlay } from '../kv/overlay.ts';

@@ -1,6 +1,6 @@
 /**
  * Removes the rows of deleted topics, a bounded number with each applied entry, so that deleting a large
- * topic stops nobody. The pace is counted in entries and rows, which are the same on every replica.
+ * topic blocks nothing. The pace is counted in entries and rows, which are the same on every replica.
  */
 
 import { prefixEnd, readU32Key, TABLE, u32Key } from '../kv/key-codec.ts';
@@ -15,7 +15,7 @@ const PENDING = Uint8Array.of(1);
 export class Purge {
   readonly #overlay: Overlay;
   readonly #consumerOffsets: ConsumerOffsetTable;
-  /** Of the tables in whose keys the number of a topic comes first. */
+  /** Letters of the tables whose keys begin with a topic number. */
   readonly #letters: readonly string[];
   /** Topic numbers, first deleted first among those of one run; numbers only grow. */
   readonly #pending: number[];

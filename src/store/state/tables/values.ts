@@ -15,12 +15,12 @@ export interface TopicConfig {
   readonly topic: string;
   readonly queueCount: number;
   readonly permission: number;
-  /** What it accepts, by the protocol's numbers, ascending; empty: every type, as long as nobody chose. */
+  /** Accepted message types, by the protocol's numbers, ascending. Empty: every type. */
   readonly messageTypes: readonly number[];
   readonly createdAtMs: number;
   /** Its messages are kept at least this long; 0 for no minimum. */
   readonly minRetentionMs: number;
-  /** Those that have messages of one priority only, ascending; all others have messages without one. */
+  /** Queues reserved for one priority each, ascending. The other queues hold messages without a priority. */
   readonly priorityQueues: readonly PriorityQueue[];
 }
 
@@ -36,7 +36,7 @@ export interface GroupConfig {
   readonly fifo: boolean;
   readonly createdAtMs: number;
   readonly retry: RetryDelays | null;
-  /** null: the one that has the name of the group. */
+  /** null: the default, named after the consumer group. */
   readonly deadLetterTopic: string | null;
 }
 
@@ -53,7 +53,7 @@ export interface QueueUnit {
   /** Java's String.hashCode of the tag, 0 without tag: a 64-bit value in RocketMQ, 32 bits used. */
   readonly tagsCode: number;
   readonly storeTimestampMs: number;
-  /** Of its message group (protocol/message/message-group.ts); 0 without one. */
+  /** Hash of its message group (protocol/message/message-group.ts); 0 without one. */
   readonly orderKey: number;
 }
 
@@ -67,7 +67,7 @@ export interface InFlight {
   readonly autoRenew: boolean;
   readonly attemptId: string;
   readonly firstDeliveredAtMs: number;
-  /** Boot id of the node by which it went to the client, until that is known to have it; then empty. */
+  /** Boot id of the node that relays the message to the client. Empty once the client is known to have it. */
   readonly relay: string;
   /** The next delivery does not count as another attempt. */
   readonly isSuspended: boolean;

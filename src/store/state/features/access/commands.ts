@@ -1,4 +1,4 @@
-/** Users come and go, and are allowed something or not. */
+/** Commands that change users and their rules. */
 import { field, flag, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineCommand } from '../define-command.ts';
@@ -39,7 +39,7 @@ const userSecretPutFormat = commandFormat(
   { since: 2 },
 );
 
-/** `existed`: the user. */
+/** `existed`: whether the user existed before. */
 export interface UserChangedResult {
   readonly kind: 'userChanged';
   readonly existed: boolean;
@@ -62,7 +62,7 @@ const userSecretRotateFormat = commandFormat(
     user: field(1, text),
     sealedSecret: field(2, text),
     atMs: field(3, u64),
-    /** Of the secret that it replaces. */
+    /** Until when the replaced secret stays valid. */
     validUntilMs: field(4, u64),
   },
   { since: 3 },
@@ -109,7 +109,7 @@ const accessRulePutFormat = commandFormat(
   113,
   {
     ...ruleFields,
-    /** Else they are allowed. */
+    /** false: the actions are allowed. */
     isDenied: field(5, flag),
     /** Addresses and networks, divided by commas; empty: from everywhere. */
     sources: field(6, text),

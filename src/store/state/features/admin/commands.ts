@@ -1,6 +1,6 @@
 /**
- * What operators do: a line of the audit trail together with the deed, in one record, so that nothing is done
- * that the trail does not know.
+ * An operator's action and its line of the audit trail share one record, so that no action
+ * is missing from the trail.
  */
 
 import { NewerRecord } from '../../../../protocol/wire/newer-record.ts';
@@ -22,7 +22,7 @@ const OUTCOME_CODE: Readonly<Record<AdminOutcome, number>> = {
 export interface AdminAppliedResult {
   readonly kind: 'adminApplied';
   readonly outcome: AdminOutcome;
-  /** Of its line in the audit trail; 0 when nothing was recorded. */
+  /** Sequence number of its line in the audit trail; 0 when nothing was recorded. */
   readonly sequence: number;
 }
 
@@ -31,7 +31,7 @@ export const admin = defineCommand(adminFormat, {
     'applies an action and records its audit event; if the action is impossible, does neither',
   apply: (tables, command, { index, levelMax }): AdminAppliedResult => {
     const { deed } = command;
-    // What follows in the log may be anything. Here the level is known, and with it the program that it takes.
+    // Later records may be unreadable. Stop here, where the message can name the required level.
     if (deed.kind === 'setFeatureLevel' && deed.level > levelMax) {
       throw new NewerRecord(deed.level, 'the feature level of the group');
     }

@@ -1,4 +1,4 @@
-/** What consumers receive, acknowledge and want later, and where a group goes on. */
+/** Commands that deliver, acknowledge and postpone messages, and that move consumer offsets. */
 
 import { field, queueOffset, text, u32 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
@@ -15,7 +15,7 @@ import { pulledQueues } from './pulled-queues.ts';
 
 const OUTCOME_CODE: Readonly<Record<HandleOutcome, number>> = { ok: 1, gone: 2, stale: 3 };
 
-/** Of a queue in which no message has a message group. */
+/** The ordering fields for a queue without message groups. */
 export const WITHOUT_ORDER = { passedCount: 0, waiting: [] } as const;
 
 export interface DeliveredResult {

@@ -1,5 +1,5 @@
 /**
- * How the members of a group consume a topic that leave it to the broker: they pull the queues that it assigns to them, or,
+ * The mode for consumers that let the broker assign queues. They pull the assigned queues or,
  * with a row here, receive message by message (POP).
  */
 import { field, flag, text, u64 } from '../../../../protocol/wire/record-fields.ts';

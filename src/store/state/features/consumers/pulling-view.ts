@@ -58,7 +58,7 @@ export class PullingView {
     });
   }
 
-  /** Queues that a member has for itself, by id; the time of some is over. */
+  /** Queue locks by queue id, including expired ones. */
   locks(group: string, topic: string): ReadonlyMap<number, QueueLock> {
     const topicNumber = this.#numberOf(topic);
     if (topicNumber === null) return new Map();
@@ -68,7 +68,7 @@ export class PullingView {
     );
   }
 
-  /** Where members have to go on; null: where they are. The queue may begin later by now. */
+  /** The offset of a pending reset; null if there is none. Retention may have passed it. */
   reset(queue: QueueOfGroup): QueueOffset | null {
     const { reset, isFormer } = this.#stateOf(queue);
     if (reset !== null || !isFormer) return reset;

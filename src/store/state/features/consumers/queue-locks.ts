@@ -33,7 +33,7 @@ const queueLockFormat = commandFormat(
 
 export interface QueueLockedResult {
   readonly kind: 'queueLocked';
-  /** Those that nobody else holds. */
+  /** The requested queues that no other member has locked. */
   readonly queueIds: readonly number[];
 }
 

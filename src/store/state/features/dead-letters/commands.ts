@@ -1,4 +1,4 @@
-/** What becomes of dead letters when somebody has mended why they died. */
+/** Commands that replay dead letters. */
 import {
   field,
   physicalOffset,
@@ -35,7 +35,7 @@ const redeliverFormat = commandFormat(
     queueOffset: field(9, queueOffset),
     /** Tells the message from one of a later topic of the name. */
     physicalOffset: field(10, physicalOffset),
-    /** How often members that pull have had it: they gave it back, and this is no replay of a dead letter. */
+    /** Deliveries to pulling members so far. Above 0, the message was sent back and is not a replayed dead letter. */
     attempts: field(11, u32),
   },
   { since: 2 },
@@ -59,7 +59,7 @@ export const redeliver = defineCommand(redeliverFormat, {
     }
     const { min } = tables.queues.range(topicNumber, queueId);
     const isGiven = tables.consumerOffsets.giveAgain({ group, topicNumber, queueId }, command, min);
-    // What was given back is settled by this, an operator may replay a dead letter once more.
+    // This settles a message that was sent back. A dead letter that was not redelivered may be replayed again.
     if (isGiven || command.attempts > 0) noteReplay(tables, letterOf(command));
     return { kind: 'redelivered', outcome: isGiven ? 'ok' : 'held' };
   },

@@ -43,7 +43,7 @@ const groupDeleteFormat = commandFormat(
   63,
   {
     group: field(1, text),
-    /** false: a group of the name that comes later goes on where this one was. */
+    /** false: a later consumer group of the same name continues at these offsets. */
     withOffsets: field(2, flag),
   },
   { since: 2 },

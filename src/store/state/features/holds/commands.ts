@@ -1,8 +1,8 @@
 /**
- * Messages are held, and come to an end. The message record itself follows the command that holds it, and says that
+ * Commands that hold messages and end holds. The message record itself follows the command that holds it, and says that
  * it is in no queue (SYSFLAG): a program that knows nothing of this stops at the command.
  *
- * The leader decides about one hold at a time. What comes too late all the same, because the topic is gone or the hold
+ * The leader decides about one hold at a time. A command that still comes too late, because the topic is gone or the hold
  * has ended, does nothing and says so.
  */
 import { assert } from '../../../../base/assert.ts';
@@ -25,9 +25,9 @@ const holdFormat = commandFormat(
     topic: field(1, text),
     /** HOLD_KIND. */
     holdKind: field(2, u32),
-    /** When the leader has to do something about it. */
+    /** When the leader must act on it. */
     dueMs: field(3, u64),
-    /** Of the message record that follows. */
+    /** Size of the message record that follows. */
     sizeBytes: field(4, u32),
   },
   { since: 2 },
@@ -36,7 +36,7 @@ export type HoldCommand = CommandOf<typeof holdFormat>;
 
 export interface HeldResult {
   readonly kind: 'held';
-  /** Names it from now on. */
+  /** The permanent id of the hold. */
   readonly holdId: HoldMoveCommand['holdId'];
 }
 
@@ -89,7 +89,7 @@ const holdPostponeFormat = commandFormat(
 
 export interface HoldPostponedResult {
   readonly kind: 'holdPostponed';
-  /** How often its time was put off, with this one; 0: it does not wait any more. */
+  /** How often it was postponed, including this time. 0: the hold has ended. */
   readonly rounds: number;
 }
 
@@ -143,9 +143,9 @@ const holdEndFormat = commandFormat(
   {
     topic: field(1, text),
     holds: field(2, list({ holdId: field(1, physicalOffset) })),
-    /** A word of the service, told to whoever asks again. */
+    /** Chosen by the service, and returned to a repeated request. */
     outcome: field(3, text),
-    /** So long it is known; 0: it is forgotten at once. */
+    /** Until when the outcome is kept; 0: not at all. */
     knownUntilMs: field(4, u64),
   },
   { since: 2 },

@@ -34,7 +34,7 @@ export class HoldsView {
     return number === undefined ? 0 : holds.count(number, kind);
   }
 
-  /** Of all topics. */
+  /** The count over all topics. */
   total(kind: HoldKind): number {
     return this.#tables.holds.total(kind);
   }
@@ -69,7 +69,7 @@ export class HoldsView {
     return number === undefined ? [] : holds.due(number, kind, atMs, countMax, after);
   }
 
-  /** Those that still need their message, which lies before the offset: the log must not begin there. */
+  /** Open holds whose message lies before the offset. The log start must not pass them. */
   before(offset: PhysicalOffset, countMax: number): readonly HoldOfTopic[] {
     const found: HoldOfTopic[] = [];
     for (const number of this.#tables.holds.topicNumbers()) {

@@ -1,6 +1,6 @@
 /**
  * How far queues of a RocketMQ cluster have been taken over. A row changes in the same entry as the messages that it
- * counts: whoever goes on after a crash finds each message here once.
+ * counts, so an import that resumes after a crash stores each message once.
  */
 import { field, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
@@ -34,7 +34,7 @@ const importAdvanceFormat = commandFormat(
     queueId: field(2, u32),
     source: field(3, text),
     sourceQueueId: field(4, u32),
-    /** Offsets there of the messages in front of this command. */
+    /** Source offsets of the messages that precede this command. */
     sourceFrom: field(5, u64),
     sourceNext: field(6, u64),
     count: field(7, u32),
@@ -75,7 +75,7 @@ export const importAdvance = defineCommand(importAdvanceFormat, {
   digest: (words) => words.u32(93),
 });
 
-/** Offsets there without a message that could be read. */
+/** Whether some source offsets had no readable message. */
 function isGap({
   sourceFrom,
   sourceNext,

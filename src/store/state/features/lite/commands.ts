@@ -31,15 +31,15 @@ const liteSubscribeFormat = commandFormat(
   'liteSubscribe',
   74,
   {
-    /** In which the lite topics lie. */
+    /** The parent topic of the lite topics. */
     topic: field(1, text),
     group: field(2, text),
     clientId: field(3, text),
     added: field(4, names),
     removed: field(5, names),
-    /** The consumer is no more, and neither are its subscriptions. */
+    /** Removes the consumer and its subscriptions. */
     isGone: field(6, flag),
-    /** It takes the added ones from whoever of its group had them. */
+    /** Takes the added lite topics away from other members of the consumer group. */
     isExclusive: field(7, flag, { since: 2 }),
   },
   { since: 2 },
@@ -47,9 +47,9 @@ const liteSubscribeFormat = commandFormat(
 
 export interface LiteSubscribedResult {
   readonly kind: 'liteSubscribed';
-  /** How many of them were not so before. */
+  /** How many subscriptions changed. */
   readonly changeCount: number;
-  /** What others of the group have lost to this one. */
+  /** Subscriptions that other members have lost to this one. */
   readonly taken: readonly { readonly clientId: string; readonly liteTopic: string }[];
 }
 
@@ -87,7 +87,7 @@ const liteMoveFormat = commandFormat(
     topic: field(1, text),
     group: field(2, text),
     liteTopic: field(3, text),
-    /** Its first message from here on is the next one. */
+    /** The lite topic continues with its first message at or after this offset. */
     queueOffset: field(4, queueOffset),
   },
   { since: 2 },

@@ -51,7 +51,7 @@ const topicExpiryPutFormat = commandFormat(
   78,
   {
     topic: field(1, text),
-    /** 0: none of its own. */
+    /** 0: the default applies. */
     expiryMs: field(2, u64),
   },
   { since: 2 },

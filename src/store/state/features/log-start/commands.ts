@@ -12,7 +12,7 @@ import type { Tables } from '../../tables/tables.ts';
 import { defineCommand } from '../define-command.ts';
 
 const advanceLogStartFormat = commandFormat('advanceLogStart', 8, {
-  /** Of the header of the first entry that is kept: the start of a segment's entries. */
+  /** Offset of the header of the first retained entry: the start of a segment's entries. */
   physicalOffset: field(1, physicalOffset),
   firstIndex: field(2, logIndex),
   /** For people: `age` or `size`. */
@@ -36,7 +36,7 @@ export interface LogStartAdvancedResult {
 }
 
 /**
- * What is before the new start is gone for everybody at once. A command that comes too late, because
+ * Everything before the new start becomes invisible at once. A command that comes too late, because
  * another one has moved the start further, does nothing.
  */
 export const advanceLogStart = defineCommand(advanceLogStartFormat, {

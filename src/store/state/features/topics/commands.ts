@@ -1,4 +1,4 @@
-/** Topics come, change and go. */
+/** Commands that create, change and delete topics. */
 
 import { optional } from '../../../../protocol/requests/call-fields.ts';
 import { field, flag, text } from '../../../../protocol/wire/record-fields.ts';
@@ -27,7 +27,7 @@ export const topicPut = defineCommand(topicPutFormat, {
 
 const topicDeleteFormat = commandFormat('topicDelete', 2, {
   topic: field(1, text),
-  /** Members that pull the topic are kept from using their offsets in the next one of its name. */
+  /** Stops pulling members from using their old offsets in a later topic of the same name. */
   keepsFormerQueues: field(2, optional(flag), { since: FORMER_QUEUES_LEVEL }),
 });
 

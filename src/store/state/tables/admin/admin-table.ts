@@ -2,7 +2,7 @@
  * What operators have decided: the lock, drained nodes, tokens, nodes that left, the feature level, the security that
  * is required, and the trail of it all. Few rows, all in memory.
  *
- * Invariants: a deed and its line are recorded together or not at all; sequences of lines have no gaps; the
+ * Invariants: an action and its audit line are recorded together or not at all; sequences of lines have no gaps; the
  * feature level never falls.
  */
 
@@ -43,7 +43,7 @@ export class AdminTable implements AdminView {
   readonly #overlay: Overlay;
   readonly #rows: RowWriter;
   readonly #tokens = new Map<NodeId, JoinToken>();
-  /** By key: a node, and a store that it had. */
+  /** Keyed by node id and store uuid. */
   readonly #retired = new Map<string, RetiredNode>();
   readonly #drained = new Set<NodeId>();
   /** Ascending by sequence. */

@@ -52,11 +52,11 @@ export interface AdminView {
   readonly lock: OperatorLock | null;
   /** Ascending. */
   readonly drained: readonly NodeId[];
-  /** Since a restore. */
+  /** Activities that a restore has paused. */
   readonly paused: readonly Pause[];
   readonly retired: readonly RetiredNode[];
   readonly featureLevel: number;
-  /** Of every node; the same object until it changes. null: never given. */
+  /** The security required of every node; the same object until it changes. null: never set. */
   readonly required: Requirement | null;
   readonly lastSequence: number;
   tokenOf(nodeId: NodeId): JoinToken | null;

@@ -26,7 +26,7 @@ export const adminFormat = commandFormat('admin', 20, {
       action: field(3, text),
       phase: field(4, text),
       planHash: field(5, text),
-      /** Of the membership in force. */
+      /** Log index of the membership in force. */
       configIndex: field(6, logIndex),
       details: field(7, text),
     }),
@@ -45,13 +45,13 @@ export const adminFormat = commandFormat('admin', 20, {
       tokenHash: field(2, bytes),
       expiresAtMs: field(3, u64),
     }),
-    /** By one store, for ever. Expired or not is decided by the time of the line. */
+    /** Binds the token to one store for ever. The time of the audit line decides whether it has expired. */
     useToken: variant(16, {
       nodeId: field(1, nodeId),
       tokenHash: field(2, bytes),
       storeUuid: field(3, text),
     }),
-    /** The store is never taken in again; an empty uuid: the node had none yet. */
+    /** The store can never join again. The uuid is empty if the node had no store yet. */
     retire: variant(17, {
       nodeId: field(1, nodeId),
       storeUuid: field(2, text),

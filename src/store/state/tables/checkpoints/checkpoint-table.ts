@@ -1,7 +1,7 @@
 /**
- * What this replica was at the last checkpoints of the group, and what the leader of the time said that it
- * should have been (H19). Comparing the two is not done here, and changes nothing here: apply notes both, on
- * all replicas alike. A replica that went another way has other notes of itself, which is the point of it.
+ * This replica's digest at each recent checkpoint, and the digest that the leader claimed for
+ * it (H19). They are compared in replica/consistency-check; `apply` only records both.
+ * The rows of a diverged replica differ in its own digest.
  */
 import type { LogIndex } from '../../../../base/units.ts';
 import { LogIndex as Index } from '../../../../base/units.ts';
@@ -18,9 +18,9 @@ export type CheckpointClaim = Omit<CheckpointClaimCommand, 'kind' | 'index'>;
 export interface Checkpoint {
   /** The entry before the checkpoint. */
   readonly index: LogIndex;
-  /** Of this replica's state after that entry; 16 hexadecimal digits. */
+  /** Digest of this replica's state after that entry; 16 hexadecimal digits. */
   readonly digest: string;
-  /** null: not said, or not yet. */
+  /** null: the leader has made no claim yet. */
   readonly claim: CheckpointClaim | null;
 }
 
@@ -44,7 +44,7 @@ export class CheckpointTable {
     return [...rows].map(({ value }) => decode(value));
   }
 
-  /** Noting the same again is harmless. */
+  /** Idempotent. */
   mark(index: LogIndex, digest: string): void {
     this.#put({ index, digest, claim: null });
     const known = this.all();

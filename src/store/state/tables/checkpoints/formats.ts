@@ -10,11 +10,11 @@ export const RANGE_DIGEST_SIZE_BYTES = 32;
 export const checkpointClaimFormat = commandFormat('checkpointClaim', 11, {
   /** The entry before the checkpoint. */
   index: field(1, logIndex),
-  /** Of that entry; the chain of headers makes it speak for all entries before. */
+  /** Header CRC of that entry. Headers are chained, so it covers all earlier entries. */
   headerCrc: field(2, fixed32),
-  /** Of derived state after that entry. */
+  /** Digest of derived state after that entry. */
   stateDigest: field(3, digest(STATE_DIGEST_SIZE_BYTES)),
-  /** Of the entries from here to the index, as the leader read them from its disk. */
+  /** The range digest covers the entries from here to `index`, as the leader read them from its disk. */
   firstIndex: field(4, logIndex),
   rangeDigest: field(5, digest(RANGE_DIGEST_SIZE_BYTES)),
 });

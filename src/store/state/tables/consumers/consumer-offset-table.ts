@@ -49,7 +49,7 @@ interface State {
   nextOffset: QueueOffset;
   readonly inFlight: Deliveries;
   readonly order: QueueOrder;
-  /** What readers hold; made again after a change. */
+  /** The copy that readers get; rebuilt after a change. */
   published: QueueProgress | null;
 }
 
@@ -187,7 +187,7 @@ export class ConsumerOffsetTable {
   }
 
   /**
-   * A message that the group has done with is in flight again, and due at once. Its deliveries are counted on from
+   * Puts a message that the consumer group has finished in flight again, and due at once. Its deliveries are counted on from
    * `attempts`.
    *
    * @returns false when the group has it, or is still to get it
@@ -238,10 +238,10 @@ export class ConsumerOffsetTable {
       ...delivery,
       deliveryId: command.newDeliveryId ?? delivery.deliveryId,
       invisibleUntilMs: command.invisibleUntilMs,
-      // The consumer has taken the deadline into its own hands: a renewal would undo what it asked
+      // The consumer now sets the deadline itself: a renewal would undo what it asked
       // for, such as giving the message back in a second.
       autoRenew: delivery.autoRenew && command.newDeliveryId === null,
-      // Whoever changes it knows that the client has the message.
+      // A change proves that the client has the message.
       relay: '',
       isSuspended: command.newDeliveryId === null ? delivery.isSuspended : command.isSuspended,
     };
@@ -370,7 +370,7 @@ export class ConsumerOffsetTable {
     else this.#waiting.put({ ...rowKey, firstOffset, messageCount });
   }
 
-  /** What is left of them between two offsets. Looks at each: this is for what hardly ever happens. */
+  /** The waiting messages between two offsets. It reads each one, so use it only on rare paths. */
   #waitingIn(
     key: ProgressKey,
     { orderKey, firstOffset }: WaitingMessages,

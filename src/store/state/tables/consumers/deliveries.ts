@@ -1,4 +1,4 @@
-/** What a group holds of one queue, found by offset and by deadline. Rows are the truth: in-flight-row.ts. */
+/** A consumer group's deliveries in flight in one queue, found by offset and by deadline. Rows are the truth: in-flight-row.ts. */
 import type { QueueOffset } from '../../../../base/units.ts';
 import { SortedList } from '../sorted-list.ts';
 import type { InFlight } from '../values.ts';

@@ -47,14 +47,14 @@ export const queues = list({
   deliveries: field(3, deliveries),
   /**
    * How far the next offset moves. If it has moved meanwhile, the decision is outdated and nothing of it happens.
-   * 0: not said, by a leader of the first level.
+   * 0: omitted by a leader at feature level 1.
    */
   passedCount: field(4, u64, { since: 2 }),
-  /** What waits of a message group from here on, where that changes; no messages: nothing does. */
+  /** The new waiting range of each message group whose range changes. A count of 0 clears it. */
   waiting: field(5, waiting, { since: 2 }),
 });
 
-/** Since when the log says by which node a delivery went to its client. */
+/** The feature level from which a delivery records the node that relays it. */
 export const RELAY_LEVEL = 2;
 
 export const deliverFormat = commandFormat('deliver', 4, {
@@ -66,7 +66,7 @@ export const deliverFormat = commandFormat('deliver', 4, {
   atMs: field(6, u64),
   invisibleUntilMs: field(7, u64),
   queues: field(8, queues),
-  /** Boot id of the node that hands the messages to the client. Empty: its fate does not matter. */
+  /** Boot id of the node that hands the messages to the client. Empty: the relay is not tracked. */
   relay: field(9, text, { since: RELAY_LEVEL }),
 });
 
@@ -102,7 +102,7 @@ export const changeInvisibleFormat = commandFormat('changeInvisible', 6, {
   invisibleUntilMs: field(6, u64),
   /** Replaces the handle and ends automatic renewal. null keeps both: a renewal by the broker. */
   newDeliveryId: field(7, textOrNull),
-  /** The consumer has put the message off, and not failed: its next delivery has the same number. */
+  /** The consumer postponed the message without failing it, so the next delivery keeps the attempt number. */
   isSuspended: field(8, flag, { since: 2 }),
   atMs: traceTimeField(9),
 });

@@ -42,7 +42,7 @@ export function decodeInFlight(value: Uint8Array, queueOffset: QueueOffset): InF
   return delivery;
 }
 
-/** Without the rest, for a look at all rows. */
+/** Decodes this field only, for scans of all rows. */
 export function invisibleUntilIn(value: Uint8Array): number {
   const view = viewOf(value);
   return readU64(view, 2 + view.getUint16(0) + ATTEMPT_SIZE_BYTES);

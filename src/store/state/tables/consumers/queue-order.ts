@@ -14,7 +14,7 @@ export interface QueueOrderView {
   /** Offsets in flight of a message group, ascending. */
   inFlight(orderKey: number): readonly QueueOffset[];
   waiting(orderKey: number): WaitingMessages | null;
-  /** What waits for nothing any more, oldest first. */
+  /** Waiting messages that are no longer blocked, oldest first. */
   readonly ready: Iterable<WaitingMessages> & { readonly length: number };
   /** All messages that wait. */
   readonly waitingCount: number;
@@ -55,7 +55,7 @@ export class QueueOrder implements QueueOrderView {
     return [...this.#waiting.values()];
   }
 
-  /** A message is in flight that was not. */
+  /** Records a new delivery in flight. */
   begin(queueOffset: QueueOffset, orderKey: number): void {
     if (orderKey === NO_ORDER) return;
     const waiting = this.waiting(orderKey);
@@ -84,7 +84,7 @@ export class QueueOrder implements QueueOrderView {
     if (waiting !== null) this.ready.add(waiting);
   }
 
-  /** Takes the place of what was known to wait with the key; without messages nothing does. */
+  /** Replaces the waiting range of the order key. A count of 0 clears it. */
   setWaiting(next: WaitingMessages): void {
     const { orderKey, messageCount } = next;
     const before = this.waiting(orderKey);
@@ -100,7 +100,7 @@ export class QueueOrder implements QueueOrderView {
   }
 }
 
-/** What a group holds of one queue. */
+/** A consumer group's deliveries in flight in one queue. */
 export interface InFlightMessages {
   /** First offset that the group has not passed. */
   readonly nextOffset: QueueOffset;

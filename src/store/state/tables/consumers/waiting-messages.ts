@@ -21,7 +21,7 @@ export const waitingMessages = defineTable({
 });
 
 export interface WaitingMessages {
-  /** Of the message group (protocol/message/message-group.ts). */
+  /** Hash of the message group (protocol/message/message-group.ts). */
   readonly orderKey: number;
   readonly firstOffset: QueueOffset;
   readonly messageCount: number;

@@ -1,4 +1,4 @@
-/** How a group retries, where somebody has chosen it; without a row it does as RocketMQ does. */
+/** The retry policy of a consumer group. Without a row, RocketMQ's defaults apply. */
 import { defineTable, textColumn, u64Column } from '../define-table.ts';
 
 export const groupPolicies = defineTable({

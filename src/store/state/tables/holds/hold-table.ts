@@ -1,6 +1,6 @@
 /**
  * Held messages: in the log, and not in any queue of their topic yet. Each waits for something that the leader
- * decides at a given time: to be delivered, or to ask whoever sent it (a transaction). The leader's decision is a
+ * decides at a given time: to be delivered, or to ask its producer (a transaction). The leader's decision is a
  * command; one that delivers travels with the real message in one entry.
  *
  * Invariants:
@@ -17,15 +17,15 @@ import { RowTable } from '../row-table.ts';
 import type { TopicTable } from '../topics/topic-table.ts';
 import { type HeldRow, heldMessages, holdCounts, holdsByTime, movedHolds } from './hold-forms.ts';
 
-/** What a hold waits for. The numbers are in the log: for ever. */
+/** What a hold waits for. The numbers are stored in the log and never change. */
 export const HOLD_KIND = {
   /** Its time, when it is delivered. */
   delivery: 1,
   /** The decision of its producer, who is asked at given times. */
   transaction: 2,
-  /** To be forgotten: its outcome is known, and told to whoever asks again. */
+  /** Its removal. Until then its outcome answers repeated requests. */
   ended: 3,
-  /** The decision of its producer, whom nobody asks any more: an operator may decide too. */
+  /** The decision of its producer or of an operator. The producer is no longer asked. */
   parked: 4,
 } as const;
 export type HoldKind = (typeof HOLD_KIND)[keyof typeof HOLD_KIND];
@@ -55,7 +55,7 @@ export class HoldTable {
   readonly #next = new Map<number, DueOrder>();
   /** By kind; without deleted topics. */
   readonly #totals = new Map<number, number>();
-  /** Of the entry that is being applied, until it is settled. */
+  /** Changes by the entry that is being applied, until `settle` writes them. */
   #countChanges: CountChange[] = [];
 
   constructor(overlay: Overlay, rows: RowWriter, topics: Pick<TopicTable, 'byNumber'>) {
@@ -169,7 +169,7 @@ export class HoldTable {
     });
   }
 
-  /** Those that still need their message, which lies before the offset; in the order of the log. */
+  /** Open holds whose message lies before the offset, in log order. */
   before(topicNumber: number, offset: number, countMax: number): readonly Hold[] {
     const found: Hold[] = [];
     for (const { topicNumber: _, ...hold } of this.#held.rows({ topicNumber })) {

@@ -1,5 +1,5 @@
 /**
- * Lite topics: names that messages of one topic have, thousands of them, each consumed in its order by whoever
+ * Lite topics: names that messages of one topic have, thousands of them, each consumed in order by the client that
  * subscribes to it. All their messages lie in one queue, and a lite topic is a row here: its number, which each of its
  * messages says, takes the place that a hash has for message groups. So two of them never wait for each other.
  *
@@ -127,7 +127,7 @@ export class LiteTopicTable {
     return true;
   }
 
-  /** With all its subscriptions. @returns how many they were; null: it was not known */
+  /** Removes the subscriber with its subscriptions. @returns their count; null: it was not known */
   leave(subscriber: LiteSubscriber): number | null {
     const client = this.#clients.get(subscriber);
     if (client === null) return null;
@@ -137,7 +137,7 @@ export class LiteTopicTable {
     return rows.length;
   }
 
-  /** Requires that the subscriber is known. @returns false when it was so before */
+  /** Requires that the subscriber is known. @returns false when nothing changed */
   subscribe(subscriber: LiteSubscriber, liteTopic: string): boolean {
     const key = { ...subscriber, liteTopic };
     if (this.#subscriptions.get(key) !== null) return false;
@@ -148,7 +148,7 @@ export class LiteTopicTable {
     return true;
   }
 
-  /** Of a subscriber: the only one of its group from now on. @returns the client that was; null: none */
+  /** Makes the subscriber the only one in its consumer group. @returns the previous owner; null: none */
   own(subscriber: LiteSubscriber, liteTopic: string): string | null {
     const { topicNumber, group, clientId } = subscriber;
     const key = { topicNumber, group, liteTopic };
@@ -159,7 +159,7 @@ export class LiteTopicTable {
     return before;
   }
 
-  /** @returns false when it was so before */
+  /** @returns false when nothing changed */
   unsubscribe(subscriber: LiteSubscriber, liteTopic: string): boolean {
     const { topicNumber, group, clientId } = subscriber;
     const key = { ...subscriber, liteTopic };

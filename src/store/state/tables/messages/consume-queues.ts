@@ -103,7 +103,7 @@ export class ConsumeQueues {
     return chunk === null ? null : readQueueUnit(chunk, unitPlace(at));
   }
 
-  /** Of the message, without the rest; 0 when it has none, or is not there. */
+  /** Reads only the order key; 0 if the message has none or does not exist. */
   orderKey(topicNumber: number, queueId: number, at: QueueOffset): number {
     const chunk = this.#chunkWith(topicNumber, queueId, at);
     return chunk === null ? NO_ORDER : readOrderKey(chunk, unitPlace(at));
@@ -186,7 +186,7 @@ export class ConsumeQueues {
       const shortages: QueueShortage[] = [];
       for (const queues of this.#topics.values()) {
         for (const queue of queues.values()) {
-          // A queue that was not there before is one too many: it should have no message.
+          // A queue that did not exist before must stay empty.
           const end = wanted.get(queue) ?? QueueOffset(0);
           const { topicNumber, queueId, next } = queue;
           if (end !== next) shortages.push({ topicNumber, queueId, next, wanted: end });
@@ -312,7 +312,7 @@ export class ConsumeQueues {
   }
 }
 
-/** In its chunk. */
+/** Byte offset of the unit in its chunk. */
 function unitPlace(at: QueueOffset): number {
   return (at % UNITS_PER_CHUNK) * QUEUE_UNIT_SIZE_BYTES;
 }

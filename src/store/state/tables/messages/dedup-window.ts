@@ -1,11 +1,11 @@
 /**
  * Which messages are recent enough to be recognised when they are sent again: the last
  * DEDUP_WINDOW_COUNT_MAX of the log that are not older than DEDUP_WINDOW_MS, and in any case the last
- * DEDUP_WINDOW_COUNT_MIN. Time is store time from the log, made monotonic by the journal, so every
+ * DEDUP_WINDOW_COUNT_MIN. Time is store time from the log, made monotonic by the catalog, so every
  * replica has the same window at the same index, and the messages of a leader whose clock is behind
  * are not old when they come.
  *
- * The window is the end of the journal, so leaving it costs nothing but moving its start. It
+ * The window is the end of the catalog, so leaving it costs nothing but moving its start. It
  * may reach back beyond the start of the log; a message that is gone from the log is stored again.
  */
 import { TABLE } from '../../kv/key-codec.ts';
@@ -34,7 +34,7 @@ export class DedupWindow {
   readonly #rows: RowWriter;
   readonly #catalog: MessageCatalog;
   readonly #bounds: DedupWindowBounds;
-  /** Number of the first message in the window, which ends with the journal. */
+  /** Number of the first message in the window, which ends with the catalog. */
   #head = 0;
   /** null until it is needed: under load the head moves with each message, and its row is no longer in memory. */
   #startOffset: number | null = null;
@@ -70,13 +70,13 @@ export class DedupWindow {
     return this.#startOffset;
   }
 
-  /** After a message was appended to the journal. */
+  /** After a message was appended to the catalog. */
   follow(): void {
     const { countMin, countMax, ageMsMax } = this.#bounds;
     const { next, newestStoreTimestampMs } = this.#catalog;
     const oldestMs = newestStoreTimestampMs - ageMsMax;
     for (;;) {
-      // Ends: the newest message is never too old, nor one too many.
+      // The loop ends, because the newest message always stays in the window.
       const count = next - this.#head;
       if (count <= countMax && !(count > countMin && this.#isHeadBefore(oldestMs))) break;
       this.#head++;

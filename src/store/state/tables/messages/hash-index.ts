@@ -1,8 +1,8 @@
 /**
- * Finds journal numbers by the hash of an id or key, as RocketMQ's IndexFile does. A row per key would change a random
+ * Finds catalog numbers by the hash of an id or key, as RocketMQ's IndexFile does. A row per key would change a random
  * page of the database for each message; here a block of messages is written at once, and removed at once.
  *
- * The newest block is in memory and is rebuilt from the journal after a start. Full blocks are runs of level 0. Older
+ * The newest block is in memory and is rebuilt from the catalog after a start. Full blocks are runs of level 0. Older
  * runs merge into larger ones, a bucket at a time, so that a lookup reads a few dozen rows however long the log is.
  *
  * Invariant: an entry of a full block is in exactly one row. If a run lacks the row of a bucket, the runs below have it.
@@ -67,7 +67,7 @@ export class HashIndex {
     this.#fromRow.put({ number: this.#from });
   }
 
-  /** Call it after each append to the journal. */
+  /** Call it after each append to the catalog. */
   follow(topicNumber: number, terms: IndexTerms): void {
     const { next } = this.#catalog;
     if (next <= this.#from) return;

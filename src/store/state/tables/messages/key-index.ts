@@ -20,7 +20,7 @@ import type { DedupWindow } from './dedup-window.ts';
 import type { HashIndex } from './hash-index.ts';
 import { termHash } from './hash-runs.ts';
 import { IndexTerms, termSizeBytesAt } from './index-terms.ts';
-import type { JournalHead, JournalPlace, MessageCatalog } from './message-catalog.ts';
+import type { CatalogHead, CatalogPlace, MessageCatalog } from './message-catalog.ts';
 
 const QUEUE_ID_AT = 0; // u32
 const QUEUE_OFFSET_AT = QUEUE_ID_AT + 4; // u64
@@ -46,7 +46,7 @@ export class KeyIndex {
   }
 
   /**
-   * Adds the rows of the newest message of the journal.
+   * Adds the rows of the newest message of the catalog.
    *
    * A message whose id is known inside the window is stored all the same: the leader looked before it
    * appended, and here the message has its offset already. The first outcome stays, because that is
@@ -58,7 +58,7 @@ export class KeyIndex {
   add(
     topicNumber: number,
     terms: IndexTerms,
-    outcome: JournalPlace,
+    outcome: CatalogPlace,
     window: Pick<DedupWindow, 'startOffset'> | null,
     logStart: PhysicalOffset,
   ): void {
@@ -119,7 +119,7 @@ export class KeyIndex {
    * The message is before the start of the log, and before the window.
    * @returns whether it stood for its id
    */
-  removeId({ number, topicNumber, physicalOffset }: JournalHead, terms: IndexTerms): boolean {
+  removeId({ number, topicNumber, physicalOffset }: CatalogHead, terms: IndexTerms): boolean {
     if (terms.idSizeBytes === 0 || number >= this.#hashes.from) return false;
     const key = this.#begin(TABLE.uniqueKey, topicNumber).copy(
       terms.encoded.view,
@@ -137,7 +137,7 @@ export class KeyIndex {
    * @param stoodForId true if known: its id then has no row among the keys
    */
   removeKeys(
-    { number, topicNumber, physicalOffset }: JournalHead,
+    { number, topicNumber, physicalOffset }: CatalogHead,
     terms: IndexTerms,
     stoodForId: boolean,
   ): void {
@@ -180,7 +180,7 @@ export class KeyIndex {
     return key.u64(Number.MAX_SAFE_INTEGER - physicalOffset);
   }
 
-  #rowOf(outcome: JournalPlace): Uint8Array {
+  #rowOf(outcome: CatalogPlace): Uint8Array {
     return this.#rows
       .begin(OUTCOME_SIZE_BYTES)
       .u32(outcome.queueId)

@@ -17,11 +17,11 @@ import { PhysicalOffset, QueueOffset } from '../../../../base/units.ts';
 import { TABLE, u64Key } from '../../kv/key-codec.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
-import { JOURNAL_CACHE_MAX } from '../../limits.ts';
+import { CATALOG_CACHE_MAX } from '../../limits.ts';
 import { type IndexTerms, termSizeBytesAt } from './index-terms.ts';
 
-/** What the journal keeps of a message, beside its keys. The id is as `indexedKey` makes it. */
-export interface JournalUnit {
+/** What the catalog keeps of a message, beside its keys. The id is as `indexedKey` makes it. */
+export interface CatalogUnit {
   readonly physicalOffset: PhysicalOffset;
   /** The highest so far. */
   readonly storeTimestampMs: number;
@@ -31,10 +31,10 @@ export interface JournalUnit {
   readonly id: string | null;
 }
 
-export interface JournalHead extends Omit<JournalUnit, 'id'> {
+export interface CatalogHead extends Omit<CatalogUnit, 'id'> {
   readonly number: number;
 }
-export type JournalPlace = Omit<JournalUnit, 'id' | 'topicNumber'>;
+export type CatalogPlace = Omit<CatalogUnit, 'id' | 'topicNumber'>;
 
 const PHYSICAL_OFFSET_AT = 0; // u64
 const STORE_TIMESTAMP_AT = PHYSICAL_OFFSET_AT + 8; // u64
@@ -46,7 +46,7 @@ const KEY_COUNT_AT = HAS_ID_AT + 1; // u16
 const TEXTS_AT = KEY_COUNT_AT + 2; // id, then keys
 const KEY_COUNT_MAX = 0xffff;
 
-export const JOURNAL_UNITS_PER_CHUNK = 64;
+export const CATALOG_UNITS_PER_CHUNK = 64;
 const CHUNK_SIZE_BYTES_FIRST = 8 * 1024;
 const META_SIZE_BYTES = 32;
 
@@ -67,15 +67,15 @@ export class MessageCatalog {
   /** Highest store time of the messages before the first. */
   #floorStoreTimestampMs = 0;
   #tail: Chunk | null = null;
-  readonly #chunks = new LruCache<number, Chunk>(JOURNAL_CACHE_MAX);
+  readonly #chunks = new LruCache<number, Chunk>(CATALOG_CACHE_MAX);
   #dirty = false;
 
   constructor(overlay: Overlay, rows: RowWriter) {
     this.#overlay = overlay;
     this.#rows = rows;
-    const meta = overlay.get(TABLE.journalMeta);
+    const meta = overlay.get(TABLE.catalogMeta);
     if (meta === null) return;
-    const row = decodeJournalMeta(meta);
+    const row = decodeCatalogMeta(meta);
     this.#next = row.next;
     this.#newestStoreTimestampMs = row.newestStoreTimestampMs;
     this.#first = row.first;
@@ -96,13 +96,13 @@ export class MessageCatalog {
     return this.#newestStoreTimestampMs;
   }
 
-  append(topicNumber: number, unit: JournalPlace, terms: IndexTerms): void {
+  append(topicNumber: number, unit: CatalogPlace, terms: IndexTerms): void {
     const tail = this.#tailChunk();
     this.#newestStoreTimestampMs = Math.max(this.#newestStoreTimestampMs, unit.storeTimestampMs);
     writeUnit(tail, topicNumber, unit, terms, this.#newestStoreTimestampMs);
     this.#next++;
     this.#dirty = true;
-    if (this.#next % JOURNAL_UNITS_PER_CHUNK === 0) this.#putTail(tail);
+    if (this.#next % CATALOG_UNITS_PER_CHUNK === 0) this.#putTail(tail);
   }
 
   physicalOffset(number: number): PhysicalOffset {
@@ -116,7 +116,7 @@ export class MessageCatalog {
   }
 
   /** @param terms receives the id and the keys */
-  read(number: number, terms: IndexTerms): JournalHead {
+  read(number: number, terms: IndexTerms): CatalogHead {
     const { chunk, at } = this.#place(number);
     const { view } = chunk;
     terms.load(
@@ -140,7 +140,7 @@ export class MessageCatalog {
     return low;
   }
 
-  /** Of the first message at or behind the offset, or the newest of all; null before any message. */
+  /** Store time of the first message at or after the offset, or of the newest message; null before any message. */
   storeTimeFrom(offset: PhysicalOffset): number | null {
     const number = this.numberAt(offset);
     if (number < this.#next) return this.storeTimestampMs(number);
@@ -167,13 +167,13 @@ export class MessageCatalog {
       .u64(this.#first)
       .u64(this.#floorStoreTimestampMs)
       .finish();
-    this.#overlay.put(TABLE.journalMeta, meta);
-    if (this.#next % JOURNAL_UNITS_PER_CHUNK !== 0) this.#putTail(this.#tailChunk());
+    this.#overlay.put(TABLE.catalogMeta, meta);
+    if (this.#next % CATALOG_UNITS_PER_CHUNK !== 0) this.#putTail(this.#tailChunk());
   }
 
   /** All messages of the chunk are dead. */
   deleteChunk(chunkNumber: number): void {
-    this.#overlay.delete(journalChunkKey(chunkNumber));
+    this.#overlay.delete(catalogChunkKey(chunkNumber));
   }
 
   /**
@@ -191,12 +191,12 @@ export class MessageCatalog {
 
   #putTail(tail: Chunk): void {
     const sizeBytes = tail.unitAt.at(-1) ?? 0;
-    this.#overlay.put(journalChunkKey(tail.number), tail.bytes.subarray(0, sizeBytes));
+    this.#overlay.put(catalogChunkKey(tail.number), tail.bytes.subarray(0, sizeBytes));
   }
 
   #place(number: number): { readonly chunk: Chunk; readonly at: number } {
-    const chunk = this.#chunk(Math.floor(number / JOURNAL_UNITS_PER_CHUNK));
-    const at = chunk.unitAt[number % JOURNAL_UNITS_PER_CHUNK];
+    const chunk = this.#chunk(Math.floor(number / CATALOG_UNITS_PER_CHUNK));
+    const at = chunk.unitAt[number % CATALOG_UNITS_PER_CHUNK];
     if (!(number < this.#next && at !== undefined)) {
       fail('a message before the next is known', { number, next: this.#next });
     }
@@ -213,11 +213,11 @@ export class MessageCatalog {
   }
 
   #tailChunk(): Chunk {
-    const number = Math.floor(this.#next / JOURNAL_UNITS_PER_CHUNK);
+    const number = Math.floor(this.#next / CATALOG_UNITS_PER_CHUNK);
     if (this.#tail?.number === number) return this.#tail;
     if (this.#tail !== null) this.#chunks.set(this.#tail.number, this.#tail);
     this.#tail = emptyChunk(number);
-    if (this.#next % JOURNAL_UNITS_PER_CHUNK === 0) return this.#tail;
+    if (this.#next % CATALOG_UNITS_PER_CHUNK === 0) return this.#tail;
     // Appends need bytes of their own.
     const { bytes, unitAt } = this.#load(number);
     makeRoom(this.#tail, 0, bytes.length);
@@ -227,13 +227,13 @@ export class MessageCatalog {
   }
 
   #load(number: number): Chunk {
-    const bytes = this.#overlay.get(journalChunkKey(number));
+    const bytes = this.#overlay.get(catalogChunkKey(number));
     if (bytes === null) return this.#overlay.failOnLostRow(`chunk ${number} of the catalog`);
     return { number, bytes, view: viewOf(bytes), unitAt: unitPlaces(bytes) };
   }
 }
 
-export function decodeJournalMeta(value: Uint8Array) {
+export function decodeCatalogMeta(value: Uint8Array) {
   const row = new RowReader(value);
   const meta = {
     next: row.u64(),
@@ -245,8 +245,8 @@ export function decodeJournalMeta(value: Uint8Array) {
   return meta;
 }
 
-export function journalChunkKey(chunkNumber: number): string {
-  return TABLE.journalChunk + u64Key(chunkNumber);
+export function catalogChunkKey(chunkNumber: number): string {
+  return TABLE.catalogChunk + u64Key(chunkNumber);
 }
 
 /** Where the units of a chunk begin, and, last, where they end. */
@@ -264,7 +264,7 @@ export function unitPlaces(chunk: Uint8Array): number[] {
 }
 
 /** The units of a chunk's row, in order. */
-export function journalUnitsOf(row: Uint8Array): readonly JournalUnit[] {
+export function catalogUnitsOf(row: Uint8Array): readonly CatalogUnit[] {
   const bytes = Buffer.from(row.buffer, row.byteOffset, row.length);
   const view = viewOf(row);
   return unitPlaces(row)
@@ -280,7 +280,7 @@ function emptyChunk(number: number): Chunk {
 function writeUnit(
   chunk: Chunk,
   topicNumber: number,
-  unit: JournalPlace,
+  unit: CatalogPlace,
   { encoded, idSizeBytes, keyCount }: IndexTerms,
   storeTimestampMs: number,
 ): void {
@@ -313,14 +313,14 @@ function readUnit(
   { bytes, view }: { readonly bytes: Buffer; readonly view: DataView },
   at: number,
   number: number,
-): JournalUnit {
+): CatalogUnit {
   const idAt = at + TEXTS_AT;
   const hasId = view.getUint8(at + HAS_ID_AT) === 1;
   const id = hasId ? bytes.toString('latin1', idAt, idAt + termSizeBytesAt(view, idAt)) : null;
   return Object.assign(readHead(view, at, number), { id });
 }
 
-function readHead(view: DataView, at: number, number: number): JournalHead {
+function readHead(view: DataView, at: number, number: number): CatalogHead {
   return {
     number,
     physicalOffset: PhysicalOffset(readU64(view, at + PHYSICAL_OFFSET_AT)),

@@ -1,9 +1,9 @@
 /**
- * Makes the tables that no snapshot carries out of the messages of the log: consume queues, keys and journal, behind
+ * Makes the tables that no snapshot carries out of the messages of the log: consume queues, keys and catalog, behind
  * the rows of a snapshot, whose end they must reach.
  *
- * Messages may be lost (recover/): then there is a place where the log does not follow from itself. The snapshot
- * says how many messages there were in all and where each queue ends, so journal and queues are as long
+ * After a disaster recovery messages may be lost, and the log has a gap. The snapshot
+ * says how many messages there were in all and where each queue ends, so catalog and queues are as long
  * as they were; what stands for a lost message has no id, no key and leads nowhere.
  */
 import { assert } from '../../../../base/assert.ts';
@@ -29,16 +29,16 @@ import { KeyIndex } from './key-index.ts';
 import { MessageCatalog } from './message-catalog.ts';
 import { RowTrim } from './row-trim.ts';
 
-/** Numbers of topics begin far below and only grow: whoever looks for what belongs to this one finds nothing. */
+/** A topic number that is never assigned, so no lookup finds a lost message. */
 const NO_TOPIC = 0xffff_ffff;
 
 /**
  * What is known of messages that nobody can read any more: the snapshot counts them, and what they did beside
- * being messages is in its rows (recover/). Their ids and keys are lost.
+ * being messages is in its rows. Their ids and keys are lost.
  */
 export interface LostMessages {
   readonly messageCount: number;
-  /** Not 0: one of them had it, the highest of all. */
+  /** The highest store time, if a lost message had it; otherwise 0. */
   readonly newestStoreTimestampMs: number;
 }
 
@@ -97,15 +97,15 @@ export class MessageIndexer {
     }
   }
 
-  /** What comes next does not follow from what came. */
+  /** Marks a gap before the next entry. */
   lose(): void {
     assert(this.#lost !== null, 'what is known of lost messages was told');
     this.#isBehindLoss = true;
   }
 
   /**
-   * Of several such places the first stands for all messages that are lost: which of them lay where is not known,
-   * and nobody finds one by its place. Their end is what counts: a log that begins among them keeps them.
+   * With several gaps, all lost messages are put into the first: their real places are unknown,
+   * and they are never looked up by offset. They are placed at the gap's end, so a log start inside it keeps them.
    */
   #endLoss(payloadOffset: PhysicalOffset): void {
     if (!this.#isBehindLoss || this.#lost === null) return;

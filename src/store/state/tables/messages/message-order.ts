@@ -22,7 +22,7 @@ export interface OrderedMessage {
   readonly orderKey: number;
 }
 
-/** Under which the key index has the message, beside its own keys. */
+/** The extra key under which an ordered message is indexed. */
 export function orderIndexKey({ queueId, queueOffset, orderKey }: OrderedMessage): string {
   return indexedKey(MARK + u32Key(queueId) + u32Key(orderKey) + u64Key(queueOffset));
 }

@@ -1,14 +1,14 @@
 /**
  * The ids of the de-duplication window, in memory: every send asks for its id, and nearly every id is new. Followers
- * keep the table too, so that a new leader does not have to read a million journal units first.
+ * keep the table too, so that a new leader does not have to read a million catalog units first.
  *
  * A ring holds the hash of each message by its number. Messages with the same low bits are chained, newest first.
- * A match is confirmed in the journal. The table takes 12 bytes for each message.
+ * A match is confirmed in the catalog. The table takes 12 bytes for each message.
  */
 import { commonSizeBytes } from '../../../../base/byte-builder.ts';
 import type { DedupWindow } from './dedup-window.ts';
 import { IndexTerms, idHashOf } from './index-terms.ts';
-import type { JournalHead, MessageCatalog } from './message-catalog.ts';
+import type { CatalogHead, MessageCatalog } from './message-catalog.ts';
 
 const FIRST_CAPACITY = 1024;
 /** Far above the size of the window. A chain that is older still leads to messages that fail the comparison. */
@@ -16,7 +16,7 @@ const DISTANCE_MASK = 2 ** 30 - 1;
 /** Nearly each link misses the processor's cache. In a tight loop those misses overlap. */
 const UNLINKED_MAX = 512;
 const NO_ID = -1;
-const NONE: readonly JournalHead[] = [];
+const NONE: readonly CatalogHead[] = [];
 
 export class RecentIds {
   readonly #catalog: MessageCatalog;
@@ -44,7 +44,7 @@ export class RecentIds {
     this.#link(this.#next);
   }
 
-  /** Call it after the window has followed an append to the journal. */
+  /** Call it after the window has followed an append to the catalog. */
   follow(topicNumber: number, terms: IndexTerms): void {
     if (this.#next - this.#window.head > this.#mask) this.#resize(this.#next);
     this.#ring[hashAt(this.#next++, this.#mask)] = hashOf(topicNumber, terms);
@@ -57,12 +57,12 @@ export class RecentIds {
     id: IndexTerms,
     countMax: number,
     afterOffset: number,
-  ): readonly JournalHead[] {
+  ): readonly CatalogHead[] {
     const next = this.#next;
     if (this.#linkedEnd < next) this.#link(next);
     const hash = hashOf(topicNumber, id);
     const { head } = this.#window;
-    let found: JournalHead[] | null = null;
+    let found: CatalogHead[] | null = null;
     let number = next;
     for (let back = this.#distanceTo(hash, next); back > 0 && number - back >= head; ) {
       number -= back;

@@ -1,9 +1,9 @@
 /**
  * Removes the rows of dead messages, a bounded number with each applied entry: keys and consume queue
- * units when they are before the start of the log; ids and journal when they have left the de-duplication
+ * units when they are before the start of the log; ids and catalog when they have left the de-duplication
  * window as well. The pace is counted in messages, which are the same on every replica.
  *
- * Nobody sees a dead row: whoever reads knows where the window and the log begin. So how far this has
+ * Dead rows are invisible, because readers check where the window and the log begin. So how far this has
  * come is no part of the state.
  */
 
@@ -16,8 +16,8 @@ import type { DedupWindow } from './dedup-window.ts';
 import { IndexTerms } from './index-terms.ts';
 import type { KeyIndex } from './key-index.ts';
 import {
-  JOURNAL_UNITS_PER_CHUNK,
-  type JournalHead,
+  CATALOG_UNITS_PER_CHUNK,
+  type CatalogHead,
   type MessageCatalog,
 } from './message-catalog.ts';
 
@@ -35,7 +35,7 @@ export class RowTrim {
   readonly #rows: RowWriter;
   readonly #tables: TrimmedTables;
   readonly #terms = new IndexTerms();
-  /** Ids of messages below are gone, and whole chunks of the journal. */
+  /** Ids of messages below are gone, and whole chunks of the catalog. */
   #idCursor = 0;
   /** Keys and units of messages below are gone. */
   #keyCursor = 0;
@@ -89,12 +89,12 @@ export class RowTrim {
     this.#overlay.put(TABLE.trim, row);
   }
 
-  /** How many chunks of the journal nobody needs any more. */
+  /** How many chunks of the catalog nobody needs any more. */
   get #deadChunks(): number {
-    return Math.floor(Math.min(this.#idCursor, this.#keyCursor) / JOURNAL_UNITS_PER_CHUNK);
+    return Math.floor(Math.min(this.#idCursor, this.#keyCursor) / CATALOG_UNITS_PER_CHUNK);
   }
 
-  #removeKeys(unit: JournalHead, stoodForId: boolean): void {
+  #removeKeys(unit: CatalogHead, stoodForId: boolean): void {
     this.#keyCursor++;
     this.#tables.keys.removeKeys(unit, this.#terms, stoodForId);
     this.#tables.queues.removeChunkEndingWith(unit);

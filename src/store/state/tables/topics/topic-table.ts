@@ -1,7 +1,7 @@
 /**
  * The topics, all in memory. A topic gets a number when it is created, never used again: its rows carry
  * the number instead of the name, so that a topic that is deleted and created again starts empty at
- * once, while the rows of the old number are removed bit by bit (purge.ts).
+ * once, while the rows of the old number are removed bit by bit (topic-purge.ts).
  *
  * A topic knows where in the log it was created, and a deleted one is remembered as long as the log may
  * have messages of it: so the number that a message belongs to can be told from its place.
@@ -19,9 +19,9 @@ import { CLASSIC_EXEMPTION, priorityQueues, topicTypes } from './topic-types.ts'
 export interface Topic {
   readonly number: number;
   readonly config: TopicConfig;
-  /** Of the command that created it. */
+  /** Physical offset of the command that created it. */
   readonly createdOffset: number;
-  /** As `topicPut` says them: part of the row, and without a meaning. */
+  /** The types in `topicPut`: stored in the row, but never used. */
   readonly firstTypes: readonly number[];
 }
 
@@ -158,7 +158,7 @@ export class TopicTable {
     this.#overlay.put(TABLE.deletedTopic + u32Key(number), row);
   }
 
-  /** Of deleted topics whose last message is gone nothing needs to be known any more. */
+  /** Forgets deleted topics whose last message has left the log. */
   forgetDeleted(logStart: PhysicalOffset): void {
     const rows = this.#overlay.range(TABLE.deletedTopic, prefixEnd(TABLE.deletedTopic));
     for (const { key, value } of [...rows]) {
