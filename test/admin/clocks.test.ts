@@ -7,6 +7,7 @@ import { CLOCKS } from '../../src/broker/common/limits.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
 import { LeaderTime } from '../../src/broker/group/leader/leader-time.ts';
 import { ids, outgoing, receiveRequest } from '../broker/broker-fixture.ts';
+import { loneFront } from '../broker/lone-front.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { AdminGroup } from './admin-group.ts';
 
@@ -18,6 +19,7 @@ async function started() {
   const admins = await AdminGroup.started({}, (prepared) => {
     prepared.timeOf = ({ nodeId, replica }, clock) => {
       const broker = createBroker({
+        askFront: loneFront(clock).answer,
         replica,
         clock,
         autoCreateTopics: true,

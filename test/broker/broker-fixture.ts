@@ -16,6 +16,7 @@ import {
   AccessGate,
   type AccessGateOptions,
 } from '../../src/broker/front/access/access-gate.ts';
+import type { Sessions } from '../../src/broker/front/sessions/sessions.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
 import type { SubscriptionEvent } from '../../src/broker/group/consume/subscriptions.ts';
 import type { DelayLimits } from '../../src/broker/group/messages/delivery-time.ts';
@@ -26,6 +27,7 @@ import { clusterKeysOf } from '../../src/protocol/security/signature.ts';
 import type { DedupWindowBounds } from '../../src/store/state/tables/messages/dedup-window.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { LogWatcher } from './log-watcher.ts';
+import { loneFront } from './lone-front.ts';
 import { MemoryReplica } from './memory-replica.ts';
 
 export const GROUP = 'billing';
@@ -35,6 +37,7 @@ export const CLUSTER_KEYS = clusterKeysOf('0123456789abcdef0123456789abcdef');
 
 export interface Fixture {
   readonly broker: Broker;
+  readonly sessions: Sessions;
   readonly replica: MemoryReplica;
   readonly clock: ManualClock;
   readonly access: AccessGate;
@@ -87,10 +90,12 @@ export async function openBroker(
   });
   // The clock stands still, so a delayed refusal would never be answered.
   access.pacer.close();
+  const front = loneFront(clock, access, options.bodySizeBytesMax);
   const broker = createBroker({
     autoCreateTopics: true,
     ...options,
-    access,
+    askFront: front.answer,
+    keys: access.keys,
     replica,
     clock,
     storeHost: '10.0.0.9:10911',
@@ -101,6 +106,7 @@ export async function openBroker(
     access,
     accessEvents,
     broker,
+    sessions: front.sessions,
     replica,
     clock,
     watcher,

@@ -11,12 +11,19 @@ import { createBrokerCallClient } from '../../src/client/broker-call-client.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { waitFor } from '../replica/wait-for.ts';
 import { outgoing, receiveRequest, TOPIC } from './broker-fixture.ts';
+import { loneFront } from './lone-front.ts';
 import { MemoryReplica } from './memory-replica.ts';
 
 async function openServer(t: TestContext) {
   const replica = await MemoryReplica.open();
   const clock = new ManualClock();
-  const broker = createBroker({ replica, clock, autoCreateTopics: true, storeHost: '10.0.0.9:1' });
+  const broker = createBroker({
+    askFront: loneFront(clock).answer,
+    replica,
+    clock,
+    autoCreateTopics: true,
+    storeHost: '10.0.0.9:1',
+  });
   const gateway = createGateway({
     replica,
     clock,

@@ -28,8 +28,7 @@ export async function openTwoNodes(
   const openNode = async (id: NodeId) => {
     const ask = async <R extends BrokerRequest>(node: NodeId, request: R) => {
       if (request.kind !== 'receiptHeard') throw new Error(`${request.kind} is not expected`);
-      const context = { remainingMs: 1_000, signal: new AbortController().signal, isRetry: false };
-      const answer = await living.get(node)?.handlers().receiptHeard.answer(request, context);
+      const answer = await living.get(node)?.answer(request);
       return (answer ?? null) as AnswerTo<R> | null;
     };
     const others = () => [...living.keys()].filter((node) => node !== id);

@@ -10,13 +10,13 @@ const UNTIL_BELIEVED_MS = CLOCKS.jumpLastsMsMin + 2 * SECOND_MS;
 
 async function opened(options: Parameters<typeof openBroker>[0] = {}) {
   const fixture = await openBroker(options);
-  const { broker, clock } = fixture;
+  const { clock, sessions } = fixture;
   const trueMs = clock.wallMs.bind(clock);
   const setClock = (aheadMs: number): void => {
     clock.wallMs = () => trueMs() + aheadMs;
   };
   const checked: string[] = [];
-  broker.producers.add({
+  sessions.producers.add({
     producersOf: (topic) => ({ topic, isProven: true }),
     check: ({ message }) => checked.push(message.messageId) > 0,
   });

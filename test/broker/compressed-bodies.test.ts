@@ -275,7 +275,7 @@ test('open transactions with one key fit in an answer', async () => {
 test('a producer is asked about its half message with the body that it sent', async () => {
   const broker = await openBroker();
   const checked: Buffer[] = [];
-  broker.broker.producers.add({
+  broker.sessions.producers.add({
     producersOf: (topic) => ({ topic, isProven: true }),
     check: ({ message }) => checked.push(Buffer.from(message.body)) > 0,
   });

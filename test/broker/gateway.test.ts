@@ -10,6 +10,7 @@ import { BrokerCallFailure, type CallFailureReason } from '../../src/client/brok
 import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { outgoing, receiveRequest } from './broker-fixture.ts';
+import { loneFront } from './lone-front.ts';
 import { MemoryReplica } from './memory-replica.ts';
 
 const n2 = NodeId('n2');
@@ -66,6 +67,7 @@ async function openNode(): Promise<Node> {
   const clock = new ManualClock();
   const transport = new TestTransport();
   const broker = createBroker({
+    askFront: loneFront(clock).answer,
     replica,
     clock,
     autoCreateTopics: true,

@@ -20,7 +20,7 @@ function sync(
 async function exclusiveGroup() {
   const fixture = await openBroker();
   const losses: string[] = [];
-  fixture.broker.liteLosses.add(({ clientId, liteTopic }: LiteLostRequest) => {
+  fixture.sessions.liteLosses.add(({ clientId, liteTopic }: LiteLostRequest) => {
     losses.push(`${clientId} ${liteTopic}`);
     return true;
   });

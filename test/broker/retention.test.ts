@@ -15,6 +15,7 @@ import { type Command, encodeCommandRecord } from '../../src/store/state/feature
 import { ManualClock } from '../memory/manual-clock.ts';
 import { firstPlaceOf } from '../store/first-place.ts';
 import { GROUP, outgoing, receiveRequest, TOPIC } from './broker-fixture.ts';
+import { loneFront } from './lone-front.ts';
 import { MemoryReplica } from './memory-replica.ts';
 
 const HOUR_MS = 60 * 60 * 1_000;
@@ -38,6 +39,7 @@ class Stage {
     this.replica = replica;
     const retentionBounds: RetentionBounds = () => this.extent;
     this.broker = createBroker({
+      askFront: loneFront(this.clock).answer,
       replica,
       clock: this.clock,
       autoCreateTopics: true,

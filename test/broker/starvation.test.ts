@@ -16,9 +16,9 @@ const SECOND_MS = 1_000;
 const MINUTE_MS = 60 * SECOND_MS;
 
 /** @returns the ids of the messages that its producer is asked about */
-function connectGroup({ broker }: Fixture, group: string): readonly string[] {
+function connectGroup({ sessions }: Fixture, group: string): readonly string[] {
   const asked: string[] = [];
-  broker.producers.add({
+  sessions.producers.add({
     producersOf: () => null,
     groups: () => [group],
     check: ({ message }) => message.producerGroup === group && asked.push(message.messageId) > 0,

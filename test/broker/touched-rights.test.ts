@@ -217,8 +217,8 @@ test('a client id gives no right to a reply, and another topic none to send one'
 
 test('a gRPC producer is asked about transactions only as long as it may send', async (t) => {
   const scene = await openTenants([['topic', 'orders', 'pub']]);
-  const { access, broker, gateway } = scene;
-  const { connect } = await setUp(t, { access, gateway, producers: broker.producers });
+  const { access, gateway, sessions } = scene;
+  const { connect } = await setUp(t, { access, gateway, producers: sessions.producers });
   const client = connect('c');
   for (const [name, value] of Object.entries(signedHeaders(USER, 0)))
     client.metadata.set(name, value);
@@ -230,7 +230,7 @@ test('a gRPC producer is asked about transactions only as long as it may send', 
     .transactions;
   ok(half !== undefined);
   const check = () =>
-    broker.producers.check({ kind: 'transactionCheck', ...half, onlyProven: false });
+    sessions.producers.check({ kind: 'transactionCheck', ...half, onlyProven: false });
   equal(check(), true);
   await scene.serve(
     { kind: 'accessTake', user: 'alice', resource: null, pattern: '', actions: [] },

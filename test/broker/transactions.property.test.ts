@@ -51,7 +51,7 @@ class Producers {
 
   constructor(fixture: Fixture) {
     this.#fixture = fixture;
-    fixture.broker.producers.add({
+    fixture.sessions.producers.add({
       producersOf: (topic) => ({ topic, isProven: true }),
       check: ({ transactionId }) => {
         const found = this.transactions.find((each) => each.transactionId === transactionId);

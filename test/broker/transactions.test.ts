@@ -33,7 +33,7 @@ async function open(broker: Fixture, id = ''): Promise<readonly OpenTransaction[
 /** A producer that is asked, and does not know. */
 function connectProducer(broker: Fixture): TransactionCheckRequest[] {
   const asked: TransactionCheckRequest[] = [];
-  broker.broker.producers.add({
+  broker.sessions.producers.add({
     producersOf: (topic) => ({ topic, isProven: true }),
     check: (request) => asked.push(request) > 0,
   });

@@ -3,8 +3,11 @@
 import { advance, LogIndex, Term } from '../../src/base/units.ts';
 import { createGateway, type Gateway } from '../../src/broker/cluster/gateway.ts';
 import type { TransactionCheckRequest } from '../../src/broker/common/broker-api.ts';
+import { openGate } from '../../src/broker/front/access/access-gate.ts';
+import { Front } from '../../src/broker/front/front.ts';
 import { Admin } from '../../src/broker/group/admin/admin.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
+import { GroupNodes } from '../../src/broker/group/leader/group-nodes.ts';
 import { type SettledFounding, settleFounding } from '../../src/node/broker/bootstrap.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import { committedEntryOf } from '../../src/replica/committed-entry.ts';
@@ -269,7 +272,9 @@ function serve(node: StackNode, running: Incarnation, watched: Watched): void {
   const storeHost = `10.0.0.${node.number + 1}:8081`;
   const replica = world.bugs.wrapReplica(inner);
   const forwarder = new MemoryForwarder(world, nodeId);
+  const front = new Front({ access: openGate(), nodes: new GroupNodes(replica, forwarder), clock });
   const broker = createBroker({
+    askFront: front.answer,
     replica,
     clock,
     autoCreateTopics: true,
@@ -288,7 +293,7 @@ function serve(node: StackNode, running: Incarnation, watched: Watched): void {
     producersOf: (topic: string) => (world.transactions ? { topic, isProven: true } : null),
     check: (request: TransactionCheckRequest) => world.transactions?.check(request) ?? false,
   };
-  broker.producers.add(world.bugs.wrapProducers(producers, clock));
+  front.sessions.producers.add(world.bugs.wrapProducers(producers, clock));
   if (world.group !== null) {
     const random = node.adminRandom();
     const admin = new Admin({

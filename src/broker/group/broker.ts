@@ -9,6 +9,7 @@ import { FatalError } from '../../base/errors.ts';
 import type { Clock } from '../../io/clock.ts';
 import { parseHostAddress } from '../../protocol/message/host-address.ts';
 import { BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
+import type { ClusterKeys } from '../../protocol/security/signature.ts';
 import type { Leadership, Replica } from '../../replica/replica.ts';
 import type { CommittedEntry, RecordResult } from '../../store/state/derived-state.ts';
 import type {
@@ -20,17 +21,12 @@ import type {
 } from '../common/broker-api.ts';
 import { type BrokerCounters, newBrokerCounters } from '../common/counters.ts';
 import type { ForwardTransport } from '../common/forward-transport.ts';
+import type { AskFront, FrontKind } from '../common/front-requests.ts';
 import { LeadershipLost } from '../common/leadership-lost.ts';
 import { MESSAGE_LIMITS, RETENTION } from '../common/limits.ts';
 import { type Expander, ReadableBodies } from '../common/readable-bodies.ts';
 import type { Volume } from '../common/traffic.ts';
-import { type AccessGate, openGate } from '../front/access/access-gate.ts';
 import { QuotaGate } from '../front/quotas/quota-gate.ts';
-import { ConnectedConsumers } from '../front/sessions/connected-consumers.ts';
-import { LiteLosses } from '../front/sessions/lite-losses.ts';
-import { ProducerStreams } from '../front/sessions/producer-streams.ts';
-import { ReplyTakers, replyHandlers } from '../front/sessions/reply-takers.ts';
-import { ToldReceipts } from '../front/sessions/told-receipts.ts';
 import { type ActivitySources, activityHandlers } from './activity/handlers.ts';
 import { type IntegrityReport, nodeReport } from './admin/view/node-report.ts';
 import { ClientTable } from './consume/clients.ts';
@@ -88,8 +84,9 @@ export interface BrokerOptions {
   readonly autoCreateTopics: boolean;
   /** `ip:port` that the messages stored here carry. */
   readonly storeHost: string;
-  /** Left out: everybody may do everything. */
-  readonly access?: AccessGate;
+  readonly askFront: AskFront;
+  /** Seals the secrets of users and signs their tokens. Left out: users cannot have secrets. */
+  readonly keys?: ClusterKeys | null;
   /** Left out: the disk is never full. */
   readonly diskRoom?: () => RoomReport;
   /** Left out: this node does not look after its log. */
@@ -133,16 +130,11 @@ export function createBroker(options: BrokerOptions): Broker {
 
 export class Broker {
   readonly counters = newBrokerCounters();
-  readonly producers = new ProducerStreams();
-  readonly consumers = new ConnectedConsumers();
-  readonly replyTakers = new ReplyTakers();
-  readonly liteLosses = new LiteLosses();
   /** Administration compares it with the clocks of the other members. */
   readonly time: LeaderTime;
   readonly lags: LagWatch;
   readonly quotas: QuotaGate;
   readonly bodies: ReadableBodies;
-  readonly told: ToldReceipts;
   readonly #context: GroupContext;
   readonly #receive: ReceiveMessage;
   readonly #pulling: Pulling;
@@ -159,11 +151,10 @@ export class Broker {
     this.lags = new LagWatch(context);
     this.quotas = new QuotaGate(new Meters(context.state), clock);
     this.bodies = context.bodies;
-    this.told = new ToldReceipts(context.nodes, clock);
     this.#holding = new Holding(context);
     const onParked = options.onTransactionParked ?? (() => undefined);
-    const checker = new TransactionChecker(context, this.producers, onParked);
-    const lite = new LiteTopics(context, this.liteLosses);
+    const checker = new TransactionChecker(context, onParked);
+    const lite = new LiteTopics(context);
     const pulling = new Pulling(context);
     this.#pulling = pulling;
     const { retries, turns } = pulling;
@@ -180,17 +171,16 @@ export class Broker {
     const deadLetters = new DeadLetters(context, send, turns);
     const handlers = withQuotas(sending, {
       ...produceHandlers(send, new SendDrafts(sending, claims), lite),
-      ...this.told.handlers(),
+      ...frontHandlers(context.askFront),
       ...holdHandlers(context),
-      ...transactionHandlers(context, this.producers),
+      ...transactionHandlers(context),
       ...consumeHandlers(context, { receiving, pulling, deadLetterMover, deadLetters, renewer }),
       ...pulling.handlers(),
       ...this.#monitoringHandlers(options),
       ...findHandlers(context),
       ...traceHandlers(context),
       ...importHandlers(context, pulling.offsets),
-      ...accessHandlers(context, options.access ?? openGate()),
-      ...replyHandlers({ ...context, replyTakers: this.replyTakers }),
+      ...accessHandlers(context, options.keys ?? null),
       ...metadataHandlers(context),
       ...purger.handlers(),
     });
@@ -206,13 +196,13 @@ export class Broker {
     integrity,
     diagnostics = async () => [],
   }: BrokerOptions) {
-    const { consumers, lags } = this;
+    const { lags } = this;
     const pollers = () => this.#receive.pollers.list();
     const report = () =>
       nodeReport(replica, diskRoom?.() ?? null, integrity?.() ?? UNKNOWN_INTEGRITY);
     return {
       ...lags.handlers(),
-      ...activityHandlers(this.#context, { consumers, lags, pollers, diagnostics }),
+      ...activityHandlers(this.#context, { lags, pollers, diagnostics }),
       status: decided(() => ({ kind: 'status', status: report() }) as const),
     };
   }
@@ -312,6 +302,20 @@ export class Broker {
   }
 }
 
+/** Other nodes and tools ask these on the raft port; the front of this node has the answers. */
+function frontHandlers(askFront: AskFront): Handlers<FrontKind> {
+  return {
+    transactionProducers: decided((request) => askFront(request)),
+    transactionCheck: decided((request) => askFront(request)),
+    nodeConsumers: decided((request) => askFront(request)),
+    liteLost: decided((request) => askFront(request)),
+    reply: decided((request) => askFront(request)),
+    receiptHeard: decided((request) => askFront(request)),
+    auditSearch: decided((request) => askFront(request)),
+    accessReport: decided((request) => askFront(request)),
+  };
+}
+
 function openContext(
   options: BrokerOptions,
   counters: BrokerCounters,
@@ -339,6 +343,7 @@ function openContext(
     subscribers: new Subscribers({ state, clock, proposer, metadata, locks }),
     subscriptions: new Subscriptions({ clock, counters, onEvent }),
     nodes: new GroupNodes(replica, options.transport ?? null),
+    askFront: options.askFront,
     bodies: new ReadableBodies(options.expander),
     counters,
     liveNodes: options.liveNodes ?? (() => []),

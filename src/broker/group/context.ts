@@ -4,6 +4,7 @@ import type { Replica } from '../../replica/replica.ts';
 import type { DerivedState } from '../../store/state/derived-state.ts';
 import type { LiveNode } from '../common/broker-api.ts';
 import type { BrokerCounters } from '../common/counters.ts';
+import type { AskFront } from '../common/front-requests.ts';
 import type { ReadableBodies } from '../common/readable-bodies.ts';
 import type { ClientTable } from './consume/clients.ts';
 import type { Subscribers } from './consume/subscribers.ts';
@@ -32,6 +33,7 @@ export interface GroupContext extends GroupSettings, WaitingConsumers {
   readonly subscribers: Subscribers;
   readonly subscriptions: Subscriptions;
   readonly nodes: GroupNodes;
+  readonly askFront: AskFront;
   readonly bodies: ReadableBodies;
   readonly counters: BrokerCounters;
   /** The nodes of this broker group that accept clients. */

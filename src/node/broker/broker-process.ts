@@ -9,8 +9,10 @@ import { type RunningRegistration, startRegistration } from '../../broker/cluste
 import { createGrpcForwardTransport } from '../../broker/common/forward-transport.ts';
 import type { AccessGate } from '../../broker/front/access/access-gate.ts';
 import type { NodeSecurity } from '../../broker/front/access/node-security.ts';
+import { Front } from '../../broker/front/front.ts';
 import { startMessagingEndpoint } from '../../broker/front/grpc/endpoint.ts';
 import { createBroker } from '../../broker/group/broker.ts';
+import { GroupNodes } from '../../broker/group/leader/group-nodes.ts';
 import { createAdminCallClient } from '../../client/admin-client.ts';
 import { NameServerClient } from '../../client/name-server-client.ts';
 import { NodeDisk } from '../../io/node/disk/node-disk.ts';
@@ -201,14 +203,18 @@ async function startServing(
   const forwards = createGrpcForwardTransport();
   // The peer port opens before the HTTP port.
   let metrics = async (): Promise<string> => '';
+  const nodes = new GroupNodes(replica, forwards);
+  const front = new Front({ access, nodes, clock, bodySizeBytesMax: options.bodySizeBytesMax });
   const broker = createBroker({
-    ...{ replica, clock, diskRoom, integrity: report, transport: forwards, access },
+    askFront: front.answer,
+    keys: access.keys,
+    ...{ replica, clock, diskRoom, integrity: report, transport: forwards },
     ...{ expander: threadExpander(logger), liveNodes: () => gateway.local.liveNodes() },
     diagnostics: async () => diagnosticFiles(options.settings, await metrics()),
     ...{ ...brokerSettings(options, await storeHostOf(options)), ...brokerLogging(logger) },
     retentionBounds: () => replica.logExtent(guard.room.level !== 'ok'),
   });
-  const { bodies, consumers, counters, liteLosses, producers, quotas } = broker;
+  const { bodies, counters, quotas } = broker;
   const { gateway, ...ways } = await openGateway(options, {
     ...{ replica, clock, broker, transport: forwards, ownAddresses: addresses, access, peerLinks },
   });
@@ -221,10 +227,15 @@ async function startServing(
   const services = peerServices(replica, integrity.verify, clock, logger);
   const peers = { admin, ...doors };
   const raftServer = await listenForPeers(options.raft, peerLinks, gateway, services, peers);
-  const named = { consumers, liteLosses, producers, ...messagingNames(options, addresses, logger) };
+  const named = { ...front.sessions, ...messagingNames(options, addresses, logger) };
   const clients = { ...doors, gateway: tracedGateway(gateway, clock, logger) };
   const messaging = await startMessagingEndpoint({ bodies, quotas, ...clients, ...named });
-  const remoting = await openRemotingPort(options, { broker, replica, ...clients });
+  const remoting = await openRemotingPort(options, {
+    broker,
+    replica,
+    ...front.sessions,
+    ...clients,
+  });
   departure = () => messaging.departure();
   let isStopping = false;
   broker.lags.record();
@@ -242,7 +253,7 @@ async function startServing(
       await registration.close();
       await takeLeave({ admin, gateway, messaging, clock, graceMs: graceMsOf(options) });
       await Promise.all([messaging.close(), remoting?.close()]);
-      for (const each of [gateway, admin]) each.close();
+      for (const each of [gateway, admin, nodes]) each.close();
       await broker.close();
       forwards.close();
       raftServer.forceShutdown();

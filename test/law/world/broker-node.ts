@@ -2,11 +2,14 @@
 import type { NodeId } from '../../../src/base/units.ts';
 import { createGateway, type Gateway } from '../../../src/broker/cluster/gateway.ts';
 import type { BrokerCall, BrokerReply } from '../../../src/broker/common/broker-api.ts';
+import { openGate } from '../../../src/broker/front/access/access-gate.ts';
 import { openRemotingService } from '../../../src/broker/front/classic/endpoint.ts';
 import { type EndpointLogger, SILENT_LOGGER } from '../../../src/broker/front/endpoint-logger.ts';
+import { Front } from '../../../src/broker/front/front.ts';
 import { environmentOf, implementation } from '../../../src/broker/front/grpc/endpoint.ts';
 import { OpenConnections } from '../../../src/broker/front/grpc/open-connections.ts';
 import { type Broker, type BrokerOptions, createBroker } from '../../../src/broker/group/broker.ts';
+import { GroupNodes } from '../../../src/broker/group/leader/group-nodes.ts';
 import { TRANSACTION_SETTINGS } from '../../../src/broker/group/messages/transaction-limits.ts';
 import { BrokerCallFailure } from '../../../src/client/broker-call-client.ts';
 import type { Clock } from '../../../src/io/clock.ts';
@@ -58,7 +61,10 @@ export class BrokerNode {
     this.clock = clock;
     const storeHost = `10.0.0.${nodeId.slice(1)}:10911`;
     const transport = { call: this.#forward.bind(this), close: () => {} };
+    const nodes = new GroupNodes(replica, transport);
+    const front = new Front({ access: openGate(), nodes, clock });
     const broker = plant({
+      askFront: front.answer,
       replica,
       clock,
       autoCreateTopics,
@@ -83,14 +89,12 @@ export class BrokerNode {
       memberRaftAddress: (id) => id,
     });
     const error: EndpointLogger['error'] = (fields) => onBug(Reflect.get(fields, 'err'));
-    const { bodies, consumers, counters, liteLosses, producers, quotas, replyTakers, told } =
-      broker;
+    const { bodies, counters, quotas } = broker;
     const shared = {
       gateway: this.gateway,
       clock,
       bodies,
-      consumers,
-      producers,
+      ...front.sessions,
       quotas,
       clusterName: 'law',
       logger: { ...SILENT_LOGGER, error },
@@ -100,15 +104,13 @@ export class BrokerNode {
     this.classic = openRemotingService({
       ...shared,
       counters,
-      replyTakers,
-      told,
       storeHost,
       bootId,
       secondPort: null,
       version: '0.0.0',
       brokerName: BROKER_NAME,
     });
-    const grpc = { liteLosses, nodeId, autoCreateTopics, groupId: 'g', advertisedAddress: null };
+    const grpc = { nodeId, autoCreateTopics, groupId: 'g', advertisedAddress: null };
     this.grpc = implementation(
       environmentOf({ ...shared, ...grpc }, addressesOf(nodeId).grpc, new OpenConnections()),
     );

@@ -100,19 +100,14 @@ export class AccessGate {
     return this.#options.refusal == null ? this.#options.mode : 'enforce';
   }
 
-  /** null: no secret can be sealed here. */
-  get sealKey(): Uint8Array | null {
-    return this.#options.keys?.seal ?? null;
+  /** null: the node has no cluster key. */
+  get keys(): AccessGateOptions['keys'] {
+    return this.#options.keys;
   }
 
   /** null: registrations with name servers are not signed. */
   get registrationKey(): Uint8Array | null {
     return this.#options.keys?.registration ?? null;
-  }
-
-  /** null: this node cannot read the user's secret. */
-  tokenFor(user: User, expiresAtMs: number): string | null {
-    return this.#authenticator.tokenFor(user, expiresAtMs);
   }
 
   async searchAudit(query: AuditQuery): Promise<AuditSearch> {

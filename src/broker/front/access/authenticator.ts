@@ -3,11 +3,7 @@ import { createSecretKey, type KeyObject } from 'node:crypto';
 import type { CertificateIdentity } from '../../../io/certificate-identity.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { OldSecretUse } from '../../../protocol/requests/access.ts';
-import {
-  type AccessToken,
-  createToken,
-  isGenuine,
-} from '../../../protocol/security/access-token.ts';
+import { type AccessToken, isGenuine } from '../../../protocol/security/access-token.ts';
 import {
   type ClusterKeys,
   KEY_USER,
@@ -105,13 +101,6 @@ export class Authenticator {
       const user = this.#options.state.access.user(name);
       return user !== null && this.isValid(user, sealedSecret);
     });
-  }
-
-  /** null: this node cannot read the user's secret. */
-  tokenFor(user: User, expiresAtMs: number): string | null {
-    const [{ keys }, secret] = [this.#options, this.#secretOf(user, user.sealedSecret)];
-    if (keys === null || secret === null) return null;
-    return createToken({ user: user.user, expiresAtMs }, keys.token, secret);
   }
 
   #byClusterKey(signature: Signature, from: string): Asker {

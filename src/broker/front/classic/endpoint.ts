@@ -23,10 +23,7 @@ import { type AccessGate, openGate } from '../access/access-gate.ts';
 import type { EndpointLogger } from '../endpoint-logger.ts';
 import { normalizedPeer, parseHostPort } from '../grpc/addresses.ts';
 import type { QuotaGate } from '../quotas/quota-gate.ts';
-import type { ConnectedConsumers } from '../sessions/connected-consumers.ts';
-import type { ProducerStreams } from '../sessions/producer-streams.ts';
-import type { ReplyTakers } from '../sessions/reply-takers.ts';
-import type { ToldReceipts } from '../sessions/told-receipts.ts';
+import type { Sessions } from '../sessions/sessions.ts';
 import { type Answer, answerOfError, NoAnswer } from './answer.ts';
 import { classicConsumers } from './clients/consumer-sessions.ts';
 import { LocalMembers } from './clients/local-members.ts';
@@ -39,7 +36,7 @@ import { pushReply } from './replying.ts';
 import { TrafficMeter } from './traffic-meter.ts';
 import { ClassicProducers } from './transactions.ts';
 
-export interface RemotingEndpointOptions {
+export interface RemotingEndpointOptions extends Sessions {
   readonly gateway: BrokerGateway;
   /** Left out: everybody may do everything. */
   readonly access?: AccessGate;
@@ -59,11 +56,6 @@ export interface RemotingEndpointOptions {
   readonly storeHost: string;
   /** Changes with each start of the process. */
   readonly bootId: string;
-  /** Where the broker finds producers. */
-  readonly producers: ProducerStreams;
-  readonly consumers: ConnectedConsumers;
-  readonly replyTakers: ReplyTakers;
-  readonly told: ToldReceipts;
   readonly counters: BrokerCounters;
   /** What clients are told; the leader enforces its own. Left out: the default. */
   readonly bodySizeBytesMax?: number;

@@ -21,9 +21,7 @@ import { ReadableBodies } from '../../common/readable-bodies.ts';
 import { type AccessGate, openGate } from '../access/access-gate.ts';
 import { type EndpointLogger, SILENT_LOGGER } from '../endpoint-logger.ts';
 import type { QuotaGate } from '../quotas/quota-gate.ts';
-import type { ConnectedConsumers } from '../sessions/connected-consumers.ts';
-import type { LiteLosses } from '../sessions/lite-losses.ts';
-import type { ProducerStreams } from '../sessions/producer-streams.ts';
+import type { Sessions } from '../sessions/sessions.ts';
 import { parseHostPort } from './addresses.ts';
 import { BackgroundCalls } from './clients/background-calls.ts';
 import { ClientDrain } from './clients/client-drain.ts';
@@ -60,7 +58,8 @@ const SERVICE = 'apache.rocketmq.v2.MessagingService';
 /** Clients make these calls for each message, or for each few. */
 const DIRECT_CALLS = ['sendMessage', 'ackMessage', 'receiveMessage', 'pullMessage'] as const;
 
-export interface MessagingEndpointOptions {
+/** Without sessions, the broker cannot reach the clients of this endpoint. */
+export interface MessagingEndpointOptions extends Partial<Sessions> {
   readonly gateway: BrokerGateway;
   readonly clock: Clock;
   /** `host:port` to listen on; port 0 picks one. */
@@ -85,11 +84,6 @@ export interface MessagingEndpointOptions {
   readonly quotas?: QuotaGate;
   /** Left out: they are expanded on this thread. */
   readonly bodies?: ReadableBodies;
-  /** Where the broker finds producers. Left out: nobody asks them. */
-  readonly producers?: ProducerStreams;
-  readonly consumers?: ConnectedConsumers;
-  /** Where the broker finds consumers of lite topics. Left out: nobody tells them what they have lost. */
-  readonly liteLosses?: LiteLosses;
 }
 
 export interface MessagingEndpoint {

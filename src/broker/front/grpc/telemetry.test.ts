@@ -4,7 +4,8 @@ import { status as GRPC_STATUS } from '@grpc/grpc-js';
 import type { StreamEnd, TelemetryConversation } from '../../../../test/grpc/raw-client.ts';
 import { setUp } from '../../../../test/grpc/set-up.ts';
 import type { Settings } from '../../../protocol/grpc-v2/types.ts';
-import { LiteLosses } from '../sessions/lite-losses.ts';
+import type { LiteLostRequest } from '../../common/broker-api.ts';
+import { Notifier } from '../sessions/sessions.ts';
 import { CODE } from './status-codes.ts';
 
 const NODE_JS = 8;
@@ -212,14 +213,14 @@ test('closing the endpoint ends streams with OK', async (t) => {
 });
 
 test('a consumer of lite topics is told what another one has taken, and no other client is', async (t) => {
-  const liteLosses = new LiteLosses();
+  const liteLosses = new Notifier<LiteLostRequest>();
   const { connect } = await setUp(t, { liteLosses });
   const [lite, push] = [connect('lite').telemetry(), connect('push').telemetry()];
   const { subscription, userAgent } = consumer(JAVA);
   await answersTo(lite, { clientType: LITE_PUSH_CONSUMER, userAgent, subscription });
   await answersTo(push, consumer(JAVA));
   const tell = (clientId: string) =>
-    liteLosses.tellHere({ kind: 'liteLost', clientId, liteTopic: 'session-7' });
+    liteLosses.notify({ kind: 'liteLost', clientId, liteTopic: 'session-7' });
   deepEqual([tell('lite'), tell('push'), tell('elsewhere')], [true, false, false]);
   const [, command] = await lite.commands(2);
   equal(command?.status?.code, CODE.ok);

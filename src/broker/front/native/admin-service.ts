@@ -6,7 +6,6 @@ import type {
   UntypedServiceImplementation,
 } from '@grpc/grpc-js';
 import { ADMIN_CALLS, type AdminCall, type AdminReply } from '../../../protocol/admin/admin.ts';
-import type { Admin } from '../../group/admin/admin.ts';
 import { type AccessGate, openGate } from '../access/access-gate.ts';
 import { askerOfCall, judgedReply } from '../access/grpc-asker.ts';
 
@@ -17,7 +16,7 @@ export interface AdminService {
 
 /** For `server.addService(definition, implementation)`. */
 export function adminService(
-  admin: Pick<Admin, 'answer'>,
+  admin: { answer(call: AdminCall, signal: AbortSignal): Promise<AdminReply> },
   gate: AccessGate = openGate(),
 ): AdminService {
   return {

@@ -5,13 +5,14 @@
  * Invariant: a sender is taken to have heard at most one OK for a stored copy. A node notes a receipt before it asks the
  * others about it, so of two nodes that want to give the same one, at least one learns of the other.
  */
-
 import { LruCache } from '../../../base/lru-cache.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { CLASSIC_REPEATS as LIMITS } from '../../common/limits.ts';
-import type { GroupNodes } from '../../group/leader/group-nodes.ts';
-import { decided, type Handlers } from '../../group/leader/handlers.ts';
+import type { AnswerTo } from '../../common/broker-api.ts';
+import type { FrontRequest, OtherNodes } from '../../common/front-requests.ts';
+
+type ReceiptHeard = Extract<FrontRequest, { readonly kind: 'receiptHeard' }>;
 
 const CHUNK_LENGTH = 1_024;
 
@@ -47,7 +48,7 @@ class Chunk {
 }
 
 export class ToldReceipts {
-  readonly #nodes: Pick<GroupNodes, 'ask' | 'others'>;
+  readonly #nodes: OtherNodes;
   readonly #clock: Clock;
   /** Oldest first. */
   readonly #chunks: Chunk[] = [];
@@ -55,7 +56,7 @@ export class ToldReceipts {
   readonly #contested = new LruCache<number, 'asked' | 'heard'>(LIMITS.contestedMax);
   #contestedOffsetMax = -1;
 
-  constructor(nodes: Pick<GroupNodes, 'ask' | 'others'>, clock: Clock) {
+  constructor(nodes: OtherNodes, clock: Clock) {
     this.#nodes = nodes;
     this.#clock = clock;
   }
@@ -92,13 +93,10 @@ export class ToldReceipts {
     return false;
   }
 
-  handlers(): Handlers<'receiptHeard'> {
-    return {
-      receiptHeard: decided(async (request) => {
-        if (request.isKnownHeard) this.#contest(request.physicalOffset, 'heard');
-        return { kind: 'receiptFate', isHeard: await this.#wasHeardHere(request, null) };
-      }),
-    };
+  /** Answers another node that is about to give out the same receipt. */
+  async answer(request: ReceiptHeard): Promise<AnswerTo<ReceiptHeard>> {
+    if (request.isKnownHeard) this.#contest(request.physicalOffset, 'heard');
+    return { kind: 'receiptFate', isHeard: await this.#wasHeardHere(request, null) };
   }
 
   /** A node that does not answer has taken its connections with it. The first yes ends the wait for such a node. */

@@ -10,7 +10,6 @@ import type {
 import { checkGroupName } from '../../common/names.ts';
 import { forEachInSlices } from '../../common/slices.ts';
 import type { Traffic } from '../../common/traffic.ts';
-import type { ConnectedConsumers } from '../../front/sessions/connected-consumers.ts';
 import type { GroupContext } from '../context.ts';
 import { decided, type Handlers, read } from '../leader/handlers.ts';
 import { topicsConsumedBy } from '../metadata/group-topics.ts';
@@ -20,7 +19,6 @@ import { mergeMembers, type Poller } from './merge-members.ts';
 /** What only the broker knows about consumers and about this node. */
 export interface ActivitySources {
   readonly lags: LagWatch;
-  readonly consumers: ConnectedConsumers;
   readonly pollers: () => Iterable<Poller>;
   readonly diagnostics: () => Promise<readonly DiagnosticFile[]>;
 }
@@ -28,9 +26,8 @@ export interface ActivitySources {
 export function activityHandlers(
   context: GroupContext,
   sources: ActivitySources,
-): Handlers<'nodeConsumers' | 'groupDetails' | 'activity' | 'diagnostics'> {
+): Handlers<'groupDetails' | 'activity' | 'diagnostics'> {
   return {
-    nodeConsumers: decided(({ group }) => localConsumers(sources, group)),
     groupDetails: read(({ group }) => detailsOf(context, sources, group)),
     activity: read(async ({ withTopics }) => ({
       kind: 'activity',
@@ -43,20 +40,12 @@ export function activityHandlers(
   };
 }
 
-function localConsumers({ consumers }: ActivitySources, group: string | null) {
-  return {
-    kind: 'nodeConsumers',
-    consumers: group === null ? [] : consumers.describe(group),
-    groups: group === null ? consumers.memberships() : [],
-  } as const;
-}
-
-async function askAllNodes(context: GroupContext, sources: ActivitySources, group: string | null) {
+async function askAllNodes(context: GroupContext, group: string | null) {
   const others = context.nodes.others();
   const request = { kind: 'nodeConsumers', group } as const;
   const answers = await Promise.all(others.map((nodeId) => context.nodes.ask(nodeId, request)));
   return {
-    answers: [...answers.filter((answer) => answer !== null), localConsumers(sources, group)],
+    answers: [...answers.filter((answer) => answer !== null), await context.askFront(request)],
     silentNodes: others.filter((_, i) => answers[i] === null),
   };
 }
@@ -64,7 +53,7 @@ async function askAllNodes(context: GroupContext, sources: ActivitySources, grou
 async function detailsOf(context: GroupContext, sources: ActivitySources, group: string) {
   checkGroupName(group);
   const { clock, state } = context;
-  const { answers, silentNodes } = await askAllNodes(context, sources, group);
+  const { answers, silentNodes } = await askAllNodes(context, group);
   const heads: QueueHead[] = [];
   const inFlightCounts = new Map<string, number>();
   await forEachInSlices(clock, topicsConsumedBy(state, group), (topic) => {
@@ -96,7 +85,7 @@ async function detailsOf(context: GroupContext, sources: ActivitySources, group:
 
 async function groupActivities(context: GroupContext, sources: ActivitySources) {
   const [{ answers }, cached] = await Promise.all([
-    askAllNodes(context, sources, null),
+    askAllNodes(context, null),
     sources.lags.groups(),
   ]);
   const { state } = context.replica;

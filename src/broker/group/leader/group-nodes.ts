@@ -4,11 +4,12 @@ import { BrokerCallFailure } from '../../../client/broker-call-client.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import { type AnswerTo, type BrokerRequest, isAnswerTo } from '../../common/broker-api.ts';
 import type { ForwardTransport } from '../../common/forward-transport.ts';
+import type { OtherNodes } from '../../common/front-requests.ts';
 
 /** How long another node may take to answer. */
 const NODE_CALL_MS = 1_000;
 
-export class GroupNodes {
+export class GroupNodes implements OtherNodes {
   readonly #replica: Replica;
   readonly #transport: ForwardTransport | null;
   /** Aborts the calls in progress. */

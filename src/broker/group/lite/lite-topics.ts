@@ -35,7 +35,6 @@ import {
   isOfLiteTopics,
   liteHomeOf,
 } from '../../common/names.ts';
-import type { LiteLosses } from '../../front/sessions/lite-losses.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
 import { checkType } from '../produce/message-type.ts';
@@ -49,15 +48,13 @@ import { LiteUses } from './lite-uses.ts';
 
 export class LiteTopics implements LeaderTask {
   readonly #context: GroupContext;
-  readonly losses: LiteLosses;
   readonly #uses = new LiteUses();
   readonly #keeper: LiteKeeper;
   /** By home, group and client: numbers of the lite topics that it subscribes to. */
   readonly #orderKeys = new LruCache<string, ReadonlySet<number>>(LIMITS.clientsKnownMax);
 
-  constructor(context: GroupContext, losses: LiteLosses) {
+  constructor(context: GroupContext) {
     this.#context = context;
-    this.losses = losses;
     this.#keeper = new LiteKeeper(context, {
       uses: this.#uses,
       expiry: new LiteExpiry(context),
@@ -203,8 +200,13 @@ export class LiteTopics implements LeaderTask {
 
   /** Another consumer of its group has taken the lite topic from the client. */
   #tellLoss(loss: Omit<LiteLostRequest, 'kind'>): void {
-    const { nodes } = this.#context;
-    runInBackground(() => this.losses.tell(nodes, { kind: 'liteLost', ...loss }));
+    const { askFront, nodes } = this.#context;
+    const request = { kind: 'liteLost', ...loss } as const;
+    // A consumer that is not reached subscribes to the lite topic again, and is told again then.
+    runInBackground(async () => {
+      if ((await askFront(request)).isTold) return;
+      await Promise.all(nodes.others().map((node) => nodes.ask(node, request)));
+    });
   }
 
   async #begin(home: string, liteTopic: string): Promise<void> {

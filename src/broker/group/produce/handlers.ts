@@ -9,7 +9,7 @@ export function produceHandlers(
   service: SendMessage,
   drafts: SendDrafts,
   lite: LiteTopics,
-): Handlers<'send' | 'sendEach' | 'sendDrafts' | 'liteSync' | 'liteLost'> {
+): Handlers<'send' | 'sendEach' | 'sendDrafts' | 'liteSync'> {
   return {
     send: decided(async (request) => ({ kind: 'sent', receipts: await service.send(request) })),
     sendEach: {
@@ -25,6 +25,5 @@ export function produceHandlers(
       async (request) => ({ kind: 'liteSynced', hasChanged: await lite.sync(request) }),
       ({ hasChanged }) => hasChanged,
     ),
-    ...lite.losses.handlers(),
   };
 }

@@ -17,7 +17,6 @@ import type { HoldOfTopic } from '../../../store/state/features/holds/holds-view
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
 import type { ProducersOfTopic, TransactionCheckRequest } from '../../common/broker-api.ts';
 import { deliveredMessageOf } from '../../common/message-contents.ts';
-import type { ProducerStreams } from '../../front/sessions/producer-streams.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
 import { holdKey } from '../leader/message-locks.ts';
@@ -49,19 +48,13 @@ const NO_DELIVERY = { attempt: 1, handle: '', invisibleMs: 0 };
 
 export class TransactionChecker implements LeaderTask {
   readonly #context: GroupContext;
-  readonly #producers: ProducerStreams;
   readonly #onTransactionParked: (parked: TransactionParked) => void;
   #timer: Timer | null = null;
   #isChecking = false;
   readonly #order: CheckOrder;
 
-  constructor(
-    context: GroupContext,
-    producers: ProducerStreams,
-    onTransactionParked: (parked: TransactionParked) => void,
-  ) {
+  constructor(context: GroupContext, onTransactionParked: (parked: TransactionParked) => void) {
     this.#context = context;
-    this.#producers = producers;
     this.#onTransactionParked = onTransactionParked;
     this.#order = new CheckOrder(context.replica.state, context.clock);
   }
@@ -137,20 +130,16 @@ export class TransactionChecker implements LeaderTask {
   }
 
   async #findProducers(topics: readonly string[]): Promise<FoundProducers> {
-    const { nodes } = this.#context;
+    const { askFront, nodes } = this.#context;
     const request = { kind: 'transactionProducers', topics } as const;
-    const here = {
-      place: null,
-      topics: topics.flatMap((topic) => this.#producers.producersOf(topic) ?? []),
-      groups: this.#producers.groups(),
-    };
+    const here = askFront(request).then(({ topics, groups }) => ({ place: null, topics, groups }));
     const elsewhere = nodes.others().map(async (place) => {
       const answer = await nodes.ask(place, request);
       return { place, topics: answer?.topics ?? [], groups: answer?.groups ?? [] };
     });
     const ofTopic = new Map<string, PlaceOfProducers[]>();
     const ofGroup = new Map<string, PlaceOfProducers[]>();
-    for (const { place, ...found } of [here, ...(await Promise.all(elsewhere))]) {
+    for (const { place, ...found } of await Promise.all([here, ...elsewhere])) {
       for (const { topic, isProven } of found.topics) addTo(ofTopic, topic, { place, isProven });
       for (const group of found.groups) addTo(ofGroup, group, { place, isProven: true });
     }
@@ -192,9 +181,9 @@ export class TransactionChecker implements LeaderTask {
   }
 
   async #tell(place: Place, request: TransactionCheckRequest): Promise<boolean> {
-    const { nodes } = this.#context;
-    if (place === null) return this.#producers.check(request);
-    return (await nodes.ask(place, request))?.isAsked ?? false;
+    const { askFront, nodes } = this.#context;
+    const answer = await (place === null ? askFront(request) : nodes.ask(place, request));
+    return answer?.isAsked ?? false;
   }
 
   /** @returns which check it is; 0: somebody decides, or has decided */

@@ -1,8 +1,8 @@
 /** The requests about users and their rules. */
 
-import type { AccessGate } from '../../front/access/access-gate.ts';
+import type { ClusterKeys } from '../../../protocol/security/signature.ts';
 import type { GroupContext } from '../context.ts';
-import { decided, type Handlers, read } from '../leader/handlers.ts';
+import { type Handlers, read } from '../leader/handlers.ts';
 import { Users } from './users.ts';
 
 type Kind =
@@ -10,20 +10,12 @@ type Kind =
   | 'userDelete'
   | 'userList'
   | 'userToken'
-  | 'auditSearch'
   | 'accessPut'
   | 'accessTake'
-  | 'accessExplain'
-  | 'accessReport';
+  | 'accessExplain';
 
-export function accessHandlers(
-  context: GroupContext,
-  gate: Pick<
-    AccessGate,
-    'mode' | 'refusals' | 'oldSecretUses' | 'sealKey' | 'searchAudit' | 'tokenFor'
-  >,
-): Handlers<Kind> {
-  const users = new Users(context, gate.sealKey, context.replica.status().clusterId);
+export function accessHandlers(context: GroupContext, keys: ClusterKeys | null): Handlers<Kind> {
+  const users = new Users(context, keys, context.replica.status().clusterId);
   return {
     userChange: read(async (request) => ({ kind: 'user', user: await users.change(request) })),
     userDelete: read(async ({ user }) => ({
@@ -33,20 +25,10 @@ export function accessHandlers(
     userList: read(() => ({ kind: 'users', users: users.list() })),
     userToken: read(({ user, validForMs }) => ({
       kind: 'userToken',
-      ...users.token(user, validForMs, gate),
-    })),
-    auditSearch: decided(async (query) => ({
-      kind: 'auditFound',
-      ...(await gate.searchAudit(query)),
+      ...users.token(user, validForMs),
     })),
     accessPut: read(async (request) => ({ kind: 'user', user: await users.put(request) })),
     accessTake: read(async (request) => ({ kind: 'user', user: await users.take(request) })),
     accessExplain: read((request) => ({ kind: 'explained', ...users.explain(request) })),
-    accessReport: decided(() => ({
-      kind: 'accessReported',
-      mode: gate.mode,
-      refusals: gate.refusals(),
-      oldSecretUses: gate.oldSecretUses(),
-    })),
   };
 }

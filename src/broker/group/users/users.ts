@@ -1,47 +1,30 @@
 /** Users and their rules by command. */
-
-import {
-  ACTION_BITS,
-  ALL_ACTIONS,
-  actionsOf,
-  bitsOf,
-  RESOURCE_KINDS,
-  RESOURCE_NUMBERS,
-  type ResourceKind,
-} from '../../../protocol/security/access.ts';
-import { TOKEN_VALIDITY_MS_MAX } from '../../../protocol/security/access-token.ts';
+import { ACTION_BITS, ALL_ACTIONS, actionsOf, bitsOf, RESOURCE_KINDS, RESOURCE_NUMBERS, type ResourceKind } from '../../../protocol/security/access.ts';
+import { TOKEN_VALIDITY_MS_MAX, createToken } from '../../../protocol/security/access-token.ts';
 import { parseAddressRange } from '../../../protocol/security/address-range.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { oldSecrets } from '../../../store/state/tables/access/access-forms.ts';
 import type { AccessRule, User } from '../../../store/state/tables/access/access-table.ts';
-import {
-  type AccessExplainRequest,
-  type AccessPutRequest,
-  type AccessRuleDescription,
-  type AccessTakeRequest,
-  type AnswerTo,
-  BrokerError,
-  type UserChangeRequest,
-  type UserDescription,
-} from '../../common/broker-api.ts';
+import { type AccessExplainRequest, type AccessPutRequest, type AccessRuleDescription, type AccessTakeRequest, type AnswerTo, BrokerError, type UserChangeRequest, type UserDescription } from '../../common/broker-api.ts';
 import { judge } from '../../common/judge.ts';
 import { USER_LIMITS as LIMITS } from '../../common/limits.ts';
 import { isReservedKind, quoted } from '../../common/names.ts';
 import { openSecret, sealSecret } from '../../common/secret-seal.ts';
 import { validOldSecrets } from '../../common/views.ts';
-import type { AccessGate } from '../../front/access/access-gate.ts';
 import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
+import { createSecretKey } from 'node:crypto';
+import type { ClusterKeys } from '../../../protocol/security/signature.ts';
 
 export class Users {
   readonly #context: GroupContext;
-  /** With which secrets are sealed; null: this node has none. */
-  readonly #sealKey: Uint8Array | null;
+  /** null: this node has no cluster key. */
+  readonly #keys: ClusterKeys | null;
   readonly #clusterId: string;
 
-  constructor(context: GroupContext, sealKey: Uint8Array | null, clusterId: string) {
+  constructor(context: GroupContext, keys: ClusterKeys | null, clusterId: string) {
     this.#context = context;
-    this.#sealKey = sealKey;
+    this.#keys = keys;
     this.#clusterId = clusterId;
   }
 
@@ -67,7 +50,7 @@ export class Users {
     });
   }
 
-  token(name: string, validForMs: number, gate: Pick<AccessGate, 'tokenFor'>) {
+  token(name: string, validForMs: number) {
     const { state, time } = this.#context;
     const user = state.access.user(name);
     if (user === null) throw userNotFound(name);
@@ -75,8 +58,15 @@ export class Users {
       throw new BrokerError('badRequest', 'A token must expire within 366 days.');
     }
     const expiresAtMs = time.nowMs() + validForMs;
-    const token = gate.tokenFor(user, expiresAtMs);
-    if (token !== null) return { token, expiresAtMs };
+    const keys = this.#keys;
+    const secret = keys === null ? null : openSecret(keys.seal, user.user, user.sealedSecret);
+    if (keys !== null && secret !== null) {
+      const secretKey = createSecretKey(Buffer.from(secret, 'utf8'));
+      return {
+        token: createToken({ user: user.user, expiresAtMs }, keys.token, secretKey),
+        expiresAtMs,
+      };
+    }
     throw new BrokerError(
       'unsupported',
       `The leader cannot decrypt the secret of "${name}": check its access-key-file.`,
@@ -221,7 +211,7 @@ export class Users {
       const sentence = `The secret has ${secret.length} characters; ${min} to ${max} are possible.`;
       throw new BrokerError('badRequest', sentence);
     }
-    const sealKey = this.#sealKey;
+    const sealKey = this.#keys?.seal ?? null;
     if (sealKey !== null) return { sealKey, sealedSecret: sealSecret(sealKey, user, secret) };
     throw new BrokerError(
       'unsupported',

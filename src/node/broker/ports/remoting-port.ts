@@ -6,6 +6,7 @@ import {
   type RemotingEndpoint,
   startRemotingEndpoint,
 } from '../../../broker/front/classic/endpoint.ts';
+import type { Sessions } from '../../../broker/front/sessions/sessions.ts';
 import type { Broker } from '../../../broker/group/broker.ts';
 import { portOf } from '../../../config/broker-settings.ts';
 import { REMOTING_PORT } from '../../../config/remoting-settings.ts';
@@ -20,16 +21,13 @@ import { storeHostOf } from './advertised.ts';
 /** Clients with `vipChannelEnabled`, and the dashboard, send to a port that is two lower than the one they are told. */
 const SECOND_PORT = REMOTING_PORT - 2;
 
-export interface RemotingPortTools {
+export interface RemotingPortTools extends Sessions {
   readonly gateway: BrokerGateway;
   readonly access: AccessGate;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly door: ConnectionDoor | null;
-  readonly broker: Pick<
-    Broker,
-    'bodies' | 'consumers' | 'counters' | 'producers' | 'quotas' | 'replyTakers' | 'told'
-  >;
+  readonly broker: Pick<Broker, 'bodies' | 'counters' | 'quotas'>;
   readonly replica: Pick<Replica, 'status'>;
 }
 
@@ -53,10 +51,6 @@ export async function openRemotingPort(
       clusterName: clusterId,
       bootId: replica.status().bootId,
       counters: broker.counters,
-      producers: broker.producers,
-      consumers: broker.consumers,
-      replyTakers: broker.replyTakers,
-      told: broker.told,
       quotas: broker.quotas,
       bodySizeBytesMax: options.bodySizeBytesMax,
       bodies: broker.bodies,

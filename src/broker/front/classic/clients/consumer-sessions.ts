@@ -1,7 +1,7 @@
 /** Describes the classic consumers of this node from their heartbeats and pulls. */
 
 import { filterText } from '../../../common/parse-sql-filter.ts';
-import type { ConsumerSource } from '../../sessions/connected-consumers.ts';
+import type { ConsumerSource } from '../../sessions/sessions.ts';
 import type { LocalMembers } from './local-members.ts';
 
 export function classicConsumers(members: LocalMembers): ConsumerSource {

@@ -2,7 +2,7 @@
 import { FILTER_TYPE } from '../../../../protocol/grpc-v2/enums.ts';
 import type { FilterExpression } from '../../../../protocol/grpc-v2/types.ts';
 import { filterText } from '../../../common/parse-sql-filter.ts';
-import type { ConsumerSource } from '../../sessions/connected-consumers.ts';
+import type { ConsumerSource } from '../../sessions/sessions.ts';
 import { storageName } from '../resource-names.ts';
 import type { ClientRegistry } from './client-registry.ts';
 import { languageOf } from './settings.ts';

@@ -18,7 +18,8 @@ import {
   type MessageContents,
 } from '../../../common/broker-api.ts';
 import { API_LIMITS } from '../limits.ts';
-import type { PageSources, QuestionHandlers, Rows } from './page-sources.ts';
+import type { PageSources, Rows } from './page-sources.ts';
+import type { QuestionHandlers } from './visitors.ts';
 
 type Kind = 'find' | 'trace' | 'browse' | 'letters' | 'waiting';
 

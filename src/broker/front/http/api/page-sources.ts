@@ -2,7 +2,6 @@
 import type { ClusterAudit } from '../../../../client/cluster-audit.ts';
 import type { ClusterStatus } from '../../../../client/cluster-status.ts';
 import type { Clock } from '../../../../io/clock.ts';
-import type { Questions } from '../../../../page/api.ts';
 import type {
   AdminRequest,
   AdminResponse,
@@ -12,7 +11,6 @@ import type { AuditQuery } from '../../../../protocol/requests/audit.ts';
 import type { AnswerTo, BrokerRequest } from '../../../common/broker-api.ts';
 import type { ReadableBodies } from '../../../common/readable-bodies.ts';
 import type { Door } from './callers.ts';
-import type { Visitor } from './visitors.ts';
 
 export interface PageFile {
   readonly contentType: string;
@@ -68,13 +66,6 @@ export interface PageSources extends Omit<Door, 'isGuarded'> {
   /** By path. */
   readonly files: ReadonlyMap<string, PageFile>;
 }
-
-export type QuestionHandlers = {
-  readonly [Name in keyof Questions]: (
-    asks: Questions[Name]['asks'],
-    visitor: Visitor,
-  ) => Promise<Questions[Name]['answer']> | Questions[Name]['answer'];
-};
 
 export interface Rows<Row> {
   readonly rows: readonly Row[];

@@ -6,9 +6,9 @@ import { API_LIMITS } from '../limits.ts';
 import { askAdmin } from './ask-admin.ts';
 import { messageQuestions } from './message-questions.ts';
 import { overview } from './overview.ts';
-import type { PageSources, QuestionHandlers, Rows } from './page-sources.ts';
+import type { PageSources, Rows } from './page-sources.ts';
 import type { SharedAnswers } from './shared-answers.ts';
-import type { Visitor } from './visitors.ts';
+import type { QuestionHandlers, Visitor } from './visitors.ts';
 
 /** Whatever an address asks with. */
 export type AnyQuestion = (

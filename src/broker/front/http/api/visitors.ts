@@ -1,7 +1,7 @@
 /** Who is using the page: signing in and out, and what the visitor may do. */
 import type { IncomingMessage } from 'node:http';
 import * as z from 'zod';
-import type { Session } from '../../../../page/api.ts';
+import type { Questions, Session } from '../../../../page/api.ts';
 import { onCluster } from '../../../../protocol/security/access.ts';
 import { parseToken } from '../../../../protocol/security/access-token.ts';
 import { signatureOfSecret } from '../../../../protocol/security/signature.ts';
@@ -23,6 +23,13 @@ export interface Visitor {
 
 const SIGN_IN = { kind: 'signIn' };
 const signInForm = z.object({ user: z.string().trim(), secret: z.string() });
+
+export type QuestionHandlers = {
+  readonly [Name in keyof Questions]: (
+    asks: Questions[Name]['asks'],
+    visitor: Visitor,
+  ) => Promise<Questions[Name]['answer']> | Questions[Name]['answer'];
+};
 
 export class Visitors {
   readonly #sources: PageSources;
