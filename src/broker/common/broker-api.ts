@@ -1,6 +1,6 @@
 /**
- * The door to the broker, as the endpoints see it. The requests themselves lie in protocol/, where the
- * project's own client can reach them too; the broker layer imports them from here.
+ * The broker's interface, as the endpoints see it. The requests are declared in protocol/, which the library shares; the
+ * broker layer imports them from here.
  */
 import {
   type AnswerTo,
@@ -16,7 +16,7 @@ import type { ConsumerGroupView } from './views.ts';
 
 export * from '../../protocol/broker-api.ts';
 
-/** Who asks, and until when. */
+/** The deadline and cancellation of a call. */
 export interface CallContext {
   /** On the monotonic clock of this node. */
   readonly deadlineAtMonotonicMs: number;
@@ -25,8 +25,8 @@ export interface CallContext {
 }
 
 /**
- * The one door to the broker on every node: serves here when this node leads, else forwards to the
- * leader, else waits for one until the deadline. Rejects with BrokerError only.
+ * The entry point for requests on every node: serves them if this node leads, else forwards them to the leader, or waits for
+ * one until the deadline. Rejects with BrokerError only.
  */
 export interface BrokerGateway {
   call(request: BrokerRequest, context: CallContext): Promise<BrokerResponse>;
@@ -34,7 +34,7 @@ export interface BrokerGateway {
   local: {
     topic(topic: string): TopicDescription | null;
     group(group: string): ConsumerGroupView | null;
-    /** Live nodes of the group, this one first; which of them clients are sent to is not said here. */
+    /** Live nodes of the broker group, this one first. routable-nodes.ts chooses those that clients are sent to. */
     liveNodes(): readonly LiveNode[];
     /** This node is drained or stopping: it serves, and clients should go elsewhere. */
     isLeaving(): boolean;
@@ -42,13 +42,13 @@ export interface BrokerGateway {
     /** Whether sends may arrive as `sendDrafts`. A gateway that must see each message leaves it out. */
     takesDrafts?: (() => boolean) | undefined;
   };
-  /** A topic that a client asks for and this group does not have: it comes into being in one group of the cluster. */
+  /** Creates a topic that a client has asked for, in one broker group of the cluster. */
   makeTopic(topic: string, queueCount: number, context: CallContext): Promise<void>;
   /** The topic in each other broker group of the cluster. */
   elsewhere(topic: string): Promise<readonly TopicRoute[]>;
 }
 
-/** The answer that belongs to the request. */
+/** Calls the gateway and checks the type of the answer. */
 export function ask<R extends BrokerRequest>(
   gateway: Pick<BrokerGateway, 'call'>,
   request: R,

@@ -1,6 +1,6 @@
 /**
- * One try of one call: ends early when the caller has gone, its time is over, or the node that was
- * asked is no longer the right one. The signal tells whoever works for it; `ended` tells the gateway.
+ * One attempt of a call. It ends early when the caller disconnects, the deadline passes, or the leader changes. The signal
+ * tells the service; `ended` tells the gateway.
  */
 import type { Clock, Timer } from '../../io/clock.ts';
 
@@ -22,14 +22,14 @@ export interface ScopeOptions {
 export const NEVER: AbortSignal = new AbortController().signal;
 
 export class CallScope {
-  /** Made for those who look at it: it costs more than the rest of a send's bookkeeping. */
+  /** Created on first use: it costs more than the rest of a send's bookkeeping. */
   #controller: AbortController | null = null;
   readonly #options: ScopeOptions;
   readonly #timer: Timer;
   readonly #onAbort = (): void => this.end('gone');
   #onEnd: ((end: ScopeEnd) => void) | null = null;
   #isOver = false;
-  /** Why it was over before there was an answer. */
+  /** Why the scope ended before there was an answer. */
   #end: ScopeEnd | null = null;
 
   constructor(options: ScopeOptions) {
@@ -87,7 +87,7 @@ export class CallScope {
     if (!this.#options.isStillRight()) this.end('moved');
   }
 
-  /** The answer is there: nobody is told to stop. */
+  /** Ends the scope after an answer, without aborting its signal. */
   complete(): void {
     if (this.#isOver) return;
     this.#isOver = true;

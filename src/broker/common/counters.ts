@@ -1,4 +1,4 @@
-/** What the broker counts; the metrics endpoint reads it. Plain numbers, only ever rising. */
+/** The broker's counters, read by the metrics endpoint. */
 
 import { BROKER_ERROR_CODES, type BrokerErrorCode } from './broker-api.ts';
 import { Traffic } from './traffic.ts';
@@ -8,14 +8,14 @@ export interface BrokerCounters {
   sent: number;
   /** Messages that their producer had sent before; the first outcome was answered. */
   sentDuplicates: number;
-  /** Messages stored although another one of the window had the same id. */
+  /** Messages stored although another one in the de-duplication window had the same id. */
   sentWithTakenId: number;
   /** Messages handed to consumers, first deliveries and later ones. */
   received: number;
   redelivered: number;
   acknowledged: number;
   deadLettered: number;
-  /** Of these, the ones whose tag nobody in the group asked for any more. */
+  /** Dead letters whose tag no member of the consumer group subscribed to any more. */
   unwanted: number;
   /** Polls of groups whose members have different filters for a topic. */
   mixedPolls: number;
@@ -26,14 +26,14 @@ export interface BrokerCounters {
   expiredInFlight: number;
   /** Messages delivered at their time. */
   deliveredLater: number;
-  /** How late the last of them were, at most. */
+  /** The largest lateness in the last batch of delayed messages. */
   deliveryLateMs: number;
-  /** Messages that were taken back before their time. */
+  /** Delayed messages recalled before their delivery time. */
   recalled: number;
   /** Transactions that ended here. */
   committed: number;
   rolledBack: number;
-  /** Producers that were asked how one ended. */
+  /** Transaction checks sent to producers. */
   transactionChecks: number;
   /** Calls this node passed to the leader. */
   forwarded: number;

@@ -1,7 +1,7 @@
 /**
- * How a message died, in one property of its dead letter: `group topic queue offset attempts type reason client`. Names
- * have no blanks, and the client comes last because its id may have some. The type is that of a message which had one
- * in the log; its letter has none, and waits for no other.
+ * The origin and cause of a dead letter, as one property: `group topic queue offset attempts type reason client`. Names
+ * contain no blanks; the client id may, so it comes last. The type is that of the original message; the dead letter itself has
+ * none and is unordered.
  */
 import { QueueOffset } from '../../base/units.ts';
 import { isPropertyText } from '../../protocol/message/message-properties.ts';

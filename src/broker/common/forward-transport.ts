@@ -1,4 +1,4 @@
-/** How calls reach another node: a port, so that the gateway can be tested without a network. */
+/** Sends calls to another node. An interface, so that the gateway can be tested without a network. */
 import { KIB } from '../../base/sizes.ts';
 import {
   type BrokerCallClient,
@@ -12,14 +12,14 @@ import { bodySizeOf } from './held-bodies.ts';
 
 export interface ForwardTransport {
   /**
-   * One try, for `call.remainingMs` at most. Rejects with BrokerCallFailure only: no answer came, and
-   * whether the call had an effect is open.
+   * One attempt, for at most `call.remainingMs`. Rejects with BrokerCallFailure only: no answer came, and the call may or may
+   * not have taken effect.
    */
   call(address: string, call: BrokerCall, signal: AbortSignal): Promise<BrokerReply>;
   close(): void;
 }
 
-/** A larger one would hold up those behind it. */
+/** A larger call would delay those behind it on the stream. */
 const STREAMED_SIZE_BYTES_MAX = 64 * KIB;
 /** After so many unary calls the stream is tried again: the node may have been upgraded. */
 const UNSUPPORTED_CALLS = 1_000;
@@ -45,7 +45,7 @@ class NodeCalls {
   readonly #single: BrokerCallClient;
   readonly #writes: CallStream<BrokerCall, BrokerReply>;
   readonly #polls: CallStream<BrokerCall, BrokerReply>;
-  /** Until the streams are tried again. */
+  /** Unary calls left before the streams are tried again. */
   #unsupportedCalls = 0;
 
   constructor(address: string) {

@@ -1,7 +1,7 @@
 /**
- * Whether a user may do something, and by which rule. The rule that names the resource most closely decides: a name
- * before a prefix, a longer prefix before a shorter one. Of two that are equally close, the one that denies decides.
- * Where no rule fits, nothing is allowed. (RocketMQ lets the one that allows win, against its own description.)
+ * Decides whether a user may do something, and by which rule. The most specific rule wins: a name before a prefix, a longer
+ * prefix before a shorter one. On a tie, denial wins (in RocketMQ the allowing rule does, contrary to its documentation). If
+ * no rule matches, the request is denied.
  */
 import { ACTION_BITS, type Need, RESOURCE_NUMBERS } from '../../protocol/security/access.ts';
 import {
@@ -12,10 +12,10 @@ import {
 import { groupOfReservedTopic, liteHomeOf } from './names.ts';
 import type { AccessRule, User } from './views.ts';
 
-/** A lite home can have one of its own. */
+/** The prefix can repeat: a lite home can have a lite home of its own. */
 const LITE_HOMES = new RegExp(`^(${liteHomeOf('')})+`);
 
-/** `rule`: it has decided. `superUser`: no rule is asked. `noRule`: none fits, so it is not allowed. */
+/** `rule`: that rule decided. `superUser`: rules do not apply. `noRule`: none matched, so it is denied. */
 export type Verdict =
   | { readonly isAllowed: boolean; readonly why: 'rule'; readonly rule: AccessRule }
   | { readonly isAllowed: true; readonly why: 'superUser' }
@@ -39,8 +39,8 @@ export function judge(user: Pick<User, 'isSuper' | 'rules'>, need: Need, from: s
 }
 
 /**
- * Topics that the broker makes for a group go with the right to the group, and lite topics with their topic. Members
- * write into the topic for retries: to them that is a part of consuming.
+ * A consumer group's retry and dead-letter topics follow the permissions on that group, and lite topics follow their topic.
+ * Writing to the retry topic counts as consuming.
  */
 function placed(need: Need): Need {
   if (need.resource !== 'topic') return need;
@@ -64,7 +64,7 @@ function closest(
   return found;
 }
 
-/** Of two rules for the same name, the closer one has the higher rank. */
+/** A more specific rule has a higher rank. */
 function rankOf({ pattern }: AccessRule): number {
   return pattern.endsWith('*') ? pattern.length : Number.MAX_SAFE_INTEGER;
 }

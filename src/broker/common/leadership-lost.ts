@@ -2,10 +2,10 @@ import { CorruptionError } from '../../base/errors.ts';
 import { BrokerError } from './broker-api.ts';
 
 /**
- * The broker could not finish here because this node does not lead (any more). Never leaves the
- * broker layer: the gateway asks again, here or elsewhere, until the caller's deadline.
+ * This node does not lead, or lost leadership during the call. The error never leaves the broker layer: the gateway retries,
+ * here or on another node, until the caller's deadline.
  *
- * Whether the effect of the call is in the log is open; every request can be asked again safely.
+ * The call may or may not have reached the log.
  */
 export class LeadershipLost extends Error {
   override readonly name = 'LeadershipLost';

@@ -1,9 +1,9 @@
-/** Named bounds of the broker, each with its reason. What clients may send is RocketMQ's, section by section. */
+/** Named bounds of the broker, each with its reason. */
 import { KIB, MIB } from '../../base/sizes.ts';
 
-/** What a client may say. The numbers without a reason are RocketMQ's. */
+/** Limits of a message. Numbers without a comment are RocketMQ's. */
 export const MESSAGE_LIMITS = {
-  /** Unless set otherwise. With its envelope a delivery stays below 4 MiB, the most that several official clients read. */
+  /** The default. With its envelope a delivery stays below 4 MiB, the most that several official clients read. */
   bodySizeBytesMax: 4 * MIB - 64 * KIB,
   /** A batch is stored in one turn, and must not outlast an election timeout. RocketMQ's batch example sends 13,500. */
   messagesPerSendMax: 16_384,
@@ -40,14 +40,14 @@ export const METADATA_LIMITS = {
   /** Per topic. Each priority has its own queue, and each poll looks at all queues. */
   prioritiesMax: 64,
   maxAttemptsMax: 1000,
-  /** Before a second attempt: less would be a busy loop of the consumer. */
+  /** A shorter delay before a second attempt would be a busy loop in the consumer. */
   retryDelayMsMin: 10,
   /** Auto-creation by mistyped names must not fill the tables of every replica. */
   topicCountMax: 10_000,
   groupCountMax: 10_000,
-  /** Messages whose size is read to tell how large a topic is. */
+  /** Messages sampled to estimate the size of a topic. */
   sizeSamplesMax: 256,
-  /** Of a list, without a pause: messages wait so long. */
+  /** Longest uninterrupted work on a list; messages wait meanwhile. */
   sliceMsMax: 4,
 } as const;
 
@@ -64,23 +64,23 @@ export const CONSUME_LIMITS = {
   waitMsMax: 60_000,
   handlesPerAckMax: 1024,
   tagsPerFilterMax: 128,
-  /** Units that one poll looks at before it notes its progress in the log. */
+  /** Queue units that one poll scans before it saves its progress in the log. */
   scannedUnitsMax: 4_096,
   /** Long polls at the leader. Each holds its request, and with a filter in SQL what it found: `foundMax` twice, about 0.7 MB. */
   pollsMax: 10_000,
-  /** An answer that finds nothing leaves this much before the caller's deadline. */
+  /** An empty answer is sent this long before the caller's deadline. */
   answerMarginMs: 200,
 } as const;
 
 /** Limits for consumers that pull, as in RocketMQ 4. */
 export const PULL_LIMITS = {
-  /** Messages of one answer. */
+  /** Messages per answer. */
   countMax: 1_024,
   /** Pairs of group and topic for which the leader remembers the last pull. */
   rememberedMax: 10_000,
-  /** Queues of broadcasting members, each counted, for which retention by size waits. */
+  /** Pairs of broadcasting member and queue that retention by size waits for. */
   broadcastQueuesMax: 50_000,
-  /** Longer than a long poll and the pause of a client after a failed one. Then members that receive have the queues. */
+  /** Longer than a long poll plus a client's pause after a failure. After this, receiving members take over the queues. */
   silenceMsMax: 60_000,
   /** Pause before a pull looks again at a message that another consumer has in flight. */
   heldPauseMs: 500,
@@ -94,7 +94,7 @@ export const FOUND = {
   /** Index entries read for one query; those outside its time range count too. */
   lookedAtMax: 1_024,
   sizeBytesMax: 4 * MIB,
-  /** In which a tool asks all nodes that it wants to ask: a connection to one that is dead takes 3 s. */
+  /** Time in which a tool sends the same query to all nodes: connecting to a dead one takes 3 s. */
   sameQuestionMs: 5_000,
   sameQuestionsMax: 1_024,
 } as const;
@@ -107,22 +107,22 @@ export const QUEUE_LOCKS = {
   renewBelowMs: 35_000,
 } as const;
 
-/** Which clock the leader goes by (leader-time.ts). */
+/** Bounds for choosing the leader's time (leader-time.ts). */
 export const CLOCKS = {
-  /** Clocks that are closer agree: far more than NTP leaves, and than the error of a comparison. */
+  /** Clocks within this distance agree: far more than NTP's error and that of a comparison. */
   apartMsMax: 2_000,
-  /** The time waits for a clock that is behind it by no more than this, instead of going back. */
+  /** If the clock falls behind by at most this much, the leader's time pauses instead of going back. */
   standStillMsMax: 5_000,
-  /** A jump that has lasted so long is a correction. */
+  /** A jump that persists for this long is accepted as a correction. */
   jumpLastsMsMin: 60_000,
-  /** How often a node looks at its own clock, and at those of the others while its own is off. */
+  /** How often a node checks its own clock, and the others' clocks while its own is wrong. */
   lookPeriodMs: 1_000,
   comparePeriodMs: 10_000,
-  /** So long a leader that has never compared its clock holds requests and timers back: two tries. */
+  /** How long a leader that has never compared its clock delays requests and timers: two attempts. */
   firstComparisonMsMax: 2_500,
 } as const;
 
-/** For copies of messages that pulling members gave back, when only members that receive are left. */
+/** For retries that pulling members sent back, when only receiving members are left. */
 export const RETRY_HAND_OVER = {
   /** Copies that are settled together. */
   countMax: 64,
@@ -143,7 +143,7 @@ export const SEND_BACK = {
   firstDelayLevel: 3,
   /** Retries that clients request by default. */
   retriesMaxOfClients: 16,
-  /** Copies with the same id that are looked at for one that was made before. */
+  /** Copies with the same id that are compared to detect a repeated send-back. */
   comparedMax: 32,
   /** A client repeats a request within this time: it waits 5 s for an answer, and 5 s more before it consumes again. */
   repeatMsMax: 60_000,
@@ -151,25 +151,25 @@ export const SEND_BACK = {
   resetsMax: 10_000,
 } as const;
 
-/** Filters that the leader holds ready. */
+/** Bounds of the leader's cache of filter results. */
 export const MATCHERS = {
   countMax: 64,
-  /** Of so many messages at least one knows whether they match: all that came back, and a turn of new ones. */
+  /** Messages whose result is cached: enough for all that are due again plus one scan of new ones. */
   foundMax: 8_192,
-  /** Of those that came back; the others wait until these are gone. */
+  /** Messages due for redelivery that are matched at once; the others wait. */
   dueMax: 4_096,
 } as const;
 
-/** Messages that are read for a filter in SQL only; their number in a turn is `scannedUnitsMax`. */
+/** Bounds for reading messages only to apply an SQL filter; `scannedUnitsMax` bounds their number per scan. */
 export const SCAN = {
-  /** Of one turn. */
+  /** Bytes per scan. */
   sizeBytesMax: 16 * MIB,
-  /** Read at the same time. */
+  /** Concurrent reads. */
   batchMax: 32,
   batchBytesMax: MIB,
-  /** Asked for before the first look at one, in all queues together. */
+  /** Messages requested ahead of the first match, over all queues together. */
   lookAheadMin: 128,
-  /** Then heartbeats and other calls have their turn. */
+  /** After this, the scan yields to heartbeats and other calls. */
   busyMsMax: 5,
 } as const;
 
@@ -177,60 +177,63 @@ export const AUTO_RENEW = {
   invisibleMs: 60_000,
   scanPeriodMs: 5_000,
   /**
-   * Renewed when less is left. Not much sooner: a client gives up a poll after 23 s, and asks again a second later.
-   * Not much later: what a client holds from a node that stops is renewed before that is gone (`LEAVE_LIMITS.heldMs`).
+   * A delivery is renewed when less than this is left. Not much sooner: a client abandons a poll after 23 s and repeats it a
+   * second later. Not much later: deliveries from a stopping node must be renewed before it is gone (`LEAVE_LIMITS.heldMs`).
    */
   renewBelowMs: 36_000,
-  /** A client that has not been heard of for this long is taken for dead. */
+  /** A client that is silent for this long counts as dead. */
   clientSilenceMsMax: 30_000,
   /** A consumer that has held a message for this long is stuck. */
   totalMsMax: 3 * 60 * 60 * 1_000,
-  /** After a client said goodbye: its answers that are still on their way may land. */
+  /** After a client's termination, time for its last acknowledgements to arrive. */
   releaseDelayMs: 1_000,
-  /** Renewals of one proposal. */
+  /** Renewals per proposal. */
   renewalsPerProposalMax: 512,
 } as const;
 
-/** What polls were given, in case that an answer is lost. */
+/** Bounds for remembering what polls were given, in case an answer is lost. */
 export const LOST_ANSWERS = {
-  /** Groups and topics; the others are looked up in the state again. */
+  /** Cached pairs of consumer group and topic; others are reloaded from derived state. */
   lanesMax: 1_024,
-  /** Attempts of one of them that are remembered in any case, also when they have long been answered. */
+  /** Attempts per pair that are always kept, even long after their answer. */
   attemptsMin: 64,
-  /** Rest of a message that its client could never read, before anybody gets it again. */
+  /** Delay before redelivering a single message that its client could never read. */
   pauseMs: 60_000,
 } as const;
 
-/** What the leader remembers of what groups ask for. */
+/** Bounds for the subscriptions that the leader tracks. */
 export const SUBSCRIPTIONS = {
-  /** Groups and topics. */
+  /** Pairs of consumer group and topic. */
   watchesMax: 10_000,
-  /** Different filters of one of them. */
+  /** Distinct filters per pair. */
   filtersMax: 32,
-  /** A member that polls less often is compared with nobody. */
+  /** A member that polls less often is left out of the comparison of filters. */
   silenceMsMax: 10 * 60 * 1_000,
-  /** Longer than a long poll and the work after it; what a pause is longer does not count. */
+  /** Longer than a long poll and the work after it. A gap between polls counts as at most this. */
   pollGapMsMax: 2 * 60 * 1_000,
-  /** A member may be away so long, for a deployment and the way back, and finds its messages again. */
+  /** A member may be absent for this long, such as for a deployment and its rollback, and still get its messages. */
   absenceMsMax: 60 * 60 * 1_000,
-  /** Of one group and topic the log is told once in this time. */
+  /** Minimum time between log lines about one consumer group and topic. */
   tellPeriodMs: 60 * 60 * 1_000,
 } as const;
 
 export const RETENTION = {
   /** How long messages are kept, unless the operator says otherwise: RocketMQ's three days. */
   ageMsDefault: 72 * 60 * 60 * 1_000,
-  /** A segment goes at most this much later than it might. */
+  /** A segment is deleted at most this long after it has expired. */
   checkPeriodMs: 10_000,
   /** Topics whose expired messages are purged in one entry; bounds the time that applying it takes. */
   purgesPerEntryMax: 64,
-  /** Held messages are carried forward for size only if they are at most this share of what goes: else it would never end. */
+  /**
+   * Retention by size copies held messages forward only if they are at most this share of the deleted bytes; otherwise it
+   * would never end.
+   */
   carriedShareMax: 0.5,
-  /** Held messages whose sizes are added up for that; more are estimated from these. */
+  /** Held messages whose sizes are summed for that; the rest is estimated from them. */
   weighedHoldsMax: 4_096,
 } as const;
 
-/** Lite topics of one topic, and who subscribes to them. */
+/** Limits of the lite topics of one topic, and of their subscriptions. */
 export const LITE_LIMITS = {
   /** RocketMQ's. */
   nameSizeBytesMax: 64,
@@ -243,46 +246,46 @@ export const LITE_LIMITS = {
   /** The leader caches the subscriptions of at most this many consumers. */
   clientsKnownMax: 10_000,
   sweepPeriodMs: 60_000,
-  /** How long messages wait that no consumer subscribes to, where no time is chosen: as long as RocketMQ keeps any. */
+  /** Default retention of messages without a subscriber: RocketMQ's retention time. */
   unwantedMsMax: 72 * 60 * 60 * 1_000,
-  /** A chosen time, as in RocketMQ. */
+  /** Bounds of a configured expiry, as in RocketMQ. */
   expiryMsMin: 15 * 60 * 1_000,
   expiryMsMax: 30 * 24 * 60 * 60 * 1_000,
-  /** Groups that go on behind a lite topic in one entry. */
+  /** Consumer offsets moved past a lite topic per log entry. */
   movesPerEntryMax: 256,
-  /** Lite topics that one sweep looks at, and forgets when nobody uses them. */
+  /** Lite topics that one sweep checks, and removes if unused. */
   lookedAtPerSweepMax: 1_000,
-  /** Numbers of lite topics left when a topic takes no new ones: those on their way still get one. */
+  /** New lite topics are refused when only this many numbers are left, so that those in progress still get one. */
   numbersLeftMin: 100_000,
 } as const;
 
-/** Messages that wait for their time, and what is known of them afterwards. */
+/** Bounds for held messages and their outcomes. */
 export const HOLDS = {
-  /** A recall whose answer was lost is asked again long before. */
+  /** How long an outcome is kept; far longer than a client takes to repeat a recall. */
   outcomeKnownMs: 10 * 60 * 1_000,
-  /** Of one topic, delivered or written again in one entry. */
+  /** Messages of one topic that one entry delivers or copies forward. */
   batchCountMax: 1_024,
   batchSizeBytesMax: MIB,
-  /** The wall clock may be set ahead: what is due then is late by so much. */
+  /** Bounds the lateness of due messages when the wall clock is set ahead. */
   sleepMsMax: 5_000,
   failurePauseMs: 100,
-  /** Written again in one look at the retention: the log loses its beginning when all is done. */
+  /** Bytes copied forward per retention pass; the log is compacted once all are copied. */
   carriedSizeBytesMax: 64 * MIB,
 } as const;
 
-/** How a leader recognises what is sent again. What goes beyond is stored as a new message. */
+/** Bounds for recognising repeated sends. Beyond them, a repeat is stored as a new message. */
 export const RECENT_SENDS = {
-  /** Messages whose id was sent again: the de-duplication window has a million. 28 bytes each, as they come. */
+  /** Indexed messages with a repeated id, as many as the de-duplication window holds. 28 bytes each, allocated on demand. */
   indexedMax: 2 ** 20,
-  /** Repeated ids that need no second look into the log. */
+  /** Repeated ids cached so that the log is not read again. */
   loadedIdsMax: 65_536,
   /** Messages with one id that are indexed at once. */
   sameIdMax: 4_096,
   /** Bodies read for one id. */
   loadSizeBytesMax: 64 * MIB,
-  /** Messages that look like the one in hand; hardly ever more than one. */
+  /** Candidates compared with a new message; there is rarely more than one. */
   comparedMax: 16,
-  /** Clients whose short name is remembered. */
+  /** Cached sender hashes. */
   sendersMax: 4_096,
 } as const;
 
@@ -294,9 +297,9 @@ export const CLASSIC_REPEATS = {
   retryMs: 60_000,
   /** Libraries choose another queue for a retry. Go's tries each queue of a silent node for 3 s. */
   otherQueueRetryMs: 15_000,
-  /** For a sign of life on a connection. The node that asks waits 1 s. */
+  /** Timeout of a liveness probe on a connection. The node that asks waits 1 s. */
   probeMs: 800,
-  /** Receipts that a node remembers: the de-duplication window has a million. 32 bytes each, as they come. */
+  /** Receipts kept per node, as many as the de-duplication window holds. 32 bytes each, allocated on demand. */
   toldMax: 2 ** 20,
   keptMs: 120_000,
   /** Receipts that a second send has asked for. */
@@ -319,21 +322,21 @@ export const DEAD_LETTERS = {
 export const DEAD_LETTERS_PER_SWEEP_MAX = 256;
 export const CLIENTS_MAX = 100_000;
 
-/** Proposals of one lane: what fits in one entry of usual size. */
+/** Bytes per proposal of a group-commit queue: what fits in one entry of usual size. */
 export const LANE_BATCH_BYTES_MAX = MIB;
-/** Proposals of one queue on their way at once: the next is made while the last is being replicated. */
+/** Proposals in flight per queue: the next is built while the last is replicated. */
 export const LANE_OPEN_MAX = 8;
-/** Waiting in one lane while its proposal is on the way. */
+/** Bytes waiting in one queue while its proposals are in flight. */
 export const LANE_WAITING_BYTES_MAX = 32 * MIB;
 
-/** Sends that come together and go on as one call. */
+/** Bounds for combining simultaneous sends into one call. */
 export const JOINT_CALLS = {
   countMax: CONSUME_LIMITS.handlesPerAckMax,
   /** Bodies of one call; a larger one would hold up those behind it on a stream between nodes. */
   sizeBytesMax: 256 * KIB,
   /** A send with a larger body is not joined with others. */
   sendSizeBytesMax: 64 * KIB,
-  /** What the deadlines of one call may differ by: the first of them holds for all. */
+  /** Largest difference between the deadlines of combined sends; the earliest applies to all. */
   deadlineMsMax: 50,
 } as const;
 
@@ -342,9 +345,9 @@ export const GATEWAY_LIMITS = {
   waitingCallsMax: 4_096,
   /** Bodies of all calls in progress on this node. */
   heldBytesMax: 256 * MIB,
-  /** Of a call that another process sends, whatever it asks for: the longest poll, with ample slack. */
+  /** Caps the deadline of a call from another process: the longest poll, with ample slack. */
   callMsMax: 120_000,
-  /** After an answer that contradicts what we believe, before we ask again. */
+  /** Pause before a retry when the presumed leader denies leading or does not answer. */
   retryPauseMs: 50,
 } as const;
 
@@ -374,26 +377,26 @@ export const IMPORT_LIMITS = {
 export const TRAFFIC = {
   /** Topics; and as many pairs of a consumer group with a topic. */
   countedMax: 20_000,
-  /** Those together, for the last day. A busy one takes about 2 KiB. */
+  /** Both kinds together, kept for a day. A busy one takes about 2 KiB. */
   flowsMax: 40_000,
-  /** Of the messages a second. */
+  /** Time constant of the moving averages. */
   memoryMs: 60_000,
 } as const;
 
-/** Looking at the lag of all consumer groups. */
+/** Bounds for computing the lag of all consumer groups. */
 export const LAG_WATCH = {
-  /** Work without a pause: messages wait so long. */
+  /** Longest uninterrupted work; messages wait meanwhile. */
   sliceMsMax: 4,
-  /** Of the time of a processor. */
+  /** Share of one CPU. */
   workShareMax: 0.02,
-  /** Answers within this time are the same. */
+  /** A result is reused for at least this long. */
   ageMsMin: 500,
   /** Callers do not wait for a scan if the last one took longer. */
   awaitedWorkMsMax: 200,
   samplePeriodMs: 15_000,
   /** One hour. */
   samplesMax: 240,
-  /** Those that are behind the most. */
+  /** History is kept for the consumer groups with the largest lag. */
   sampledGroupsMax: 500,
   namedTopicsMax: 3,
 } as const;
@@ -402,9 +405,9 @@ export const LAG_WATCH = {
 export const EXPANDING = {
   /** Several official gRPC clients read no message above 4 MiB, with its envelope. A larger body goes out as gzip. */
   grpcBodySizeBytesMax: 4 * MIB - 64 * KIB,
-  /** Then an answer goes out with the bodies that are ready, and others have their turn. */
+  /** After this, an answer is sent with the bodies that are ready, so that other requests get their turn. */
   answerMsMax: 100,
-  /** A body that is not expanded after so much processor time cannot be: the largest good one needs a fifth. */
+  /** A body that needs more CPU time counts as invalid: the largest valid one needs a fifth. */
   bodyCpuMsMax: 1_000,
   /** Compressed bodies that wait for the thread. */
   waitingSizeBytesMax: 128 * MIB,

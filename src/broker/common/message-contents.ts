@@ -1,6 +1,6 @@
 /**
- * A message as producers and consumers see it, and as the log keeps it. Everything that RocketMQ has
- * no field for is a property; the reserved names below keep users out of them.
+ * Converts between a message as clients see it and its record in the log. Everything that RocketMQ has no field for is a
+ * property, under a reserved name that users cannot set.
  */
 import { PhysicalOffset } from '../../base/units.ts';
 import {
@@ -24,26 +24,51 @@ import { type DeathInGroup, formatDeath } from './death.ts';
 
 /** Reserved names that classic producers may set and classic consumers see. They mean nothing to the broker. */
 export const CLASSIC_PROPERTIES: ReadonlySet<string> = new Set([
-  ...['BUYER_ID', 'INSTANCE_ID'],
-  ...[MESSAGE_PROPERTY.replyToClient, MESSAGE_PROPERTY.correlationId, MESSAGE_PROPERTY.replyTtlMs],
+  'BUYER_ID',
+  'INSTANCE_ID',
+  MESSAGE_PROPERTY.replyToClient,
+  MESSAGE_PROPERTY.correlationId,
+  MESSAGE_PROPERTY.replyTtlMs,
 ]);
 
 /** Property names that mean something to RocketMQ; a user may neither set nor see them. */
 export const RESERVED_PROPERTIES: ReadonlySet<string> = new Set([
   ...Object.values(MESSAGE_PROPERTY),
-  ...['WAIT', 'DELAY', 'REAL_TOPIC', 'REAL_QID', 'TRAN_MSG'],
+  'WAIT',
+  'DELAY',
+  'REAL_TOPIC',
+  'REAL_QID',
+  'TRAN_MSG',
   ...CLASSIC_PROPERTIES,
-  ...['CORRECTION_FLAG', 'MQ2_FLAG'],
-  ...['MIN_OFFSET', 'MAX_OFFSET', 'RECONSUME_TIME', 'MAX_RECONSUME_TIMES'],
-  ...['CONSUME_START_TIME', 'POP_CK', 'POP_CK_OFFSET', '1ST_POP_TIME'],
-  ...['TRAN_PREPARED_QUEUE_OFFSET'],
-  ...['ARRIVE_TIME', 'PUSH_REPLY_TIME', 'MSG_REGION'],
-  ...['TRACE_ON', 'INNER_MULTI_QUEUE_OFFSET', 'TIMER_DELAY_SEC'],
-  ...['TIMER_DELIVER_MS', 'TIMER_ENQUEUE_MS', 'TIMER_DEQUEUE_MS', 'TIMER_ROLL_TIMES'],
-  ...['TIMER_OUT_MS', 'TIMER_DEL_UNIQKEY', 'TIMER_DELAY_LEVEL', '__BORNHOST', '__CRC32#'],
+  'CORRECTION_FLAG',
+  'MQ2_FLAG',
+  'MIN_OFFSET',
+  'MAX_OFFSET',
+  'RECONSUME_TIME',
+  'MAX_RECONSUME_TIMES',
+  'CONSUME_START_TIME',
+  'POP_CK',
+  'POP_CK_OFFSET',
+  '1ST_POP_TIME',
+  'TRAN_PREPARED_QUEUE_OFFSET',
+  'ARRIVE_TIME',
+  'PUSH_REPLY_TIME',
+  'MSG_REGION',
+  'TRACE_ON',
+  'INNER_MULTI_QUEUE_OFFSET',
+  'TIMER_DELAY_SEC',
+  'TIMER_DELIVER_MS',
+  'TIMER_ENQUEUE_MS',
+  'TIMER_DEQUEUE_MS',
+  'TIMER_ROLL_TIMES',
+  'TIMER_OUT_MS',
+  'TIMER_DEL_UNIQKEY',
+  'TIMER_DELAY_LEVEL',
+  '__BORNHOST',
+  '__CRC32#',
 ]);
 
-/** RocketMQ has one for each broker, and consumers leave no trace of messages without. */
+/** RocketMQ sets it per broker; consumers do not trace messages that lack it. */
 export const REGION_PROPERTY = 'MSG_REGION';
 export const REGION = 'DefaultRegion';
 
@@ -51,9 +76,9 @@ export const REGION = 'DefaultRegion';
 const UNPLACED = PhysicalOffset(0);
 
 /**
- * The record of a new message at its place.
- * @param sender null: nobody said who sends it
- * @param liteOrderKey of its lite topic, if it has one
+ * The record of a new message at its queue position.
+ * @param sender null: unknown
+ * @param liteOrderKey the order key of its lite topic, if it has one
  */
 export function storedMessageOf(
   message: OutgoingMessage,
@@ -129,8 +154,8 @@ export function propertiesOf(message: OutgoingMessage, sender: string | null): M
 }
 
 /**
- * The copy of a message that a group could not consume. It remembers its first topic and its last death, and waits
- * for no other one: its message group, or lite topic, is a property like any other from here on.
+ * The dead-letter copy of a message. It records the original topic and the latest cause. It is unordered: its message group or
+ * lite topic becomes an ordinary property.
  */
 export function deadLetterOf(
   message: StoredMessage,
@@ -164,7 +189,7 @@ export function isOrderedType(messageType: string | undefined): boolean {
   return messageType === FIFO_TYPE || messageType === LITE_TYPE;
 }
 
-/** What its producer has sent; a compressed body stays so (bodies/readable-bodies.ts). */
+/** The message as its producer sent it; a compressed body stays compressed (readable-bodies.ts). */
 export function contentsOf(message: StoredMessage): MessageContents {
   const { properties } = message;
   const userProperties: [string, string][] = [];
@@ -173,7 +198,7 @@ export function contentsOf(message: StoredMessage): MessageContents {
     if (!RESERVED_PROPERTIES.has(property[0])) userProperties.push(property);
     else if (CLASSIC_PROPERTIES.has(property[0])) classicProperties.push(property);
   }
-  // No spreads: each consumed message comes by here, and V8 builds such a literal through its runtime.
+  // No spreads: this runs for every consumed message, and V8 builds such a literal on a slow path.
   const contents: Writable<MessageContents> = {
     topic: message.topic,
     messageId: messageIdOf(message) ?? '',
@@ -217,7 +242,7 @@ export function deliveredMessageOf(
 ): DeliveredMessage {
   const { properties } = message;
   const originTopic = properties.get(MESSAGE_PROPERTY.deadLetterOriginTopic);
-  // Each message that is consumed comes by here, and V8 needs ten times as long to spread so large an object.
+  // This runs for every consumed message, and spreading so large an object takes V8 ten times as long.
   return Object.assign(contentsOf(message), {
     storeTimestampMs: message.storeTimestampMs,
     storeHost: message.storeHost,

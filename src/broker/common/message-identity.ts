@@ -1,10 +1,10 @@
 /**
- * Who sent a message, and whether two are the same one. An id alone does not say it: the libraries of
- * RocketMQ make it from the MAC address, half the process id, the second and a counter, so containers,
- * worker threads and cloned machines give the same id to different messages.
+ * Decides whether two messages are the same. The id alone is not enough: RocketMQ's libraries build it from the MAC address,
+ * half the process id, the second and a counter, so containers, worker threads and cloned machines give different messages the
+ * same id.
  *
- * Sent again is what has the same sender, id and contents. Where no sender is known, born host with
- * its port and born time stand for it: the gateway repeats them as they are, a client does not.
+ * A repeat has the same sender, id and contents. If the sender is unknown, born host, port and time stand in for it: a
+ * gateway's retry keeps them, a client's does not.
  */
 import { createHash } from 'node:crypto';
 import { crc32 } from '../../base/crc32.ts';
@@ -18,13 +18,13 @@ import {
 import type { OutgoingMessage } from './broker-api.ts';
 import { propertiesOf } from './message-contents.ts';
 
-/** 66 bits: no two clients of a group have the same by accident. */
+/** 66 bits, so that clients do not collide by accident. */
 export const SENDER_LENGTH = 11;
 /** Enough to tell most bodies apart. */
 const PRINTED_BODY_SIZE_BYTES = 1024;
 const FNV_PRIME = 0x0100_0193;
 
-/** Not what the user sent; a client may renew the trace with each attempt. */
+/** Properties that do not count as contents; a client may renew the trace context with each attempt. */
 const NO_CONTENTS: ReadonlySet<string> = new Set([
   MESSAGE_PROPERTY.traceContext,
   'traceparent',
@@ -95,7 +95,7 @@ export function isSameMessage(a: MessageIdentity, b: MessageIdentity): boolean {
   );
 }
 
-/** The same for the same message; hardly ever for others. @param who sender or origin */
+/** A fingerprint: equal for the same message, rarely for different ones. @param who sender or origin */
 export function printOf(
   { topic, messageId, body }: Pick<OutgoingMessage, 'topic' | 'messageId' | 'body'>,
   who: string,
@@ -112,7 +112,7 @@ function withText(print: number, text: string): number {
   return hash ^ (hash >>> 15);
 }
 
-/** As it is read from a record, whatever way the client writes an address. */
+/** Normalised as in a record, however the client writes its address. */
 export function originOf(message: {
   readonly bornHost: string;
   readonly bornTimestampMs: number;

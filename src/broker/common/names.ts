@@ -11,7 +11,7 @@ const NAME_PATTERN = /^[%|a-zA-Z0-9_-]+$/;
 const DEAD_LETTER_PREFIX = '%DLQ%';
 const RETRY_PREFIX = '%RETRY%';
 const LITE_PREFIX = '%LITE%';
-/** Of RocketMQ's light message queues, which do not exist here. */
+/** Prefix of RocketMQ's light message queues, which are not supported. */
 export const LMQ_PREFIX = '%LMQ%';
 const SYSTEM_TOPIC_PREFIX = 'rmq_sys_';
 const SYSTEM_GROUP_PREFIX = 'CID_RMQ_SYS_';
@@ -26,7 +26,6 @@ const SYSTEM_TOPICS: ReadonlySet<string> = new Set([
   'CHECKPOINT_TOPIC',
 ]);
 
-/** Where messages go that a group could not consume. */
 export function deadLetterTopicOf({
   group,
   deadLetterTopic,
@@ -34,7 +33,7 @@ export function deadLetterTopicOf({
   return deadLetterTopic ?? DEAD_LETTER_PREFIX + group;
 }
 
-/** Where a group that pulls gets messages again. */
+/** The topic from which a pulling consumer group gets its retries. */
 export function retryTopicOf(group: string): string {
   return RETRY_PREFIX + group;
 }
@@ -44,13 +43,13 @@ export function groupOfRetryTopic(topic: string): string | null {
   return topic.startsWith(RETRY_PREFIX) ? topic.slice(RETRY_PREFIX.length) : null;
 }
 
-/** Whose retries or dead letters a topic has, by its name; null: it is another topic. */
+/** The consumer group that a retry or dead-letter topic is named after; null for other topics. */
 export function groupOfReservedTopic(topic: string): string | null {
   const prefix = [DEAD_LETTER_PREFIX, RETRY_PREFIX].find((each) => topic.startsWith(each));
   return prefix === undefined ? null : topic.slice(prefix.length);
 }
 
-/** Where the messages of its lite topics are: consumers of the topic itself do not get them. */
+/** The internal topic that stores the messages of a topic's lite topics, apart from its ordinary messages. */
 export function liteHomeOf(topic: string): string {
   return LITE_PREFIX + topic;
 }
@@ -62,11 +61,11 @@ export function isLiteHome(topic: string): boolean {
 export function isOfLiteTopics(topic: string): BrokerError {
   return new BrokerError(
     'illegalTopic',
-    `Topic "${topic}" has the messages of lite topics. Send to the topic itself, with a lite topic.`,
+    `Topic "${topic}" is the internal store of lite topics. Send to the parent topic, with a lite topic.`,
   );
 }
 
-/** null: the topic has no lite topics in it. */
+/** null: the topic is not a lite home. */
 export function topicOfLiteHome(topic: string): string | null {
   return isLiteHome(topic) ? topic.slice(LITE_PREFIX.length) : null;
 }
@@ -140,7 +139,7 @@ export function hasControlCharacter(text: string): boolean {
 
 const QUOTED_LENGTH_MAX = 64;
 
-/** Foreign text in a message: short, and nothing that a terminal obeys. */
+/** Makes untrusted text safe for an error message: short, and without control characters. */
 export function quoted(text: string): string {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: control characters are what it looks for
   const plain = text.replace(/[\u0000-\u001f\u007f-\u009f]/g, '?');

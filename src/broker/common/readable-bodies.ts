@@ -41,7 +41,7 @@ export function isForeign(message: Body, reader: Reader): boolean {
 export class ReadableBodies {
   readonly #expand: Expander;
 
-  /** @param expand left out: on this thread, for a process without real time */
+  /** @param expand omitted: decompress on this thread, as simulations do */
   constructor(expand: Expander = async (expansion) => expandBodies(expansion)) {
     this.#expand = expand;
   }
@@ -70,7 +70,7 @@ export class ReadableBodies {
     return readable;
   }
 
-  /** As its producer wrote it, if it can be expanded. */
+  /** The uncompressed body; the stored one if it cannot be decompressed. */
   async plain(message: Body): Promise<Uint8Array> {
     if (!isBodyCompressed(message)) return message.body;
     const [expanded] = await this.expand([message.body], 'classic');
@@ -96,8 +96,8 @@ function withBody(
 }
 
 /**
- * A gRPC client fails the message, which ends as a dead letter. The classic Java client would drop it without a word and save
- * an offset behind it, so there it is not marked as compressed and reaches the listener.
+ * A gRPC client fails the message, which then becomes a dead letter. The classic Java client would drop it silently and save
+ * an offset beyond it, so for classic readers the compression flag is cleared and the body reaches the listener.
  */
 function unexpanded(message: StoredMessage, reader: Reader): StoredMessage {
   return reader === 'grpc'

@@ -49,7 +49,7 @@ export function encodeReceiptHandle(handle: ReceiptHandle): string {
 export function decodeReceiptHandle(text: string): ReceiptHandle | null {
   if (text.length > ENCODED_LENGTH_MAX) return null;
   const sizeBytes = decoded.write(text, 'base64url');
-  // The decoder skips what it does not know.
+  // Base64 decoding skips invalid characters.
   if (decoded.toString('base64url', 0, sizeBytes) !== text) return null;
   const view = decodedView;
   const crcAt = sizeBytes - CRC_SIZE_BYTES;
@@ -71,7 +71,7 @@ export function decodeReceiptHandle(text: string): ReceiptHandle | null {
 
 const OF_ATTEMPT = '#';
 
-/** For clients that cannot keep a handle: who has a message at an attempt has it until the next one. */
+/** For clients that cannot keep a handle: the attempt number identifies the delivery until the next attempt. */
 export function handleOfAttempt(place: Omit<ReceiptHandle, 'deliveryId'>, attempt: number): string {
   return encodeReceiptHandle({ ...place, deliveryId: `${OF_ATTEMPT}${attempt}` });
 }
@@ -89,7 +89,7 @@ export function successorOf(deliveryId: string): string {
   return `${base}~${Number(changes) + 1}`;
 }
 
-/** Nobody has changed the invisible time of the delivery. */
+/** Whether the delivery's invisible time has never been changed. */
 export function isFirstOfDelivery(deliveryId: string): boolean {
   return !deliveryId.includes('~');
 }

@@ -13,7 +13,7 @@ const SPANS = {
 export type Span = keyof typeof SPANS;
 const SPAN_NAMES: readonly Span[] = ['minute', 'hour', 'day'];
 
-/** Without a topic: of all topics and groups. */
+/** Without a topic: the total over all topics and consumer groups. */
 export interface Flow {
   readonly kind: 'stored' | 'delivered' | 'sentBack';
   readonly topic?: string;

@@ -68,7 +68,7 @@ const REPEATED_PROPERTIES: readonly string[] = [
   MESSAGE_PROPERTY.retryTopic,
 ];
 
-/** For messages that have not passed the validation of a send. @returns why no record can hold it; null: one can */
+/** For messages that have not passed send validation. @returns why it does not fit in a record; null if it does */
 export function recordProblemOf({
   topic,
   bornHost,
@@ -81,7 +81,7 @@ export function recordProblemOf({
   return propertiesProblemOf(properties);
 }
 
-/** @returns why they leave no room for those of a retry or a dead letter; null: they do */
+/** @returns why the properties leave no room for those of a retry or a dead letter; null if they do */
 export function propertiesProblemOf(properties: ReadonlyMap<string, string>): string | null {
   let sizeBytes = 0;
   for (const [name, value] of properties) {

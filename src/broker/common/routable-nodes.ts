@@ -1,6 +1,6 @@
 /**
- * Which nodes clients are sent to: all that live, without those that are about to go, as long as there is
- * another one. A client that renews its routes (every 30 s) has left a node before that stops.
+ * The nodes that routes name: all live ones, except those that are leaving as long as another remains. A client that refreshes
+ * its routes (every 30 s) has left a node before it stops.
  */
 import type { NodeId } from '../../base/units.ts';
 
@@ -11,10 +11,10 @@ export interface Routable {
 }
 
 /**
- * Never empty while a node is live: a way in that closes soon is better than none.
+ * Never empty while a node is live: a leaving node is better than none.
  *
- * @returns the asked node first, where it is one of them, because consumers ask the first one for their
- *   assignments: the load of that spreads as the clients do. The others follow by name.
+ * @returns the asked node first, if it is included, then the others by name. Consumers ask the first node for their
+ * assignments, so that load is spread like the clients.
  */
 export function routableNodes<Node extends Routable>(
   live: readonly Node[],

@@ -1,6 +1,6 @@
 /**
- * Secrets of users as they lie in the log, in snapshots and in backups: encrypted with a key that is in none of them.
- * A signature can be checked only by whoever has the secret itself, so nobody can store less than that.
+ * Encrypts users' secrets for the log, snapshots and backups, with a key that is in none of them. A hash would not do:
+ * verifying a signature needs the secret itself.
  */
 import { createCipheriv, createDecipheriv, randomBytes } from 'node:crypto';
 
@@ -8,7 +8,7 @@ const CIPHER = 'aes-256-gcm';
 const NONCE_SIZE_BYTES = 12;
 const TAG_SIZE_BYTES = 16;
 
-/** @param user to whom it belongs: for another one it does not open */
+/** @param user the owner; the secret cannot be opened under another name */
 export function sealSecret(key: Uint8Array, user: string, secret: string): string {
   const nonce = randomBytes(NONCE_SIZE_BYTES);
   const cipher = createCipheriv(CIPHER, key, nonce).setAAD(Buffer.from(user));
@@ -28,7 +28,7 @@ export function openSecret(key: Uint8Array, user: string, sealed: string): strin
   try {
     return Buffer.concat([opened, decipher.final()]).toString('utf8');
   } catch (error) {
-    // All that node:crypto says of a wrong tag.
+    // node:crypto reports a wrong tag only by this message.
     if (!(error instanceof Error && /unable to authenticate/.test(error.message))) throw error;
     return null;
   }

@@ -11,7 +11,9 @@ test('the rate settles at what comes in, and fades when nothing comes', () => {
   equal(traffic.rateOf('other', 0), 0);
   deepEqual(
     [...traffic.topics()].map(([topic, { messageCount, sizeBytes }]) => [
-      ...[topic, messageCount, sizeBytes],
+      topic,
+      messageCount,
+      sizeBytes,
     ]),
     [['t', 30_000, 3_000_000]],
   );

@@ -10,7 +10,7 @@ export interface Volume {
   sizeBytes: number;
 }
 
-/** Totals, and rates as moving averages in which what came a minute ago counts a third. */
+/** Totals, and rates as exponential moving averages with a time constant of one minute. */
 export interface TopicVolume extends Volume {
   /** Messages a second. */
   rate: number;
@@ -73,7 +73,7 @@ export class Traffic {
     return this.#groups.values();
   }
 
-  /** Drops what is gone, so that its series end. */
+  /** Drops deleted topics and consumer groups, so that their metric series end. */
   keepOnly(hasTopic: (topic: string) => boolean, hasGroup: (group: string) => boolean): void {
     for (const topic of this.#topics.keys()) if (!hasTopic(topic)) this.#topics.delete(topic);
     for (const [key, { group, topic }] of this.#groups) {
@@ -115,7 +115,7 @@ function perMinute(volumes: readonly TopicVolume[], nowMs: number): Volume {
   return { messageCount: total('rate'), sizeBytes: total('byteRate') };
 }
 
-/** The oldest one makes room; if it comes back, it begins at 0, as after a restart. */
+/** Evicts the oldest entry when full; if that one returns, it starts at 0, as after a restart. */
 function known<T>(volumes: Map<string, T>, key: string, create: () => T): T {
   const before = volumes.get(key);
   if (before !== undefined) return before;

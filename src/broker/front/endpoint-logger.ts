@@ -1,4 +1,4 @@
-/** What the endpoint needs of a logger; pino has it. */
+/** The subset of pino's logger that the endpoints use. */
 export interface EndpointLogger {
   info(fields: object, message: string): void;
   warn(fields: object, message: string): void;

@@ -46,13 +46,13 @@ export type { AccessEvent, Asker };
 
 type Client = Exclude<Asker, { kind: 'node' }>;
 
-/** `kind` is its name. */
+/** A request, identified by its `kind`. */
 export interface Named {
   readonly kind: string;
 }
 
 export interface AccessGateOptions extends AuthenticatorOptions {
-  /** Read for each request, as is `requiresNodeCertificate`: the group may come to require more. */
+  /** Read for each request, like `requiresNodeCertificate`: the broker group's requirement can change at run time. */
   readonly mode: AccessMode;
   /** Why this node serves nobody, not even other nodes; null or omitted: it serves. */
   readonly refusal?: string | null;
@@ -65,7 +65,7 @@ export interface AccessGateOptions extends AuthenticatorOptions {
   /** Omitted: the node keeps no audit trail. */
   readonly searchAudit?: (query: AuditQuery) => Promise<AuditSearch>;
   readonly clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
-  /** What an operator asked is answered when this is done. */
+  /** An administrative request is answered only after this resolves. */
   readonly onEvent: (event: AccessEvent) => Promise<void> | void;
 }
 
@@ -79,7 +79,7 @@ export class AccessGate {
   /** Bulk reads such as backups make many calls, so they are recorded once a minute. */
   readonly #bulkReads: RefusalBook;
   readonly #refusals: RefusalBook;
-  /** A changed user is another object, and what was worked out about the old one goes with it. */
+  /** A changed user is a new object, so stale verdicts are never found. */
   readonly #verdicts = new WeakMap<User, Map<string, boolean>>();
   #brokers: Pick<BrokerMachines, 'has'> | null = null;
 
@@ -172,7 +172,7 @@ export class AccessGate {
       );
   }
 
-  /** As `require`, for what the node gives to a client that has not asked for it. */
+  /** Like `require`, for messages that the node pushes to a client. */
   allows(asker: Asker, needs: Needs, request: Named): boolean {
     try {
       this.require(asker, needs, request);
@@ -221,7 +221,7 @@ export class AccessGate {
     await this.#options.onEvent(eventOf(asker, 'operated', request, outcome));
   }
 
-  /** The door to the broker for this asker: each request is looked at first. */
+  /** A gateway that checks this caller's permissions before each request. */
   behind(asker: Asker, gateway: BrokerGateway): BrokerGateway {
     if (asker.kind === 'node') return gateway;
     return {
@@ -238,9 +238,9 @@ export class AccessGate {
   }
 
   /**
-   * Does it if the asker may, and tells of it with its outcome if it takes an operator.
+   * Runs `act` if the caller is permitted, and audits the outcome of administrative requests.
    *
-   * @param troubleOf for answers that say themselves that nothing came of it
+   * @param troubleOf extracts the reason from an answer that reports a failure
    * @throws BrokerError unauthenticated, forbidden, and whatever `act` throws
    */
   async judged<T>(
@@ -252,7 +252,7 @@ export class AccessGate {
   ): Promise<T> {
     this.require(asker, needs, request);
     if (asker.kind === 'node' || !isOperation(needs)) return act();
-    // A request that switches access control off is its last record.
+    // The request that switches access control off is still audited.
     const wasOn = this.mode !== 'off';
     const tell = async (outcome: string) =>
       wasOn
@@ -270,8 +270,8 @@ export class AccessGate {
   }
 
   /**
-   * For a request whose declared needs were judged: does it if the asker may also have what it touches (touched.ts).
-   * Rejects with BrokerError unauthenticated, forbidden, and that of a failed lookup.
+   * For a request whose declared permissions were checked: also checks the resources that it reaches indirectly (touched.ts).
+   * Rejects with BrokerError unauthenticated or forbidden, or with the error of a failed lookup.
    */
   touching<T>(
     asker: Asker,
@@ -291,7 +291,7 @@ export class AccessGate {
       return act();
     };
     return find(lookup).then(judgeAll, (error: unknown) => {
-      // To observe must not change what a request comes to.
+      // Observe mode must not change the outcome of a request.
       if (isEnforced || !(error instanceof BrokerError)) throw error;
       return act();
     });
@@ -367,12 +367,36 @@ export function isOperation(needs: Needs): boolean {
 }
 
 const TOLD = [
-  ...['topic', 'group', 'user', 'nodeId', 'nodeIds', 'to', 'decision', 'level'],
-  ...['resource', 'pattern', 'actions', 'rules', 'isSuper', 'isEnabled'],
-  ...['permission', 'minRetentionMs', 'maxRetentionMs', 'beforeOffset', 'quotas', 'isDryRun'],
-  ...['accessMode', 'tlsMode', 'tlsClientAuth', 'mayLower'],
-  ...['validForMs', 'dryRun', 'change', 'transactionId'],
-  ...['deadLetterTopic', 'copyTo'],
+  'topic',
+  'group',
+  'user',
+  'nodeId',
+  'nodeIds',
+  'to',
+  'decision',
+  'level',
+  'resource',
+  'pattern',
+  'actions',
+  'rules',
+  'isSuper',
+  'isEnabled',
+  'permission',
+  'minRetentionMs',
+  'maxRetentionMs',
+  'beforeOffset',
+  'quotas',
+  'isDryRun',
+  'accessMode',
+  'tlsMode',
+  'tlsClientAuth',
+  'mayLower',
+  'validForMs',
+  'dryRun',
+  'change',
+  'transactionId',
+  'deadLetterTopic',
+  'copyTo',
 ];
 
 function eventOf(

@@ -89,7 +89,7 @@ export class Authenticator {
     return { kind: 'nobody', from, why: `There is no user "${quoted(name)}" with this secret.` };
   }
 
-  /** Whether it is the user's secret, or one that a rotation has kept until a later time. */
+  /** Whether it is the user's current secret, or a rotated one that has not expired. */
   isValid(user: User, sealedSecret: string): boolean {
     if (sealedSecret === user.sealedSecret) return true;
     const valid = validOldSecrets(user, this.#options.clock.wallMs());

@@ -1,4 +1,4 @@
-/** Who makes a gRPC call: RocketMQ 5 clients, nodes and the command line sign in its metadata. */
+/** Identifies the caller of a gRPC call. RocketMQ 5 clients, nodes and the command line put their signature in its metadata. */
 
 import type { Metadata } from '@grpc/grpc-js';
 import { identityInMetadata } from '../../../io/certificate-identity.ts';
@@ -12,7 +12,6 @@ import {
 } from '../../../protocol/security/signature.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { type AccessGate, type Asker, isOperation, type Named } from './access-gate.ts';
-import { outcomeOf } from './outcome.ts';
 
 export interface SignedCall {
   readonly metadata: Pick<Metadata, 'get'>;
@@ -27,7 +26,7 @@ export function askerOfCall(gate: AccessGate, call: SignedCall): Asker {
   return gate.askerOf(proof, call.getPeer(), identityInMetadata(call.metadata));
 }
 
-/** An answer on the port for nodes. What the caller may not ask is a failure there, like any other. */
+/** Authorizes and answers a call on the raft port. A refusal becomes an ordinary failure reply. */
 export async function judgedReply<Answer extends Named, Code extends string>(
   gate: AccessGate,
   asker: Asker,
@@ -48,4 +47,13 @@ export async function judgedReply<Answer extends Named, Code extends string>(
 function troubleOf(reply: ReplyOf<Named, string>): string | null {
   if (reply.kind === 'answer') return outcomeOf(reply.response);
   return reply.kind === 'failure' ? reply.message : 'This node does not lead.';
+}
+
+/** The audit text for an answer that reports no completed change; null for every other answer. */
+export function outcomeOf(answer: object): string | null {
+  if (!('kind' in answer)) return null;
+  if (answer.kind === 'planned') return 'dry run: nothing was changed';
+  if (answer.kind === 'refused') return 'refused by a safety check: nothing was changed';
+  const isPending = answer.kind === 'changed' && 'state' in answer && answer.state === 'pending';
+  return isPending ? 'started, not yet finished' : null;
 }

@@ -1,12 +1,12 @@
 /** Bounds of access control, each with its reason. */
 export const ACCESS_LIMITS = {
-  /** Users and addresses that a node remembers, the last ones. */
+  /** Most recent pairs of user and address kept. */
   oldSecretUsesMax: 1_000,
-  /** Remembered for each user: topics and groups in use. */
+  /** Cached decisions per user, one for each topic or consumer group in use. */
   verdictsPerUserMax: 1_000,
-  /** Different ones that a node remembers, the last ones. */
+  /** Most recent distinct refusals kept. */
   refusalsKeptMax: 1_000,
-  /** The same refusal is in the log of the node again after this time. */
+  /** A repeated refusal is logged again after this time. */
   refusalLogPeriodMs: 60_000,
   /** Per period, so that guessing names cannot fill the disk. */
   refusalsLoggedMax: 100,

@@ -1,8 +1,8 @@
 /**
- * What this node runs with, given its settings and what its group requires: it may be stricter, never laxer.
+ * The security settings in force on this node: its own, but never laxer than its broker group requires.
  *
- * Derived state may be behind: it is empty in a new node, and old or gone while a snapshot is installed. So the node also
- * goes by what it was told at its join or knew before its restart, whichever is newest.
+ * Derived state may lag: it is empty on a new node, and old or missing while a snapshot is installed. So the node also
+ * considers the requirement it received at its join or saved before its restart, and uses the newest.
  */
 import {
   inForce,
@@ -45,7 +45,7 @@ export class NodeSecurity {
     return this.#inForce;
   }
 
-  /** What every caller is told, because this node cannot comply; null: it can. */
+  /** The refusal that every caller gets while this node cannot meet the requirement; null if it can. */
   get refusal(): string | null {
     return this.#refusal;
   }
@@ -69,13 +69,13 @@ export class NodeSecurity {
     if (shortfall !== null) {
       this.#refusal = `${SERVES_NOBODY}: its group requires ${securityText(required)}, and ${shortfall}. Restart it with these settings.`;
     } else if (!this.#isServing) {
-      // Later it has left the routes, and only a restart brings it back.
+      // Once serving, a refusing node has left the routes and only a restart brings it back.
       this.#refusal = null;
     }
     for (const listener of this.#listeners) listener(required);
   }
 
-  /** Before the ports open. A change takes effect on this node before its request is answered. */
+  /** Call before the ports open. A change takes effect on this node before its request is answered. */
   follow(replica: Followed): void {
     let seen: Requirement | null = null;
     const look = (): void => {

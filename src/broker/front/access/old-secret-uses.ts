@@ -16,7 +16,7 @@ export class OldSecretUses {
     }
   }
 
-  /** The last ones first. A use of a secret that is void by now is of no interest. */
+  /** Newest first, without uses of secrets that are no longer valid. */
   all(isValid: (user: string, sealedSecret: string) => boolean): readonly OldSecretUse[] {
     return [...this.#uses.values()]
       .filter(({ user, sealedSecret }) => isValid(user, sealedSecret))

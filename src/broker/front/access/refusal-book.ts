@@ -1,21 +1,18 @@
-/** What a node has refused, or would refuse: one line for each user, place and request, the last ones kept. */
+/** The most recent requests that this node refused or would refuse: one line per user, address and request. */
 import type { Clock } from '../../../io/clock.ts';
 import type { AccessRefusal } from '../../common/broker-api.ts';
 import { ACCESS_LIMITS as LIMITS } from './limits.ts';
 
-/** All that an audit trail needs of it. */
+/** One record of the audit trail. */
 export interface AccessEvent {
-  /**
-   * `refused`; `tolerated`: it would have been refused; `operated`: a user has changed something, or seen what only super
-   * users see, or has tried to.
-   */
+  /** `tolerated`: `enforce` mode would have refused it. `operated`: a user made or attempted an administrative request. */
   readonly kind: 'refused' | 'tolerated' | 'operated';
   readonly user: string;
   readonly from: string;
   readonly request: string;
   /** What the request names: `topic=orders`. Never a secret. */
   readonly about: string;
-  /** Why not, or how it went. */
+  /** The reason for the refusal, or the outcome. */
   readonly sentence: string;
 }
 
@@ -75,7 +72,7 @@ export class RefusalBook {
     return this.#toldCount++ < LIMITS.refusalsLoggedMax;
   }
 
-  /** The last ones first. */
+  /** Newest first. */
   all(): readonly AccessRefusal[] {
     return [...this.#lines.values()].reverse().map(({ toldAtMs: _, ...refusal }) => refusal);
   }

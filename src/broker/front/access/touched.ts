@@ -19,12 +19,12 @@ import {
 import { deadLetterTopicOf } from '../../common/names.ts';
 
 /**
- * The way that the request itself will take, without a check of permissions. The leader answers, because the caller's
+ * Sends a request along the same route as the original, without a permission check. The leader answers, because the caller's
  * node may not have the message yet.
  */
 export type Lookup = (request: BrokerRequest) => Promise<BrokerResponse>;
 
-/** null: its declaration says all. The function rejects with BrokerError. */
+/** null: the declared permissions are sufficient. The returned function rejects with BrokerError. */
 export function touchedBy(
   request: BrokerRequest,
 ): ((lookup: Lookup) => Promise<readonly Need[]>) | null {
@@ -42,7 +42,10 @@ export function touchedBy(
   }
 }
 
-/** The group gets a copy. An offset without a message must not pass: the log may reach it before the request does. */
+/**
+ * The consumer group gets a copy of the message. An offset without a message is refused: the log may reach it before the
+ * request is served.
+ */
 async function topicOfMessage(
   { physicalOffset }: SendBackRequest,
   lookup: Lookup,
@@ -55,7 +58,10 @@ async function topicOfMessage(
   );
 }
 
-/** A right on the group covers the topics that it consumes. In another one it would hold back retention. */
+/**
+ * A permission on the consumer group covers the topics it already consumes. An offset in another topic would hold back
+ * retention there.
+ */
 async function topicNewToGroup(
   { group, topic }: Readonly<Record<'group' | 'topic', string>>,
   lookup: Lookup,

@@ -1,4 +1,4 @@
-/** What a handler gives back, and how errors look on the wire. */
+/** The result of a handler, and the wire form of errors. */
 
 import { CorruptionError } from '../../../base/errors.ts';
 import { RESPONSE_CODE as CODE } from '../../../protocol/remoting/codes.ts';
@@ -18,7 +18,7 @@ export function jsonAnswer(body: object): Answer {
   return { ...OK, body: Buffer.from(JSON.stringify(body)) };
 }
 
-/** Refused on purpose, with a sentence for the user. */
+/** A deliberate refusal, with a message for the user. */
 export class Refusal extends Error {
   override readonly name = 'Refusal';
   readonly code: number;
@@ -66,7 +66,7 @@ const CODE_OF: Readonly<Record<BrokerErrorCode, number>> = {
   internal: CODE.systemError,
 };
 
-/** null: nobody expects it, so it is a bug. */
+/** null: an unexpected error, which is a bug. */
 export function answerOfError(error: unknown): Answer | null {
   if (error instanceof BrokerError) return { code: CODE_OF[error.code], remark: error.message };
   if (error instanceof Refusal) return { code: error.code, remark: error.message };

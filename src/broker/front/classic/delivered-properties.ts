@@ -1,6 +1,6 @@
 /**
- * The properties of a record as classic consumers get them. They are changed on the way out, so the log stays as it is and older
- * messages are treated alike. Every pull comes by here: records are patched, not decoded.
+ * The properties of a record as delivered to classic consumers. They are changed on delivery, so the log is untouched and
+ * older messages are treated alike. This runs on every pull, so records are patched without decoding.
  */
 import { viewOf } from '../../../base/bytes.ts';
 import {
@@ -18,7 +18,7 @@ import {
   TOTAL_SIZE_AT,
 } from '../../../protocol/message/message-record.ts';
 
-/** Before the properties, as u16. */
+/** The u16 length that precedes the properties. */
 const LENGTH_SIZE_BYTES = 2;
 
 const nameBytes = (name: string): Uint8Array => Buffer.from([...Buffer.from(name), NAME_END_BYTE]);
@@ -26,8 +26,8 @@ const nameBytes = (name: string): Uint8Array => Buffer.from([...Buffer.from(name
 /** RocketMQ stores the name of its cluster with every message. */
 const CLUSTER = nameBytes(MESSAGE_PROPERTY.cluster);
 /**
- * Clients send these again with a message that they have received: it would wait again, or be a half message that nobody
- * commits. A time of delivery stays, because it has passed.
+ * A client that sends a received message on would repeat these, and the message would be delayed again or become a half
+ * message that is never committed. The delivery time stays, because it has passed.
  */
 const MARKS_OF_WAITING = [
   MESSAGE_PROPERTY.transactional,
@@ -35,7 +35,7 @@ const MARKS_OF_WAITING = [
   MESSAGE_PROPERTY.delayMs,
 ].map(nameBytes);
 
-/** Adds the name of the cluster where it lacks and fits, and removes the marks of a wait that is over. */
+/** Adds the cluster name where it is missing and fits, and removes the properties of a completed delay or transaction. */
 export function asDelivered(records: Uint8Array, clusterName: string): Uint8Array {
   if (records.length === 0) return records;
   const added = Buffer.from(formatProperties(new Map([[MESSAGE_PROPERTY.cluster, clusterName]])));
@@ -88,7 +88,7 @@ function scan(records: Uint8Array, { propertiesAt, propertiesSizeBytes }: Messag
   const marks: { readonly start: number; readonly end: number }[] = [];
   let hasCluster = false;
   for (let start = propertiesAt, end = start; start < propertiesEnd; start = end) {
-    // The last value may lack its end.
+    // The last value may lack its terminator.
     while (end < propertiesEnd && records[end++] !== VALUE_END_BYTE);
     if (beginsWith(records, start, end, CLUSTER)) hasCluster = true;
     for (const name of MARKS_OF_WAITING) {

@@ -1,4 +1,4 @@
-/** Each request that this port serves. What is not here is refused at once. */
+/** The requests that this port serves. All others are refused. */
 
 import {
   RESPONSE_CODE as CODE,
@@ -151,8 +151,8 @@ const HANDLERS: ReadonlyMap<number, Handler> = new Map([
 ]);
 
 /**
- * What a sender needs for requests that are answered from what this node knows of its clients. All others ask the broker,
- * and what they need stands at those requests.
+ * Permissions for the requests that this node answers from its own sessions. All others become broker requests, whose
+ * declarations state their permissions.
  */
 const NEEDS = new Map<number, (request: Frame) => Needs>([
   [REQUEST.heartbeat, ({ body }) => membership(decodeHeartbeat(body))],
@@ -171,7 +171,7 @@ const NEEDS = new Map<number, (request: Frame) => Needs>([
   [REQUEST.updateAcl, () => 'operator'],
 ]);
 
-/** A member takes queues over from the others. */
+/** Joining a consumer group takes queues from the other members, so it needs a permission. */
 function membership({ consumerGroups }: Heartbeat): Needs {
   return [...consumerGroups.keys()].map((group) => onGroup(group, 'sub'));
 }
@@ -182,10 +182,18 @@ function ofGroup(name: string, action: Action): (request: Frame) => Needs {
 
 /** Without access control these skip the gate; all others pass it, so that remote administration is refused. */
 const MESSAGING: ReadonlySet<number> = new Set([
-  ...[REQUEST.sendMessage, REQUEST.sendMessageV2, REQUEST.sendBatchMessage, REQUEST.endTransaction],
-  ...[REQUEST.pullMessage, REQUEST.litePullMessage, REQUEST.updateConsumerOffset],
-  ...[REQUEST.popMessage, REQUEST.ackMessage, REQUEST.batchAckMessage],
-  ...[REQUEST.heartbeat, REQUEST.viewMessageById],
+  REQUEST.sendMessage,
+  REQUEST.sendMessageV2,
+  REQUEST.sendBatchMessage,
+  REQUEST.endTransaction,
+  REQUEST.pullMessage,
+  REQUEST.litePullMessage,
+  REQUEST.updateConsumerOffset,
+  REQUEST.popMessage,
+  REQUEST.ackMessage,
+  REQUEST.batchAckMessage,
+  REQUEST.heartbeat,
+  REQUEST.viewMessageById,
 ]);
 
 export function isSend({ code }: Frame): boolean {
@@ -199,7 +207,7 @@ export const dispatch: Handler = (request, peer, environment) => {
   throw new Refusal(CODE.notSupported, refusalOf(request.code));
 };
 
-/** @returns what the request may work with. @throws BrokerError unauthenticated, forbidden */
+/** @returns the environment for this caller. @throws BrokerError unauthenticated, forbidden */
 function admitted(request: Frame, peer: Peer, environment: Environment): Environment {
   const { access, quotas } = environment;
   if (!access.isOn && MESSAGING.has(request.code)) {
@@ -213,7 +221,7 @@ function admitted(request: Frame, peer: Peer, environment: Environment): Environ
   try {
     access.require(asker, needs, { kind: NAMES.get(request.code) ?? String(request.code) });
   } catch (error) {
-    // Clients would take it for "never been there", and go on at the end as soon as they are let in (offsets.ts).
+    // Clients would read a refusal as "no offset" and skip to the end once they are admitted (consume/offsets.ts).
     const isMisread = request.code === REQUEST.queryConsumerOffset && error instanceof BrokerError;
     throw isMisread ? new NoAnswer(error.message, { cause: error }) : error;
   }

@@ -1,6 +1,6 @@
 /**
- * The endpoint for RocketMQ 4 clients: the classic protocol over TCP (docs/protocol/remoting.md). Translates each request
- * and back; knows no rule of messaging of its own.
+ * The endpoint for RocketMQ 4 clients: the classic protocol over TCP (docs/protocol/remoting.md). It only translates requests
+ * and responses; the rules of messaging are in the broker.
  */
 
 import { setMaxListeners } from 'node:events';
@@ -38,17 +38,17 @@ import { ClassicProducers } from './transactions.ts';
 
 export interface RemotingEndpointOptions extends Sessions {
   readonly gateway: BrokerGateway;
-  /** Left out: everybody may do everything. */
+  /** Omitted: no access control. */
   readonly access?: AccessGate;
   /** Left out: no quotas on users or connections. */
   readonly quotas?: QuotaGate;
-  /** Left out: they are expanded on this thread. */
+  /** Omitted: bodies are decompressed on this thread. */
   readonly bodies?: ReadableBodies;
   readonly clock: Clock;
   readonly logger: EndpointLogger;
   /** `host:port` to listen on; port 0 picks one. */
   readonly listenAddress: string;
-  /** Served as well where it is free, for clients that go there unasked; null: there is none. */
+  /** RocketMQ's VIP channel, which some clients use by default; served if the port is free. null: none. */
   readonly secondPort: number | null;
   /** null: plain text only. */
   readonly door: ConnectionDoor | null;
@@ -57,13 +57,13 @@ export interface RemotingEndpointOptions extends Sessions {
   /** Changes with each start of the process. */
   readonly bootId: string;
   readonly counters: BrokerCounters;
-  /** What clients are told; the leader enforces its own. Left out: the default. */
+  /** The limit reported to clients; the leader enforces its own. Omitted: the default. */
   readonly bodySizeBytesMax?: number;
   /** Left out: the limit of this port. */
   readonly connectionCountMax?: number;
   /** Version of mq-raft. */
   readonly version: string;
-  /** Under which clients know the nodes of the group together. */
+  /** The broker name that all nodes of the broker group share. */
   readonly brokerName: string;
   readonly clusterName: string;
 }
@@ -72,7 +72,7 @@ export interface RemotingEndpoint {
   /** `host:port` with the real port. */
   readonly address: string;
   readonly clientCount: number;
-  /** Polls end, what is in progress is answered, then connections are cut. Idempotent. */
+  /** Ends polls, answers requests in progress, then closes the connections. Idempotent. */
   close(): Promise<void>;
 }
 
@@ -95,7 +95,7 @@ export async function startRemotingEndpoint(
     });
     server.maxConnections = (options.connectionCountMax ?? LIMITS.connectionCountMax) + REFUSED_MAX;
     await listening(server, at);
-    // One connection could not be taken; the next may be.
+    // Accepting one connection failed; the server keeps listening.
     server.on('error', (err) =>
       options.logger.warn({ event: 'remoting.accept', err }, 'Lost a connection'),
     );
@@ -151,7 +151,7 @@ export function openRemotingService(options: RemotingEndpointOptions) {
   };
 }
 
-/** null: somebody else has the port, and such clients have to be told to use the first one. */
+/** null: the port is taken, so such clients must be configured to use the first one. */
 async function serveSecond(
   serve: (at: { readonly host: string; readonly port: number }) => Promise<Server>,
   host: string,
@@ -167,7 +167,7 @@ async function serveSecond(
   }
 }
 
-/** Connections beyond the limit that are told so, at one time; others are closed without a word. */
+/** Connections over the limit that are kept open to receive a refusal; further ones are closed at once. */
 const REFUSED_MAX = 100;
 
 class Clients {
@@ -189,7 +189,7 @@ class Clients {
     else this.#take(stream);
   }
 
-  /** Whatever the client asks, it hears why it is not served. */
+  /** Answers any request with the reason for the refusal. */
   #refuse(stream: Duplex): void {
     const { clock, logger } = this.#environment;
     const remark = `${this.#countMax} clients are connected to this node, the most that it takes. Use the other nodes too, or fewer clients.`;
@@ -208,7 +208,7 @@ class Clients {
 
   #take(stream: Duplex): void {
     const [gone, polling] = [new AbortController(), new AbortController()];
-    // Each call in progress has one: openCallsMax bounds them.
+    // Each call in progress adds a listener; openCallsMax bounds them.
     setMaxListeners(0, gone.signal, polling.signal);
     const recipient = new ProducerConnection(this.#environment.clock, (...asked) =>
       peer.request(...asked),
@@ -269,7 +269,7 @@ class Clients {
     try {
       return dispatch(request, peer, this.#environment).then(frameAnswer, onError);
     } catch (error) {
-      // A handler may refuse before its first wait.
+      // A handler may throw synchronously.
       return onError(error);
     }
   }

@@ -1,4 +1,4 @@
-/** What handlers of the classic port work with. */
+/** The dependencies of the classic port's handlers. */
 import type { Clock } from '../../../io/clock.ts';
 import type { Frame } from '../../../protocol/remoting/frame.ts';
 import { onTopic } from '../../../protocol/security/access.ts';
@@ -17,7 +17,7 @@ import type { TrafficMeter } from './traffic-meter.ts';
 export type { Peer };
 
 export interface Environment {
-  /** Of a request: that of its sender, who may not ask for everything. */
+  /** Within a request, restricted to its sender's permissions. */
   readonly gateway: BrokerGateway;
   readonly access: AccessGate;
   readonly quotas?: QuotaGate | undefined;
@@ -27,7 +27,7 @@ export interface Environment {
   readonly members: LocalMembers;
   /** `ip:port` of this port as message ids carry it. */
   readonly storeHost: string;
-  /** Under which clients know the nodes of the group together. */
+  /** The broker name that all nodes of the broker group share. */
   readonly brokerName: string;
   readonly clusterName: string;
   /** Version of mq-raft. */
@@ -42,7 +42,7 @@ export interface Environment {
 
 export type Handler = (request: Frame, peer: Peer, environment: Environment) => Promise<Answer>;
 
-/** Client ids and producer groups are the client's own word, so they give no right to a message. */
+/** Clients choose their own ids and producer groups, so those grant no access to a message. */
 export function mayPublish(
   access: AccessGate,
   { asker }: Peer,

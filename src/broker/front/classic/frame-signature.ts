@@ -6,10 +6,10 @@ import type { Frame } from '../../../protocol/remoting/frame.ts';
 import { isHmacOf, type Signature } from '../../../protocol/security/signature.ts';
 
 const SIGNATURE = 'Signature';
-/** Added behind the signature: by hooks that run later, and by versions before 4.9.4. */
+/** Added after signing: by later hooks, and by versions before 4.9.4. */
 const ADDED_LATER = ['__ZONE_NAME', '__ZONE_MODE', '_UNIQUE_KEY_QUERY'];
 
-/** null: the client does not say who it is. */
+/** null: the request is unsigned. */
 export function signatureOfFrame({ fields, body }: Frame): Signature | null {
   const user = fields.get('AccessKey');
   if (user === undefined || user === '') return null;

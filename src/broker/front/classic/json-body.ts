@@ -1,4 +1,4 @@
-/** Bodies of requests that are JSON. */
+/** Parsing of JSON request bodies. */
 import { CorruptionError } from '../../../base/errors.ts';
 
 export type Json = Readonly<Record<string, unknown>>;

@@ -1,16 +1,16 @@
 /** Bounds and times of the port for RocketMQ 4 clients. */
 export const REMOTING_LIMITS = {
   connectionCountMax: 10_000,
-  /** A client beyond them has so long to ask something, and to hear why it is not served. */
+  /** Time for a connection over the limit to send a request and receive its refusal. */
   refusedMs: 5_000,
   /** The Go client waits 3 s for the members of its group. */
   goMembersWaitMs: 4_000,
   membersRetryMs: 250,
-  /** Between two lines in the log about that. */
+  /** Minimum time between two log lines about refused connections. */
   tellPeriodMs: 60_000,
   /** Per connection, including long polls. At this limit the server stops reading from it. */
   openCallsMax: 4_096,
-  /** RocketMQ's. Clients say something every 30 s. */
+  /** RocketMQ's value. Clients send a heartbeat every 30 s. */
   silenceMsMax: 120_000,
   /** Clients wait 3 s for a send, and try again elsewhere within the same time. */
   sendMs: 2_700,
@@ -27,18 +27,18 @@ export const REMOTING_LIMITS = {
   idQueryCountMax: 32,
   /** Clients wait 30 s for a pull. */
   pullWaitMsMax: 20_000,
-  /** Between two looks for a client that waits for messages and does not take them. */
+  /** Pause between checks for a client that only waits to be notified of messages. */
   notificationPauseMs: 500,
-  /** For the answer to a pull, beside its waiting time: an election fits in. */
+  /** Added to the waiting time of a pull; long enough for an election. */
   pullSlackMs: 5_000,
-  /** What a pull says of its group's offset is passed on at most so often. */
+  /** Minimum time between saves of a consumer offset that arrives with pulls. */
   commitPeriodMs: 1_000,
-  /** Queues of a connection of which that is remembered. */
+  /** Queues per connection for which the last save is remembered. */
   commitsRememberedMax: 10_000,
   reportPeriodMs: 5_000,
-  /** For so many clients a report of members is followed by a pause of 1 ms. */
+  /** A member report is followed by a pause of 1 ms per this many clients. */
   clientsPerPauseMs: 100,
-  /** For the first heartbeats of a client to all nodes. */
+  /** Time for a new client to send its first heartbeats to all nodes. */
   newcomerPauseMs: 5_000,
   groupsPerClientMax: 256,
   subscriptionsPerGroupMax: 1_024,

@@ -1,4 +1,4 @@
-/** RocketMQ's id of a place in the log: address, port and physical offset in hexadecimal digits. */
+/** RocketMQ's offset message id: address, port and physical offset in hexadecimal. */
 import { PhysicalOffset } from '../../../base/units.ts';
 import { parseHostAddress } from '../../../protocol/message/host-address.ts';
 

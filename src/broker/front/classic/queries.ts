@@ -1,4 +1,4 @@
-/** Messages looked up by id, key or place. */
+/** Message lookup by id, key or physical offset. */
 import { PhysicalOffset } from '../../../base/units.ts';
 import { RESPONSE_CODE as CODE } from '../../../protocol/remoting/codes.ts';
 import { readExt } from '../../../protocol/remoting/ext-fields.ts';

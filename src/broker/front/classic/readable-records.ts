@@ -1,4 +1,4 @@
-/** Records of the log as clients of RocketMQ 4 get them: with a body that they can read, and the properties of a delivery. */
+/** Converts log records for RocketMQ 4 clients: a body that they can decompress, and the properties of a delivery. */
 import { concatBytes, viewOf } from '../../../base/bytes.ts';
 import type { QueueOffset } from '../../../base/units.ts';
 import {
@@ -16,7 +16,7 @@ type Tools = Pick<Environment, 'bodies' | 'clusterName'>;
 
 export interface PulledRecords {
   readonly records: Uint8Array;
-  /** Of the first record that the answer has no room for; null: it has all. */
+  /** Offset of the first record that did not fit in the answer; null if all did. */
   readonly restOffset: QueueOffset | null;
 }
 
@@ -33,7 +33,7 @@ export async function pulledRecords(records: Uint8Array, tools: Tools): Promise<
   };
 }
 
-/** A search cannot be continued, so nothing but its size ends the answer. */
+/** A search cannot be resumed, so only the size limit ends the answer. */
 export async function foundRecords(records: Uint8Array, tools: Tools): Promise<Uint8Array> {
   const parts: Uint8Array[] = [];
   let sizeBytes = 0;
@@ -46,7 +46,7 @@ export async function foundRecords(records: Uint8Array, tools: Tools): Promise<U
   return asDelivered(concatBytes(parts), tools.clusterName);
 }
 
-/** Without decoding them: every pull comes by here. */
+/** Runs on every pull, so it does not decode the records. */
 function hasForeignBody(records: Uint8Array): boolean {
   const view = viewOf(records);
   for (let at = 0; at < records.length; ) {

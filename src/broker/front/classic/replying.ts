@@ -1,4 +1,4 @@
-/** A consumer answers a message whose producer waits for that. */
+/** Request-reply: passes a consumer's reply to the producer that waits for it. */
 import { MESSAGE_PROPERTY, parseProperties } from '../../../protocol/message/message-properties.ts';
 import { RESPONSE_CODE as CODE, REQUEST_CODE } from '../../../protocol/remoting/codes.ts';
 import { readExt } from '../../../protocol/remoting/ext-fields.ts';
@@ -31,7 +31,7 @@ export const sendReply: Handler = async ({ body, code, fields }, peer, environme
   const context = within(environment, peer, LIMITS.callMs);
   const { isTaken } = await ask(environment.gateway, request, context);
   if (isTaken) return { ...OK, fields: { msgId: '0', queueId: 0, queueOffset: 0 } };
-  throw new Refusal(CODE.systemError, `The client "${clientId}", which asked, is not connected.`);
+  throw new Refusal(CODE.systemError, `The requesting client "${clientId}" is not connected.`);
 };
 
 export function pushReply(peer: Peer, reply: ReplyRequest, storeHost: string): void {

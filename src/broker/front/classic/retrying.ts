@@ -1,6 +1,6 @@
 /**
- * A consumer could not consume a message, and gives it back. When it hears no answer it sends a copy to the topic from which
- * its group gets messages again.
+ * Send-back of a message that a consumer failed to consume. If that request gets no answer, the client sends a copy to its
+ * consumer group's retry topic instead.
  */
 import { PhysicalOffset } from '../../../base/units.ts';
 import { MESSAGE_PROPERTY, parseProperties } from '../../../protocol/message/message-properties.ts';
@@ -61,8 +61,8 @@ export async function sendCopyBack(
 }
 
 /**
- * Clients count the attempt that has just failed, except the orderly consumer of 4.9 (ConsumeMessageOrderlyService). Its
- * delay level gives it away: in all clients that is the first level plus the failures before.
+ * Clients count the attempt that has just failed, except the orderly consumer of 4.9 (ConsumeMessageOrderlyService). The delay
+ * level tells them apart: in all clients it is the first level plus the earlier failures.
  */
 function failuresBefore({ reconsumeTimes }: SendHeader, delayLevel: number): number {
   const isCounted = delayLevel !== RETRIES.firstDelayLevel + reconsumeTimes;

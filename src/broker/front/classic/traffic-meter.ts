@@ -1,6 +1,6 @@
 /**
- * Messages in and out of this node, as RocketMQ's tools show them: a second, of the last 10 s, minute and ten minutes; and
- * how many there were, since the process has started, when a day began.
+ * Messages in and out of this node, as RocketMQ's tools show them: rates over the last 10 s, minute and ten minutes, and the
+ * totals at the start of a day.
  */
 import type { Clock, Timer } from '../../../io/clock.ts';
 import type { BrokerCounters } from '../../common/counters.ts';

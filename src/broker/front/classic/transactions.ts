@@ -1,6 +1,6 @@
 /**
- * Transactions of RocketMQ 4 producers. They give back the transaction id of the send with their decision; as they do not
- * always name the topic, it is in the id.
+ * Transactions of RocketMQ 4 producers. A decision carries the transaction id from the send but not always the topic, so the
+ * id includes the topic.
  */
 
 import { PhysicalOffset, QueueOffset } from '../../../base/units.ts';
@@ -19,7 +19,7 @@ import { type Handler, mayPublish, type Peer, within } from './environment.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 import { placeId } from './place-id.ts';
 
-/** In no name of a topic. */
+/** Cannot occur in a topic name. */
 const TOPIC_END = '/';
 
 export function transactionIdOf(topic: string, receipt: SendReceipt): string {
@@ -34,7 +34,7 @@ export const endTransaction: Handler = async ({ fields }, peer, environment) => 
   if (!isCommit && header.decision !== TRANSACTION.rollback) return OK;
   const [topic, transactionId] = header.transactionId.split(TOPIC_END);
   if (topic === undefined || transactionId === undefined) {
-    throw new Refusal(CODE.invalidParameter, 'The transaction id is not that of a send.');
+    throw new Refusal(CODE.invalidParameter, 'The transaction id does not come from a send.');
   }
   const decision = isCommit ? 'commit' : 'rollback';
   const request = { kind: 'transactionEnd', topic, transactionId, decision } as const;
@@ -42,7 +42,7 @@ export const endTransaction: Handler = async ({ fields }, peer, environment) => 
   return OK;
 };
 
-/** Any producer of the group that may send to the topic can tell how a transaction of another one ended. */
+/** Any member of the producer group that may send to the topic can answer a transaction check. */
 export class ClassicProducers implements ProducerSource {
   readonly #members: LocalMembers;
   readonly #access: AccessGate;

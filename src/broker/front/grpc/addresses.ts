@@ -39,8 +39,8 @@ function schemeOf(host: string): number {
 }
 
 /**
- * Where a message came from, as it is stored: the client's word if that is an address (the Node
- * client says its host name), else the peer of the connection.
+ * The born host to store: what the client claims if that is an address (the Node client sends its host name), else the peer of
+ * the connection.
  */
 export function bornHostOf(claimed: string, peer: string): string {
   if (knownHostAddress(claimed) !== null) return claimed;
@@ -48,8 +48,8 @@ export function bornHostOf(claimed: string, peer: string): string {
 }
 
 /**
- * What grpc-js calls the peer as a storable address: IPv4 over a dual socket comes as mapped IPv6,
- * a link-local peer with a zone, which no other machine understands.
+ * Converts grpc-js's peer text to a storable address. A dual-stack socket reports IPv4 as mapped IPv6, and a link-local peer
+ * has a zone that means nothing on other machines.
  */
 export function normalizedPeer(peer: string): string {
   if (IPV4_PEER.test(peer) && knownHostAddress(peer) !== null) return peer;

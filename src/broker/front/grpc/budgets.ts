@@ -17,7 +17,7 @@ export function remainingMs(deadline: Date | number, clock: Clock): number {
   return Math.max(0, Number(deadline) - clock.wallMs());
 }
 
-/** Budget of a unary call. Of a very short deadline, half is left for the way back. */
+/** Budget of a unary call. With a very short deadline, half is left for the response. */
 export function workMs(remaining: number): number {
   if (!Number.isFinite(remaining)) return WORK_MS_DEFAULT;
   return Math.min(WORK_MS_MAX, Math.max(remaining - ANSWER_MARGIN_MS, remaining / 2));
@@ -30,10 +30,7 @@ export interface PollBudget {
   readonly totalMs: number;
 }
 
-/**
- * @param requestedMs null: the client gave a deadline only, of which half a request timeout is meant
- *   for the way there and back
- */
+/** @param requestedMs null: the client gave only a deadline, which includes half a request timeout for the round trip */
 export function pollBudget(
   requestedMs: number | null,
   remaining: number,

@@ -1,6 +1,6 @@
 /**
- * Who calls, from the metadata of a call. The client id is all that is required. `x-mq-language` is
- * free text (the Node client says HTTP). Signatures are checked in access/grpc-asker.ts.
+ * The caller, read from the metadata of a call. Only the client id is required. `x-mq-language` is free text (the Node client
+ * sends HTTP). Signatures are checked in access/grpc-asker.ts.
  */
 import type { Metadata } from '@grpc/grpc-js';
 import { SCHEME_HEADER } from '../../../io/grpc-server.ts';
@@ -14,7 +14,7 @@ const REPEATED_LENGTH_MAX = 1_024;
 
 export interface Caller {
   readonly clientId: string;
-  /** Fills in where a resource names no namespace; empty for none. */
+  /** Default for resources that name no namespace; empty for none. */
   readonly namespace: string;
   /** `ip:port` of the other end. */
   readonly peer: string;

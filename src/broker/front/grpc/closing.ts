@@ -1,8 +1,7 @@
 /**
- * That the endpoint is about to close, for those who wait long. Not an AbortSignal, which warns of a
- * leak when more than ten listeners are there: ours are as many as open polls, and go with them.
+ * Tells long polls that the endpoint is closing. Not an AbortSignal, which warns of a leak above ten listeners; here there is
+ * one for each open poll.
  */
-
 export class Closing {
   readonly #listeners = new Set<() => void>();
   #isClosing = false;
@@ -11,11 +10,7 @@ export class Closing {
     return this.#isClosing;
   }
 
-  /**
-   * Calls at once when it is closing already.
-   *
-   * @returns takes the listener away
-   */
+  /** Calls the listener at once if the endpoint is already closing. @returns a function that removes it */
   onClose(listener: () => void): () => void {
     if (this.#isClosing) listener();
     else this.#listeners.add(listener);
@@ -29,4 +24,29 @@ export class Closing {
     for (const listener of this.#listeners) listener();
     this.#listeners.clear();
   }
+}
+
+/** Tracks the calls being served, so that closing can wait for them. A rejection is a bug and stays unhandled. */
+export class InFlightCalls {
+  #count = 0;
+  readonly #idleWaiters: (() => void)[] = [];
+
+  get count(): number {
+    return this.#count;
+  }
+
+  track(work: Promise<void>): void {
+    this.#count++;
+    void work.then(this.#onDone);
+  }
+
+  /** Resolves when no call is in progress. */
+  async idle(): Promise<void> {
+    while (this.#count > 0) await new Promise<void>((resolve) => this.#idleWaiters.push(resolve));
+  }
+
+  readonly #onDone = (): void => {
+    if (--this.#count > 0) return;
+    for (const resolve of this.#idleWaiters.splice(0)) resolve();
+  };
 }

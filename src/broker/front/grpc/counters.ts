@@ -1,14 +1,11 @@
-/**
- * Trouble that the endpoint has seen since it started; read by the metrics page, never reset. What
- * happens to messages is counted by the broker (broker/common/counters.ts).
- */
+/** The endpoint's failures since it started, for the metrics. Messages are counted by the broker (broker/common/counters.ts). */
 
 export interface EndpointCounts {
   /** Requests that were not answered OK, by status code. Bounded by the number of codes. */
   readonly rejectedByCode: ReadonlyMap<number, number>;
-  /** Notices to the group that failed or found the queue full. */
+  /** Background calls that failed or found the queue full. */
   readonly backgroundFailures: number;
-  /** Requests that met a bug of ours; each is logged with its stack. */
+  /** Requests that hit a bug; each is logged with its stack. */
   readonly unexpectedErrors: number;
 }
 

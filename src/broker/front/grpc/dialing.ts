@@ -12,7 +12,7 @@
 import { ADDRESS_SCHEME } from '../../../protocol/grpc-v2/enums.ts';
 import type { Address, Endpoints } from '../../../protocol/grpc-v2/types.ts';
 
-/** What a client says of itself in the headers of every call. */
+/** From the headers of every call. */
 export interface ClientSoftware {
   readonly language: string;
   readonly version: string;
@@ -22,12 +22,12 @@ export interface ClientSoftware {
 }
 
 /**
- * `list`: connects to one address of the list, and to another one when that fails.
- * `target`: the same, if the text that it makes of the list is a target of gRPC.
+ * `list`: connects to one address of the list, and to another when that fails.
+ * `target`: the same, provided that the joined list is a valid gRPC target.
  */
 type Dialing = 'one' | 'list' | 'target';
 
-/** 1.0.0 to 1.0.8. Later ones may make another text of the list, and would not start. */
+/** 1.0.0 to 1.0.8. Later versions may join the list differently, and would then fail to start. */
 const KNOWN_NODE_VERSION = /^1\.0\.[0-8]$/;
 /** 5.1.4 and later. Earlier ones all call themselves 5.0.1-rc1, and most of them cannot dial a list. */
 const LISTING_GO_VERSION = /^5\.(1\.([4-9]|\d\d)|([2-9]|\d\d)\.)/;
@@ -43,7 +43,7 @@ export function endpointsWithSecond(
   software: ClientSoftware,
 ): Endpoints {
   const [first, next] = [own.addresses[0], second.addresses[0]];
-  // A list of names is not allowed, and the scheme is that of all addresses.
+  // A list cannot hold host names, and one scheme applies to all its addresses.
   if (own.scheme !== ADDRESS_SCHEME.ipv4 || second.scheme !== own.scheme) return own;
   if (first === undefined || next === undefined || isSame(first, next)) return own;
   switch (dialingOf(software)) {

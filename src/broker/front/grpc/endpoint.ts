@@ -1,6 +1,6 @@
 /**
- * The endpoint for RocketMQ 5 clients: gRPC, package apache.rocketmq.v2 (docs/protocol/grpc-v2.md).
- * Translates each RPC to a request and back; knows no rule of messaging of its own.
+ * The endpoint for RocketMQ 5 clients: gRPC, package apache.rocketmq.v2 (docs/protocol/grpc-v2.md). It only translates
+ * requests and responses; the rules of messaging are in the broker.
  */
 import { type Server, ServerCredentials, type UntypedServiceImplementation } from '@grpc/grpc-js';
 import { assert } from '../../../base/assert.ts';
@@ -27,7 +27,7 @@ import { BackgroundCalls } from './clients/background-calls.ts';
 import { ClientDrain } from './clients/client-drain.ts';
 import { ClientRegistry } from './clients/client-registry.ts';
 import { grpcConsumers } from './clients/consumer-sessions.ts';
-import { Closing } from './closing.ts';
+import { Closing, InFlightCalls } from './closing.ts';
 import {
   ackMessage,
   changeInvisibleDuration,
@@ -38,7 +38,6 @@ import { getOffset, pullMessage, queryOffset, updateOffset } from './consume/pul
 import { receiveMessage } from './consume/receiving.ts';
 import { EndpointCounters, type EndpointCounts } from './counters.ts';
 import type { Environment } from './environment.ts';
-import { InFlightCalls } from './in-flight-calls.ts';
 import {
   CLOSE_GRACE_MS,
   FLOW_WINDOW_SIZE_BYTES,
@@ -52,10 +51,10 @@ import { consumesTopic, queryAssignment, queryRoute, usesTopic } from './routes/
 import { recallMessage, sendMessage } from './sending.ts';
 import { telemetry } from './telemetry.ts';
 import { endTransaction, TransactionProducers } from './transactions.ts';
-import { asGuest, unary } from './unary.ts';
+import { trackingClient, unary } from './unary.ts';
 
 const SERVICE = 'apache.rocketmq.v2.MessagingService';
-/** Clients make these calls for each message, or for each few. */
+/** The calls made for each message or small batch. */
 const DIRECT_CALLS = ['sendMessage', 'ackMessage', 'receiveMessage', 'pullMessage'] as const;
 
 /** Without sessions, the broker cannot reach the clients of this endpoint. */
@@ -64,7 +63,7 @@ export interface MessagingEndpointOptions extends Partial<Sessions> {
   readonly clock: Clock;
   /** `host:port` to listen on; port 0 picks one. */
   readonly listenAddress: string;
-  /** Taken instead of that, where there is one. */
+  /** If present, used instead of `listenAddress`. */
   readonly inherited?: InheritedSocket | null;
   /** Default: plain text only. */
   readonly door?: ConnectionDoor | null;
@@ -76,13 +75,13 @@ export interface MessagingEndpointOptions extends Partial<Sessions> {
   readonly logger?: EndpointLogger;
   /** The first route query of an unknown topic creates it. */
   readonly autoCreateTopics: boolean;
-  /** What clients are told; the leader enforces its own. Left out: the default. */
+  /** The limit reported to clients; the leader enforces its own. Omitted: the default. */
   readonly bodySizeBytesMax?: number;
-  /** Left out: everybody may do everything. */
+  /** Omitted: no access control. */
   readonly access?: AccessGate;
   /** Left out: no quotas on users or connections. */
   readonly quotas?: QuotaGate;
-  /** Left out: they are expanded on this thread. */
+  /** Omitted: bodies are decompressed on this thread. */
   readonly bodies?: ReadableBodies;
 }
 
@@ -94,7 +93,7 @@ export interface MessagingEndpoint {
   clients(): { readonly clientCount: number; readonly streamCount: number };
   /** Whether clients still need this node, once it is drained or stopping. */
   departure(): Departure;
-  /** Answers what is in progress, then cuts what takes longer than a bound. Idempotent. */
+  /** Answers the calls in progress, and cuts those that outlast a grace period. Idempotent. */
   close(): Promise<void>;
 }
 
@@ -137,7 +136,7 @@ export async function startMessagingEndpoint(
   };
 }
 
-/** Also tells the broker where it finds the clients of this endpoint. */
+/** Also registers this endpoint's clients with the sessions. */
 export function environmentOf(
   options: MessagingEndpointOptions,
   address: string,
@@ -204,13 +203,17 @@ export function implementation(environment: Environment) {
   const unaryCalls = {
     queryRoute: unary(e, 'QueryRoute', queryRoute, usesTopic),
     queryAssignment: unary(e, 'QueryAssignment', queryAssignment, consumesTopic),
-    sendMessage: unary(e, 'SendMessage', asGuest(sendMessage)),
-    ackMessage: unary(e, 'AckMessage', asGuest(ackMessage)),
-    changeInvisibleDuration: unary(e, 'ChangeInvisibleDuration', asGuest(changeInvisibleDuration)),
+    sendMessage: unary(e, 'SendMessage', trackingClient(sendMessage)),
+    ackMessage: unary(e, 'AckMessage', trackingClient(ackMessage)),
+    changeInvisibleDuration: unary(
+      e,
+      'ChangeInvisibleDuration',
+      trackingClient(changeInvisibleDuration),
+    ),
     forwardMessageToDeadLetterQueue: unary(
       e,
       'ForwardMessageToDeadLetterQueue',
-      asGuest(forwardToDeadLetterQueue),
+      trackingClient(forwardToDeadLetterQueue),
     ),
     heartbeat: unary(e, 'Heartbeat', heartbeat),
     notifyClientTermination: unary(e, 'NotifyClientTermination', notifyClientTermination),

@@ -1,4 +1,4 @@
-/** What every RPC of the endpoint works with; one per endpoint, built in endpoint.ts. */
+/** The dependencies of the RPC handlers; one per endpoint, built in endpoint.ts. */
 import type { NodeId } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { BrokerGateway } from '../../common/broker-api.ts';
@@ -9,13 +9,12 @@ import type { QuotaGate } from '../quotas/quota-gate.ts';
 import type { BackgroundCalls } from './clients/background-calls.ts';
 import type { ClientDrain } from './clients/client-drain.ts';
 import type { ClientRegistry } from './clients/client-registry.ts';
-import type { Closing } from './closing.ts';
+import type { Closing, InFlightCalls } from './closing.ts';
 import type { EndpointCounters } from './counters.ts';
-import type { InFlightCalls } from './in-flight-calls.ts';
 import type { OpenConnections } from './open-connections.ts';
 
 export interface Environment {
-  /** Of a call: that of its caller, who may not ask for everything. */
+  /** Within a call, restricted to its caller's permissions. */
   readonly gateway: BrokerGateway;
   readonly access: AccessGate;
   readonly quotas?: QuotaGate | undefined;

@@ -1,6 +1,6 @@
 /**
- * Heartbeat and NotifyClientTermination. Both are OK for clients that this node has never heard of:
- * their streams may be on other nodes, or not be back yet. Some name neither group nor type.
+ * Heartbeat and NotifyClientTermination. Both succeed for clients unknown to this node: their streams may be on other nodes,
+ * or not reconnected yet. Some clients send neither group nor type.
  */
 import type { Caller } from './caller.ts';
 import type { Environment } from './environment.ts';

@@ -1,4 +1,4 @@
-/** Leads from a call to its connection: gRPC tells a handler only the peer's address. */
+/** Finds the connection of a call: gRPC gives a handler only the peer's address. */
 import { setMaxListeners } from 'node:events';
 import type { GrpcSession } from '../../../io/grpc-server.ts';
 import { normalizedPeer } from './addresses.ts';

@@ -1,8 +1,6 @@
 /**
- * How trouble is told to a client: a code and a sentence in the `status` of the response, while the
- * gRPC status stays OK, because clients answer a gRPC error by giving up the connection.
- *
- * The one place where the broker's errors become the protocol's numbers.
+ * Maps the broker's errors to the protocol's codes. An error goes into the `status` of the response while the gRPC status
+ * stays OK, because clients drop the connection after a gRPC error.
  */
 import { unreachable } from '../../../base/assert.ts';
 import type { Status } from '../../../protocol/grpc-v2/types.ts';
@@ -129,14 +127,14 @@ export function codeOf(code: BrokerErrorCode): number {
   }
 }
 
-/** null for an error that nobody declared: a bug, not an answer. */
+/** null for an undeclared error, which is a bug. */
 export function statusOf(error: unknown): Status | null {
   if (error instanceof BrokerError) return { code: codeOf(error.code), message: error.message };
   if (error instanceof StatusError) return { code: error.code, message: error.message };
   return null;
 }
 
-/** What the parts of a request came to: their common code, or "look at each". */
+/** The common code of all parts, or "multiple results" if they differ. */
 export function overallStatus(parts: readonly Status[]): Status {
   const first = parts[0];
   if (first === undefined) return OK;
@@ -144,7 +142,7 @@ export function overallStatus(parts: readonly Status[]): Status {
   return { code: CODE.multipleResults, message: 'The entries differ: see the status of each' };
 }
 
-/** The client said something that cannot be right, as opposed to trouble on our side. */
+/** Whether the request itself is invalid, as opposed to a failure of the server. */
 export function isRequestFault({ code }: Status): boolean {
   return code >= FIRST_REQUEST_CODE && code < FIRST_SERVER_CODE;
 }

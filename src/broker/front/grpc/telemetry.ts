@@ -1,9 +1,8 @@
 /**
- * Telemetry: the stream that a client keeps open to every node it talks to. It carries settings, and
- * tells that the client lives. The only RPC that may end with a gRPC error: clients wait here for
- * their settings, and some would wait for ever.
+ * Telemetry: the stream that a client keeps open to every node it uses. It carries settings and shows that the client is
+ * alive. It is the only RPC that may end with a gRPC error: clients wait here for their settings, some without a timeout.
  *
- * Commands are handled one at a time: reading pauses meanwhile, so a client cannot queue work.
+ * Commands are handled one at a time and reading pauses meanwhile, so a client cannot queue work.
  */
 
 import { status as GRPC_STATUS, Metadata, type ServerDuplexStream } from '@grpc/grpc-js';
@@ -38,12 +37,11 @@ export interface TelemetryReply {
   readonly notifyUnsubscribeLiteCommand?: { readonly liteTopic: string };
 }
 
-/** The client looks up how it ended, and answers with EndTransaction. */
 export type TelemetryCall = ServerDuplexStream<TelemetryCommand, TelemetryReply>;
 
 export function telemetry(environment: Environment): (call: TelemetryCall) => void {
   return (call) => {
-    // The Rust client waits for headers before it says anything.
+    // The Rust client waits for headers before it sends anything.
     call.sendMetadata(new Metadata());
     try {
       const caller = callerOf(call);
@@ -68,7 +66,7 @@ function askerIn({ access }: Environment, call: TelemetryCall): Asker {
   return asker;
 }
 
-/** Producers are asked about transactions of their topics, and see the messages. */
+/** Producers need a permission on their topics, because transaction checks show them messages. */
 function needsOf({ subscription, publishing }: Settings, { namespace }: Caller): Needs {
   const group = subscription?.group ?? null;
   const topics = publishing?.topics ?? [];
@@ -78,7 +76,7 @@ function needsOf({ subscription, publishing }: Settings, { namespace }: Caller):
   ];
 }
 
-/** A consumer whose SQL is broken shall not start. @throws BrokerError that names the fault */
+/** Keeps a consumer with an invalid SQL filter from starting. @throws BrokerError that names the fault */
 function checkFilters({ subscription }: Settings): void {
   for (const { expression } of subscription?.subscriptions ?? []) {
     if (expression?.type === FILTER_TYPE.sql) parseSqlFilter(expression.expression);
@@ -110,7 +108,7 @@ class TelemetryStream implements ClientStream {
     });
     this.#call.on('end', () => this.end());
     this.#call.on('cancelled', () => this.#release());
-    // Bytes that are no command; grpc-js has answered already.
+    // Undecodable bytes; grpc-js has already answered.
     this.#call.on('error', () => this.#release());
   }
 
@@ -130,7 +128,7 @@ class TelemetryStream implements ClientStream {
     return this.#caller.namespace;
   }
 
-  /** The right may be gone since the settings, and another user's stream may have the same client id. */
+  /** Checks the permission again: it may have been revoked, and another user's stream may have the same client id. */
   askAbout(topic: string, transaction: OrphanedTransaction): boolean {
     const { access } = this.#environment;
     if (!access.allows(this.#asker, [onTopic(topic, 'pub')], TELEMETRY)) return false;
@@ -142,7 +140,7 @@ class TelemetryStream implements ClientStream {
   }
 
   #tell(reply: TelemetryReply): boolean {
-    // Nobody reads at the other end, or not yet: clients expect their settings first.
+    // The client is not reading, or has not received its settings, which must come first.
     if (this.#closed || this.#lastReply === null || this.#call.writableNeedDrain) return false;
     this.#call.write(reply);
     return true;
@@ -172,7 +170,7 @@ class TelemetryStream implements ClientStream {
     this.#environment.clients.streamClosed(this.#caller.clientId, this);
   }
 
-  /** Producers answer a question about a transaction with a call of its own. */
+  /** Only settings arrive here: producers answer a transaction check with a separate call. */
   async #handle({ settings }: TelemetryCommand): Promise<void> {
     if (settings === null) return;
     try {
@@ -199,7 +197,7 @@ class TelemetryStream implements ClientStream {
     }
   }
 
-  /** The group has a lag in its topics from now on, also if this consumer never polls. */
+  /** Starts the consumer group's lag in its topics, even if this consumer never polls. */
   #announce(settings: Settings): void {
     const { access, background } = this.#environment;
     const { namespace } = this.#caller;
@@ -233,7 +231,7 @@ class TelemetryStream implements ClientStream {
     }
   }
 
-  /** Sends the new settings of a changed group to its running consumers. @returns whether */
+  /** Sends the new settings of a changed consumer group to its consumer. @returns whether they had changed */
   #renewReply(): boolean {
     if (this.#answered === null) return false;
     const { settings, traits: before } = this.#answered;
@@ -252,7 +250,7 @@ class TelemetryStream implements ClientStream {
     if (!this.#call.writableNeedDrain) this.#call.write(this.#lastReply);
   }
 
-  /** Both ways to say no, since Node looks at the status and Java and Go at the end of the stream. */
+  /** Refuses in both ways: Node reads the status, Java and Go the end of the stream. */
   #refuse(refusal: Status): void {
     if (this.#closed) return;
     this.#environment.counters.countRejection(refusal.code);
@@ -263,7 +261,7 @@ class TelemetryStream implements ClientStream {
     this.#call.emit('error', { code, details: refusal.message });
   }
 
-  /** As this node knows it, so that settings never wait for an election; what is late comes with a heartbeat. */
+  /** Read locally, so that settings never wait for an election. A later change is sent at the next heartbeat. */
   #traitsFor({ subscription }: Settings): GroupTraits {
     const resource = subscription?.group ?? null;
     if (resource === null) return DEFAULT_GROUP_TRAITS;

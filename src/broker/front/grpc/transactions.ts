@@ -1,7 +1,4 @@
-/**
- * Transactions of RocketMQ 5 producers: EndTransaction, and the question over the telemetry stream of a producer how
- * one ended that was left without a decision.
- */
+/** Transactions of RocketMQ 5 producers: EndTransaction, and the check of an undecided transaction over a producer's telemetry stream. */
 
 import { RESOLUTION } from '../../../protocol/grpc-v2/enums.ts';
 import type { EndTransactionRequest } from '../../../protocol/grpc-v2/types.ts';
@@ -43,7 +40,7 @@ export async function endTransaction(
   return { status: OK };
 }
 
-/** Which producer has a way to look up a transaction is not known here, so each has its turn. */
+/** The broker cannot know which producer has a transaction checker, so it asks them in turn. */
 export class TransactionProducers implements ProducerSource {
   readonly #clients: ClientRegistry;
   #turn = 0;
@@ -62,7 +59,7 @@ export class TransactionProducers implements ProducerSource {
   }
 
   check({ message, onlyProven, transactionId }: TransactionCheckRequest): boolean {
-    // Only its group knows.
+    // A classic transaction can be checked only by its producer group.
     if (message.producerGroup !== undefined) return false;
     const producers = [...this.#clients.producersOf(message.topic)].filter(
       ({ isProven }) => isProven || !onlyProven,

@@ -1,7 +1,4 @@
-/**
- * The frame around every unary RPC: find the caller, give the work its deadline, and turn whatever
- * happens into a response with a status. Work is one function per RPC, in the files beside this one.
- */
+/** The wrapper of every unary RPC: identifies the caller, sets the deadline, and turns every outcome into a response with a status. */
 
 import { InvariantError } from '../../../base/assert.ts';
 import type { RequestCall } from '../../../io/grpc-direct-call.ts';
@@ -26,13 +23,10 @@ export type UnaryWork<Request> = (
   context: CallContext,
 ) => Promise<UnaryResponse>;
 
-/**
- * What a caller needs besides the rights of the requests that his call makes: those are looked at one by one. `anyUser`:
- * nothing more.
- */
+/** Permissions needed in addition to those of the broker requests that the call makes. `anyUser`: none. */
 export type RpcNeeds<Request> = 'anyUser' | ((request: Request, caller: Caller) => Needs);
 
-/** @returns what the call may work with. @throws BrokerError unauthenticated, forbidden */
+/** @returns the environment for this caller. @throws BrokerError unauthenticated, forbidden */
 export function admitted<Request>(
   environment: Environment,
   rpc: string,
@@ -110,8 +104,8 @@ class UnaryContext implements CallContext {
   }
 }
 
-/** Work for which the client needs this very node. */
-export function asGuest<Request>(work: UnaryWork<Request>): UnaryWork<Request> {
+/** Counts the client as using this node while the work runs, so that a drain waits for it. */
+export function trackingClient<Request>(work: UnaryWork<Request>): UnaryWork<Request> {
   return async (environment, request, caller, context) => {
     const end = environment.clientDrain.begin(caller.clientId);
     try {
@@ -122,7 +116,7 @@ export function asGuest<Request>(work: UnaryWork<Request>): UnaryWork<Request> {
   };
 }
 
-/** @returns the response, or one that holds nothing but the reason why there is none. */
+/** @returns the response, or one that holds only a failure status */
 export async function serve<Response extends UnaryResponse>(
   environment: Environment,
   rpc: string,
@@ -145,8 +139,8 @@ export async function serve<Response extends UnaryResponse>(
 }
 
 /**
- * The border between one request and the process. A broken invariant ends the process. All other
- * errors that nobody declared end the request, loudly, so that one odd request cannot stop a node.
+ * A broken invariant ends the process. Any other undeclared error is logged and fails only its request, so that one odd
+ * request cannot stop a node.
  */
 function unexpected(environment: Environment, rpc: string, error: unknown): Status {
   if (error instanceof InvariantError) throw error;

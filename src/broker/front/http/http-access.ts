@@ -11,8 +11,14 @@ export const HEALTH_PATHS: readonly string[] = ['/livez', '/healthz', '/readyz']
 /** The files of the page hold no data, and the sign-in form is among them. */
 const PUBLIC = new Set([
   ...HEALTH_PATHS,
-  ...['/', '/page.js', '/page.css', '/icon.svg', '/favicon.ico'],
-  ...['/api/session', '/api/signIn', '/api/signOut'],
+  '/',
+  '/page.js',
+  '/page.css',
+  '/icon.svg',
+  '/favicon.ico',
+  '/api/session',
+  '/api/signIn',
+  '/api/signOut',
 ]);
 
 /** These show the messages of all topics, or what other users did. */

@@ -1,15 +1,14 @@
 /** Limits of the page's API. */
 import { KIB, MIB } from '../../../base/sizes.ts';
 
-/** What the page may ask for. */
 export const API_LIMITS = {
-  /** Of a change, as JSON. */
+  /** The JSON body of a change request. */
   bodySizeBytesMax: 64 * KIB,
   /** Rows of one answer. */
   rowsMax: 100,
-  /** Of a message, as text. */
+  /** Bytes of a message body shown as text. */
   shownBodyBytesMax: 32 * KIB,
-  /** Of bytes that are no text. */
+  /** Bytes of a binary body shown in hexadecimal. */
   shownHexBytesMax: 256,
   messagesMax: 20,
   /** Log read for one message trace; the command line reads further. */
@@ -18,17 +17,17 @@ export const API_LIMITS = {
   eventsMax: 50,
   transactionsMax: 100,
   callMs: 3_000,
-  /** Of a list of everything: nobody waits for it but the first. */
+  /** Timeout for a full list; only the first caller waits for it. */
   listMs: 10_000,
-  /** A change of the group is several entries, one after the other. */
+  /** A change to a broker group takes several log entries in sequence. */
   changeMs: 20_000,
-  /** Answers that are kept for others who ask the same. */
+  /** Cached answers. */
   sharedMax: 100,
   sharedMsMin: 900,
   sharedMsMax: 10_000,
-  /** An old list is shown so long while the next one is on its way. */
+  /** An expired list is served for this long while it is refreshed. */
   staleMsMax: 20_000,
-  /** Of a long list: it holds so many times as long as it took. */
+  /** A list is cached for this multiple of the time it took to compute. */
   restPerWork: 10,
 } as const;
 

@@ -1,4 +1,4 @@
-/** Admin.Call on the port for peers and administration. A caller that hangs up ends the waiting for it. */
+/** Admin.Call on the raft port. A cancelled call ends the wait for its answer. */
 import type {
   ServerUnaryCall,
   ServiceDefinition,
@@ -25,7 +25,7 @@ export function adminService(
       call: (call: ServerUnaryCall<AdminCall, AdminReply>, callback: sendUnaryData<AdminReply>) => {
         const controller = new AbortController();
         call.on('cancelled', () => controller.abort());
-        // What a caller can cause is a reply; a rejection is a bug, stays unhandled, and ends this program.
+        // Errors that a caller can cause become replies; a rejection is a bug and ends the process.
         const act = () => admin.answer(call.request, controller.signal);
         const { request } = call.request;
         const form = ADMIN_CALLS.formOf(request);

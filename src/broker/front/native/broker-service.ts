@@ -1,6 +1,6 @@
 /**
- * Broker.Call and Broker.Calls on the port for peers and administration: the answering side of forwarding. A client
- * that cancels a call, or whose connection breaks, cancels what is done for it.
+ * Broker.Call and Broker.Calls on the raft port, for forwarding nodes, the command line and the library. A cancelled call or a
+ * broken connection aborts the work.
  */
 
 import { setMaxListeners } from 'node:events';
@@ -67,13 +67,13 @@ export function brokerService(gateway: Answerer, gate: AccessGate = openGate()):
   };
 }
 
-/** Nodes forward for callers whom they have looked at; others are looked at here. */
+/** Nodes have already authorized the calls that they forward; other callers are authorized here. */
 function behind(gate: AccessGate, call: SignedCall, gateway: Answerer): Answerer {
   const asker = askerOfCall(gate, call);
   const isTrusted = asker.kind === 'node' || gate.isAdminNetwork(asker.from);
   return {
     answer: (asked, signal) => {
-      // For each call: a stream outlives a change of what the group requires.
+      // Checked per call: the broker group's requirement can change while a stream is open.
       if (!gate.isOn && isTrusted) return gateway.answer(asked, signal);
       const { request } = asked;
       const form = BROKER_CALLS.formOf(request);
@@ -130,7 +130,7 @@ function answerStream(gateway: Answerer, stream: InboundStream): void {
   });
 }
 
-/** null: a newer program asks for something that this one does not know. */
+/** null: a request of a newer version that this one does not know. */
 function decodeKnown(bytes: Uint8Array): BrokerCall | null {
   try {
     return BROKER_CALLS.decodeCall(bytes);

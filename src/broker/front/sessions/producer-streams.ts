@@ -1,15 +1,15 @@
 /**
- * The live producers of this node, through whichever protocol they are connected. Endpoints say who is there; the
- * leader of the group asks one of them how a transaction ended.
+ * The producers connected to this node, over any protocol. Each endpoint registers a source. The leader uses them for
+ * transaction checks.
  */
 import type { ProducersOfTopic, TransactionCheckRequest } from '../../common/broker-api.ts';
 
 export interface ProducerSource {
   /** null: none publishes to the topic. */
   producersOf(topic: string): ProducersOfTopic | null;
-  /** Groups whose producers do not say their topics. */
+  /** Producer groups whose members do not announce their topics. */
   groups?(): readonly string[];
-  /** @returns false when nobody could be asked */
+  /** @returns false if no producer could be asked */
   check(request: TransactionCheckRequest): boolean;
 }
 

@@ -1,16 +1,16 @@
 /**
- * Which receipts this node has given to classic producers, and whether they can have missed them. On the wire a library's
- * retry looks like an application that sends one message object again: only the fate of the first answer tells them apart.
+ * The receipts that this node has sent to classic producers, and whether they can have been lost. On the wire, a library's
+ * retry looks like an application sending the same message object again: only the fate of the first answer tells them apart.
  *
- * Invariant: a sender is taken to have heard at most one OK for a stored copy. A node notes a receipt before it asks the
- * others about it, so of two nodes that want to give the same one, at least one learns of the other.
+ * Invariant: a sender is assumed to have received at most one OK for a stored copy. A node records a receipt before it asks
+ * the others about it, so if two nodes are about to send the same one, at least one learns of the other.
  */
 import { LruCache } from '../../../base/lru-cache.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
-import { CLASSIC_REPEATS as LIMITS } from '../../common/limits.ts';
 import type { AnswerTo } from '../../common/broker-api.ts';
 import type { FrontRequest, OtherNodes } from '../../common/front-requests.ts';
+import { CLASSIC_REPEATS as LIMITS } from '../../common/limits.ts';
 
 type ReceiptHeard = Extract<FrontRequest, { readonly kind: 'receiptHeard' }>;
 
@@ -18,13 +18,13 @@ const CHUNK_LENGTH = 1_024;
 
 /** The connection of a producer. */
 export interface Recipient {
-  /** `content`: it waits for no answer, or has taken its leave. `cut`: the last answers may be lost. */
+  /** `content`: the client expects no answer, or closed in an orderly way. `cut`: the last answers may be lost. */
   readonly state: 'open' | 'content' | 'cut';
   /** Whether the client still responds on it. */
   responds(): Promise<boolean>;
 }
 
-/** A send, and the place of the message whose receipt it would get. */
+/** A send, and the offset of the stored message whose receipt it would get. */
 export interface ReceiptUse {
   readonly physicalOffset: PhysicalOffset;
   /** By the clock of the producer. */
@@ -37,7 +37,7 @@ interface Telling {
   readonly toldAtMs: number;
 }
 
-/** Tellings in columns: each send adds one, and hardly any is read. */
+/** Sent receipts, stored in columns: each send adds one, and few are ever read. */
 class Chunk {
   readonly offsets = new Float64Array(CHUNK_LENGTH);
   readonly bornTimestampsMs = new Float64Array(CHUNK_LENGTH);
@@ -74,8 +74,9 @@ export class ToldReceipts {
   }
 
   /**
-   * @param isOwnCopy the message came from this connection in the same millisecond, so no other node has told it unasked
-   * @returns whether the send may have the receipt: nobody is known to have heard it
+   * @param isOwnCopy the message came from this connection in the same millisecond, so no other node has sent its receipt
+   * without asking
+   * @returns whether the send may have the receipt: no client is known to have received it
    */
   async claim(use: ReceiptUse, recipient: Recipient, isOwnCopy: boolean): Promise<boolean> {
     const { physicalOffset, bornTimestampMs } = use;
@@ -99,7 +100,7 @@ export class ToldReceipts {
     return { kind: 'receiptFate', isHeard: await this.#wasHeardHere(request, null) };
   }
 
-  /** A node that does not answer has taken its connections with it. The first yes ends the wait for such a node. */
+  /** A node that does not answer has lost its connections too. The first yes ends the wait for such a node. */
   #askOthers(use: ReceiptUse, isKnownHeard: boolean): Promise<boolean> {
     const request = { kind: 'receiptHeard', ...use, isKnownHeard } as const;
     return new Promise((resolve, reject) => {
@@ -110,7 +111,7 @@ export class ToldReceipts {
     });
   }
 
-  /** Looks before its first wait. @param asker the connection of the second send, if it is at this node */
+  /** Reads its state synchronously. @param asker the connection of the second send, if it is at this node */
   async #wasHeardHere(use: ReceiptUse, asker: Recipient | null): Promise<boolean> {
     if (this.#contested.get(use.physicalOffset) === 'heard') return true;
     this.#contest(use.physicalOffset, 'asked');
@@ -143,7 +144,7 @@ export class ToldReceipts {
       if (offset < chunk.offsetMin || offset > chunk.offsetMax) continue;
       for (const [at, recipient] of chunk.recipients.entries()) {
         if (chunk.offsets[at] !== offset) continue;
-        // One of each for a recipient.
+        // The columns have one value for each recipient.
         const [bornTimestampMs, toldAtMs] = [chunk.bornTimestampsMs[at]!, chunk.toldAtMs[at]!];
         found.push({ recipient, bornTimestampMs, toldAtMs });
       }

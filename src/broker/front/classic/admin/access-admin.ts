@@ -1,6 +1,6 @@
 /**
- * RocketMQ's tools about users and what they may do. They ask every broker of a cluster in turn, so whoever makes what is
- * there already hears that it is done.
+ * The user and ACL requests of RocketMQ's tools. The tools send each to every broker of a cluster in turn, so creating
+ * something that already exists succeeds.
  */
 
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
@@ -32,7 +32,7 @@ const ACL_FILTER = {
   resource: extText('resourceFilter', ''),
 };
 const SUBJECT_PREFIX = 'User:';
-/** Of one request. */
+/** Limit per request. */
 const ENTRIES_MAX = 1_000;
 
 export const createUser: Handler = (frame, peer, environment) =>
@@ -80,7 +80,7 @@ export const listUsers: Handler = async ({ fields }, peer, environment) => {
   return jsonAnswer(users.filter(({ user }) => user.includes(filter)).map(userInfo));
 };
 
-/** What the user had for the same resources is replaced. */
+/** Replaces the user's existing rules for the same resources. */
 export const putRules: Handler = async ({ fields, body }, peer, environment) => {
   const { subject } = readExt(SUBJECT, fields);
   const user = userOf(subject);
@@ -155,20 +155,20 @@ function rulesOf(policy: Json): readonly AccessRuleDescription[] {
   return objects(policy['entries'], ENTRIES_MAX).map(ruleOf);
 }
 
-/** RocketMQ asks a `Default` policy only where no other fits. Here it would overrule a wider denial. */
+/** RocketMQ consults a `Default` policy only if no other matches. Here it would overrule a wider denial, so it is refused. */
 function checkPolicyType(type: string): void {
   if (type === '' || type.toLowerCase() === 'custom') return;
   throw invalid(`The policy type is "${quoted(type)}"; there is only Custom.`);
 }
 
-/** A member that is passed over may have been meant to restrict the rule. */
+/** Refuses unknown JSON members: an ignored one may have been meant to restrict the rule. */
 function checkMembers(json: Json, known: readonly string[]): void {
   const odd = Object.keys(json).find((name) => !known.includes(name) && json[name] !== null);
   if (odd === undefined) return;
   throw invalid(`The member "${quoted(odd)}" is unknown. There are ${known.join(', ')}.`);
 }
 
-/** In any case of letters, as in RocketMQ. */
+/** Case-insensitive, as in RocketMQ. */
 function isFirstOf(what: string, word: string, first: string, second: string): boolean {
   const at = [first, second].findIndex((each) => each.toLowerCase() === word.toLowerCase());
   if (at >= 0) return at === 0;

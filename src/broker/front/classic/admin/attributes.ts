@@ -1,4 +1,4 @@
-/** RocketMQ's attributes of topics and groups. Each is applied, holds here anyway, or is refused. */
+/** RocketMQ's attributes of topics and consumer groups. Each is applied, accepted because it always holds here, or refused. */
 import {
   ANY_TYPE,
   EVERY_TYPE,
@@ -31,7 +31,7 @@ const TOPIC_ATTRIBUTES: Readonly<Record<string, Attribute<TopicChangeRequest>>> 
   'lite.topic.expiration': (value) => {
     if (value === null || value === '-1' || value === '0') return { liteExpiryMs: 0 };
     if (!/^\d{1,9}$/.test(value)) return 'Give a number of minutes.';
-    // RocketMQ raises a shorter time too.
+    // RocketMQ also raises a shorter time to the minimum.
     return { liteExpiryMs: Math.max(Number(value) * MINUTE_MS, LITE_LIMITS.expiryMsMin) };
   },
   'cleanup.policy': onlyAs('DELETE', 'Topics are not compacted.'),
@@ -63,7 +63,7 @@ export function groupChangeOf(list: string): Partial<GroupChangeRequest> {
   return changeOf(GROUP_ATTRIBUTES, list);
 }
 
-/** A configuration in JSON has them as an object, with the signs in its names. */
+/** A JSON configuration holds the attributes as an object whose names carry the `+` or `-` sign. */
 export function attributeListIn(config: Json): string {
   const attributes = objectIn(config, 'attributes');
   return Object.keys(attributes)

@@ -1,4 +1,4 @@
-/** What tools ask about consumer groups and clients, and do with them. */
+/** Administrative requests about consumer groups and clients. */
 import { QueueOffset } from '../../../../base/units.ts';
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import { readExt } from '../../../../protocol/remoting/ext-fields.ts';
@@ -100,7 +100,7 @@ async function topicsOf(
     const answer = await ask(environment.gateway, request, context);
     return [...new Set(answer.group.queues.map(({ topic }) => topic))];
   } catch (error) {
-    // Tools say themselves that there is nothing.
+    // Tools report an empty result themselves.
     if (!(error instanceof BrokerError) || error.code !== 'groupNotFound') throw error;
     return [];
   }

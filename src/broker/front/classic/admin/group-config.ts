@@ -93,7 +93,7 @@ function delaysOf(policy: Json): Pick<GroupChangeRequest, 'firstDelayMs' | 'last
   );
 }
 
-/** Tools delete its retry topic and its dead letters by themselves, if they want to. */
+/** Leaves the retry and dead-letter topics: tools delete those with separate requests. */
 export const deleteGroup: Handler = async ({ fields }, peer, environment) => {
   const wanted = readExt(DELETE_GROUP, fields);
   const request = { kind: 'groupDelete', ...wanted, withTopics: false } as const;

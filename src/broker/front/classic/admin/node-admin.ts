@@ -1,4 +1,4 @@
-/** What tools ask about a node. */
+/** Administrative requests about a node. */
 import { ask } from '../../../common/broker-api.ts';
 import { DELAY_LEVELS_MS, MESSAGE_LIMITS } from '../../../common/limits.ts';
 import { jsonAnswer, OK } from '../answer.ts';
@@ -30,7 +30,7 @@ export const getBrokerConfig: Handler = async (_, peer, environment) => {
   return { ...OK, fields: { version: '{}' }, body: Buffer.from(lines.join('')) };
 };
 
-/** Names and forms of RocketMQ; what has no meaning here is left out. */
+/** Uses RocketMQ's names and formats, and omits figures that have no meaning here. */
 export const getRuntimeInfo: Handler = async (_, peer, environment) => {
   const { counters, gateway, traffic, version } = environment;
   const context = within(environment, peer, LIMITS.callMs);

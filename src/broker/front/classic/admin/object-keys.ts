@@ -1,4 +1,4 @@
-/** Maps of Java whose keys are objects: in JSON as RocketMQ has it the key is the object itself, in no quotes. */
+/** Java maps with object keys: RocketMQ's JSON writes such a key as the object itself, unquoted. */
 export interface WireQueue {
   readonly brokerName: string;
   readonly queueId: number;

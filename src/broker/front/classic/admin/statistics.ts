@@ -10,7 +10,7 @@ import { type Environment, type Handler, within } from '../environment.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
 
 const SECOND_MS = 1_000;
-/** RocketMQ's time of a message that is not there. */
+/** The store time that RocketMQ reports for a missing message. */
 const NO_TIME = -1;
 
 type Unit = 'messageCount' | 'sizeBytes';

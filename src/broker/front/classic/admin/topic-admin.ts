@@ -1,4 +1,4 @@
-/** What tools ask about topics, and do with them. */
+/** Administrative requests about topics. */
 import { messageTypeName } from '../../../../protocol/message/message-types.ts';
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import { readExt } from '../../../../protocol/remoting/ext-fields.ts';
@@ -11,7 +11,7 @@ import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
 import { topicChangeOf } from './attributes.ts';
 import { queueKeyedJson } from './object-keys.ts';
 
-/** Tools of RocketMQ 5.0 fail at others. */
+/** RocketMQ 5.0 tools fail on any other type. */
 const SHOWN_TYPES = ['NORMAL', 'FIFO', 'DELAY', 'TRANSACTION'];
 
 /** RocketMQ's form of a topic. */

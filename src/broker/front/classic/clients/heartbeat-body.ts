@@ -1,4 +1,4 @@
-/** What a client says of itself: JSON whose enumerations are words in Java and Go, and numbers in C++. */
+/** The body of a heartbeat: JSON whose enumerations are names in Java and Go, and numbers in C++. */
 import { RESPONSE_CODE } from '../../../../protocol/remoting/codes.ts';
 import type { MessageFilter } from '../../../common/broker-api.ts';
 import { NAME_LIMITS } from '../../../common/limits.ts';
@@ -10,14 +10,14 @@ export interface Subscription {
   readonly filter: MessageFilter;
   /** Rises with each change. */
   readonly version: number;
-  /** In the client's own words, for tools. */
+  /** The JSON as received, which tools display. */
   readonly said: Json;
 }
 
 export interface ConsumerGroup {
-  /** Its members divide the queues; else each reads all of them, and they need not know each other. */
+  /** Members divide the queues among them. Otherwise (broadcasting) each reads all queues. */
   readonly isClustering: boolean;
-  /** In the client's own words, for tools. */
+  /** The JSON as received, which tools display. */
   readonly said: Json;
   /** By topic. */
   readonly subscriptions: ReadonlyMap<string, Subscription>;

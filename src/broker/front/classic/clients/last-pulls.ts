@@ -1,4 +1,7 @@
-/** When each connection last pulled each queue: the only sign of how classic consumers have divided the queues. And in which topic of its name. */
+/**
+ * When each connection last pulled each queue, and from which incarnation of the topic. Pulls are the only sign of how classic
+ * consumers have divided the queues.
+ */
 
 import type { Clock } from '../../../../io/clock.ts';
 import type { ConnectedConsumer } from '../../../../protocol/requests/activity.ts';
@@ -28,12 +31,12 @@ export class LastPulls {
     this.#pulledAtMs.set(connection, queues.set(key, this.#clock.monotonicMs()));
   }
 
-  /** Of the topic to which the offset of a broadcasting member belongs. */
+  /** The number of the topic incarnation to which a broadcasting member's offset belongs. */
   topicNumberOf(connection: object, { group, topic, queueId }: GroupQueue): number | undefined {
     return this.#topicNumbers.get(connection)?.get(`${queueId} ${group} ${topic}`);
   }
 
-  /** An offset belongs to a new topic of the same name only once the member has pulled from its beginning. */
+  /** An offset refers to a re-created topic only once the member has pulled from that topic's beginning. */
   answered(connection: object, request: PullRequest, pulled: AnswerTo<PullRequest>): void {
     const { group, topic, queueId, queueOffset } = request;
     if (pulled.topicNumber === undefined) return;

@@ -1,6 +1,6 @@
 /**
- * The clients that are connected to this node, and through the leader the members of their groups at all nodes. When
- * those change, the members here are told, and divide the queues anew.
+ * The classic clients connected to this node. They are reported to the leader, which returns the members of their consumer
+ * groups on all nodes. When the members change, the clients here are notified and rebalance.
  */
 import type { Clock, Timer } from '../../../../io/clock.ts';
 import { REQUEST_CODE } from '../../../../protocol/remoting/codes.ts';
@@ -26,12 +26,12 @@ export class LocalMembers {
   readonly pulls: LastPulls;
   readonly #options: LocalMembersOptions;
   readonly #peers = new Set<Peer>();
-  /** Consumers, by group: each pull looks here. */
+  /** Consumers by consumer group; read on every pull. */
   readonly #byGroup = new Map<string, Set<Peer>>();
   /** Members on all nodes, as last told to the clients of this node. */
   readonly #told = new Map<string, readonly string[]>();
   readonly #closing = new AbortController();
-  /** Until the next report may begin. */
+  /** Resolves when the next report may begin. */
   #busy: Promise<void> | null = null;
   #next: Promise<readonly GroupMembers[]> | null = null;
   #timer: Timer | null = null;
@@ -45,7 +45,7 @@ export class LocalMembers {
     return this.#peers.size;
   }
 
-  /** @returns when the leader knows it, or cannot be asked */
+  /** Resolves when the leader has the change, or could not be reached. */
   async heard(peer: Peer, heartbeat: Heartbeat): Promise<void> {
     const before = namesIn(peer.heartbeat);
     this.#unlist(peer);
@@ -75,14 +75,14 @@ export class LocalMembers {
     return [...this.#peers].filter(({ heartbeat }) => heartbeat?.clientId === clientId);
   }
 
-  /** What the client says of its group. Before its first heartbeat on the connection: what another member says. */
+  /** The client's own description of the consumer group; before its first heartbeat on this connection, another member's. */
   groupOf(peer: Peer, group: string): ConsumerGroup | null {
     const [other] = this.consumersOf(group);
     const own = peer.heartbeat?.consumerGroups.get(group);
     return own ?? other?.heartbeat?.consumerGroups.get(group) ?? null;
   }
 
-  /** What members of the group read, as the youngest of them says. */
+  /** The newest subscription among the members of the consumer group. */
   subscriptionOf(group: string, topic: string): Subscription | null | undefined {
     let found: Subscription | null | undefined;
     for (const { heartbeat } of this.consumersOf(group)) {
@@ -95,7 +95,7 @@ export class LocalMembers {
     return found;
   }
 
-  /** null: not all nodes have said theirs. */
+  /** null: not all nodes have reported their members yet. */
   async membersOf(group: string): Promise<readonly string[] | null> {
     const groups = await this.#report();
     return groups.find((each) => each.group === group)?.clientIds ?? null;
@@ -122,7 +122,7 @@ export class LocalMembers {
     return report;
   }
 
-  /** A report names all clients: without a pause those that come together would cost the square of their number. */
+  /** A report lists all clients, so without a pause the cost would be quadratic in the number of clients that connect together. */
   async #pauseAfter(report: Promise<unknown>): Promise<void> {
     await report;
     const pauseMs = Math.floor(this.#peers.size / LIMITS.clientsPerPauseMs);
@@ -147,7 +147,7 @@ export class LocalMembers {
       for (const each of answer.groups) this.#tell(each);
       return answer.groups;
     } catch (error) {
-      // Without a leader nobody is told anything, and members keep their queues.
+      // Without a leader no client is notified, and members keep their queues.
       if (!(error instanceof BrokerError)) throw error;
       return [];
     }

@@ -9,19 +9,19 @@ export interface Peer {
   /** `ip:port`. */
   readonly address: string;
   readonly certificate?: CertificateIdentity | null;
-  /** What it said of itself last; null: nothing yet. */
+  /** The last heartbeat; null before the first. */
   heartbeat: Heartbeat | null;
   /** Who signed the last heartbeat. Left out: there was none, or the node has no access control. */
   asker?: Asker;
   /** Language and version in the last heartbeat. */
   program: Pick<Frame, 'language' | 'version'>;
-  /** The connection, as far as receipts go. */
+  /** The connection, for tracking which receipts the client has received. */
   readonly recipient: Recipient;
   /** Aborted when the connection is gone. */
   readonly signal: AbortSignal;
-  /** The same, and when this node stops: long polls end then. */
+  /** Also aborted when this node stops, which ends long polls. */
   readonly polling: AbortSignal;
-  /** When the offset of a queue was passed on from a pull. */
+  /** Per queue, the last consumer offset forwarded from a pull, and when. */
   readonly commits: Map<string, { readonly offset: number; readonly atMs: number }>;
   notify(code: number, fields: Readonly<Record<string, string | number>>, body?: Uint8Array): void;
   /** @returns the client's response; null if the signal is aborted first */

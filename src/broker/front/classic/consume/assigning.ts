@@ -1,6 +1,6 @@
 /**
- * Consumers that let the broker divide the queues (`setClientRebalance(false)`). It does as they would do themselves, so that
- * members of both kinds agree; or it lets them all receive from all queues (POP).
+ * Queue assignment by the broker (`setClientRebalance(false)`). It uses the clients' own algorithm, so that members of both
+ * kinds agree. In POP mode every member receives from all queues.
  */
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import { ask, type PopModeRequest } from '../../../common/broker-api.ts';
@@ -66,7 +66,7 @@ async function brokersWith(
   );
 }
 
-/** RocketMQ lets some of the members have some of the queues; here each has all of them, so none is left without. */
+/** RocketMQ can restrict each POP member to some queues; here each gets all, so no member is left idle. */
 export const setRequestMode: Handler = async ({ body }, peer, environment) => {
   const asked = parsed(body);
   const [group, topic] = [text(asked, 'consumerGroup'), text(asked, 'topic')];
@@ -93,7 +93,7 @@ async function popModeOf(
   return (await ask(environment.gateway, { kind: 'popMode', ...asked }, context)).isPop;
 }
 
-/** RocketMQ's AllocateMessageQueueAveragely: neighbouring queues, and the first members have one more. @returns their places */
+/** RocketMQ's AllocateMessageQueueAveragely: adjacent queues, with one extra for the first members. @returns their indexes */
 export function ownQueues(
   members: readonly string[],
   clientId: string,

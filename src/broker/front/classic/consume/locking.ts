@@ -1,4 +1,4 @@
-/** Consumers in order lock the queues that they consume. */
+/** Queue locks for orderly consumers. */
 import { ask } from '../../../common/broker-api.ts';
 import { jsonAnswer, OK } from '../answer.ts';
 import { type Environment, type Handler, type Peer, within } from '../environment.ts';
@@ -15,7 +15,7 @@ export const unlockQueues: Handler = async ({ body }, peer, environment) => {
   return OK;
 };
 
-/** @returns those of the queues, as they were named, that the client has now, or has no more */
+/** @returns the queues that were locked or unlocked, as the client named them */
 async function changeLocks(
   asked: Json,
   isLocked: boolean,

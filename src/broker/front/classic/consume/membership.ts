@@ -1,4 +1,4 @@
-/** Clients come, say that they live, ask for each other, and go. */
+/** Heartbeats, unregistration, and the member list of a consumer group. */
 
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import { readExt } from '../../../../protocol/remoting/ext-fields.ts';
@@ -21,7 +21,7 @@ export const heartbeat: Handler = async ({ body, language, version }, peer, envi
   return { ...OK, fields: { IS_SUPPORT_HEART_BEAT_V2: false, IS_SUB_CHANGE: true } };
 };
 
-/** A consumer may wait a minute for the route of a new topic, or for a queue of its own. Its lag begins now. */
+/** Starts the consumer group's lag now: a consumer may wait a minute for the route of a new topic or for an assigned queue. */
 async function announce(said: Heartbeat, peer: Peer, environment: Environment): Promise<void> {
   const context = within(environment, peer, LIMITS.callMs);
   for (const [group, { isClustering, subscriptions }] of said.consumerGroups) {
@@ -30,13 +30,13 @@ async function announce(said: Heartbeat, peer: Peer, environment: Environment): 
     try {
       await ask(environment.gateway, { kind: 'subscribe', group, topics }, context);
     } catch (error) {
-      // The next heartbeat says it again.
+      // The next heartbeat repeats it.
       if (!(error instanceof BrokerError)) throw error;
     }
   }
 }
 
-/** The Java client asks this for each filter that is not of tags, and a refusal fails the start of its consumer. */
+/** The Java client checks each non-tag filter this way; a refusal fails the start of its consumer. */
 export const checkClientConfig: Handler = async ({ body }) => {
   const subscription = body.length === 0 ? {} : objectIn(parsed(body), 'subscriptionData');
   const type = text(subscription, 'expressionType');

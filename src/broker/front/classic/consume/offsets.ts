@@ -1,4 +1,4 @@
-/** Where a group is, and where queues begin and end. */
+/** Consumer offsets and queue ranges. */
 
 import { QueueOffset } from '../../../../base/units.ts';
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
@@ -15,11 +15,14 @@ import { type Answer, NoAnswer, OK } from '../answer.ts';
 import { type Environment, type Handler, type Peer, within } from '../environment.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
 
-const NOT_FOUND: Answer = { code: CODE.queryNotFound, remark: 'The group has not been there.' };
+const NOT_FOUND: Answer = {
+  code: CODE.queryNotFound,
+  remark: 'The consumer group has no offset in this queue.',
+};
 
 /**
- * Clients of RocketMQ 4 take every error for "never been there", go to the end of the queue and lose what is before it. So
- * they get no answer when there is none.
+ * RocketMQ 4 clients treat every error as "no offset", skip to the end of the queue and lose the messages before it. So a
+ * failed lookup gets no response at all.
  */
 export const queryConsumerOffset: Handler = async ({ fields }, peer, environment) => {
   const queue = readExt(GROUP_QUEUE, fields);
@@ -41,7 +44,7 @@ export const queryConsumerOffset: Handler = async ({ fields }, peer, environment
   }
 };
 
-/** The client looks its time up only when the group has no offset. In its retry topic it would skip to the end. */
+/** The client looks up its start time only if the group has no offset. In its retry topic it would skip to the end. */
 function startsAtTime(
   { group, topic }: { readonly group: string; readonly topic: string },
   peer: Peer,

@@ -1,9 +1,9 @@
 /**
- * POP: members that receive message by message. The receive service does it, as for clients of RocketMQ 5.
+ * POP consumption, served by the same receive requests as RocketMQ 5 clients use.
  *
- * A client names a delivery by a text of eight words, and after a change of the invisible time it makes that text itself from
- * the answer. The word that RocketMQ calls "revive queue" has the attempt here: with the place of the message it says which
- * delivery is meant, at any node and under any leader.
+ * A client identifies a delivery by a text of eight fields, and rebuilds that text itself after changing the invisible time.
+ * RocketMQ's "revive queue" field holds the attempt number here: with the message's position it identifies the delivery on any
+ * node and under any leader.
  */
 
 import { QueueOffset } from '../../../../base/units.ts';
@@ -29,11 +29,11 @@ import { type Environment, type Handler, type Peer, within } from '../environmen
 import { numberIn, objects, parsed, text } from '../json-body.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
 
-/** The message is in the topic itself, not in one for retries. */
+/** The message is in the topic itself, not in a retry topic. */
 const IS_NO_RETRY = 0;
 const PROPERTY = 'POP_CK';
 const BYTE_BITS = 8;
-/** In base64, of one request. */
+/** Base64 characters per request. */
 const BITMAPS_LENGTH_MAX = 8_192;
 
 interface Popped {
@@ -99,7 +99,7 @@ async function answerOf(
   };
 }
 
-/** Where each queue of the answer begins, and the offsets in it. Without them clients make up names of their own. */
+/** The start offset and message offsets of each queue in the answer. Without them, clients build handles of their own. */
 function queueInfosOf(messages: readonly DeliveredMessage[]) {
   const offsets = new Map<number, number[]>();
   for (const { queueId, queueOffset } of messages) {
@@ -162,7 +162,10 @@ async function acknowledgeAll(
   });
   const outcomes = (await Promise.all(answers)).flat();
   if (outcomes.every((outcome) => outcome === 'ok')) return OK;
-  throw new Refusal(CODE.noMessage, 'The time for the message was over: somebody else has it now.');
+  throw new Refusal(
+    CODE.noMessage,
+    'The invisible time has expired, and the message was delivered again.',
+  );
 }
 
 export const changeInvisibleTime: Handler = async ({ fields }, peer, environment) => {
@@ -177,7 +180,7 @@ export const changeInvisibleTime: Handler = async ({ fields }, peer, environment
   return { ...OK, fields: { popTime, invisibleTime, reviveQid: popped.attempt } };
 };
 
-/** Whether there is something for the group, as soon as there is. */
+/** Long poll that reports whether messages are available, without delivering them. */
 export const awaitMessages: Handler = async ({ fields }, peer, environment) => {
   const { group, queueId, topic, waitMs } = readExt(NOTIFICATION, fields);
   const { clock, gateway } = environment;
@@ -199,7 +202,7 @@ function poppedOf(header: ExtValues<typeof ACK>): Popped {
   if (Number.isSafeInteger(attempt)) return { group, topic, queueId, queueOffset, attempt };
   throw new Refusal(
     CODE.invalidParameter,
-    'The field "extraInfo" is none that came with a message.',
+    'The field "extraInfo" does not belong to a delivered message.',
   );
 }
 

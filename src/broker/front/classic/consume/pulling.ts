@@ -1,4 +1,4 @@
-/** A consumer reads a queue at its own offset, and says how far its group is. */
+/** Pulls: a consumer reads a queue at an offset of its choice, and may save the consumer offset with the request. */
 import { QueueOffset } from '../../../../base/units.ts';
 import { RESPONSE_CODE as CODE } from '../../../../protocol/remoting/codes.ts';
 import { type ExtValues, readExt } from '../../../../protocol/remoting/ext-fields.ts';
@@ -59,7 +59,7 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
     environment.members.pulls.answered(peer, request, sent);
     return answerOf(sent);
   } catch (error) {
-    // There is no leader for a while. An error would keep the client away for seconds more.
+    // There is no leader at the moment. After an error the client would back off for several more seconds.
     if (!(error instanceof BrokerError) || error.code !== 'timeout') throw error;
     const range = { queueMin: QueueOffset(0), queueEnd: queueOffset };
     return answerOf({
@@ -94,7 +94,7 @@ function broadcastFields(header: PullHeader, peer: Peer, { members }: Environmen
   return { broadcaster, ...(topicNumber !== undefined && { topicNumber }) };
 }
 
-/** With the pull, or from the last heartbeat of the group. */
+/** Taken from the pull, or from the consumer group's last heartbeat. */
 function filterFor(header: PullHeader, { members }: Environment): MessageFilter {
   const { group, topic, sysFlag, subscription, expressionType } = header;
   if ((sysFlag & PULL_FLAG.subscription) !== 0) return filterOf(subscription, expressionType);
@@ -102,17 +102,17 @@ function filterFor(header: PullHeader, { members }: Environment): MessageFilter 
   if (known === undefined || known === null) {
     throw new Refusal(
       CODE.subscriptionNotExist,
-      `Group "${group}" has not said yet that it reads topic "${topic}": its next heartbeat does.`,
+      `Group "${group}" has not subscribed to topic "${topic}" yet. Retry after its next heartbeat.`,
     );
   }
   if (known.version >= header.subscriptionVersion) return known.filter;
   throw new Refusal(
     CODE.subscriptionNotLatest,
-    `What group "${group}" reads of topic "${topic}" has changed: its next heartbeat says it.`,
+    `The subscription of group "${group}" to topic "${topic}" has changed. Retry after its next heartbeat.`,
   );
 }
 
-/** Beside the pull, and not for each: the client saves its offsets by itself every 5 s. */
+/** Runs in the background and is rate-limited: the client also saves its offsets every 5 s. */
 function noteCommit(
   { group, topic, queueId, commitOffset: offset }: PullHeader,
   peer: Peer,
@@ -127,7 +127,7 @@ function noteCommit(
   if (peer.commits.size >= LIMITS.commitsRememberedMax) peer.commits.clear();
   peer.commits.set(key, { offset, atMs });
   putOffset({ group, topic, queueId }, offset, peer, environment).catch((error: unknown) => {
-    // The client says it again.
+    // The client will send the offset again.
     if (!(error instanceof BrokerError)) throw error;
   });
 }

@@ -1,9 +1,8 @@
 /**
- * Owner of the calls that nobody waits for: a client was seen, a client is gone, a delivery that its
- * receiver never got goes back. Losing one costs a delay (invisible times run out by themselves), so
- * they are bounded and never retried; failures are counted.
+ * Runs the calls that nothing awaits: a client was seen, a client is gone, an undelivered message is released. Losing one only
+ * causes a delay, because invisible times expire. So they are bounded and never retried; failures are counted.
  *
- * Invariant: a notice about a client replaces an older one about the same client that still waits.
+ * Invariant: a notice about a client replaces an older one about the same client that is still queued.
  */
 import type { Clock } from '../../../../io/clock.ts';
 import { BrokerError, type BrokerGateway, type BrokerRequest } from '../../../common/broker-api.ts';
@@ -24,7 +23,7 @@ export class BackgroundCalls {
     this.#counters = counters;
   }
 
-  /** @param subject what the call is about: a later one about it takes the place of one that waits */
+  /** @param subject a later call with the same subject replaces a queued one */
   submit(subject: string, request: BrokerRequest): void {
     if (this.#stop.signal.aborted) return;
     if (this.#waiting.size >= BACKGROUND_QUEUE_MAX && !this.#waiting.has(subject)) {
@@ -35,7 +34,7 @@ export class BackgroundCalls {
     this.#startMore();
   }
 
-  /** Drops what waits, lets go of what runs. Idempotent. */
+  /** Drops the queued calls and aborts the running ones. Idempotent. */
   async close(): Promise<void> {
     this.#waiting.clear();
     this.#stop.abort();
@@ -59,7 +58,7 @@ export class BackgroundCalls {
     try {
       await this.#gateway.call(request, { deadlineAtMonotonicMs, signal: this.#stop.signal });
     } catch (error) {
-      // No leader, or the delivery was acknowledged meanwhile: nobody is left to be told.
+      // There is no leader, or the delivery was acknowledged meanwhile.
       if (!(error instanceof BrokerError)) throw error;
       this.#counters.backgroundFailures++;
     }

@@ -1,12 +1,11 @@
 /**
- * How the clients of a node that is drained or stopping get away from it, and who still needs it.
+ * Moves clients off a node that is drained or stopping, and counts those that still use it.
  *
- * Most clients renew their routes every 30 s, find the node in them no more, and are gone. The producer of
- * the Node client (1.0.8) never does: it sends to the nodes of its first route, and passes over those at which
- * an attempt has failed before. With all others behind it so, it has nowhere to go when the last one stops.
- * So the first attempt of such a producer is turned away while this node still serves: its next attempt, of
- * the same message and at once, succeeds elsewhere or here, and the node is one that it can do without.
- * Nothing was taken in then, hence nothing can be doubled.
+ * Most clients refresh their routes every 30 s and leave when the node is no longer listed. The Node producer (1.0.8) never
+ * does: it sends to the nodes of its first route and skips those where an attempt has failed. If it has skipped all others, it
+ * has nowhere to go when the last one stops. So its first attempt is refused while this node still serves: the immediate retry
+ * succeeds elsewhere or here, and the producer no longer depends on this node. The refused attempt stored nothing, so no
+ * duplicate can result.
  */
 import type { Clock } from '../../../../io/clock.ts';
 import type { Departure } from '../../../../protocol/admin/admin-report.ts';
@@ -16,14 +15,14 @@ import { CODE, StatusError } from '../status-codes.ts';
 import type { ClientRegistry } from './client-registry.ts';
 import { languageOf } from './settings.ts';
 
-/** A client that has sent, received or acknowledged something by way of this node. */
-interface Guest {
+/** How one client uses this node. */
+interface Activity {
   openCount: number;
   usedAtMs: number;
-  /** Messages that it was handed here, and has not acknowledged here. */
-  heldCount: number;
-  heldAtMs: number;
-  /** The departure in which it was turned away; 0: none. */
+  /** Messages delivered here and not yet acknowledged here. */
+  inFlightCount: number;
+  deliveredAtMs: number;
+  /** Number of the departure during which its send was refused; 0: none. */
   turnedAwayIn: number;
   turnedAwayAtMs: number;
 }
@@ -36,8 +35,8 @@ export interface ClientDrainOptions {
 
 export class ClientDrain {
   readonly #options: ClientDrainOptions;
-  readonly #guests = new Map<string, Guest>();
-  /** null: not leaving, as far as was looked. */
+  readonly #activities = new Map<string, Activity>();
+  /** null: the node was not leaving at the last check. */
   #leavingSinceMs: number | null = null;
   #departureCount = 0;
 
@@ -45,63 +44,61 @@ export class ClientDrain {
     this.#options = options;
   }
 
-  /**
-   * The client needs this node until the returned function is called, once.
-   */
+  /** Counts the client as using this node until the returned function is called, once. */
   begin(clientId: string): () => void {
-    const guest = this.#guestOf(clientId);
-    guest.openCount++;
-    guest.usedAtMs = this.#nowMs();
+    const activity = this.#activityOf(clientId);
+    activity.openCount++;
+    activity.usedAtMs = this.#nowMs();
     return () => {
-      guest.openCount--;
-      guest.usedAtMs = this.#nowMs();
+      activity.openCount--;
+      activity.usedAtMs = this.#nowMs();
     };
   }
 
-  /** What is received here is acknowledged here. */
+  /** A client acknowledges a message at the node that delivered it. */
   handedOut(clientId: string, messageCount: number): void {
     if (messageCount === 0) return;
-    const guest = this.#guestOf(clientId);
-    guest.heldCount += messageCount;
-    guest.heldAtMs = this.#nowMs();
+    const activity = this.#activityOf(clientId);
+    activity.inFlightCount += messageCount;
+    activity.deliveredAtMs = this.#nowMs();
   }
 
   settled(clientId: string, messageCount: number): void {
-    const guest = this.#guestOf(clientId);
-    guest.heldCount = Math.max(0, guest.heldCount - messageCount);
+    const activity = this.#activityOf(clientId);
+    activity.inFlightCount = Math.max(0, activity.inFlightCount - messageCount);
   }
 
-  /** @throws StatusError when the client is to send this again, and to do without this node from then on. */
+  /** @throws StatusError to make the client retry the send and stop depending on this node */
   turnAway(clientId: string): void {
-    if (!this.#look() || !this.#isNodeProducer(clientId)) return;
-    const guest = this.#guestOf(clientId);
-    if (guest.turnedAwayIn === this.#departureCount) return;
-    guest.turnedAwayIn = this.#departureCount;
-    guest.turnedAwayAtMs = this.#nowMs();
+    if (!this.#checkLeaving() || !this.#isNodeProducer(clientId)) return;
+    const activity = this.#activityOf(clientId);
+    if (activity.turnedAwayIn === this.#departureCount) return;
+    activity.turnedAwayIn = this.#departureCount;
+    activity.turnedAwayAtMs = this.#nowMs();
     throw new StatusError(
       CODE.haNotAvailable,
-      'This node is about to stop. Nothing was taken in: send it again, to another node if there is one',
+      'This node is about to stop. Nothing was stored: send it again, to another node if there is one',
     );
   }
 
-  /** What a poll may wait here. */
+  /** Shortens the wait of a poll while the node is leaving. */
   waitMs(wantedMs: number): number {
-    return this.#look() ? Math.min(wantedMs, LEAVE_LIMITS.pollMs) : wantedMs;
+    return this.#checkLeaving() ? Math.min(wantedMs, LEAVE_LIMITS.pollMs) : wantedMs;
   }
 
   departure(): Departure {
-    if (!this.#look()) return { state: 'serving', userCount: 0 };
+    if (!this.#checkLeaving()) return { state: 'serving', userCount: 0 };
     const nowMs = this.#nowMs();
-    const guests = [...this.#guests.values()];
-    const userCount = guests.filter((guest) => this.#isUsing(guest, nowMs)).length;
+    const activities = [...this.#activities.values()];
+    const userCount = activities.filter((activity) => this.#isUsing(activity, nowMs)).length;
     const leavingMs = nowMs - (this.#leavingSinceMs ?? nowMs);
     const hasRoutesRenewed = leavingMs >= LEAVE_LIMITS.routesMs || !this.#hasClients(nowMs);
     const isOver = (userCount === 0 && hasRoutesRenewed) || leavingMs >= LEAVE_LIMITS.leaveMsMax;
     return { state: isOver ? 'left' : 'leaving', userCount };
   }
 
-  /** @returns whether this node is leaving */
-  #look(): boolean {
+  /** Notes the start of a departure. @returns whether this node is leaving */
+  #checkLeaving(): boolean {
     const isLeaving = this.#options.isLeaving();
     if (!isLeaving) this.#leavingSinceMs = null;
     else if (this.#leavingSinceMs === null) {
@@ -114,17 +111,18 @@ export class ClientDrain {
   #hasClients(nowMs: number): boolean {
     if (this.#options.clients.clientCount > 0) return true;
     const { routesMs } = LEAVE_LIMITS;
-    return [...this.#guests.values()].some(({ usedAtMs }) => nowMs - usedAtMs < routesMs);
+    return [...this.#activities.values()].some(({ usedAtMs }) => nowMs - usedAtMs < routesMs);
   }
 
-  #isUsing(guest: Guest, nowMs: number): boolean {
-    const isHolding = guest.heldCount > 0 && nowMs - guest.heldAtMs < LEAVE_LIMITS.heldMs;
-    if (isHolding) return true;
-    // It goes on to send here among others, and can do without.
-    if (guest.turnedAwayIn === this.#departureCount) {
-      return nowMs - guest.turnedAwayAtMs < LEAVE_LIMITS.retriesMs;
+  #isUsing(activity: Activity, nowMs: number): boolean {
+    const hasInFlight =
+      activity.inFlightCount > 0 && nowMs - activity.deliveredAtMs < LEAVE_LIMITS.heldMs;
+    if (hasInFlight) return true;
+    // It may still send here, but no longer depends on this node.
+    if (activity.turnedAwayIn === this.#departureCount) {
+      return nowMs - activity.turnedAwayAtMs < LEAVE_LIMITS.retriesMs;
     }
-    return guest.openCount > 0 || nowMs - guest.usedAtMs < LEAVE_LIMITS.quietMs;
+    return activity.openCount > 0 || nowMs - activity.usedAtMs < LEAVE_LIMITS.quietMs;
   }
 
   #isNodeProducer(clientId: string): boolean {
@@ -133,26 +131,26 @@ export class ClientDrain {
     return languageOf(settings) === LANGUAGE.nodeJs;
   }
 
-  #guestOf(clientId: string): Guest {
-    const known = this.#guests.get(clientId);
+  #activityOf(clientId: string): Activity {
+    const known = this.#activities.get(clientId);
     if (known !== undefined) return known;
-    if (this.#guests.size >= LEAVE_LIMITS.guestCountMax) this.#forgetOldest();
-    const guest: Guest = {
+    if (this.#activities.size >= LEAVE_LIMITS.activeClientCountMax) this.#forgetOldest();
+    const activity: Activity = {
       openCount: 0,
       usedAtMs: this.#nowMs(),
-      heldCount: 0,
-      heldAtMs: 0,
+      inFlightCount: 0,
+      deliveredAtMs: 0,
       turnedAwayIn: 0,
       turnedAwayAtMs: 0,
     };
-    this.#guests.set(clientId, guest);
-    return guest;
+    this.#activities.set(clientId, activity);
+    return activity;
   }
 
-  /** Whoever is forgotten in error is remembered at its next call. */
+  /** An evicted client that is still active is added again at its next call. */
   #forgetOldest(): void {
-    for (const clientId of this.#guests.keys()) {
-      this.#guests.delete(clientId);
+    for (const clientId of this.#activities.keys()) {
+      this.#activities.delete(clientId);
       return;
     }
   }

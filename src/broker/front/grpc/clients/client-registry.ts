@@ -1,10 +1,9 @@
 /**
- * The clients that this node knows: their telemetry streams, last settings, last sign of life. Tells
- * the group who is alive and who is gone, because what a push consumer holds is renewed only while
- * it lives.
+ * The gRPC clients known to this node: their telemetry streams, latest settings and last activity. Reports to the leader which
+ * are alive, because a push consumer's deliveries are renewed only while it is.
  *
- * One client id has several streams, and re-creates them quickly: it is gone when the last one is
- * lost and nothing was heard of it for a grace period, or when it says so itself.
+ * One client id has several streams and re-creates them quickly. A client is gone when it unregisters, or when its last stream
+ * has closed and it has been silent for a grace period.
  */
 import type { Clock, Timer } from '../../../../io/clock.ts';
 import { LANGUAGE } from '../../../../protocol/grpc-v2/enums.ts';
@@ -32,25 +31,25 @@ export interface OrphanedTransaction {
 export interface ClientStream {
   /** `ip:port` of the other end. */
   readonly peer: string;
-  /** `host:port` that the client wanted to reach: another one when the node there is dead. */
+  /** `host:port` that the client meant to reach; another node's address after a failover. */
   readonly wanted: string;
-  /** What its client says in the headers. */
+  /** From the client's headers. */
   readonly namespace: string;
   readonly version: string;
   /** @returns false when the client cannot be asked at the moment */
   askAbout(topic: string, transaction: OrphanedTransaction): boolean;
   /** @returns false when the client cannot be told at the moment */
   unsubscribeLite(liteTopic: string): boolean;
-  /** The client gave a sign of life on another way. */
+  /** Called when the client sends a heartbeat outside this stream. */
   onHeartbeat(): void;
-  /** Ends our half with OK. */
+  /** Ends the server's side of the stream with OK. */
   end(): void;
 }
 
 /** A client with an open stream that publishes to a topic. */
 export interface LiveProducer {
   readonly streams: readonly ClientStream[];
-  /** It has sent to the topic in transactions. */
+  /** It has sent transactional messages to the topic. */
   readonly isProven: boolean;
 }
 
@@ -65,10 +64,10 @@ interface Client {
   readonly id: string;
   /** With the time at which each was opened. */
   readonly streams: Map<ClientStream, number>;
-  /** Two connections began to use it at the same time. */
+  /** Two connections began to use this client id at the same time. */
   isShared: boolean;
   settings: Settings | null;
-  /** Topics to which it has sent in transactions. */
+  /** Topics to which it has sent transactional messages. */
   readonly transactionTopics: Set<string>;
   heardAtMs: number;
   reportedAtMs: number;
@@ -103,9 +102,9 @@ export class ClientRegistry {
   }
 
   /**
-   * Who sends, the same with each attempt. The Node client makes its id from host, process, a counter of the
-   * thread and the millisecond: worker threads that start together have the same one, and the connection tells
-   * them apart. Other clients open several connections to a node.
+   * A sender id that is stable across retries. The Node client builds its id from host, process, a per-thread counter and the
+   * millisecond, so worker threads that start together share one and only the connection tells them apart. Other clients open
+   * several connections to a node.
    */
   senderOf({ clientId, peer }: Caller): string {
     const client = this.#clients.get(clientId);
@@ -113,7 +112,7 @@ export class ClientRegistry {
     return languageOf(client.settings) === LANGUAGE.nodeJs ? `${clientId} ${peer}` : clientId;
   }
 
-  /** Its application hears of it; a client of another kind would fail. @returns whether the client is here */
+  /** Notifies only lite consumers; other clients would fail on the command. @returns whether the client is connected here */
   lostLiteTopic(clientId: string, liteTopic: string): boolean {
     const client = this.#clients.get(clientId);
     if (client === undefined || isLiteClient(client.settings) !== true) return false;
@@ -134,7 +133,7 @@ export class ClientRegistry {
     this.#clients.get(clientId)?.transactionTopics.add(topic);
   }
 
-  /** Those who say in their settings that they publish to the topic, or have sent to it in transactions. */
+  /** Producers whose settings list the topic, or that have sent transactional messages to it. */
   *producersOf(topic: string): Generator<LiveProducer> {
     for (const { streams, settings, transactionTopics } of this.#clients.values()) {
       const [first] = streams.keys();
@@ -157,7 +156,7 @@ export class ClientRegistry {
     const client = this.#heard(clientId);
     const nowMs = this.#clock.monotonicMs();
     for (const [{ peer, wanted }, openedAtMs] of client.streams) {
-      // An old one may be left of a connection that broke unnoticed.
+      // An old stream may be left over from a connection that broke unnoticed.
       const isAlike = nowMs - openedAtMs < CLIENTS_ALIKE_MS_MAX;
       if (peer !== stream.peer && wanted === stream.wanted && isAlike) client.isShared = true;
     }
@@ -176,14 +175,14 @@ export class ClientRegistry {
     client.goneTimer = this.#clock.setTimer(CLIENT_GONE_GRACE_MS, () => this.#gone(client));
   }
 
-  /** The client said good-bye. Streams of it that are still open end on their own. */
+  /** The client announced its termination. Its open streams end on their own. */
   terminated(clientId: string): void {
     const client = this.#clients.get(clientId);
     if (client !== undefined) this.#forget(client);
     this.#report(clientId, 'clientGone');
   }
 
-  /** Ends all streams with OK; they are not reported as gone, since the clients are not. */
+  /** Ends all streams with OK, without reporting the clients as gone. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -253,7 +252,7 @@ export class ClientRegistry {
     this.#background.submit(`client ${clientId}`, { kind, clientId });
   }
 
-  /** An open stream is a sign of life in itself; without one, silence ends in being forgotten. */
+  /** An open stream counts as activity; a silent client without one is removed. */
   #sweep(): void {
     const nowMs = this.#clock.monotonicMs();
     for (const client of this.#clients.values()) {

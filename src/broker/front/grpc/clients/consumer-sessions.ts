@@ -9,8 +9,19 @@ import { languageOf } from './settings.ts';
 
 /** By their number in the protocol, spelled as on the classic port. */
 const LANGUAGES = [
-  ...['', 'JAVA', 'CPP', 'DOTNET', 'GO', 'RUST', 'PYTHON', 'PHP', 'NODE_JS', 'RUBY'],
-  ...['OBJECTIVE_C', 'DART', 'KOTLIN'],
+  '',
+  'JAVA',
+  'CPP',
+  'DOTNET',
+  'GO',
+  'RUST',
+  'PYTHON',
+  'PHP',
+  'NODE_JS',
+  'RUBY',
+  'OBJECTIVE_C',
+  'DART',
+  'KOTLIN',
 ];
 
 export function grpcConsumers(clients: ClientRegistry): ConsumerSource {

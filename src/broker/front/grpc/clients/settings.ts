@@ -1,7 +1,7 @@
 /**
- * The settings that a client gets back: its own, word for word, with the server's part filled in.
- * Clients are particular: a producer without exponential backoff ends the Node process, a consumer
- * without batch size asks for nothing, and two languages understand only one kind of backoff each.
+ * The settings returned to a client: its own, with the server's part filled in. Clients are strict: a producer without
+ * exponential backoff crashes the Node process, a consumer without a batch size requests nothing, and two languages understand
+ * only one kind of backoff each.
  */
 
 import { CLIENT_TYPE, LANGUAGE } from '../../../../protocol/grpc-v2/enums.ts';
@@ -37,13 +37,13 @@ const SECOND_MS = 1_000;
 const MINUTE_MS = 60 * SECOND_MS;
 const HOUR_MS = 60 * MINUTE_MS;
 
-/** RocketMQ's delays before each next delivery; the last one repeats. */
+/** RocketMQ's delays between deliveries; the last one repeats. */
 const CONSUMER_DELAYS_MS = [
   ...[1, 5, 10, 30].map((seconds) => seconds * SECOND_MS),
   ...[1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 20, 30].map((minutes) => minutes * MINUTE_MS),
   ...[1, 2].map((hours) => hours * HOUR_MS),
 ];
-/** For Node, which knows no list: from the first delay to the last, doubling. */
+/** For the Node client, which accepts no list: doubles from the first delay to the last. */
 const NODE_CONSUMER_BACKOFF = { firstMs: SECOND_MS, lastMs: 2 * HOUR_MS };
 
 /** @returns null when the settings belong to neither a producer nor a consumer */
@@ -65,12 +65,12 @@ export function answerSettings(
   };
 }
 
-/** The language that counts: the Node client says HTTP in its headers. */
+/** Taken from the settings, because the Node client sends HTTP as its language in the headers. */
 export function languageOf(settings: Settings): number {
   return settings.userAgent?.language ?? 0;
 }
 
-/** Clients that check the type of a message say that the topic is of another type; our refusals say what helps. */
+/** Client-side type checks give a misleading error; the broker's own refusal says what to change. */
 function filled(publishing: Publishing, maxBodySize: number): Publishing {
   return { ...publishing, maxBodySize, validateMessageType: false };
 }
@@ -86,8 +86,8 @@ function filledSubscription(
     receiveBatchSize: CONSUME_LIMITS.batchSizeMax,
     longPollingTimeout: msToWireTime(LONG_POLL_MS_MAX),
     ...(isLiteClient(settings) === true && {
-      // Each lite topic is in order for every group. Told so, clients try again by themselves what fails, and say
-      // `suspend` only when the application does.
+      // Each lite topic is ordered for every consumer group. With this set, clients retry failures locally and send `suspend`
+      // only when the application asks for it.
       fifo: true,
       liteSubscriptionQuota: LITE_LIMITS.subscriptionsPerClientMax,
       maxLiteTopicSize: LITE_LIMITS.nameSizeBytesMax,
@@ -116,7 +116,7 @@ function consumerBackoff(language: number, { maxAttempts, retry }: GroupTraits):
   return { maxAttempts, exponentialBackoff: { initial, max, multiplier: MULTIPLIER } };
 }
 
-/** One by one, which every client but that for Node understands; Python no other way. */
+/** An explicit list: all clients except Node understand it, and Python understands nothing else. */
 function delaysOf({ firstMs, lastMs }: RetryDelays): readonly number[] {
   const delaysMs: number[] = [];
   for (let ms = firstMs; ms < lastMs; ms *= MULTIPLIER) delaysMs.push(ms);
@@ -128,7 +128,7 @@ function msAsSeconds(ms: number): WireTime {
   return { seconds: ms, nanos: 0 };
 }
 
-/** null: the client has said nothing about itself at this node. */
+/** null: the client has not sent its settings to this node. */
 export function isLiteClient(settings: Settings | null): boolean | null {
   if (settings === null) return null;
   const { clientType } = settings;

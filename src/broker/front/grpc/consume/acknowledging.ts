@@ -1,6 +1,5 @@
 /**
- * What consumers say about a delivery: AckMessage, ChangeInvisibleDuration and
- * ForwardMessageToDeadLetterQueue. Push consumers repeat these for ever until they hear OK or
+ * AckMessage, ChangeInvisibleDuration and ForwardMessageToDeadLetterQueue. Push consumers repeat these until they get OK or
  * "invalid handle", so a delivery that is no longer theirs is always answered with one of the two.
  */
 import { assert, unreachable } from '../../../../base/assert.ts';

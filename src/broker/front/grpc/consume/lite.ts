@@ -1,6 +1,6 @@
 /**
- * SyncLiteSubscription: which lite topics a consumer wants. Clients name all of them every 30 s, so a subscription that
- * was lost, or never arrived, is there again by then.
+ * SyncLiteSubscription: the lite topics that a consumer subscribes to. Clients resend the full list every 30 s, which restores
+ * a lost subscription.
  */
 
 import { LITE_ACTION, OFFSET_POLICY } from '../../../../protocol/grpc-v2/enums.ts';
@@ -32,7 +32,7 @@ export async function syncLiteSubscription(
     clientId: caller.clientId,
   };
   const action = actionOf(request.action);
-  // Only with these a client says where it wants to begin.
+  // Only an add carries a start position.
   const from = action === 'add' ? placeOf(request.offsetOption) : null;
   const liteTopics = request.liteTopicSet;
   await ask(gateway, { kind: 'liteSync', ...names, action, liteTopics, from }, context);
@@ -54,7 +54,7 @@ function actionOf(action: number): LiteSyncRequest['action'] {
   }
 }
 
-/** null: where the group is. */
+/** null: continue at the consumer group's offset. */
 function placeOf(option: OffsetOption | null): LitePlace | null {
   if (option === null) return null;
   const { offset, tailN, timestamp } = option;

@@ -1,6 +1,6 @@
 /**
- * PullMessage and the calls about offsets: a consumer reads a queue at places of its own, and says how far its group is.
- * The same services as for members of a group that pull by the classic protocol.
+ * PullMessage and the offset calls: a consumer reads a queue at offsets of its choice and saves its consumer offset. Served by
+ * the same requests as classic pulls.
  */
 
 import { QueueOffset } from '../../../../base/units.ts';
@@ -116,7 +116,7 @@ function pull(
   return ask(gateway, pulling, { deadlineAtMonotonicMs: clock.monotonicMs() + totalMs, signal });
 }
 
-/** Nobody acknowledges them one by one, so they have no receipt handle. */
+/** Pulled messages are not acknowledged individually, so they have no receipt handle. */
 function pulledMessageOf(
   stored: StoredMessage,
   topic: Resource | null,
@@ -150,7 +150,7 @@ export async function getOffset(
   if (queueOffset !== null) return { status: OK, offset: queueOffset };
   throw new StatusError(
     CODE.offsetNotFound,
-    `Group "${queue.group}" has never been in queue ${queue.queueId} of topic "${queue.topic}". Choose where it begins.`,
+    `Group "${queue.group}" has no offset in queue ${queue.queueId} of topic "${queue.topic}". Choose where it begins.`,
   );
 }
 

@@ -85,7 +85,7 @@ async function poll(
     messages = await receiveAsGuest(own, call, caller, signal);
     return { status: messages.length === 0 ? nothingFound() : OK };
   });
-  // A poll that was cut short because this node stops found nothing: the client asks elsewhere.
+  // The poll was cut short because this node stops: make the client poll elsewhere.
   const isCut = environment.closing.isClosing && messages.length === 0;
   return { status: isCut ? nothingFound() : status, messages, topic, namespace };
 }
@@ -164,7 +164,7 @@ function invisibleMsOf({ invisibleDuration }: ReceiveMessageRequest): number {
   return ms;
 }
 
-/** Of tags, `a || b`: one of these. `*` and nothing: every message. SQL is read by whoever serves the poll. */
+/** A tag filter `a || b` matches any of the tags; `*` or empty matches all. SQL is parsed by the node that serves the poll. */
 export function messageFilterOf(filter: FilterExpression | null): MessageFilter {
   if (filter === null) return { tags: [] };
   if (filter.type === FILTER_TYPE.sql) return { sql: filter.expression };
@@ -183,7 +183,7 @@ export function messageFilterOf(filter: FilterExpression | null): MessageFilter 
   return { tags };
 }
 
-/** The client left while its messages were on the way: others shall not wait for them. */
+/** The client disconnected before it got its messages: release them to other consumers now. */
 function giveBack(
   environment: Environment,
   call: ReceiveCall,

@@ -38,7 +38,7 @@ import { CODE, OK, StatusError } from '../status-codes.ts';
 import type { UnaryResponse } from '../unary.ts';
 import { typesKnownTo } from './known-types.ts';
 
-/** Of RocketMQ's permission bits. */
+/** RocketMQ's permission bits. */
 const READ_BIT = 4;
 const WRITE_BIT = 2;
 /** "The server picks the queue". */
@@ -50,7 +50,7 @@ export interface QueryRouteResponse extends UnaryResponse {
   readonly messageQueues: readonly MessageQueue[];
 }
 
-/** Routes are answered from what a node knows: no request to the broker is looked at. */
+/** Routes are answered locally, without a broker request, so their permission is checked here. */
 export function usesTopic({ topic }: QueryRouteRequest, { namespace }: Caller): Needs {
   return [onTopic(storageName(topic, namespace), 'get', 'pub', 'sub')];
 }
@@ -112,8 +112,8 @@ export function consumesTopic(
 }
 
 /**
- * Every consumer gets the same list, one entry per way into the group: who gets which message is
- * decided by receiving. The list is never empty with OK, which would make clients drop their work.
+ * Every consumer gets the same list, with one entry per node: messages are distributed at receive time. An OK answer is never
+ * empty, because that would make clients drop their work.
  */
 export async function queryAssignment(
   environment: Environment,
@@ -141,7 +141,7 @@ export async function queryAssignment(
 /** The topic in one broker group. */
 interface Route extends Omit<TopicRoute, 'topic'> {
   readonly topic: TopicDescription;
-  /** Begins the names of its brokers. */
+  /** Prefix of its broker names. */
   readonly brokerPrefix: string;
 }
 
@@ -177,7 +177,7 @@ async function routesOf(
   const nodes = gateway.local.liveNodes();
   const own = { group: groupId, topic, nodes, hasLeader: gateway.local.hasLeader() };
   const routes = [own, ...(await gateway.elsewhere(name))];
-  // Groups may have nodes of one name. The first keeps the names that it had when it was the only one.
+  // Broker groups may have nodes with equal names. The first group keeps the unqualified names that it had when it was alone.
   const [first] = routes.map(({ group }) => group).sort();
   return routes.flatMap((route) => {
     if (route.topic === null) return [];
@@ -201,10 +201,7 @@ async function describe(
   }
 }
 
-/**
- * Clients ask for the route before the first send and take "no such topic" for final, so a topic
- * that the first send shall create must be created here.
- */
+/** Clients ask for the route before the first send and treat "no such topic" as final, so auto-creation must happen here. */
 async function create(
   environment: Environment,
   topic: string,
@@ -216,7 +213,7 @@ async function create(
     await gateway.makeTopic(topic, DEFAULT_QUEUE_COUNT, context);
     logger.info({ event: 'topic.autoCreated', topic }, 'Created a topic for a route query');
   } catch (error) {
-    // Somebody created it meanwhile with more queues, and queues never become fewer.
+    // It was created meanwhile with more queues, and the queue count never shrinks.
     if (!(error instanceof BrokerError && error.code === 'badRequest')) throw error;
   }
 }
@@ -248,7 +245,7 @@ function brokersFor(environment: Environment, route: Route, caller: Caller): Wir
   });
 }
 
-/** By name, the first one after the last one: whichever node is asked, an entry has the same addresses. */
+/** The next node by name, wrapping around, so that every node reports the same addresses for an entry. */
 function nodeAfter<Node extends { readonly nodeId: NodeId }>(
   node: Node,
   nodes: readonly Node[],

@@ -1,4 +1,4 @@
-/** Questions to a broker group about itself. */
+/** Administrative queries to a broker group. */
 import {
   type AdminAnswerTo,
   AdminError,
@@ -9,16 +9,16 @@ import { API_LIMITS } from '../limits.ts';
 import type { PageSources } from './page-sources.ts';
 
 /**
- * @param stale what one node knows is enough
+ * @param stale accept one node's local view
  * @throws AdminError
  */
 export async function askAdmin<Q extends AdminQuestion>(
   { administer }: PageSources,
-  group: string,
+  brokerGroup: string,
   question: Q,
   stale = false,
 ): Promise<AdminAnswerTo<Q>> {
-  const answer = await administer(group, question, { timeoutMs: API_LIMITS.callMs, stale });
+  const answer = await administer(brokerGroup, question, { timeoutMs: API_LIMITS.callMs, stale });
   if (isAdminAnswerTo(question, answer)) return answer;
   throw new AdminError('internal', `The group answered ${answer.kind} to ${question.kind}`);
 }

@@ -102,13 +102,13 @@ const CASES: readonly Case[] = [
   {
     what: 'a change without the token',
     right: 'change',
-    refusal: /earlier start/,
+    refusal: /has restarted since this page was loaded/,
     headers: { host: OWN.host },
   },
   {
     what: 'a change with an old token',
     right: 'change',
-    refusal: /earlier start/,
+    refusal: /has restarted since this page was loaded/,
     headers: { ...OWN, [TOKEN_HEADER]: 'secreT' },
   },
 ];

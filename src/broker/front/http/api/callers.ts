@@ -23,7 +23,7 @@ export interface Door {
 
 type Request = Pick<IncomingMessage, 'headers' | 'socket'>;
 
-/** @returns why not, in a sentence; null: the caller may */
+/** @returns the reason for a refusal; null if the caller is allowed */
 export function refusalOf(request: Request, right: Right, door: Door): string | null {
   const { headers } = request;
   if (!isNameOfNode(hostOf(headers), door)) {
@@ -34,7 +34,9 @@ export function refusalOf(request: Request, right: Right, door: Door): string | 
   if (!door.isGuarded && !isOnThisMachine(request)) {
     return 'Changes are made on the machine of the broker: open the page there, or sign in as a super user.';
   }
-  return hasToken(headers, door.token) ? null : 'The page is of an earlier start: load it again.';
+  return hasToken(headers, door.token)
+    ? null
+    : 'The node has restarted since this page was loaded. Reload it.';
 }
 
 /** The address of such a request is the proxy's, and says nothing about the caller. */
@@ -57,8 +59,8 @@ function hostOf({ host = '' }: IncomingHttpHeaders): string {
 }
 
 /**
- * A site can let its name point to this machine, and then it is the same site to the browser. Such names have dots;
- * an address is no name, and those without a dot are given by the own network.
+ * Guards against DNS rebinding: a site can point its own name at this machine. Such names contain dots; IP addresses and names
+ * without a dot cannot be abused that way.
  */
 function isNameOfNode(host: string, { hostNames }: Door): boolean {
   return isIP(host) !== 0 || !host.includes('.') || hostNames.includes(host);

@@ -1,6 +1,6 @@
 /**
- * What the page changes, through the services that the command line uses, and with the same plans: nothing is done
- * that was not shown before. What comes from the browser is checked here, field by field.
+ * The changes that the page can make, through the same requests and plans as the command line. Every field that comes from the
+ * browser is validated here.
  */
 import * as z from 'zod';
 import { NodeId, QueueOffset } from '../../../../base/units.ts';
@@ -11,10 +11,9 @@ import { BrokerError, DECISIONS, type ResetTarget } from '../../../common/broker
 import { API_LIMITS } from '../limits.ts';
 import type { PageSources } from './page-sources.ts';
 
-/** @param actor who is named in the group's lock and events */
+/** @param actor the name recorded in the broker group's lock and events */
 export type AnyChange = (order: unknown, actor: string) => Promise<object>;
 
-/** A topic has so many queues at most. */
 const QUEUES_MAX = 1_024;
 const REPLAYED_MAX = 64;
 
@@ -53,7 +52,7 @@ const replay = z.object({
   runId: z.string().min(1).max(64),
 });
 
-const resetWish = z.object({
+const resetTarget = z.object({
   group: z.string(),
   topic: z.string(),
   to: z.union([z.enum(['earliest', 'latest']), z.object({ atMs: count })]),
@@ -79,20 +78,20 @@ export function changeHandlers(sources: PageSources): Readonly<Record<keyof Chan
   const { callMs, changeMs: timeoutMs } = API_LIMITS;
   return {
     operate: change<'operate', typeof operation>(operation, (order, actor) => {
-      const { allow, change: wish, dryRun, group, ifPlan } = order;
+      const { allow, change: request, dryRun, group: brokerGroup, ifPlan } = order;
       const how = { actor, ifConfig: null, steal: false };
       const options = { ...how, allow, dryRun, ifPlan };
-      return administer(group, wish, { timeoutMs, change: options });
+      return administer(brokerGroup, request, { timeoutMs, change: options });
     }),
     replay: change<'replay', typeof replay>(replay, async ({ brokerGroup, ...order }) => {
       const rest = { copyTo: null, isRepeated: false };
       const request = { kind: 'deadLetterReplay', ...order, ...rest } as const;
       return { outcomes: (await cluster.ask(brokerGroup, request, timeoutMs)).outcomes };
     }),
-    planReset: change<'planReset', typeof resetWish>(resetWish, async ({ to, ...wish }) => {
+    planReset: change<'planReset', typeof resetTarget>(resetTarget, async ({ to, ...target }) => {
       const place: ResetTarget =
         typeof to === 'string' ? { kind: to } : { kind: 'time', atMs: to.atMs };
-      const request = { kind: 'resetOffset', ...wish, queueId: null, to: place, dryRun: true };
+      const request = { kind: 'resetOffset', ...target, queueId: null, to: place, dryRun: true };
       const { answer, silent } = await cluster.askAll({ ...request, kind: 'resetOffset' }, callMs);
       const [away] = silent;
       if (away === undefined) return { queues: answer.queues };
@@ -111,9 +110,9 @@ export function changeHandlers(sources: PageSources): Readonly<Record<keyof Chan
     }),
     decide: change<'decide', typeof decision>(decision, async ({ transactionId, ...order }) => {
       const [only = ''] = cluster.groups;
-      const { group, handle } = readHandle(transactionId, cluster.groups);
+      const { group: brokerGroup, handle } = readHandle(transactionId, cluster.groups);
       const request = { kind: 'transactionEnd', ...order, transactionId: handle } as const;
-      return { repeated: (await cluster.ask(group ?? only, request, timeoutMs)).repeated };
+      return { repeated: (await cluster.ask(brokerGroup ?? only, request, timeoutMs)).repeated };
     }),
   };
 }

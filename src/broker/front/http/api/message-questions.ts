@@ -1,4 +1,4 @@
-/** Messages as the page shows them: found, browsed, dead, or waiting. Nothing is consumed by looking. */
+/** Message queries of the page: search, browsing, dead letters and waiting messages. None of them consumes anything. */
 
 import { QueueOffset } from '../../../../base/units.ts';
 import { readTrace } from '../../../../client/read-trace.ts';
@@ -24,7 +24,7 @@ import type { QuestionHandlers } from './visitors.ts';
 type Kind = 'find' | 'trace' | 'browse' | 'letters' | 'waiting';
 
 const { callMs, lettersMax, messagesMax, rowsMax, transactionsMax } = API_LIMITS;
-/** Queues of one topic that are read for the latest messages: those that got some last. */
+/** For the latest messages of a topic, only this many of its most recently written queues are read. */
 const BROWSED_QUEUES_MAX = 32;
 
 export function messageQuestions(
@@ -113,7 +113,7 @@ interface Place {
   readonly lastStoredMs: number;
 }
 
-/** From a time on, or the latest; the newest first. */
+/** Messages from a given time, or the latest; newest first. */
 async function browse(
   sources: PageSources,
   topic: string,
@@ -157,16 +157,16 @@ async function browse(
   return { messages: await withViews(sources, found), silent };
 }
 
-/** The newest first. Between them may lie many of other groups: a page may have few. */
+/** Newest first. Other consumer groups may share the topic, so a page may hold few letters. */
 async function letters(
   sources: PageSources,
-  group: string,
+  consumerGroup: string,
   brokerGroup: string,
   before: number | null,
 ): Promise<LetterPage> {
   const { cluster } = sources;
   const ask = (from: number, countMax: number) => {
-    const request = { group, from: QueueOffset(from), countMax } as const;
+    const request = { group: consumerGroup, from: QueueOffset(from), countMax } as const;
     return cluster.ask(brokerGroup, { kind: 'deadLetterList', ...request }, callMs);
   };
   const to = before ?? (await ask(0, 1)).end;
@@ -194,7 +194,7 @@ async function letterView(sources: PageSources, letter: DeadLetter): Promise<Let
   return { ...facts, body: await bodyView(sources, letter) };
 }
 
-/** One after the other, so that only one body is held expanded. */
+/** Sequential, so that only one decompressed body is in memory. */
 async function withViews<Row extends { readonly message: DeliveredMessage }>(
   sources: PageSources,
   rows: readonly Row[],
@@ -221,7 +221,7 @@ async function bodyView(
   return { text, hex, sizeBytes: plain.length, isCut: plain.length > shownBytes };
 }
 
-/** @param isCut perhaps within a character */
+/** @param isCut the bytes were truncated, possibly within a character */
 function textOf(bytes: Uint8Array, isCut: boolean): string | null {
   try {
     const text = new TextDecoder('utf-8', { fatal: true }).decode(bytes, { stream: isCut });

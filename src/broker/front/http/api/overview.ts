@@ -1,4 +1,4 @@
-/** What matters most: how safe the messages are, who keeps them, and who is behind. */
+/** The overview page: replication health, nodes, and the consumer groups with the largest lag. */
 import type { GroupStatus, MemberStatus } from '../../../../client/cluster-status.ts';
 import { failuresSurvived, majority } from '../../../../client/failures-survived.ts';
 import { lagOf, leaderOf, shownState } from '../../../../client/node-state.ts';
@@ -57,7 +57,7 @@ function sum<Row>(rows: readonly Row[], of: (row: Row) => number): number {
   return rows.reduce((total, row) => total + of(row), 0);
 }
 
-/** null: nobody says. */
+/** null: the broker group did not answer. */
 async function membersOf(
   sources: PageSources,
   { group, leader }: GroupStatus,
@@ -65,7 +65,7 @@ async function membersOf(
   try {
     return (await askAdmin(sources, group, { kind: 'members' }, leader === null)).report;
   } catch (error) {
-    // An election, or nodes without administration: they have said what they know.
+    // During an election, or on nodes without administration, their status is all there is.
     if (!(error instanceof AdminError)) throw error;
     return null;
   }

@@ -1,13 +1,13 @@
 /**
- * The page's questions and changes over HTTP: `GET /api/NAME` and `POST /api/NAME` (src/page/api.ts declares them). Who may ask
- * is decided in visitors.ts and callers.ts; what is answered is in questions.ts and changes.ts.
+ * The page's API: `GET /api/NAME` and `POST /api/NAME`, declared in src/page/api.ts. Authorization is in visitors.ts and
+ * callers.ts; the handlers are in questions.ts and changes.ts.
  */
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { AdminError } from '../../../../protocol/admin/admin.ts';
 import { BrokerError } from '../../../common/broker-api.ts';
 import type { AccessGate } from '../../access/access-gate.ts';
-import { outcomeOf } from '../../access/outcome.ts';
+import { outcomeOf } from '../../access/grpc-asker.ts';
 import { needsOfPage, peerOf } from '../http-access.ts';
 import { API_LIMITS } from '../limits.ts';
 import { type Right, refusalOf } from './callers.ts';
@@ -39,7 +39,7 @@ export class PageApi {
     this.#visitors = new Visitors(sources, access);
     this.#shared = new SharedAnswers(sources.clock);
     const questions: object = questionHandlers(sources, this.#shared);
-    // All that they are asked with is text, or missing: they look themselves.
+    // Every parameter is a string or absent; the handlers validate them.
     this.#questions = new Map(Object.entries(questions as Readonly<Record<string, AnyQuestion>>));
     this.#changes = new Map(Object.entries(changeHandlers(sources)));
   }
@@ -155,7 +155,7 @@ const STATUS_CODES: Readonly<Record<string, number>> = {
   internal: 500,
 };
 
-/** @throws what is no answer to the caller: a bug */
+/** Rethrows unexpected errors, which are bugs. */
 function troubleOf(error: unknown): Answer {
   if (!(error instanceof BrokerError) && !(error instanceof AdminError)) throw error;
   return trouble(STATUS_CODES[error.code] ?? 400, error.message);

@@ -1,4 +1,4 @@
-/** What the page is made of, as the process has it. */
+/** The data sources and files of the page, supplied by the node. */
 import type { ClusterAudit } from '../../../../client/cluster-audit.ts';
 import type { ClusterStatus } from '../../../../client/cluster-status.ts';
 import type { Clock } from '../../../../io/clock.ts';
@@ -19,7 +19,7 @@ export interface PageFile {
 
 export interface AdminCallOptions {
   readonly timeoutMs: number;
-  /** What one node knows is enough. */
+  /** Accept one node's local view. */
   readonly stale?: boolean;
   readonly change?: ChangeOptions;
 }
@@ -54,11 +54,11 @@ export interface PageSources extends Omit<Door, 'isGuarded'> {
     readonly version: string;
   };
   readonly cluster: ClusterAsker;
-  /** All nodes in their own words. */
+  /** The status that each node reports. */
   status(): Promise<ClusterStatus>;
   /** Asks a broker group about itself, or changes it. @throws AdminError */
   administer(
-    group: string,
+    brokerGroup: string,
     request: AdminRequest,
     options: AdminCallOptions,
   ): Promise<AdminResponse>;

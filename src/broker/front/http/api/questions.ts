@@ -1,4 +1,4 @@
-/** What the page shows, from the services that the command line asks too. Nothing here changes anything. */
+/** The page's read-only queries, served by the same requests as the command line. */
 
 import type { GroupRow, LagSample, Operations, TopicRow, TopicView } from '../../../../page/api.ts';
 import { BrokerError, type TopicDescription } from '../../../common/broker-api.ts';
@@ -10,7 +10,7 @@ import type { PageSources, Rows } from './page-sources.ts';
 import type { SharedAnswers } from './shared-answers.ts';
 import type { QuestionHandlers, Visitor } from './visitors.ts';
 
-/** Whatever an address asks with. */
+/** A handler that takes the query parameters of a URL. */
 export type AnyQuestion = (
   asks: Readonly<Record<string, string>>,
   visitor: Visitor,
@@ -68,11 +68,11 @@ async function topicView(
   const [{ answer, silent }, lags] = await Promise.all([cluster.askAll(request, callMs), groups()]);
   const { topic } = answer;
   const ofTopic = await Promise.all(
-    cluster.groups.map(async (group) => {
-      if (silent.some((each) => each.group === group)) return [];
+    cluster.groups.map(async (brokerGroup) => {
+      if (silent.some((each) => each.group === brokerGroup)) return [];
       const consumers = { kind: 'groupsOfTopic', topic: topic.topic } as const;
-      const having = queuesIn(topic, group);
-      return having ? (await cluster.ask(group, consumers, callMs)).groups : [];
+      const having = queuesIn(topic, brokerGroup);
+      return having ? (await cluster.ask(brokerGroup, consumers, callMs)).groups : [];
     }),
   );
   const names = new Set(ofTopic.flat());
@@ -80,7 +80,7 @@ async function topicView(
   return { topic, silent, groups: rows.slice(0, rowsMax), groupCount: rows.length };
 }
 
-/** Samples are taken at nearly the same times everywhere; the last ones belong together. */
+/** All broker groups sample at nearly the same times, so the series are aligned at their ends. */
 function added(parts: readonly (readonly LagSample[])[]): readonly LagSample[] {
   const length = Math.min(...parts.map((part) => part.length));
   const [first = [], ...others] = parts.map((part) => part.slice(part.length - length));
@@ -89,8 +89,8 @@ function added(parts: readonly (readonly LagSample[])[]): readonly LagSample[] {
   });
 }
 
-function queuesIn({ queues }: TopicDescription, group: string): boolean {
-  return queues.some((queue) => !('brokerGroup' in queue) || queue.brokerGroup === group);
+function queuesIn({ queues }: TopicDescription, brokerGroup: string): boolean {
+  return queues.some((queue) => !('brokerGroup' in queue) || queue.brokerGroup === brokerGroup);
 }
 
 async function topicRows({ clock, cluster }: PageSources): Promise<Rows<TopicRow>> {
@@ -124,19 +124,19 @@ async function groupRows({ clock, cluster }: PageSources): Promise<Rows<GroupRow
 
 const NO_LAG = { lag: 0, inFlightCount: 0, oldestMs: null, topicCount: 0, topics: [] };
 
-async function operations(sources: PageSources, group: string): Promise<Operations> {
+async function operations(sources: PageSources, brokerGroup: string): Promise<Operations> {
   const { eventsMax } = API_LIMITS;
   const events = (afterSequence: number) =>
-    askAdmin(sources, group, { kind: 'events', afterSequence, countMax: eventsMax });
+    askAdmin(sources, brokerGroup, { kind: 'events', afterSequence, countMax: eventsMax });
   const [members, check, first] = await Promise.all([
-    askAdmin(sources, group, { kind: 'members' }),
-    askAdmin(sources, group, { kind: 'check' }),
+    askAdmin(sources, brokerGroup, { kind: 'members' }),
+    askAdmin(sources, brokerGroup, { kind: 'check' }),
     events(0),
   ]);
   const { lastSequence } = first.report;
   const latest = lastSequence > eventsMax ? await events(lastSequence - eventsMax) : first;
   const newestFirst = latest.report.events.toReversed();
-  return { group, members: members.report, check: check.report, events: newestFirst };
+  return { group: brokerGroup, members: members.report, check: check.report, events: newestFirst };
 }
 
 function fits(name: string, find: string): boolean {
@@ -160,7 +160,7 @@ const GROUP_ORDERS: Readonly<Record<string, Order<GroupRow>>> = {
     (b.deadLetters?.messageCount ?? 0) - (a.deadLetters?.messageCount ?? 0) || byGroup(a, b),
 };
 
-/** In the order that it has, if none is known by the name. */
+/** Keeps the given order if the requested one is unknown. */
 function sorted<Row>(rows: readonly Row[], order: Order<Row> | undefined): readonly Row[] {
   return order === undefined ? rows : rows.toSorted(order);
 }

@@ -1,15 +1,15 @@
 /**
- * Answers that are the same for everybody who looks, asked for once: any number of open pages costs what one does. Long
- * lists hold the longer, the longer they took.
+ * A cache of answers that are the same for all visitors, so that many open pages cost no more than one. A list that took
+ * longer to compute is cached for longer.
  */
 import type { Clock } from '../../../../io/clock.ts';
 import { API_LIMITS } from '../limits.ts';
 
 interface Kept {
   readonly answer: Promise<unknown>;
-  /** Monotonic; infinite until it is here. */
+  /** Monotonic expiry time; infinite while the answer is pending. */
   untilMs: number;
-  /** Until `answer` is here, others get this one; null: they wait. */
+  /** The previous answer, served while this one is pending; null: callers wait. */
   before: Before | null;
 }
 
@@ -28,8 +28,9 @@ export class SharedAnswers {
   }
 
   /**
-   * @param name of the question, and what it is asked with: always the same type of answer
-   * @param restPerWork so many times as long as it took, an answer holds; above 0 nobody waits for the next one
+   * @param name the cache key: the query and its parameters. One name always has one type of answer
+   * @param restPerWork the answer is cached for this multiple of the time it took; above 0, a stale answer is served during a
+   * refresh
    */
   get<Answer>(name: string, ask: () => Promise<Answer>, restPerWork = 0): Promise<Answer> {
     const nowMs = this.#clock.monotonicMs();
@@ -63,7 +64,7 @@ export class SharedAnswers {
         kept.untilMs = nowMs + Math.min(sharedMsMax, keepMs);
         kept.before = null;
       },
-      // Whoever waited hears of the failure; others ask again, and see the answer before as long as it holds.
+      // Waiting callers get the failure. Later ones ask again, and get the previous answer until it expires.
       () => {
         kept.untilMs = this.#clock.monotonicMs();
         if (kept.before === null && this.#kept.get(name) === kept) this.#kept.delete(name);
@@ -72,7 +73,7 @@ export class SharedAnswers {
     return kept;
   }
 
-  /** Something was changed. */
+  /** Clears the cache after a change. */
   forget(): void {
     this.#kept.clear();
   }

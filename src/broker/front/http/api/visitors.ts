@@ -17,7 +17,7 @@ export interface Visitor {
   readonly asker: Asker;
   readonly mayChange: boolean;
   readonly csrfToken: string;
-  /** What the page is told about it. */
+  /** The session as reported to the page. */
   readonly session: Session;
 }
 
