@@ -9,15 +9,12 @@ import { type RunningRegistration, startRegistration } from '../../broker/cluste
 import { createGrpcForwardTransport } from '../../broker/common/forward-transport.ts';
 import type { AccessGate } from '../../broker/front/access/access-gate.ts';
 import type { NodeSecurity } from '../../broker/front/access/node-security.ts';
-import { Front } from '../../broker/front/front.ts';
-import { startMessagingEndpoint } from '../../broker/front/grpc/endpoint.ts';
 import { createBroker } from '../../broker/group/broker.ts';
 import { GroupNodes } from '../../broker/group/leader/group-nodes.ts';
 import { createAdminCallClient } from '../../client/admin-client.ts';
 import { NameServerClient } from '../../client/name-server-client.ts';
 import { NodeDisk } from '../../io/node/disk/node-disk.ts';
 import { probeSyncMs } from '../../io/node/disk/sync-probe.ts';
-import { inheritedFd, inheritSocket } from '../../io/node/inherited-socket.ts';
 import { loadMemoryRelease } from '../../io/node/memory-release.ts';
 import { NodeClock } from '../../io/node/node-clock.ts';
 import { LineOutput, STDOUT } from '../../io/node/process/line-output.ts';
@@ -62,13 +59,12 @@ import { diagnosticFiles } from './logging/diagnostics.ts';
 import { logSubscriptionEvent } from './logging/subscription-logging.ts';
 import { logTransactionParked } from './logging/transaction-logging.ts';
 import { startAdmin } from './node-admin.ts';
-import { tracedGateway } from './open-tracing.ts';
 import { pauseOptimizer } from './optimizer-pause.ts';
 import { checkAdvertised, storeHostOf } from './ports/advertised.ts';
 import { openHttpPort } from './ports/http-port.ts';
+import { openEndpoints, openFront } from './ports/open-front.ts';
 import { openGateway } from './ports/open-gateway.ts';
 import { listenForPeers, peerServices } from './ports/peer-port.ts';
-import { openRemotingPort } from './ports/remoting-port.ts';
 import { limitResidentMemory } from './resident-memory.ts';
 import { exposureOf, logExposure, openNodeAccess } from './security/node-access.ts';
 import { keepRequirement, openSecurity } from './security/open-security.ts';
@@ -203,8 +199,7 @@ async function startServing(
   const forwards = createGrpcForwardTransport();
   // The peer port opens before the HTTP port.
   let metrics = async (): Promise<string> => '';
-  const nodes = new GroupNodes(replica, forwards);
-  const front = new Front({ access, nodes, clock, bodySizeBytesMax: options.bodySizeBytesMax });
+  const { front, nodes } = openFront(options, new GroupNodes(replica, forwards), doors);
   const broker = createBroker({
     askFront: front.answer,
     keys: access.keys,
@@ -225,17 +220,9 @@ async function startServing(
     departure: () => departure(),
   });
   const services = peerServices(replica, integrity.verify, clock, logger);
-  const peers = { admin, ...doors };
-  const raftServer = await listenForPeers(options.raft, peerLinks, gateway, services, peers);
-  const named = { ...front.sessions, ...messagingNames(options, addresses, logger) };
-  const clients = { ...doors, gateway: tracedGateway(gateway, clock, logger) };
-  const messaging = await startMessagingEndpoint({ bodies, quotas, ...clients, ...named });
-  const remoting = await openRemotingPort(options, {
-    broker,
-    replica,
-    ...front.sessions,
-    ...clients,
-  });
+  const parts = { ...doors, addresses, admin, broker, front, gateway, replica };
+  const raftServer = await listenForPeers(options.raft, peerLinks, gateway, services, parts);
+  const { messaging, remoting } = await openEndpoints(options, parts);
   departure = () => messaging.departure();
   let isStopping = false;
   broker.lags.record();
@@ -303,16 +290,6 @@ function registerAt(
     if (security.refusal !== null) void registration.close();
   });
   return registration;
-}
-
-function messagingNames(options: BrokerOptions, addresses: NodeAddresses, logger: Logger) {
-  const { autoCreateTopics, bodySizeBytesMax, clusterId: clusterName, groupId, nodeId } = options;
-  const fd = inheritedFd(process.env, process.pid);
-  if (fd !== null) logger.info({ event: 'grpc.inherited', fd }, 'Serves an inherited socket');
-  const inherited = fd === null ? null : inheritSocket(fd);
-  const advertisedAddress = addresses.grpc;
-  const names = { clusterName, groupId, nodeId, advertisedAddress };
-  return { autoCreateTopics, bodySizeBytesMax, ...names, listenAddress: options.grpc, inherited };
 }
 
 function graceMsOf({ stopGraceSeconds }: BrokerOptions): number {
