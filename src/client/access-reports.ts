@@ -1,18 +1,18 @@
-/** What each node has refused, and who has used an old secret there: nodes know it of themselves only. */
+/** Collects refusals and uses of old secrets. Each node knows only its own. */
 import type { AccessMode, AccessRefusal } from '../protocol/broker-api.ts';
 import type { OldSecretUse } from '../protocol/requests/access.ts';
 import type { MqClient } from './mq-client.ts';
 
 export interface NodeAccessReport {
   readonly node: string;
-  /** null: it did not answer, and `why` says so. */
+  /** null: the node did not answer; see `why`. */
   readonly mode: AccessMode | null;
   readonly refusals: readonly AccessRefusal[];
   readonly oldSecretUses: readonly OldSecretUse[];
   readonly why: string;
 }
 
-/** @throws NoNodesKnown when nobody can tell where a node is */
+/** @throws NoNodesKnown */
 export async function accessReports(
   client: MqClient,
   signal?: AbortSignal,

@@ -1,10 +1,11 @@
 /**
- * The asking side of administration. Any node of a group can be asked; it forwards to the leader what is the
- * leader's. A change may be asked again as it is: it is a wish for a state (protocol/admin/admin.ts).
+ * The client for administration. Any node of a group can be asked, and forwards to the leader where needed.
+ * A change can be repeated safely, because it names a target state (protocol/admin/admin.ts).
  *
  * Not here: what an operator is shown (cli/).
  */
 
+import { unreachable } from '../base/assert.ts';
 import type { Clock } from '../io/clock.ts';
 import {
   ADMIN_CALLS,
@@ -40,20 +41,20 @@ export interface AdminClientOptions {
   readonly directory: NodeDirectory;
   readonly connect: (raftAddress: string) => AdminCallClient;
   readonly clock: Clock;
-  /** Of a whole call, all attempts together. */
+  /** For a whole call, including all attempts. */
   readonly timeoutMs: number;
-  /** The broker group that is meant; null: the only one. */
+  /** The broker group to ask; null: the only one. */
   readonly group: string | null;
 }
 
 export interface AdminCallOptions {
   readonly signal: AbortSignal;
   readonly timeoutMs?: number;
-  /** What the asked node knows by itself is enough. */
+  /** Accept the asked node's own, possibly stale, view. */
   readonly stale?: boolean;
 }
 
-/** Of several groups none was named. */
+/** The broker group is unknown, or none was named although there are several. */
 export class GroupUnclear extends Error {
   override readonly name = 'GroupUnclear';
   readonly groups: readonly string[];
@@ -86,7 +87,7 @@ export class AdminClient {
     return this.#call(change, changeOptions, options);
   }
 
-  /** What this very node says of itself; no other is asked. @returns a sentence when it is away */
+  /** Asks only this node. @returns the reason if it does not answer */
   async nodeHealth(node: KnownNode, signal: AbortSignal): Promise<NodeHealth | string> {
     const request = { kind: 'health' } as const;
     const call = { remainingMs: STATUS_TIMEOUT_MS, hops: 0, stale: true, request };
@@ -99,7 +100,7 @@ export class AdminClient {
     return answer.kind === 'health' ? answer.health : `it answered ${answer.kind}`;
   }
 
-  /** The nodes of the group that is meant. @throws GroupUnclear, NoNodesKnown */
+  /** The selected broker group. @throws GroupUnclear, NoNodesKnown */
   async group(): Promise<KnownGroup> {
     const groups = await this.directory.groups();
     const { group: asked } = this.#options;
@@ -155,14 +156,14 @@ export class AdminClient {
       const isOld = error.reason === 'unsupported';
       const message =
         isOld && !error.isWrongPort
-          ? 'its program knows no administration'
+          ? 'its version does not support administration'
           : shortReason(error.message);
       return troubled(isOld ? 'unsupported' : 'timeout', message, { cause: error });
     }
   }
 }
 
-/** @throws AdminError that no other node or moment cures */
+/** @throws AdminError if a retry cannot help */
 function outcomeOf(reply: AdminReply): AttemptOutcome<AdminResponse, AdminError> {
   switch (reply.kind) {
     case 'answer':
@@ -173,6 +174,8 @@ function outcomeOf(reply: AdminReply): AttemptOutcome<AdminResponse, AdminError>
       if (reply.message.startsWith(SERVES_NOBODY)) return troubled('busy', reply.message);
       if (!PASSING.includes(reply.code)) throw new AdminError(reply.code, reply.message);
       return troubled(reply.code, reply.message);
+    default:
+      return unreachable(reply);
   }
 }
 

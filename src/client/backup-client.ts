@@ -70,6 +70,7 @@ const REASONS: Partial<Record<status, BackupNodeFailure['reason']>> = {
 
 function fail(error: unknown): never {
   if (!(error instanceof RpcError)) throw error;
-  const why = error.code === status.UNIMPLEMENTED ? 'its program gives no backups' : error.message;
+  const why =
+    error.code === status.UNIMPLEMENTED ? 'its version does not support backups' : error.message;
   throw new BackupNodeFailure(REASONS[error.code] ?? 'lost', why, { cause: error });
 }

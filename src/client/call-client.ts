@@ -1,7 +1,4 @@
-/**
- * The asking side of one unary method on one address of the port for peers and administration. Knows the
- * wire and nothing about leaders.
- */
+/** The client of one unary method at one address of the raft port. It knows nothing about leaders. */
 import { type CallOptions, type ClientUnaryCall, type ServiceError, status } from '@grpc/grpc-js';
 import { MIB } from '../base/sizes.ts';
 import { nodeClient } from '../io/node-channel.ts';
@@ -15,7 +12,7 @@ const REPLY_SIZE_BYTES_MAX = 16 * MIB;
 const RECONNECT_BACKOFF_MIN_MS = 50;
 /** A restarted node is found again within this time. */
 const RECONNECT_BACKOFF_MAX_MS = 500;
-/** What grpc-js says for a node whose version does not know the request: its codec refuses the request. */
+/** The grpc-js error from a node whose version cannot decode the request. */
 const UNREAD = 'Error deserializing request';
 const KEEPALIVE_PERIOD_MS = 10_000;
 const KEEPALIVE_TIMEOUT_MS = 3_000;
@@ -27,7 +24,7 @@ export const CALL_CHANNEL_OPTIONS = {
   'grpc.max_reconnect_backoff_ms': RECONNECT_BACKOFF_MAX_MS,
   'grpc.keepalive_time_ms': KEEPALIVE_PERIOD_MS,
   'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MS,
-  // Else all clients of an address share one connection.
+  // Otherwise all clients of an address share one connection.
   'grpc.use_local_subchannel_pool': 1,
   ...DIRECT_CHANNEL,
 } as const;
@@ -67,7 +64,7 @@ export interface CallClient<Call, Reply> {
   close(): void;
 }
 
-/** @param method whose deserializer makes replies of the type, and nothing else */
+/** @param method its deserializer must produce values of type `Reply` */
 export function createCallClient<Call extends { readonly remainingMs: number }, Reply>(
   address: string,
   method: MethodDefinition,
@@ -125,7 +122,7 @@ function failureOf(error: ServiceError, address: string): BrokerCallFailure {
   // Only the raft port of a broker has this service, so the address names another port.
   const isElsewhere = error.code === status.UNIMPLEMENTED;
   const message = isElsewhere
-    ? `${address} is not the raft port of a broker (10912 by default), perhaps that of its clients`
+    ? `${address} is not the raft port of a broker (10912 by default), but perhaps its client port`
     : `${address} did not answer: ${shortReason(error.details)}`;
   const isUnread = error.details.startsWith(UNREAD);
   return new BrokerCallFailure(isUnread ? 'unsupported' : reasonOf(error.code), message, {

@@ -8,10 +8,10 @@
  */
 import { assert } from '../base/assert.ts';
 
-/** Of the 1,000; the rest is for what the library resets by itself. */
+/** Below the server's 1,000, to leave room for the library's own resets. */
 export const RESETS_MAX = 900;
 
-/** The place of one call on a connection. */
+/** One call's slot on a connection. */
 export interface CallSeat<Connection> {
   readonly connection: Connection;
   /** Called once, when the call is over. */
@@ -54,7 +54,7 @@ export class CallConnections<Connection extends { close(): void }> {
     assert(entry.openCount > 0, 'a call leaves once');
     entry.openCount--;
     if (how === 'cancelled') entry.cancelledCount++;
-    // Worn out: it can take no call any more.
+    // Close a connection that is idle and has used up its resets.
     if (entry.openCount > 0 || hasSeat(entry) || !this.#entries.delete(entry)) return;
     entry.connection.close();
   }

@@ -1,5 +1,6 @@
 /** What a broker's reply, or the lack of one, means for a call: an answer, another attempt, or an error. */
 
+import { unreachable } from '../base/assert.ts';
 import {
   BrokerError,
   type BrokerReply,
@@ -14,7 +15,7 @@ export function unknownOutcome({ kind }: BrokerRequest): BrokerError {
   return new BrokerError('timeout', `${kind}: ${why}.`);
 }
 
-/** @throws BrokerError that no other node or moment cures */
+/** @throws BrokerError if a retry cannot help */
 export function outcomeOf(reply: BrokerReply): AttemptOutcome<BrokerResponse, BrokerError> {
   switch (reply.kind) {
     case 'answer':
@@ -27,6 +28,8 @@ export function outcomeOf(reply: BrokerReply): AttemptOutcome<BrokerResponse, Br
         throw new BrokerError(reply.code, reply.message);
       }
       return troubled(reply.code, reply.message);
+    default:
+      return unreachable(reply);
   }
 }
 

@@ -1,13 +1,13 @@
 /**
- * Numbered calls or replies on their way into a stream: what comes while a frame is being written goes together in
- * the next one. So a quiet stream has no delay, and a busy one few frames.
+ * Writes numbered calls or replies to a stream. Those that arrive during a write share the next frame, so a quiet
+ * stream has no delay and a busy one has few frames.
  */
 import { MIB } from '../base/sizes.ts';
 import { encodeCallFrame, type NumberedBytes } from '../protocol/call-frames.ts';
 
-/** Unless one alone is larger. */
+/** A single larger call gets a frame of its own. */
 const FRAME_SIZE_BYTES_MAX = MIB;
-/** What a socket that takes nothing may keep waiting: seconds of a busy node. */
+/** Bounds the backlog of a stalled socket: a few seconds of a busy node's traffic. */
 const WAITING_SIZE_BYTES_MAX = 64 * MIB;
 
 export class CallPipe {
@@ -16,7 +16,7 @@ export class CallPipe {
   #waitingSizeBytes = 0;
   #isWriting = false;
 
-  /** @param write calls back when the socket has the frame; never, when the stream is over */
+  /** @param write calls back when the socket has taken the frame; never after the stream has ended */
   constructor(write: (frame: Buffer, onWritten: () => void) => void) {
     this.#write = write;
   }

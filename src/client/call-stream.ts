@@ -1,6 +1,6 @@
 /**
- * Many small calls to one address on one stream. A call of gRPC of its own costs both sides more than the rest of a
- * send; here it is a part of a frame. It is opened by the first call, and again by the next one when it was lost.
+ * Many small calls to one address on one stream, because a separate gRPC call costs more than the rest of a send. The
+ * first call opens the stream, and the next call reopens it after a loss.
  */
 import { InFlightMap } from '../base/in-flight-map.ts';
 import { decodeCallFrame } from '../protocol/call-frames.ts';
@@ -100,10 +100,10 @@ export class CallStream<Call, Reply> {
     try {
       for (const { number, bytes } of decodeCallFrame(frame)) {
         const pending = open.pending.get(number);
-        // Its caller has given up.
+        // The caller has given up.
         if (pending === undefined) continue;
         if (bytes.length > 0) pending.resolve(this.#codec.decode(bytes));
-        else pending.reject(this.#failure('unsupported', 'the call is not known there'));
+        else pending.reject(this.#failure('unsupported', 'its version does not know the call'));
       }
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;

@@ -15,7 +15,7 @@ export interface ClusterStatus {
 export interface GroupStatus {
   readonly cluster: string;
   readonly group: string;
-  /** The node that serves as leader by its own word; of several the one with the highest term. */
+  /** The node that reports itself as the serving leader; if several do, the one with the highest term. */
   readonly leader: string | null;
   readonly nodes: readonly MemberStatus[];
 }
@@ -25,12 +25,12 @@ export interface MemberStatus {
   readonly raft: string;
   readonly grpc: string | null;
   readonly http: string | null;
-  /** null: it does not answer, and `why` says so. */
+  /** null: the node did not answer; see `why`. */
   readonly report: NodeReport | null;
   readonly why: string;
 }
 
-/** @throws NoNodesKnown when nobody can tell where a node is. */
+/** @throws NoNodesKnown */
 export async function clusterStatus(
   client: MqClient,
   signal?: AbortSignal,
@@ -68,7 +68,7 @@ async function memberStatus(
 ): Promise<MemberStatus> {
   const { raft, grpc, http } = node;
   if (raft === '') {
-    const why = 'No other node has met it, so its address is unknown';
+    const why = 'It has never connected to another node, so its address is unknown';
     return { nodeId: node.nodeId ?? '', raft, grpc, http, report: null, why };
   }
   const answer = await client.nodeReport(node, signal);
@@ -95,7 +95,7 @@ function peersBeyond(asked: readonly MemberStatus[]): readonly KnownNode[] {
   return [...beyond.values()];
 }
 
-/** A node that was given by its address alone is known better by its peers. */
+/** Completes nodes that were given only by address with what their peers report. */
 function withAddresses(nodes: readonly MemberStatus[]): readonly MemberStatus[] {
   const peers = nodes.flatMap(({ report }) => report?.peers ?? []);
   return nodes.map((node) => {

@@ -1,4 +1,4 @@
-/** One open connection to each address that was asked for; few, for a cluster has few nodes. */
+/** Keeps one open connection per address. Unbounded, because a cluster has few nodes. */
 
 export class Connections<Connection extends { close(): void }> {
   readonly #connect: (address: string) => Connection;

@@ -1,4 +1,4 @@
-/** A pause that Ctrl-C ends. */
+/** An abortable pause. */
 import type { Clock } from '../io/clock.ts';
 
 /** Rejects with the reason of the signal. */

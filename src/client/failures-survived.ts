@@ -1,7 +1,10 @@
 /** How many nodes a group may lose now. */
 import type { MembersReport } from '../protocol/admin/admin-report.ts';
 
-/** Of the weakest set that decides; below 0: it cannot. null: who answered does not know who is live. */
+/**
+ * The margin of the weakest deciding set; negative if it has no majority. null: the answering node does not know which
+ * members are live.
+ */
 export function failuresSurvived(report: MembersReport): number | null {
   const { members } = report;
   if (members.some(({ isLive }) => isLive === null)) return null;

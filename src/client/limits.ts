@@ -20,23 +20,23 @@ export const LONG_POLL_SLACK_MS = 2_000;
 export const STATUS_TIMEOUT_MS = 1_500;
 
 /**
- * A host name is asked for again at each reconnection, but not more often than this: a machine may come
- * back with another address, and 30 s (the default of gRPC) is as long as an outage.
+ * The shortest interval between DNS lookups on reconnection. A machine may come back with another address, and gRPC's
+ * default of 30 s would prolong the outage.
  */
 export const RESOLVE_AGAIN_MS_MIN = 250;
 
-/** Nodes of a cluster talk directly; a proxy of the environment is for the world outside. */
+/** Nodes of a cluster connect directly, ignoring the environment's proxy settings. */
 export const DIRECT_CHANNEL = {
   'grpc.dns_min_time_between_resolutions_ms': RESOLVE_AGAIN_MS_MIN,
   'grpc.enable_http_proxy': 0,
   'grpc.enable_retries': 0,
 } as const;
-/** A node that answers no ping for so long does not verify anything any more. */
+/** A verification fails when the node answers no ping for this long. */
 export const VERIFY_KEEPALIVE_MS = 10_000;
 
 /** A leader confirms that it leads with a round of heartbeats. */
 export const BACKUP_MARK_TIMEOUT_MS = 3_000;
-/** A young group takes its first snapshot when the first backup is begun. */
+/** A new group may have to take its first snapshot when a backup begins. */
 export const BACKUP_BEGIN_TIMEOUT_MS = 30_000;
 /** At the slowest rate that may be asked for, a chunk comes within this time. */
 export const BACKUP_SILENCE_MS_MAX = 30_000;

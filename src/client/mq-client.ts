@@ -1,6 +1,6 @@
 /**
  * The project's own client, for the command line, the bench and tests: each request goes to a node of
- * the right group, and on trouble to the next one until the deadline (rounds.ts).
+ * the right broker group, and after a failure to the next node, until the deadline (rounds.ts).
  *
  * A retry repeats the request as it is. That is safe: the log keeps one copy of a message that is sent
  * again, and the other requests may be repeated by nature, or are declared otherwise.
@@ -73,7 +73,7 @@ export interface MqClientOptions {
   readonly directory: NodeDirectory;
   readonly connect: (raftAddress: string) => BrokerCallClient;
   readonly clock: Clock;
-  /** Of a whole call, all attempts together. */
+  /** For a whole call, including all attempts. */
   readonly timeoutMs: number;
 }
 
@@ -85,7 +85,7 @@ export interface CallOptions {
 }
 
 export interface SendOptions extends CallOptions {
-  /** Who sends. Left out: born host and time stand for it, which a repeated call does not change. */
+  /** Identifies the sender for de-duplication. Absent: the born host and time do. */
   readonly clientId?: string;
 }
 
@@ -144,7 +144,7 @@ export class MqClient {
   }
 
   /**
-   * `latest` means another place when it is asked again: repeat only what a dry run has named.
+   * `latest` moves between calls, so repeat only an offset that a dry run has returned.
    *
    * @param brokerGroup left out: all that have the topic
    */
@@ -185,27 +185,33 @@ export class MqClient {
     return this.#ask({ kind: 'topicChange', ...request }, options);
   }
 
-  /** Of all groups, by name. */
+  /** The topics of all broker groups, sorted by name. */
   async topicList(options: CallOptions = {}): Promise<readonly TopicDescription[]> {
     const { topics } = await this.#ask({ kind: 'topicList' }, options);
     return topics.toSorted((a, b) => (a.topic < b.topic ? -1 : 1));
   }
 
-  async groupPut(group: string, maxAttempts: number, options: CallOptions = {}): Promise<boolean> {
-    return (await this.#ask({ kind: 'groupPut', group, maxAttempts }, options)).created;
+  async groupPut(
+    consumerGroup: string,
+    maxAttempts: number,
+    options: CallOptions = {},
+  ): Promise<boolean> {
+    return (await this.#ask({ kind: 'groupPut', group: consumerGroup, maxAttempts }, options))
+      .created;
   }
 
-  /** With all that is the group's own. @throws BrokerError forbidden, while it has consumers */
-  async groupDelete(group: string, options: CallOptions = {}): Promise<boolean> {
+  /** Also deletes its offsets and its own topics. @throws BrokerError `forbidden` while it has consumers */
+  async groupDelete(consumerGroup: string, options: CallOptions = {}): Promise<boolean> {
     const everything = { withOffsets: true, withTopics: true };
-    return (await this.#ask({ kind: 'groupDelete', group, ...everything }, options)).existed;
+    return (await this.#ask({ kind: 'groupDelete', group: consumerGroup, ...everything }, options))
+      .existed;
   }
 
-  async groupDescribe(group: string, options: CallOptions = {}): Promise<GroupDescription> {
-    return (await this.#ask({ kind: 'groupDescribe', group }, options)).group;
+  async groupDescribe(consumerGroup: string, options: CallOptions = {}): Promise<GroupDescription> {
+    return (await this.#ask({ kind: 'groupDescribe', group: consumerGroup }, options)).group;
   }
 
-  /** Takes back a message that waits for its delivery time. @returns its id */
+  /** Recalls a delayed message. @returns its id */
   async recall(
     topic: string,
     handle: string,
@@ -234,12 +240,12 @@ export class MqClient {
 
   /** Asks one broker group, even if others have the topic too. */
   async askGroup<R extends BrokerRequest>(
-    group: string,
+    brokerGroup: string,
     request: R,
     options: CallOptions = {},
   ): Promise<AnswerTo<R>> {
-    const find = (): Promise<KnownGroup> => this.directory.groupNamed(group);
-    return checkedAnswer(request, await this.#callGroup(find, request, options, group));
+    const find = (): Promise<KnownGroup> => this.directory.groupNamed(brokerGroup);
+    return checkedAnswer(request, await this.#callGroup(find, request, options, brokerGroup));
   }
 
   async groupChange(
@@ -285,7 +291,7 @@ export class MqClient {
     return (await this.#ask(request, options, brokerGroup)).queueOffset;
   }
 
-  /** Letters have their numbers in one broker group. */
+  /** The offsets of dead letters are local to one broker group. */
   async deadLetters(
     { brokerGroup, ...request }: Located<Omit<DeadLetterListRequest, 'kind'>>,
     options: CallOptions = {},
@@ -321,7 +327,7 @@ export class MqClient {
     return (await this.#ask({ kind: 'userChange', ...request }, options)).user;
   }
 
-  /** @returns whether there was one */
+  /** @returns whether the user existed */
   async userDelete(user: string, options: CallOptions = {}): Promise<boolean> {
     return (await this.#ask({ kind: 'userDelete', user }, options)).existed;
   }
@@ -347,13 +353,13 @@ export class MqClient {
     return this.#ask({ kind: 'accessExplain', ...request }, options);
   }
 
-  /** What this very node says of itself; no other is asked. @returns a sentence when it is away */
+  /** Asks only this node. @returns the reason if it does not answer */
   async nodeReport(node: KnownNode, signal?: AbortSignal): Promise<NodeReport | string> {
     const answer = await this.askNode(node, STATUS, signal);
     return typeof answer === 'string' ? answer : answer.status;
   }
 
-  /** No other node is asked. @returns a sentence when it is away */
+  /** Asks only this node. @returns the reason if it does not answer */
   async askNode<R extends BrokerRequest>(
     node: KnownNode,
     request: R,
@@ -383,23 +389,25 @@ export class MqClient {
   ): Promise<AnswerTo<R>> {
     if (brokerGroup !== undefined) return this.askGroup(brokerGroup, request, options);
     const route = routeOf(request);
+    let topic = 'topic' in request ? request.topic : null;
     switch (route.to) {
       case 'everyGroup': {
-        const names = await this.#groupNames();
+        const names = await this.#brokerGroupNames();
         const { issuer, bare } = splitHandle(request, names);
         if (issuer === null && names.length < 2) break;
         const ask = (name: string) => this.askGroup(name, bare, options);
         return askEvery(issuer === null ? names : [issuer], bare, ask);
       }
       case 'namedGroup': {
-        const names = await this.#groupNames();
+        const names = await this.#brokerGroupNames();
         if (names.length > 1) throw new GroupUnclear(null, names);
         break;
       }
       case 'orderHome':
       case 'holder':
       case 'holdersInTurn':
-        return this.#askAnyNode(route.topic, request, options);
+        topic = route.topic;
+        break;
       case 'askedGroup':
       case 'issuer':
       case 'issuers':
@@ -407,21 +415,13 @@ export class MqClient {
       default:
         unreachable(route);
     }
-    return this.#askAnyNode('topic' in request ? request.topic : null, request, options);
-  }
-
-  /** Prefers a broker group that has the topic. The node passes the request on if it belongs elsewhere. */
-  async #askAnyNode<R extends BrokerRequest>(
-    topic: string | null,
-    request: R,
-    options: CallOptions,
-  ): Promise<AnswerTo<R>> {
+    // Prefers a broker group that has the topic. The node passes the request on if it belongs elsewhere.
     const find = (): Promise<KnownGroup> => this.directory.groupOf(topic);
     return checkedAnswer(request, await this.#callGroup(find, request, options));
   }
 
   /** Empty if no name server answers yet; the call itself then retries. */
-  async #groupNames(): Promise<readonly string[]> {
+  async #brokerGroupNames(): Promise<readonly string[]> {
     try {
       return (await this.directory.groups()).map(({ group }) => group);
     } catch (error) {
@@ -435,7 +435,7 @@ export class MqClient {
     findGroup: () => Promise<KnownGroup>,
     request: BrokerRequest,
     options: CallOptions,
-    group?: string,
+    brokerGroup?: string,
   ): Promise<BrokerResponse> {
     const { clock } = this.#options;
     const { directory } = this;
@@ -448,7 +448,7 @@ export class MqClient {
       signal,
       findGroup,
       ...(options.waitOut && { waitOut: options.waitOut }),
-      attempt: (node, how) => this.#attempt(node, request, how, signal, group),
+      attempt: (node, how) => this.#attempt(node, request, how, signal, brokerGroup),
     });
     if (outcome.kind === 'answer') return outcome.answer;
     throw summaryOf(request, timeoutMs, outcome.attempts);
@@ -459,14 +459,14 @@ export class MqClient {
     request: BrokerRequest,
     { leftMs, isRetry: retried }: Attempt,
     signal: AbortSignal,
-    group?: string,
+    brokerGroup?: string,
   ): Promise<AttemptOutcome<BrokerResponse, BrokerError>> {
     if (retried && BROKER_CALLS.formOf(request).repeat === 'never') throw unknownOutcome(request);
     const waitMs = request.kind === 'receive' ? request.waitMs : 0;
     const attemptMs = waitMs > 0 ? waitMs + LONG_POLL_SLACK_MS : ATTEMPT_TIMEOUT_MS;
     const remainingMs = Math.ceil(Math.min(leftMs, attemptMs));
-    const alone = group === undefined ? {} : { group };
-    const call = { remainingMs, hops: 0, leaderTerm: Term(0), retried, request, ...alone };
+    const chosen = brokerGroup === undefined ? {} : { group: brokerGroup };
+    const call = { remainingMs, hops: 0, leaderTerm: Term(0), retried, request, ...chosen };
     try {
       return outcomeOf(await this.#connections.to(node.raft).call(call, signal));
     } catch (error) {

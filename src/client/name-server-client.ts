@@ -17,7 +17,7 @@ import { RpcError } from '../rpc/rpc-error.ts';
 import { DIRECT_CHANNEL, RECONNECT_MS_MAX, RECONNECT_MS_MIN } from './limits.ts';
 import { shortReason } from './short-reason.ts';
 
-/** The name server did not answer, or with nonsense. `message` names its address. */
+/** The name server did not answer, or its answer was invalid. `message` names its address. */
 export class NameServerUnavailable extends Error {
   override readonly name = 'NameServerUnavailable';
 }

@@ -1,8 +1,6 @@
 /**
- * Where the nodes are: what all reachable name servers say, put together, or a fixed list.
- *
- * A name server that has just started may not have heard of every node yet, and they know nothing
- * of each other: hence all are asked, and the highest leader claim wins as it does in each of them.
+ * Finds the nodes: from a fixed list, or by merging the routes of all reachable name servers. Name servers do not share
+ * state, and one that has just started may lack nodes, so all are asked. The leader claim with the highest term wins.
  */
 import type { Clock } from '../io/clock.ts';
 import type { GroupRoute } from '../protocol/nodes/name-server.ts';
@@ -30,7 +28,7 @@ export interface NameServerReport {
   readonly isReachable: boolean;
 }
 
-/** Nobody could tell where a node is. `message` says who was asked and what came of it. */
+/** No node could be found. `message` lists the name servers that were asked, and their results. */
 export class NoNodesKnown extends Error {
   override readonly name = 'NoNodesKnown';
 }
@@ -62,7 +60,7 @@ export class NodeDirectory {
     this.#options = options;
   }
 
-  /** Of the last time they were asked. */
+  /** The results of the last lookup. */
   get nameServerReports(): readonly NameServerReport[] {
     return this.#reports;
   }
@@ -80,12 +78,12 @@ export class NodeDirectory {
     return this.#asking;
   }
 
-  /** Ask again the next time: what was known led nowhere. */
+  /** Drops the cached routes. */
   forget(): void {
     this.#known = null;
   }
 
-  /** A group that has the topic, with a leader if there is one, else the first: it will say that there is no such topic. */
+  /** Prefers a broker group that has the topic and a leader. If none has the topic, returns the first group. */
   async groupOf(topic: string | null): Promise<KnownGroup> {
     const groups = await this.groups();
     const first = groups[0] as KnownGroup; // groups() throws rather than answer none
@@ -136,7 +134,7 @@ export class NodeDirectory {
     return { kind: 'groups', groups };
   }
 
-  /** @returns a sentence instead of the answer when the name server is away. */
+  /** @returns the reason if the name server does not answer */
   async #orAway<T extends object>(answer: Promise<T>): Promise<T | string> {
     try {
       return await answer;
@@ -147,7 +145,7 @@ export class NodeDirectory {
   }
 }
 
-/** One group from what several name servers say about it. */
+/** Merges the routes that several name servers give for the same broker group. */
 function mergedGroups(routes: readonly GroupRoute[]): readonly KnownGroup[] {
   const groups: KnownGroup[] = [];
   for (const route of routes) {

@@ -1,9 +1,9 @@
-/** How a node is, in two words, from what it and its leader say. */
+/** A short label for a node's state, from its own report and its leader's. */
 import type { NodeReport } from '../protocol/broker-api.ts';
 import { UNDER_REPAIR } from '../protocol/nodes/repair.ts';
 import type { GroupStatus, MemberStatus } from './cluster-status.ts';
 
-/** A sync that takes longer is no longer slow: the disk does not answer. */
+/** A sync that takes longer counts as a stalled disk. */
 const DISK_STALLED_MS = 1_000;
 
 export type NodeState =
@@ -36,18 +36,18 @@ export function stateOf({ report, why }: MemberStatus, leader: NodeReport | null
 /** Replication is always a little behind; a report is also a little old. */
 const CATCH_UP_ENTRIES = 100;
 
-/** Entries that the leader has and this disk has not; null: unknown. */
+/** How many of the leader's entries are not durable on this node; null if unknown. */
 export function lagOf(report: NodeReport | null, leader: NodeReport | null): number | null {
   if (report === null || leader === null) return null;
   return Math.max(0, leader.lastIndex - report.durableIndex);
 }
 
-/** What a follower says of itself, put right by what is known of the group. */
+/** A node's own state, corrected by what the leader reports. */
 export function shownState(node: MemberStatus, leader: NodeReport | null): NodeState {
   const state = stateOf(node, leader);
   // It may not have noticed yet that the leader it follows is gone.
   if (state === 'ready' && leader === null) return 'no leader';
-  // It serves on, except for sends: worth a word, and no reason to wait for anything.
+  // A node with a full disk or unrepaired damage still serves, so these matter only if it is otherwise ready.
   if (state !== 'ready') return state;
   if (node.report?.disk.room?.level === 'full') return 'disk full';
   return node.report?.scrub?.damage == null ? state : 'damaged';

@@ -1,11 +1,7 @@
 /**
- * One call to one group: round after round over its nodes, the leader by the name servers' word first, until
- * one answers or the deadline is over. Routes are asked for again after each round, since what was known led
- * nowhere.
- *
- * Requires: what is called may be repeated, for an attempt without an answer may have had its effect.
- *
- * Not here: what goes over the wire, and what an answer means (mq-client.ts, admin-client.ts).
+ * One call to one broker group: tries its nodes in rounds, the leader first, until one answers or the deadline passes.
+ * Routes are refreshed after each round. The call must be safe to repeat, because an unanswered attempt may have taken
+ * effect.
  */
 import type { Clock } from '../io/clock.ts';
 import { delay } from './delay.ts';
@@ -17,7 +13,7 @@ import {
   NoNodesKnown,
 } from './node-directory.ts';
 
-/** `trouble`: another node or moment may cure it. */
+/** `trouble`: a failure that a retry may fix. */
 export type AttemptOutcome<Answer, Trouble> =
   | { readonly kind: 'answer'; readonly answer: Answer }
   | { readonly kind: 'trouble'; readonly trouble: Trouble };
@@ -25,14 +21,14 @@ export type AttemptOutcome<Answer, Trouble> =
 export interface RoundsOptions<Answer, Trouble> {
   readonly directory: Pick<NodeDirectory, 'forget'>;
   readonly clock: Clock;
-  /** Of all rounds together. */
+  /** For all rounds together. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
-  /** @throws NoNodesKnown for now; anything else ends the call. */
+  /** @throws NoNodesKnown, which is retried; any other error ends the call */
   readonly findGroup: () => Promise<KnownGroup>;
-  /** Rejects with what nothing cures. */
+  /** Rejects if a retry cannot help. */
   readonly attempt: (node: KnownNode, how: Attempt) => Promise<AttemptOutcome<Answer, Trouble>>;
-  /** A wait that cures the trouble, or null. The same node is then asked again, with a new deadline. */
+  /** A wait after which the same node is asked again with a new deadline; null to go on as usual. */
   readonly waitOut?: (trouble: Trouble) => Promise<void> | null;
 }
 
@@ -43,7 +39,7 @@ export interface Attempt {
   readonly isRetry: boolean;
 }
 
-/** What was tried in vain, for the sentence at the end. */
+/** For the final error message. */
 export interface FailedAttempt<Trouble> {
   readonly node: string;
   readonly trouble: Trouble;
@@ -54,7 +50,7 @@ export type RoundsOutcome<Answer, Trouble> =
   /** In the order in which they were made. */
   | { readonly kind: 'unanswered'; readonly attempts: readonly FailedAttempt<Trouble>[] };
 
-/** @throws NoNodesKnown when there was nobody to ask, all the time: nothing can have had an effect. */
+/** @throws NoNodesKnown if no node was ever found; the call then had no effect */
 export async function inRounds<Answer, Trouble>(
   options: RoundsOptions<Answer, Trouble>,
 ): Promise<RoundsOutcome<Answer, Trouble>> {
@@ -105,7 +101,7 @@ async function attemptWithWaits<Answer, Trouble>(
   return { outcome, renewedAtMs };
 }
 
-/** `n1 (h:1): nobody listens there; n2 (h:2): ...`: of each node the last word. */
+/** The last failure of each node: `n1 (h:1): REASON; n2 (h:2): REASON`. */
 export function attemptsText(attempts: readonly FailedAttempt<Error>[]): string {
   const last = new Map<string, string>();
   for (const { node, trouble } of attempts) {
@@ -125,7 +121,7 @@ async function groupOrNone(find: () => Promise<KnownGroup>): Promise<KnownGroup 
   }
 }
 
-/** It need not forward. */
+/** Asking the leader first saves forwarding. */
 function leaderFirst({ master, nodes }: KnownGroup): readonly KnownNode[] {
   const isMaster = ({ nodeId }: KnownNode): boolean => nodeId !== null && nodeId === master;
   return [...nodes.filter(isMaster), ...nodes.filter((node) => !isMaster(node))];

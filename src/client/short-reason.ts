@@ -1,10 +1,10 @@
-/** gRPC tells of a failed connection in a paragraph; a user needs the one word in it. */
+/** Shortens gRPC's long connection errors to their cause. */
 const WORDS: Readonly<Record<string, string>> = {
   ECONNREFUSED: 'nobody listens there',
   ECONNRESET: 'the connection broke',
   ENOTFOUND: 'there is no such host',
-  EHOSTUNREACH: 'there is no way to the host',
-  ENETUNREACH: 'there is no way to the network',
+  EHOSTUNREACH: 'the host is unreachable',
+  ENETUNREACH: 'the network is unreachable',
   ETIMEDOUT: 'the host does not answer',
 };
 

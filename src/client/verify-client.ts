@@ -13,7 +13,7 @@ import { call, stream } from '../rpc/client.ts';
 import { RpcError } from '../rpc/rpc-error.ts';
 import { VERIFY_KEEPALIVE_MS } from './limits.ts';
 
-/** Answers that are texts say why there is none. */
+/** A string result is the reason why there is no answer. */
 export interface VerifyClient {
   /** At the leader; null: the node does not lead. Never rejects. */
   checkpoint(address: string, timeoutMs: number): Promise<LogIndex | null | string>;

@@ -24,7 +24,7 @@ export const BROKER_ERROR_CODES = [
   'topicNotFound',
   'groupNotFound',
   'forbidden',
-  /** Whoever asks has not said who he is, or it is not true. */
+  /** The caller has given no credentials, or wrong ones. */
   'unauthenticated',
   /** Refused before anything was appended; try later. */
   'busy',
@@ -42,7 +42,7 @@ export type BrokerErrorCode = (typeof BROKER_ERROR_CODES)[number];
 export class BrokerError extends Error {
   override readonly name = 'BrokerError';
   readonly code: BrokerErrorCode;
-  /** `message` names the value, the limit and the way out. */
+  /** `message` names the value, the limit and the remedy. */
   constructor(code: BrokerErrorCode, message: string, options?: ErrorOptions) {
     super(message, options);
     this.code = code;

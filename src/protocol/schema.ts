@@ -4,13 +4,13 @@
  *
  * Decoded messages have the schema's defaults on their prototype: reading an absent scalar gives
  * its default, `Object.hasOwn(message, 'field')` tells presence. 64-bit integers are numbers.
- * `bytes` fields alias the input: whoever keeps one longer than the call copies it (hazard H32).
+ * `bytes` fields alias the input: copy one to keep it beyond the call (hazard H32).
  */
 import protobuf from 'protobufjs';
 import { descriptors } from './generated/descriptors.ts';
 
 // Without Long, protobufjs reads 64-bit integers as numbers: exact up to 2^53, beyond which our
-// own fields never go and foreign ones are validated by whoever uses them.
+// own fields never go; foreign ones are validated where they are used.
 protobuf.util.Long = null as unknown as typeof protobuf.util.Long;
 protobuf.configure();
 

@@ -6,7 +6,7 @@ import { BrokerCallFailure } from '../../client/broker-call-client.ts';
 import { BrokerError, type BrokerRequest } from '../common/broker-api.ts';
 import { isExpected } from '../common/leadership-lost.ts';
 
-/** Nobody waits for it any more, but a bug in it must still end this program. */
+/** For an abandoned promise: expected errors are dropped, but a bug still ends the process. */
 export function ignoreExpected(abandoned: Promise<unknown>): void {
   abandoned.catch((error: unknown) => {
     if (!isExpected(error) && !(error instanceof BrokerCallFailure)) throw error;

@@ -1,5 +1,5 @@
 /**
- * The one door to the broker on every node: serves here when this node leads, forwards to the leader
+ * A node's entry point for its broker group: serves here when this node leads, forwards to the leader
  * when another does, and waits for one when there is none, all within the caller's deadline.
  *
  * Asking again is safe: sends are recognised (produce/recent-sends.ts), acknowledgements and dead letters
@@ -51,7 +51,7 @@ export interface GatewayOptions {
   readonly transport: ForwardTransport;
   /** What this node tells clients about itself. */
   readonly ownAddresses: NodeAddresses;
-  /** Configured address of a member's port for peers, for as long as no handshake told another. */
+  /** A member's configured raft address, used until a handshake reports one. */
   readonly memberRaftAddress: (nodeId: NodeId) => string | null;
   /**
    * Runs it when all sends are here that came at the same time: they go on together. Left out: at the end of this turn,
@@ -65,7 +65,7 @@ export interface Gateway extends BrokerGateway {
   answer(call: BrokerCall, signal: AbortSignal): Promise<BrokerReply>;
   /** Calls that wait for a leader. */
   readonly waitingCount: number;
-  /** The process is about to stop: it serves on, and the routes that it gives do not name it. Idempotent. */
+  /** Keeps serving, but leaves this node out of the routes that it gives. Idempotent. */
   beginStopping(): void;
   /** Ends all calls; later ones fail. Idempotent. */
   close(): void;
@@ -75,7 +75,7 @@ export function createGateway(options: GatewayOptions): Gateway {
   return new GroupGateway(options);
 }
 
-/** A call on its way through its tries. */
+/** The state of a call across its tries. */
 interface Attempt {
   readonly request: BrokerRequest;
   readonly context: CallContext;
@@ -85,7 +85,7 @@ interface Attempt {
   retried: boolean;
 }
 
-/** `again`: at once. `pause`: what we believe was contradicted; wait for news or a moment. */
+/** `again`: retry at once. `pause`: our view of the leader is stale; wait briefly for a change. */
 type TryResult =
   | { readonly kind: 'answer'; readonly response: BrokerResponse }
   | { readonly kind: 'again' }
@@ -110,7 +110,7 @@ class GroupGateway implements Gateway {
   #attemptCount = 0;
   #isStopping = false;
   #closed = false;
-  /** Other than this node; it may lead no more. */
+  /** The last known leader other than this node. */
   #lastLeader: NodeId | null = null;
 
   constructor(options: GatewayOptions) {
@@ -151,7 +151,7 @@ class GroupGateway implements Gateway {
     await this.call({ kind: 'topicPut', topic, queueCount }, context);
   }
 
-  /** One group knows of no other: cluster-gateway.ts. */
+  /** Only cluster-gateway.ts knows other broker groups. */
   readonly elsewhere: BrokerGateway['elsewhere'] = async () => [];
 
   get waitingCount(): number {
@@ -246,7 +246,7 @@ class GroupGateway implements Gateway {
       return this.#serveHere(attempt, leadership?.term ?? null);
     }
     const leader = replica.leader();
-    // We won, and are still applying what came before: whoever asks waits here.
+    // This node has won the election; requests wait until its no-op is applied.
     if (leader === this.#nodeId) return { kind: 'noLeader' };
     if (attempt.hops > 0) throw new LeadershipLost();
     if (leader === null) return this.#withoutLeader(attempt);
@@ -255,8 +255,8 @@ class GroupGateway implements Gateway {
   }
 
   /**
-   * A node that was removed hears of no leader any more, so nobody shall wait for one here: the last one it
-   * knew answers, or tells who leads now.
+   * A removed node hears of no new leader, so calls must not wait for one. They go to the last known leader, which
+   * answers or names its successor.
    */
   async #withoutLeader(attempt: Attempt): Promise<TryResult> {
     if (!this.#options.replica.status().isRemoved) return { kind: 'noLeader' };
@@ -317,7 +317,7 @@ class GroupGateway implements Gateway {
     } catch (error) {
       if (!(error instanceof BrokerCallFailure)) throw error;
       if (error.reason === 'unsupported') {
-        // The leader answers the same to a request that it cannot decode.
+        // `unsupported` may also mean that the request had a number out of range.
         checkNumbers(attempt.request);
         throw tooOld(leader, attempt.request);
       }
@@ -352,7 +352,7 @@ class GroupGateway implements Gateway {
     if (this.#waiting >= GATEWAY_LIMITS.waitingCallsMax) {
       throw new BrokerError(
         'busy',
-        `The group has no leader and ${this.#waiting} calls wait for one, the most is ${GATEWAY_LIMITS.waitingCallsMax}. Try again in a moment.`,
+        `The group has no leader and ${this.#waiting} calls wait for one; the limit is ${GATEWAY_LIMITS.waitingCallsMax}. Try again in a moment.`,
       );
     }
     this.#waiting++;
@@ -389,7 +389,7 @@ class GroupGateway implements Gateway {
       onDispose: () => this.#scopes.delete(number),
       isStillRight,
     });
-    // It can be over from the start: the caller has gone already.
+    // The scope is over already if the caller has gone.
     if (!scope.isOver) this.#scopes.set(number, scope);
     if (this.#closed) scope.end('closed');
     return scope;
@@ -411,7 +411,7 @@ class GroupGateway implements Gateway {
   }
 
   /**
-   * The answer to a poll goes to its client through this node: whoever decides about it shall know.
+   * Tells the leader which node relays the answer of a poll to the client.
    * A poll without an attempt id gets one, so that a repeated try can find what it was given.
    */
   #asRelay(request: BrokerRequest): BrokerRequest {
@@ -442,7 +442,7 @@ function resultOf(reply: BrokerReply, attempt: Attempt): TryResult {
   }
 }
 
-/** A try ended without an answer: its effect may be there. */
+/** Records that a try ended without an answer and may have taken effect. */
 function noteTry(attempt: Attempt): void {
   attempt.retried = true;
   if (BROKER_CALLS.formOf(attempt.request).repeat === 'safe') return;

@@ -1,7 +1,6 @@
 /**
- * The other broker groups of the cluster, as the name servers tell: who they are, what they have of a topic, and a
- * way to ask them. What was heard of a group is remembered while it does not answer, so that names and the place of
- * ordered messages do not change with an outage.
+ * The cluster's other broker groups, found through the name servers: their names, their routes for a topic, and calls
+ * to them. A group that stops answering is remembered, so that an outage changes neither handles nor order homes.
  */
 import type { MqClient } from '../../client/mq-client.ts';
 import { type KnownGroup, NoNodesKnown } from '../../client/node-directory.ts';
@@ -19,7 +18,7 @@ import { OTHER_GROUPS } from '../common/limits.ts';
 export interface OtherGroupsOptions {
   readonly clusterId: string;
   readonly groupId: string;
-  /** Finds all groups; closed with this. */
+  /** Closed with this object. */
   readonly client: Pick<MqClient, 'askGroup' | 'close'> & {
     readonly directory: Pick<MqClient['directory'], 'groups' | 'forget'>;
   };
@@ -55,7 +54,7 @@ export class OtherGroups {
     this.#timer = this.#options.clock.setTimer(OTHER_GROUPS.lookPeriodMs, () => void this.start());
   }
 
-  /** In their order. */
+  /** Sorted. */
   get names(): readonly string[] {
     return this.#names;
   }
@@ -99,7 +98,7 @@ export class OtherGroups {
     return Promise.all(this.names.map((group) => this.#routeOf(group, topic)));
   }
 
-  /** It has changed. */
+  /** Drops the topic's cached routes. */
   forget(topic: string): void {
     for (const group of this.#names) this.#routes.delete(keyOf(group, topic));
   }
@@ -136,7 +135,7 @@ export class OtherGroups {
       const request = { kind: 'topicRoute', topic } as const;
       return (await this.ask(group, request, { deadlineAtMonotonicMs, signal })).route;
     } catch (error) {
-      // None of its nodes answers, or one that is too old for this question.
+      // No node answers, or its version does not know the request.
       if (!(error instanceof BrokerError)) throw error;
       return { ...((await before) ?? { group, topic: null, nodes: [] }), hasLeader: false };
     }

@@ -1,10 +1,10 @@
 /**
- * Keeps every name server told who this node is, what it leads and which topics it has: at start,
+ * Registers this node, its role and its topics with every name server: at start,
  * every 30 s, at once when role, term or topics change, and again within a second while a name
  * server does not answer.
  *
- * Invariants: one call at a time for each name server, so that it hears things in order; what is
- * sent is read at the moment of sending, so nothing old is ever repeated.
+ * Invariants: one call at a time per name server, so that registrations arrive in order; each is
+ * built when it is sent, so that none is stale.
  *
  * Not here: what a name server makes of it (namesrv/route-table.ts).
  */
@@ -40,15 +40,15 @@ export interface RegistrationOptions {
   /** Left out: no clients of RocketMQ 4 are served. */
   readonly classic?: Pick<ClassicPort, 'address' | 'createsTopics'> | null;
   readonly onEvent?: (event: RegistrationEvent) => void;
-  /** The wire by default. */
+  /** For tests. Default: a network client. */
   readonly connect?: (address: string) => NameServer;
 }
 
-/** Said when it changes, not at each attempt. */
+/** Emitted on a change, not at each attempt. */
 export type RegistrationEvent =
   | { readonly kind: 'nameServerReached'; readonly nameServer: string }
   | { readonly kind: 'nameServerLost'; readonly nameServer: string; readonly why: string }
-  /** `historyRefused`: this group is not served. `rivalRefused`: it is, and another one asks for its name. */
+  /** `historyRefused`: the name server refuses this group. `rivalRefused`: it refuses another group with the same name. */
   | {
       readonly kind: 'historyRefused' | 'rivalRefused';
       readonly nameServer: string;
@@ -121,11 +121,11 @@ class Sequence {
   }
 }
 
-/** The way to one name server. */
+/** Registration with one name server. */
 class Link {
   /** Told to the name server, which forgets it when it restarts. */
   standing: Standing = 'new';
-  /** In words; empty: none. */
+  /** A description of the name conflict; empty if there is none. */
   conflict = '';
   readonly #nameServer: NameServer;
   readonly #sequence: Sequence;
@@ -155,7 +155,7 @@ class Link {
     this.#inFlight = this.#register().then((nextInMs) => {
       this.#inFlight = null;
       if (this.#isClosed) return;
-      // After a failure the retry timer rules, changed or not: that bounds the rate of attempts.
+      // After a failure, even a change waits for the retry timer. That bounds the rate of attempts.
       const isPressing = this.#changed && nextInMs === REGISTER_INTERVAL_MS;
       if (isPressing) this.tell();
       else this.#timer = this.#options.clock.setTimer(nextInMs, () => this.tell());

@@ -1,8 +1,6 @@
 /**
- * Requests to all broker groups of the cluster, or to a certain one, from within a node. The own group is asked in this
- * process, so that a node without name servers can still tell of itself.
- *
- * A group that does not answer is named beside the answer of the others: half a picture is worth more than none.
+ * Asks one or all broker groups from within a node. The node's own group is asked in this process, which works without
+ * name servers. Groups that do not answer are listed beside the merged answer of the others.
  */
 import { Term } from '../../base/units.ts';
 import { askEvery, isAbsence } from '../../client/every-group.ts';
@@ -41,7 +39,7 @@ export class WholeCluster {
     this.#options = options;
   }
 
-  /** By name. */
+  /** Sorted by name. */
   get groups(): readonly string[] {
     const { groupId, others } = this.#options;
     return [groupId, ...others.names].sort();

@@ -1,4 +1,4 @@
-/** Hands messages to an application, several at a time, and acknowledges those that it is done with. */
+/** Hands messages to an application, several at a time, and acknowledges those that it has processed. */
 import type { Clock } from '../../io/clock.ts';
 import { delay } from '../delay.ts';
 import type { ReceivedMessage } from './messages.ts';
@@ -7,7 +7,7 @@ import { isTransient, MessagingError } from './messaging-error.ts';
 export type Handler = (message: ReceivedMessage) => Promise<void>;
 
 export interface ConsumerOptions {
-  /** Messages in work at a time. Default: 16. */
+  /** Messages processed at the same time. Default: 16. */
   readonly concurrency?: number;
   readonly clock: Clock;
   readonly handle: Handler;
@@ -17,15 +17,15 @@ export interface ConsumerOptions {
 type Receive = (count: number, signal: AbortSignal) => Promise<readonly ReceivedMessage[]>;
 
 const CONCURRENCY = 16;
-/** Work that takes longer is renewed at this rate, well before a message would come again. */
+/** How often the invisibility of a message in process is renewed. */
 const RENEW_MS = 20_000;
 const INVISIBLE_MS = 60_000;
-/** After a failure of the application, by attempt: those of RocketMQ. The last one holds for all that follow. */
+/** RocketMQ's retry delays, by attempt. The last one applies to all later attempts. */
 const RETRY_MS = [10_000, 30_000, 60_000, 120_000, 180_000, 240_000, 300_000, 600_000] as const;
 const PAUSE_MS = 1_000;
 
 export class Consumer {
-  /** Rejects with a MessagingError when it cannot go on: a group or a filter that is refused. */
+  /** Rejects with a MessagingError if the broker refuses the consumer group or the filter. */
   readonly ended: Promise<void>;
   readonly #receive: Receive;
   readonly #options: ConsumerOptions;
@@ -38,7 +38,7 @@ export class Consumer {
     this.ended = this.#run();
   }
 
-  /** Resolves when what is in work is done. */
+  /** Resolves when the messages in process are done. */
   async stop(): Promise<void> {
     this.#stopping.abort();
     await Promise.allSettled([this.ended]);
@@ -61,7 +61,7 @@ export class Consumer {
     }
   }
 
-  /** Nothing, when no node answers for a while or when it stops. */
+  /** Returns no messages if no node answers in time, or if the consumer stops. */
   async #poll(count: number): Promise<readonly ReceivedMessage[]> {
     const { signal } = this.#stopping;
     try {
@@ -83,7 +83,7 @@ export class Consumer {
     }
   }
 
-  /** An acknowledgement that does not arrive lets the message come again, as a failure does. */
+  /** If the acknowledgement is lost, the message is redelivered, as after a failure. */
   async #work(message: ReceivedMessage): Promise<void> {
     const { clock, handle, onHandlerError } = this.#options;
     let renewing: Promise<void> = Promise.resolve();

@@ -9,20 +9,20 @@ export interface NewMessage {
   /** Text is sent as UTF-8. */
   readonly body: Uint8Array | string;
   readonly tag?: string;
-  /** To find it by. */
+  /** Keys by which the message can be found. */
   readonly keys?: readonly string[];
   readonly properties?: Readonly<Record<string, string>>;
-  /** Messages of one group are consumed one after the other. */
+  /** Messages of one message group are consumed in order. */
   readonly messageGroup?: string;
-  /** Not before. */
+  /** The earliest delivery time. */
   readonly deliverAt?: Date;
-  /** The highest comes first. */
+  /** Higher priorities are delivered first. */
   readonly priority?: number;
 }
 
 export interface Receipt {
   readonly messageId: string;
-  /** Takes back a message that waits for its time. */
+  /** For recalling a delayed message. */
   readonly recallHandle: string | null;
 }
 
@@ -38,23 +38,22 @@ export interface Subscription {
 export interface ReceiveOptions extends Subscription {
   /** Default: 32, the maximum. */
   readonly count?: number;
-  /** Until a message comes. Default: 5 s. */
+  /** How long to wait for the first message. Default: 5 s. */
   readonly waitMs?: number;
-  /** A message that is not acknowledged by then comes again. Default: 60 s. */
+  /** A message that is not acknowledged within this time is redelivered. Default: 60 s. */
   readonly invisibleMs?: number;
   readonly signal?: AbortSignal;
 }
 
 export interface ReceivedMessage extends MessageContent {
-  /** 1 when it comes for the first time. */
+  /** 1 for the first delivery. */
   readonly attempt: number;
-  /** The group is done with it. */
+  /** Marks the message as consumed for this consumer group. */
   ack(): Promise<void>;
-  /** It comes again after this time from now on; also to go on working on it. */
+  /** Redelivers the message after this time. Also extends the time for processing it. */
   comeAgainAfter(ms: number): Promise<void>;
 }
 
-/** What a message says of itself. */
 export interface MessageContent {
   readonly id: string;
   readonly topic: string;
@@ -101,13 +100,13 @@ function typeOf({ messageGroup, deliverAt, priority }: Omit<NewMessage, 'topic' 
 export function contentOf({ topic, userProperties, ...rest }: WireMessage): MessageContent {
   const system = rest.systemProperties;
   const isCompressed = system?.bodyEncoding === ENCODING.gzip;
-  // What cannot be expanded is handed on as it came.
+  // A body that cannot be expanded is passed on unchanged.
   const body = (isCompressed ? expandBody(rest.body, EXPANDED_SIZE_BYTES_MAX) : null) ?? rest.body;
   const born = system?.bornTimestamp ?? null;
   return {
     id: system?.messageId ?? '',
     topic: topic?.name ?? '',
-    // A view of what came with it, which nobody else keeps.
+    // No copy is needed: nothing else keeps the received buffer.
     body: Buffer.from(body.buffer, body.byteOffset, body.byteLength),
     tag: system?.tag ?? null,
     keys: system?.keys ?? [],

@@ -33,11 +33,11 @@ export interface MessagingOptions extends ChannelOptions {
   readonly newId: () => string;
   readonly clock: Clock;
   readonly timeoutMs: number;
-  /** Told what is ignored, and what fails where no caller waits. */
+  /** Called for ignored arguments, and for failures that no caller awaits. */
   readonly warn: Warn;
-  /** Told what an application's handler has thrown. */
+  /** Called when the application's handler throws. */
   readonly onHandlerError: (error: unknown, message: MessageContent) => void;
-  /** Told what an application has thrown that was asked how a transaction ended. */
+  /** Called when the application's `decide` throws. */
   readonly onDecideError: (error: unknown, message: MessageContent) => void;
 }
 
@@ -56,7 +56,7 @@ interface ReceivedElement extends Answer {
 const COUNT_MAX = 32;
 const WAIT_MS = 5_000;
 const INVISIBLE_MS = 60_000;
-/** Until the end of a poll that found nothing is heard. */
+/** Extra time for the answer to an empty poll to arrive. */
 const POLL_SLACK_MS = 3_000;
 
 export class MessagingClient {
@@ -104,7 +104,7 @@ export class MessagingClient {
         const elements = await channel.collect<ReceivedElement>('receiveMessage', asked, limits);
         const found = elements.flatMap(({ message }) => (message === null ? [] : [message]));
         const status = elements.find((element) => element.status !== null)?.status ?? null;
-        // Nothing new is no trouble.
+        // An empty poll is not an error.
         return { status: status?.code === NO_MESSAGE ? OK : status, messages: found };
       },
       { timeoutMs, attemptMs, signal },
@@ -112,7 +112,7 @@ export class MessagingClient {
     return messages.map((message) => this.#received(message, group));
   }
 
-  /** Hands each message to `handle`; one that it fails comes again. Goes on until it is stopped. */
+  /** Calls `handle` for each message until stopped. A message for which it fails is redelivered. */
   consume(
     subscription: Subscription & { readonly concurrency?: number },
     handle: Handler,
@@ -146,7 +146,7 @@ export class MessagingClient {
     return isDone;
   }
 
-  /** Looks up how transactions ended whose producer has not said so, be it this process or one that is gone. */
+  /** Answers the broker's checks of undecided transactions, including those of other producer processes. */
   answerTransactions(
     topics: readonly string[],
     decide: (message: MessageContent) => Promise<Decision>,
@@ -154,7 +154,7 @@ export class MessagingClient {
     this.#transactionAnswers.begin(checkedTexts('topics', topics), decide);
   }
 
-  /** Consumers finish what they have in work. */
+  /** Waits for consumers to finish the messages in process. */
   async close(): Promise<void> {
     this.#transactionAnswers.close();
     await Promise.all([...this.#consumers].map((consumer) => consumer.stop()));
@@ -167,7 +167,7 @@ export class MessagingClient {
     const request = { messages: [wireMessageOf(checked, messageId, isTransactional)] };
     const answer = await this.#routes.call(message.topic, async (channel, _place, limits) => {
       const { status, entries } = await channel.call<SendAnswer>('sendMessage', request, limits);
-      // That of the message says more.
+      // The message's own status is more specific.
       return { status: entries[0]?.status ?? status, entry: entries[0] };
     });
     return { messageId, entry: answer.entry };

@@ -1,4 +1,3 @@
-/** What can go wrong for an application, in one type. */
 import { status as GRPC } from '@grpc/grpc-js';
 import type { Status } from '../../protocol/grpc-v2/types.ts';
 
@@ -14,14 +13,14 @@ export class MessagingError extends Error {
 
 const OK = 20_000;
 const TOO_MANY_REQUESTS = 42_900;
-/** From here on it is the server's trouble, and another node or moment may do. */
+/** Codes from here on are server errors, for which a retry may help. */
 const FIRST_SERVER_CODE = 50_000;
 const NOT_IMPLEMENTED = 50_100;
 const FIRST_CLIENT_CODE = 60_000;
 
-/** null: all is well. */
+/** null on success. */
 export function failureOf(status: Status | null): MessagingError | null {
-  if (status === null) return new MessagingError(null, 'The answer says nothing of its outcome');
+  if (status === null) return new MessagingError(null, 'The answer has no status');
   return status.code === OK ? null : new MessagingError(status.code, status.message);
 }
 

@@ -30,7 +30,7 @@ export interface CallLimits {
 export interface ChannelOptions {
   readonly clientId: string;
   readonly credentials: ChannelCredentials;
-  /** Asked for each call. */
+  /** Called for each request. */
   readonly sign: Signer;
 }
 
@@ -60,8 +60,13 @@ export class NodeChannel {
       };
       const options = { deadline: deadlineAtMs };
       const call = this.#client.makeUnaryRequest(
-        ...([path, requestSerialize, responseDeserialize, request] as const),
-        ...([this.#metadata(), options, onAnswer] as const),
+        path,
+        requestSerialize,
+        responseDeserialize,
+        request,
+        this.#metadata(),
+        options,
+        onAnswer,
       );
       const onAbort = (): void => call.cancel();
       signal?.addEventListener('abort', onAbort, { once: true });
@@ -76,8 +81,12 @@ export class NodeChannel {
   ): Promise<readonly Element[]> {
     const { path, requestSerialize, responseDeserialize } = methodNamed(method);
     const stream = this.#client.makeServerStreamRequest(
-      ...([path, requestSerialize, responseDeserialize, request] as const),
-      ...([this.#metadata(), { deadline: deadlineAtMs }] as const),
+      path,
+      requestSerialize,
+      responseDeserialize,
+      request,
+      this.#metadata(),
+      { deadline: deadlineAtMs },
     );
     const onAbort = (): void => stream.cancel();
     signal?.addEventListener('abort', onAbort, { once: true });
@@ -92,7 +101,10 @@ export class NodeChannel {
   converse<Question, Reply>(): ClientDuplexStream<Question, Reply> {
     const { path, requestSerialize, responseDeserialize } = methodNamed('telemetry');
     const stream = this.#client.makeBidiStreamRequest(
-      ...([path, requestSerialize, responseDeserialize, this.#metadata()] as const),
+      path,
+      requestSerialize,
+      responseDeserialize,
+      this.#metadata(),
     );
     return stream as unknown as ClientDuplexStream<Question, Reply>;
   }

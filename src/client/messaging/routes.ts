@@ -1,6 +1,6 @@
 /**
- * Which nodes serve a topic, asked again every half minute. A call goes to the next of them, and on trouble to the one
- * after it, until its deadline.
+ * The nodes that serve a topic, refreshed every 30 s. Calls go to them in turn; a failed call tries the next node until
+ * its deadline.
  */
 import type { Clock } from '../../io/clock.ts';
 import type { MessageQueue } from '../../protocol/grpc-v2/types.ts';
@@ -10,7 +10,7 @@ import { type Answer, type CallLimits, type ChannelOptions, NodeChannel } from '
 
 /** As official clients do. */
 const ROUTE_AGE_MS_MAX = 30_000;
-/** A node that does not answer for so long is left for the next one. */
+/** After this time without an answer, the next node is tried. */
 const ATTEMPT_MS_MAX = 3_000;
 /** After all nodes have failed once. */
 const ROUND_PAUSE_MS = 200;

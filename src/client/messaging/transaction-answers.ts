@@ -1,4 +1,4 @@
-/** Answers the question of a broker how a transaction ended, whichever node asks. */
+/** Answers transaction checks from any node. */
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import type { Clock, Timer } from '../../io/clock.ts';
 import type { WireMessage } from '../../protocol/grpc-v2/types.ts';
@@ -6,7 +6,7 @@ import { contentOf, type MessageContent } from './messages.ts';
 import { isTransient, MessagingError, troubleOf } from './messaging-error.ts';
 import type { Routes } from './routes.ts';
 
-/** `later`: it is not known yet, and the question comes again. */
+/** `later`: the outcome is not known yet; the broker will check again. */
 export type Decision = 'commit' | 'rollback' | 'later';
 
 type Decide = (message: MessageContent) => Promise<Decision>;
@@ -28,16 +28,16 @@ type Conversation = ClientDuplexStream<object, Question>;
 
 const DECISIONS: readonly Decision[] = ['commit', 'rollback', 'later'];
 const PRODUCER = 1;
-/** New nodes are found, and broken conversations begun again. Clients that say nothing for a while are forgotten. */
+/** How often to discover nodes, reopen broken streams and send heartbeats. Brokers forget silent clients. */
 const LOOK_PERIOD_MS = 10_000;
 
 export interface TransactionAnswersOptions {
   readonly routes: Pick<Routes, 'placesOf' | 'channelTo'>;
   readonly clock: Clock;
   readonly end: End;
-  /** Told what an application's `decide` has thrown. */
+  /** Called when the application's `decide` throws. */
   readonly onDecideError: OnDecideError;
-  /** Told about a refusal that asking again does not cure. */
+  /** Called for a refusal that a retry cannot fix. */
   readonly warn: (text: string) => void;
 }
 
@@ -72,7 +72,7 @@ export class TransactionAnswers {
         if (this.#isClosed) return;
         const channel = routes.channelTo(address);
         const deadlineAtMs = clock.wallMs() + LOOK_PERIOD_MS;
-        // What is wrong with a node is seen by its conversation.
+        // The node's telemetry stream reports its failures.
         void channel.call('heartbeat', { clientType: PRODUCER }, { deadlineAtMs }).catch(troubleOf);
         if (this.#conversations.has(address)) continue;
         const conversation = channel.converse<object, Question>();
@@ -86,7 +86,7 @@ export class TransactionAnswers {
     }
   }
 
-  /** None while no node answers: the next look asks again. */
+  /** Empty while no node answers; the next round tries again. */
   async #nodesOf(topic: string): Promise<ReadonlySet<string>> {
     try {
       return new Set((await this.#options.routes.placesOf(topic)).map(({ address }) => address));
@@ -113,12 +113,12 @@ export class TransactionAnswers {
         decision,
       );
     } catch (error) {
-      // The question comes again.
+      // The broker will check again.
       if (!(error instanceof MessagingError)) throw error;
     }
   }
 
-  /** An application that fails does not know how the transaction ended. */
+  /** If the application throws, the outcome counts as unknown. */
   async #decisionOf(message: MessageContent, decide: Decide): Promise<Decision> {
     try {
       const decision = await decide(message);

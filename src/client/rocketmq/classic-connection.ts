@@ -1,6 +1,6 @@
 /**
- * Asks one server of RocketMQ in its classic protocol. The connection is made when there is something to ask, and again
- * after it has broken; what was asked then fails, and the caller asks again.
+ * A connection to one RocketMQ server in its classic protocol. It is opened on demand, and reopened after it breaks.
+ * Requests in flight then fail, and the caller retries.
  */
 import { createHmac } from 'node:crypto';
 import type { Duplex } from 'node:stream';
@@ -9,7 +9,7 @@ import type { Clock } from '../../io/clock.ts';
 import { PROTOCOL_VERSION } from '../../protocol/remoting/codes.ts';
 import { encodeFrames, type Frame, FrameReader } from '../../protocol/remoting/frame.ts';
 
-/** The server is away, or has refused. */
+/** The server is unreachable, or has refused the request. */
 export class SourceTrouble extends Error {
   override readonly name = 'SourceTrouble';
   /** Response code of RocketMQ; null: there was no answer. */
@@ -133,7 +133,7 @@ export class ClassicConnection {
   }
 
   #take(frame: Frame): void {
-    // It may tell clients things; an answer that comes too late is nobody's.
+    // Requests from the server, and late answers, are ignored.
     if (!frame.isResponse) return;
     this.#waiting.get(frame.opaque)?.answer(frame);
     this.#waiting.delete(frame.opaque);

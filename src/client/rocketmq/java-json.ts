@@ -7,17 +7,17 @@ export type Json = Readonly<Record<string, unknown>>;
 export function parseJavaJson(body: Uint8Array, from: string): Json {
   const json = decoded(body);
   if (isMap(json)) return json;
-  throw new SourceTrouble(`${from} has answered what is no JSON object`);
+  throw new SourceTrouble(`${from} did not answer with a JSON object`);
 }
 
 /** For an empty list RocketMQ sends no body. @throws SourceTrouble */
 export function parseJavaList(body: Uint8Array, from: string): readonly Json[] {
   const json = body.length === 0 ? [] : decoded(body);
   if (Array.isArray(json) && json.every(isMap)) return json;
-  throw new SourceTrouble(`${from} has answered what is no list of JSON objects`);
+  throw new SourceTrouble(`${from} did not answer with a list of JSON objects`);
 }
 
-/** undefined: it is no JSON. */
+/** undefined if the body is not JSON. */
 function decoded(body: Uint8Array): unknown {
   const text = Buffer.from(body).toString();
   const quoted = text.replace(
@@ -36,7 +36,7 @@ export function isMap(json: unknown): json is Json {
   return typeof json === 'object' && json !== null && !Array.isArray(json);
 }
 
-/** An empty one where there is none. */
+/** Empty if the member is missing. */
 export function mapIn(json: Json, name: string): Json {
   const value = json[name];
   return isMap(value) ? value : {};
@@ -54,7 +54,7 @@ export function numberIn(json: Json, name: string, otherwise: number): number {
   return typeof value === 'number' && Number.isSafeInteger(value) ? value : otherwise;
 }
 
-/** Whole numbers by whole numbers. */
+/** Reads a map from integers to integers. */
 export function numbersIn(json: Json, name: string): ReadonlyMap<number, number> {
   const entries = Object.entries(mapIn(json, name)).flatMap(([key, value]) =>
     typeof value === 'number' ? [[Number(key), value] as const] : [],

@@ -21,17 +21,17 @@ import {
   parseJavaList,
 } from './java-json.ts';
 
-/** RocketMQ asks for one to pull. It has no offsets: the progress is kept with the messages. */
+/** RocketMQ requires a consumer group for pulls. It saves no offsets: the import stores its progress with the messages. */
 const GROUP = 'mq-raft-import';
-/** More than a broker gives. */
+/** More than a broker returns in one pull. */
 const PULL_COUNT_MAX = 64;
 /** How long a broker holds a pull while there is nothing new. */
 export const PULL_WAIT_MS = 10_000;
 const PULL_SLACK_MS = 10_000;
-/** Pages of topics or groups; a broker that has more says nonsense. */
+/** Bounds the pages of topics or consumer groups, against a faulty broker. */
 const PAGES_MAX = 1_000;
 
-/** Asked of brokers by tools only. */
+/** Request codes that only RocketMQ's tools use. */
 const ASK = { offsets: 43, delayOffsets: 45 } as const;
 const DELAY_TOPIC = 'SCHEDULE_TOPIC_XXXX';
 /** RocketMQ's, unless it is configured otherwise. */
@@ -39,7 +39,7 @@ const DELAY_LEVELS = 18;
 
 export interface SourceTopic {
   readonly topic: string;
-  /** Those that can be read. */
+  /** The number of readable queues. */
   readonly queueCount: number;
   /** By the protocol of RocketMQ 5; null: every type. */
   readonly messageType: string | null;
@@ -68,7 +68,7 @@ export interface Pulled {
   /** As they are stored, one after the other; empty: none. */
   readonly records: Uint8Array;
   readonly next: number;
-  /** Of the queue. */
+  /** The queue's lowest offset. */
   readonly min: number;
   readonly end: number;
 }
@@ -79,7 +79,7 @@ export class SourceCluster {
   readonly #connections = new Map<string, ClassicConnection>();
   /** Masters by the names of their brokers. */
   #brokers: ReadonlyMap<string, string> = new Map();
-  /** Each has a topic of its name. */
+  /** RocketMQ has a system topic with each of these names. */
   clusterNames: readonly string[] = [];
 
   constructor(nameServers: readonly string[], world: SourceWorld) {
@@ -131,7 +131,7 @@ export class SourceCluster {
     });
   }
 
-  /** Where groups go on, by `topic@group`, then by queue. */
+  /** Consumer offsets by `topic@group`, then by queue. */
   async offsets(broker: string): Promise<ReadonlyMap<string, ReadonlyMap<number, number>>> {
     const json = await jsonOf(this.#broker(broker), ASK.offsets, {});
     const table = mapIn(json, 'offsetTable');
@@ -170,12 +170,12 @@ export class SourceCluster {
     return this.#offset(REQUEST_CODE.getMaxOffset, queue);
   }
 
-  /** Of the first message that is still there. */
+  /** The offset of the first retained message. */
   first(queue: SourceQueue): Promise<number> {
     return this.#offset(REQUEST_CODE.getMinOffset, queue);
   }
 
-  /** Of the first message that was stored at this time or later. */
+  /** The offset of the first message that was stored at this time or later. */
   atTime(queue: SourceQueue, atMs: number): Promise<number> {
     return this.#offset(REQUEST_CODE.searchOffsetByTimestamp, queue, { timestamp: atMs });
   }
@@ -236,7 +236,7 @@ export class SourceCluster {
     return Math.max(0, fieldOf(connection, answer, 'offset'));
   }
 
-  /** RocketMQ 5 gives long tables in parts, and 4 as a whole. */
+  /** RocketMQ 5 returns long tables in pages; version 4 returns them whole. */
   async #pages(
     broker: string,
     code: number,
@@ -269,8 +269,10 @@ export class SourceCluster {
 
 const NOTHING = new Uint8Array(0);
 const PULL_CODES: readonly number[] = [
-  ...[RESPONSE_CODE.success, RESPONSE_CODE.pullNotFound],
-  ...[RESPONSE_CODE.pullRetryImmediately, RESPONSE_CODE.pullOffsetMoved],
+  RESPONSE_CODE.success,
+  RESPONSE_CODE.pullNotFound,
+  RESPONSE_CODE.pullRetryImmediately,
+  RESPONSE_CODE.pullOffsetMoved,
 ];
 
 async function jsonOf(

@@ -1,6 +1,6 @@
 /**
- * Plans and checks: what a change of the group would do, step by step, and what speaks against it. Made
- * by the leader; the command line only shows them.
+ * The steps of a planned change of the group, and the checks that may refuse it. The leader makes both; the command
+ * line only shows them.
  */
 
 import { integer, listOf, orNull, word } from '../requests/call-fields.ts';
@@ -17,7 +17,7 @@ import {
 
 export const STEP_KINDS = [
   'addLearner',
-  /** The new process starts with the token and is met. */
+  /** The new process starts and presents its token. */
   'join',
   'catchUp',
   'handOver',
@@ -31,7 +31,7 @@ export const STEP_KINDS = [
   'leave',
   'undrain',
   'restart',
-  /** Wait until everybody is well again. */
+  /** Wait until all members are healthy again. */
   'gate',
   'snapshot',
   'scrub',
@@ -47,7 +47,7 @@ export const STEP_STATUSES = ['done', 'now', 'later'] as const;
 /** A set of voters, and how many of them may be lost. */
 const quorum = {
   voters: field(1, listOf(nodeId)),
-  /** Those that are heard, have nearly all of the log, and whose disk works. */
+  /** Voters that are active, have nearly all of the log, and have a working disk. */
   live: field(2, listOf(nodeId)),
   needed: field(3, u32),
   /** `live - needed`: failures that are still survived. Negative: the set cannot decide. */
@@ -62,17 +62,17 @@ const step = {
   status: field(3, word(STEP_STATUSES)),
   /** The sets that decide while and after the step; two in a joint phase, and each must have a majority. */
   quorums: field(4, list(quorum)),
-  /** Of `catchUp`: what is to be copied, as far as it is known. */
+  /** For `catchUp`: the bytes to copy, if known. */
   bytes: field(5, orNull(u64)),
 };
 
 export const plan = {
   /**
    * Eight hexadecimal digits over the action, the membership it is for, and the steps that are left.
-   * Whoever saw a plan asks for this one by `ifPlan`.
+   * A caller passes it as `ifPlan` to get exactly the plan that it has seen.
    */
   hash: field(1, text),
-  /** The config entry that the plan is valid for. 0: the founding membership. */
+  /** The config entry that the plan is valid for. 0: the bootstrap membership. */
   configIndex: field(2, logIndex),
   /** As it is typed: `replace n3 n4`. */
   action: field(3, text),
@@ -81,7 +81,7 @@ export const plan = {
 };
 
 export const CHECK_IDS = [
-  // Of every change of the membership (the leader's own state).
+  // The leader's own state, for every membership change.
   'ownTermCommitted',
   'noChangeInFlight',
   /** `ifConfig` and `ifPlan`. */
@@ -102,24 +102,24 @@ export const CHECK_IDS = [
   'faultTolerance',
   'oddVoters',
   'threeVoters',
-  /** Of `replace`: the old node works, so that it is better kept. Allowed by `planned`. */
+  /** For `replace`: fails if the old node still works. Waived by `planned`. */
   'oldNodeDown',
-  // The node that is to do more than before.
+  // The node that gets a new role.
   'targetJoined',
   'targetLive',
   'targetCaughtUp',
   'targetDiskRoom',
   'targetDiskSpeed',
-  // Everybody else.
+  // The other members.
   'nobodyUnderRepair',
-  /** What the others lack, or have damaged, is not taken away with those who leave. */
+  /** The departing nodes do not have the only good copy of any entry. */
   'soleCopy',
   /** No zone holds a majority. Never a reason to refuse; only where a zone is set. */
   'zoneSpread',
   'featureLevel',
   'eligibleLeader',
   'transferTarget',
-  // Of `check` only.
+  // Only for `check`.
   'quorumMargin',
   'twoCopies',
   'syncTime',
@@ -130,7 +130,7 @@ export const CHECK_IDS = [
   'swap',
   'scrubAge',
   'membersAnswer',
-  // Of `check`, about consumers.
+  // Only for `check`, about consumers.
   'sameSubscriptions',
   // About producers.
   'decidedTransactions',
@@ -146,7 +146,7 @@ export const CHECK_IDS = [
 ] as const;
 export type CheckId = (typeof CHECK_IDS)[number];
 
-/** `warning`: said, and no reason to refuse. */
+/** A `warning` is reported, but does not refuse the change. */
 export const CHECK_VERDICTS = ['ok', 'warning', 'failed'] as const;
 export type CheckVerdict = (typeof CHECK_VERDICTS)[number];
 
@@ -159,7 +159,7 @@ export const checkFields = {
   observed: field(4, text),
   /** What it must be. */
   limit: field(5, text),
-  /** The way out; empty when there is nothing to do. */
+  /** What the operator can do; empty if nothing is needed. */
   remedy: field(6, text),
 };
 

@@ -20,18 +20,18 @@ import { checkFields } from './admin-plan.ts';
 /** `incoming`, `outgoing`: in a joint phase, voters of the new or the old set only. */
 export const MEMBER_ROLES = ['voter', 'learner', 'incoming', 'outgoing'] as const;
 
-/** `starting`: it wins, or waits for, an election. `repairing`: it does not take part before it is whole. */
+/** `starting`: it waits for an election or has just won one. `repairing`: it takes no part until its log is whole. */
 export const NODE_STATES = ['leading', 'following', 'leaderless', 'starting', 'repairing'] as const;
 
 /**
- * How far the clients of a node are that is drained or stopping. `serving`: it is neither. `leaving`: clients
- * still use it, or may not have renewed their routes yet. `left`: nobody is waited for any more.
+ * The progress of moving clients off a drained or stopping node. `serving`: the node is neither. `leaving`: clients
+ * still use it, or may have old routes. `left`: no client is waited for.
  */
 export const DEPARTURE_STATES = ['serving', 'leaving', 'left'] as const;
 
 /**
- * `joining`: its process was not met yet. `copying`: it gets what it lacks. `caughtUp`: it may be promoted.
- * `silent`: met before, and not heard now. `voting`: it is a voter already.
+ * `joining`: its process has not connected yet. `copying`: it is fetching the log. `caughtUp`: it may be promoted.
+ * `silent`: it has stopped answering. `voting`: it is a voter already.
  */
 export const CATCHUP_STATES = ['joining', 'copying', 'caughtUp', 'silent', 'voting'] as const;
 
@@ -40,7 +40,7 @@ const lock = {
   operationId: field(1, text),
   /** Who began it: `alice@bastion`. */
   owner: field(2, text),
-  /** `replace n3 n4`: what goes on with it, or `unlock`, or `--steal`, ends it. */
+  /** The operation, such as `replace n3 n4`. Finishing it, `unlock` or `--steal` releases the lock. */
   action: field(3, text),
   takenAtMs: field(4, u64),
 };
@@ -61,7 +61,7 @@ const member = {
   lagBytes: field(10, orNull(u64)),
   /** A learner whose process has not used its token yet. */
   isJoining: field(11, flag),
-  /** As it told the answering node last; empty: none is set. null: not known. */
+  /** As last reported to the answering node. Empty if none is set; null if unknown. */
   zone: field(12, orNull(text)),
 };
 
@@ -70,11 +70,11 @@ export const membersReport = {
   clusterId: field(1, text),
   groupId: field(2, text),
   answeredBy: field(3, nodeId),
-  /** Else it may be outdated: the answer of one node, made without the others. */
+  /** If false, the report may be stale. */
   isFromLeader: field(4, flag),
   term: field(5, term),
   leader: field(6, orNull(nodeId)),
-  /** The config entry in force; 0: the founding. */
+  /** The config entry in force; 0: the bootstrap membership. */
   configIndex: field(7, logIndex),
   isCommitted: field(8, flag),
   voters: field(9, listOf(nodeId)),
@@ -87,17 +87,17 @@ export const membersReport = {
   /** The operation that is under way. */
   lock: field(14, orNull(message(lock))),
   featureLevel: field(15, u32),
-  /** Of every node; absent: never given. */
+  /** The security required of every node; absent if never set. */
   required: field(20, optional(message(requirement))),
 };
 
 const departure = {
   state: field(1, word(DEPARTURE_STATES)),
-  /** Clients that used it of late, and may not know where else to go. */
+  /** Recent clients that may not know another node. */
   userCount: field(2, u32),
 };
 
-/** One node in its own words; answered without a leader. */
+/** A node's report about itself; answered without a leader. */
 export const nodeHealth = {
   nodeId: field(1, nodeId),
   storeUuid: field(2, text),
@@ -120,23 +120,23 @@ export const nodeHealth = {
   isDiskStalled: field(18, flag),
   loopDelayMsP99: field(19, orNull(decimal)),
   swapUsedBytes: field(20, orNull(u64)),
-  /** What it repairs, in words; empty: nothing. */
+  /** A description of the repair in progress; empty if there is none. */
   repair: field(21, text),
   /** null: never, or not known. */
   scrubFinishedAtMs: field(22, orNull(u64)),
-  /** Who refuses it and why, in words; empty: nobody. */
+  /** Which peers refuse it, and why; empty if none does. */
   refused: field(23, text),
-  /** What fails together with it, as its settings say; empty: nobody has said. */
+  /** Its configured failure domain; empty if none is set. */
   zone: field(24, text),
-  /** How often its process has opened this directory. 0: its program does not tell. */
+  /** How often this directory has been opened; 0 from older versions. */
   bootCount: field(25, u64),
-  /** null: its program does not tell. */
+  /** null from older versions. */
   departure: field(26, orNull(message(departure))),
   /** As in the status of a node. */
   exposure: field(27, optional(text)),
-  /** Its wall clock without a jump that it does not believe yet; absent: its program does not tell. */
+  /** Its wall clock, without a jump that it has not accepted yet; absent from older versions. */
   steadyMs: field(28, optional(u64)),
-  /** Absent: its program does not tell. */
+  /** Absent from older versions. */
   security: field(35, optional(message(securityReport))),
   /** As in the status of a node. */
   nameConflict: field(40, optional(message(nameConflict))),
@@ -148,20 +148,20 @@ const memberHealth = {
   health: field(2, orNull(message(nodeHealth))),
   /** Why there is no answer. */
   silence: field(3, text),
-  /** Its clock less the leader's, corrected by half of the way there and back. */
+  /** Its clock minus the leader's, corrected by half the round trip. */
   clockSkewMs: field(4, orNull(decimal)),
   roundTripMs: field(5, orNull(decimal)),
 };
 
-/** The doctor: red when a check has failed. */
+/** The result of `check`: unhealthy if any check has failed. */
 export const checkReport = {
   checks: field(1, list(checkFields)),
   members: field(2, list(memberHealth)),
   /** Apart from the others, because older programs refuse a report with checks they do not know. */
   consumerChecks: field(3, list(checkFields)),
-  /** Apart for the same reason; absent: its program does not tell. */
+  /** Separate for the same reason; absent from older versions. */
   securityCheck: field(8, optional(message(checkFields))),
-  /** Apart for the same reason; absent: nothing to tell. */
+  /** Separate for the same reason; absent if there is nothing to report. */
   history: field(9, optional(message({ checks: field(1, list(checkFields)) }))),
 };
 
@@ -169,7 +169,7 @@ export const checkReport = {
 const event = {
   /** 1, 2, ... without gaps. */
   sequence: field(1, u64),
-  /** Of the entry that carries it. */
+  /** The index of the entry that carries it. */
   logIndex: field(2, logIndex),
   atMs: field(3, u64),
   actor: field(4, text),
@@ -188,7 +188,7 @@ const event = {
 export const eventsReport = {
   /** Ascending by sequence. */
   events: field(1, list(event)),
-  /** Of the newest event there is: ask again after it to follow. */
+  /** The sequence of the newest event; to follow, ask for those after it. */
   lastSequence: field(2, u64),
 };
 

@@ -2,9 +2,9 @@
  * What an operator can ask a group (`mqraft.Admin/Call` on the port for peers). Any node can be asked. Changes are
  * decided by the leader, through the log.
  *
- * A change is a wish for a state, not a command to do something: asked again it goes on where it is, and
- * says `alreadySo` when nothing is left. One call does what can be done at once; while something takes its
- * time (a new node copies the log) it answers `pending`, and whoever waits asks the same again.
+ * A change names a target state. Repeating it resumes where it stands, and answers `alreadySo` when nothing is
+ * left. One call does what can be done at once. During a long step, such as a new node copying the log, it
+ * answers `pending`, and the caller repeats the request.
  */
 
 import { CallCodec, type CallOf, type ReplyOf } from '../requests/call-codec.ts';
@@ -48,7 +48,7 @@ import {
 const changes = [onCluster('update')];
 const aboutNode = { nodeId: field(1, nodeId) };
 const aboutNodes = {
-  // 1 was the only node: whoever knows no lists must not take the last of several for all of them.
+  // Field 1 was a single node. A new number keeps older versions from reading a list as its last member.
   nodeIds: field(2, listOf(nodeId)),
 };
 
@@ -99,7 +99,7 @@ const ticket = {
   groupId: field(2, text),
   nodeId: field(3, nodeId),
   raftAddress: field(4, text),
-  /** Of members that can be asked to be taken in. */
+  /** Raft addresses of the members through which it can join. */
   joinAddresses: field(5, listOf(text)),
   token: field(6, text),
   expiresAtMs: field(7, u64),
@@ -112,7 +112,7 @@ const ticket = {
 export const CHANGE_STATES = ['done', 'alreadySo', 'pending'] as const;
 
 const planned = { plan: field(1, message(plan)), checks: field(2, list(checkFields)) };
-/** Of a dry run: nothing was changed. It would be refused when a check has failed. */
+/** The answer to a dry run. The real change would be refused if any check has failed. */
 const dryRun = answer('planned', 20, planned);
 /** Nothing was changed: at least one check has failed; all are listed. */
 const refused = answer('refused', 21, planned);
@@ -120,7 +120,7 @@ const changed = answer('changed', 22, {
   state: field(1, word(CHANGE_STATES)),
   /** What holds now, or what is waited for. */
   sentence: field(2, text),
-  /** Of `pending`: the kind of the step that takes its time. Empty otherwise. */
+  /** For `pending`: the kind of the step in progress. Empty otherwise. */
   phase: field(3, text),
   /** In force and committed when it was answered. */
   configIndex: field(4, logIndex),
@@ -129,7 +129,7 @@ const changed = answer('changed', 22, {
   checks: field(6, list(checkFields)),
   /** While a node catches up. */
   progress: field(7, orNull(message(catchupReport))),
-  /** Of `add` and `replace`, for as long as the new process has not joined. */
+  /** For `add` and `replace`, until the new process has joined. */
   ticket: field(8, orNull(message(ticket))),
 });
 
@@ -137,8 +137,8 @@ type Outcome = MessageOf<typeof dryRun | typeof refused | typeof changed>;
 const outcomes: readonly MessageForm<Outcome>[] = [dryRun, refused, changed];
 
 /**
- * As learner. Done when it is one; the answer carries the ticket for the new process. Asked again before
- * that has joined, also with an empty address, it brings a new ticket and voids the old one.
+ * Adds a learner, and answers with the ticket for its process. Until that process has joined, repeating the request
+ * (even with an empty address) issues a new ticket and voids the old one.
  */
 const add = defineRequest('add', 20, {
   needs: changes,
@@ -171,14 +171,14 @@ const replace = defineRequest('replace', 23, {
   answer: outcomes,
   routeBy: 'namedGroup',
 });
-/** null: whoever is fittest. */
+/** null: the leader chooses the best target. */
 const transfer = defineRequest('transfer', 24, {
   needs: changes,
   fields: { to: field(1, orNull(nodeId)) },
   answer: outcomes,
   routeBy: 'namedGroup',
 });
-/** The node does not lead until `undrain`: what it leads it hands over, what it wins as well. */
+/** Until `undrain`, the node hands over any leadership that it has or wins. */
 const drain = defineRequest('drain', 25, {
   needs: changes,
   fields: aboutNode,
@@ -191,7 +191,7 @@ const undrain = defineRequest('undrain', 26, {
   answer: outcomes,
   routeBy: 'namedGroup',
 });
-/** Done when it is durable. `stale`: of the asked node, without a leader. */
+/** Done when the snapshot is durable. With `stale`, the asked node takes it without a leader. */
 const snapshot = defineRequest('snapshot', 27, {
   needs: changes,
   fields: aboutNode,
@@ -211,7 +211,7 @@ const finalizeFeatures = defineRequest('finalizeFeatures', 29, {
   answer: outcomes,
   routeBy: 'namedGroup',
 });
-/** Gives up the operation that holds the operator lock. With `steal` also that of somebody else. */
+/** Abandons the operation that holds the operator lock; with `steal`, even another operator's. */
 const unlock = defineRequest('unlock', 30, {
   needs: changes,
   fields: {},
@@ -290,7 +290,7 @@ const grant = {
   clusterId: field(1, text),
   groupId: field(2, text),
   segmentSizeBytes: field(3, u64),
-  /** With whom the group was founded: what every log of the group stands on, also that of the new node. */
+  /** The bootstrap membership, on which every log of the group is based. */
   founders: field(4, list({ nodeId: field(1, nodeId), raftAddress: field(2, text) })),
   configIndex: field(5, logIndex),
   logSizeBytes: field(6, u64),
@@ -308,12 +308,12 @@ const join = defineRequest('join', 40, {
     storeUuid: field(3, text),
     /** Where it will be reached. */
     raftAddress: field(4, text),
-    /** What its operator believes; empty: whichever the group is. */
+    /** The cluster that the operator expects; empty: any. */
     clusterId: field(5, text),
     groupId: field(6, text),
     /** null: not known. */
     diskFreeBytes: field(7, diskFree),
-    /** Absent: its program does not tell. */
+    /** Absent from older versions. */
     security: field(9, optional(message(securityReport))),
   },
   answer: answerWith('granted', 40, 'grant', grant),
@@ -329,7 +329,7 @@ const options = {
   ifConfig: field(3, orNull(logIndex)),
   /** Refuse unless the plan would have this hash. null: any. */
   ifPlan: field(4, orNull(text)),
-  /** Take the operator lock from whoever holds it. */
+  /** Take the operator lock from its holder. */
   steal: field(5, flag),
   allow: field(6, listOf(word(ALLOWANCES))),
 };
@@ -345,7 +345,7 @@ export const NO_OPTIONS: ChangeOptions = {
   allow: [],
 };
 
-/** `timeout`: no leader, or no commit, in time; of a change the outcome is unknown: ask again. */
+/** `timeout`: no leader or no commit in time. The outcome of a change is then unknown: repeat it. */
 export const ADMIN_FAILURES = [
   'forbidden',
   'badRequest',
@@ -353,7 +353,7 @@ export const ADMIN_FAILURES = [
   'underRepair',
   'busy',
   'timeout',
-  /** Of `join`: see the sentence. Asking again with the same words changes nothing. */
+  /** For `join`; the message gives the reason. Repeating the request does not help. */
   'joinRefused',
   'internal',
 ] as const;
@@ -362,7 +362,7 @@ export type AdminFailureCode = (typeof ADMIN_FAILURES)[number];
 export class AdminError extends Error {
   override readonly name = 'AdminError';
   readonly code: AdminFailureCode;
-  /** `message` names what was seen, the limit and the way out. */
+  /** `message` names the observed value, the limit and the remedy. */
   constructor(code: AdminFailureCode, message: string, options?: ErrorOptions) {
     super(message, options);
     this.code = code;
@@ -388,7 +388,7 @@ const envelope = {
   hops: field(2, u32),
   /** Answer from what the asked node knows, leader or not: `members`, `events`, `features`, `catchup`. */
   stale: field(3, flag),
-  /** Looked at for changes only. */
+  /** Only for changes. */
   options: field(4, { ...message(options), absent: NO_OPTIONS }),
 };
 
@@ -416,7 +416,7 @@ export const ADMIN_CALLS = new CallCodec<
 
 export type AdminAnswerTo<R extends AdminRequest> = AnswerOf<AdminForms[R['kind']]>;
 
-/** Whether an answer has the kind that belongs to the request; another node may say anything. */
+/** Whether the answer's kind belongs to the request. Answers from other nodes are not trusted. */
 export function isAdminAnswerTo<R extends AdminRequest>(
   request: R,
   response: AdminResponse,

@@ -1,4 +1,4 @@
-/** What a restored group can leave undone, and the words for it. */
+/** The work that a restored group can pause. */
 
 /** `deletion`: retention and every expiry. `timers`: delayed messages and transaction checks. */
 export const PAUSES = ['deletion', 'timers'] as const;

@@ -18,7 +18,7 @@ const GZIP_MAGIC = [0x1f, 0x8b] as const;
 
 export type Compression = 'gzip' | 'zlib' | 'lz4' | 'zstd';
 
-/** null: it begins like none of them. */
+/** Detects the format by the first bytes; null if it is unknown. */
 export function compressionOf(body: Uint8Array): Compression | null {
   if (beginsWithZlib(body)) return 'zlib';
   if (beginsWith(body, GZIP_MAGIC)) return 'gzip';
@@ -33,7 +33,7 @@ function beginsWithZlib(body: Uint8Array): boolean {
   return (method & 0x8f) === 8 && (method * 256 + flags) % 31 === 0;
 }
 
-/** null: it is not what it begins like, or grows beyond `sizeBytesMax`. */
+/** null if the body is invalid, or expands beyond `sizeBytesMax`. */
 export function expandBody(
   body: Uint8Array,
   sizeBytesMax: number,
@@ -56,7 +56,7 @@ export function expandBody(
         return unreachable(compression);
     }
   } catch (error) {
-    // What zlib says of bytes that are not its own, or too many, has a code.
+    // zlib's errors for invalid input and for too much output have a code.
     if (error instanceof CorruptionError || (error instanceof Error && 'code' in error))
       return null;
     throw error;
@@ -100,7 +100,7 @@ export interface ExpandedBody {
 }
 
 export interface ExpansionTime {
-  /** Asked between two bodies. */
+  /** Checked between two bodies. */
   readonly isLate?: () => boolean;
   /** For one body in Zstandard; the work on the others is bounded by their size. */
   readonly timeoutMs?: number;

@@ -1,4 +1,4 @@
-/** A compressed body may be several frames, one after the other. LZ4 and Zstandard share the frames that a reader skips. */
+/** A compressed body may consist of several frames. LZ4 and Zstandard have the same skippable frames. */
 import { viewOf } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
 

@@ -17,11 +17,11 @@ const FLAGS = {
 const FLAGS_AT = 4; // then one byte: size of blocks
 const CONTENT_SIZE_AT = 6;
 const CHECKSUM_SIZE_BYTES = 4;
-/** In the size of a block. */
+/** This bit of a block's size marks it as uncompressed. */
 const IS_PLAIN = 0x8000_0000;
 const LENGTH_MAX = 15;
 const MATCH_SIZE_BYTES_MIN = 4;
-/** No byte of a block stands for more. */
+/** The most bytes that one byte of a block can expand to. */
 const RATIO_MAX = 255;
 
 /** @throws CorruptionError also when it grows beyond `sizeBytesMax` */
@@ -33,7 +33,7 @@ export function expandLz4Frames(body: Uint8Array, sizeBytesMax: number): Uint8Ar
     size += plainSizeBytes;
     return frameSizeBytes;
   });
-  // The rest of the memory is given back.
+  // Copied, so that the unused rest of the buffer is freed.
   return new Uint8Array(out.subarray(0, size));
 }
 
@@ -42,7 +42,7 @@ function expandFrame(frame: Uint8Array, out: Uint8Array) {
   const view = viewOf(frame);
   const flags = view.getUint8(FLAGS_AT);
   if ((flags & FLAGS.hasDictionary) !== 0) throw broken('it needs a dictionary');
-  // Behind it: one byte of checksum.
+  // The header ends with a checksum byte.
   let at = CONTENT_SIZE_AT + ((flags & FLAGS.hasContentSize) === 0 ? 0 : 8) + 1;
   let size = 0;
   for (;;) {
@@ -60,7 +60,7 @@ function expandFrame(frame: Uint8Array, out: Uint8Array) {
   return { frameSizeBytes: at + checksumBytes, plainSizeBytes: size };
 }
 
-/** Literals and a match in turn; the last match is left out. @returns where `out` goes on */
+/** Literals and matches alternate; the last sequence has no match. @returns the next position in `out` */
 function expandBlock(block: Uint8Array, out: Uint8Array, from: number): number {
   let size = from;
   let at = 0;

@@ -8,7 +8,7 @@ const NANOS_MAX = 999_999_999;
 /**
  * Fractions of a millisecond are dropped.
  *
- * @returns null for what no client means: negative, nanos out of range, beyond exact numbers
+ * @returns null if it is negative, its nanos are out of range, or it is not a safe integer
  */
 export function wireTimeToMs(time: WireTime): number | null {
   const { seconds, nanos } = time;

@@ -9,7 +9,7 @@ export interface Status {
   readonly message: string;
 }
 
-/** `seconds` is an int64: a number that may be beyond 2^53 when a client says nonsense. */
+/** `seconds` is an int64, so a faulty client can exceed 2^53. */
 export interface WireTime {
   readonly seconds: number;
   readonly nanos: number;
@@ -174,11 +174,11 @@ export interface ChangeInvisibleDurationRequest {
   readonly receiptHandle: string;
   readonly invisibleDuration: WireTime | null;
   readonly messageId: string;
-  /** Lite consumers say so. */
+  /** Set by lite consumers. */
   readonly suspend?: boolean;
 }
 
-/** One of them is the message's own. */
+/** A protobuf `oneof`: only the field that is set is an own property. */
 export interface OffsetOption {
   readonly policy: number;
   readonly offset: number;
@@ -208,7 +208,7 @@ export interface ForwardToDeadLetterRequest {
   readonly messageId: string;
 }
 
-/** Offsets are int64: a number that may be beyond 2^53 when a client says nonsense. */
+/** Offsets are int64, so a faulty client can exceed 2^53. */
 export interface GetOffsetRequest {
   readonly group: Resource | null;
   readonly messageQueue: MessageQueue | null;

@@ -15,7 +15,7 @@ const BODY_CRC_AT = TOTAL_SIZE_AT + 4; // u32
 const LEVEL_AT = BODY_CRC_AT + 4; // u32
 export const COMMAND_HEADER_SIZE_BYTES = LEVEL_AT + 4;
 
-/** @param record with its body behind room for the header, which is written here */
+/** @param record the body, preceded by room for the header */
 export function sealCommand(record: Buffer, level: number): void {
   record.writeUInt32BE(COMMAND_MAGIC, MAGIC_AT);
   record.writeUInt32BE(record.length, TOTAL_SIZE_AT);
@@ -23,7 +23,7 @@ export function sealCommand(record: Buffer, level: number): void {
   record.writeUInt32BE(level, LEVEL_AT);
 }
 
-/** @throws CorruptionError when the header's size cannot be. */
+/** @throws CorruptionError if the size in the header is impossible */
 export function commandSizeBytesAt(view: DataView, at: number): number {
   const roomBytes = view.byteLength - at;
   refuseUnless(roomBytes >= COMMAND_HEADER_SIZE_BYTES, 'shorter than its header');
@@ -51,7 +51,7 @@ export function checkedCommandEnd(record: Buffer, view: DataView, at: number, le
   return end;
 }
 
-/** Covers the level as well; that of a record of the first level is the plain one of its body. */
+/** Covers the level too. At the first level it equals the plain CRC of the body. */
 function crcOf(bytes: Uint8Array, at: number, end: number, level: number): number {
   const from = bytes.byteOffset + at + COMMAND_HEADER_SIZE_BYTES;
   // No Buffer: making one costs more than the checksum of a small record.

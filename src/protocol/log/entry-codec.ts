@@ -120,7 +120,7 @@ export function encodeEntry(fields: EntryFields, payload: Uint8Array): Uint8Arra
   return bytes;
 }
 
-/** Of an entry whose payload and padding are in their place, in front of which there are zeros. */
+/** The payload and padding must be in place already, and the header's bytes must be zero. */
 export function writeEntryHeader(bytes: Uint8Array, fields: EntryFields): void {
   assert(fields.leaderCommit < fields.index, 'an entry is appended before it is committed');
   const isFiller = fields.type === 'filler';

@@ -89,13 +89,13 @@ export function decodeMembership(bytes: Uint8Array): DecodedMembership {
   }
 }
 
-/** What the core wants to know of a payload: for CoreConfig. */
+/** What the Raft core needs to know about a payload (CoreConfig). */
 export function describeMembership(membership: Membership): MembershipPayload {
   const payload = encodeMembership(membership);
   return { payloadSizeBytes: payload.length, payloadCrc: crc32(payload) };
 }
 
-/** What the config entries among `entries`, whose checksums are verified, say. */
+/** Decodes the config entries among `entries`, whose checksums must have been verified. */
 export function membershipsIn(entries: readonly EntryBytes[]): DecodedMemberships {
   const memberships: LoggedMembership[] = [];
   for (const { desc, bytes } of entries) {

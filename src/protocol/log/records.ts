@@ -17,7 +17,7 @@ import {
 
 /** Place and kind of a record, before anything in it is decoded. */
 export interface RecordPlace {
-  /** `newer`: of a kind that this program does not know, and whole. */
+  /** `newer`: an intact record of a kind that this version does not know. */
   readonly kind: 'message' | 'command' | 'newer';
   readonly at: number;
   readonly sizeBytes: number;

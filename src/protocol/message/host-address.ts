@@ -31,11 +31,11 @@ export function parseHostAddress(text: string): HostAddress | null {
   return ip === null ? null : { ip, port };
 }
 
-/** Nearly all messages have the hosts of others: their own node, and few clients. */
+/** Few distinct hosts occur: the node itself and its clients. */
 const KNOWN_MAX = 1_024;
 const known = new Map<string, HostAddress>();
 
-/** As `parseHostAddress`, for each message. The bytes belong to everybody. */
+/** A cached `parseHostAddress`. The result is shared and must not be changed. */
 export function knownHostAddress(text: string): HostAddress | null {
   const found = known.get(text);
   if (found !== undefined) return found;

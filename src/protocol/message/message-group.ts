@@ -1,14 +1,14 @@
 /**
- * Message groups: messages with the same one are consumed in the order in which they were stored. The group is
- * a text that the producer gives; stores and locks know it by its order key, 32 bits. Two groups with one key
- * wait for each other, which costs time and never order.
+ * Messages of the same message group are consumed in the order in which they were stored. Stores and locks identify a
+ * message group by its 32-bit order key. Two groups with the same key wait for each other, which costs time but never
+ * breaks order.
  */
 import { assert } from '../../base/assert.ts';
 import { javaHashCode } from './java-hash.ts';
 
 /** A message without a message group. */
 export const NO_ORDER = 0;
-/** In consume queue units it would be the sign of a tags code. */
+/** Reserved: in a consume queue unit, this value is the sign extension of a negative tags code. */
 const SIGN = 0xffff_ffff;
 
 /** Never {@link NO_ORDER}. */

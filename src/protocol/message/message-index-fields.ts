@@ -35,7 +35,7 @@ export interface ByteSpan {
 export interface MessageIndexFields {
   readonly sizeBytes: number;
   readonly topic: string;
-  /** It is in no queue. */
+  /** A held message is in no queue. */
   readonly isHeld: boolean;
   readonly queueId: number;
   readonly queueOffset: QueueOffset;
@@ -45,7 +45,7 @@ export interface MessageIndexFields {
   /** Where the value of the property lies in the bytes; null without it. */
   readonly id: ByteSpan | null;
   readonly keys: ByteSpan | null;
-  /** Of the message group, or the number of the lite topic; 0 without one. */
+  /** The key of its message group, or the number of its lite topic; 0 if it has neither. */
   readonly orderKey: number;
 }
 

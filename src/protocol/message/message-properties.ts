@@ -1,6 +1,6 @@
 /**
  * Properties of a message as RocketMQ writes them: `name 0x01 value 0x02`, repeated, in UTF-8. The
- * separators cannot occur in names or values; whoever accepts a message refuses them before.
+ * separators cannot occur in names or values; the broker refuses such messages.
  */
 
 import { assert } from '../../base/assert.ts';
@@ -25,17 +25,17 @@ export const MESSAGE_PROPERTY = {
   priority: '_SYS_MSG_PRIORITY_',
   /** A delay level of RocketMQ. */
   delayLevel: 'DELAY',
-  /** From the send on. */
+  /** Relative to the send. */
   delayMs: 'TIMER_DELAY_MS',
   /** ms since 1970. */
   deliverAtMs: 'TIMER_DELIVER_MS',
   /** `true`: it was sent in a transaction. */
   transactional: 'TRAN_MSG',
-  /** Who can tell how a transaction ended. */
+  /** The producer group that answers transaction checks. */
   producerGroup: 'PGROUP',
   /**
-   * The lite topic, and its number. RocketMQ has the names for where a message that waits belongs, and we give them
-   * this meaning; programs that know nothing of it keep them from consumers all the same.
+   * The lite topic, and its number. These reuse names that RocketMQ reserves, so older versions also hide them from
+   * consumers.
    */
   liteTopic: 'REAL_TOPIC',
   liteOrderKey: 'REAL_QID',
@@ -47,24 +47,23 @@ export const MESSAGE_PROPERTY = {
   /** On a copy in a retry topic: topic and id of the original message. */
   retryTopic: 'RETRY_TOPIC',
   originMessageId: 'ORIGIN_MESSAGE_ID',
-  /** Which record was copied (broker/group/pull/retry-copy.ts). Like `death`, a name of RocketMQ with a meaning of ours. */
+  /** Which record was copied (broker/group/pull/retry-copy.ts). Reuses a name that RocketMQ reserves. */
   descent: 'TRANSFER_FLAG',
   deadLetterOriginTopic: 'DLQ_ORIGIN_TOPIC',
   deadLetterOriginMessageId: 'DLQ_ORIGIN_MESSAGE_ID',
   /**
-   * How it died (broker/common/death.ts). RocketMQ has the name and we give it this meaning; programs that know
-   * nothing of it keep it from consumers all the same.
+   * Why the message became a dead letter. Reuses a name that RocketMQ reserves, so older versions also hide it from
+   * consumers.
    */
   death: 'EXTEND_UNIQ_INFO',
   /**
-   * Which producer sent it, as a hash of its client id: two producers can give the same id to
-   * different messages. RocketMQ has the name and we give it this meaning; programs that know nothing
-   * of it keep it from consumers all the same.
+   * A hash of the producer's client id, because two producers can give the same id to different messages. Reuses a name
+   * that RocketMQ reserves, so older versions also hide it from consumers.
    */
   sender: 'DUP_INFO',
 } as const;
 
-/** The message group, where RocketMQ has it too. Users may have set it before there was order: see the next. */
+/** The message group, as in RocketMQ. It orders a message only with {@link FIFO_TYPE}, since users can set it too. */
 export const MESSAGE_GROUP_PROPERTY = '__SHARDINGKEY';
 /** Value of the message type of a message that is consumed in the order of its message group. */
 export const FIFO_TYPE = 'FIFO';

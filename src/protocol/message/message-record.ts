@@ -92,7 +92,7 @@ export interface StoredMessage {
   readonly queueOffset: QueueOffset;
   /** 0 before the replica has placed the record. */
   readonly physicalOffset: PhysicalOffset;
-  /** Of the user; RocketMQ gives it no meaning. */
+  /** Set by the user; RocketMQ gives it no meaning. */
   readonly flag: number;
   /** Bits of {@link SYS_FLAG}; the two host bits are set from the hosts. */
   readonly sysFlag: number;
@@ -167,7 +167,7 @@ function versionOf(topicSizeBytes: number): 'v1' | 'v2' {
   return topicSizeBytes > TOPIC_V1_SIZE_BYTES_MAX ? 'v2' : 'v1';
 }
 
-/** Writes every byte of it, whatever was there before. */
+/** Writes every byte of the record, so the target need not be zeroed. */
 export function writeMessageRecord(
   bytes: Uint8Array,
   view: DataView,
@@ -225,7 +225,7 @@ export function encodePlacedRecord(message: StoredMessage): Uint8Array {
   return bytes;
 }
 
-/** Of a record that is written again. */
+/** Sets the store time of a record that is appended again. */
 export function writeStoreTimestamp(record: Uint8Array, storeTimestampMs: number): void {
   const view = viewOf(record);
   writeU64(view, messageLayoutAt(view, 0).storeTimestampAt, storeTimestampMs);

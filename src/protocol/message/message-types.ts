@@ -1,4 +1,4 @@
-/** Types of messages by their numbers in the protocol of RocketMQ 5. Those in the log are for ever. */
+/** Message types, by their numbers in the RocketMQ 5 protocol. The log stores these numbers, so they never change. */
 
 export const MESSAGE_TYPES = {
   normal: 1,
@@ -14,7 +14,7 @@ export type MessageType = keyof typeof MESSAGE_TYPES;
 /** In a choice of types: all of them, also those to come. The protocol's "unspecified". */
 export const ANY_TYPE = 0;
 
-/** What a topic accepts for which nobody has chosen types. */
+/** What a topic accepts if no types were chosen. */
 export const EVERY_TYPE: readonly number[] = Object.values(MESSAGE_TYPES);
 
 /** The number itself for a type of a later version. */

@@ -1,10 +1,10 @@
 /**
- * Handles of a cluster with several broker groups name theirs: `HANDLE.GROUP`. Any node can find the
- * group that issued it. Handles themselves have no dot, and where there is one group they are given as they are.
+ * In a cluster with several broker groups, a handle names its issuer: `HANDLE.GROUP`. Bare handles contain no dot, and
+ * are used as they are if there is one broker group.
  */
 export interface NamedHandle {
   readonly handle: string;
-  /** null: whichever is asked. */
+  /** null: the handle names no broker group. */
   readonly group: string | null;
 }
 
@@ -12,7 +12,7 @@ export function nameHandle(handle: string, group: string): string {
   return handle === '' ? handle : `${handle}.${group}`;
 }
 
-/** @param groups those that there are: a text that ends otherwise is no named handle */
+/** @param groups the known broker groups; any other suffix is part of the handle */
 export function readHandle(text: string, groups: readonly string[]): NamedHandle {
   const dotAt = text.lastIndexOf('.');
   const group = text.slice(dotAt + 1);

@@ -4,7 +4,7 @@
  *     i16 code │ u8 language │ i16 version │ i32 opaque │ i32 flag │ i32 size, remark │ i32 size, fields
  *     a field:   i16 size, name │ i32 size, value
  *
- * An empty value is none.
+ * An empty value counts as absent.
  */
 import { CorruptionError } from '../../base/errors.ts';
 import type { FrameHeader } from './header-flags.ts';

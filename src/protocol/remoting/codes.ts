@@ -1,4 +1,4 @@
-/** Numbers of RocketMQ's classic protocol: what is asked for, and how it went. */
+/** Request and response codes of RocketMQ's classic protocol. */
 export const REQUEST_CODE = {
   sendMessage: 10,
   pullMessage: 11,
@@ -20,7 +20,7 @@ export const REQUEST_CODE = {
   consumerSendMessageBack: 36,
   getConsumerList: 38,
   endTransaction: 37,
-  /** From the broker to its clients, as the next. */
+  /** This request and the next go from the broker to its clients. */
   checkTransactionState: 39,
   notifyConsumerIdsChanged: 40,
   lockQueues: 41,
@@ -91,7 +91,7 @@ export const RESPONSE_CODE = {
   systemBusy: 2,
   notSupported: 3,
   messageIllegal: 13,
-  /** Every client that tries again does it after this one. */
+  /** Every client that retries at all does so after this code. */
   serviceNotAvailable: 14,
   noPermission: 16,
   topicNotExist: 17,
@@ -108,7 +108,7 @@ export const RESPONSE_CODE = {
   consumerTimeout: 207,
   /** What was popped is not there any more. */
   noMessage: 208,
-  /** Nothing came while a member waited that pops. */
+  /** A POP request ended without messages. */
   popNotFound: 210,
 } as const;
 

@@ -33,7 +33,7 @@ export function extInt(name: string, otherwise?: number): ExtField<number> {
     if (text.length === 1 && text >= '0' && text <= '9') return text.charCodeAt(0) - ZERO;
     const value = Number(text);
     if (/^-?\d{1,16}$/.test(text) && Number.isSafeInteger(value)) return value;
-    throw new BadField(`The field "${name}" is no whole number below 2^53.`);
+    throw new BadField(`The field "${name}" is not a whole number below 2^53.`);
   };
 }
 

@@ -3,7 +3,7 @@
  *
  *     u32 size of the rest │ u8 form of the header, u24 its size │ header │ body
  *
- * Invariant: an answer has the form of header of its request, for some clients read one form only.
+ * Invariant: an answer uses the header form of its request, because some clients read only one form.
  */
 
 import { fail } from '../../base/assert.ts';
@@ -71,7 +71,7 @@ function writeHead(frame: Frame): void {
   piece.view.setUint32(at + SIZE_SIZE_BYTES, (formNumber << HEADER_FORM_SHIFT) | headerSizeBytes);
 }
 
-/** Makes frames of the pieces in which they come. */
+/** Assembles frames from received chunks. */
 export class FrameReader {
   readonly #splitter = new FrameSplitter(checkedSize);
 

@@ -66,7 +66,7 @@ function objectIn(text: string): Readonly<Record<string, unknown>> {
 function int(json: unknown, name: string): number {
   const value = json ?? 0;
   if (Number.isInteger(value) && Math.abs(value as number) <= INT_MAX) return value as number;
-  throw new CorruptionError(`The header of a frame has a "${name}" that is no number`);
+  throw new CorruptionError(`The header of a frame has a "${name}" that is not a number`);
 }
 
 function fieldsIn(json: unknown): ExtFields {
@@ -74,11 +74,12 @@ function fieldsIn(json: unknown): ExtFields {
   if (!isObject(json)) throw new CorruptionError('The fields of a frame are no JSON object');
   for (const name in json) {
     const value = json[name];
-    // It is there for nobody, as in Java.
+    // A null field counts as absent, as in Java.
     if (value === null) delete json[name];
-    else if (typeof value === 'object') throw new CorruptionError('A field of a frame is no text');
+    else if (typeof value === 'object')
+      throw new CorruptionError('A field of a frame is not a string');
   }
-  // What JSON can be, but for the two above.
+  // Nulls and objects were excluded above.
   return new ObjectFields(json as Record<string, string | number | boolean>);
 }
 

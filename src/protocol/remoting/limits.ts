@@ -1,4 +1,4 @@
-/** What one frame may have. The first two are RocketMQ's or follow from them. */
+/** Limits of a frame. The first two are RocketMQ's or follow from them. */
 import { KIB, MIB } from '../../base/sizes.ts';
 
 export const FRAME_LIMITS = {

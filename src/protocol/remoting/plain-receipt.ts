@@ -46,7 +46,7 @@ export class PlainReceiptWriter {
   readonly #region: string;
   readonly #templates = new Map<number, Template>();
 
-  /** @param hostDigits with which the id of a place begins */
+  /** @param hostDigits the prefix of every offset message id */
   constructor(hostDigits: string, region: string) {
     this.#hostDigits = hostDigits;
     this.#region = region;

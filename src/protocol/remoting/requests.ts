@@ -81,7 +81,7 @@ export const COMMIT_OFFSET = { ...GROUP_QUEUE, offset: extInt('commitOffset') };
 export const SEND_BACK = {
   group: extText('group'),
   physicalOffset: extInt('offset'),
-  /** Below 0: the consumer gives the message up. */
+  /** Negative: move the message to the dead-letter topic. */
   delayLevel: extInt('delayLevel'),
   retriesMax: extInt('maxReconsumeTimes', -1),
 };
@@ -114,7 +114,7 @@ export const ACK = {
   topic: extText('topic'),
   queueId: extInt('queueId'),
   queueOffset: extInt('offset'),
-  /** Of the delivery; it came with the message. */
+  /** Identifies the delivery; the client got it with the message. */
   name: extText('extraInfo'),
 };
 export const CHANGE_INVISIBLE = { ...ACK, invisibleMs: extInt('invisibleTime') };
@@ -136,7 +136,7 @@ export const QUERY_MESSAGE = {
   key: extText('key'),
   countMax: extInt('maxNum', 0),
   fromMs: extInt('beginTimestamp', 0),
-  /** Java's largest number for no end: above what a number holds here. */
+  /** Text, because Java's Long.MAX_VALUE (no end) is not a safe integer. */
   toMs: extText('endTimestamp', ''),
   isId: extFlag('_UNIQUE_KEY_QUERY'),
 };

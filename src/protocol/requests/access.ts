@@ -10,7 +10,7 @@ const rule = {
   /** A name, `prefix*` or `*`. */
   pattern: field(2, text),
   actions: field(3, listOf(word(ACTIONS))),
-  /** Else they are allowed. */
+  /** If false, the actions are allowed. */
   isDenied: field(4, flag),
   /** Addresses and networks; empty: from everywhere. */
   sources: field(5, listOf(text)),
@@ -40,7 +40,7 @@ export const userChange = defineRequest('userChange', 31, {
     isEnabled: field(5, optional(flag)),
     /** Only validates. The answer has the user unchanged. */
     isDryRun: field(6, optional(flag)),
-    /** So long the secret that is replaced stays valid. 0, with or without a secret: no old one stays valid. */
+    /** How long the replaced secret stays valid. 0, even without a new secret, revokes all old ones. */
     keepOldMs: field(7, optional(u64), { since: 3 }),
   },
   answer: described,
@@ -84,7 +84,7 @@ export const accessPut = defineRequest('accessPut', 34, {
   fields: {
     user: field(1, text),
     rules: field(2, list(rule)),
-    /** The rules that the user had for the same resources go. Else the actions are added to them. */
+    /** Replaces the user's rules for the same resources. If false, the actions are added to them. */
     isReplaced: field(3, flag),
     /** Only validates. The answer has the user unchanged. */
     isDryRun: field(4, optional(flag)),
@@ -112,7 +112,7 @@ export const accessTake = defineRequest('accessTake', 35, {
   merge: keepFirst,
 });
 
-/** `superUser`: no rule is asked. `noRule`: none fits. `noUser`: there is none, or he is disabled. */
+/** `superUser`: rules do not apply. `noRule`: none matches. `noUser`: the user is unknown or disabled. */
 const REASONS = ['rule', 'superUser', 'noRule', 'noUser'] as const;
 
 /** Whether a user may do something, and by which rule. */
@@ -136,12 +136,12 @@ export const accessExplain = defineRequest('accessExplain', 36, {
 });
 
 const refusal = {
-  /** Empty: whoever it was has not signed. */
+  /** Empty: the request was not signed. */
   user: field(1, text),
   from: field(2, text),
   /** What was asked for: a request, or a page. */
   request: field(3, text),
-  /** Why not. */
+  /** The reason for the refusal. */
   sentence: field(4, text),
   count: field(5, u64),
   lastAtMs: field(6, u64),
@@ -149,7 +149,7 @@ const refusal = {
 
 const oldSecretUse = { user: field(1, text), from: field(2, text), lastAtMs: field(3, u64) };
 
-/** `local-admin`: everybody may use messages; what takes an operator takes a user, or comes from this machine. */
+/** `local-admin`: messaging is open to all; administration needs credentials, or must come from this machine. */
 export const ACCESS_MODES = ['off', 'observe', 'enforce', 'local-admin'] as const;
 export type AccessMode = (typeof ACCESS_MODES)[number];
 
@@ -161,9 +161,9 @@ export const accessReport = defineRequest('accessReport', 37, {
   fields: {},
   answer: answer('accessReported', 37, {
     mode: field(1, word(ACCESS_MODES)),
-    /** The last ones first. */
+    /** Newest first. */
     refusals: field(2, list(refusal)),
-    /** Of secrets that are still valid; the last ones first. */
+    /** Uses of old secrets that are still valid, newest first. */
     oldSecretUses: field(3, list(oldSecretUse)),
   }),
   routeBy: 'askedGroup',

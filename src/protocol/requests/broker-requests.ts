@@ -108,20 +108,48 @@ const REQUESTS = [
   groupChange,
   groupDelete,
   groupList,
-  ...[pull, offsetGet, offsetPut, offsetAtTime, membersReport, sendBack, queueLock, popMode],
+  pull,
+  offsetGet,
+  offsetPut,
+  offsetAtTime,
+  membersReport,
+  sendBack,
+  queueLock,
+  popMode,
   subscribe,
-  ...[findByKey, findByPlace, queueProgress, groupsOfTopic],
+  findByKey,
+  findByPlace,
+  queueProgress,
+  groupsOfTopic,
   reply,
   topicRoute,
-  ...[messageFind, messageBrowse, messageTrace],
-  ...[quotaPut, quotaList],
-  ...[topicPurgePlan, topicPurge],
-  ...[liteSync, liteLost],
-  ...[importMessages, importProgress, importOffsets],
-  ...[groupLags, lagHistory],
-  ...[nodeConsumers, groupDetails, activity, diagnostics],
-  ...[userToken, auditSearch],
-  ...[userChange, userDelete, userList, accessPut, accessTake, accessExplain, accessReport],
+  messageFind,
+  messageBrowse,
+  messageTrace,
+  quotaPut,
+  quotaList,
+  topicPurgePlan,
+  topicPurge,
+  liteSync,
+  liteLost,
+  importMessages,
+  importProgress,
+  importOffsets,
+  groupLags,
+  lagHistory,
+  nodeConsumers,
+  groupDetails,
+  activity,
+  diagnostics,
+  userToken,
+  auditSearch,
+  userChange,
+  userDelete,
+  userList,
+  accessPut,
+  accessTake,
+  accessExplain,
+  accessReport,
 ] as const;
 
 type Form = (typeof REQUESTS)[number];
@@ -141,7 +169,7 @@ const envelope = {
   leaderTerm: field(3, term),
   /** An earlier try ended without an answer: its effect may be there already. */
   retried: field(4, flag),
-  /** This broker group answers by itself, whichever others have the topic too. Absent: the asked node finds out who can. */
+  /** The caller has chosen this broker group, so the request is not routed. Absent: the asked node routes it. */
   group: field(5, optional(text)),
 };
 
@@ -197,7 +225,7 @@ export function checkedAnswer<R extends BrokerRequest>(
   throw new BrokerError('internal', `The broker answered ${response.kind} to ${request.kind}.`);
 }
 
-/** Whether an answer has the kind that belongs to the request; another node may say anything. */
+/** Whether the answer's kind belongs to the request. Answers from other nodes are not trusted. */
 export function isAnswerTo<R extends BrokerRequest>(
   request: R,
   response: BrokerResponse,

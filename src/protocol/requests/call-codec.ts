@@ -24,7 +24,7 @@ import {
 import { orNull, term, word } from './call-fields.ts';
 import { type AnyMessage, answer, type MessageForm, type RequestForm } from './define-request.ts';
 
-/** Also of a reply: its first numbers are those of the two ways to give no answer. */
+/** Also bounds the numbers of answers, of which 1 and 2 are `failure` and `notLeader`. */
 const NUMBERS_PER_LEVEL = 100;
 
 export type CallOf<Envelope extends Fields, R> = ValueOf<Envelope> & { readonly request: R };
@@ -32,7 +32,7 @@ export type CallOf<Envelope extends Fields, R> = ValueOf<Envelope> & { readonly 
 export type ReplyOf<A, Code extends string> =
   | { readonly kind: 'answer'; readonly response: A }
   | { readonly kind: 'failure'; readonly code: Code; readonly message: string }
-  /** The asked node does not lead; who does in its eyes, and in which term. */
+  /** The asked node does not lead; it reports its term and the leader that it knows. */
   | { readonly kind: 'notLeader'; readonly term: Term; readonly leader: NodeId | null };
 
 export interface CallCodecOptions<
@@ -89,7 +89,7 @@ export class CallCodec<
     return form;
   }
 
-  /** Another node may say anything. */
+  /** Answers from other nodes are not trusted. */
   isAnswerTo(request: AnyMessage, response: AnyMessage): boolean {
     for (const { kind } of this.formOf(request).answers) if (kind === response.kind) return true;
     return false;
@@ -170,7 +170,7 @@ function decode(shape: MessageShape, bytes: Uint8Array, what: string): object {
   }
 }
 
-/** Exactly one of them is there. */
+/** A field that holds exactly one of these messages. */
 function oneMessage<M extends AnyMessage>(
   forms: readonly MessageForm<M>[],
   hasLevels: boolean,

@@ -1,6 +1,6 @@
 /** Types of fields that requests and answers have, and records of the log do not. */
 import { CorruptionError } from '../../base/errors.ts';
-import type { Term } from '../../base/units.ts';
+import { Term } from '../../base/units.ts';
 import {
   type ByteReader,
   type ByteWriter,
@@ -10,7 +10,7 @@ import {
 } from '../wire/protobuf-bytes.ts';
 import { FIRST_LEVEL, type FieldType, u64 } from '../wire/record-fields.ts';
 
-/** null is absence, also where an empty text would be something else. */
+/** null is encoded as absence, and differs from an empty text. */
 export function orNull<T>(type: FieldType<T>): FieldType<T | null> {
   const { wireType, levelMax = FIRST_LEVEL } = type;
   return {
@@ -43,7 +43,7 @@ export function optional<T>(type: FieldType<T>): FieldType<T | undefined> {
   };
 }
 
-/** One field for each member. Of messages: `list`; of numbers: `u32List`. */
+/** A repeated field. Use `list` for messages and `u32List` for numbers. */
 export function listOf<T>(type: FieldType<T>): FieldType<readonly T[]> {
   return {
     name: `list of ${type.name}`,
@@ -56,7 +56,7 @@ export function listOf<T>(type: FieldType<T>): FieldType<readonly T[]> {
     read: (reader, before, tag) => {
       const value = type.read(reader, undefined, tag);
       if (before === undefined || before.length === 0) return [value];
-      // Made one line above for the first member, and not given to anybody yet.
+      // The reader made this array for the first member and has not shared it yet.
       (before as T[]).push(value);
       return before;
     },
@@ -66,7 +66,7 @@ export function listOf<T>(type: FieldType<T>): FieldType<readonly T[]> {
 /** A text that is one of the given ones. */
 export function word<const W extends string>(
   words: readonly W[],
-  /** For what only a newer program says. Left out: it is refused. */
+  /** Stands for words that only newer versions know. Absent: they are refused. */
   otherwise?: W,
 ): FieldType<W> {
   return {
@@ -83,7 +83,7 @@ export function word<const W extends string>(
   };
 }
 
-/** Of the call's own memory: whoever keeps them longer than the call copies them (hazard H32). */
+/** A view into the call's buffer; copy it to keep it beyond the call (hazard H32). */
 export const body: FieldType<Uint8Array> = {
   name: 'bytes',
   wireType: SIZED,
@@ -106,7 +106,7 @@ export const decimal: FieldType<number> = {
   read: (reader) => reader.double(),
 };
 
-/** Of any sign, in protobuf's zigzag. */
+/** A signed integer, in protobuf's zigzag encoding. */
 export const integer: FieldType<number> = {
   name: 'integer',
   wireType: VARINT,
@@ -121,7 +121,7 @@ export const integer: FieldType<number> = {
   },
 };
 
-/** As they are left when the call is sent: whole ones, and none below 0. */
+/** Remaining milliseconds, written as a whole number of at least 0. */
 export const leftMs: FieldType<number> = {
   ...u64,
   write: (writer, tag, value) => u64.write(writer, tag, Math.max(0, Math.floor(value))),
@@ -130,9 +130,8 @@ export const leftMs: FieldType<number> = {
 export const term: FieldType<Term> = {
   ...u64,
   name: 'term',
-  absent: 0 as Term,
-  // A varint is a safe integer from 0 on, which is all that the constructor would check again.
-  read: (reader) => reader.varint() as Term,
+  absent: Term(0),
+  read: (reader) => Term(reader.varint()),
 };
 
 export const isGzip: FieldType<'identity' | 'gzip'> = {

@@ -35,7 +35,7 @@ const TAG_OF_TAGS = 3 * 8 + SIZED;
 const TAG_OF_SQL = 11 * 8 + SIZED;
 const tags = listOf(text);
 
-/** Two fields. SQL is of the second level: whoever overlooked it would deliver every message. */
+/** Two fields. SQL needs level 2, because a broker that ignored it would deliver every message. */
 export const messageFilter: FieldType<MessageFilter> = {
   name: `tags ${tags.name}, or in 11 sql text (since 2)`,
   wireType: SIZED,
@@ -63,7 +63,7 @@ export const delivered = {
   attempt: field(15, u32),
   handle: field(16, text),
   invisibleMs: field(17, u64),
-  /** Of a message in a dead-letter topic: where it came from. */
+  /** For a message in a dead-letter topic: its origin. */
   deadLetterOf: field(18, orNull(message({ topic: field(1, text), messageId: field(2, text) }))),
 };
 
@@ -84,7 +84,7 @@ export const receive = defineRequest('receive', 11, {
     attemptId: field(9, text),
     /** Boot id of the node that hands the answer to the client. Absent: not known, as from old nodes. */
     relay: field(10, optional(text)),
-    /** Whether it wants messages of lite topics. Absent: not known, and the leader looks whether it subscribes to any. */
+    /** Whether the consumer wants lite topics. Absent: the leader checks whether it subscribes to any. */
     isLite: field(12, optional(flag)),
     /** At most one message of each queue, and none while another of that queue is in flight. */
     isInQueueOrder: field(13, optional(flag), { since: 2 }),
@@ -121,7 +121,7 @@ export const changeInvisible = defineRequest('changeInvisible', 13, {
     topic: field(2, text),
     handle: field(3, text),
     invisibleMs: field(4, u64),
-    /** The consumer puts the message off: that is no attempt. */
+    /** The consumer defers the message, which does not count as an attempt. */
     isSuspended: field(5, optional(flag)),
   },
   answer: answer('invisibleChanged', 13, { handle: field(1, text) }),
@@ -171,7 +171,7 @@ export type ResetTarget =
 const TARGET = 4 * 8 + SIZED;
 const TARGET_VALUE = 5 * 8 + VARINT;
 
-/** Two fields: the kind, and the number of those that have one. */
+/** Two fields: the kind, and its value if it has one. */
 const resetTarget: FieldType<ResetTarget> = {
   name: 'earliest/latest/offset/time, in 5 its value u64',
   wireType: SIZED,
@@ -198,7 +198,7 @@ function targetOf(kind: string | undefined, value: number): ResetTarget {
     case 'time':
       return { kind, atMs: value };
     default:
-      throw new CorruptionError('A place to reset to that this program does not know');
+      throw new CorruptionError('Unknown kind of reset target');
   }
 }
 
@@ -217,7 +217,7 @@ export const resetOffset = defineRequest('resetOffset', 24, {
     /** null: all queues. */
     queueId: field(3, orNull(u32)),
     to: field(4, resetTarget),
-    /** Says what would be, and changes nothing. */
+    /** Answers with the result, but changes nothing. */
     dryRun: field(6, flag),
   },
   answer: answer('offsetReset', 23, { queues: field(1, list(queueReset)) }),

@@ -1,4 +1,4 @@
-/** What a message says, on its way in and on its way out. */
+/** The contents of a message, as sent and as delivered. */
 import { field, flag, message, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
 import { body, isGzip, listOf, optional, orNull, properties } from './call-fields.ts';
 
@@ -9,7 +9,7 @@ const replyAddress = {
   clusterName: field(4, text),
 };
 
-/** What producer and consumer see alike. A later one has a number above those of `delivered`. */
+/** Shared by sends and deliveries. A new field needs a number above those of `delivered`. */
 export const contents = {
   topic: field(1, text),
   /** Given by the producer's library. Producers that are started alike give equal ids to different messages. */
@@ -24,27 +24,27 @@ export const contents = {
   /** `ip:port`; an IPv4 or IPv6 literal. */
   bornHost: field(9, text),
   traceContext: field(10, orNull(text)),
-  /** Messages with the same one are consumed in their order; left out: in any. */
+  /** Messages of the same message group are consumed in order. */
   messageGroup: field(20, optional(text), { since: 2 }),
-  /** Nobody gets it earlier. */
+  /** The earliest delivery time. */
   deliverAtMs: field(21, optional(u64), { since: 2 }),
-  /** Of RocketMQ's 18, the first is 1; comes before the time. */
+  /** One of RocketMQ's 18 levels, from 1. Takes precedence over `deliverAtMs`. */
   delayLevel: field(22, optional(u32), { since: 2 }),
-  /** It waits for the decision of its producer, or was delivered by it. */
+  /** It was sent in a transaction. */
   isTransactional: field(25, optional(flag), { since: 2 }),
-  /** So long after the send its producer is asked for the first time; left out: as the broker is set. */
+  /** The time from the send to the first transaction check. Absent: the broker's setting. */
   firstCheckAfterMs: field(26, optional(u64), { since: 2 }),
   /** Set in transactions of RocketMQ 4 clients: any producer of this group can answer a check. */
   producerGroup: field(28, optional(text), { since: 2 }),
-  /** Its producer waits for a reply: consumers of RocketMQ 4 send it with these. */
+  /** Its producer waits for a reply, which classic consumers send to this address. */
   replyTo: field(27, optional(message(replyAddress)), { since: 2 }),
-  /** So long after the send, however often it is sent; comes after the level, and before the time. */
+  /** A delay from the send, unchanged by retries. It ranks after `delayLevel` and before `deliverAtMs`. */
   delayMs: field(29, optional(u64), { since: 2 }),
-  /** A number of the user in clients of RocketMQ 4; left out: 0. */
+  /** The user's flag in classic clients. Absent: 0. */
   userFlag: field(30, optional(u32), { since: 2 }),
   /** Consumers get the highest first; left out: as with 0. */
   priority: field(31, optional(u32), { since: 2 }),
-  /** Only who subscribes to it gets the message. */
+  /** Only subscribers of this lite topic get the message. */
   liteTopic: field(32, optional(text), { since: 2 }),
   /** Consumers of RocketMQ 4 may leave a trace of it. */
   isTraced: field(36, optional(flag)),

@@ -1,4 +1,4 @@
-/** What people ask about dead letters, and what is done with them. */
+/** Listing and replaying dead letters. */
 import { onGroup, onTopic } from '../security/access.ts';
 import {
   field,
@@ -23,24 +23,24 @@ export const DEATH_REASONS = ['failed', 'expired', 'givenUp', 'unwanted'] as con
 export type DeathReason = (typeof DEATH_REASONS)[number];
 
 const death = {
-  /** Where the message lies. */
+  /** Where the original message is stored. */
   topic: field(1, text),
   queueId: field(2, u32),
   queueOffset: field(3, queueOffset),
   attempts: field(4, u32),
   reason: field(5, word(DEATH_REASONS, 'expired')),
-  /** Who had it last. */
+  /** The consumer of the last delivery. */
   clientId: field(6, text),
 };
 export type Death = ValueOf<typeof death>;
 
-/** The contents are those of the message that died, its topic as well. */
+/** The contents, including the topic, are those of the original message. */
 const deadLetter = {
   ...contents,
   /** In the dead-letter topic. */
   letterOffset: field(60, queueOffset),
   diedAtMs: field(61, u64),
-  /** null: a letter of the first release, which says no more than the topic. */
+  /** null: written by version 0.1.0, which recorded only the topic. */
   death: field(62, orNull(message(death))),
   replayedAtMs: field(63, orNull(u64)),
 };
@@ -67,7 +67,7 @@ export const deadLetterList = defineRequest('deadLetterList', 40, {
 export const REPLAY_OUTCOMES = ['replayed', 'before', 'held', 'originalGone', 'gone'] as const;
 export type ReplayOutcome = (typeof REPLAY_OUTCOMES)[number];
 
-/** A copy shows the letters to whoever reads its topic, so it takes the right to read them. */
+/** A copy exposes the letters to the readers of its topic, so making one needs the right to read them. */
 export const deadLetterReplay = defineRequest('deadLetterReplay', 41, {
   needs: ({ group, copyTo }) => [
     onGroup(group, 'update'),
@@ -78,9 +78,9 @@ export const deadLetterReplay = defineRequest('deadLetterReplay', 41, {
     group: field(1, text),
     /** Offsets of the letters in the dead-letter topic. */
     offsets: field(2, listOf(queueOffset)),
-    /** A topic where every group gets a copy. null: the group gets the messages themselves. */
+    /** A topic that gets copies. null: the messages are redelivered to the consumer group. */
     copyTo: field(3, orNull(text)),
-    /** Also what was replayed before. */
+    /** Includes letters that were replayed before. */
     isRepeated: field(4, flag),
     /** Identifies one run of the command, so that a repeated request replays nothing twice. */
     runId: field(5, text),

@@ -29,12 +29,12 @@ export interface AnyMessage {
 /** Methods, not functions: the set of all forms dispatches by kind. */
 export interface MessageForm<M extends AnyMessage> {
   readonly kind: string;
-  /** Among the messages of its direction: for ever. */
+  /** Unique among requests, or among answers. Never reused. */
   readonly number: number;
   readonly fields: Fields;
-  /** The highest of its fields. */
+  /** The highest feature level of any of its fields. */
   readonly levelMax: number;
-  /** The lowest feature level of a program that reads it as it is meant. */
+  /** The lowest feature level that understands this message. */
   levelOf(message: M): number;
   write(writer: ByteWriter, tag: number, message: M): void;
   read(reader: ByteReader): M;
@@ -48,7 +48,7 @@ export interface RequestForm<
   readonly kind: Kind;
   readonly answers: readonly MessageForm<A>[];
   readonly since: number;
-  /** `askedNode`: of itself, without a leader. */
+  /** `askedNode`: never forwarded, and needs no leader. */
   readonly answeredBy: 'leader' | 'askedNode';
   /** `never`: when a try ends without an answer, the caller hears that the outcome is unknown. */
   readonly repeat: 'safe' | 'never';
@@ -70,15 +70,15 @@ export function defineRequest<const Kind extends string, F extends Fields, A ext
     readonly fields: F;
     /** The same for every request, or by its fields. For what only the broker can tell: broker/front/access/touched.ts. */
     readonly needs: Needs | ((request: Kinded<Kind, F>) => Needs);
-    /** Several where the answer tells what came of it. */
+    /** A list if the kind of the answer depends on the outcome. */
     readonly answer: MessageForm<A> | readonly MessageForm<A>[];
-    /** The feature level of the request; a field of it that came later says its own. Left out: the first. */
+    /** The feature level of the request; a later field declares its own. Default: 1. */
     readonly since?: number;
     /** Left out: the leader. */
     readonly answeredBy?: 'leader' | 'askedNode';
     /**
-     * Left out: `safe`. A request is asked again when its answer is lost, by the client as by the nodes, so it
-     * has to find out what a first try has done.
+     * Default: `safe`. Clients and nodes repeat such a request when its answer is lost, so its handler must recognise
+     * the effect of an earlier try.
      */
     readonly repeat?: 'safe' | 'never';
     /** For frequent requests. Polls have their own, because their large answers would delay those of sends. */

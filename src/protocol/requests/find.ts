@@ -1,4 +1,4 @@
-/** Messages by what people know of them, apart from consuming them. */
+/** Looking up messages and queues without consuming. */
 import { onGroup, onTopic } from '../security/access.ts';
 import {
   field,
@@ -28,7 +28,7 @@ export const findByKey = defineRequest('findByKey', 67, {
     /** Range of the store time, inclusive. */
     fromMs: field(4, u64),
     toMs: field(5, u64),
-    /** What makes it one question, where a client may ask it at several nodes at once; left out: it is not one of these. */
+    /** With `askedNode`, recognises one query that a client sends to several nodes at once. */
     client: field(6, optional(text)),
     askedNode: field(7, optional(text)),
   },
@@ -36,7 +36,7 @@ export const findByKey = defineRequest('findByKey', 67, {
   routeBy: 'askedGroup',
 });
 
-/** By its place in the log; no record: there is none. */
+/** By physical offset. The answer is empty if no message is there. */
 export const findByPlace = defineRequest('findByPlace', 68, {
   needs: 'operator',
   since: 2,
@@ -51,17 +51,17 @@ const queueStats = {
   nextOffset: field(3, queueOffset),
   /** Store time of the last message; 0 if there is none. */
   lastStoredMs: field(4, u64),
-  /** Where the group goes on, and when what is before that was stored; 0 without a group. */
+  /** The consumer offset, and the store time of the message before it; 0 without a consumer group. */
   consumerOffset: field(5, queueOffset),
   consumedStoredMs: field(6, u64),
-  /** A member that receives message by message would get one now, if its filter lets it pass. */
+  /** A POP consumer would get a message now, if it passes the filter. */
   hasMessage: field(7, flag),
   /** Store time of the first message, and of the first that the group has not consumed; absent if there is none. */
   firstStoredMs: field(8, optional(u64)),
   waitingStoredMs: field(9, optional(u64)),
 };
 
-/** How far the queues of a topic are, and a group in them. */
+/** The offsets of a topic's queues, and a consumer group's progress in them. */
 export const queueProgress = defineRequest('queueProgress', 69, {
   needs: ({ topic, group }) => [
     onTopic(topic, 'get', 'sub'),

@@ -12,26 +12,26 @@ import {
 import { body, optional } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 
-/** How far one queue of RocketMQ has been taken over, and where its messages lie here. */
+/** The progress of importing one source queue, and where its messages are stored here. */
 const progress = {
-  /** Name of the broker there. */
+  /** The name of the source broker. */
   source: field(1, text),
   sourceQueueId: field(2, u32),
   queueId: field(3, u32),
-  /** Offsets there: the first one that was taken over, and the next one to be. */
+  /** Source offsets: the first one imported, and the next one to import. */
   sourceFirst: field(4, u64),
   sourceNext: field(5, u64),
-  /** Offset here of the first one. The others follow it one by one, up to `unevenFrom`. */
+  /** The local offset of the first message. The others follow without gaps up to `unevenFrom`. */
   first: field(6, queueOffset),
   next: field(7, queueOffset),
-  /** From this offset on there are other messages in between. Absent: nowhere. */
+  /** From this offset on, other messages lie between the imported ones. Absent: none do. */
   unevenFrom: field(8, optional(queueOffset)),
 };
 export type ImportProgress = ValueOf<typeof progress>;
 
 /**
- * Stores messages and the progress together. Nothing is stored unless the progress is where the caller believes it:
- * a repeated request, or a second importer, changes nothing and hears where it is.
+ * Stores messages and the progress atomically, but only if the progress equals `expected`. So a repeated request or a
+ * second importer changes nothing, and gets the current progress.
  */
 export const importMessages = defineRequest('importMessages', 85, {
   needs: 'operator',
@@ -41,9 +41,9 @@ export const importMessages = defineRequest('importMessages', 85, {
     queueId: field(2, u32),
     source: field(3, text),
     sourceQueueId: field(4, u32),
-    /** The next offset there, as the caller knows it. The first request for a queue says where it begins. */
+    /** The next source offset, as the caller knows it. The first request for a queue sets its start. */
     expected: field(5, u64),
-    /** The next one after these messages. */
+    /** The source offset after these messages. */
     sourceNext: field(6, u64),
     /** As RocketMQ stores them, one after the other. May be empty. */
     records: field(7, body),
@@ -63,7 +63,7 @@ export const importProgress = defineRequest('importProgress', 86, {
   routeBy: 'askedGroup',
 });
 
-/** Moves a group to where it is there, and never back. */
+/** Advances a consumer group to its source offsets; never moves it back. */
 export const importOffsets = defineRequest('importOffsets', 87, {
   needs: 'operator',
   since: 2,
@@ -82,13 +82,13 @@ export const importOffsets = defineRequest('importOffsets', 87, {
         source: field(1, text),
         sourceQueueId: field(2, u32),
         queueId: field(3, u32),
-        /** Where the group goes on here. */
+        /** The resulting consumer offset. */
         queueOffset: field(4, queueOffset),
-        /** Messages that it has consumed there and gets here once more, because others lie in between. */
+        /** Messages consumed at the source that are delivered again, because others lie between them. */
         repeatedCount: field(5, u64),
-        /** Consumed there, and not taken over yet. */
+        /** Messages consumed at the source but not imported yet. */
         missingCount: field(6, u64),
-        /** It was further already: it consumes here. */
+        /** The consumer group was further already, because it consumes here. */
         isAhead: field(7, flag),
       }),
     ),

@@ -17,7 +17,7 @@ const groupLag = {
   topics: field(6, listOf(text)),
 };
 
-/** By name. */
+/** Sorted by name. */
 export const groupLags = defineRequest('groupLags', 98, {
   since: 2,
   answeredBy: 'askedNode',

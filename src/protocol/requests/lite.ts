@@ -4,7 +4,7 @@ import { field, flag, message, text, u64, type ValueOf } from '../wire/record-fi
 import { listOf, orNull, word } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 
-/** `tail`: the last so many messages; `offset`: as messages say it; `time`: stored then or later. */
+/** `tail`: the last `value` messages. `offset`: a message's offset. `time`: stored then or later. */
 const place = {
   kind: field(1, word(['earliest', 'latest', 'offset', 'tail', 'time'])),
   /** Used by the last three kinds only. */
@@ -19,17 +19,17 @@ export const liteSync = defineRequest('liteSync', 95, {
     topic: field(1, text),
     group: field(2, text),
     clientId: field(3, text),
-    /** `replace`: to these and no others. `leave`: the consumer is no more. */
+    /** `replace`: subscribes to exactly these. `leave`: the consumer has shut down. */
     action: field(4, word(['add', 'remove', 'replace', 'leave'])),
     liteTopics: field(5, listOf(text)),
-    /** Where the group goes on in those that are added; null: where it is. */
+    /** Where the consumer group starts in the added lite topics; null: at its current offset. */
     from: field(6, orNull(message(place))),
   },
   answer: answer('liteSynced', 95, { hasChanged: field(1, flag) }),
   routeBy: ({ topic }) => ({ to: 'orderHome', topic }),
 });
 
-/** Of the leader to the node with the client: another consumer of its group has the lite topic now. */
+/** From the leader to the client's node: another consumer of its group has taken over the lite topic. */
 export const liteLost = defineRequest('liteLost', 96, {
   needs: 'operator',
   since: 2,

@@ -18,9 +18,26 @@ import { inGroup } from './message-views.ts';
 
 /** docs/operations/tracing.md explains each. */
 export const TRACE_EVENTS = [
-  ...['sent', 'held', 'checked', 'parked', 'committed', 'rolledBack', 'recalled', 'stored'],
-  ...['delivered', 'retried', 'deferred', 'acknowledged', 'filtered', 'blocked'],
-  ...['passed', 'rewound', 'sentBack', 'dead', 'replayed', 'purged'],
+  'sent',
+  'held',
+  'checked',
+  'parked',
+  'committed',
+  'rolledBack',
+  'recalled',
+  'stored',
+  'delivered',
+  'retried',
+  'deferred',
+  'acknowledged',
+  'filtered',
+  'blocked',
+  'passed',
+  'rewound',
+  'sentBack',
+  'dead',
+  'replayed',
+  'purged',
 ] as const;
 
 const traceEvent = {

@@ -70,7 +70,7 @@ export const messageBrowse = defineRequest('messageBrowse', 91, {
   },
   answer: answer('messagesBrowsed', 91, {
     messages: field(1, list(delivered)),
-    /** Where to go on. */
+    /** The offset of the next page. */
     next: field(2, queueOffset),
   }),
   routeBy: 'namedGroup',

@@ -39,11 +39,11 @@ export const topic = {
   /** Messages that wait for their time; left out: none. */
   delayedCount: field(20, optional(u64)),
   nextDeliveryAtMs: field(21, optional(u64)),
-  /** Of its messages in the log, estimated from some of them. Only in the description of one topic; so is the next. */
+  /** Its size in the log, estimated from a sample. This field and the next are set only when one topic is described. */
   sizeBytes: field(22, optional(u64)),
   /** Messages that it got in the last minute, as the leader has counted them. */
   storedPerMinute: field(23, optional(u64)),
-  /** A lite topic that gets no message for so long is given up; left out: only one without subscribers. */
+  /** A lite topic expires after this long without a message. Absent: only those without subscribers expire. */
   liteExpiryMs: field(24, optional(u64)),
   /** Older messages are purged, consumed or not; absent if the topic has no such limit. */
   maxRetentionMs: field(25, optional(u64)),
@@ -51,7 +51,7 @@ export const topic = {
   storedBytesPerMinute: field(26, optional(u64)),
   deliveredPerMinute: field(27, optional(u64)),
   deliveredBytesPerMinute: field(28, optional(u64)),
-  /** Its message groups or lite topics have begun in this broker group; absent if not, and from version 0.2.0. */
+  /** This broker group stores its ordered messages. Absent if not, and in answers of version 0.2.0. */
   hasOrder: field(115, optional(flag)),
   /** Classic producers may send every type, whatever `messageTypes` says. */
   isClassicExempt: field(40, optional(flag)),
@@ -81,10 +81,10 @@ const group = {
   ),
   /** Pause before the second delivery, doubled before each next one up to the last; null: RocketMQ's own. */
   retry: field(6, orNull(message({ firstMs: field(1, u64), lastMs: field(2, u64) }))),
-  /** null: an older program, which does not say it; so are the others. */
+  /** This field and the next are null from older versions. */
   deadLetterTopic: field(7, orNull(text)),
   deadLetters: field(8, orNull(message(deadLetterCounts))),
-  /** A lite topic has one subscriber of the group; left out: any number. */
+  /** Each lite topic has at most one subscriber in the group. */
   isExclusive: field(9, optional(flag)),
 };
 
@@ -244,7 +244,7 @@ export const groupChange = defineRequest('groupChange', 43, {
     /** Both or none; 0 and 0 for RocketMQ's own. */
     firstDelayMs: field(4, optional(u64)),
     lastDelayMs: field(5, optional(u64)),
-    /** Empty: the one that has the name of the group. */
+    /** Empty: the default, `%DLQ%` and the group's name. */
     deadLetterTopic: field(6, optional(text)),
     isExclusive: field(7, optional(flag)),
     /** Validates the change and answers with the group as it would be. */
@@ -272,15 +272,15 @@ export const groupList = defineRequest('groupList', 44, {
   }),
 });
 
-/** Refused while consumers of the group are there. */
+/** Refused while the consumer group has consumers. */
 export const groupDelete = defineRequest('groupDelete', 45, {
   needs: ({ group }) => [onGroup(group, 'delete')],
   since: 2,
   fields: {
     group: field(1, text),
-    /** Where the group was. Without it a group of the name that comes later goes on there. */
+    /** Also deletes its offsets. Otherwise a later group of the same name resumes from them. */
     withOffsets: field(2, flag),
-    /** Its retry topic, and its dead letters if no other group has theirs there. */
+    /** Also deletes its retry topic, and its dead-letter topic unless another group uses that. */
     withTopics: field(3, flag),
   },
   answer: answer('groupDeleted', 45, { existed: field(1, flag) }),

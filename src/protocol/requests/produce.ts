@@ -25,15 +25,15 @@ const receipt = {
   physicalOffset: field(4, physicalOffset),
   /** The producer had sent the message before: this is the outcome of its first send. */
   duplicate: field(5, flag),
-  /** Names a message that waits: to take it back before its time, or to decide about its transaction. */
+  /** Identifies a held message, for recalling it or ending its transaction. */
   recallHandle: field(6, optional(text)),
-  /** Of a duplicate: when its first send was made. Left out: at the same time and on the same connection. */
+  /** For a duplicate: the born time of the first send. Absent: same time and same connection. */
   firstBornTimestampMs: field(7, optional(u64)),
 };
 
 const sendFields = {
   messages: field(1, list(contents)),
-  /** Who sends, and sends again. Absent: not known, as from the command line and from old nodes. */
+  /** Identifies the sender for de-duplication. Absent from the command line and from old nodes. */
   clientId: field(2, optional(text)),
   /** Chosen by the producer. Left out: any. */
   queueId: field(10, optional(u32), { since: 2 }),
@@ -117,16 +117,16 @@ export const receiptHeard = defineRequest('receiptHeard', 28, {
   answeredBy: 'askedNode',
   fields: {
     physicalOffset: field(1, physicalOffset),
-    /** Of the send that would get the receipt too. */
+    /** The born time of the send that would get the same receipt. */
     bornTimestampMs: field(2, u64),
-    /** The asking node knows that it was heard, and the asked one shall remember that. */
+    /** The asking node knows that the receipt arrived; the asked node records that. */
     isKnownHeard: field(3, flag),
   },
   answer: answer('receiptFate', 28, { isHeard: field(1, flag) }),
   routeBy: 'askedGroup',
 });
 
-/** Takes back a message that waits for its time. */
+/** Recalls a delayed message. */
 export const recall = defineRequest('recall', 30, {
   needs: ({ topic }) => [onTopic(topic, 'pub')],
   since: 2,

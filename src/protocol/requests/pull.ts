@@ -1,4 +1,4 @@
-/** What members of a group ask that divide its queues among themselves, as RocketMQ 4 has it. */
+/** Requests of classic consumers, which divide the queues of a topic among themselves. */
 import { consumes, onGroup, onTopic } from '../security/access.ts';
 import {
   field,
@@ -38,14 +38,14 @@ export const pull = defineRequest('pull', 60, {
     waitMs: field(7, u32),
     /** Client id of a member that broadcasts: it reads every queue, and saves no offset. */
     broadcaster: field(8, optional(text)),
-    /** With `broadcaster`: the topic in which it came by its offset, as an earlier answer has numbered it. */
+    /** With `broadcaster`: the `topicNumber` of the answer that gave it its offset. */
     topicNumber: field(9, optional(u32)),
     /** The user whose quotas apply. Set by the node that authenticated the caller. */
     quotaUser: field(15, optional(text)),
   },
   answer: answer('pulled', 60, {
     outcome: field(1, word(PULL_OUTCOMES)),
-    /** Where to go on. */
+    /** The offset for the next pull. */
     nextOffset: field(2, queueOffset),
     queueMin: field(3, queueOffset),
     /** One past the last message. */
@@ -58,7 +58,7 @@ export const pull = defineRequest('pull', 60, {
   routeBy: 'askedGroup',
 });
 
-/** The members of the group share the messages of these topics: it has a lag there before it has had any. */
+/** Subscribes the consumer group to these topics, so that it has a lag before its first delivery. */
 export const subscribe = defineRequest('subscribe', 83, {
   needs: ({ group, topics }) => [
     onGroup(group, 'sub'),
@@ -70,7 +70,7 @@ export const subscribe = defineRequest('subscribe', 83, {
   routeBy: 'askedGroup',
 });
 
-/** Where the group goes on in a queue; none: it has never been there, and a member may choose. */
+/** The consumer offset of a queue. If there is none yet, the member chooses where to start. */
 export const offsetGet = defineRequest('offsetGet', 61, {
   needs: consumes,
   since: 2,
@@ -79,7 +79,7 @@ export const offsetGet = defineRequest('offsetGet', 61, {
   routeBy: 'askedGroup',
 });
 
-/** The group has consumed everything before the offset, and goes on there. */
+/** Saves the consumer offset: the group has consumed everything before it. */
 export const offsetPut = defineRequest('offsetPut', 62, {
   stream: 'writes',
   needs: consumes,
@@ -98,7 +98,7 @@ export const offsetAtTime = defineRequest('offsetAtTime', 63, {
   routeBy: 'namedGroup',
 });
 
-/** One member consumes queues alone, in the order of their messages, until its time is over or it unlocks them. */
+/** Gives one member exclusive, ordered access to queues until the lock expires or is released. */
 export const queueLock = defineRequest('queueLock', 66, {
   needs: consumes,
   since: 2,
@@ -107,10 +107,10 @@ export const queueLock = defineRequest('queueLock', 66, {
     topic: field(2, text),
     queueIds: field(3, u32List),
     clientId: field(4, text),
-    /** Or unlock. */
+    /** false unlocks. */
     isLocked: field(5, flag),
   },
-  /** Those that the member has now, or had. */
+  /** The queues that were locked or unlocked. */
   answer: answer('queuesLocked', 66, { queueIds: field(1, u32List) }),
   routeBy: 'askedGroup',
 });
@@ -118,8 +118,8 @@ export const queueLock = defineRequest('queueLock', 66, {
 const groupMembers = { group: field(1, text), clientIds: field(2, listOf(text)) };
 
 /**
- * The members that are connected to a node. The answer has those of the same groups at all nodes, or none at all as long
- * as not all nodes have said theirs: a part of them would take over what others consume.
+ * Reports the members that are connected to a node. The answer lists the members of the same consumer groups at all
+ * nodes. It lists none until every node has reported, because a partial list would assign queues twice.
  */
 export const membersReport = defineRequest('membersReport', 64, {
   needs: 'operator',
@@ -129,10 +129,7 @@ export const membersReport = defineRequest('membersReport', 64, {
   routeBy: 'askedGroup',
 });
 
-/**
- * How members of a group consume a topic that leave it to the broker: message by message (POP), or they pull the queues that
- * it assigns to them.
- */
+/** For consumers that let the broker assign queues: whether they consume the topic by POP or by pulling. */
 export const popMode = defineRequest('popMode', 77, {
   needs: (request) =>
     request.wanted === null ? consumes(request) : [onGroup(request.group, 'update')],
@@ -140,7 +137,7 @@ export const popMode = defineRequest('popMode', 77, {
   fields: {
     group: field(1, text),
     topic: field(2, text),
-    /** From now on; null: only asks. */
+    /** The new mode; null only reads it. */
     wanted: field(3, orNull(flag)),
   },
   answer: answer('popMode', 77, { isPop: field(1, flag) }),
@@ -156,13 +153,13 @@ export const sendBack = defineRequest('sendBack', 65, {
     group: field(1, text),
     /** Offset of the message in the log; 0 if the request has a copy. */
     physicalOffset: field(2, physicalOffset),
-    /** From a member that heard no answer before; null: the message is in the log. */
+    /** Sent by a member whose earlier request got no answer; null: the message is in the log. */
     copy: field(3, orNull(message(contents))),
     /** How often consuming the copied message has failed before. */
     reconsumeTimes: field(4, u32),
     /** 0: by the number of attempts. */
     delayLevel: field(5, u32),
-    /** After so many more attempts it dies. Left out: as the group is set. */
+    /** The retries before it becomes a dead letter. Absent: the consumer group's setting. */
     retriesMax: field(6, optional(u32)),
     isGivenUp: field(7, flag),
   },

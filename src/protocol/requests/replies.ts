@@ -20,7 +20,7 @@ export const reply = defineRequest('reply', 70, {
     userFlag: field(7, u32),
     bornTimestampMs: field(8, u64),
     bornHost: field(9, text),
-    /** Another node asks: the client is here, or nowhere. */
+    /** Forwarded by another node; it is not forwarded again. */
     isLast: field(10, flag),
   },
   answer: answer('replied', 70, { isTaken: field(1, flag) }),

@@ -19,7 +19,7 @@ const route = {
   /** null: this group does not have it. */
   topic: field(2, orNull(message(topic))),
   nodes: field(3, list(liveNode)),
-  /** Else nothing can be stored now. */
+  /** Without a leader, nothing can be stored. */
   hasLeader: field(4, flag),
 };
 

@@ -12,7 +12,7 @@ const security = {
 export type Security = ValueOf<typeof security>;
 export type Aspect = keyof Security;
 
-/** What can be required, from lax to strict. The first asks for nothing, and so do values that are not listed. */
+/** The values that can be required, from lax to strict. The first, like any unlisted value, requires nothing. */
 export const REQUIRABLE = {
   accessMode: ['off', 'local-admin', 'enforce'],
   tlsMode: ['permissive', 'required'],
@@ -32,21 +32,21 @@ export const NOTHING_REQUIRED: Security = {
   tlsClientAuth: 'off',
 };
 
-/** How the refusals of a node begin that cannot comply: another node may serve the caller. */
+/** Begins the refusals of a node that cannot comply. Clients then try another node. */
 export const SERVES_NOBODY = 'This node serves nobody';
 
 export const requirement = {
   ...security,
-  /** Rises with each change. 0: of `require-security`, and not in the log yet. */
+  /** Rises with each change. 0: from the setting `require-security`, and not in the log yet. */
   version: field(4, u32),
 };
 export type Requirement = ValueOf<typeof requirement>;
 
-/** A node in its own words. */
+/** A node's report about itself. */
 export const securityReport = {
   /** As it is configured. */
   settings: field(1, message(security)),
-  /** The newest that it knows; null: none was ever given. */
+  /** The newest requirement that it knows; null if none was ever set. */
   required: field(2, orNull(message(requirement))),
   /** Equal for equal cluster keys; empty: it has none. */
   keyId: field(3, text),
@@ -64,7 +64,7 @@ export function isStricter(aspect: Aspect, a: Security, b: Security): boolean {
   return order.indexOf(a[aspect]) > Math.max(0, order.indexOf(b[aspect]));
 }
 
-/** What the node runs with: of its settings and the requirement the stricter, as far as it has the means. */
+/** The stricter of the node's settings and the requirement, as far as the node has the keys and certificates. */
 export function inForce(node: SecurityReport): Security {
   const { settings, required } = node;
   if (required === null) return settings;

@@ -19,12 +19,12 @@ import { securityReport } from './security.ts';
 const ROLES = ['follower', 'preCandidate', 'candidate', 'leader'] as const satisfies Role[];
 
 /**
- * `receiving`: a snapshot is on its way. `waiting`: it is here, and the entries that belong to it have
- * to be committed here. `building`: derived state is being made. `missing`: nobody has given one yet.
+ * `receiving`: the snapshot is being transferred. `waiting`: its entries are not committed here yet. `building`:
+ * derived state is being built. `missing`: no peer has offered one yet.
  */
 export const INSTALL_PHASES = ['receiving', 'waiting', 'building', 'missing'] as const;
 
-/** `low`: an operator should look. `full`: as a leader it refuses what makes the log grow. */
+/** `low`: a warning. `full`: as leader, the node refuses requests that grow the log. */
 export const ROOM_LEVELS = ['ok', 'low', 'full'] as const;
 
 const peer = {
@@ -59,29 +59,29 @@ const disk = {
   room: field(6, orNull(message(room))),
 };
 
-/** A snapshot on its way into a replica, which is not of use until it is done. */
+/** The progress of installing a snapshot. */
 const install = {
   phase: field(1, word(INSTALL_PHASES)),
-  /** Of the snapshot; null while there is none. */
+  /** The snapshot's index; null while there is none. */
   index: field(2, orNull(logIndex)),
-  /** Of its chunks that are here. */
+  /** The share of its chunks that has arrived. */
   percent: field(3, u64),
 };
 
-/** What of the log is on this node's disk. */
+/** The part of the log that is on this node's disk. */
 const log = {
   firstIndex: field(1, logIndex),
   keptBytes: field(2, u64),
   install: field(3, orNull(message(install))),
 };
 
-/** How far the node is in reading its whole log again. */
+/** The scrubber's progress. */
 const scrub = {
   /** Since the start of the process, as are the next two. */
   passCount: field(1, u64),
   findingCount: field(2, u64),
   readBytes: field(3, u64),
-  /** Of the pass under way, or of the last one. */
+  /** For the current pass, or else the last one. */
   passDoneBytes: field(4, u64),
   passTotalBytes: field(5, u64),
   bytesPerSecond: field(6, decimal),
@@ -93,27 +93,27 @@ const scrub = {
   damage: field(9, orNull(text)),
 };
 
-/** Whether this replica is what the group says that it should be. */
+/** The results of comparing this replica with the group's checkpoints. */
 const checkpoints = {
-  /** The last one of the group; null: there was none yet. */
+  /** The group's last checkpoint; null if there was none. */
   lastIndex: field(1, orNull(logIndex)),
-  /** The last one that this replica found to be true of itself. */
+  /** The last checkpoint that this replica matched. */
   agreedIndex: field(2, orNull(logIndex)),
-  /** What is not, in words. */
+  /** A description of the mismatch. */
   divergence: field(3, orNull(text)),
 };
 
-/** Of the certificate with which a node serves TLS. */
+/** The certificate with which the node serves TLS. */
 const certificate = {
   expiresAtMs: field(1, u64),
-  /** So soon that somebody should look. */
+  /** It expires soon enough for a warning. */
   isEnding: field(2, flag),
 };
 
-/** Without a decision, as this replica knows them. */
+/** Undecided transactions, as this replica knows them. */
 const transactions = {
   openCount: field(1, u64),
-  /** Of these, for an operator. */
+  /** Those that wait for an operator. */
   parkedCount: field(2, u64),
 };
 
@@ -128,7 +128,7 @@ export const nameConflict = {
 
 const NO_CHECKPOINTS = { lastIndex: null, agreedIndex: null, divergence: null };
 
-/** One replica in its own words. */
+/** A replica's report about itself. */
 const node = {
   nodeId: field(1, nodeId),
   clusterId: field(2, text),
@@ -145,18 +145,18 @@ const node = {
   appliedIndex: field(12, logIndex),
   peers: field(13, list(peer)),
   disk: field(14, message(disk)),
-  /** null: an older program, which says nothing of it. */
+  /** null from older versions. */
   log: field(15, orNull(message(log))),
   /** null: scrubbing is switched off. */
   scrub: field(20, orNull(message(scrub))),
   checkpoints: field(21, { ...message(checkpoints), absent: NO_CHECKPOINTS }),
-  /** null: TLS is switched off, or the program does not tell. */
+  /** null if TLS is off, and from older versions. */
   certificate: field(22, orNull(message(certificate))),
-  /** What the group has to decide about; absent: a program that does not tell. */
+  /** Absent from older versions. */
   transactions: field(24, optional(message(transactions))),
-  /** What strangers may do at ports that other machines can reach, in words; absent: nothing, or it does not tell. */
+  /** What unauthenticated callers can do from other machines. Absent if nothing, and from older versions. */
   exposure: field(25, optional(text)),
-  /** Its settings, and what its group requires; absent: it does not tell. */
+  /** Its settings and its group's requirement; absent from older versions. */
   security: field(30, optional(message(securityReport))),
   nameConflict: field(35, optional(message(nameConflict))),
   /** What waits for `mq-raft resume`, in words; absent: nothing. */

@@ -1,4 +1,4 @@
-/** What producers, operators and the leader say about messages that wait for the decision of their producer. */
+/** Ending, checking and listing transactions. */
 import { onTopic } from '../security/access.ts';
 import { field, flag, list, message, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
 import { listOf, orNull, word } from './call-fields.ts';
@@ -34,8 +34,8 @@ const producersOfTopic = {
 };
 
 /**
- * For which of the topics the asked node has a live producer. Clients of RocketMQ 4 do not say their topics: their
- * groups are all named.
+ * For which of the topics the asked node has a live producer. Classic clients do not announce their topics, so all
+ * their producer groups are listed.
  */
 export const transactionProducers = defineRequest('transactionProducers', 51, {
   needs: 'operator',
@@ -49,7 +49,7 @@ export const transactionProducers = defineRequest('transactionProducers', 51, {
   routeBy: 'askedGroup',
 });
 
-/** The asked node asks one of its producers how a transaction ended, who answers with a decision. */
+/** The asked node sends a check to one of its producers, which answers with `transactionEnd`. */
 export const transactionCheck = defineRequest('transactionCheck', 52, {
   needs: 'operator',
   since: 2,
@@ -58,7 +58,7 @@ export const transactionCheck = defineRequest('transactionCheck', 52, {
   fields: {
     transactionId: field(1, text),
     message: field(2, message(delivered)),
-    /** Not one that has never sent in transactions. */
+    /** Only a producer that has sent in transactions. */
     onlyProven: field(3, flag),
   },
   answer: answer('transactionChecked', 52, { isAsked: field(1, flag) }),
@@ -69,13 +69,13 @@ const openTransaction = {
   transactionId: field(1, text),
   /** How often a producer was asked. */
   checkCount: field(2, u32),
-  /** When one is asked again; null: nobody is asked any more, and an operator decides. */
+  /** The time of the next check; null: it is parked for an operator. */
   nextCheckMs: field(3, orNull(u64)),
   /** Without its body in a list. */
   message: field(4, message(delivered)),
 };
 
-/** Transactions without a decision, those for an operator first. */
+/** Undecided transactions, parked ones first. */
 export const transactionList = defineRequest('transactionList', 53, {
   needs: ({ topic }) => (topic === '' ? 'operator' : [onTopic(topic, 'sub')]),
   since: 2,
@@ -90,7 +90,7 @@ export const transactionList = defineRequest('transactionList', 53, {
   answer: answer('transactions', 53, {
     transactions: field(1, list(openTransaction)),
     openCount: field(2, u64),
-    /** Of these, for an operator. */
+    /** Those that wait for an operator. */
     parkedCount: field(3, u64),
   }),
   routeBy: 'everyGroup',

@@ -1,9 +1,9 @@
 /**
- * The words in which it is said who may do what: those of RocketMQ's ACL 2.0. A rule gives a user actions on topics,
- * groups or the cluster; a request says which of them it needs (`needs` of its declaration).
+ * The vocabulary of access control, from RocketMQ's ACL 2.0. A rule gives a user actions on topics, consumer groups or
+ * the cluster; a request declares which it `needs`.
  */
 
-/** Bits, in records of the log: for ever. */
+/** The log stores these bits, so they never change. */
 export const ACTION_BITS = {
   pub: 1,
   sub: 2,
@@ -17,12 +17,12 @@ export type Action = keyof typeof ACTION_BITS;
 export const ACTIONS = Object.keys(ACTION_BITS) as readonly Action[];
 export const ALL_ACTIONS = ACTIONS.reduce((bits, action) => bits | ACTION_BITS[action], 0);
 
-/** Numbers in records of the log: for ever. */
+/** The log stores these numbers, so they never change. */
 export const RESOURCE_NUMBERS = { topic: 1, group: 2, cluster: 3 } as const;
 export type ResourceKind = keyof typeof RESOURCE_NUMBERS;
 export const RESOURCE_KINDS = Object.keys(RESOURCE_NUMBERS) as readonly ResourceKind[];
 
-/** Of one resource; any one of the actions will do. */
+/** A right on one resource; any one of the actions suffices. */
 export interface Need {
   readonly resource: ResourceKind;
   /** Empty: the cluster. */
@@ -31,8 +31,8 @@ export interface Need {
 }
 
 /**
- * What somebody must be, or be allowed, to have a request answered: `anybody`, who need not say who he is; `anyUser`,
- * who has signed; `operator`: a super user, or a node of the cluster. Or all of the rights in the list.
+ * What a request requires of its caller. `anybody`: nothing. `anyUser`: valid credentials. `operator`: a super user or
+ * a node of the cluster. A list: all of these rights.
  */
 export type Needs = 'anybody' | 'anyUser' | 'operator' | readonly Need[];
 

@@ -1,7 +1,7 @@
 /**
- * Records of an audit trail: one JSON object a line. Each names the hash of the one before it, and ends with its own: that
- * of its text up to there. Whoever changes, removes or inserts a record has to change all that follow, up to the last one,
- * whose hash somebody may have noted elsewhere.
+ * Records of an audit trail, one JSON object per line. Each has the hash of its predecessor and ends with the hash of
+ * its own text. Changing, removing or inserting a record thus changes the hash of the last one, which an operator can
+ * keep elsewhere.
  */
 import { createHash } from 'node:crypto';
 
@@ -10,7 +10,7 @@ export interface AuditFacts {
   readonly number: number;
   readonly at: string;
   readonly kind: string;
-  /** Empty: the caller has not said who he is. */
+  /** Empty: the caller gave no credentials. */
   readonly user: string;
   readonly from: string;
   readonly request: string;
@@ -24,7 +24,7 @@ export interface AuditRecord extends AuditFacts {
   readonly text: string;
 }
 
-/** What the next record follows. */
+/** What the next record must chain to. */
 export type AuditEnd = Pick<AuditRecord, 'number' | 'hash'>;
 
 export const AUDIT_START: AuditEnd = { number: 0, hash: '' };
@@ -42,7 +42,7 @@ export function chained(facts: Omit<AuditFacts, 'number'>, before: AuditEnd): Au
 
 /**
  * @param before null: earlier records are not kept any more
- * @returns a sentence about what is wrong, when it does not follow the one before it as it was written
+ * @returns a description of the fault if the record was altered or does not follow `before`
  */
 export function readRecord(text: string, before: AuditEnd | null): AuditRecord | string {
   const record = parsed(text);
@@ -69,7 +69,13 @@ function parsed(text: string): (AuditRecord & { readonly previous: string }) | n
   const fields = new Map<string, unknown>(Object.entries(value));
   const textOf = (name: string): string => String(fields.get(name) ?? '');
   const [at, kind, user, from, request, about, sentence] = TEXTS.map(textOf) as [
-    ...[string, string, string, string, string, string, string],
+    string,
+    string,
+    string,
+    string,
+    string,
+    string,
+    string,
   ];
   const number = fields.get('number');
   if (typeof number !== 'number' || !fields.has('hash')) return null;

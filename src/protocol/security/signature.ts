@@ -15,23 +15,23 @@ export interface Credentials {
   readonly secret: string;
 }
 
-/** What a request says about its caller, before anybody has looked whether it is true. */
+/** The identity that a request claims, not yet verified. */
 export interface Signature {
   readonly user: string;
   isMadeWith(secret: KeyObject): boolean;
 }
 
-/** No user has it: names of users have no such sign. */
+/** User names cannot contain `%`. */
 export const NODE_USER = '%node';
 /** An operator who uses the cluster key as credentials. Unlike a node's, these requests are audited. */
 export const KEY_USER = '%cluster-key';
 
 const KEY_SIZE_BYTES = 32;
-/** Of the text of a cluster's key; 32 random bytes have more in any notation. */
+/** The shortest text of a cluster key; 32 random bytes are longer in any notation. */
 export const CLUSTER_KEY_LENGTH_MIN = 32;
 
 export interface ClusterKeys {
-  /** With it the secrets of users are sealed in the log. */
+  /** Encrypts the secrets of users in the log. */
   readonly seal: Uint8Array;
   readonly node: Credentials;
   readonly operator: Credentials;
@@ -64,7 +64,7 @@ export function signedHeaders(
   return { [DATE_HEADER]: date, [AUTHORIZATION_HEADER]: `${SCHEME} ${parts}` };
 }
 
-/** null: the caller does not say who he is. Python's client signs with an empty name then. */
+/** null for an anonymous caller. The Python client then signs with an empty name. */
 export function signatureOfHeaders(authorization: string, date: string): Signature | null {
   const user = /\bCredential=([^,/\s]+)/.exec(authorization)?.[1];
   const signature = /\bSignature=([0-9a-fA-F]{40})\b/.exec(authorization)?.[1];
@@ -75,7 +75,7 @@ export function signatureOfHeaders(authorization: string, date: string): Signatu
   return { user, isMadeWith: (secret) => isHmacOf(claimed, secret, [firstDate]) };
 }
 
-/** HTTP's Basic: the secret itself. null: the caller does not say who he is. */
+/** HTTP Basic authentication, which carries the secret itself. null for an anonymous caller. */
 export function signatureOfBasic(header: string | undefined): Signature | null {
   const encoded = /^Basic ([A-Za-z0-9+/=]+)$/i.exec(header ?? '')?.[1];
   const text = Buffer.from(encoded ?? '', 'base64').toString('utf8');

@@ -1,6 +1,6 @@
 /**
- * What a filter in SQL says of a message. Truth has three values: a comparison with a property that is
- * missing, or with a text where a number is needed, is neither true nor false, nor is its opposite.
+ * Evaluates an SQL filter in three-valued logic. A comparison with a missing property, or with a text where a number is
+ * needed, is unknown, and so is its negation.
  */
 import { unreachable } from '../../base/assert.ts';
 import type { OrderSign, SqlExpression, TextTest } from './expression.ts';
@@ -13,7 +13,7 @@ export type PropertyOf = (name: string) => string | undefined;
 
 type Value = SqlNumber | string | boolean | null;
 
-/** Of a condition, as the parser gives it: its value is a truth. */
+/** The expression must be a condition, as the parser guarantees. */
 export function evaluate(expression: SqlExpression, propertyOf: PropertyOf): Truth {
   const value = valueFor(expression, propertyOf);
   return typeof value === 'boolean' ? value : null;
@@ -48,7 +48,7 @@ function valueFor(expression: SqlExpression, propertyOf: PropertyOf): Value {
     }
     case 'text': {
       const value = valueFor(expression.operand, propertyOf);
-      // An empty text is looked for in vain, and in vain not looked for, as in RocketMQ.
+      // As in RocketMQ, a search for an empty text never matches, even if negated.
       if (typeof value !== 'string' || expression.text === '') return false;
       return passes(expression.test, value, expression.text) !== expression.isNegated;
     }

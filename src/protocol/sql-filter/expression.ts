@@ -1,7 +1,4 @@
-/**
- * A filter in SQL as a tree. What can be said by other nodes has none of its own: `a <> b` is NOT (a = b),
- * and BETWEEN is two comparisons.
- */
+/** The syntax tree of an SQL filter. `a <> b` is stored as NOT (a = b), and BETWEEN as two comparisons. */
 import { unreachable } from '../../base/assert.ts';
 import type { SqlNumber } from './sql-number.ts';
 

@@ -8,7 +8,7 @@ export const SQL_FILTER_LIMITS = {
   depthMax: 64,
   /** Comparisons; a list after IN counts as one. */
   comparisonsMax: 256,
-  /** Of these, CONTAINS: looking through the longest property, all of one letter, takes 0.2 ms. */
+  /** CONTAINS comparisons; the worst case of one takes 0.2 ms. */
   searchesMax: 32,
   /** Characters of a number; a longer text is none. */
   numberLengthMax: 64,

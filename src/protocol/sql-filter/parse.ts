@@ -9,7 +9,7 @@
  *                | IN (text, ...) | CONTAINS text | STARTSWITH text | ENDSWITH text )
  *     operand    = [+|-] number | text | TRUE | FALSE | NULL | property | ( filter )
  *
- * What RocketMQ accepts and nobody can mean is refused: it reads `NOT a = 1` as `(NOT a) = 1`, finds a
+ * Filters that RocketMQ accepts but misreads are refused: it reads `NOT a = 1` as `(NOT a) = 1`, finds a
  * property alone never true, and ignores whatever follows a condition.
  */
 import type { OrderSign, SqlExpression, TextTest } from './expression.ts';
@@ -215,7 +215,7 @@ class Parser {
         const number = this.#token;
         if (number.kind !== 'number') return this.#fail(number, 'a number');
         this.#next++;
-        // Never -0, which would be another value than 0 to some.
+        // Avoid -0, which `Object.is` tells from 0.
         const value = token.sign === '+' || number.value === 0 ? number.value : -number.value;
         return { kind: 'literal', value };
       }
@@ -282,7 +282,7 @@ class Parser {
   }
 }
 
-/** By what follows a value in another SQL. */
+/** Hints for syntax of other SQL dialects, by the token that follows a value. */
 const HINTS: ReadonlyMap<string, string> = new Map([
   ['LIKE', 'CONTAINS, STARTSWITH or ENDSWITH (there is no LIKE)'],
   ['(', 'a comparison (there are no functions)'],

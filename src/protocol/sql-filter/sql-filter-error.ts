@@ -2,7 +2,7 @@
 
 /** Characters on each side of the fault that the message shows. */
 const SHOWN_AROUND = 24;
-/** Of the fault itself. */
+/** Characters of the fault itself that the message shows. */
 const SHOWN_MAX = 40;
 
 /** A part of the text of a filter. */

@@ -12,21 +12,31 @@ export type Token = Place &
   );
 
 const KEYWORDS: ReadonlySet<string> = new Set([
-  ...['AND', 'OR', 'NOT', 'BETWEEN', 'IN', 'IS', 'NULL', 'TRUE', 'FALSE'],
-  ...['CONTAINS', 'STARTSWITH', 'ENDSWITH'],
+  'AND',
+  'OR',
+  'NOT',
+  'BETWEEN',
+  'IN',
+  'IS',
+  'NULL',
+  'TRUE',
+  'FALSE',
+  'CONTAINS',
+  'STARTSWITH',
+  'ENDSWITH',
 ]);
 
-// Each takes a time that grows with the length of the text only, whatever it holds.
+// Each pattern runs in linear time on any input.
 const BLANK = /(?:[ \t\n\r\f]|--[^\n\r]*|\/\*[\s\S]*?\*\/)*/y;
 const WORD = /[A-Za-z_$][\w$]*/y;
 const TEXT = /'[^']*(?:''[^']*)*'/y;
 const NUMBER = /\d+[lL]|(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?/y;
 const SIGN = /<>|<=|>=|[=<>(),+-]/y;
 
-/** What people write who know another SQL. */
+/** Hints for syntax of other SQL dialects. */
 const HINTS: Readonly<Record<string, string>> = {
   '!': '<> for "not equal"',
-  '"': "a text in single quotes, 'so'",
+  '"': "a text in single quotes, like 'this',",
   '&': 'AND',
   '|': 'OR',
   "'": "a text with a quote at its end, and '' for one within it,",
@@ -70,7 +80,7 @@ function tokenAt(source: string, at: number): Token {
 function numberToken(source: string, place: Place): Token {
   const text = source.slice(place.at, place.end).replace(/[lL]$/, '');
   // RocketMQ reads 010 as 8.
-  if (/^0\d/.test(text)) throw SqlFilterError.at(source, place, 'a number that begins with no 0');
+  if (/^0\d/.test(text)) throw SqlFilterError.at(source, place, 'a number without a leading 0');
   const value = parseSqlNumber(text);
   if (value === null || value === Infinity) {
     throw SqlFilterError.at(source, place, 'a smaller number');

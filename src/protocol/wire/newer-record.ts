@@ -1,12 +1,11 @@
 /**
- * A record that a newer program has written: whole, and with something in it that this program does not
- * know. It is no damage. A replica that has to apply it stops, because to skip it would let replicas diverge
- * (hazard H31); the same directory goes on with the newer program.
+ * An intact record from a newer version, with something that this version does not know. A replica that must apply it
+ * stops, because skipping it would let replicas diverge (hazard H31). The newer version can open the same directory.
  */
 import { FatalError } from '../../base/errors.ts';
 
 export class NewerRecord extends FatalError {
-  /** The feature level that it takes; null: the record does not say. */
+  /** The feature level that it needs; null if unknown. */
   readonly level: number | null;
 
   /** @param what was met, as the subject of the sentence: `a command of the log` */

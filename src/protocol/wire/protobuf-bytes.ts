@@ -3,23 +3,23 @@
  * a consumer passes here on every replica. What RocketMQ's clients say goes through protobufjs (schema.ts); its
  * generated code takes twice the time for a record, and drops fields that it does not know in silence.
  *
- * Numbers are safe integers from 0 on; what does not fit here is a CorruptionError. A `call` differs from a
- * `record`: a newer program may have more fields in it, which are passed over, and who asks may have given a
- * number below 0, which goes as it is and is refused by the reader.
+ * Numbers are non-negative safe integers; anything else is a CorruptionError. A `call` differs from a
+ * `record`: unknown fields from newer versions are skipped, and a negative number from a caller is written
+ * unchanged, to be refused by the reader.
  */
 
 import { CorruptionError } from '../../base/errors.ts';
 import { KIB, MIB } from '../../base/sizes.ts';
 
-const VARINT_SIZE_BYTES_MAX = 8; // of a safe integer
-const FOREIGN_VARINT_SIZE_BYTES_MAX = 10; // of 64 bits
+const VARINT_SIZE_BYTES_MAX = 8; // enough for a safe integer
+const FOREIGN_VARINT_SIZE_BYTES_MAX = 10; // enough for 64 bits
 const FIRST_SIZE_BYTES = 4 * KIB;
 /** Shorter texts are copied character by character, which is faster than asking the runtime. */
 const SHORT_TEXT_LENGTH_MAX = 64;
 const UTF8_BYTES_PER_UNIT_MAX = 3;
 const TWO_TO_28 = 2 ** 28;
 const TWO_TO_31 = 2 ** 31;
-/** Above it the memory goes with the message instead of being copied, and is not kept. */
+/** A larger buffer is handed over with the message instead of being copied and reused. */
 const KEPT_SIZE_BYTES_MAX = MIB;
 
 export type Purpose = 'record' | 'call';
@@ -58,7 +58,7 @@ export class ByteWriter {
     return this.#at;
   }
 
-  /** A copy of what was written since `begin`, behind so many bytes for the caller. */
+  /** A copy of what was written since `begin`, preceded by room for the caller's header. */
   finish(headerSizeBytes: number): Buffer {
     const bytes = Buffer.allocUnsafe(headerSizeBytes + this.#at);
     this.#bytes.copy(bytes, headerSizeBytes, 0, this.#at);
@@ -246,7 +246,7 @@ export class ByteReader {
     return new Uint8Array(this.view());
   }
 
-  /** Of the same memory: whoever keeps them longer than the call copies them (hazard H32). */
+  /** A view into the same buffer; copy it to keep it beyond the call (hazard H32). */
   view(): Uint8Array {
     const from = this.passOverSized();
     return this.#bytes.subarray(from, this.at);
@@ -281,7 +281,7 @@ export class ByteReader {
     }
   }
 
-  /** Where what is so long from here ends. @throws CorruptionError beyond the record */
+  /** The position so many bytes ahead. @throws CorruptionError if that is beyond the record */
   endOf(sizeBytes: number): number {
     const end = this.at + sizeBytes;
     if (end > this.#end) throw new CorruptionError('Record: a field is longer than its record');

@@ -4,12 +4,12 @@
  *
  *     const fields = { topic: field(1, text), atMs: field(2, u64), note: field(3, text, { since: 4 }) };
  *
- * A number is given once and for ever. A field that came later is written only when it says more than its
- * absence, and a record that has it needs its level (H31).
+ * A number is never reused. A later field is written only when its value differs from its
+ * default, and a record that has it needs the field's level (H31).
  */
 import { assert } from '../../base/assert.ts';
 import { CorruptionError } from '../../base/errors.ts';
-import { type LogIndex, NodeId, type PhysicalOffset, type QueueOffset } from '../../base/units.ts';
+import { LogIndex, NodeId, PhysicalOffset, QueueOffset } from '../../base/units.ts';
 import { NewerRecord } from './newer-record.ts';
 import {
   type ByteReader,
@@ -25,22 +25,22 @@ export const FIRST_LEVEL = 1;
 /** Names of fields become part of generated code. */
 const PLAIN_NAME = /^[a-zA-Z][a-zA-Z0-9]*$/;
 
-/** Methods, not functions: a field of a text is a field. */
+/** Methods, not functions, so that a `FieldType<string>` is assignable to a `FieldType<unknown>`. */
 export interface FieldType<T> {
   /** For the documentation. */
   readonly name: string;
   readonly wireType: number;
-  /** What a record says that does not have the field; undefined: each record has it. */
+  /** The value if the field is missing; undefined: the field is required. */
   readonly absent: T | undefined;
   readonly isList?: true;
   /** Its absence is a value: undefined. */
   readonly isOptional?: true;
   write(writer: ByteWriter, tag: number, value: T): void;
-  /** @param before what the same message has said already: members of lists come one by one */
+  /** @param before the value read so far; members of a list arrive one by one */
   read(reader: ByteReader, before: T | undefined, tag: number): T;
-  /** Of a field that has several: left out, its number and wire type make one. */
+  /** For a type that spans several tags. Default: the one from its number and wire type. */
   readonly tags?: readonly number[];
-  /** The highest level of the fields within that say something; left out: there are none. */
+  /** The highest level of the nested fields that are set; absent if the type has no nested fields. */
   levelOf?(value: T): number;
   /** The highest level of all fields within; left out: the first. */
   readonly levelMax?: number;
@@ -108,34 +108,43 @@ export const u32 = count(
   },
   U32_MAX,
 );
-// A varint is a safe integer from 0 on, which is all that their constructors would check again.
-export const queueOffset = count('queue offset', (value) => value as QueueOffset);
-export const physicalOffset = count('physical offset', (value) => value as PhysicalOffset);
-export const logIndex = count('log index', (value) => value as LogIndex);
+export const queueOffset = count('queue offset', QueueOffset);
+export const physicalOffset = count('physical offset', PhysicalOffset);
+export const logIndex = count('log index', LogIndex);
 export const flag = scalar<boolean>(
-  ...(['bool', VARINT, false] as const),
+  'bool',
+  VARINT,
+  false,
   (writer, value) => writer.varint(value ? 1 : 0),
   (reader) => reader.varint() !== 0,
 );
 export const fixed32 = scalar<number>(
-  ...(['fixed32', FIXED_32, 0] as const),
+  'fixed32',
+  FIXED_32,
+  0,
   (writer, value) => writer.fixed32(value),
   (reader) => reader.fixed32(),
 );
 export const text = scalar<string>(
-  ...(['text', SIZED, ''] as const),
+  'text',
+  SIZED,
+  '',
   (writer, value) => writer.text(value),
   (reader) => reader.text(),
 );
-/** An empty text says null. */
+/** An empty text encodes null. */
 export const textOrNull = scalar<string | null>(
-  ...(['text or none', SIZED, null] as const),
+  'text or none',
+  SIZED,
+  null,
   (writer, value) => writer.text(value ?? ''),
   (reader) => reader.text() || null,
 );
 export const nodeId: FieldType<NodeId> = {
   ...scalar(
-    ...(['node id', SIZED, undefined as unknown as NodeId] as const),
+    'node id',
+    SIZED,
+    undefined as unknown as NodeId,
     (writer, value) => writer.text(value),
     (reader) => {
       const value = reader.text();
@@ -145,7 +154,9 @@ export const nodeId: FieldType<NodeId> = {
   ),
 };
 export const bytes = scalar<Uint8Array>(
-  ...(['bytes', SIZED, new Uint8Array(0)] as const),
+  'bytes',
+  SIZED,
+  new Uint8Array(0),
   (writer, value) => writer.bytes(value),
   (reader) => reader.bytes(),
 );
@@ -153,7 +164,9 @@ export const bytes = scalar<Uint8Array>(
 /** So many bytes, in memory as hexadecimal digits. */
 export function digest(sizeBytes: number): FieldType<string> {
   return scalar(
-    ...([`${sizeBytes} bytes`, SIZED, undefined as unknown as string] as const),
+    `${sizeBytes} bytes`,
+    SIZED,
+    undefined as unknown as string,
     (writer, value) => writer.bytes(Buffer.from(value, 'hex')),
     (reader) => {
       const value = reader.bytes();
@@ -222,7 +235,7 @@ export function list<F extends Fields>(fields: F): FieldType<readonly ValueOf<F>
     read: (reader, before) => {
       const value = shape.read(reader) as ValueOf<F>;
       if (before === undefined || before.length === 0) return [value];
-      // Made one line above for the first member, and not given to anybody yet.
+      // The reader made this array for the first member and has not shared it yet.
       (before as ValueOf<F>[]).push(value);
       return before;
     },
@@ -321,17 +334,17 @@ export class MessageShape {
   /** Those that can raise the level. */
   readonly #laterSlots: readonly Slot[];
   readonly #byTag: (Slot | null)[] = [];
-  /** By place of the slot: what a record says that does not have the field. */
+  /** The default of each slot, by its place. */
   readonly #absent: readonly unknown[];
   readonly #constants: object;
   // Compiled on first use: a process needs few of the declarations.
   #valueOf: ReturnType<typeof literalOf> | null = null;
   #writeFields: ReturnType<typeof writerOf> | null = null;
-  /** Otherwise everything is of the first level, and nobody has to ask. */
+  /** If false, every value is of the first level. */
   readonly hasLevels: boolean;
-  /** Of all fields, also those of messages within. */
+  /** The highest level of all fields, including nested ones. */
   readonly levelMax: number;
-  /** That the size of the last one took: the next is like it. */
+  /** The bytes that the last message's size took: a guess for the next one. */
   #sizeRoom = 1;
 
   /** @param constants properties that each value has, and no bytes */
@@ -399,7 +412,7 @@ export class MessageShape {
     return this.#valueOf(found);
   }
 
-  /** The lowest feature level of a program that reads the value as it is meant. */
+  /** The lowest feature level that understands the value. */
   levelOf(message: object): number {
     if (!this.hasLevels) return FIRST_LEVEL;
     const values = message as Values;
@@ -458,14 +471,10 @@ function isAbsent({ absent, isList }: FieldType<unknown>, value: unknown): boole
 
 /** Every start builds hundreds of shapes. Sorting them with a comparator would start V8's optimiser (node/broker/optimizer-pause.ts). */
 function byNumber(fields: Fields): readonly NamedField[] {
-  const numbered: Record<number, NamedField> = {};
-  for (const name of Object.keys(fields)) {
-    const field = fields[name]!; // an own key
-    assert(numbered[field.number] === undefined, 'a field has a number of its own');
-    numbered[field.number] = { name, field };
-  }
-  // An object lists integer keys in ascending order.
-  return Object.values(numbered);
+  const named = Object.entries(fields).map(([name, field]) => ({ name, field }));
+  const numbers = new Set(named.map(({ field }) => field.number));
+  assert(numbers.size === named.length, 'a field has a number of its own');
+  return named.sort((a, b) => a.field.number - b.field.number);
 }
 
 interface NamedField {
