@@ -1,11 +1,13 @@
 /** Alerts and dashboard ask for metrics that the broker has, in a language that Prometheus understands. */
-import { deepEqual, equal, ok } from 'node:assert/strict';
+import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { parse, stringify } from 'yaml';
+import { connect } from '../src/bin/library.ts';
+import { startCluster } from '../src/bin/testing.ts';
 
 const FOLDER = 'deploy/monitoring';
 const read = (path: string): string => readFileSync(path, 'utf8');
@@ -58,4 +60,18 @@ test('Prometheus understands what the dashboard asks', { skip }, (t) => {
   writeFileSync(file, stringify({ groups: [{ name: 'dashboard', rules }] }));
   const { status, stderr } = spawnSync('promtool', ['check', 'rules', file], { encoding: 'utf8' });
   equal(status, 0, stderr);
+});
+
+test('promtool accepts the metrics of a real node', { skip }, async (t) => {
+  const cluster = await startCluster();
+  t.after(() => cluster.stop());
+  const client = connect(cluster.endpoint);
+  await client.send({ topic: 'orders', body: 'one' }).finally(() => client.close());
+  for (const path of ['/metrics', '/metrics/detailed']) {
+    const input = await (await fetch(cluster.nodes[0]!.url + path)).text();
+    match(input, /^rocketmq_messages_in_total\{.*topic="orders"/m);
+    match(input, /^mqraft_event_loop_delay_seconds\{quantile="0.99"\}/m);
+    const lint = spawnSync('promtool', ['check', 'metrics'], { input, encoding: 'utf8' });
+    equal(lint.status, 0, lint.stderr);
+  }
 });

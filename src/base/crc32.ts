@@ -84,7 +84,7 @@ function step(crc: number, byte: number): number {
   return (crc >>> 8) ^ BYTE_TABLE[(crc ^ byte) & 0xff]!; // 256 of them
 }
 
-/** A CRC is linear, so the entries for single bits give all others. A loop over all bits would start V8's optimiser. */
+/** A CRC is linear, so the entries for single bits give all others. */
 function byteTable(): Int32Array {
   const table = new Int32Array(256);
   for (let bit = 0x80, crc = 1; bit > 0; bit >>= 1) {

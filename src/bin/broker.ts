@@ -1,3 +1,5 @@
 #!/usr/bin/env node
-/** The build replaces this file by a bundle. The fault suite swaps single modules, so it starts broker-main.ts. */
-import '../node/broker/broker-main.ts';
+import { runBroker } from '../node/broker/broker-process.ts';
+import { exitWith } from '../node/process/exit.ts';
+
+runBroker().catch(exitWith);

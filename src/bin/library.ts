@@ -1,18 +1,4 @@
 /** `import { connect } from 'mq-raft'`: a small client with producer, consumers and transactions. */
-import { randomBytes } from 'node:crypto';
-import { hostname } from 'node:os';
-import { oddCharacterIn } from '../base/odd-characters.ts';
-import { onceEach } from '../base/once-each.ts';
-import type { Members } from '../base/unknown-members.ts';
-import { checkAtLeast, checkMembers } from '../client/messaging/arguments.ts';
-import { MessagingClient } from '../client/messaging/messaging-client.ts';
-import { NodeClock } from '../io/node/node-clock.ts';
-import {
-  channelCredentialsOf,
-  type SecurityOptions,
-  signerOf,
-} from '../node/library/library-security.ts';
-
 export type { Consumer, Handler } from '../client/messaging/consumer.ts';
 export type {
   MessageContent,
@@ -25,63 +11,5 @@ export type {
 export type { MessagingClient } from '../client/messaging/messaging-client.ts';
 export { MessagingError } from '../client/messaging/messaging-error.ts';
 export type { Decision } from '../client/messaging/transaction-answers.ts';
+export { type ConnectOptions, connect } from '../node/library/connect.ts';
 export type { ClientCredentials } from '../node/library/library-security.ts';
-
-export interface ConnectOptions extends SecurityOptions {
-  /** Timeout of a call including its retries. Default: 10 s. */
-  readonly timeoutMs?: number;
-}
-
-const TIMEOUT_MS = 10_000;
-
-const OPTIONS: Members = {
-  // Credentials under another name cause only a warning: an open cluster serves such a program.
-  credentials: [],
-  ca: ['caCert', 'caFile', 'caPath'],
-  cert: ['certificate', 'clientCert'],
-  key: ['privateKey', 'clientKey'],
-  tls: [],
-  timeoutMs: [],
-};
-
-/** @param endpoints `host:port` of some nodes, with `;` between them; the others are found */
-export function connect(endpoints: string, options: ConnectOptions = {}): MessagingClient {
-  const warnOnce = onceEach(warn);
-  checkMembers('the options of connect', options, OPTIONS, warnOnce);
-  const timeoutMs = Number(options.timeoutMs ?? TIMEOUT_MS);
-  checkAtLeast('timeoutMs', options.timeoutMs ?? TIMEOUT_MS, 1);
-  const clock = new NodeClock();
-  const seeds = endpoints.split(/[;,\s]+/).filter((address) => address !== '');
-  const isRight = seeds.length > 0 && seeds.every((address) => /:\d+$/.test(address));
-  if (!isRight) throw new RangeError(`connect: '${endpoints}' is not of the form host:port`);
-  const odd = oddCharacterIn(seeds.join());
-  if (odd !== null) throw new RangeError(`connect: '${endpoints}' has ${odd}`);
-  const newId = (): string => `01${randomBytes(16).toString('hex').toUpperCase()}`;
-  return new MessagingClient({
-    seeds,
-    timeoutMs,
-    newId,
-    clock,
-    warn: warnOnce,
-    credentials: channelCredentialsOf(options, clock),
-    sign: signerOf(options, clock),
-    onHandlerError: (error, { id, topic }) => {
-      warn(`Message ${id} of ${topic} failed and comes again: ${textOf(error)}`);
-    },
-    onDecideError: (error, { id, topic }) => {
-      warn(
-        `How the transaction of message ${id} of ${topic} ended is not known and is asked again: ${textOf(error)}`,
-      );
-    },
-    // A header takes ASCII only.
-    clientId: `${encodeURIComponent(hostname())}@${process.pid}@${newId()}`,
-  });
-}
-
-function warn(text: string): void {
-  process.emitWarning(text, 'mq-raft');
-}
-
-function textOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}

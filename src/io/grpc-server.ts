@@ -21,7 +21,6 @@ import { assert } from '../base/assert.ts';
 import { MIB } from '../base/sizes.ts';
 import { IDENTITY_HEADER, identityUri, verifiedIdentityOf } from './certificate-identity.ts';
 import { type DirectMethod, serveDirectly } from './grpc-direct-call.ts';
-import { renewStreamTables } from './http2-stream-tables.ts';
 
 /** Longest delay of a timer of Node, and largest number that grpc-js does not cut: 24.8 days. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
@@ -111,10 +110,7 @@ export function createGrpcServer(options: GrpcServerOptions): Server {
     if (flowWindowSizeBytes !== undefined) {
       http2Server.on('session', (session) => widen(session, flowWindowSizeBytes));
     }
-    http2Server
-      .on('session', track)
-      .on('session', passIdentityToCalls)
-      .on('session', renewStreamTables);
+    http2Server.on('session', track).on('session', passIdentityToCalls);
     if (onSession !== undefined) http2Server.on('session', onSession);
     if (door !== null) putInFront(http2Server, door);
     return http2Server;

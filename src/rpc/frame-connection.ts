@@ -10,7 +10,6 @@ import type { Duplex } from 'node:stream';
 import { viewOf } from '../base/bytes.ts';
 import { CorruptionError } from '../base/errors.ts';
 import { bytesOfSpan, type FrameSpan } from '../base/frame-splitter.ts';
-import { readPieces } from '../base/socket-pieces.ts';
 import { PROTOCOL_VERSION, RESPONSE_CODE } from '../protocol/remoting/codes.ts';
 import {
   decodeFrame,
@@ -80,7 +79,7 @@ export class FrameConnection {
   constructor(stream: Duplex, options: FrameConnectionOptions) {
     this.#stream = stream;
     this.#options = options;
-    readPieces(stream, (piece) => this.#read(piece));
+    stream.on('data', (piece: Buffer) => this.#read(piece));
     stream.on('drain', () => this.#goOn());
     stream.on('end', () => stream.destroy());
     // Its close follows; without a listener the error would end the process.

@@ -11,4 +11,7 @@ import { canaryNamed } from './canaries/cases.ts';
 const { id } = canaryNamed(process.env['MQ_RAFT_CANARY'] ?? '');
 carelessCalls(id);
 register('./canaries/module-hooks.js', import.meta.url);
-await import('../../src/node/broker/broker-main.ts');
+// Not bin/broker.ts: the build replaces it by a bundle, whose modules cannot be swapped.
+const { runBroker } = await import('../../src/node/broker/broker-process.ts');
+const { exitWith } = await import('../../src/node/process/exit.ts');
+runBroker().catch(exitWith);

@@ -1,5 +1,4 @@
 /** A process of a node, from its start to its end, and how it boots: as bin/ does it. */
-
 import { advance, LogIndex, Term } from '../../src/base/units.ts';
 import { createGateway, type Gateway } from '../../src/broker/cluster/gateway.ts';
 import type { TransactionCheckRequest } from '../../src/broker/common/broker-api.ts';
@@ -8,7 +7,7 @@ import { Front } from '../../src/broker/front/front.ts';
 import { Admin } from '../../src/broker/group/admin/admin.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
 import { GroupNodes } from '../../src/broker/group/leader/group-nodes.ts';
-import { type SettledFounding, settleFounding } from '../../src/node/broker/bootstrap.ts';
+import { type BootstrapResult, bootstrap } from '../../src/node/broker/bootstrap.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import { committedEntryOf } from '../../src/replica/committed-entry.ts';
 import type {
@@ -127,7 +126,7 @@ export async function bootNode(node: StackNode, running: Incarnation): Promise<v
 }
 
 /** Where nobody joins, nobody asks: those who founded the group know with whom. */
-async function foundingOf(node: StackNode, running: Incarnation): Promise<SettledFounding> {
+async function foundingOf(node: StackNode, running: Incarnation): Promise<BootstrapResult> {
   const { world, nodeId, clusterId, joinPlan } = node;
   const { segmentSizeBytes } = world;
   const isFounder = joinPlan === null;
@@ -143,7 +142,7 @@ async function foundingOf(node: StackNode, running: Incarnation): Promise<Settle
     token: joinPlan?.token ?? null,
     join: joinPlan?.addresses ?? [],
   };
-  const settled = await settleFounding(asked, {
+  const settled = await bootstrap(asked, {
     disk: node.disk,
     clock: running.clock,
     logger: SILENT,

@@ -24,6 +24,9 @@ export function nextProgram(owner: Owner): string {
   if (!text.includes(LEVEL_MAX)) throw new Error(`${levels} has no highest level`);
   writeFileSync(levels, text.replace(LEVEL_MAX, `${LEVEL_MAX}1 + `));
   // The bundle has its own copy of the levels.
-  writeFileSync(join(folder, 'bin', 'broker.js'), "import '../node/broker/broker-main.js';");
+  const unbundled = `import { runBroker } from '../node/broker/broker-process.js';
+    import { exitWith } from '../node/process/exit.js';
+    runBroker().catch(exitWith);`;
+  writeFileSync(join(folder, 'bin', 'broker.js'), unbundled);
   return join(folder, 'bin');
 }

@@ -1,4 +1,4 @@
-/** The C library, for the calls that Node has no API for. Linux only, through the optional package `koffi` (ADR-17, ADR-19). */
+/** The C library, for the calls that Node has no API for. Linux only, through the optional package `koffi` (ADR-19). */
 import { createRequire } from 'node:module';
 
 /** Named by a constant, so that the build leaves the package out of the bundle. */

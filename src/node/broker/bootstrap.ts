@@ -29,7 +29,7 @@ import type { AskedOptions, BrokerOptions } from './broker-options.ts';
 import { noteRequirement } from './security/requirement-note.ts';
 
 /** What of the settings decides it. */
-export type AskedFounding = Pick<
+export type BootstrapSettings = Pick<
   AskedOptions,
   | 'clusterId'
   | 'directory'
@@ -41,12 +41,12 @@ export type AskedFounding = Pick<
   | 'token'
 > & { readonly advertised: Pick<AskedOptions['advertised'], 'raft'> };
 
-export type SettledFounding = Pick<
+export type BootstrapResult = Pick<
   BrokerOptions,
   'clusterId' | 'groupId' | 'members' | 'segmentSizeBytes' | 'storeUuid'
 >;
 
-export interface FoundingTools {
+export interface BootstrapTools {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Pick<Logger, 'info' | 'warn'>;
@@ -63,14 +63,14 @@ const JOIN_CALL_MS = 10_000;
 /** After all addresses were tried in vain. */
 const JOIN_PAUSE_MS = 1_000;
 
-export async function settleFounding<Asked extends AskedFounding>(
+export async function bootstrap<Asked extends BootstrapSettings>(
   asked: Asked,
-  tools: FoundingTools,
-): Promise<Asked & SettledFounding> {
+  tools: BootstrapTools,
+): Promise<Asked & BootstrapResult> {
   return { ...asked, ...(await settled(asked, tools)) };
 }
 
-async function settled(asked: AskedFounding, tools: FoundingTools): Promise<SettledFounding> {
+async function settled(asked: BootstrapSettings, tools: BootstrapTools): Promise<BootstrapResult> {
   const { disk } = tools;
   const { directory, nodeId } = asked;
   const found = await readFounding(disk, directory);
@@ -86,10 +86,10 @@ async function settled(asked: AskedFounding, tools: FoundingTools): Promise<Sett
 
 /** A member that joined once: what it was told then holds for ever. */
 function joined(
-  asked: AskedFounding,
+  asked: BootstrapSettings,
   { storeUuid }: Founding,
   group: FoundedGroup,
-): SettledFounding {
+): BootstrapResult {
   for (const [name, own, theirs] of [
     ['cluster-id', asked.clusterId, group.clusterId],
     ['group-id', asked.groupId, group.groupId],
@@ -105,7 +105,7 @@ function joined(
   return settledAs(group, storeUuid);
 }
 
-function founder(asked: AskedFounding, found: Founding | null): SettledFounding {
+function founder(asked: BootstrapSettings, found: Founding | null): BootstrapResult {
   const { clusterId, groupId, members, segmentSizeBytes } = asked;
   if (clusterId === null || groupId === null) {
     throw new FatalError(
@@ -122,10 +122,10 @@ function founder(asked: AskedFounding, found: Founding | null): SettledFounding 
 }
 
 async function join(
-  asked: AskedFounding,
+  asked: BootstrapSettings,
   found: Founding | null,
-  tools: FoundingTools,
-): Promise<SettledFounding> {
+  tools: BootstrapTools,
+): Promise<BootstrapResult> {
   const { disk, mintUuid } = tools;
   const { directory, nodeId, token } = asked;
   if (asked.join.length === 0) {
@@ -186,9 +186,9 @@ async function refuseUsed(disk: Disk, directory: string): Promise<void> {
 
 /** Asks one member after the other, for as long as it takes. @throws FatalError when the group says no */
 async function takenIn(
-  { join: addresses }: AskedFounding,
+  { join: addresses }: BootstrapSettings,
   request: JoinRequest,
-  tools: FoundingTools,
+  tools: BootstrapTools,
 ): Promise<JoinGrant> {
   const { clock, logger, signal } = tools;
   for (;;) {
@@ -211,7 +211,7 @@ async function takenIn(
 async function ask(
   address: string,
   request: JoinRequest,
-  { connect, signal }: FoundingTools,
+  { connect, signal }: BootstrapTools,
 ): Promise<JoinGrant | string> {
   const client = connect(address);
   const call = { remainingMs: JOIN_CALL_MS, hops: 0, stale: false, options: NO_OPTIONS, request };
@@ -236,7 +236,7 @@ function grantOf(address: string, reply: AdminReply): JoinGrant | string {
 function settledAs(
   { clusterId, groupId, segmentSizeBytes, founders }: FoundedGroup,
   storeUuid: string | null,
-): SettledFounding {
+): BootstrapResult {
   return { clusterId, groupId, segmentSizeBytes, members: founders, storeUuid };
 }
 

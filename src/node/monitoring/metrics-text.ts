@@ -31,6 +31,11 @@ export class MetricsText {
     this.#family(name, 'gauge', help, value);
   }
 
+  /** Each sample has the label `quantile`. */
+  summary(name: string, help: string, quantiles: readonly Sample[]): void {
+    this.#family(name, 'summary', help, quantiles);
+  }
+
   histogram(name: string, help: string, { buckets, count, sum }: HistogramReading): void {
     this.#head(name, 'histogram', help);
     for (const [upperBound, countAtOrBelow] of buckets) {
@@ -49,7 +54,7 @@ export class MetricsText {
 
   #family(
     name: string,
-    type: 'counter' | 'gauge',
+    type: 'counter' | 'gauge' | 'summary',
     help: string,
     value: number | readonly Sample[],
   ): void {

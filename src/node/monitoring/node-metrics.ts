@@ -394,7 +394,11 @@ export class NodeMetrics {
       labels: { quantile: String(quantile) },
       value: this.#eventLoopDelay.percentile(quantile * 100) / NANOS_PER_SECOND,
     }));
-    text.gauge('mqraft_event_loop_delay_seconds', 'Since the last scrape.', delays);
+    text.summary(
+      'mqraft_event_loop_delay_seconds',
+      'Event loop delay since the last scrape.',
+      delays,
+    );
     this.#eventLoopDelay.reset();
     const labels = { version, cluster: clusterId, group: groupId, node: nodeId };
     text.gauge('mqraft_build_info', 'Always 1.', [{ labels, value: 1 }]);

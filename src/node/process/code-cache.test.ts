@@ -68,7 +68,6 @@ test('a program runs where its cache can be neither read nor written', (t) => {
   equal(readdirSync(folder).length, 2);
 });
 
-// Fails if a program changes a V8 flag before it saves its cache.
 test('the broker accepts the cache that the build wrote', () => {
   const check = `const read = (suffix) => fs.readFileSync(process.argv[1] + suffix);
     new vm.Script(String(read('')), { cachedData: read('${SUFFIX}').subarray(4) }).cachedDataRejected`;

@@ -30,25 +30,17 @@ export function runBundle(path: string): void {
   script.runInThisContext()(createRequire(path), dirname(path));
 }
 
-/** Caches the functions that have run so far. Call it before changing a V8 flag: a cache is tied to the flags. */
+/** Caches the functions that have run so far. */
 export function saveCodeCache(): void {
   events.emit(STARTED);
 }
 
-/** Whether this process has yet to write its cache, and must keep V8's flags until then. */
-export function isCodeCacheDue(): boolean {
-  return events.listenerCount(STARTED) > 0;
-}
-
-/** For servers, so that the cache also covers their first connections and election. `onSaved` may change flags. */
-export function saveCodeCacheSoon(onSaved?: () => void): void {
+/** For servers, so that the cache also covers their first connections and election. */
+export function saveCodeCacheSoon(): void {
   process.once('exit', (code) => {
     if (code === 0) saveCodeCache();
   });
-  setTimeout(() => {
-    saveCodeCache();
-    onSaved?.();
-  }, WARM_UP_MS).unref();
+  setTimeout(saveCodeCache, WARM_UP_MS).unref();
 }
 
 /** Bytecode refers to objects built into Node, which may differ between two builds of one version. */

@@ -11,14 +11,14 @@ export function exitCodeOf(error: unknown): number {
   return EXIT_CODE.invariantBroken;
 }
 
-/** What is to be kept of an end, before it comes. @returns a word on it for the last line, or null */
-export type LastDeed = (error: unknown) => string | null;
+/** Runs before a fatal exit. @returns a note for the last log line, or null */
+type ExitHook = (error: unknown) => string | null;
 
-let lastDeed: LastDeed = () => null;
+let exitHook: ExitHook = () => null;
 
-/** There is one end, so there is one deed: the last that was set. */
-export function beforeTheEnd(deed: LastDeed): void {
-  lastDeed = deed;
+/** Replaces any earlier hook. */
+export function setExitHook(hook: ExitHook): void {
+  exitHook = hook;
 }
 
 /**
@@ -32,7 +32,7 @@ export function exitWith(error: unknown): never {
   const kind = error instanceof FatalError ? error.reason : 'invariantBroken';
   const cause = error instanceof Error && error.cause instanceof Error ? error.cause.message : null;
   const line = { level: 'fatal', time: new Date().toISOString(), event: 'process.fatal', kind };
-  const note = lastDeed(error);
+  const note = exitHook(error);
   standardError.end(`${JSON.stringify({ ...line, msg: text, cause, note })}\n`);
   if (isStall(error)) killProcess();
   if (error instanceof FatalError && error.reason === 'diskFailed') endProcess(exitCodeOf(error));

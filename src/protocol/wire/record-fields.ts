@@ -469,7 +469,6 @@ function isAbsent({ absent, isList }: FieldType<unknown>, value: unknown): boole
   return isList === true ? Array.isArray(value) && value.length === 0 : value === absent;
 }
 
-/** Every start builds hundreds of shapes. Sorting them with a comparator would start V8's optimiser (node/broker/optimizer-pause.ts). */
 function byNumber(fields: Fields): readonly NamedField[] {
   const named = Object.entries(fields).map(([name, field]) => ({ name, field }));
   const numbers = new Set(named.map(({ field }) => field.number));

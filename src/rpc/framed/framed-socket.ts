@@ -9,7 +9,6 @@ import { totalSizeBytes } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
 import { FrameSplitter, SIZE_SIZE_BYTES } from '../../base/frame-splitter.ts';
 import { KIB, MIB } from '../../base/sizes.ts';
-import { readPieces } from '../../base/socket-pieces.ts';
 
 /** `F`. HTTP/2 begins with `P` from a client and with 0 from a server, TLS with 0x16. */
 export const FRAMED_MARK = 0x46;
@@ -33,7 +32,7 @@ export class FramedSocket extends EventEmitter {
     super();
     this.#socket = socket;
     const timer = setInterval(() => this.#keepAlive(), keepaliveMs).unref();
-    readPieces(socket, (piece) => this.#read(piece));
+    socket.on('data', (piece: Buffer) => this.#read(piece));
     socket.on('drain', () => this.emit('drain'));
     socket.on('end', () => this.destroy('Connection dropped'));
     socket.on('error', (error) => {

@@ -11,7 +11,6 @@
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { assert } from '../../../base/assert.ts';
 import { MIB } from '../../../base/sizes.ts';
-import { collectGarbage } from '../collect-garbage.ts';
 import { codeOf } from '../disk-errors.ts';
 import { isTaken, type LockGuard } from '../lock/disk-lock-guard.ts';
 import { BlockAppender } from './block-appender.ts';
@@ -39,9 +38,6 @@ const NOTE_SYNC_IDLE_MS = 100;
 const NOTE_SYNC_BUSY_MS = 1000;
 /** A thread that was held up for longer looks whose the directory is before it writes, too. */
 const OWNED_MS_MAX = 1_000;
-/** The start of this thread leaves 2 MiB of garbage, which it collects in its first pause of this length. */
-const COLLECT_AFTER_IDLE_MS = 1_000;
-const COLLECT_MS_MAX = 100;
 const ZEROS = new Uint8Array(MIB);
 const WRITES: ReadonlySet<number> = new Set([
   OPERATION_CODE.write,
@@ -80,7 +76,6 @@ class DiskThread {
   #notedFile: OpenFile | null = null;
   #notesSyncedAtMs = 0;
   #ownedAtMs = 0;
-  #hasCollected = false;
   #stopping = false;
 
   constructor(port: MessagePort, memory: SharedMemory) {
@@ -97,13 +92,7 @@ class DiskThread {
       while (!this.#stopping) {
         const published = Atomics.load(this.#control, PUBLISHED);
         if (published !== (this.#consumed | 0)) this.#performGroup(published);
-        else if (this.#hasCollected || this.#notedFile !== null) this.#sleep(published);
-        else if (
-          Atomics.wait(this.#control, PUBLISHED, published, COLLECT_AFTER_IDLE_MS) === 'timed-out'
-        ) {
-          this.#collectAndServe();
-          return;
-        }
+        else this.#sleep(published);
       }
       for (const file of this.#files.values()) file.close();
       this.#report({ kind: 'stopped' });
@@ -113,17 +102,6 @@ class DiskThread {
       this.#report({ kind: 'failed', operation, path, code: codeOf(error.cause) });
       this.#sleepForEver();
     }
-  }
-
-  /** V8 collects in the event loop. The timer keeps the loop alive, and resumes the work if V8 never reports back. */
-  #collectAndServe(): void {
-    const resume = (): void => {
-      if (this.#hasCollected) return;
-      this.#hasCollected = true;
-      this.serve();
-    };
-    setTimeout(resume, COLLECT_MS_MAX);
-    collectGarbage(resume);
   }
 
   /**

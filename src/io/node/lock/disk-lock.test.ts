@@ -11,6 +11,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from 'node:fs';
+import { Session } from 'node:inspector/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -18,7 +19,6 @@ import { after, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { openCountOf } from '../../../../test/open-files.ts';
 import { FatalError } from '../../../base/errors.ts';
-import { collectGarbage } from '../collect-garbage.ts';
 import { lockDirectory } from './disk-lock.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'mq-raft-lock-'));
@@ -136,7 +136,11 @@ test('a lock that its caller has dropped is held all the same', async () => {
   await setImmediate();
   // The collection itself does not keep the process alive.
   const alive = setInterval(() => {}, 10);
-  await new Promise<void>(collectGarbage);
+  const session = new Session();
+  session.connect();
+  await session.post('HeapProfiler.collectGarbage');
+  await setImmediate();
+  session.disconnect();
   clearInterval(alive);
   assert.equal(openCountOf(directory), 1);
   await dropped.deref()?.release();

@@ -7,7 +7,6 @@ import { readFileSync, write } from 'node:fs';
 import { Worker, workerData } from 'node:worker_threads';
 import { unreachable } from '../../../base/assert.ts';
 import { EXIT_CODE, type FatalReason } from '../../../base/errors.ts';
-import { collectGarbage } from '../collect-garbage.ts';
 import { killProcess } from './end-process.ts';
 import { STDERR, withoutWaiting } from './line-output.ts';
 import {
@@ -30,8 +29,6 @@ const LAST_WORDS_MS_MAX = 250;
 const END_MS_MAX = 1_000;
 /** ...and one that the main thread has announced: it may have a note to write. */
 const ANNOUNCED_END_MS_MAX = 5_000;
-/** This thread's start leaves 2.5 MiB of garbage. It is collected once the broker has started, too. */
-const COLLECT_AFTER_MS = 1_500;
 
 /** Field 3 of the statistics of a thread: after the name, which may hold anything. */
 const HELD_PATTERN = /^.*\) D /s;
@@ -42,7 +39,6 @@ const words = new Int32Array(plan.memory);
 const judge = new StallJudge(plan);
 let endingMs = 0;
 const timer = setInterval(look, plan.lookEveryMs);
-setTimeout(collectGarbage, COLLECT_AFTER_MS);
 
 function look(): void {
   if (Atomics.load(words, ENDING) !== 0) {

@@ -14,7 +14,7 @@ import {
 } from '../../../io/node/process/process-watchdog.ts';
 import { DISK_FAILED_MS } from '../../../replica/limits.ts';
 import { DiskSpaceGuard } from '../../../store/log/segments/disk-space.ts';
-import { beforeTheEnd } from '../../process/exit.ts';
+import { setExitHook } from '../../process/exit.ts';
 import type { Logger } from '../../process/logger.ts';
 import type { BrokerOptions } from '../broker-options.ts';
 import { logRoomEvent } from '../logging/broker-logging.ts';
@@ -37,7 +37,7 @@ export function startDiskCare(options: BrokerOptions, clock: Clock, logger: Logg
   }
   requireTrust(directory, failures);
   const watchdog = startProcessWatchdog({ diskMsMax: DISK_FAILED_MS + WATCHDOG_MARGIN_MS });
-  beforeTheEnd((error) => {
+  setExitHook((error) => {
     watchdog.expectEnd();
     const failure = diskFailureOf(error, clock.wallMs());
     if (failure === null) return null;

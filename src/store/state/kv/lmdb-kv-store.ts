@@ -165,10 +165,19 @@ export class LmdbKvStore implements KvStore {
     if (this.#closing !== null) return this.#closing;
     // A read transaction must not outlive its database: LMDB would read what is not mapped any more.
     for (const view of [...this.#views]) view.revoke();
-    // This method waits for the sync of the last commit, and for ever if that commit failed (write.js of lmdb 3.5).
-    if (this.#hasLastCommitFailed) Object.assign(this.#database, { _endWrites: null });
-    this.#closing = this.#database.close().then(this.#options.afterClose);
+    this.#closing = this.#closeDatabase().then(this.#options.afterClose);
     return this.#closing;
+  }
+
+  /** The package waits for the background sync of the last commit, and for ever if that commit failed (lmdb 3.5). */
+  async #closeDatabase(): Promise<void> {
+    if (this.#hasLastCommitFailed && !this.#options.durableCommits) {
+      // An empty commit needs no disk space, and becomes the last one.
+      const [empty] = await Promise.allSettled([this.commit(new Map())]);
+      // The database is unusable, so the process is about to end and will release it.
+      if (empty.status === 'rejected') return;
+    }
+    await this.#database.close();
   }
 }
 

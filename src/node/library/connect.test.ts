@@ -1,7 +1,7 @@
 import { throws } from 'node:assert/strict';
 import { test } from 'node:test';
-import { createSelfSigned } from '../io/x509.ts';
-import { connect } from './library.ts';
+import { createSelfSigned } from '../../io/x509.ts';
+import { connect } from './connect.ts';
 
 test('connect() refuses options that cannot work, and names the cause', () => {
   const expired = createSelfSigned({ hosts: ['127.0.0.1'], validFromMs: 0, validToMs: 1_000 });

@@ -1,0 +1,210 @@
+/** Wires everything above the replica, opens the listeners, and stops them from the top down. */
+import { type RunningRegistration, startRegistration } from '../../broker/cluster/registration.ts';
+import { createGrpcForwardTransport } from '../../broker/common/forward-transport.ts';
+import type { AccessGate } from '../../broker/front/access/access-gate.ts';
+import type { NodeSecurity } from '../../broker/front/access/node-security.ts';
+import { createBroker } from '../../broker/group/broker.ts';
+import { GroupNodes } from '../../broker/group/leader/group-nodes.ts';
+import { NameServerClient } from '../../client/name-server-client.ts';
+import { NodeDisk } from '../../io/node/disk/node-disk.ts';
+import type { NodeClock } from '../../io/node/node-clock.ts';
+import type { Departure } from '../../protocol/admin/admin-report.ts';
+import type { GrpcPeerTransport } from '../../replica/peers/grpc-peer-transport.ts';
+import type { RunningReplica } from '../../replica/replica-options.ts';
+import type { Logger } from '../process/logger.ts';
+import type { NodeTls } from '../process/node-tls.ts';
+import { type BrokerOptions, delaysOf, retentionOf } from './broker-options.ts';
+import { threadExpander } from './expander.ts';
+import { logRegistrationEvent } from './logging/broker-logging.ts';
+import { diagnosticFiles } from './logging/diagnostics.ts';
+import { logSubscriptionEvent } from './logging/subscription-logging.ts';
+import { logTransactionParked } from './logging/transaction-logging.ts';
+import { startAdmin } from './node-admin.ts';
+import { storeHostOf } from './ports/advertised.ts';
+import { openHttpPort } from './ports/http-port.ts';
+import { openEndpoints, openFront } from './ports/open-front.ts';
+import { openGateway } from './ports/open-gateway.ts';
+import { listenForPeers, peerServices } from './ports/peer-port.ts';
+import { exposureOf } from './security/node-access.ts';
+import type { DiskCare } from './storage/disk-care.ts';
+import { startIntegrity } from './storage/integrity.ts';
+import { takeLeave } from './take-leave.ts';
+
+const MS_PER_SECOND = 1_000;
+
+interface Serving {
+  /** null: the classic protocol is off. */
+  readonly remotingAddress: string | null;
+  /** Refuses new requests, ends polls, answers the requests in progress, and closes everything. */
+  stop(): Promise<void>;
+}
+
+interface ServingTools {
+  readonly replica: RunningReplica;
+  readonly transport: GrpcPeerTransport;
+  readonly clock: NodeClock;
+  readonly logger: Logger;
+  readonly care: DiskCare;
+  readonly tls: NodeTls;
+  readonly security: NodeSecurity;
+  readonly access: AccessGate;
+}
+
+/** Parts that start after their users. Each member holds a placeholder until then. */
+interface LateParts {
+  registration: RunningRegistration | null;
+  metrics: () => Promise<string>;
+  departure: () => Departure;
+}
+
+export async function startServing(options: BrokerOptions, tools: ServingTools): Promise<Serving> {
+  const { replica, transport, clock, logger, care, tls, security, access } = tools;
+  const late: LateParts = {
+    registration: null,
+    metrics: async () => '',
+    departure: () => ({ state: 'serving', userCount: 0 }),
+  };
+  const services = await startServices(options, tools, late);
+  const { admin, broker, front, gateway, integrity, diskRoom, report } = services;
+  const { bodies, counters, lags, quotas } = broker;
+  const doors = { clock, logger, door: tls.door, access, security };
+
+  const peers = peerServices(replica, integrity.verify, clock, logger);
+  const parts = { ...doors, addresses: options.advertised, admin, broker, front, gateway, replica };
+  const raftServer = await listenForPeers(options.raft, transport, gateway, peers, parts);
+  const { messaging, remoting } = await openEndpoints(options, parts);
+  late.departure = () => messaging.departure();
+  let isStopping = false;
+  lags.record();
+  const http = await openHttpPort(options, {
+    ...services.clusterAccess,
+    ...doors,
+    admin,
+    addresses: options.advertised,
+    bodies,
+    replica,
+    sources: { counters, quotas, lags, messaging, diskRoom, integrity: report },
+    isDraining: () => isStopping,
+  });
+  late.metrics = http.metrics;
+  const registration = registerAt(options, remoting !== null, tools);
+  late.registration = registration;
+  return {
+    remotingAddress: remoting?.address ?? null,
+    stop: async () => {
+      isStopping = true;
+      await registration.close();
+      const graceMs = options.stopGraceSeconds * MS_PER_SECOND;
+      await takeLeave({ admin, gateway, messaging, clock, graceMs });
+      await Promise.all([messaging.close(), remoting?.close()]);
+      await services.close();
+      raftServer.forceShutdown();
+      care.stopWaiting();
+      await integrity.stop();
+      await replica.close();
+      await http.close();
+      await care.close();
+      tls.close();
+    },
+  };
+}
+
+/** What the listeners call: the services of this broker group, the gateway to all groups, and administration. */
+async function startServices(options: BrokerOptions, tools: ServingTools, late: LateParts) {
+  const { replica, clock, logger, care, tls, security, access } = tools;
+  const guard = await care.watchRoom(options);
+  const diskRoom = () => guard.room;
+  const integrity = startIntegrity({
+    options,
+    replica,
+    clock,
+    logger,
+    disk: new NodeDisk(),
+    reserveBytes: () => guard.room.reserveBytes,
+  });
+  const nameConflict = () => late.registration?.nameConflict();
+  const report = () => ({
+    ...integrity.report(),
+    certificate: tls.certificate(),
+    nameConflict: nameConflict(),
+    exposure: exposureOf(options, security),
+    security: security.report(),
+  });
+  const forwards = createGrpcForwardTransport();
+  const { front, nodes } = openFront(options, new GroupNodes(replica, forwards), tools);
+  const broker = createBroker({
+    ...brokerSettings(options, await storeHostOf(options)),
+    ...brokerLogging(logger),
+    replica,
+    clock,
+    diskRoom,
+    integrity: report,
+    transport: forwards,
+    askFront: front.answer,
+    keys: access.keys,
+    expander: threadExpander(logger),
+    liveNodes: () => gateway.local.liveNodes(),
+    diagnostics: async () => diagnosticFiles(options.settings, await late.metrics()),
+    retentionBounds: () => replica.logExtent(guard.room.level !== 'ok'),
+  });
+  const { gateway, ...clusterAccess } = await openGateway(options, {
+    replica,
+    clock,
+    broker,
+    transport: forwards,
+    ownAddresses: options.advertised,
+    access,
+    peerLinks: tools.transport,
+  });
+  const admin = startAdmin(options, {
+    replica,
+    clock,
+    diskRoom,
+    integrity,
+    broker,
+    logger,
+    security,
+    nameConflict,
+    departure: () => late.departure(),
+  });
+  const close = async (): Promise<void> => {
+    for (const each of [gateway, admin, nodes]) each.close();
+    await broker.close();
+    forwards.close();
+  };
+  return { admin, broker, front, gateway, clusterAccess, integrity, diskRoom, report, close };
+}
+
+function registerAt(
+  { advertised: addresses, autoCreateTopics: createsTopics, nameServers, remoting }: BrokerOptions,
+  isClassicServed: boolean,
+  { access, clock, logger, replica, security }: ServingTools,
+) {
+  const isServed = isClassicServed && remoting !== null;
+  const registration = startRegistration({
+    addresses,
+    clock,
+    replica,
+    nameServers: security.refusal === null ? nameServers : [],
+    connect: (address) => new NameServerClient(address, access.registrationKey),
+    onEvent: (event) => logRegistrationEvent(logger, event),
+    classic: isServed ? { address: remoting.advertised, createsTopics } : null,
+  });
+  security.onChange(() => {
+    if (security.refusal !== null) void registration.close();
+  });
+  return registration;
+}
+
+function brokerLogging(logger: Logger) {
+  return {
+    onSubscriptionEvent: (event) => logSubscriptionEvent(logger, event),
+    onTransactionParked: (parked) => logTransactionParked(logger, parked),
+  } satisfies Partial<Parameters<typeof createBroker>[0]>;
+}
+
+function brokerSettings(options: BrokerOptions, storeHost: string) {
+  const { autoCreateTopics, bodySizeBytesMax, transactions } = options;
+  const [retention, delays] = [retentionOf(options), delaysOf(options)];
+  return { autoCreateTopics, bodySizeBytesMax, storeHost, retention, delays, transactions };
+}

@@ -1,0 +1,198 @@
+/** A cluster on free loopback ports and in a temporary folder. Its processes end with the caller's, however that ends. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { EXIT_CODE } from '../../base/errors.ts';
+import { MIB } from '../../base/sizes.ts';
+import { exitCodeMeaning } from '../../cli/invocation/exit-codes.ts';
+import { NodeClock } from '../../io/node/node-clock.ts';
+import { freePorts } from '../../io/node/ports.ts';
+import { ChildFailed, LocalCluster } from '../dev/local-cluster.ts';
+import { HOST, planDev } from '../dev/plan.ts';
+import { isReady } from '../dev/ready-probe.ts';
+
+export interface ClusterOptions {
+  /** 3 (or 5) to see what happens when one dies. Default: 1. */
+  readonly nodes?: 1 | 3 | 5;
+  /** Whether a topic comes into being when a client first asks for it. Default: yes. */
+  readonly autoCreateTopics?: boolean;
+}
+
+export interface ClusterNode {
+  /** `n1`, `n2` and so on. */
+  readonly name: string;
+  /** host:port for clients of RocketMQ 5. */
+  readonly endpoint: string;
+  /** `http://host:port`, with `/metrics`, `/livez` and `/readyz`. */
+  readonly url: string;
+}
+
+export interface Cluster extends AsyncDisposable {
+  /** host:port of the first node, for clients of RocketMQ 5. They learn of the others by themselves. */
+  readonly endpoint: string;
+  /** For clients of RocketMQ 4, as their `namesrvAddr` takes it. */
+  readonly nameServers: string;
+  readonly nodes: readonly ClusterNode[];
+  /** The name of the node that leads; null while none does. */
+  leader(): Promise<string | null>;
+  /** As `kill -9` does it. Resolves when the process is gone. */
+  kill(name: string): Promise<void>;
+  /** Starts a killed node again, with the data that it had. Resolves when all nodes work together. */
+  restart(name: string): Promise<void>;
+  /** Ends all processes and removes their data. */
+  stop(): Promise<void>;
+}
+
+/** Two clusters that start together may be given the same port. */
+const START_TRIES_MAX = 3;
+const READY_TIMEOUT_MS = 30_000;
+const READY_POLL_MS = 10;
+/** Just holds the largest log entry. Each node fills two segments with zeros as it starts. */
+const SEGMENT_SIZE_BYTES = 9 * MIB;
+const NODE_COUNTS: readonly number[] = [1, 3, 5];
+const clock = new NodeClock();
+
+/** Resolves when the cluster takes messages. */
+export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
+  const { nodes = 1 } = options;
+  if (!NODE_COUNTS.includes(nodes)) {
+    throw new RangeError(`startCluster: nodes is ${nodes}; it can be ${NODE_COUNTS.join(', ')}`);
+  }
+  for (let tries = 1; ; tries++) {
+    const cluster = await TestCluster.make(options);
+    try {
+      await cluster.start();
+      return cluster;
+    } catch (error) {
+      await cluster.stop();
+      if (!(error instanceof ChildFailed)) throw error;
+      const { exit, lastWords } = error;
+      const isTaken = exit.kind === 'code' && exit.code === EXIT_CODE.addressInUse;
+      if (isTaken && tries < START_TRIES_MAX) continue;
+      const how = exit.kind === 'code' ? exitCodeMeaning(exit.code) : exit.signal;
+      const words = [`startCluster: ${error.message} did not start: ${how}`, ...lastWords];
+      throw new Error(words.join('\n'), { cause: error });
+    }
+  }
+}
+
+type Plan = Awaited<ReturnType<typeof planDev>>;
+
+class TestCluster implements Cluster {
+  readonly endpoint: string;
+  readonly nameServers: string;
+  readonly nodes: readonly ClusterNode[];
+  readonly #directory: string;
+  readonly #processes: LocalCluster;
+  readonly #plan: Plan;
+  readonly #onExit = (): void => this.#end();
+  #stopping: Promise<void> | null = null;
+
+  static async make({ nodes = 1, autoCreateTopics = true }: ClusterOptions): Promise<TestCluster> {
+    const directory = mkdtempSync(join(tmpdir(), 'mq-raft-cluster-'));
+    const plan = await planDev({
+      directory,
+      nodeCount: nodes,
+      groupCount: 1,
+      basePort: null,
+      record: null,
+      choosePorts: (wishes) => freePorts(HOST, wishes.length),
+    });
+    // Tests cannot kill a name server, so a second one would only slow the start.
+    const nameServers = plan.nameServers.slice(0, 1);
+    return new TestCluster(directory, { ...plan, nameServers }, autoCreateTopics);
+  }
+
+  private constructor(directory: string, plan: Plan, autoCreateTopics: boolean) {
+    this.#directory = directory;
+    this.nodes = plan.nodes.map(({ id, grpc, http }) => {
+      return { name: id, endpoint: grpc, url: `http://${http}` };
+    });
+    this.endpoint = plan.nodes[0]!.grpc; // at least one
+    this.nameServers = plan.nameServers.join(';');
+    this.#processes = new LocalCluster({
+      plan,
+      autoCreateTopics,
+      clock,
+      logFolder: join(directory, 'logs'),
+      segmentSizeBytes: SEGMENT_SIZE_BYTES,
+      // The test notices it through its clients, and the process log says why.
+      onUnexpectedExit: () => {},
+    });
+    this.#plan = plan;
+    process.once('exit', this.#onExit);
+  }
+
+  async start(): Promise<void> {
+    await this.#processes.start();
+    for (const { http } of this.#plan.nodes) await until(() => isReady(http));
+    // A test that forgets to stop the cluster ends all the same.
+    this.#processes.hold(false);
+  }
+
+  async leader(): Promise<string | null> {
+    return (await this.#group()).leader;
+  }
+
+  async kill(name: string): Promise<void> {
+    this.#check(name);
+    this.#processes.hold(true);
+    await this.#processes.kill(name);
+    this.#processes.hold(false);
+  }
+
+  async restart(name: string): Promise<void> {
+    this.#check(name);
+    if (!this.#processes.stoppedNodes().includes(name)) {
+      throw new Error(`${name} runs: kill it first`);
+    }
+    await this.#processes.startNode(name);
+    await until(async () => (await this.#group()).isSettled);
+    this.#processes.hold(false);
+  }
+
+  stop(): Promise<void> {
+    this.#stopping ??= this.#stop();
+    return this.#stopping;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.stop();
+  }
+
+  async #stop(): Promise<void> {
+    this.#processes.hold(true);
+    await this.#processes.stop();
+    process.off('exit', this.#onExit);
+    this.#end();
+  }
+
+  #end(): void {
+    this.#processes.killAll();
+    rmSync(this.#directory, { recursive: true, force: true });
+  }
+
+  #check(name: string): void {
+    const names = this.nodes.map((node) => node.name);
+    if (!names.includes(name))
+      throw new RangeError(`No node ${name}; there is ${names.join(', ')}`);
+  }
+
+  async #group(): Promise<{ readonly leader: string | null; readonly isSettled: boolean }> {
+    // Loading the client takes a fifth of a second, and most tests never get here.
+    const { askGroup } = await import('../dev/dev-client.ts');
+    const nodes = this.#plan.nodes.map((node) => ({ ...node, nodeId: node.id }));
+    return askGroup(nodes, clock);
+  }
+}
+
+async function until(isTrue: () => Promise<boolean>): Promise<void> {
+  const deadlineAtMs = clock.monotonicMs() + READY_TIMEOUT_MS;
+  while (!(await isTrue())) {
+    if (clock.monotonicMs() > deadlineAtMs) {
+      throw new Error(`The cluster is not ready after ${READY_TIMEOUT_MS / 1000} s`);
+    }
+    await delay(READY_POLL_MS);
+  }
+}

@@ -1,0 +1,297 @@
+/** The command line: the real terminal, clock, files and connections for src/cli. */
+import { randomBytes } from 'node:crypto';
+import { setMaxListeners } from 'node:events';
+import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { connect } from 'node:net';
+import { homedir, hostname, tmpdir, userInfo } from 'node:os';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline/promises';
+import { createSecureContext } from 'node:tls';
+import { isatty } from 'node:tty';
+import { usageError } from '../../cli/invocation/cli-error.ts';
+import { DEV_RECORD_FILE, parseDevRecord } from '../../cli/invocation/dev-record.ts';
+import {
+  type CliEnvironment,
+  Interrupted,
+  type Output,
+  type Target,
+  type TlsChoice,
+} from '../../cli/invocation/environment.ts';
+import { CLI_EXIT } from '../../cli/invocation/exit-codes.ts';
+import { runCli } from '../../cli/main.ts';
+import { AdminClient, createAdminCallClient } from '../../client/admin-client.ts';
+import { createBackupNode } from '../../client/backup-client.ts';
+import { createBrokerCallClient } from '../../client/broker-call-client.ts';
+import { MqClient } from '../../client/mq-client.ts';
+import { NameServerClient } from '../../client/name-server-client.ts';
+import { NodeDirectory } from '../../client/node-directory.ts';
+import { createVerifyClient } from '../../client/verify-client.ts';
+import { NodeDisk } from '../../io/node/disk/node-disk.ts';
+import { lockHolder } from '../../io/node/lock/lock-probe.ts';
+import { NodeClock } from '../../io/node/node-clock.ts';
+import { LineOutput, STDERR, STDOUT } from '../../io/node/process/line-output.ts';
+import { readPem } from '../../io/node/tls/certificate-keeper.ts';
+import {
+  CertificateProblem,
+  readAuthorities,
+  readCertificatePair,
+} from '../../io/node/tls/certificate-pair.ts';
+import { tlsChannelCredentials } from '../../io/node/tls/tls-channel.ts';
+import { setNodeCredentials, setNodeSigner } from '../../io/node-channel.ts';
+import { signedHeaders } from '../../protocol/security/signature.ts';
+import type { KvStore } from '../../store/state/kv/kv-store.ts';
+import { openDevClient } from '../dev/dev-client.ts';
+import type { DevWorld } from '../dev/run-dev.ts';
+import { saveCodeCache } from '../process/code-cache.ts';
+import { VERSION } from '../process/version.ts';
+import { terminalKeyboard } from './keyboard.ts';
+import { runCommand } from './run-command.ts';
+import { startedAs } from './started-as.ts';
+import { userFiles, userInput } from './user-files.ts';
+
+const DEFAULT_COLUMNS = 80;
+/** npm passes on the Ctrl-C that the terminal has sent us already: that is one, not two. */
+const SAME_SIGNAL_MS = 500;
+const ORPHAN_POLL_MS = 500;
+/** Below this, text is better cut by the terminal than broken into words. */
+const COLUMNS_MIN = 60;
+const clock = new NodeClock();
+
+function outputOf(stream: NodeJS.WriteStream): Output {
+  // The reader of a pipe may leave early (`| head`): that is its right, and our end.
+  stream.on('error', (error: NodeJS.ErrnoException) => {
+    if (error.code !== 'EPIPE') throw error;
+    process.exit(CLI_EXIT.ok);
+  });
+  return {
+    write: (text) => void stream.write(text),
+    drained: () => drained(stream),
+    isTty: stream.isTTY === true,
+    get columns() {
+      // A terminal may not know its size and say 0.
+      return stream.columns > 0 ? Math.max(stream.columns, COLUMNS_MIN) : DEFAULT_COLUMNS;
+    },
+  };
+}
+
+/** For `dev`, which looks after servers: a reader that does not read, or Ctrl-S, must not stop it. */
+function outputWithoutWaiting(fd: number, { isTty, columns }: Output): Output {
+  const lines = new LineOutput(fd);
+  process.on('exit', () => lines.end());
+  return {
+    write: (text) => lines.write(text),
+    drained: () => Promise.resolve(),
+    isTty,
+    columns,
+  };
+}
+
+function directoryOf({ kind, addresses }: Target): NodeDirectory {
+  if (kind === 'nameServers') {
+    const nameServers = addresses.map((address) => new NameServerClient(address));
+    return new NodeDirectory({ nameServers, endpoints: [], clock });
+  }
+  const endpoints = addresses.map((raft) => ({ nodeId: null, raft, grpc: null, http: null }));
+  return new NodeDirectory({ nameServers: [], endpoints, clock });
+}
+
+function connectWithTls({ caPath, certificatePath }: TlsChoice): void {
+  try {
+    const own = certificatePath === undefined ? null : readPem(certificatePath);
+    const pair = own === null ? null : readCertificatePair(own, own);
+    if (pair !== null && pair.expiresAtMs < clock.wallMs()) {
+      throw usageError(
+        `The certificate in ${certificatePath} has expired`,
+        'replace it with `mq-raft cert renew`',
+      );
+    }
+    const context = createSecureContext({
+      ...pair,
+      ...(caPath !== null && { ca: [...readAuthorities(readPem(caPath))] }),
+    });
+    setNodeCredentials(tlsChannelCredentials({ context: () => context, onPlainText: null }));
+  } catch (error) {
+    if (!(error instanceof CertificateProblem)) throw error;
+    throw usageError(
+      error.message,
+      '--ca takes the certificate of the authority, --credentials a certificate with its key, in PEM',
+    );
+  }
+}
+
+function openAdmin(target: Target, timeoutMs: number, group: string | null): AdminClient {
+  const directory = directoryOf(target);
+  return new AdminClient({ directory, connect: createAdminCallClient, clock, timeoutMs, group });
+}
+
+/** Containers run under numbers that no name belongs to. */
+function userName(): string {
+  try {
+    return userInfo().username;
+  } catch (error) {
+    if (!(error instanceof Error && 'code' in error)) throw error;
+    return `uid-${process.getuid?.() ?? 'unknown'}`;
+  }
+}
+
+/** https://specifications.freedesktop.org/basedir-spec: an empty variable is not set. */
+function configHome(): string {
+  const given = process.env['XDG_CONFIG_HOME'];
+  return given === undefined || given === '' ? join(homedir(), '.config') : given;
+}
+
+/** The shape of RocketMQ 5 ids: version byte and 16 random bytes, in upper-case hex. */
+function newId(): string {
+  return `01${randomBytes(16).toString('hex').toUpperCase()}`;
+}
+
+async function askLine(question: string, signal: AbortSignal): Promise<string | null> {
+  if (!process.stdin.isTTY) return null;
+  const lines = createInterface({ input: process.stdin, output: process.stderr });
+  // While a line is read, Ctrl-C comes to its reader.
+  lines.on('SIGINT', () => process.emit('SIGINT'));
+  try {
+    return (await lines.question(question, { signal })).trim();
+  } catch (error) {
+    if (!(error instanceof Error && error.name === 'AbortError')) throw error;
+    throw signal.reason;
+  } finally {
+    lines.close();
+  }
+}
+
+async function ask(question: string): Promise<boolean | null> {
+  const answer = await askLine(`${question} Type yes: `, new AbortController().signal);
+  return answer === null ? null : answer === 'yes';
+}
+
+function onEnter(listener: () => void): (() => void) | null {
+  const { stdin } = process;
+  if (!stdin.isTTY) return null;
+  stdin.on('data', listener);
+  return () => {
+    stdin.off('data', listener);
+    stdin.pause();
+  };
+}
+
+function environmentOf(
+  disk: NodeDisk,
+  first: AbortController,
+  second: AbortController,
+): CliEnvironment {
+  const version = { mqRaft: VERSION, node: process.version };
+  const [stdout, stderr] = [outputOf(process.stdout), outputOf(process.stderr)];
+  const program = startedAs(process.argv[1] ?? '', process.cwd(), process.env);
+  const common = { stdout, stderr, clock, version, program, variables: process.env };
+  const devWorld = (): DevWorld => ({
+    ...common,
+    stdout: outputWithoutWaiting(STDOUT, stdout),
+    stderr: outputWithoutWaiting(STDERR, stderr),
+    workingDirectory: process.cwd(),
+    interrupted: first.signal,
+    interruptedAgain: second.signal,
+    openClient: (nodes) => openDevClient(nodes, clock),
+    ask,
+    onEnter,
+  });
+  return {
+    ...common,
+    interrupted: first.signal,
+    clientId: `mq-raft-cli@${hostname()}@${process.pid}`,
+    newId,
+    openClient: (target, timeoutMs) => {
+      const directory = directoryOf(target);
+      return new MqClient({ directory, connect: createBrokerCallClient, clock, timeoutMs });
+    },
+    connectWithTls,
+    signAs: (credentials) =>
+      setNodeSigner(() =>
+        'token' in credentials
+          ? { authorization: `Bearer ${credentials.token}` }
+          : signedHeaders(credentials, clock.wallMs()),
+      ),
+    openAdmin: (target, timeoutMs, group) => openAdmin(target, timeoutMs, group),
+    openBackupNode: (address, name) => createBackupNode(address, name, clock),
+    openStream: (address) => {
+      const cut = address.lastIndexOf(':');
+      return connect({ host: address.slice(0, cut), port: Number(address.slice(cut + 1)) });
+    },
+    actor: `${userName()}@${hostname()}`,
+    files: userFiles,
+    input: userInput,
+    keyboard: isatty(0) ? terminalKeyboard : null,
+    configDirectory: join(configHome(), 'mq-raft'),
+    ask: (question) => askLine(question, first.signal),
+    stores: { disk, writable: disk, lockHolder, scratch: (work) => withScratch(disk, work) },
+    runCommand,
+    openVerifier: createVerifyClient,
+    devRecord: () => {
+      const path = join('.mq-raft', DEV_RECORD_FILE);
+      return existsSync(path) ? parseDevRecord(readFileSync(path, 'utf8')) : null;
+    },
+    runDev: async (options) => (await import('../dev/run-dev.ts')).runDev(options, devWorld()),
+  };
+}
+
+/** Not in a store's directory: a dry run leaves that alone. */
+async function withScratch<T>(disk: NodeDisk, work: (store: KvStore) => Promise<T>): Promise<T> {
+  const { DerivedDirectory } = await import('../../store/state/derived-directory.ts');
+  const { withScratchDatabase } = await import('../../store/state/scratch-database.ts');
+  const directory = mkdtempSync(join(tmpdir(), 'mq-raft-'));
+  try {
+    await new DerivedDirectory(disk, directory).create();
+    return await withScratchDatabase(disk, directory, work);
+  } finally {
+    rmSync(directory, { recursive: true, force: true });
+  }
+}
+
+const ERASE_LINE = '\r\u001b[2K';
+
+export async function runCliProcess(): Promise<void> {
+  const [first, second] = [new AbortController(), new AbortController()];
+  // One listener for each call under way, which `send --in-flight` bounds.
+  setMaxListeners(0, first.signal, second.signal);
+  let firstAtMs = 0;
+  const onSignal = (): void => {
+    const nowMs = clock.monotonicMs();
+    if (!first.signal.aborted) {
+      firstAtMs = nowMs;
+      // The terminal has written ^C where the next line begins.
+      if (process.stderr.isTTY) new LineOutput(STDERR).write(ERASE_LINE);
+      first.abort(new Interrupted());
+    } else if (nowMs - firstAtMs < SAME_SIGNAL_MS) return;
+    else if (!second.signal.aborted) second.abort();
+    else process.exit(CLI_EXIT.interrupted);
+  };
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, onSignal);
+  onOrphaned(() => first.abort(new Interrupted()));
+  const disk = new NodeDisk({ keepsFilesOpen: true });
+  process.exitCode = await runCli(process.argv.slice(2), environmentOf(disk, first, second));
+  await disk.close();
+  // Output to a pipe is written asynchronously: wait for it, then end whatever still listens.
+  await Promise.all([drained(process.stdout), drained(process.stderr)]);
+  saveCodeCache();
+  process.exit();
+}
+
+/**
+ * Below npm a shell may stand between us and the one who signals, and die of the signal alone:
+ * nobody would be left to stop us.
+ */
+function onOrphaned(listener: () => void): void {
+  if (process.env['npm_execpath'] === undefined) return;
+  const parent = process.ppid;
+  const look = (): void => {
+    if (process.ppid === parent) clock.setTimer(ORPHAN_POLL_MS, look);
+    else listener();
+  };
+  clock.setTimer(ORPHAN_POLL_MS, look);
+}
+
+function drained(stream: NodeJS.WriteStream): Promise<void> {
+  return new Promise((resolve) => {
+    stream.write('', () => resolve());
+  });
+}
