@@ -21,7 +21,7 @@ import {
   ORDER_POLL_MS,
   ORDER_WAIT_MS,
 } from './limits.ts';
-import type { GroupSaid } from './route-table.ts';
+import type { GroupRegistrations } from './route-table.ts';
 
 /** A frame begins with its size, which is below 2^25; HTTP/2 begins with a letter. */
 const FIRST_BYTE_MAX = 1;
@@ -46,12 +46,16 @@ export function isClassic(firstByte: number): boolean {
 }
 
 export class ClassicPort {
-  readonly #said: (nowMs: number) => readonly GroupSaid[];
+  readonly #said: (nowMs: number) => readonly GroupRegistrations[];
   readonly #clock: Clock;
   readonly #routes: RouteOptions;
   readonly #budget = new ReadBudget(FRAME_LIMITS.unfinishedBytesMax);
 
-  constructor(said: (nowMs: number) => readonly GroupSaid[], clock: Clock, routes: RouteOptions) {
+  constructor(
+    said: (nowMs: number) => readonly GroupRegistrations[],
+    clock: Clock,
+    routes: RouteOptions,
+  ) {
     this.#routes = routes;
     this.#said = said;
     this.#clock = clock;
@@ -130,7 +134,7 @@ export class ClassicPort {
 }
 
 function orderAnswer(
-  said: readonly GroupSaid[],
+  said: readonly GroupRegistrations[],
   { namespace, key }: ExtValues<typeof KV_KEY>,
 ): FrameAnswer {
   const entries = namespace === ORDER_NAMESPACE ? orderEntries(said, key) : [];
@@ -144,7 +148,7 @@ function orderAnswer(
 }
 
 function routeAnswer(
-  said: readonly GroupSaid[],
+  said: readonly GroupRegistrations[],
   topic: string,
   options: RouteOptions,
 ): FrameAnswer {

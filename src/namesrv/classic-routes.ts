@@ -1,26 +1,26 @@
 /**
  * Routes as clients of RocketMQ 4 know them. Pure.
  *
- * A client learns of a new master within 30 s only, and tries a failed send again at once, under another broker name if there
- * is one. So a group has two names: its own, under which its master is, and one for sends alone, under which another of its
- * nodes passes them on. Consumers know the first one only. Both names always have the same queues, so a
- * producer that chooses a queue by a key always comes to the same.
+ * A client takes up to 30 s to learn of a new master, but retries a failed send at once under another broker name if
+ * there is one. So a broker group has two names: its own, which points to the master, and a relay name for sends
+ * only, which points to another node that forwards them. Consumers use only the first. Both names have the same
+ * queues, so a producer that chooses a queue by key always gets the same one.
  *
- * A client retries within the same list of queues that it shows to the application, so with the second name that list has
- * each queue twice. The operator can choose true lists instead.
+ * A client retries within the list of queues that it shows to the application, so with the relay name that list has
+ * each queue twice. The operator can turn the relay name off.
  */
 import type { ClassicPort, Registration } from '../protocol/nodes/name-server.ts';
-import type { GroupSaid } from './route-table.ts';
+import type { GroupRegistrations } from './route-table.ts';
 
-/** RocketMQ's template for topics that come into being by their first message. */
+/** RocketMQ's template for topics that their first message creates. */
 const TEMPLATE_TOPIC = 'TBW102';
 const TEMPLATE_QUEUE_COUNT = 4;
 const PERMISSION = { read: 4, write: 2, inherit: 1 } as const;
 const RELAY_SUFFIX = '-relay';
 
 /**
- * A group's topic for retries is made when its first member says that it is there. A member asks for the route before, and
- * then after 30 s only.
+ * A consumer group's retry topic is created at its first heartbeat. A consumer asks for the route before that, and
+ * then only after 30 s.
  */
 const RETRY_PREFIX = '%RETRY%';
 /** Replies to requests go to `<cluster>_REPLY_TOPIC`, and are in no queue. */
@@ -28,7 +28,7 @@ const REPLY_SUFFIX = '_REPLY_TOPIC';
 const ONE_QUEUE: TopicShape = { queueCount: 1, permission: PERMISSION.read | PERMISSION.write };
 
 export interface RouteOptions {
-  /** Whether a group has its second name. Default: true. */
+  /** Whether a broker group has a relay name. Default: true. */
   readonly hasRelay?: boolean;
 }
 
@@ -47,9 +47,9 @@ interface ClassicGroup {
 
 type ClassicNode = Registration & { readonly classic: ClassicPort };
 
-/** null: no group has the topic. */
+/** null: no broker group has the topic. */
 export function topicRoute(
-  said: readonly GroupSaid[],
+  said: readonly GroupRegistrations[],
   topic: string,
   { hasRelay = true }: RouteOptions = {},
 ): object | null {
@@ -70,8 +70,11 @@ export function topicRoute(
   };
 }
 
-/** RocketMQ's order configuration of a topic: `broker:queues` for each group that has it, by name. */
-export function orderEntries(said: readonly GroupSaid[], topic: string): readonly string[] {
+/** RocketMQ's order configuration of a topic: `broker:queues` for each broker group that has it, by name. */
+export function orderEntries(
+  said: readonly GroupRegistrations[],
+  topic: string,
+): readonly string[] {
   const entries = said.flatMap(classicGroups).flatMap(({ name, newest }) => {
     const queueCount = newest.classic.queueCounts[newest.topics.indexOf(topic)];
     return queueCount === undefined ? [] : [`${name}:${queueCount}`];
@@ -79,8 +82,11 @@ export function orderEntries(said: readonly GroupSaid[], topic: string): readonl
   return entries.sort();
 }
 
-/** @param cluster null: of all */
-export function topicList(said: readonly GroupSaid[], cluster: string | null): readonly string[] {
+/** @param cluster null: all clusters */
+export function topicList(
+  said: readonly GroupRegistrations[],
+  cluster: string | null,
+): readonly string[] {
   const groups = said
     .flatMap(classicGroups)
     .filter((each) => (cluster ?? each.cluster) === each.cluster);
@@ -88,14 +94,14 @@ export function topicList(said: readonly GroupSaid[], cluster: string | null): r
 }
 
 /** RocketMQ has a topic for each cluster and broker, and tools leave these names out. Here there are none. */
-export function systemTopics(said: readonly GroupSaid[]): readonly string[] {
+export function systemTopics(said: readonly GroupRegistrations[]): readonly string[] {
   const groups = said.flatMap(classicGroups);
   return [...new Set(groups.flatMap(({ cluster, name }) => [cluster, name]))].sort();
 }
 
-/** Tools look a broker up here that they have found in a route, and list those of the second table. */
+/** Tools look up brokers from routes in the first table, and list those of the second. */
 export function clusterInfo(
-  said: readonly GroupSaid[],
+  said: readonly GroupRegistrations[],
   { hasRelay = true }: RouteOptions = {},
 ): object {
   const groups = said.flatMap(classicGroups);
@@ -113,9 +119,9 @@ export function clusterInfo(
   };
 }
 
-function classicGroups({ route, registrations }: GroupSaid): readonly ClassicGroup[] {
+function classicGroups({ route, registrations }: GroupRegistrations): readonly ClassicGroup[] {
   const silentMs = new Map(route.nodes.map((node) => [node.nodeId, node.silentMs]));
-  // A node that died has missed the last election; of the others the one that spoke last.
+  // Sort by term, since a dead node has missed the last election, then by the latest registration.
   const nodes = registrations
     .filter((node): node is ClassicNode => node.classic !== undefined)
     .sort(
@@ -140,7 +146,7 @@ function shapeOf({ cluster, topics, classic }: ClassicNode, topic: string): Topi
   return { queueCount: classic.queueCounts[at] ?? 0, permission: classic.permissions[at] ?? 0 };
 }
 
-/** The group under both of its names. */
+/** The broker group under both of its names. */
 function brokersOf(
   group: ClassicGroup,
   { hasRelay }: Required<RouteOptions>,

@@ -1,13 +1,14 @@
 /**
- * Which history is served under a broker name. A restore and a recovery give a group a new cluster id and keep its name,
- * and clients route by the name alone: two cluster ids under one name would spread messages over two logs. Pure.
+ * Decides which history is served under a broker name. A restore or recovery gives a broker group a new cluster id
+ * but keeps its name, and clients route by name alone: two cluster ids under one name would spread messages over two
+ * logs. Pure.
  *
  * In this order:
  * 1. The operator's choice counts.
  * 2. The served history stays while it has a registered node, unless one of its own nodes comes back recovered.
  * 3. A refused history does not inherit the name: a drill must not take over while the live group restarts.
- * 4. A name server that has just started does not know what it served before. Until every broker has had its turn, a
- *    history that proves more displaces one that was merely quicker.
+ * 4. A name server that has just started does not know what it served before. Until every broker has had time to
+ *    register, a history of higher rank displaces one that merely registered first.
  */
 import type { NodeName, Registration } from '../protocol/nodes/name-server.ts';
 import { NODE_COUNT_MAX, SETTLING_MS, SILENCE_MS_MAX } from './limits.ts';
@@ -27,7 +28,7 @@ const PLACE_COUNT_MAX = 64;
 
 interface Served {
   readonly cluster: string;
-  /** The highest that one of its nodes came with. Later they all say "served". */
+  /** The highest rank that one of its nodes registered with. Later they all report "served". */
   rank: number;
   /** Stores with their addresses, also of nodes that have left since; the oldest first. */
   readonly places: Set<string>;
@@ -48,7 +49,7 @@ export class Histories {
     this.#settledAtMs = startedAtMs + SETTLING_MS;
   }
 
-  /** Whoever is served must be registered in the table next. */
+  /** After a `served` verdict the caller must register the node in the table. */
   admit(registration: Registration, nowMs: number): HistoryVerdict {
     const { cluster, group } = registration;
     const served = this.#servedAs(group);
@@ -70,13 +71,13 @@ export class Histories {
     return { kind: 'served', displaced };
   }
 
-  /** Cluster ids that ask for this broker name in vain. */
+  /** The cluster ids that are refused under this broker name. */
   refusedAs(name: string): readonly string[] {
     const nodes = [...this.#refused.values()].filter(({ group }) => group === name);
     return [...new Set(nodes.map(({ cluster }) => cluster))].sort();
   }
 
-  /** The node asks no more. */
+  /** Called when the node unregisters. */
   forget(node: NodeName): void {
     this.#refused.delete(keyOf(node));
   }

@@ -6,16 +6,16 @@ export const SCAN_INTERVAL_MS = 5_000;
 /** After a start, every running broker has registered within this time: two intervals and a margin. */
 export const SETTLING_MS = 70_000;
 
-/** Registrations kept; a fleet is tens of groups of three. More is a client gone wild. */
+/** Registrations kept. A fleet has tens of groups of three, so more means a faulty client. */
 export const NODE_COUNT_MAX = 10_000;
-/** Topics of one registration or question, about 1 MB of names: below gRPC's 4 MB message limit. */
+/** Topics in one registration or request, about 1 MB of names: below gRPC's 4 MB message limit. */
 export const TOPIC_COUNT_MAX = 30_000;
-/** Pings to whoever is connected: a connection that says nothing is cut after the sum. */
+/** Keepalive pings. A silent connection is closed after the period plus the timeout. */
 export const KEEPALIVE_TIME_MS = 5_000;
 export const KEEPALIVE_TIMEOUT_MS = 3_000;
 /** Closes a connection that is silent for so long. RocketMQ 4 clients ask every 30 s. */
 export const CLASSIC_SILENCE_MS_MAX = 120_000;
-/** Answers on their way to one of them. */
+/** Unanswered requests on one classic connection. */
 export const CLASSIC_OPEN_MAX = 1_024;
 /** An order configuration may arrive before the registration that it describes. Tools wait 5 s. */
 export const ORDER_WAIT_MS = 3_000;

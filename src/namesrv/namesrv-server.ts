@@ -36,7 +36,7 @@ import {
   TOPIC_COUNT_MAX,
 } from './limits.ts';
 import { type MemberProofs, missingProof } from './member-check.ts';
-import { type GroupSaid, RouteTable } from './route-table.ts';
+import { type GroupRegistrations, RouteTable } from './route-table.ts';
 
 export interface NameServerOptions extends RouteOptions {
   /** `host:port`; port 0 takes a free one. */
@@ -59,7 +59,7 @@ export type NameServerEvent =
       readonly why: string;
       readonly count: number;
     }
-  /** Once for a history, as long as it keeps asking. */
+  /** Reported once per history while it keeps registering. */
   | { readonly kind: 'historyRefused'; readonly node: NodeName; readonly served: string | null }
   | { readonly kind: 'historyChanged'; readonly node: NodeName; readonly displaced: string }
   | { readonly kind: 'nodeJoined'; readonly node: NodeName }
@@ -131,7 +131,7 @@ export async function startNameServer(options: NameServerOptions): Promise<Runni
   };
 }
 
-/** Requests in, replies out; everything happens in one turn. */
+/** Each request is handled synchronously. */
 class NameServerService {
   readonly #table = new RouteTable();
   readonly #histories: Histories;
@@ -208,7 +208,7 @@ class NameServerService {
     return this.#table.groups(this.#clock.monotonicMs());
   }
 
-  said(nowMs: number): readonly GroupSaid[] {
+  said(nowMs: number): readonly GroupRegistrations[] {
     return this.#table.said(nowMs);
   }
 

@@ -1,15 +1,15 @@
 /**
- * Who leads which group, and where its nodes are: what brokers said, made into routes. Pure: time
- * is an argument, nothing is kept beyond the process.
+ * Builds routes from registrations: which node leads each broker group, and where its nodes are. Pure: time is an
+ * argument, and nothing is stored.
  *
  * Invariants:
- * - The master of a group is the node that made the highest leader claim, as long as it is
- *   registered and has not taken the claim back. Raft elects one leader per term (Raft 5.2), so a
- *   claim of a lower term is out of date however recently it was said.
- * - Of two nodes that claim one term the first stays and the second is refused: something is very
- *   wrong (a cloned directory, two clusters under one name), and changing masters would hide it.
- * - What one node says is taken in the order of its sequence numbers: a late call changes nothing.
- * - The memory of the highest claim lives as long as the group has a registered node.
+ * - The master of a group is the node with the highest leader claim, as long as it is registered and has not
+ *   withdrawn the claim. Raft elects one leader per term (Raft 5.2), so a claim of a lower term is out of date
+ *   however recent it is.
+ * - If two nodes claim one term, the first stays and the second is refused: something is very wrong (a cloned
+ *   directory, two clusters under one name), and changing masters would hide it.
+ * - A node's calls are ordered by their sequence numbers: a late call changes nothing.
+ * - The highest claim is remembered as long as the group has a registered node.
  *
  * Not here: time and sockets (namesrv-server.ts), two cluster ids under one name (histories.ts).
  */
@@ -42,7 +42,7 @@ interface RegisteredNodeState {
   readonly heardAtMs: number;
 }
 
-export interface GroupSaid {
+export interface GroupRegistrations {
   readonly route: GroupRoute;
   readonly registrations: readonly Registration[];
 }
@@ -113,8 +113,8 @@ export class RouteTable {
       .sort((a, b) => compare(a.cluster, b.cluster) || compare(a.group, b.group));
   }
 
-  /** What the nodes of each group said last, with the route that follows from it. */
-  said(nowMs: number): readonly GroupSaid[] {
+  /** The latest registrations of each broker group, with the resulting route. */
+  said(nowMs: number): readonly GroupRegistrations[] {
     return this.groups(nowMs).map((route) => {
       const nodes = this.#groups.get(keyOf(route))?.nodes.values() ?? [];
       return { route, registrations: [...nodes].map(({ registration }) => registration) };
@@ -135,7 +135,7 @@ export class RouteTable {
     return { topics: topicRoutes, groups: shown };
   }
 
-  /** Of the node that has applied most: topics are a function of the log. */
+  /** The topics of the node with the highest applied index, since topics are a function of the log. */
   #topicsOf(route: GroupRoute): ReadonlySet<string> {
     const newest = newestTopics(this.#groups.get(keyOf(route)));
     return new Set(newest?.topics ?? []);
@@ -213,7 +213,7 @@ function allOf(topicSets: readonly ReadonlySet<string>[]): readonly string[] {
   return [...new Set(topicSets.flatMap((topics) => [...topics]))].sort();
 }
 
-/** Names may hold any character, so the parts need a separator that survives: JSON. */
+/** Names may contain any character, so JSON separates the parts. */
 function keyOf(name: GroupName): string {
   return JSON.stringify([name.cluster, name.group]);
 }

@@ -1,10 +1,9 @@
 /**
- * Applies committed entries in log order, in slices that let the event loop breathe, and commits
- * derived state to its database now and then. The broker sees an entry only after its turn here
- * (docs/ARCHITECTURE.md, "Invariants").
+ * Applies committed entries in log order, in slices that yield to the event loop, and periodically commits derived
+ * state to its database. The broker sees an entry only after it is applied here (docs/ARCHITECTURE.md, "Invariants").
  *
- * Stands still while the log begins behind the next entry that derived state needs: a snapshot will take
- * it there (snapshot/state-rebuilder.ts).
+ * Does nothing while the log starts after the next entry that derived state needs: a snapshot closes that gap
+ * (snapshot/state-rebuilder.ts).
  */
 import { assert } from '../base/assert.ts';
 import { advance, type LogIndex } from '../base/units.ts';
@@ -46,11 +45,11 @@ export class ApplyLoop {
   #reading: Promise<void> | null = null;
   #yield: Timer | null = null;
   #flushTimer: Timer | null = null;
-  /** The database is taking entries. */
+  /** The database commit in progress. */
   #flushing: Promise<void> | null = null;
-  /** It has not taken the last batch, and the next one is full. */
+  /** Applying is paused: the previous batch is still being committed, and the next one is full. */
   #waitsForFlush = false;
-  /** The next batch is full or old enough, and is flushed as soon as the database has taken the last. */
+  /** The next batch is full or old enough, and is flushed as soon as the previous commit ends. */
   #isFlushDue = false;
   /** Applied since the last flush began. */
   readonly #batch = { entries: 0, sizeBytes: 0 };
@@ -157,7 +156,7 @@ export class ApplyLoop {
     this.#reading = log
       .readEntries(from, this.#target, APPLY_READ_SIZE_BYTES_MAX)
       .catch((error: unknown): readonly StoredEntry[] => {
-        // But a snapshot may take the place of all of them, and then they are not needed.
+        // A snapshot may replace them all, though, and then they are not needed.
         if (error instanceof EntriesGone || isBehindLog(this.#options)) return [];
         throw error;
       })
@@ -184,13 +183,13 @@ export class ApplyLoop {
       try {
         this.#flush();
       } catch (error) {
-        // The database refused before: this replica cannot go on.
+        // An earlier database commit failed: this replica cannot go on.
         this.#options.onFatal(error);
       }
     });
   }
 
-  /** Beside the event loop: applying goes on meanwhile, by one batch at most. */
+  /** Commits in the background. Applying continues meanwhile, by one batch at most. */
   #flush(): void {
     const { state, onFatal } = this.#options;
     // While the database is busy the batch stays in memory, so it must go on counting towards the bound.

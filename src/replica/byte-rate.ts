@@ -1,4 +1,4 @@
-/** So many bytes a second, all who ask together, in the order of asking. Nothing is saved up. */
+/** A rate limit in bytes per second, shared by all callers in order of arrival. Unused time earns no credit. */
 import type { Clock } from '../io/clock.ts';
 import { Pauses } from './pauses.ts';
 
@@ -6,7 +6,7 @@ export class ByteRate {
   readonly #clock: Clock;
   readonly #bytesPerSecond: number;
   readonly #pauses: Pauses;
-  /** Monotonic: from then on the rate allows the next bytes. */
+  /** The monotonic time from which the rate allows the next bytes. */
   #freeAtMs = 0;
 
   constructor(clock: Clock, bytesPerSecond: number) {
@@ -20,7 +20,7 @@ export class ByteRate {
     const nowMs = this.#clock.monotonicMs();
     const fromMs = Math.max(this.#freeAtMs, nowMs);
     this.#freeAtMs = fromMs + (sizeBytes * 1000) / this.#bytesPerSecond;
-    // A timer of less than this is no more exact than none.
+    // Timers cannot measure less than a millisecond.
     if (fromMs - nowMs < 1) return !this.#pauses.closed;
     return this.#pauses.wait(fromMs - nowMs);
   }

@@ -1,4 +1,4 @@
-/** An entry of the log as derived state takes it. */
+/** Converts a stored entry to the form that derived state applies. */
 import { advance } from '../base/units.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../raft/entry.ts';
 import type { StoredEntry } from '../store/log/commit-log.ts';

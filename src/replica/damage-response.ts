@@ -1,11 +1,9 @@
 /**
- * What follows when this replica finds rot in its own log while it runs: it ends, and the next start fetches
- * what is lost from the others before it takes part (exit code 76, replica/repair/). A leader hands over
- * first, so that nobody waits for an election.
+ * What a running replica does when it finds rot in its log: it exits, and the next start fetches the lost entries
+ * from the others before it rejoins (exit code 76, replica/repair/). A leader hands over first, to avoid an election.
  *
- * It stays as long as the group needs it more than the repair: when it is the only voter, or when without it
- * too few would be left. Rot that nobody reads does no harm meanwhile; whoever does read it gets nothing
- * wrong, because every read is checked, and ends this process after all.
+ * It keeps running while it is the only voter or is needed for a majority. Every read is checked, so damaged data is
+ * never served: reading it ends the process.
  */
 import { FatalError } from '../base/errors.ts';
 import type { NodeId } from '../base/units.ts';
@@ -17,7 +15,7 @@ import { DAMAGE_LOOK_MS, HANDOVER_BEFORE_END_MS } from './limits.ts';
 import type { Replica, ReplicaStatus } from './replica.ts';
 
 export type DamageEvent =
-  /** For now: the only copy, or the one that makes the majority. */
+  /** The node keeps running for now, as the only copy or for the majority. */
   | { readonly kind: 'damageKept'; readonly damage: string; readonly why: string }
   | { readonly kind: 'handingOver'; readonly to: NodeId; readonly why: string };
 
@@ -25,14 +23,14 @@ export interface DamageResponseOptions {
   readonly replica: Pick<Replica, 'status' | 'transferLeadership'>;
   readonly clock: Clock;
   readonly onEvent: (event: DamageEvent) => void;
-  /** Once; the owner ends the process. */
+  /** Called at most once; the owner ends the process. */
   readonly onFatal: (error: FatalError) => void;
 }
 
 export class DamageResponse {
   readonly #options: DamageResponseOptions;
   readonly #stopping = new AbortController();
-  /** For the moment when the group can spare this node. */
+  /** Waits until the group can spare this node. */
   #waiting: Promise<void> | null = null;
   #isEnding = false;
   #damage: string | null = null;
@@ -41,7 +39,7 @@ export class DamageResponse {
     this.#options = options;
   }
 
-  /** The first damage that was found and not repaired, in words. */
+  /** Describes the first damage that was found and not repaired. */
   get damage(): string | null {
     return this.#damage;
   }
@@ -56,7 +54,7 @@ export class DamageResponse {
     this.#end(new FatalError('logDamaged', sentence), 'whenSpared');
   }
 
-  /** This replica is not what it should be and must not serve, whatever that means for the group. */
+  /** Stops a replica that must not serve, even if the group needs it. */
   endSoon(reason: FatalError): void {
     this.#end(reason, 'soon');
   }
@@ -66,8 +64,8 @@ export class DamageResponse {
   }
 
   #end(reason: FatalError, when: 'whenSpared' | 'soon'): void {
-    // A patient end must not hold up an impatient one. Nothing rejects but for bugs, which end this
-    // process as unhandled rejections do.
+    // An exit that waits to be spared must not delay an urgent one. These promises reject only for bugs, which end
+    // the process as unhandled rejections.
     if (this.#isEnding) return;
     if (when === 'soon') void this.#handOverAndEnd(reason);
     else this.#waiting ??= this.#endWhenSpared(reason);
@@ -120,7 +118,7 @@ function whyKept(status: ReplicaStatus): string | null {
   return 'without this node too few of the group would be left to serve';
 }
 
-/** The peer that lacks least, if this node leads. */
+/** The peer with the least lag, if this node leads. */
 function successorIn({ role, membership, peers }: ReplicaStatus): NodeId | null {
   if (role !== 'leader') return null;
   const { voters } = membership.membership;

@@ -1,11 +1,9 @@
 /**
- * Notices a disk that hangs (H11), and one without room for the next segment (H10). A leader whose own
- * writes make no progress must not keep others from taking over: the core is told, and decides what a
- * node in this condition may do.
+ * Detects a disk that hangs (H11) or has no room for the next segment (H10), and tells the core, so that a leader
+ * whose writes make no progress does not keep others from taking over.
  *
- * A disk that hangs for long ends the process, which nothing else cures; one without room does not: the
- * write is performed when room returns. Should the event loop hang as well, a thread of its own ends the
- * process (io/node/process/process-watchdog.ts).
+ * A long hang ends the process. A full disk does not: the write completes when there is room again. If the event loop
+ * hangs too, a separate thread ends the process (io/node/process/process-watchdog.ts).
  */
 import { FatalError } from '../base/errors.ts';
 import { DiskError, STALLED } from '../io/disk.ts';
@@ -29,7 +27,7 @@ export class DiskWatchdog {
 
   /**
    * @returns whether `stalled` has changed
-   * @throws FatalError `diskFailed` when waiting any longer makes no sense.
+   * @throws FatalError `diskFailed` when a write has been pending for too long
    */
   check(): boolean {
     const pendingMs = this.#stats.oldestPendingMs();

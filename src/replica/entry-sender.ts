@@ -1,14 +1,13 @@
 /**
- * Sends the core's messages with the bytes of their entries: from the log's cache at once, from disk
- * when a follower is far behind, and then at a bounded rate: live traffic comes from the cache. Append
- * requests to one peer keep their order; votes and heartbeats carry no entries and never wait.
+ * Sends the core's messages with the bytes of their entries: at once from the log's cache, or at a bounded rate from
+ * disk when a follower is far behind. Append requests to one peer keep their order; votes and heartbeats carry no
+ * entries and never wait.
  *
- * A message whose entries are not in the log any more, cut off or removed in front, or whose term is over,
- * is dropped: Raft takes any loss.
+ * A message is dropped if its term is over or its entries were truncated or compacted. Raft tolerates lost messages.
  */
 import { assert } from '../base/assert.ts';
 import { CorruptionError } from '../base/errors.ts';
-import type { LogIndex, NodeId, Term } from '../base/units.ts';
+import { LogIndex, type NodeId, type Term } from '../base/units.ts';
 import type { Clock } from '../io/clock.ts';
 import type { AppendRequest, Message } from '../raft/messages.ts';
 import { type CommitLog, EntriesGone, type StoredEntry } from '../store/log/commit-log.ts';
@@ -36,7 +35,7 @@ export class EntrySender {
   /** Append requests that wait for bytes; the first of each is being read. */
   readonly #waiting = new Map<NodeId, AppendRequest[]>();
   readonly #reads = new Set<Promise<void>>();
-  /** Of what is read from disk, for all peers together. */
+  /** Limits reads from disk, for all peers together. */
   readonly #rate: ByteRate;
   /** The highest commit index that was sent, and since when (monotonic). */
   #commit = { index: 0, sinceMs: Number.NEGATIVE_INFINITY };
@@ -107,7 +106,7 @@ export class EntrySender {
       waiting.push(message);
       return;
     }
-    // Keep the one being read: its reader takes itself off the queue.
+    // Keep the request that is being read: its reader removes it from the queue.
     waiting.length = 1;
     this.#options.onUnreachable(to);
   }
@@ -148,7 +147,7 @@ export class EntrySender {
       if (part === null) return null;
       assert(part.length > 0, 'a read brings at least one entry');
       stored.push(...part);
-      from = (part.at(-1)!.desc.index + 1) as LogIndex;
+      from = LogIndex(part.at(-1)!.desc.index + 1);
     }
     return stored;
   }
@@ -164,7 +163,7 @@ export class EntrySender {
     } catch (error) {
       // The core has forgotten them as well, and will send a snapshot.
       if (error instanceof EntriesGone) return null;
-      // Bytes that a newer leader replaces while we read them do not add up, and are not needed.
+      // Entries that a newer leader overwrites during the read fail their checks, and are no longer needed.
       if (!(error instanceof CorruptionError) || this.#stillWanted(message)) throw error;
       return null;
     }

@@ -1,7 +1,6 @@
 /**
- * When this node may serve as leader: not from winning the election on, but from the moment at which
- * a no-op of its term is applied here. Then everything earlier leaders committed is applied too
- * (Raft 5.4.2), and derived state is exact.
+ * A node may serve as leader only once a no-op of its term is applied here. Then everything that earlier leaders
+ * committed is applied too (Raft 5.4.2), and derived state is exact.
  */
 import { assert } from '../base/assert.ts';
 import type { Term } from '../base/units.ts';
@@ -9,7 +8,7 @@ import type { Leadership } from './replica.ts';
 
 export class LeadershipGate {
   readonly #listeners: ((leadership: Leadership | null) => void)[] = [];
-  /** The term in which we lead, served or not; null: somebody else does, or nobody. */
+  /** The term in which this node leads, whether or not it serves yet; null: it does not lead. */
   #leadingTerm: Term | null = null;
   #leadership: Leadership | null = null;
   gainedCount = 0;

@@ -10,7 +10,7 @@ import { problemOf } from '../raft/membership-change.ts';
 import type { RecoveredLog } from '../store/log/commit-log.ts';
 import type { GroupMember } from './replica.ts';
 
-/** What the log stands on: its base, or, from its beginning, the members that founded the group. */
+/** The log's base, or the founding membership for a log that starts with entry 1. */
 export function foundationOf(
   { base }: Pick<RecoveredLog, 'base'>,
   members: readonly GroupMember[],

@@ -1,6 +1,6 @@
 /**
- * What operators ask of a leader: hand over, or change the membership. Each request gets exactly one
- * outcome. The core answers all but an accepted transfer at once, and of those it takes one at a time.
+ * Tracks leadership transfers and membership changes, so that each gets exactly one outcome. The core answers at
+ * once, except for an accepted transfer, of which it runs one at a time.
  */
 import type { LogIndex, NodeId } from '../base/units.ts';
 import type { ChangeResult, Input, TransferResult } from '../raft/effects.ts';
@@ -58,7 +58,7 @@ export class Operations {
   close(): void {
     this.#closed = true;
     for (const resolve of this.#transfers.values()) resolve({ kind: 'unknown' });
-    // Those that the core has not seen: the others have their answer.
+    // Only changes that the core has not seen are still open.
     for (const resolve of this.#changes.values()) resolve(NOT_LEADER);
     this.#transfers.clear();
     this.#changes.clear();

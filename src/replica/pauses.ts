@@ -1,4 +1,4 @@
-/** Waiting that ends at once when its owner closes, with word of which it was. */
+/** Delays that end at once when their owner closes. */
 import type { Clock } from '../io/clock.ts';
 
 export class Pauses {

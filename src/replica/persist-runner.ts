@@ -1,7 +1,6 @@
 /**
- * Turns the core's persist effects into log writes. Descriptors become bytes here: of a received
- * entry the very bytes that came, of an own entry a new header around the payload. The payload of a
- * config entry is its membership.
+ * Turns the core's persist effects into log writes. A received entry is written with the bytes that arrived; an own
+ * entry gets a new header around its payload. The payload of a config entry is its membership.
  *
  * Invariant: writes are handed over in the order of the effects, and `onDurable` comes in that order.
  */
@@ -15,7 +14,7 @@ import type { PersistEffect } from '../raft/effects.ts';
 import type { EntryDesc, SnapshotDesc } from '../raft/entry.ts';
 import type { CommitLog, LogBase, StoredEntry } from '../store/log/commit-log.ts';
 
-/** Bytes that this turn brought, for the entries that the core asks to persist. */
+/** The bytes, from this turn, of the entries that the core asks to persist. */
 export interface TurnBytes {
   /** Contiguous by index. */
   readonly received: readonly ReceivedEntry[];
@@ -32,7 +31,7 @@ export class PersistRunner {
   readonly #onDurable: (effect: PersistEffect) => void;
   #pendingCount = 0;
 
-  /** @param baseOf what the log stands on when the snapshot has taken its place */
+  /** @param baseOf the log's base once the snapshot has replaced the log */
   constructor(
     log: CommitLog,
     baseOf: (snapshot: SnapshotDesc) => LogBase,
@@ -96,7 +95,7 @@ function payloadOf(desc: EntryDesc, effect: PersistEffect): Uint8Array {
   return desc.type === 'config' ? configPayload(desc, effect) : NO_PAYLOAD;
 }
 
-/** One membership has one encoding: here it comes out as the core was told that it would. */
+/** A membership has one encoding, so the payload has the size and CRC that the core was given. */
 function configPayload(desc: EntryDesc, { memberships }: PersistEffect): Uint8Array {
   const logged = memberships.find(({ index }) => index === desc.index);
   assert(logged !== undefined, 'a config entry comes with its membership', () => desc);

@@ -60,7 +60,7 @@ export class Proposals {
     return this.#openByTag.size;
   }
 
-  /** @returns why it is refused; null: it is queued, and `resolve` will hear the outcome */
+  /** @returns why it is refused; null: it is queued, and `resolve` will receive the outcome */
   enqueue(
     proposal: RecordsProposal,
     resolve: (outcome: ProposeOutcome) => void,
@@ -90,7 +90,7 @@ export class Proposals {
     return { tag: this.#nextTag++, proposals, payloadSizeBytes };
   }
 
-  /** The core had no room: first in line for the next attempt. */
+  /** The core had no room; the batch goes back to the front of the queue. */
   putBack(batch: Batch): void {
     this.#queue.putBack(batch.proposals);
   }
@@ -98,7 +98,7 @@ export class Proposals {
   /** From here on the outcome is open. */
   onAppended(batch: Batch, index: LogIndex, term: Term): void {
     const stale = this.#openByIndex.get(index);
-    // Our own log has replaced the old one; whether it was committed is not for us to guess.
+    // Our log has replaced the old entry, and we cannot know whether it was committed.
     if (stale) assert(stale.term < term, 'a place is given twice in different terms only');
     const { tag, proposals, payloadSizeBytes } = batch;
     const open = { index, term, tag, proposals, payloadSizeBytes };
@@ -153,10 +153,10 @@ export class Proposals {
   }
 
   /**
-   * Entries are applied in order, so what is open lies at or behind the one that is applied now. Terms
-   * never decrease along a log, and every later leader's log has this one: nothing of an older term
-   * will ever be committed behind it. Whoever waits hears so at once; the lanes of the broker, which
-   * wait for one outcome before they ask for the next, would stand still otherwise.
+   * Entries are applied in order, so open batches lie at or after the one being applied. Terms never decrease along a
+   * log, and every later leader has this entry, so nothing of an older term will be committed after it. Such batches
+   * are settled at once; otherwise the broker's queues, which wait for one outcome before the next proposal, would
+   * stall.
    */
   #onTermApplied(term: Term): void {
     if (term === this.#appliedTerm) return;

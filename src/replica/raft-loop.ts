@@ -1,6 +1,6 @@
 /**
- * The turns of a replica: an input, a step of the core, and its effects on log, peers and derived
- * state. What people ask for, and when it is answered, is in replica-driver.ts.
+ * Runs the turns of a replica. A turn is an input, a step of the core, and its effects on log, peers and derived
+ * state. The public operations are in replica-driver.ts.
  *
  * Invariants:
  * - One turn at a time. What happens during a turn waits for its end.
@@ -36,16 +36,16 @@ import type { ReplicaParts } from './replica-options.ts';
 import { SnapshotCoordinator } from './snapshot/snapshot-coordinator.ts';
 import { StateRebuilder } from './snapshot/state-rebuilder.ts';
 
-/** Something that happened, waiting for its step. */
+/** An input waiting for its step. */
 interface TurnInput {
   readonly input: Input;
   /** Entries that came with a message. */
   readonly received: readonly ReceivedEntry[];
-  /** Messages that waited for this moment; they leave before the step. */
+  /** Messages that waited for a log write; they are sent before the step. */
   readonly due: readonly Envelope[];
 }
 
-/** What the turns bring about; each runs inside a turn. */
+/** Callbacks, each of which runs inside a turn. */
 export interface TurnEvents {
   /** The core's role, term or leader changed. */
   readonly onRole: (role: Extract<Effect, { kind: 'role' }>) => void;
@@ -71,7 +71,7 @@ const NONE: readonly never[] = [];
 
 export class RaftLoop {
   readonly packer: Packer;
-  /** null: this replica lives without snapshots, with a log from which nothing is removed. */
+  /** null: this replica has no snapshots, and its log is never compacted. */
   readonly snapshots: SnapshotCoordinator | null;
   readonly #rebuilder: StateRebuilder | null;
   readonly #options: RaftLoopOptions;
@@ -82,7 +82,7 @@ export class RaftLoop {
   readonly #promises: PeerPromises;
   #inbox: TurnInput[] = [];
   #inTurn = false;
-  /** The next turn may pack: proposals waited for something that has happened. */
+  /** Set when queued proposals may be packed in the next turn. */
   #packDue = false;
   #halted = false;
 
@@ -131,7 +131,7 @@ export class RaftLoop {
     });
   }
 
-  /** Starts to hear the peers. */
+  /** Starts receiving from the peers. */
   listen(): void {
     this.#options.replica.transport.start({
       onMessage: (from, message, received) => this.#onMessage(from, message, received),
@@ -147,13 +147,13 @@ export class RaftLoop {
     this.#turn();
   }
 
-  /** What is queued may become entries. */
+  /** Packs queued proposals into entries, if possible. */
   pack(): void {
     this.#packDue = true;
     this.#turn();
   }
 
-  /** No turn begins any more. */
+  /** Prevents further turns. */
   halt(): void {
     this.#halted = true;
     this.#inbox = [];
@@ -174,7 +174,7 @@ export class RaftLoop {
     this.#inTurn = true;
     try {
       this.#drain();
-      // A slice that is large enough says that there is no more work in this turn.
+      // After a full slice, `hasWork` is false for the rest of this turn.
       while (this.#applyLoop.hasWork && this.#applyLoop.runSlice()) {
         const index = replica.state.appliedIndex;
         this.#inbox.push({ input: { kind: 'applied', index }, received: NONE, due: NONE });
@@ -183,7 +183,7 @@ export class RaftLoop {
         this.#drain();
       }
     } catch (error) {
-      // Bug, damaged log or dead disk: the owner of the process decides, we stand still.
+      // A bug, a damaged log or a failed disk: halt, and let the owner of the process decide.
       events.onFatal(error);
     } finally {
       this.#inTurn = false;
@@ -263,7 +263,7 @@ export class RaftLoop {
     }
   }
 
-  /** The core speaks of snapshots only when the log has lost, or may lose, its beginning. */
+  /** The core refers to snapshots only if the log can be compacted. */
   get #snapshotCoordinator(): SnapshotCoordinator {
     assert(this.snapshots !== null, 'a log that is removed from has snapshots');
     return this.snapshots;
@@ -282,7 +282,7 @@ export class RaftLoop {
       beforeSwitch: () => this.#snapshotCoordinator.quiet(),
       onRebuilt: ({ appliedIndex }) => {
         onEvent({ kind: 'stateRebuilt', index: appliedIndex });
-        // Further than the snapshot, if entries behind it were applied since.
+        // This is beyond the snapshot if later entries have been applied since.
         this.feed({ kind: 'applied', index: state.appliedIndex });
         events.onApplied();
         this.snapshots?.check();
@@ -337,7 +337,7 @@ export class RaftLoop {
     return false;
   }
 
-  /** Equal (index, term) with another chain: one of the two copies is not what it seems (H5). */
+  /** The same (index, term) with a different chain means that one copy is damaged or foreign (H5). */
   #continuesOurLog(prev: EntryId, first: ReceivedEntry): boolean {
     if (prev.index > 0 && this.#core.entryAt(prev.index)?.term !== prev.term) return true;
     const headerCrc = this.#options.replica.log.headerCrcAt(prev.index);

@@ -1,9 +1,9 @@
 /**
- * Reads that wait for their place in the log: first for a majority to confirm, after the call, that
- * this node still leads (thesis 6.4, hazard H24), then for the confirmed index to be applied here.
+ * Read barriers wait first for a majority to confirm, after the call, that this node still leads (thesis 6.4, hazard
+ * H24), then for the confirmed index to be applied here.
  *
- * Calls that come in one turn of the event loop share one question to the core. It is asked after all
- * of them, so its answer holds for each.
+ * Calls in one turn of the event loop share one request to the core. It is made after all of them, so its answer
+ * holds for each.
  */
 import type { LogIndex } from '../base/units.ts';
 import type { ReadResult } from '../raft/effects.ts';
@@ -22,7 +22,7 @@ type Resolve = (outcome: ReadOutcome) => void;
 
 export class ReadBarriers {
   readonly #options: ReadBarriersOptions;
-  /** Not asked yet. */
+  /** Readers for which the core has not been asked yet. */
   #gathering: Resolve[] = [];
   readonly #asked = new Map<number, readonly Resolve[]>();
   /** Confirmed, not applied yet. */
@@ -62,7 +62,7 @@ export class ReadBarriers {
     this.onApplied();
   }
 
-  /** The applied index has grown. What was confirmed holds also when we lead no more. */
+  /** The applied index has grown. A confirmation stays valid after leadership is lost. */
   onApplied(): void {
     if (this.#confirmed.length === 0) return;
     const appliedIndex = this.#options.appliedIndex();

@@ -1,10 +1,10 @@
 /**
- * Whether this node was removed from its group. It learns it from its own log, when it gets the entry and
- * knows that it is committed; or, when it was away, from the others, who refuse it for ever. Then it says
- * so and ends, with an exit code of its own: no restart helps, and nothing here is needed by anybody.
+ * Detects that this node was removed from its group: from its own log, once the entry is known to be committed, or
+ * from its peers' refusals if it was away. It then logs an event and exits with a code of its own, because a restart
+ * would not help.
  *
- * One peer's word is enough only where there is one other member: a voter is among the removed only after
- * the joint phase was committed, and that is never rolled back.
+ * One peer's refusal is enough only if there is just one other member: a voter counts as removed only after the joint
+ * phase was committed, and that is never rolled back.
  */
 import { FatalError } from '../base/errors.ts';
 import type { NodeId } from '../base/units.ts';
@@ -17,15 +17,15 @@ import type { PeerRefusalStatus } from './replica.ts';
 export interface RemovalOptions {
   readonly self: NodeId;
   readonly nowMs: () => number;
-  /** Said once, before the end. */
+  /** Called once, before the exit. */
   readonly onRemoved: (by: readonly NodeId[]) => void;
 }
 
 export interface Evidence {
-  /** In force here. */
+  /** The membership in force here. */
   readonly membership: Membership;
   readonly isCommitted: boolean;
-  /** By members. */
+  /** The refusals of members. */
   readonly refusedBy: readonly PeerRefusalStatus[];
 }
 
@@ -39,7 +39,7 @@ export class Removal {
     this.#options = options;
   }
 
-  /** It is only a matter of a moment until this node ends. */
+  /** Whether this node is about to exit. */
   get isRemoved(): boolean {
     return this.#sinceMs !== null;
   }
@@ -58,14 +58,14 @@ export class Removal {
       this.#sinceMs = nowMs();
       onRemoved(said.map(({ nodeId }) => nodeId));
     }
-    // What we still have to tell the others goes out meanwhile, such as who should lead now.
+    // Pending messages, such as who should lead now, go out meanwhile.
     const graceMs = isInLog ? REMOVED_BY_LOG_MS : REMOVED_BY_PEERS_MS;
     if (nowMs() - this.#sinceMs >= graceMs) throw this.#end(isInLog, said);
   }
 
   /**
-   * Of the voters: a learner may have been added and never started. Whoever knows that he is about to leave asks those
-   * who stay: of several that leave together none can tell the others.
+   * Whether most of the other voters report the removal. A node that knows it is leaving counts only the voters that
+   * stay, because nodes that leave together cannot tell each other.
    */
   #isMost(membership: Membership, said: readonly PeerRefusalStatus[]): boolean {
     const { self } = this.#options;

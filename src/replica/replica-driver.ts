@@ -1,10 +1,10 @@
 /**
- * A running replica, as the broker and operators see it: proposals, reads, handing over, changes of
- * membership, and what it says about itself. The work is done in turns (raft-loop.ts).
+ * A running replica as the broker and operators see it: proposals, reads, leadership transfers, membership changes
+ * and status. The work is done in turns (raft-loop.ts).
  *
  * Invariants:
- * - Nothing is proposed before a no-op of the own term is applied here: only then are the counters
- *   of derived state exact, from which the broker assigns queue offsets.
+ * - Nothing is proposed before a no-op of the current term is applied here: only then are the counters of derived
+ *   state exact, from which the broker assigns queue offsets.
  * - Every request is answered once, at the latest when the replica closes.
  *
  * Sources: hazards H11, H26, H29.
@@ -41,8 +41,8 @@ import type {
 } from './replica.ts';
 import type { ReplicaMetrics, ReplicaParts, RunningReplica } from './replica-options.ts';
 import { logExtentOf, replicaStatus } from './replica-status.ts';
-import type { SnapshotKeeper } from './snapshot/snapshot-keeper.ts';
 import type { SnapshotAnswers } from './snapshot/snapshot-port.ts';
+import type { SnapshotKeeper } from './snapshot/snapshot-taker.ts';
 import { Ticker } from './ticker.ts';
 
 export class ReplicaDriver implements RunningReplica {
@@ -71,7 +71,7 @@ export class ReplicaDriver implements RunningReplica {
   #halted = false;
   #closing: Promise<void> | null = null;
   #refusedCount = 0;
-  /** Whom the membership of this entry names as removed has been dismissed. */
+  /** The index of the last membership whose removed nodes were dismissed. */
   #dismissedIndex: LogIndex | null = null;
 
   constructor(options: ReplicaParts, core: RaftCore, electionTimeoutTicksMin: number) {
@@ -122,7 +122,7 @@ export class ReplicaDriver implements RunningReplica {
       nowMs: () => clock.monotonicMs(),
       onRemoved: (by) => {
         options.onEvent({ kind: 'removedFromGroup', by });
-        // Whoever waits here for a leader waits in vain.
+        // Wakes requests that wait for a leader, since none will come.
         this.#tellRole();
       },
     });
@@ -217,7 +217,7 @@ export class ReplicaDriver implements RunningReplica {
     return new Promise((resolve) => {
       const refused = this.#proposals.enqueue(proposal, resolve);
       if (refused === null) {
-        // Not now: what else arrives in this poll of the sockets goes into the same entry.
+        // Deferred, so that proposals from the same poll of the sockets share the entry.
         this.#schedulePack();
         onQueued?.();
         return;
@@ -303,7 +303,7 @@ export class ReplicaDriver implements RunningReplica {
       clock,
       version,
       onEvent,
-      isHelpless: () => snapshots.install !== null,
+      isAwaitingSnapshot: () => snapshots.install !== null,
       wantSnapshot: () => snapshots.wantSnapshot(),
       readBarrier: () => this.readBarrier(),
     });
@@ -322,7 +322,7 @@ export class ReplicaDriver implements RunningReplica {
     this.#raftLoop.feed({ kind: 'tick' });
     this.#raftLoop.snapshots?.check();
     if (this.leadership() !== null) this.#memberStoreIds.onTick(this.#core.status());
-    // A transfer may end in silence; what waited for its end is looked at here at the latest.
+    // A transfer may end without an effect, so proposals that waited for it are packed here at the latest.
     if (this.#proposals.queuedCount > 0) this.#raftLoop.pack();
   }
 
@@ -363,7 +363,7 @@ export class ReplicaDriver implements RunningReplica {
     this.#options.onEvent({ kind: 'membershipChanged', current });
   }
 
-  /** Open outcomes may still become known here, as a follower; but nobody waits for ever. */
+  /** Open outcomes may still become known as a follower, so they are given up only after a delay. */
   #giveUpLater(): void {
     const tags = this.#proposals.openTags();
     if (tags.length === 0) return;

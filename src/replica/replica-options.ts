@@ -7,8 +7,7 @@ import type { ChangeProblem, LoggedMembership } from '../raft/membership.ts';
 import type { CommitLog } from '../store/log/commit-log.ts';
 import type { DerivedState } from '../store/state/derived-state.ts';
 import type { SwitchableState } from '../store/state/switchable-state.ts';
-import type { BackupServiceEvent } from './backup/backup-event.ts';
-import type { BackupSource } from './backup/backup-source.ts';
+import type { BackupServiceEvent, BackupSource } from './backup/backup-source.ts';
 import type { PeerCounters, PeerTransport } from './peers/peer-transport.ts';
 import type {
   GroupMember,
@@ -19,9 +18,9 @@ import type {
 } from './replica.ts';
 import type { SnapshotParts } from './snapshot/snapshot-coordinator.ts';
 import type { SnapshotEvent } from './snapshot/snapshot-event.ts';
-import type { SnapshotKeeper } from './snapshot/snapshot-keeper.ts';
 import type { SnapshotAnswers } from './snapshot/snapshot-port.ts';
 import type { SnapshotMetrics } from './snapshot/snapshot-status.ts';
+import type { SnapshotKeeper } from './snapshot/snapshot-taker.ts';
 
 export interface ReplicaOptions {
   readonly identity: {
@@ -30,8 +29,8 @@ export interface ReplicaOptions {
     readonly nodeId: NodeId;
   };
   /**
-   * The group as it was founded, the same on every node for ever: what the log stands on until a
-   * config entry says otherwise. A node that joins later is not among them.
+   * The founding members, permanently the same on every node. They are the membership until the first config entry. A
+   * node that joins later is not among them.
    */
   readonly members: readonly GroupMember[];
   /** Where this node is reached; told to the peers. */
@@ -46,16 +45,16 @@ export interface ReplicaOptions {
   readonly snapshots?: SnapshotParts;
   readonly clock: Clock;
   readonly random: RandomSource;
-  /** Of this program, told to whoever takes a backup. */
+  /** This program's version, recorded in backups. */
   readonly version?: string;
   readonly tickMs?: number;
   readonly timing?: Partial<RaftTiming>;
-  /** The replica stands still from here on; the owner ends the process. At most once. */
+  /** Called at most once. The replica has halted; the owner ends the process. */
   readonly onFatal: (error: Error) => void;
   readonly onEvent: (event: ReplicaEvent) => void;
 }
 
-/** The same with derived state that can be replaced. */
+/** The options with derived state that can be replaced. */
 export interface ReplicaParts extends ReplicaOptions {
   readonly state: SwitchableState;
 }
@@ -75,17 +74,17 @@ export type ReplicaEvent =
   | { readonly kind: 'alarm'; readonly id: AlarmId; readonly details: object }
   /** The log does not continue where a leader says it does: a damaged or foreign copy. */
   | { readonly kind: 'chainBroken'; readonly from: NodeId; readonly index: number }
-  /** In force here from now on, committed or not. */
+  /** The new membership is in force here, committed or not. */
   | { readonly kind: 'membershipChanged'; readonly current: LoggedMembership }
   | SnapshotEvent
   | BackupServiceEvent
-  /** A peer wants to replace our log by a snapshot that is not here. */
+  /** A leader asked to install a snapshot that is not staged here. */
   | { readonly kind: 'snapshotIgnored'; readonly from: NodeId; readonly index: LogIndex }
   /** Most members refuse this node; when it lasts, the replica gives up. */
   | { readonly kind: 'refusedByGroup'; readonly refusedBy: readonly PeerRefusalStatus[] }
   /** This node is not a member any more and ends soon. `by`: who said so; empty: its own log. */
   | { readonly kind: 'removedFromGroup'; readonly by: readonly NodeId[] }
-  /** The stores of the members cannot be brought into the membership, for reasons that stay. */
+  /** The members' store ids cannot be written into the membership, and a retry will not help. */
   | { readonly kind: 'storesNotPinned'; readonly problems: readonly ChangeProblem[] }
   /** A log write has been unfinished for too long; as a leader we step down (H11). */
   | { readonly kind: 'diskStalled'; readonly pendingMs: number }
@@ -113,7 +112,7 @@ export interface RunningReplica extends Replica {
   metrics(): ReplicaMetrics;
   /** null for a replica without snapshots. */
   readonly snapshotAnswers: SnapshotAnswers | null;
-  /** The same. */
+  /** null for a replica without snapshots. */
   readonly snapshotKeeper: SnapshotKeeper | null;
   /** null for a replica without snapshots. */
   readonly backups: BackupSource | null;

@@ -37,7 +37,7 @@ export function replicaStatus(sources: StatusSources): ReplicaStatus {
     durableIndex: core.durableIndex,
     commitIndex: core.commitIndex,
     endOffset: core.endOffset,
-    // The core counts as applied what a snapshot is to bring; nobody can see that yet.
+    // The core counts the entries of a pending snapshot as applied, but they are not visible yet.
     appliedIndex: LogIndex(Math.min(core.appliedIndex, state.appliedIndex)),
     firstIndex: LogIndex(core.baseIndex + 1),
     logStart: state.logStart,
@@ -53,7 +53,7 @@ export function replicaStatus(sources: StatusSources): ReplicaStatus {
   };
 }
 
-/** @param needs null: nothing may go */
+/** @param needs null: nothing may be removed */
 export function logExtentOf(
   log: Pick<CommitLog, 'segmentStarts'>,
   endOffset: PhysicalOffset,

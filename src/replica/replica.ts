@@ -40,8 +40,8 @@ export type ProposeOutcome =
   | { readonly kind: 'unknown' };
 
 /**
- * `ok`: this node led after the call, and what is applied here includes everything that was
- * acknowledged before it. `rejected`: ask whoever leads now, or later.
+ * `ok`: this node led after the call, and what is applied here includes everything that was acknowledged before it.
+ * `rejected`: retry later, or at the current leader.
  */
 export type ReadOutcome =
   | { readonly kind: 'ok'; readonly index: LogIndex }
@@ -95,7 +95,7 @@ export interface PeerStatus {
   readonly isDiskStalled: boolean;
 }
 
-/** A member's last word to us, when it was no. */
+/** A member's current refusal of this node. */
 export interface PeerRefusalStatus {
   readonly nodeId: NodeId;
   readonly code: string;
@@ -114,7 +114,7 @@ export interface ReplicaStatus {
   readonly clusterId: string;
   readonly groupId: string;
   readonly storeUuid: string;
-  /** Names this start of the node. */
+  /** Identifies this start of the node. */
   readonly bootId: string;
   readonly role: Role;
   readonly term: Term;
@@ -125,15 +125,15 @@ export interface ReplicaStatus {
   readonly appliedIndex: LogIndex;
   /** One past the last byte of the last entry. */
   readonly endOffset: PhysicalOffset;
-  /** Of the log on this node's disk; the group's decision, once applied, is `logStart`. */
+  /** The first entry on this node's disk. The group's decision, once applied, is `logStart`. */
   readonly firstIndex: LogIndex;
   readonly logStart: LogStart;
   /** From there to the end of the log. */
   readonly keptBytes: number;
-  /** A snapshot is on its way into this node, which is not of use until then. */
+  /** A snapshot is being installed; the node cannot serve until then. */
   readonly install: InstallReport | null;
   readonly peers: readonly PeerStatus[];
-  /** Members that refuse this node; when they are most of them, it ends (group-standing.ts). */
+  /** Members that refuse this node. It exits if they are a majority (peers/peer-refusals.ts). */
   readonly refusedBy: readonly PeerRefusalStatus[];
   /** It knows that it was removed from its group, and ends in a moment (removal.ts). */
   readonly isRemoved: boolean;
@@ -142,16 +142,16 @@ export interface ReplicaStatus {
 /** Where the entries of a segment begin. */
 export interface SegmentExtent {
   readonly firstIndex: LogIndex;
-  /** Of the header of that entry. */
+  /** The offset of that entry's header. */
   readonly physicalOffset: PhysicalOffset;
 }
 
 /** The log as far as retention is concerned. */
 export interface LogExtent {
-  /** Of the segments that are there, oldest first. */
+  /** The segments on disk, oldest first. */
   readonly segments: readonly SegmentExtent[];
   readonly endOffset: PhysicalOffset;
-  /** Entries before this one are applied here, and waited for by no member that counts. 0: nothing may go. */
+  /** Entries before this one are applied here, and no member that counts still needs them. 0: none. */
   readonly removableBefore: LogIndex;
 }
 
@@ -173,11 +173,11 @@ export interface Replica {
   addressesOf(nodeId: NodeId): NodeAddresses | null;
 
   /**
-   * Resolves when the outcome is known; never rejects. In one leadership, proposals are placed in
-   * the order of the calls. Bounded: refuses with `busy` before anything is appended.
+   * Resolves when the outcome is known; never rejects. In one leadership, proposals are placed in the order of the
+   * calls. Bounded: refuses with `busy` before anything is appended.
    *
-   * @param onQueued runs before `propose` returns, unless the proposal is refused. From then on it is
-   *   in the log before all later ones, or, with the end of the leadership, so are none of them.
+   * @param onQueued runs before `propose` returns, unless the proposal is refused. From then on it precedes all later
+   *   proposals in the log; if it is lost with the leadership, so are they.
    */
   propose(proposal: RecordsProposal, onQueued?: () => void): Promise<ProposeOutcome>;
 

@@ -47,9 +47,8 @@ const DEFAULT_TIMING: RaftTiming = {
 };
 
 /**
- * Applies what is proven committed, then joins the group: when it resolves, derived state is as
- * recent as the own log can prove, and the peers have been told. Where a snapshot is needed first that is
- * not here, or whose entries are not all here, the replica joins as a follower that is still to get them.
+ * Applies what is proven committed, then joins the group. If derived state needs a snapshot that is not here, or
+ * whose entries are not all here, the replica joins as a follower and fetches them.
  */
 export async function startReplica(given: ReplicaOptions): Promise<RunningReplica> {
   const options: ReplicaParts = { ...given, state: new SwitchableState(given.state) };
@@ -60,7 +59,7 @@ export async function startReplica(given: ReplicaOptions): Promise<RunningReplic
   await rebuild(options, commitIndex);
   if (!isBehindLog(options)) await replay(options, commitIndex);
   const { hardState, entries, memberships, hasTornTail } = log.recovered;
-  // For the core what lies before the log was applied; the turns wait for the snapshot that makes it true.
+  // The core treats entries before the log start as applied; applying waits for the snapshot that covers them.
   const appliedIndex = LogIndex(Math.max(state.appliedIndex, base.last.index));
   const timing = { ...DEFAULT_TIMING, ...options.timing };
   const core = new RaftCore(
@@ -85,7 +84,7 @@ export async function startReplica(given: ReplicaOptions): Promise<RunningReplic
   return driver;
 }
 
-/** Derived state that is lost, or older than the log reaches back, is made from a snapshot if it can be. */
+/** Rebuilds derived state that is lost or behind the log start, if a local snapshot allows it. */
 async function rebuild(options: ReplicaParts, commitIndex: LogIndex): Promise<void> {
   const { log, state, snapshots, onEvent } = options;
   if (!isBehindLog(options)) return;
@@ -120,7 +119,7 @@ function replay(options: ReplicaParts, target: LogIndex): Promise<void> {
         applyLoop.runSlice();
         if (state.appliedIndex === target) resolve(applyLoop.close());
       } catch (error) {
-        // Whoever starts the replica hears of it, whatever it is.
+        // Every error goes to the caller of `startReplica`.
         reject(error);
       }
     };
@@ -132,8 +131,8 @@ function replay(options: ReplicaParts, target: LogIndex): Promise<void> {
 }
 
 /**
- * What was applied once was committed, whatever the headers prove. So was what a snapshot is of; and if
- * the entry it ends with is in the log, so is all before it (Raft 5.3, Log Matching).
+ * Applied entries were committed, whatever the headers prove. So were those of a snapshot; and if its last entry is
+ * in the log, so are all before it (Raft 5.3, Log Matching).
  */
 function provenCommitIndex({ log, state, snapshots }: ReplicaParts, base: SnapshotDesc): LogIndex {
   const { provenCommitIndex, entries } = log.recovered;

@@ -1,7 +1,7 @@
 /**
- * Raft's clock. After a pause of the process Node runs expired timers before it drains the sockets,
- * so a tick right then would start an election although heartbeats lie in the socket (H26). A late
- * timer therefore credits nothing, lets the sockets be polled, and starts a new interval.
+ * Raft's clock. After a pause of the process Node runs expired timers before it drains the sockets, so a tick right
+ * then would start an election although heartbeats wait in the socket (H26). A late timer therefore does not tick: it
+ * lets the sockets be polled and starts a new interval.
  */
 import type { Clock, Timer } from '../io/clock.ts';
 

@@ -1,6 +1,6 @@
 /**
- * One connection of the classic protocol: requests come in, are worked on side by side, and their answers go out as they
- * are ready. Both ends may ask.
+ * One connection of the classic protocol. Requests are served concurrently, and each answer is sent when it is ready.
+ * Both ends may send requests.
  *
  * Not here: what a request means, and when a silent connection ends.
  */
@@ -28,7 +28,7 @@ export interface FrameAnswer {
   readonly body: Uint8Array;
 }
 
-/** What unfinished frames may hold on all connections together: each could be as large as the largest. */
+/** Limits the memory of incomplete frames on all connections together, since each could have the maximum size. */
 export class ReadBudget {
   readonly #sizeBytesMax: number;
   #heldBytes = 0;
@@ -49,7 +49,7 @@ export interface FrameConnectionOptions {
   readonly answer: (request: Frame, failure: Error | null) => Promise<FrameAnswer | null>;
   /** Sees each frame first, with a view of all `bytes` of its span. It ends a JSON request that it takes with `settleTaken` or `handBack`. */
   readonly take?: (frame: FrameSpan, view: DataView) => boolean;
-  /** Requests without an answer; beyond, and while the other end takes nothing, no more are read. */
+  /** Reading pauses at this many unanswered requests, and while the other end does not read. */
   readonly openMax: number;
   readonly budget: ReadBudget;
   readonly onClose: () => void;
@@ -73,7 +73,7 @@ export class FrameConnection {
   #lastOpaque = 0;
   /** Requests of this end that await a response, by opaque. Most connections never have any. */
   #awaited: Map<number, (response: Frame) => void> | null = null;
-  /** Written at the end of this turn, together: most answers come with others, of one commit. */
+  /** Written together at the end of this turn, since one commit usually answers many requests. */
   #outgoing: Frame[] = [];
 
   constructor(stream: Duplex, options: FrameConnectionOptions) {
@@ -95,7 +95,7 @@ export class FrameConnection {
     return this.#openCount;
   }
 
-  /** Asks the client for something that it does not answer. */
+  /** Sends a one-way request to the client. */
   notify(code: number, fields: ExtFields, body: Uint8Array = NOTHING): void {
     this.#send(code, fields, body, true);
   }

@@ -12,7 +12,7 @@ import {
   CATCH_UP_QUIET_FACTOR,
   READING_COUNT_MAX,
 } from '../../src/replica/limits.ts';
-import { newPeerCounts } from '../../src/replica/peers/peer-counts.ts';
+import { newPeerCounts } from '../../src/replica/peers/peer-transport.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { MemoryCommitLog, MemoryStore } from './memory-commit-log.ts';
 

@@ -9,7 +9,6 @@ import type { LoggedMembership } from '../../src/raft/membership.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import type { LocalRosterOptions } from '../../src/replica/peers/handshake.ts';
 import { PeerBook } from '../../src/replica/peers/peer-book.ts';
-import { newPeerCounts } from '../../src/replica/peers/peer-counts.ts';
 import type { ManagedLink } from '../../src/replica/peers/peer-links.ts';
 import { InboundSession, OutboundSession } from '../../src/replica/peers/peer-session.ts';
 import type {
@@ -20,6 +19,7 @@ import type {
   PeerRefusal,
   PeerTransport,
 } from '../../src/replica/peers/peer-transport.ts';
+import { newPeerCounts } from '../../src/replica/peers/peer-transport.ts';
 
 const RETRY_MS = 100;
 

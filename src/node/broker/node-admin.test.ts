@@ -2,8 +2,7 @@
 import { equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { LogIndex, PhysicalOffset, Term } from '../../base/units.ts';
-import type { SnapshotKeeper } from '../../replica/snapshot/snapshot-keeper.ts';
-import type { TakeOutcome } from '../../replica/snapshot/snapshot-taker.ts';
+import type { SnapshotKeeper, TakeOutcome } from '../../replica/snapshot/snapshot-taker.ts';
 import { nodeTasks } from './node-admin.ts';
 
 const SCRUBS = { scrubNow: () => 'A pass over the whole log begins.' };

@@ -123,12 +123,12 @@ export const BACKUP_METHODS = {
   entries: streaming('/mqraft.Backups/Entries', entriesPull, chunk),
 };
 
-/** A node cannot go on with this backup; another one, or the same later, may. */
+/** A node cannot continue this backup. Another node, or a later attempt, may. */
 export class BackupNodeFailure extends Error {
   override readonly name = 'BackupNodeFailure';
   /**
-   * `gone`: what is wanted has been removed there. `refused`: it says why. `forbidden`: the caller lacks the
-   * permission. `lost`: the connection, or the node.
+   * `gone`: the data has been removed there. `refused`: the message says why. `forbidden`: the caller lacks the
+   * permission. `lost`: the connection or the node failed.
    */
   readonly reason: 'gone' | 'refused' | 'forbidden' | 'lost';
   constructor(reason: BackupNodeFailure['reason'], message: string, options?: ErrorOptions) {
@@ -144,6 +144,6 @@ export interface BackupNode {
   begin(begin: BackupBegin, signal: AbortSignal): Promise<BackupOffer>;
   /** One chunk of the snapshot file per item. */
   snapshotChunks(pull: SnapshotPull, signal: AbortSignal): AsyncGenerator<Uint8Array>;
-  /** Whole stored entries, one behind the other, per item. */
+  /** Each item holds whole, consecutive stored entries. */
   entries(pull: EntriesPull, signal: AbortSignal): AsyncGenerator<Uint8Array>;
 }

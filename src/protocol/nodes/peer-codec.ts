@@ -1,9 +1,8 @@
 /**
  * Frames between replicas: docs/format/peer-protocol.md, schema in proto/mqraft/peer.proto.
  *
- * Entries travel as the bytes that are on every disk and are never encoded again; their descriptors
- * are read from their own headers. Whatever a peer sends is either a frame that holds together or a
- * problem in words; no input throws.
+ * Entries travel as the bytes that are on every disk and are never encoded again; their descriptors are read from
+ * their own headers. Decoding returns a valid frame or a description of the problem; no input throws.
  */
 import { unreachable } from '../../base/assert.ts';
 import { totalSizeBytes } from '../../base/bytes.ts';
@@ -25,24 +24,24 @@ export type { ReceivedEntry } from './peer-entries.ts';
 
 export const PEER_PROTOCOL_VERSION = 2;
 
-/** Who a node is and what it assumes; both ends must agree on all but the node's own part. */
+/** A node's identity and its constants. Both ends must agree on the constants. */
 export interface PeerIdentity {
   readonly protocolVersion: number;
   readonly clusterId: string;
   readonly groupId: string;
-  /** Decoded: fit to be a NodeId. */
+  /** A valid NodeId after decoding. */
   readonly nodeId: string;
   readonly storeUuid: string;
   readonly bootCount: number;
-  /** What this start of the store was called, then those before it; the oldest are forgotten. */
+  /** The ids of this start of the store and of the latest earlier ones, newest first. */
   readonly bootIds: readonly string[];
-  /** Durable at the sender, as is `last`: what it said in an earlier life is not above them. */
+  /** Durable at the sender, as is `last`. No promise of an earlier start exceeds them. */
   readonly term: Term;
   readonly last: EntryId;
   readonly segmentSizeBytes: number;
   /** The config entry that brought the membership in force; 0: the group's founding. */
   readonly membershipIndex: number;
-  /** Of that membership, sorted. */
+  /** The voters of that membership, sorted. */
   readonly voters: readonly string[];
   readonly addresses: { readonly raft: string; readonly grpc: string; readonly http: string };
 }
@@ -62,7 +61,7 @@ export type DecodedFrame =
   | {
       readonly kind: 'frame';
       readonly content: PeerContent;
-      /** Of an appendRequest; empty for all else. */
+      /** The entries of an appendRequest; empty for other messages. */
       readonly entries: readonly ReceivedEntry[];
     }
   | { readonly kind: 'problem'; readonly problem: string };
@@ -82,7 +81,7 @@ type WireContent = ValueOf<typeof BODY_FIELDS>['content'];
 
 const BODY = new MessageShape(BODY_FIELDS);
 const COPIED_SIZE_BYTES_MAX = 8_192;
-/** Receivers keep it for ever, of each member. */
+/** Receivers store each member's uuid permanently. */
 const STORE_UUID_LENGTH_MAX = 36;
 const BOOT_ID_COUNT_MAX = 64;
 const VOTER_COUNT_MAX = 64;

@@ -1,7 +1,6 @@
 /**
- * Entries as they arrive from a peer, checked before anybody looks at them: header CRC, payload CRC,
- * contiguity, and the chain from each to the next. That the first continues the receiver's own log
- * is for the receiver to check, who knows the entry before.
+ * Checks the entries that arrive from a peer: header CRC, payload CRC, contiguity, and the chain from each to the
+ * next. The receiver checks that the first one continues its own log.
  */
 import type { EntryDesc, EntryId } from '../../raft/entry.ts';
 import {
@@ -13,12 +12,12 @@ import {
 
 export interface ReceivedEntry {
   readonly desc: EntryDesc;
-  /** Header, payload and padding; of a filler the header only. */
+  /** Header, payload and padding; only the header for a filler. */
   readonly bytes: Uint8Array;
   readonly chainCrc: number;
 }
 
-/** @returns the problem in words when the bytes are not entries that follow `prev` */
+/** @returns a description of the problem if the bytes are not entries that follow `prev` */
 export function readEntries(bytes: Uint8Array, prev: EntryId): ReceivedEntry[] | string {
   const entries: ReceivedEntry[] = [];
   let before = prev;

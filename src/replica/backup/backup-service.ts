@@ -6,7 +6,7 @@ import { RpcError } from '../../rpc/rpc-error.ts';
 import { type RpcService, type RpcStream, rpcService } from '../../rpc/server.ts';
 import { BACKUP_STALL_MS_MAX } from './limits.ts';
 
-/** @param onFatal a bug, or the disk */
+/** @param onFatal receives bugs and disk failures */
 export function backupService(
   source: BackupNode,
   clock: Clock,
@@ -34,7 +34,7 @@ async function send(
     if (call.signal.aborted) return;
     // Waiting for the receiver keeps memory bounded.
     if (!call.write(chunk) && !(await drained(call, clock))) {
-      throw new RpcError(status.ABORTED, 'Nothing was taken for too long');
+      throw new RpcError(status.ABORTED, 'The receiver has not read for too long');
     }
   }
 }

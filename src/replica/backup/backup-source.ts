@@ -1,8 +1,8 @@
 /**
- * Gives backups away: committed entries and a snapshot that goes with them, at a bounded rate, while this replica
- * serves (docs/operations/backup.md). What is being read stays, for a bounded time (log-pins.ts).
+ * Provides a backup with committed entries and a matching snapshot, at a bounded rate, while this replica serves
+ * (docs/operations/backup.md). What is being read is pinned for a bounded time (log-pins.ts).
  *
- * Nothing that is not committed ever leaves here.
+ * Uncommitted entries are never sent.
  */
 import { concatBytes } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
@@ -26,7 +26,6 @@ import { isSameSnapshot, type SnapshotInfo } from '../../store/state/snapshot/sn
 import { ByteRate } from '../byte-rate.ts';
 import { Pauses } from '../pauses.ts';
 import type { ReadOutcome } from '../replica.ts';
-import type { BackupServiceEvent } from './backup-event.ts';
 import {
   BACKUP_BYTES_PER_SECOND_MAX,
   BACKUP_CHUNK_SIZE_BYTES,
@@ -34,7 +33,7 @@ import {
   POLL_MS,
   SNAPSHOT_WAIT_MS,
 } from './limits.ts';
-import type { LogPins } from './log-pins.ts';
+import type { LogPins, PinEnd } from './log-pins.ts';
 
 export interface BackupSourceOptions {
   readonly log: Pick<
@@ -47,10 +46,10 @@ export interface BackupSourceOptions {
   readonly clock: Clock;
   readonly version: string;
   readonly bytesPerSecondMax?: number;
-  /** Derived state is behind the log: this replica has to get well first. */
-  readonly isHelpless: () => boolean;
+  /** Derived state is behind the log start, so this replica cannot provide a backup yet. */
+  readonly isAwaitingSnapshot: () => boolean;
   readonly wantSnapshot: () => void;
-  /** Of the leader; whoever does not lead rejects. */
+  /** Is rejected unless this node leads. */
   readonly readBarrier: () => Promise<ReadOutcome>;
   readonly onEvent: (event: BackupServiceEvent) => void;
 }
@@ -83,8 +82,8 @@ export class BackupSource implements BackupNode {
   }
 
   async begin({ holder, firstIndex, snapshot }: BackupBegin): Promise<BackupOffer> {
-    const { log, core, files, pins, version, onEvent, isHelpless } = this.#options;
-    if (isHelpless()) throw refused('it is being brought up to the log by a snapshot itself');
+    const { log, core, files, pins, version, onEvent, isAwaitingSnapshot } = this.#options;
+    if (isAwaitingSnapshot()) throw refused('it is installing a snapshot');
     const info = this.#held(snapshot) ?? (await this.#fitting());
     const cut = log.segmentStarts().findLast((start) => start.firstIndex <= info.logStart.index);
     const baseIndex = LogIndex((cut?.firstIndex ?? 1) - 1);
@@ -140,7 +139,7 @@ export class BackupSource implements BackupNode {
     this.#requireKept(first);
     const known = log.headerCrcAt(LogIndex(first - 1));
     if (first > 1 && known !== prevHeaderCrc) {
-      throw refused(`its entry ${first - 1} is another one than that of this backup`);
+      throw refused(`its entry ${first - 1} differs from that of this backup`);
     }
     for (let next = first; next <= pull.lastIndex; ) {
       await this.#committed(next);
@@ -155,7 +154,7 @@ export class BackupSource implements BackupNode {
     onEvent({ kind: 'backupGiven', holder, lastIndex: pull.lastIndex });
   }
 
-  /** Whoever is still being given something gets an end. Nothing is read any more when it resolves. */
+  /** Ends open transfers. Resolves when no read is in progress. */
   async close(): Promise<void> {
     this.#rate.close();
     this.#pauses.close();
@@ -233,3 +232,12 @@ function gone(why: string): BackupNodeFailure {
 function refused(why: string): BackupNodeFailure {
   return new BackupNodeFailure('refused', why);
 }
+
+export type BackupServiceEvent =
+  | { readonly kind: 'backupBegun'; readonly holder: string; readonly firstIndex: number }
+  /** The whole range has been sent. */
+  | { readonly kind: 'backupGiven'; readonly holder: string; readonly lastIndex: number }
+  /** The log is no longer pinned for this backup. */
+  | { readonly kind: 'backupPinEnded'; readonly holder: string; readonly why: PinEnd }
+  /** A read found rot in this node's log, which needs repair. */
+  | { readonly kind: 'backupSourceRotten'; readonly problem: string };

@@ -1,7 +1,7 @@
 /**
- * What backups still have to read of this replica: entries from the lowest pin on are not removed, and the
- * snapshots in use stay. A pin is a lease: it ends with its holder's silence, after a day, or when room is scarce,
- * whichever comes first. Only removal here waits for it; what the group decides does not.
+ * Keeps what backups still have to read: entries from the lowest pin on, and the snapshots in use. A pin ends when
+ * its holder is silent, after a day, or when disk space is low. It delays only the local deletion of files, not the
+ * group's retention decisions.
  */
 import { LogIndex } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -30,7 +30,7 @@ interface Pin {
 export class LogPins {
   readonly #options: LogPinsOptions;
   readonly #pins = new Map<string, Pin>();
-  /** Those that had their day, the newest last. */
+  /** Holders that exceeded the time limit, the newest last. */
   #spent: readonly string[] = [];
 
   constructor(options: LogPinsOptions) {
@@ -49,9 +49,9 @@ export class LogPins {
   }
 
   /**
-   * In place of what the holder had.
-   * @param release runs once, when it ends
-   * @returns why not, as a clause; null: it is held
+   * Replaces the holder's previous pin.
+   * @param release runs once, when the pin ends
+   * @returns the reason for a refusal, as a clause; null: pinned
    */
   hold(holder: string, firstIndex: LogIndex, release: () => void): string | null {
     this.#endOld();
@@ -75,7 +75,7 @@ export class LogPins {
     pin.firstIndex = LogIndex(Math.max(pin.firstIndex, firstIndex));
   }
 
-  /** Nothing is held any more. */
+  /** Releases all pins. */
   close(): void {
     for (const pin of this.#pins.values()) pin.release();
     this.#pins.clear();

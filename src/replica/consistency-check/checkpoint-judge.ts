@@ -1,7 +1,6 @@
 /**
- * Every replica's part in checkpoints: whenever a claim is applied, it compares itself with it, first what it
- * knows (chain and state), then what its disk has. Nothing is changed by that; but a replica that differs
- * says so and stops (divergence.ts says which one does).
+ * Each replica's part in checkpoints. When a claim is applied, the replica compares it first with its chain and
+ * state, then with the bytes on its disk. A replica that differs reports it and may stop (divergence.ts decides).
  */
 import type { LogIndex, NodeId } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -29,16 +28,16 @@ import {
   WITNESS_ROUNDS_MAX,
 } from './limits.ts';
 
-/** How a replica asks another one what that is at a checkpoint. */
+/** Asks another replica for its state at a checkpoint. */
 export interface Witnesses {
   /** null: it does not know, or no answer came in time. Never rejects. */
   standingAt(address: string, index: LogIndex): Promise<Standing | null>;
 }
 
 export type CheckpointEvent =
-  /** What the group said of this checkpoint is true of this replica. */
+  /** This replica matches the claim. */
   | { readonly kind: 'checkpointAgreed'; readonly index: LogIndex }
-  /** `stays`: most of the others are as this one is, so it is the claimant who is wrong. */
+  /** `stays`: a majority matches this replica, so the claim is wrong. */
   | {
       readonly kind: 'stateDiverged';
       readonly divergence: Divergence;
@@ -57,20 +56,20 @@ export interface CheckpointJudgeOptions {
   readonly witnesses: Witnesses;
   readonly onEvent: (event: CheckpointEvent) => void;
   readonly onDamage: (damage: LogDamage) => void;
-  /** This replica is wrong and must stop. Once. */
+  /** This replica is wrong and must stop. Called at most once. */
   readonly onWrong: (divergence: Divergence) => void;
-  /** The disk, or a bug. */
+  /** Receives bugs and disk failures. */
   readonly onFatal: (error: unknown) => void;
 }
 
 export class CheckpointJudge {
   readonly #options: CheckpointJudgeOptions;
   readonly #stopping = new AbortController();
-  /** Whose bytes are to be compared. */
+  /** Checkpoints whose bytes have yet to be compared. */
   readonly #waiting: LogIndex[] = [];
-  /** Of those one after the other. Never rejects. */
+  /** Compares them one at a time. Never rejects. */
   #comparing: Promise<void> = Promise.resolve();
-  /** Questions to the others that are under way. */
+  /** Pending calls to other replicas. */
   readonly #asking = new Set<Promise<void>>();
   /** What this node last read from its own disk for a claim. */
   #ownRangeDigest: string | null = null;
@@ -88,7 +87,7 @@ export class CheckpointJudge {
     });
   }
 
-  /** What was claimed while this node was away, or before its state was made anew. */
+  /** Checks claims that were made while this node was down, or before its state was rebuilt. */
   start(): void {
     for (const { index, claim } of this.#options.replica.state.checkpoints()) {
       if (claim !== null) this.#compare(index);
@@ -114,12 +113,12 @@ export class CheckpointJudge {
     return own === undefined || headerCrc === null ? null : { headerCrc, digest: own.digest };
   }
 
-  /** Before a claim of this node's own. Reading the range again would compare the disk with itself. */
+  /** Called before this node makes a claim. Reading the range again would compare the disk with itself. */
   onRangeRead(rangeDigest: string): void {
     this.#ownRangeDigest = rangeDigest;
   }
 
-  /** After a claim of this node's own: does anybody agree? */
+  /** Called after this node has made a claim, to see whether the others agree. */
   onClaimed(index: LogIndex): void {
     this.#ask(() => this.#askAround(index));
   }
@@ -173,11 +172,11 @@ export class CheckpointJudge {
     const digests = { own: range.digest, claimed: claim.rangeDigest };
     const divergence: Divergence = { kind: 'bytes', index, ...digests };
     this.#note(divergence);
-    // What is on one disk only one replica knows: there is nobody to ask.
+    // Only this replica knows the bytes on its disk, so there is nobody to ask.
     this.#stopFor(divergence);
   }
 
-  /** Ends early when it is clear, and at the latest when everybody had time to answer. */
+  /** Ends once the verdict is clear, at the latest when all replicas have had time to answer. */
   async #hear(divergence: Divergence): Promise<void> {
     const { clock, onEvent } = this.#options;
     const { signal } = this.#stopping;
@@ -220,7 +219,7 @@ export class CheckpointJudge {
     }
   }
 
-  /** What everybody is at the checkpoint, as far as they answer. */
+  /** Collects the state at the checkpoint from every replica that answers. */
   async #hearing(index: LogIndex): Promise<Hearing | null> {
     const { replica, witnesses } = this.#options;
     const own = this.standingAt(index);

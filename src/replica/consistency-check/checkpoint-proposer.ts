@@ -1,8 +1,8 @@
 /**
- * The leader's part in checkpoints: from time to time it puts one into the log, reads from its own disk what
- * came since the last one, and says in a second command what everybody should be now.
+ * The leader's part in checkpoints. It periodically proposes one, reads the entries since the previous one from its
+ * own disk, and proposes a claim: the digests that every replica should have.
  *
- * A new leader finishes what the last one left: a checkpoint without a claim.
+ * A new leader completes a checkpoint that its predecessor left without a claim.
  */
 import { assert } from '../../base/assert.ts';
 import type { LogIndex } from '../../base/units.ts';
@@ -30,7 +30,7 @@ export interface CheckpointProposerOptions {
   readonly onRangeRead: (rangeDigest: string) => void;
   /** The claim is in the log and applied here. */
   readonly onClaimed: (index: LogIndex) => void;
-  /** The disk, or a bug. */
+  /** Receives bugs and disk failures. */
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -107,7 +107,7 @@ export class CheckpointProposer {
     const all = replica.state.checkpoints();
     const own = all.find((each) => each.index === index);
     const headerCrc = replica.log.headerCrcAt(index);
-    // Forgotten meanwhile, said by somebody else, or the log no longer reaches back so far.
+    // The checkpoint was dropped or claimed meanwhile, or its entry has been compacted.
     if (own === undefined || own.claim !== null || headerCrc === null) return;
     let from = this.#firstIndexOf(index, all);
     const read = { to: index, bytesPerSecondMax: CLAIM_BYTES_PER_SECOND_MAX, signal };
@@ -126,7 +126,7 @@ export class CheckpointProposer {
     if (result !== null && !signal.aborted) onClaimed(index);
   }
 
-  /** Behind the checkpoint before, unless that is too much, or gone. */
+  /** The entry after the previous checkpoint, unless that range is too large or compacted. */
   #firstIndexOf(index: LogIndex, all: readonly Checkpoint[]): LogIndex {
     const { onDisk } = this.#options.replica.log;
     const before = all.findLast((each) => each.index < index)?.index ?? Index(0);
@@ -142,7 +142,7 @@ export class CheckpointProposer {
     return Index(Math.min(firstIndex, index));
   }
 
-  /** @returns null when it is not in the log, or may not be: the next leader goes on */
+  /** @returns null when the command was rejected or its outcome is unknown; the next leader continues */
   async #propose(command: Command): Promise<RecordResult | null> {
     const { replica } = this.#options;
     const records = encodeCommandRecord(command);

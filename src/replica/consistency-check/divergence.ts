@@ -1,10 +1,9 @@
 /**
- * Whether a replica is what the leader says that it should be, and if it is not, which of the two is wrong.
+ * Decides whether a replica matches the leader's claim, and if not, which of the two is wrong.
  *
- * A claim is the word of one replica, and may itself be wrong. So a replica that differs asks the others:
- * when a majority of the voters is what this one is, the claimant is wrong, and this one stays. In every other
- * case, also when nobody answers, the one that differs stops: of a replica too many an operator hears at once,
- * of a replica that serves something else only when it is too late.
+ * A claim comes from one replica and may itself be wrong, so a replica that differs asks the others. If a majority of
+ * the voters matches it, the claim is wrong and the replica stays. Otherwise, even if nobody answers, it stops: an
+ * operator notices a stopped replica at once, but one that serves wrong data only too late.
  */
 import { unreachable } from '../../base/assert.ts';
 import type { LogIndex, NodeId } from '../../base/units.ts';
@@ -12,14 +11,14 @@ import { type DecidingSets, holdsMajority } from '../../raft/quorum.ts';
 import type { Checkpoint } from '../../store/state/tables/checkpoints/checkpoint-table.ts';
 
 export interface Divergence {
-  /** `log`: another log. `state`: the same log, applied to something else. `bytes`: only on disk. */
+  /** `log`: the logs differ. `state`: same log, different derived state. `bytes`: only the bytes on disk differ. */
   readonly kind: 'log' | 'state' | 'bytes';
   readonly index: LogIndex;
   readonly own: string;
   readonly claimed: string;
 }
 
-/** What a replica is at a checkpoint: header CRC of its log and digest of its state. */
+/** A replica at a checkpoint: the header CRC of its log and the digest of its state. */
 export interface Standing {
   readonly headerCrc: number;
   readonly digest: string;
@@ -31,7 +30,7 @@ export function divergenceOf(
   headerCrc: number | null,
 ): Divergence | null {
   if (claim === null) return null;
-  // Another log explains another state, not the other way round.
+  // A different log explains a different state, so it is checked first.
   if (headerCrc !== null && headerCrc !== claim.headerCrc) {
     return { kind: 'log', index, own: hex(headerCrc), claimed: hex(claim.headerCrc) };
   }
@@ -40,20 +39,20 @@ export function divergenceOf(
 }
 
 export type Verdict =
-  /** This replica is to stop. */
+  /** This replica must stop. */
   | 'selfWrong'
-  /** Most are as this one is. */
+  /** A majority matches this replica. */
   | 'claimWrong';
 
 export interface Hearing {
   readonly self: NodeId;
   readonly own: Standing;
   readonly sets: DecidingSets;
-  /** Who answered. */
+  /** The replicas that answered. */
   readonly others: ReadonlyMap<NodeId, Standing>;
 }
 
-/** Of a replica that differs from a claim. */
+/** The verdict for a replica that differs from a claim. */
 export function verdictOf({ self, own, sets, others }: Hearing): Verdict {
   const agrees = (id: NodeId): boolean => {
     const other = id === self ? own : others.get(id);
@@ -62,7 +61,7 @@ export function verdictOf({ self, own, sets, others }: Hearing): Verdict {
   return holdsMajority(sets, agrees) ? 'claimWrong' : 'selfWrong';
 }
 
-/** Of the claimant: whether a majority agrees on something else. */
+/** For the node that made the claim. @returns the different standing that a majority agrees on, if any */
 export function isOutvoted({ self, own, sets, others }: Hearing): Standing | null {
   for (const candidate of others.values()) {
     if (isSame(candidate, own)) continue;
@@ -79,7 +78,7 @@ export function isSame(a: Standing, b: Standing): boolean {
   return a.headerCrc === b.headerCrc && a.digest === b.digest;
 }
 
-/** Between a replica that differs and the standing of most others. */
+/** Describes how a replica differs from the standing of the majority. */
 export function divergenceFrom(index: LogIndex, own: Standing, right: Standing): Divergence {
   if (own.headerCrc !== right.headerCrc) {
     return { kind: 'log', index, own: hex(own.headerCrc), claimed: hex(right.headerCrc) };
@@ -95,7 +94,7 @@ export function divergenceText({ kind, index, own, claimed }: Divergence): strin
     case 'state':
       return `Derived state after entry ${index} is not that of the group: digest ${numbers}`;
     case 'bytes':
-      return `Entries up to ${index} are on this disk in other bytes than in the group: SHA-256 ${numbers}`;
+      return `Entries up to ${index} on this disk differ from the group's: SHA-256 ${numbers}`;
     default:
       return unreachable(kind);
   }

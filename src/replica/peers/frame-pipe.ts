@@ -1,7 +1,6 @@
 /**
- * Frames on their way into a socket: what the socket does not take at once waits here, bounded in
- * bytes. A frame that is in is never dropped alone, because the next one's sequence number would
- * break the stream.
+ * Queues the frames that a socket does not take at once, bounded in bytes. A queued frame is never dropped alone,
+ * because the gap in sequence numbers would break the stream.
  */
 import { totalSizeBytes } from '../../base/bytes.ts';
 import { OUTBOUND_SIZE_BYTES_MAX } from '../limits.ts';

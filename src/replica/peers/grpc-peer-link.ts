@@ -20,10 +20,9 @@ import {
 import { FramePipe } from './frame-pipe.ts';
 import { PEER_CHANNEL_OPTIONS, PEER_STREAM_PATH } from './grpc-peer-method.ts';
 import type { PeerRoster } from './handshake.ts';
-import type { PeerCounts } from './peer-counts.ts';
 import type { ManagedLink } from './peer-links.ts';
 import { OutboundSession } from './peer-session.ts';
-import type { PeerEvent, PeerRefusal } from './peer-transport.ts';
+import type { PeerCounts, PeerEvent, PeerRefusal } from './peer-transport.ts';
 
 export interface GrpcPeerLinkOptions {
   readonly roster: PeerRoster;

@@ -1,4 +1,4 @@
-/** The one method of the peer service, on bytes: frames are encoded and judged by peer sessions. */
+/** The peer service's only method. It carries raw frames, which peer sessions encode and check. */
 import type { ChannelOptions, ServerOptions, ServiceDefinition } from '@grpc/grpc-js';
 import {
   FLOW_WINDOW_SIZE_BYTES,

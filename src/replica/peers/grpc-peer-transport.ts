@@ -1,7 +1,6 @@
 /**
- * Peers over gRPC: one stream per ordered pair of nodes (docs/format/peer-protocol.md). This node
- * opens its own streams; the streams of the others arrive at the server that bin/ owns, through
- * `peerService()`.
+ * The peer transport: one stream per ordered pair of nodes (docs/format/peer-protocol.md). This node opens its own
+ * streams; those of the others arrive through `peerService()`.
  */
 
 import type { ServiceDefinition } from '@grpc/grpc-js';
@@ -17,7 +16,6 @@ import { GrpcPeerLink } from './grpc-peer-link.ts';
 import { peerServiceDefinition } from './grpc-peer-method.ts';
 import type { LocalRosterOptions, PeerRoster } from './handshake.ts';
 import { PeerBook } from './peer-book.ts';
-import { newPeerCounts } from './peer-counts.ts';
 import { InboundSession } from './peer-session.ts';
 import type {
   PeerCounters,
@@ -26,6 +24,7 @@ import type {
   PeerReceiver,
   PeerTransport,
 } from './peer-transport.ts';
+import { newPeerCounts } from './peer-transport.ts';
 
 export { PEER_SERVER_OPTIONS } from './grpc-peer-method.ts';
 
@@ -107,7 +106,7 @@ class GrpcPeers implements GrpcPeerTransport {
   send(to: NodeId, message: Message, entryBytes: readonly Uint8Array[]): void {
     if (this.#closed) return;
     const link = this.#book.link(to);
-    // The answer to a stranger that has hung up, or to a member whose address is no address.
+    // There is no link to a stranger that has disconnected, or to a member with an invalid address.
     if (link === null) this.#counts.messagesDropped++;
     else link.send(message, entryBytes);
   }
@@ -137,7 +136,7 @@ class GrpcPeers implements GrpcPeerTransport {
     };
   }
 
-  /** Ending a stream is immediate; the server that carries the others' streams is not ours. */
+  /** Ends all streams at once. The caller closes the server. */
   close(): Promise<void> {
     this.#closed = true;
     this.#book.close();
@@ -155,7 +154,7 @@ class GrpcPeers implements GrpcPeerTransport {
       write: (frame: Uint8Array) => {
         counts.framesSent++;
         counts.bytesSent += frame.length;
-        // Two frames at most in this direction: the socket's answer does not matter.
+        // At most two frames go in this direction, so backpressure does not matter.
         call.write(Buffer.from(frame));
       },
       end: (why: string) => {
@@ -182,7 +181,7 @@ class GrpcPeers implements GrpcPeerTransport {
     });
     this.#sessions.set(session, call.getPeer());
     this.#listen(call, session);
-    // Streams come as soon as the server listens; before the replica runs nobody could be told.
+    // Streams arrive as soon as the server listens, possibly before the replica can receive messages.
     if (this.#receiver === null || this.#closed) session.end('this node is not ready');
   }
 

@@ -1,14 +1,12 @@
 /**
- * Who may talk to whom (hazards H21 to H23). A group trusts a node only together with the directory it
- * was first seen with: a wiped node comes back with another store uuid and has forgotten what it
- * promised, so it is refused, loudly, until an operator replaces it. The same goes for a node whose
- * directory is older than it was (peer-history.ts).
+ * Decides which nodes may connect (hazards H21 to H23). A group trusts a node only with the directory that it was
+ * first seen with. A wiped node has another store uuid and has forgotten its promises, so it is refused until an
+ * operator replaces it. So is a node whose directory is an older image (peer-history.ts).
  *
- * Both ends judge: the called one on Hello, the caller on Welcome. They may know different
- * memberships, because one of them is behind. So a node we do not know is admitted when a config entry
- * made it a member, which it says by the index of its membership: it may lead a group that has gone on
- * without us. A node that was founded, or started, without us knowing it cannot be one of those. A
- * node that we know as removed is refused for ever.
+ * Both ends check: the called node on Hello, the caller on Welcome. One of them may know an older membership. An
+ * unknown node is therefore admitted if its membership index shows that a config entry added it: it may lead a group
+ * that has moved on without us. An unknown node at index 0 cannot be such a member. A node known as removed is always
+ * refused.
  */
 import { assert } from '../../base/assert.ts';
 import { NodeId } from '../../base/units.ts';
@@ -35,17 +33,17 @@ import { olderStore, type Refusal, refusal } from './refusals.ts';
 
 export type { Refusal, RefusalCode } from './refusals.ts';
 
-/** What the other side of a stream is. */
+/** The role of the other end of a stream. */
 type Part = 'caller' | 'called';
 
-/** What a node says of itself for as long as its process lives. */
+/** The part of a node's identity that is constant while its process runs. */
 export type FixedIdentity = Omit<PeerIdentity, 'membershipIndex' | 'voters' | keyof DurableClaim>;
 
 export interface RosterOptions {
   readonly self: FixedIdentity;
-  /** Of ourselves, at this moment. */
+  /** This node's current durable term and last entry. */
   readonly claim: () => DurableClaim;
-  /** With whom the group was founded. */
+  /** The founding members. */
   readonly founders: readonly NodeId[];
   readonly membership: LoggedMembership;
   readonly memory: PeerMemory;
@@ -57,7 +55,7 @@ export interface LocalRosterOptions {
     CommitLog,
     'identity' | 'recovered' | 'durable' | 'peers' | 'rememberPeer' | 'notePeer' | 'forgetPeer'
   >;
-  /** With whom the group was founded. */
+  /** The founding members. */
   readonly members: readonly GroupMember[];
   readonly addresses: NodeAddresses;
 }
@@ -91,7 +89,7 @@ export function createRoster(
   });
 }
 
-/** What is proven committed is never rolled back: those nodes, and those stores, do not come back. */
+/** Forgets removed nodes and replaced stores. The membership must be proven committed, so it cannot be rolled back. */
 function forgetReplaced(
   log: Pick<CommitLog, 'peers' | 'forgetPeer'>,
   { members, removed }: Membership,
@@ -112,7 +110,7 @@ export class PeerRoster {
   readonly #founders: string;
   readonly #memories: PeerMemories;
   #current: LoggedMembership;
-  /** Who was admitted or recognised last under each name: members and strangers. */
+  /** The identity last accepted for each node id, members and strangers alike. */
   readonly #seen = new Map<NodeId, PeerIdentity>();
 
   constructor(options: RosterOptions) {
@@ -138,8 +136,8 @@ export class PeerRoster {
   }
 
   /**
-   * Holds for what is judged from now on. A stranger that becomes a member is remembered with the
-   * store it is here with: durable when this resolves.
+   * Applies to all later handshakes. A connected stranger that becomes a member is remembered with its store, durably
+   * when this resolves.
    */
   async setMembership(current: LoggedMembership): Promise<void> {
     this.#current = current;
@@ -158,7 +156,7 @@ export class PeerRoster {
     return isMember(this.membership, nodeId);
   }
 
-  /** Peers that we talk to, and whose store the membership now says is another one. */
+  /** Connected peers whose store differs from the one that the membership now names. */
   mistrusted(): readonly NodeId[] {
     return [...this.#seen.keys()].filter((nodeId) => {
       const agreed = this.#member(nodeId)?.storeUuid ?? null;
@@ -166,14 +164,14 @@ export class PeerRoster {
     });
   }
 
-  /** Nobody talks to the node any more. What members said is kept: others ask for their addresses. */
+  /** Called when no stream to the node is left. A member's identity is kept, because its addresses are still needed. */
   forget(nodeId: NodeId): void {
     if (this.isMember(nodeId)) return;
     this.#seen.delete(nodeId);
     this.#memories.forgetInPassing(nodeId);
   }
 
-  /** As the called one. @returns the caller, or why it is refused */
+  /** Checks a Hello. @returns the caller, or why it is refused */
   admit(hello: PeerHello): Promise<NodeId | Refusal> {
     if (hello.toNodeId === this.#self.nodeId) return this.#judge(hello.from, 'caller');
     const from = this.#strangeness(hello.from, 'caller');
@@ -186,7 +184,7 @@ export class PeerRoster {
     );
   }
 
-  /** As the caller. @returns the called node, or why it is refused */
+  /** Checks a Welcome. @returns the called node, or why it is refused */
   recognise(expected: NodeId, welcome: PeerIdentity): Promise<NodeId | Refusal> {
     if (welcome.nodeId !== expected && welcome.nodeId !== this.#self.nodeId) {
       return Promise.resolve(
@@ -218,8 +216,8 @@ export class PeerRoster {
         verdict?.kind === 'older'
           ? memoryOfRefused(known, other, verdict)
           : memoryAfter(known, other);
-      // A memory that is not durable yet may be forgotten: nobody is trusted on its strength.
-      // Afterwards all is judged again, because another stream may have met the peer meanwhile.
+      // A peer is trusted only once our record of it is durable. After the write the checks run again, because
+      // another stream may have met the peer meanwhile.
       if (this.#mustWrite(peer, known, memory)) {
         if (verdict?.kind === 'laterStart' && !verdict.isProven)
           this.#tellUnproven(peer, known, other);
@@ -243,7 +241,7 @@ export class PeerRoster {
     );
   }
 
-  /** Strangers are known in passing: nobody counts on what they promised us. */
+  /** Strangers are remembered in memory only: nothing depends on their promises. */
   #isDurable(peer: NodeId, { storeUuid }: RememberedPeer): boolean {
     const durable = this.#memories.durable(peer);
     return this.isMember(peer) && (durable === null || durable.storeUuid === storeUuid);
@@ -259,7 +257,7 @@ export class PeerRoster {
     return this.membership.members.find((member) => member.nodeId === nodeId) ?? null;
   }
 
-  /** What can be said without memory of the peer. */
+  /** The checks that need no record of the peer. */
   #strangeness(other: PeerIdentity, part: Part): NodeId | Refusal {
     const self = this.#self;
     if (other.protocolVersion !== PEER_PROTOCOL_VERSION) {
@@ -324,7 +322,7 @@ export class PeerRoster {
     }
     const { index, membership } = this.#current;
     const voters = other.voters.join();
-    // Founders are voters until they are removed: this learner belongs to a group of its own making.
+    // Founders are voters until they are removed, so this learner has founded a separate group.
     const isLearner = membership.learners.some((learner) => learner === other.nodeId);
     if (other.membershipIndex === 0 && isLearner && other.voters.includes(other.nodeId)) {
       return refusal(
@@ -333,7 +331,7 @@ export class PeerRoster {
           'start it with an empty directory and the members that this group was founded with',
       );
     }
-    // A founder at index 0 still says who the others were, however far we have come.
+    // A founder at index 0 still names the founding members, whatever our own membership is by now.
     const { founders } = this.#options;
     const areFounders = [founders, other.voters].every((all) =>
       all.some((id) => id === other.nodeId),
@@ -355,7 +353,7 @@ export class PeerRoster {
   }
 
   #judgeStore(member: NodeId, other: PeerIdentity): Refusal | null {
-    // What the group has agreed on stands above what this node has seen.
+    // The store in the membership takes precedence over the one that this node remembers.
     const agreed = this.#member(member)?.storeUuid ?? null;
     const durable = this.#memories.durable(member)?.storeUuid;
     const expected = agreed ?? durable ?? this.#seen.get(member)?.storeUuid;
@@ -378,7 +376,7 @@ function memoryAfter(known: RememberedPeer | null, other: PeerIdentity): Remembe
   };
 }
 
-/** @param known not null, or nothing could have been refused */
+/** @param known is not null, because only a remembered peer can be refused for its history */
 function memoryOfRefused(
   known: RememberedPeer | null,
   { bootIds }: PeerIdentity,

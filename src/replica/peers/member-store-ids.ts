@@ -1,11 +1,9 @@
 /**
- * Brings the store of each member into the membership (hazards H21, H22; KIP-853 does the same): what
- * each node has pinned for itself becomes what the group has agreed on, and whoever joins later learns
- * it from the log, before it can meet a wiped node and take it at its word.
+ * Writes each member's store uuid into the membership (hazards H21, H22; KIP-853 does the same). A node that joins
+ * later then learns the stores from the log, before it can meet a wiped node and trust it.
  *
- * The leader does it once it has met every member: then it knows all stores, and nobody who is away may
- * come back with another store than the one that is written down. It asks once for a membership and a
- * term; again, after a pause, when something else was in the way.
+ * The leader does this once it has met every member, so that it knows all stores. It proposes once per membership and
+ * term, and again after a pause if the refusal was temporary.
  */
 import type { LogIndex, NodeId } from '../../base/units.ts';
 import type { CoreStatus } from '../../raft/core-types.ts';
@@ -22,14 +20,14 @@ import type { PeerLink } from './peer-transport.ts';
 
 export interface MemberStoreIdsOptions {
   readonly self: NodeId;
-  /** Of this node. */
+  /** This node's store. */
   readonly storeUuid: string;
   readonly linkOf: (peer: NodeId) => PeerLink;
   readonly change: (
     steps: readonly MembershipStep[],
     ifMembershipIndex: LogIndex,
   ) => Promise<ChangeOutcome>;
-  /** It makes no sense to the core, and will not when asked again. */
+  /** The core refused the change for a reason that a retry will not cure. */
   readonly onRefused: (problems: readonly ChangeProblem[]) => void;
 }
 
@@ -44,7 +42,7 @@ export class MemberStoreIds {
     this.#options = options;
   }
 
-  /** While this node leads and may serve. */
+  /** Call it while this node leads and may serve. */
   onTick(status: CoreStatus): void {
     if (this.#asking) return;
     if (this.#pauseTicks > 0) {
@@ -58,7 +56,7 @@ export class MemberStoreIds {
     if (steps.length > 0) this.#ask(steps, status);
   }
 
-  /** @returns none when nothing is to be pinned, or somebody was not met yet */
+  /** @returns no steps when nothing needs pinning, or a member has not been met yet */
   #steps({ membership }: LoggedMembership): readonly MembershipStep[] {
     const { members } = membership;
     if (isJoint(membership) || members.every(({ storeUuid }) => storeUuid !== null)) return [];

@@ -1,7 +1,6 @@
 /**
- * What every implementation of the peer port has in common: who may talk (handshake.ts), whom we call
- * (peer-links.ts), which streams of others are admitted, and what a change of membership does to all
- * three.
+ * What all peer transports share: the handshake (handshake.ts), the outbound links (peer-links.ts), the admitted
+ * inbound streams, and the effect of a membership change on all three.
  */
 import type { NodeId } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -18,9 +17,8 @@ export interface PeerBookOptions<Link extends ManagedLink> extends LocalRosterOp
   readonly onFatal: (error: unknown) => void;
 }
 
-const ANOTHER_START = 'another start of its store is here';
+const ANOTHER_START = 'another start of its store is connected';
 
-/** A link as seen from here. */
 interface BookedLink extends ManagedLink {
   readonly connected: boolean;
   readonly refusal: PeerRefusal | null;
@@ -30,7 +28,7 @@ export class PeerBook<Link extends BookedLink> {
   readonly roster: PeerRoster;
   readonly #options: PeerBookOptions<Link>;
   readonly #links: PeerLinks<Link>;
-  /** The stream of each peer that is open to us. */
+  /** The open inbound stream of each peer. */
   readonly #admitted = new Map<NodeId, InboundSession>();
   #closed = false;
 
@@ -102,9 +100,9 @@ export class PeerBook<Link extends BookedLink> {
   }
 
   /**
-   * A stream of a peer was welcomed.
+   * An inbound stream was welcomed.
    *
-   * @returns false when a later start of the peer has come meanwhile, and the stream was ended
+   * @returns false when a later start of the peer has connected meanwhile, and the stream was ended
    */
   onAdmitted(peer: NodeId, session: InboundSession): boolean {
     if (session.bootId !== this.#bootIdOf(peer)) {
@@ -130,7 +128,7 @@ export class PeerBook<Link extends BookedLink> {
     return true;
   }
 
-  /** One start of a peer talks at a time: of an original and its clone, the one judged last. */
+  /** Only one start of a peer may be connected. Between an original and its clone, the one checked last stays. */
   #dropEarlierStarts(peer: NodeId): void {
     const bootId = this.#bootIdOf(peer);
     const session = this.#admitted.get(peer);

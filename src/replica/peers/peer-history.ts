@@ -1,17 +1,16 @@
 /**
- * Is the directory that a peer comes with as new as it must be (hazard H23)? An image of it, restored
- * after a failure or started as a clone, has the right store uuid, and has forgotten votes and
- * acknowledgements that others count on. Three things give it away:
+ * Detects a peer whose directory is an older image (hazard H23). A restored or cloned image has the right store uuid,
+ * but has forgotten votes and acknowledgements that others rely on. Three rules reveal it:
  *
- * - Each start of a store draws a random id and keeps those of the starts before it. The start that we
- *   have seen last must be among them; in an image that has since been started on its own it is not.
- * - The term it was seen in, and what it acknowledged in that term, must be on its disk. In a later
- *   term a new leader may have cut that, and put in its place entries of lower terms than it cut; so
- *   there only the next rule holds.
- * - What it acknowledged and what was committed is on its disk for ever.
+ * - Each start of a store draws a random boot id and keeps the earlier ones. The last one that we saw must be among
+ *   them; in an image that has since been started separately, it is not.
+ * - The term that it was seen in, and the entries that it acknowledged in that term, must be on its disk. In a later
+ *   term a new leader may have replaced those entries, even by entries of lower terms, so only the next rule applies
+ *   then.
+ * - Entries that it acknowledged and that were committed must always be on its disk.
  *
- * Promises are asked for when a start is new to us. Nothing is lost while a process lives; and what it
- * says of itself on one stream may be overtaken by what it promises on another.
+ * Promises are checked only for a start that is new to us. A running process loses nothing, and its identity on one
+ * stream may be older than its promises on another.
  */
 import type { EntryId } from '../../raft/entry.ts';
 import type { PeerPromise, RememberedPeer } from '../../store/log/remembered-peer.ts';
@@ -19,7 +18,7 @@ import type { PeerPromise, RememberedPeer } from '../../store/log/remembered-pee
 /** What a peer says about its store. */
 export interface ClaimedHistory {
   readonly bootCount: number;
-  /** The start it speaks from, always, then those before it. */
+  /** The current boot id, always present, followed by the earlier ones. */
   readonly bootIds: readonly string[];
   readonly term: PeerPromise['term'];
   readonly last: EntryId;
@@ -28,11 +27,11 @@ export interface ClaimedHistory {
 export type HistoryVerdict =
   /** The start that was seen last. */
   | { readonly kind: 'sameStart' }
-  /** `isProven`: it comes from the start that was seen last. Else its memory is too short to tell. */
+  /** `isProven`: it descends from the start that was seen last. Otherwise it has too few boot ids to tell. */
   | { readonly kind: 'laterStart'; readonly isProven: boolean }
   /**
-   * `clause` continues "node n2 ...". `isLasting`: the image has been started on its own, so what comes
-   * from this start is to be refused whatever it says later: what it forgot does not come back.
+   * `clause` continues "node n2 ...". `isLasting`: the image was started separately, so this start stays refused
+   * whatever it reports later.
    */
   | { readonly kind: 'older'; readonly clause: string; readonly isLasting: boolean };
 
@@ -51,7 +50,7 @@ export function judgeHistory(known: RememberedPeer, claimed: ClaimedHistory): Hi
 function judgeStart(known: RememberedPeer, claimed: ClaimedHistory): HistoryVerdict {
   const startsSince = claimed.bootCount - known.bootCount;
   if (startsSince < 0) {
-    // Perhaps a call of an earlier process that is delivered late: no reason to refuse for ever.
+    // This may be a delayed call from an earlier process, so the refusal is not permanent.
     const clause = `comes with start ${claimed.bootCount} of its store after start ${known.bootCount} was seen`;
     return { kind: 'older', clause, isLasting: false };
   }
@@ -78,7 +77,7 @@ function missingPromise(promise: PeerPromise, { term, last }: ClaimedHistory): s
   return null;
 }
 
-/** What is remembered after `news`, which was durable at the peer as well. */
+/** Merges `news`, which was durable at the peer, into the remembered promise. */
 export function withPromise(promise: PeerPromise, news: PeerPromise): PeerPromise {
   const committed = later(promise.committed, news.committed);
   if (news.term < promise.term) return { ...promise, committed };

@@ -1,15 +1,15 @@
 /**
- * Which peers this node calls. The members of the group; nodes outside it that have called us, because
- * an answer travels on a stream of our own; and, for a time of grace, members that have left.
+ * Decides which peers this node calls: the members; strangers that called us, because answers travel on our own
+ * stream; and former members for a grace period.
  *
- * Implementations of the port bring the links; when one is opened and closed is decided here.
+ * The transport provides the links; this module opens and closes them.
  */
 import type { NodeId } from '../../base/units.ts';
 import type { Clock, Timer } from '../../io/clock.ts';
 import type { Member } from '../../raft/membership.ts';
 import { DISMISSAL_MS, FAREWELL_MS } from '../limits.ts';
 
-/** The way to one peer, opened again whenever it is lost. */
+/** The outbound stream to one peer, reopened whenever it is lost. */
 export interface ManagedLink {
   /** Which start of the peer has welcomed us; null: none now. */
   readonly bootId: string | null;
@@ -24,7 +24,7 @@ export interface PeerLinksOptions<Link extends ManagedLink> {
   readonly self: NodeId;
   readonly clock: Clock;
   readonly createLink: (peer: NodeId, address: string) => Link;
-  /** Nothing can be called there. */
+  /** The address is invalid. */
   readonly onUnusable: (peer: NodeId, address: string) => void;
   /** The grace of a peer is over, and its link is closed. */
   readonly onGone: (peer: NodeId) => void;
@@ -71,7 +71,7 @@ export class PeerLinks<Link extends ManagedLink> {
     }
   }
 
-  /** Of a peer that has left: it need not hear anything any more. */
+  /** Shortens the grace period of a peer whose removal is committed. */
   dismiss(peer: NodeId): void {
     const place = this.#places.get(peer);
     if (this.#state === 'closed' || place === undefined || place.farewell === null) return;
@@ -84,7 +84,7 @@ export class PeerLinks<Link extends ManagedLink> {
     if (this.#state !== 'closed') this.#hold(stranger, address, false);
   }
 
-  /** The node that called us is gone: unless it is a member, nothing is left to tell it. */
+  /** An inbound stream has ended. The link to a stranger is no longer needed. */
   letGo(peer: NodeId): void {
     if (this.#state === 'closed') return;
     const place = this.#places.get(peer);
@@ -132,7 +132,7 @@ export class PeerLinks<Link extends ManagedLink> {
   }
 }
 
-/** Addresses come from people and from other nodes; what is below does not take any text. */
+/** Addresses come from operators and other nodes, and the transport does not accept arbitrary text. */
 function isCallable(address: string): boolean {
   const parts = /^(?:[A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\]):(\d{1,5})$/.exec(address);
   const port = Number(parts?.[1]);

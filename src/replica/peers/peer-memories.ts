@@ -1,7 +1,7 @@
 /**
- * Memory of peers: durable for members, because others count on what they promised; in passing for
- * strangers, and for a member that comes with the store that the membership names while we remember
- * another one (that change may still be rolled back).
+ * What this node remembers about peers. It is durable for members, because others rely on their promises. It is in
+ * memory only for strangers, and for a member whose store matches the membership but not our record (that change may
+ * still be rolled back).
  */
 import type { NodeId } from '../../base/units.ts';
 import type { RememberedPeer } from '../../store/log/remembered-peer.ts';
@@ -16,7 +16,7 @@ export class PeerMemories {
     this.#port = port;
   }
 
-  /** Known here, durable when nothing is being written. */
+  /** The record is durable unless a write for this peer is in progress. */
   durable(peer: NodeId): RememberedPeer | null {
     return this.#port.peers.get(peer) ?? null;
   }
@@ -33,8 +33,8 @@ export class PeerMemories {
   }
 
   /**
-   * One write per peer at a time: whoever comes second waits for the first one instead, and must look
-   * again at what is remembered then.
+   * One write per peer runs at a time. A second caller only waits for the first write, and must then read the record
+   * again.
    */
   write(peer: NodeId, memory: RememberedPeer): Promise<void> {
     const running = this.#writing.get(peer);
@@ -44,7 +44,7 @@ export class PeerMemories {
     return writing;
   }
 
-  /** Durable some time. */
+  /** Becomes durable eventually. */
   note(peer: NodeId, memory: RememberedPeer): void {
     this.#port.notePeer(peer, memory);
   }

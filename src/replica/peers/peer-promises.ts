@@ -1,8 +1,8 @@
 /**
- * Hears what peers promise by what they say to the core, and has it remembered (peer-history.ts): terms
- * from messages that wait for the sender's disk, or that only a leader sends, who waited for it before;
- * and what a follower acknowledges to us while we lead.
+ * Records the promises in peers' messages, for peer-history.ts: the terms of messages that are sent only once the
+ * term is durable, and the entries that a follower acknowledges while this node leads.
  */
+import { unreachable } from '../../base/assert.ts';
 import { LogIndex, type NodeId, type Term } from '../../base/units.ts';
 import type { EntryId } from '../../raft/entry.ts';
 import type { Message } from '../../raft/messages.ts';
@@ -14,7 +14,7 @@ import { withPromise } from './peer-history.ts';
 export interface PeerPromisesOptions {
   readonly core: Pick<RaftCore, 'isLeader' | 'term' | 'lastIndex' | 'commitIndex' | 'termAt'>;
   readonly log: Pick<CommitLog, 'peers' | 'notePeer'>;
-  /** Of the peer that talks to us. */
+  /** The store uuid of the connected peer. */
   readonly storeOf: (peer: NodeId) => string | null;
 }
 
@@ -25,14 +25,14 @@ export class PeerPromises {
     this.#options = options;
   }
 
-  /** @param message which the core has taken already */
+  /** @param message has already been given to the core */
   observe(from: NodeId, message: Message): void {
     const { log, storeOf } = this.#options;
     const known = log.peers.get(from);
     if (known === undefined || message.term < known.promise.term) return;
     const news = this.#promiseIn(message);
     if (news === null || (news.term === known.promise.term && news.last.index === 0)) return;
-    // A stranger, or a store that the membership has only just named: it is not the one remembered.
+    // Ignore a stranger, or a store that the membership has only just named.
     if (storeOf(from) !== known.storeUuid) return;
     // No spread: on this path V8 would leave its optimised code for every entry.
     const { storeUuid, bootCount, bootId, refusedBootId } = known;
@@ -50,9 +50,15 @@ export class PeerPromises {
         return termOnly(message.term);
       case 'appendAccepted':
         return this.#acknowledged(message);
-      // The others leave before the term they name is durable.
-      default:
+      // No promise is taken from these: their term may not be durable at the sender.
+      case 'preVoteRequest':
+      case 'preVoteReply':
+      case 'appendRejected':
+      case 'heartbeatReply':
+      case 'installSnapshot':
         return null;
+      default:
+        return unreachable(message);
     }
   }
 
@@ -64,7 +70,7 @@ export class PeerPromises {
     return { term, last: this.#entry(matchIndex), committed: this.#entry(committedIndex) };
   }
 
-  /** Of an entry that is in a snapshot only, nothing needs to be remembered: it was committed. */
+  /** An entry that exists only in a snapshot was committed, and need not be remembered. */
   #entry(index: LogIndex): EntryId {
     const term = this.#options.core.termAt(index);
     return typeof term === 'number' ? { term, index } : NO_PROMISE.last;

@@ -1,10 +1,8 @@
 /**
- * Whether the group still takes this node for what it was. A node whose directory was lost, or replaced
- * by an older image, hears so from its peers; when a majority of the voters says so, nothing that
- * it does from then on can help, and its operator must learn it: an event at once, and the end of the
- * process when it lasts.
+ * Detects that the group refuses this node because its directory was lost or replaced by an older image. When a
+ * majority of the voters refuses it, an event is logged at once, and the process exits if the refusals last.
  *
- * One peer alone may be the one that is wrong, so its word is never enough.
+ * One refusal is never enough, because that peer may be the one that is wrong.
  */
 import { FatalError } from '../../base/errors.ts';
 import type { NodeId } from '../../base/units.ts';
@@ -14,7 +12,7 @@ import type { PeerRefusalStatus } from '../replica.ts';
 import type { PeerLink } from './peer-transport.ts';
 import type { RefusalCode } from './refusals.ts';
 
-/** No time and no restart changes these answers. */
+/** Neither waiting nor a restart changes these refusals. */
 const FINAL_CODES: readonly RefusalCode[] = ['olderStore', 'otherStore', 'removedNode'];
 
 export interface PeerRefusalsOptions {
@@ -69,13 +67,13 @@ export function refusalsBy(
   });
 }
 
-/** Who has a say, in the new set or the old one. A learner may have been added and never started. */
+/** The voters of the new and the old set. Learners do not count: one may have been added and never started. */
 export function decidersOf({ members, voters, outgoing }: Membership): readonly NodeId[] {
   const ids = members.map(({ nodeId }) => nodeId);
   return ids.filter((id) => voters.includes(id) || outgoing.includes(id));
 }
 
-/** @param refusedBy by members */
+/** @param refusedBy the refusals of members */
 export function isRefusedByMost(
   membership: Membership,
   refusedBy: readonly PeerRefusalStatus[],

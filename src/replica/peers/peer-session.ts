@@ -1,10 +1,9 @@
 /**
- * The two ends of one stream between replicas, without the stream: frames in, frames out. Sequence
- * numbers start at 0 in each direction; anything unexpected ends the stream, because after it no
- * later frame can be trusted to be the next one (H28).
+ * The protocol at both ends of a stream between replicas, without I/O. Sequence numbers start at 0 in each direction.
+ * Anything unexpected ends the stream, because no later frame can be trusted to be the next one (H28).
  *
- * An outbound session says Hello, waits for Welcome, then carries messages. An inbound session
- * delivers nothing before it has welcomed the caller.
+ * An outbound session sends Hello, waits for Welcome, then carries messages. An inbound session delivers nothing
+ * before it has welcomed the caller.
  */
 import { assert } from '../../base/assert.ts';
 import type { NodeId } from '../../base/units.ts';
@@ -68,7 +67,7 @@ class FrameLane {
     if (!this.#ended) this.#stream.write(encodePeerFrame(this.#sentCount++, content, []));
   }
 
-  /** @returns null when the stream is over, now or before */
+  /** @returns null when the stream has ended, or ends because of this frame */
   decode(bytes: Uint8Array): Extract<DecodedFrame, { kind: 'frame' }> | null {
     if (this.#ended) return null;
     const frame = decodePeerFrame(bytes, this.#receivedCount++);
@@ -94,7 +93,7 @@ class FrameLane {
     this.#stream.end(why);
   }
 
-  /** @param judging the verdict on the other side; failing to reach one is fatal (the disk) */
+  /** @param judging the verdict on the other side; a rejection is a disk failure, and fatal */
   settle(judging: Promise<NodeId | Refusal>, onVerdict: (verdict: NodeId | Refusal) => void): void {
     void judging // Owned here: both ends are handled.
       .then((verdict) => {

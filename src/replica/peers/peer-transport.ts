@@ -23,11 +23,11 @@ export interface PeerTransport {
    */
   send(to: NodeId, message: Message, entryBytes: readonly Uint8Array[]): void;
   /**
-   * Who belongs to the group from now on; before, it is the membership that the log was opened with.
-   * New members are called, those who left are heard for some time still.
+   * Sets the membership, which starts as the one that the log was opened with. New members are called; former members
+   * stay connected for a grace period.
    */
   setMembership(current: LoggedMembership): void;
-  /** These have left for good: that is committed, and their streams may end. */
+  /** The removal of these nodes is committed, so their streams may end. */
   dismiss(removed: readonly NodeId[]): void;
   linkOf(peer: NodeId): PeerLink;
   readonly counters: PeerCounters;
@@ -53,7 +53,7 @@ export interface PeerLink {
   readonly addresses: NodeAddresses | null;
   /** The store it was trusted with last; null: never met. */
   readonly storeUuid: string | null;
-  /** Its last word when it refused us, until it welcomes us. */
+  /** Its last refusal of us; null once it welcomes us. */
   readonly refusal: PeerRefusal | null;
 }
 
@@ -98,8 +98,8 @@ export type PeerEvent =
   /** A node outside our membership talks to us: it may belong to one that we do not know yet. */
   | { readonly kind: 'strangerAdmitted'; readonly peer: NodeId; readonly raftAddress: string }
   /**
-   * The store of a peer was started more often since we saw it than starts are remembered: that it is
-   * no older image of itself cannot be told. It is trusted.
+   * The peer was started more often since we saw it than it keeps boot ids, so an older image cannot be ruled out. It
+   * is trusted.
    */
   | {
       readonly kind: 'unprovenStart';
@@ -108,7 +108,7 @@ export type PeerEvent =
       readonly bootCount: number;
       readonly bootCountSeen: number;
     }
-  /** No node can be called at the address that the membership, or the node itself, names. */
+  /** The address in the membership, or in the node's Hello, is invalid. */
   | { readonly kind: 'unusableAddress'; readonly peer: NodeId; readonly address: string }
   | { readonly kind: 'corruptFrame'; readonly from: string; readonly problem: string };
 
@@ -120,6 +120,21 @@ export interface PeerMemory {
   readonly peers: ReadonlyMap<NodeId, RememberedPeer>;
   /** Durable when it resolves. */
   rememberPeer(nodeId: NodeId, peer: RememberedPeer): Promise<void>;
-  /** Durable some time. */
+  /** Becomes durable eventually. */
   notePeer(nodeId: NodeId, peer: RememberedPeer): void;
+}
+
+export type PeerCounts = { -readonly [Name in keyof PeerCounters]: number };
+
+export function newPeerCounts(): PeerCounts {
+  return {
+    framesSent: 0,
+    framesReceived: 0,
+    bytesSent: 0,
+    bytesReceived: 0,
+    framesCorrupt: 0,
+    messagesDropped: 0,
+    streamsOpened: 0,
+    handshakesRefused: 0,
+  };
 }

@@ -9,7 +9,7 @@ export type RefusalCode =
   | 'sameNode'
   | 'strangerNode'
   | 'removedNode'
-  /** The caller wanted, or the called one is, somebody else. */
+  /** The called node is not the one that the caller expected. */
   | 'wrongNode'
   | 'otherConstants'
   | 'otherStore'
@@ -24,7 +24,7 @@ export function refusal(code: RefusalCode, sentence: string): Refusal {
   return { code, sentence };
 }
 
-/** @param clause what the node comes with, and what it should come with */
+/** @param clause what the node reports, and what was expected */
 export function olderStore(peer: NodeId, clause: string): Refusal {
   return refusal(
     'olderStore',

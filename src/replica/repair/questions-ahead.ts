@@ -1,11 +1,9 @@
 /**
- * Asks one peer for what follows before what was asked for has been written, so that neither the network nor
- * the disk waits for the other. Answers are handed on in the order of the log from the anchor on, several
- * as one when they are there.
+ * Reads ahead from one peer while earlier answers are being written, so that network and disk work in parallel.
+ * Answers are returned in log order from the anchor, merged when several are ready.
  *
- * How many entries fit into an answer is a guess from the last one. An answer that is shorter than its
- * question leaves a remainder, which is asked for at once. Nothing here judges entries; and what came for a
- * place that is not wanted any more is dropped.
+ * The number of entries per answer is estimated from the previous one. The remainder of a short answer is requested
+ * at once. Entries are not checked here, and answers for a range that is no longer wanted are dropped.
  */
 import { advance, LogIndex } from '../../base/units.ts';
 import type { RepairAnswer, RepairRange } from '../../store/log/repair/repair-source.ts';
@@ -37,7 +35,7 @@ export class QuestionsAhead {
     this.#ask = ask;
   }
 
-  /** What this peer answers, with the anchor of `wanted`, perhaps more than one answer may hold. */
+  /** The peer's entries from the anchor of `wanted` on, possibly merged from several answers. */
   take(peer: GroupMember, wanted: RepairRange): Promise<AskOutcome> {
     if (this.#run?.isFor(peer, wanted) !== true) {
       this.#run = new Run((range) => this.#ask(peer, range), peer, wanted);
@@ -46,16 +44,16 @@ export class QuestionsAhead {
   }
 }
 
-/** One peer, one hole, from its anchor on. */
+/** The reads for one hole from one peer. */
 class Run {
   readonly #ask: (range: RepairRange) => Promise<AskOutcome>;
   readonly #peer: GroupMember;
   readonly #wanted: RepairRange;
-  /** In the order of handing on. Those that are not answered hold their place. */
+  /** In the order in which they are returned, answered or not. */
   readonly #questions: Question[] = [];
-  /** What no question is about yet; null: nothing. */
+  /** The range that has not been requested yet; null: none. */
   #rest: RepairRange | null;
-  /** Entries that an answer holds, by the last one; null: unknown, so everything is asked for at once. */
+  /** Estimated entries per answer; null: unknown, so the whole range is requested. */
   #guess: number | null = null;
 
   constructor(
@@ -80,7 +78,7 @@ class Run {
   }
 
   async take(): Promise<AskOutcome> {
-    const first = this.#questions[0]!; // of what is wanted there is a question
+    const first = this.#questions[0]!; // the wanted range has been requested
     await first.answered;
     const taken: RepairAnswer[] = [];
     let sizeBytes = 0;
@@ -132,7 +130,7 @@ class Run {
     question.outcome = outcome;
     const covered = outcome.kind === 'answer' ? coveredOf(question.range, outcome.answer) : null;
     if (outcome.kind !== 'answer' || covered === null) {
-      // It may lack the rest as well: who takes this asks anew, this one or another one.
+      // The peer may lack the rest too. The caller starts again, with this peer or another.
       this.#rest = null;
       return;
     }
@@ -175,7 +173,7 @@ function spanOf(near: RepairRange, far: RepairRange | null): RepairRange {
   return near.anchor === 'last' ? { ...near, from: far.from } : { ...near, to: far.to };
 }
 
-/** What of the range the answer is about; null: it is not the answer to that. */
+/** The part of the range that the answer covers; null: it does not match the range. */
 function coveredOf(range: RepairRange, { entries }: RepairAnswer): RepairRange | null {
   const [first, last] = [entries[0]?.desc.index, entries.at(-1)?.desc.index];
   if (first === undefined || last === undefined) return null;
@@ -185,7 +183,7 @@ function coveredOf(range: RepairRange, { entries }: RepairAnswer): RepairRange |
   return isInside && hasAnchor && isDense ? { ...range, from: first, to: last } : null;
 }
 
-/** As one answer: what is committed is so in each of them. */
+/** Merges answers. The first one's commit index stays true for all of them. */
 function joined(answers: readonly RepairAnswer[], { anchor }: RepairRange): RepairAnswer {
   const [first] = answers;
   const inOrder = anchor === 'last' ? answers.toReversed() : answers;

@@ -17,7 +17,7 @@ export type AskOutcome =
   | { readonly kind: 'answer'; readonly answer: RepairAnswer; readonly from: string }
   | { readonly kind: 'failed'; readonly why: string };
 
-/** The port of repair to the other replicas. */
+/** Reads entries from other replicas. */
 export interface RepairClient {
   ask(address: string, read: RepairRead): Promise<AskOutcome>;
   /** Ends what is open. Idempotent. */
@@ -44,7 +44,7 @@ export function createRepairClient(): RepairClient {
   };
 }
 
-/** A peer that starts at the same time is found soon. */
+/** A short backoff, for a peer that starts at the same time. */
 const CHANNEL_OPTIONS = {
   ...PEER_CHANNEL_OPTIONS,
   'grpc.initial_reconnect_backoff_ms': 100,
@@ -61,11 +61,11 @@ async function collect(frames: AsyncIterable<RepairFrame>): Promise<AskOutcome |
     if (frame.kind === 'head') {
       if (head !== null) return 'it sent two heads';
       head = frame.head;
-      if (head.sizeBytes > REPAIR_ANSWER_SIZE_BYTES_MAX) return 'it wants to send too much';
+      if (head.sizeBytes > REPAIR_ANSWER_SIZE_BYTES_MAX) return 'its answer is too large';
     } else {
       parts.push(frame.bytes);
       sizeBytes += frame.bytes.length;
-      if (sizeBytes > (head?.sizeBytes ?? 0)) return 'it sent more than it said';
+      if (sizeBytes > (head?.sizeBytes ?? 0)) return 'it sent more than it announced';
     }
   }
   if (head === null || sizeBytes !== head.sizeBytes) return 'its answer is cut off';

@@ -113,7 +113,7 @@ async function settled(): Promise<void> {
   for (let i = 0; i < 200; i++) await new Promise((resolve) => setImmediate(resolve));
 }
 
-test('peers are asked one after the other, whoever helps is asked again', async () => {
+test('peers are asked one after the other, one that helps is asked again', async () => {
   const disk = await damaged(2, 5);
   const client = new MemoryRepairClient({ 'n3:1': having(chain.entries) });
   const { repairing, events } = await start(disk, client);

@@ -1,7 +1,7 @@
 /**
- * Repairs a log from the other members, for as long as it takes: asks one after the other for what is
- * wanted next, and starts over when all holes are filled, until the log opens. Who helps is asked again, for
- * what comes next while the last answer is written; when nobody does, there is a pause.
+ * Repairs a log from the other members, however long it takes. It asks them in turn for the next missing range, and
+ * reopens the log when all holes are filled, until that succeeds. A peer that helps is asked again; after a round
+ * without help there is a pause.
  */
 import { FatalError } from '../../base/errors.ts';
 import { LogIndex, type NodeId } from '../../base/units.ts';
@@ -20,16 +20,16 @@ import { QuestionsAhead } from './questions-ahead.ts';
 import type { RepairClient } from './repair-client.ts';
 
 export interface RepairLogOptions {
-  /** What the log needs first. */
+  /** The repairer from the first attempt to open the log. */
   readonly repairer: LogRepairer;
-  /** With whom the group was founded; the log may know others. */
+  /** The founding members; the log may know others. */
   readonly members: readonly GroupMember[];
   readonly client: RepairClient;
-  /** Asked where the logs of the others begin, when they have removed what is missing. */
+  /** Used to learn a peer's log start when it has compacted the missing entries. */
   readonly snapshots: Pick<SnapshotPort, 'newest'>;
   readonly clock: Clock;
   readonly onEvent: (event: RepairEvent) => void;
-  /** Whoever gives entries to others takes them from here from now on. */
+  /** Reports each new repairer, from which other damaged nodes are served from then on. */
   readonly onRepairer: (repairer: LogRepairer) => void;
   /** Aborted: the log stays as it is, and is closed. */
   readonly signal: AbortSignal;
@@ -47,15 +47,15 @@ export type RepairEvent =
       /** null: unknown. */
       readonly missingBytes: number | null;
     }
-  /** The group has committed something else than what was here. */
+  /** The group has committed different entries from those that were here. */
   | { readonly kind: 'repairContradicted'; readonly from: string; readonly missing: string }
-  /** The group has removed from its log what is missing: this one begins later now, as theirs do. */
+  /** The group has compacted the missing entries, so this log now starts where the peer's does. */
   | { readonly kind: 'repairCutInFront'; readonly from: NodeId; readonly firstIndex: LogIndex }
-  /** All others lack what may never have been durable here: it is cut off as torn. */
+  /** No other member has the entries, which may never have been durable here. They are cut off as a torn tail. */
   | { readonly kind: 'repairGivenUp'; readonly missing: string }
   /**
-   * Nobody helps; `why` says what each one answered. `needsSnapshot`: the group has removed what is
-   * missing from its log, so only a snapshot can stand for it.
+   * No peer helps; `why` has each one's answer. `needsSnapshot`: the group has compacted the missing entries, so only
+   * a snapshot can replace them.
    */
   | {
       readonly kind: 'repairWaits';
@@ -83,7 +83,7 @@ export async function repairLog(options: RepairLogOptions): Promise<CommitLog> {
         return next;
       }
       repairer = next.repairer;
-      // The same again although it was filled: something undoes it, and needs no hurry.
+      // Reopening made no progress, so pause before the next attempt.
       if (filled === 0 && !filling.hasNewBase) await pause(options, REPAIR_PAUSE_MS_MAX);
     }
   } catch (error) {
@@ -104,7 +104,7 @@ async function reopened(repairer: LogRepairer): Promise<CommitLog | LogNeedsRepa
 
 type Accepted = Extract<OfferOutcome, { readonly kind: 'accepted' }>;
 
-/** One repairer until it wants nothing more. */
+/** Fills the holes of one repairer. */
 class Filling {
   readonly #options: RepairLogOptions;
   readonly #repairer: LogRepairer;
@@ -116,7 +116,7 @@ class Filling {
   /** The log begins later than it did. */
   hasNewBase = false;
   #remindedAtMs: number | null = null;
-  /** Whoever helped last is asked first. */
+  /** The peer that helped last comes first. */
   #peers: readonly GroupMember[];
 
   constructor(options: RepairLogOptions, repairer: LogRepairer) {
@@ -157,7 +157,7 @@ class Filling {
       const { answer } = outcome;
       if (await this.#repairer.hear(answer.committed)) return this.#contradicted(peer);
       if (answer.entries.length === 0) {
-        // What it had was committed: somebody has promised it, and it is not given up.
+        // Compacted entries were committed, so they must not be given up as a torn tail.
         const anchor = wanted.anchor === 'first' ? wanted.from : wanted.to;
         if (anchor < answer.firstIndex) {
           removers.push(peer);
@@ -187,7 +187,7 @@ class Filling {
     return false;
   }
 
-  /** What is missing was committed, and nobody needs it any more. */
+  /** Moves the log start past missing entries that the group has committed and compacted. */
   async #beginLater({ nodeId, raftAddress }: GroupMember, why: string[]): Promise<boolean> {
     const { clusterId, groupId, storeUuid, segmentSizeBytes } = this.#repairer.identity;
     const self = this.#repairer.identity.nodeId;
@@ -245,7 +245,7 @@ class Filling {
   }
 }
 
-/** Founders and those whom the newest membership that can be read here names, without those it removed. */
+/** The founders and the members of the newest readable membership, without removed nodes. */
 function peersOf(
   founders: readonly GroupMember[],
   { membership, identity }: LogRepairer,

@@ -1,4 +1,4 @@
-/** How fast a repair goes: what was put back within the last seconds. */
+/** Measures the rate of a repair over the last seconds. */
 import type { Clock } from '../../io/clock.ts';
 import { REPAIR_RATE_WINDOW_MS } from './limits.ts';
 
@@ -31,7 +31,7 @@ export class RepairPace {
     return Math.round((sizeBytes * 1000) / Math.max(STEP_MS, durationMs));
   }
 
-  /** @returns the step of now */
+  /** @returns the current step */
   #forgetOld(): number {
     const step = Math.floor(this.#clock.monotonicMs() / STEP_MS);
     const oldest = step - REPAIR_RATE_WINDOW_MS / STEP_MS;

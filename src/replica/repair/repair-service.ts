@@ -1,7 +1,6 @@
 /**
- * The giving side of repair: entries for a replica that has lost them, out of a log in service or out of
- * what is good of one under repair. One after the other, at a bounded rate, and behind log writes that
- * wait, so that a healthy leader does not feel it.
+ * Serves entries to a replica that has lost them, from a healthy log or from the good parts of one under repair.
+ * Reads run one at a time, at a bounded rate, and yield to pending log writes, so that a leader is not slowed down.
  */
 import { status } from '@grpc/grpc-js';
 import { joinBytes } from '../../base/bytes.ts';
@@ -30,7 +29,7 @@ export interface RepairServiceOptions {
   /** Age of the oldest unfinished log write. */
   readonly pendingMs: () => number;
   readonly onEvent: (event: RepairServiceEvent) => void;
-  /** A bug, or the disk. */
+  /** Receives bugs and disk failures. */
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -42,7 +41,7 @@ export type RepairServiceEvent =
       readonly lastIndex: number;
     }
   | { readonly kind: 'repairRefused'; readonly to: string; readonly problem: string }
-  /** A healthy node reads rot while it helps another one: it will have to be repaired itself. */
+  /** A read for another node found rot in this node's log, which needs repair too. */
   | { readonly kind: 'repairSourceRotten'; readonly problem: string };
 
 export function repairService(options: RepairServiceOptions): RpcService {
@@ -58,7 +57,7 @@ class RepairSender {
   readonly #options: RepairServiceOptions;
   #openCount = 0;
   #lastTurn: Promise<void> = Promise.resolve();
-  /** Monotonic: from then on the rate allows the next answer. */
+  /** The monotonic time from which the rate allows the next answer. */
   #freeAtMs = 0;
 
   constructor(options: RepairServiceOptions) {
@@ -73,7 +72,10 @@ class RepairSender {
       throw new RpcError(status.FAILED_PRECONDITION, problem);
     }
     if (this.#openCount >= REPAIR_READS_MAX) {
-      throw new RpcError(status.RESOURCE_EXHAUSTED, `${this.#openCount} other questions wait`);
+      throw new RpcError(
+        status.RESOURCE_EXHAUSTED,
+        `${this.#openCount} other repair reads are waiting`,
+      );
     }
     this.#openCount += 1;
     this.#lastTurn = this.#lastTurn
@@ -101,7 +103,7 @@ class RepairSender {
     for (let at = 0; at < bytes.length; at += REPAIR_FRAME_SIZE_BYTES_MAX) {
       call.write({ kind: 'entries', bytes: bytes.subarray(at, at + REPAIR_FRAME_SIZE_BYTES_MAX) });
     }
-    // A timer that came late costs nothing of the rate.
+    // A late timer does not lower the rate.
     const fromMs = Math.max(this.#freeAtMs, startMs - REPAIR_RATE_SLACK_MS);
     this.#freeAtMs = fromMs + (bytes.length * 1000) / REPAIR_BYTES_PER_SECOND_MAX;
     const [first, last] = [entries[0], entries.at(-1)];

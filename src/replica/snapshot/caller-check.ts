@@ -1,23 +1,23 @@
 /**
- * Who may offer and ask (H21 to H23). Whoever gives us a snapshot to install must be the very process that
- * passed the handshake of the peer protocol: same store, same start. Whoever only reads what the group has
- * committed may also be a member under repair, which has met nobody yet.
+ * Checks the callers of the snapshot service (H21 to H23). An offer must come from the process that passed the peer
+ * handshake: same store, same start. A read may also come from a member under repair, which has done no handshake.
  */
-import type { NodeId } from '../../base/units.ts';
+import { NodeId } from '../../base/units.ts';
+import { NODE_ID } from '../../protocol/nodes/define-method.ts';
 import type { SnapshotCaller } from '../../protocol/nodes/snapshots.ts';
 import type { CommitLog } from '../../store/log/commit-log.ts';
 import type { PeerLink } from '../peers/peer-transport.ts';
 
 export type CallingLog = Pick<CommitLog, 'identity' | 'recovered'>;
 
-/** We, on our way to a node. */
+/** This node's identity for a call to `toNodeId`. */
 export function callerOf({ identity, recovered }: CallingLog, toNodeId: NodeId): SnapshotCaller {
   const { clusterId, groupId, nodeId, storeUuid, segmentSizeBytes } = identity;
   const bootId = recovered.bootIds[0] ?? '';
   return { clusterId, groupId, nodeId, storeUuid, bootId, segmentSizeBytes, toNodeId };
 }
 
-/** @returns the problem in words */
+/** @returns why the caller may not read; null: it may */
 export function readerProblem(
   caller: SnapshotCaller,
   { identity }: Pick<CallingLog, 'identity'>,
@@ -29,11 +29,12 @@ export function readerProblem(
   if (caller.segmentSizeBytes !== segmentSizeBytes) {
     return `This node has segments of ${segmentSizeBytes} bytes, not of ${caller.segmentSizeBytes}`;
   }
+  if (!NODE_ID.test(caller.nodeId)) return 'The caller has no valid node id';
   if (caller.nodeId === nodeId) return `This node is ${nodeId} itself`;
   return caller.toNodeId === nodeId ? null : `This node is ${nodeId}, not ${caller.toNodeId}`;
 }
 
-/** @returns the problem in words */
+/** @returns why the caller may not offer; null: it may */
 export function offererProblem(
   caller: SnapshotCaller,
   log: Pick<CommitLog, 'identity' | 'peers'>,
@@ -41,7 +42,7 @@ export function offererProblem(
 ): string | null {
   const problem = readerProblem(caller, log);
   if (problem !== null) return problem;
-  const nodeId = caller.nodeId as NodeId; // as it says; nothing is believed that is not known of it
+  const nodeId = NodeId(caller.nodeId);
   const { connected, storeUuid } = linkOf(nodeId);
   if (!connected || storeUuid !== caller.storeUuid) {
     return `${nodeId} with store ${caller.storeUuid} has not passed the handshake here`;
@@ -51,5 +52,5 @@ export function offererProblem(
   if (known === undefined || known.storeUuid !== caller.storeUuid) return null;
   return known.bootId === caller.bootId
     ? null
-    : `${nodeId} was started again since: ${caller.bootId} is not the start that is here`;
+    : `${nodeId} has restarted: start ${caller.bootId} is not the one that is connected`;
 }

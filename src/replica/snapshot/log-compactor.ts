@@ -1,9 +1,9 @@
 /**
- * Removes from the log what the group has given up: when the applied start of the log has moved, and a
- * durable snapshot of our own covers what goes. First the core forgets, then the disk.
+ * Compacts the log when the applied log start has moved and a durable local snapshot covers the entries that go. The
+ * core drops them first, then the disk.
  *
- * A log that stands on L - 1 can make derived state anew from a snapshot that needs entries from L on;
- * one that needs earlier ones is no help. So the newest snapshot decides.
+ * A log with base L - 1 can rebuild derived state only from a snapshot that needs no entry before L, so the newest
+ * snapshot limits compaction.
  */
 import { LogIndex } from '../../base/units.ts';
 import type { Input } from '../../raft/effects.ts';
@@ -46,7 +46,7 @@ export class LogCompactor {
       wantSnapshot();
       return;
     }
-    // The core has yet to hear of what was applied just now.
+    // The core has not been told of the latest applied entries yet.
     if (core.status().appliedIndex < base.last.index) return;
     feed({ kind: 'compacted', through: base.last.index });
     this.#compacting = log
@@ -58,7 +58,7 @@ export class LogCompactor {
       });
   }
 
-  /** Nothing more is removed; the log finishes, or gives up, what it was told. */
+  /** Starts no further compaction. The log finishes or abandons one that is in progress. */
   close(): void {
     this.#closed = true;
   }

@@ -1,11 +1,10 @@
 /**
- * From where on the log is needed: a pure answer to "which entries may the group give up now?" (H17).
- * Asked by the leader. Nothing goes that is not applied here; nothing that a living member still has to
- * get, where living means that it was heard within a grace. Only when the disk is nearly full do members
- * not count: they will be sent a snapshot, which is slow, while a full disk stops everybody.
+ * Tells the leader which entries the group may give up now (H17). Pure. Entries are kept until they are applied here
+ * and have reached every member that was heard within a grace period. Members are ignored only when the disk is
+ * nearly full: they will get a snapshot, which is slow, but a full disk stops everything.
  *
- * That derived state can be made again is not asked here: each replica removes files only behind a durable
- * snapshot of its own (log-compactor.ts).
+ * Whether derived state can be rebuilt is not checked here: each replica deletes files only behind its own durable
+ * snapshot (log-compactor.ts).
  */
 import { advance, LogIndex, type NodeId } from '../../base/units.ts';
 
@@ -13,14 +12,14 @@ export interface MemberNeed {
   readonly nodeId: NodeId;
   /** Known to be durable there. */
   readonly matchIndex: LogIndex;
-  /** Since we have heard of it last, or began to lead. */
+  /** Time since its last message, or since this node began to lead. */
   readonly silentMs: number;
 }
 
 export interface LogNeeds {
-  /** Entries before this one are needed by nobody who counts. */
+  /** No member that counts needs entries before this one. */
   readonly removableBefore: LogIndex;
-  /** Who needs more than that, and does not count. */
+  /** Members that need earlier entries but are ignored. */
   readonly overridden: readonly NodeId[];
 }
 

@@ -1,4 +1,4 @@
-/** When each member was heard last, as far back as the own leadership goes. */
+/** When each member was last heard during this leadership. */
 import type { NodeId } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
 
@@ -12,7 +12,7 @@ export class MemberContacts {
     this.#ledSinceMs = clock.monotonicMs();
   }
 
-  /** A new leadership knows nobody's silence. */
+  /** A new leader counts silence from now. */
   onLead(): void {
     this.#ledSinceMs = this.#clock.monotonicMs();
   }

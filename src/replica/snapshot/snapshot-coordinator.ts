@@ -1,8 +1,8 @@
 /**
- * Everything a replica does about snapshots and the beginning of its log, in one place: takes them, gives
- * them, gets them, installs them, and lets the log go behind them. Runs in the turns of the driver.
+ * Coordinates taking, sending, receiving and installing snapshots, and compacting the log. Runs in the turns of the
+ * Raft loop.
  *
- * Invariant (H18): a snapshot takes the place of the log only if it is durable here, whole and verified.
+ * Invariant (H18): a snapshot replaces the log only if it is durable here, whole and verified.
  */
 import { assert } from '../../base/assert.ts';
 import { LogIndex, NodeId } from '../../base/units.ts';
@@ -17,7 +17,7 @@ import type { CommitLog, LogBase } from '../../store/log/commit-log.ts';
 import type { DerivedHome } from '../../store/state/derived-home.ts';
 import type { SnapshotFiles } from '../../store/state/snapshot/snapshot-files.ts';
 import type { SwitchableState } from '../../store/state/switchable-state.ts';
-import type { BackupServiceEvent } from '../backup/backup-event.ts';
+import type { BackupServiceEvent } from '../backup/backup-source.ts';
 import { LogPins } from '../backup/log-pins.ts';
 import { Pauses } from '../pauses.ts';
 import type { PeerLink } from '../peers/peer-transport.ts';
@@ -27,15 +27,15 @@ import { LogCompactor } from './log-compactor.ts';
 import { type LogNeeds, logNeeds } from './log-needs.ts';
 import { MemberContacts } from './member-contacts.ts';
 import type { SnapshotEvent } from './snapshot-event.ts';
-import type { SnapshotKeeper } from './snapshot-keeper.ts';
 import type { Answer, PeerAddress, SnapshotAnswers, SnapshotPort } from './snapshot-port.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
 import { type InstallStatus, installStatus, type SnapshotMetrics } from './snapshot-status.ts';
+import type { SnapshotKeeper } from './snapshot-taker.ts';
 import { SnapshotTaker, type TakeOutcome } from './snapshot-taker.ts';
 import { baseIndexOf, type StateRebuilder } from './state-rebuilder.ts';
 
-/** What a replica needs to live with a log that does not begin at its first entry. */
+/** What a replica needs if its log can be compacted. */
 export interface SnapshotParts {
   readonly files: SnapshotFiles;
   readonly home: DerivedHome;
@@ -60,7 +60,7 @@ export interface SnapshotCoordinatorOptions {
   readonly onFatal: (error: unknown) => void;
 }
 
-/** Of two offers that cross, both may still become the log. */
+/** When two offers overlap, either may still be installed. */
 const STAGED_BASES_MAX = 2;
 
 export class SnapshotCoordinator implements SnapshotAnswers, SnapshotKeeper {
@@ -74,7 +74,7 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotKeeper {
   readonly #pauses: Pauses;
   /** What backups are still reading. */
   readonly pins: LogPins;
-  /** What leaders have offered with a snapshot that is durable here; the newest last. */
+  /** The bases offered with snapshots that are durable here, the newest last. */
   #staged: LogBase[] = [];
   #fetching: Promise<void> | null = null;
   #overridden: readonly NodeId[] = [];
@@ -144,7 +144,7 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotKeeper {
   /** Call it from time to time, and when entries were applied. */
   check(): void {
     const { rebuilder } = this.#options;
-    if (rebuilder.isHelpless) this.#fetchSoon();
+    if (rebuilder.isSnapshotMissing) this.#fetchSoon();
     if (rebuilder.isNeeded) return;
     if (!this.#hasFittingSnapshot()) this.#taker.want();
     this.#taker.check();
@@ -155,7 +155,7 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotKeeper {
     return this.#options.parts.files;
   }
 
-  /** Of what is applied now; resolves when it is durable. */
+  /** Takes a snapshot of what is applied now; resolves when it is durable. */
   take(): Promise<TakeOutcome> {
     const { rebuilder } = this.#options;
     if (!rebuilder.isNeeded) return this.#taker.request();
@@ -174,30 +174,30 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotKeeper {
     this.#contacts.forgetAllBut(new Set(members.map(({ nodeId }) => nodeId)));
   }
 
-  /** As soon as may be. */
+  /** Requests a snapshot as soon as the limits allow. */
   wantSnapshot(): void {
     this.#taker.want();
   }
 
-  /** The core wants the peer to have a snapshot. */
+  /** Starts the transfer that the core has requested. */
   sendTo(peer: NodeId): void {
     this.#sender.send(peer);
   }
 
-  /** Whether the core may hear of it: it may make it the log. */
+  /** Whether the message may reach the core, which may then install the snapshot. */
   accepts({ snapshot }: InstallSnapshot): boolean {
     const { core } = this.#options;
     return snapshot.last.index <= core.commitIndex || this.#stagedAt(snapshot) !== null;
   }
 
-  /** What the log stands on when the snapshot has taken its place. */
+  /** The log's base once the snapshot has replaced the log. */
   baseOf(snapshot: SnapshotDesc): LogBase {
     const staged = this.#stagedAt(snapshot);
     assert(staged !== null, 'a snapshot that replaces the log is durable here');
     return { desc: snapshot, headerCrc: staged.headerCrc };
   }
 
-  /** It is durable: the log has begun anew. */
+  /** Called when the installation is durable. */
   onInstalled(snapshot: SnapshotDesc): void {
     this.#counts.installed++;
     const { index } = snapshot.last;
@@ -206,7 +206,7 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotKeeper {
     this.#options.rebuilder.check();
   }
 
-  /** Nobody reads a snapshot of the present state when it resolves. */
+  /** Resolves when no snapshot is being taken from the present state. */
   quiet(): Promise<void> {
     return this.#taker.idle();
   }
@@ -242,7 +242,7 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotKeeper {
     };
   }
 
-  // What others ask.
+  // Handlers of the snapshot service.
 
   async offer(offer: SnapshotOffer): Promise<Answer<null>> {
     const { log, core, linkOf, parts, rebuilder } = this.#options;
@@ -250,8 +250,9 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotKeeper {
     const problem = offererProblem(caller, log, linkOf) ?? this.#offerProblem(offer);
     if (problem !== null) return { kind: 'failed', why: problem };
     const index = base.desc?.last.index ?? LogIndex(0);
-    // It asked before it knew; the core will say so.
-    if (index <= core.commitIndex && !rebuilder.isHelpless) return { kind: 'answer', value: null };
+    // This log already has the base; the core will tell the leader.
+    if (index <= core.commitIndex && !rebuilder.isSnapshotMissing)
+      return { kind: 'answer', value: null };
     const address = this.#addressOf(NodeId(caller.nodeId));
     if (address === null) return { kind: 'failed', why: `no address of ${caller.nodeId}` };
     const release = parts.files.hold(snapshot.appliedIndex);
@@ -317,13 +318,13 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotKeeper {
 
   #onSent(peer: NodeId, snapshot: SnapshotDesc): void {
     const { core, feed, send } = this.#options;
-    // Whoever leads now sends its own.
+    // If leadership has moved, the new leader sends its own snapshot.
     if (core.leader !== this.#options.log.identity.nodeId) return;
     send(peer, { kind: 'installSnapshot', term: core.term, snapshot });
     feed({ kind: 'snapshotSent', peer, index: snapshot.last.index });
   }
 
-  /** A log whose snapshot was lost: any member has one that will do. */
+  /** Fetches a replacement for a lost snapshot from any member. */
   #fetchSoon(): void {
     if (this.#fetching !== null || this.#pauses.closed) return;
     this.#fetching = this.#fetch()
@@ -340,7 +341,7 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotKeeper {
     const why: string[] = [];
     for (const { nodeId } of core.status().membership.membership.members) {
       const address = nodeId === log.identity.nodeId ? null : this.#addressOf(nodeId);
-      if (address === null || !rebuilder.isHelpless || this.#pauses.closed) continue;
+      if (address === null || !rebuilder.isSnapshotMissing || this.#pauses.closed) continue;
       const asked = await parts.port.newest(address, { caller: callerOf(log, nodeId) });
       if (asked.kind !== 'answer') {
         why.push(`${nodeId}: ${asked.kind === 'gone' ? 'it has none' : asked.why}`);
@@ -355,7 +356,8 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotKeeper {
       if (pulled.kind === 'failed') why.push(`${nodeId}: ${pulled.why}`);
       rebuilder.check();
     }
-    if (rebuilder.isHelpless && !this.#pauses.closed) onEvent({ kind: 'snapshotMissing', why });
+    if (rebuilder.isSnapshotMissing && !this.#pauses.closed)
+      onEvent({ kind: 'snapshotMissing', why });
   }
 
   #addressOf(nodeId: NodeId): PeerAddress | null {

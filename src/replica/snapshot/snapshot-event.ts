@@ -12,13 +12,13 @@ export type SnapshotEvent =
       readonly chunkCount: number;
       readonly durationMs: number;
     }
-  /** No room, or what was written could not be read back: tried again. */
+  /** The snapshot could not be written or read back, and will be retried. */
   | { readonly kind: 'snapshotNotTaken'; readonly problem: string }
   /** The log of this replica was replaced and begins here now; derived state follows. */
   | { readonly kind: 'snapshotInstalled'; readonly firstIndex: number }
   /** Derived state was made from a snapshot and the entries behind it. */
   | { readonly kind: 'stateRebuilt'; readonly index: number }
-  /** The log has lost its first entries, and no snapshot here makes good for them: asking the others. */
+  /** The log is compacted and no local snapshot covers the missing entries, so the other members are asked. */
   | { readonly kind: 'snapshotMissing'; readonly why: readonly string[] }
   | { readonly kind: 'logCompacted'; readonly firstIndex: number }
   /** The disk is nearly full: retention waits no longer for these members (H17). */

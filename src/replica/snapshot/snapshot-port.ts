@@ -1,7 +1,6 @@
 /**
- * The port for snapshots between replicas: questions to one node, each with one answer or the reason for
- * none, in bounded time. Implementations: snapshot-client.ts with snapshot-service.ts over gRPC, and one
- * in memory for tests.
+ * The port for snapshots between replicas. Each call ends in bounded time, with an answer or a reason.
+ * Implementations: snapshot-client.ts with snapshot-service.ts, and one in memory for tests.
  */
 import type { NodeId } from '../../base/units.ts';
 import type { SnapshotAsk, SnapshotOffer, SnapshotRead } from '../../protocol/nodes/snapshots.ts';
@@ -18,7 +17,7 @@ export interface PeerAddress {
   readonly raftAddress: string;
 }
 
-/** How others are asked. */
+/** The calling side. */
 export interface SnapshotPort {
   /** Answered when the peer has all of it, durable. */
   offer(to: PeerAddress, offer: SnapshotOffer, timeoutMs: number): Promise<Answer<null>>;
@@ -28,7 +27,7 @@ export interface SnapshotPort {
   close(): void;
 }
 
-/** How others are answered. Never rejects for a reason that lies with the asker. */
+/** The answering side. Nothing that a caller does makes it reject. */
 export interface SnapshotAnswers {
   offer(offer: SnapshotOffer): Promise<Answer<null>>;
   read(read: SnapshotRead): Promise<Answer<Uint8Array>>;

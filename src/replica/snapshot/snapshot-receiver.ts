@@ -1,7 +1,6 @@
 /**
- * The receiving side: pulls the chunks of a snapshot, one after the other, each checked as it comes, and
- * goes on where it was left: after a break, a restart, or with another sender that has the same snapshot.
- * One at a time; a leader's offer takes the place of anything else.
+ * Pulls the chunks of a snapshot in order and checks each on arrival. A transfer resumes after a break or a restart,
+ * even from another sender with the same snapshot. One runs at a time; a leader's offer replaces any other.
  */
 import { CorruptionError, FatalError } from '../../base/errors.ts';
 import { DiskError, isOutOfSpace } from '../../io/disk.ts';
@@ -32,7 +31,7 @@ export type ReceiverEvent =
       readonly sizeBytes: number;
     };
 
-/** What is on its way to us. */
+/** The transfer in progress. */
 export interface PullProgress {
   readonly info: SnapshotInfo;
   readonly from: string;
@@ -60,8 +59,8 @@ export class SnapshotReceiver {
   }
 
   /**
-   * Resolves when all of it is here, durable and verified; or with the reason why not, and then what has
-   * come is kept for the next time.
+   * Resolves when the snapshot is here, durable and verified, or with the reason why not. Received chunks are kept
+   * for the next attempt.
    *
    * @throws FatalError when the disk fails
    */

@@ -1,9 +1,6 @@
-/**
- * The giving side: offers the newest snapshot to a peer that needs one, says how it went, and serves
- * chunks at a bounded rate to whoever reads.
- */
+/** Offers the newest snapshot to a peer that needs one, reports the outcome, and serves chunks at a bounded rate. */
 import { CorruptionError } from '../../base/errors.ts';
-import type { NodeId, Term } from '../../base/units.ts';
+import { NodeId, type Term } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { SnapshotAsk, SnapshotOffer, SnapshotRead } from '../../protocol/nodes/snapshots.ts';
 import type { SnapshotDesc } from '../../raft/entry.ts';
@@ -22,9 +19,9 @@ export interface SnapshotSenderOptions {
   readonly clock: Clock;
   readonly limits: SnapshotLimits;
   readonly term: () => Term;
-  /** null: nobody knows where it can be called. */
+  /** null: the peer's address is unknown. */
   readonly addressOf: (peer: NodeId) => PeerAddress | null;
-  /** The peer has it; `base` is what its log will stand on. */
+  /** The peer has the snapshot; `base` will be the base of its log. */
   readonly onSent: (peer: NodeId, base: SnapshotDesc) => void;
   readonly onFailed: (peer: NodeId) => void;
   readonly onEvent: (event: SenderEvent) => void;
@@ -58,12 +55,12 @@ export class SnapshotSender {
     this.#rate = new ByteRate(options.clock, options.limits.bytesPerSecondMax);
   }
 
-  /** To how many peers one is on its way. */
+  /** The number of peers with a transfer in progress. */
   get sendingCount(): number {
     return this.#sending.size;
   }
 
-  /** Ends in bounded time, in `onSent` or `onFailed`. One to a peer at a time: the one under way will do. */
+  /** Ends in bounded time with `onSent` or `onFailed`. Does nothing if a transfer to the peer is in progress. */
   send(to: NodeId): void {
     if (this.#closed || this.#sending.has(to)) return;
     const sending = this.#send(to)
@@ -99,7 +96,7 @@ export class SnapshotSender {
     if (problem !== null) return { kind: 'failed', why: problem };
     const info = files.newest;
     if (info === null) return { kind: 'gone' };
-    return { kind: 'answer', value: this.#offerOf(info, caller.nodeId as NodeId) };
+    return { kind: 'answer', value: this.#offerOf(info, NodeId(caller.nodeId)) };
   }
 
   /** Resolves when nobody reads from here any more. */
@@ -115,7 +112,7 @@ export class SnapshotSender {
     const info = files.newest;
     const base = log.base.desc;
     if (address === null) return this.#fail(to, info, 'it has no address');
-    // A log that was compacted has a snapshot; unless it was damaged since, and then there will be one.
+    // A compacted log has a snapshot, unless that was damaged; then a new one will be taken.
     if (info === null || base === null || info.logStart.index <= base.last.index) {
       return this.#fail(to, info, 'there is no snapshot that fits the log');
     }

@@ -5,7 +5,7 @@ import { RpcError } from '../../rpc/rpc-error.ts';
 import { type RpcService, rpcService } from '../../rpc/server.ts';
 import type { Answer, SnapshotAnswers } from './snapshot-port.ts';
 
-/** @param onFatal a bug, or the disk */
+/** @param onFatal receives bugs and disk failures */
 export function snapshotService(
   answers: SnapshotAnswers,
   onFatal: (error: unknown) => void,

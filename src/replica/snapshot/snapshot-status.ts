@@ -1,4 +1,4 @@
-/** What is seen of snapshots from outside. */
+/** Status and metrics of snapshots. */
 import type { LogIndex } from '../../base/units.ts';
 import type { InstallReport } from '../../protocol/broker-api.ts';
 import type { PullProgress } from './snapshot-receiver.ts';
@@ -14,7 +14,7 @@ export interface SnapshotMetrics {
   /** How long the last one took. */
   readonly takenMs: number;
   readonly installed: number;
-  /** Peers to which one is on its way. */
+  /** Peers with a transfer in progress. */
   readonly sending: number;
   readonly sentSizeBytes: number;
   readonly receivedSizeBytes: number;

@@ -1,7 +1,4 @@
-/**
- * Takes snapshots of the own derived state: before the log is compacted, and at the latest every so
- * often. One at a time, beside everything else.
- */
+/** Takes snapshots of derived state, before compaction and periodically. One runs at a time, in the background. */
 import { CorruptionError, FatalError } from '../../base/errors.ts';
 import type { LogIndex } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -30,7 +27,7 @@ class Stopped extends Error {
   override readonly name = 'Stopped';
 }
 
-/** What came of a snapshot that was asked for; `failed`: it is tried again later. */
+/** The outcome of a requested snapshot; `failed`: it is retried later. */
 export type TakeOutcome =
   | { readonly kind: 'taken'; readonly info: SnapshotInfo }
   | { readonly kind: 'failed'; readonly why: string };
@@ -40,9 +37,9 @@ export class SnapshotTaker {
   readonly #pauses: Pauses;
   #taking: Promise<void> | null = null;
   #isWanted = false;
-  /** Who asked, and waits for what is applied by now to be in a snapshot. */
+  /** Callers waiting for a snapshot that includes entry `from`. */
   #asking: { readonly from: LogIndex; readonly resolve: (outcome: TakeOutcome) => void }[] = [];
-  /** Monotonic: when the last one was begun, or this process. */
+  /** The monotonic start time of the last snapshot, or of this process. */
   #begunAtMs: number;
   #notBeforeMs = 0;
 
@@ -52,7 +49,7 @@ export class SnapshotTaker {
     this.#begunAtMs = options.clock.monotonicMs();
   }
 
-  /** As soon as may be, of what is applied then. */
+  /** Requests a snapshot as soon as the limits allow. */
   want(): void {
     this.#isWanted = true;
     this.check();
@@ -97,7 +94,7 @@ export class SnapshotTaker {
     await this.#taking;
   }
 
-  /** One that is being taken comes to nothing. */
+  /** Abandons a snapshot in progress. */
   async close(): Promise<void> {
     this.#pauses.close();
     await this.#taking;
@@ -109,7 +106,7 @@ export class SnapshotTaker {
     const answered = this.#asking.filter(({ from }) => from <= index);
     this.#asking = this.#asking.filter(({ from }) => from > index);
     for (const { resolve } of answered) resolve(outcome);
-    // What was applied after one was begun needs another.
+    // Entries applied after this snapshot began need another one.
     if (this.#asking.length > 0) this.#isWanted = true;
   }
 
@@ -141,7 +138,7 @@ export class SnapshotTaker {
 
   #onProblem(error: unknown): void {
     if (error instanceof Stopped) return;
-    // The database was closed while we waited for its commit: as it says to everybody, fatal or not.
+    // The database was closed while we waited for its commit, which it always reports as fatal.
     if (error instanceof FatalError && this.#pauses.closed) return;
     if (!isOutOfSpace(error) && !(error instanceof CorruptionError)) {
       if (!(error instanceof DiskError)) throw error;
@@ -152,4 +149,11 @@ export class SnapshotTaker {
     this.#answer({ kind: 'failed', why: error.message });
     this.#options.onFailed(error.message);
   }
+}
+
+/** A replica's snapshots, for integrity checks and for taking one on request. */
+export interface SnapshotKeeper {
+  readonly files: Pick<SnapshotFiles, 'all' | 'hold' | 'chunks'>;
+  /** Takes a snapshot of what is applied now; resolves when it is durable. */
+  take(): Promise<TakeOutcome>;
 }

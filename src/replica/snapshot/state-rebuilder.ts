@@ -1,11 +1,10 @@
 /**
- * Brings derived state up to a log that begins behind it: after a snapshot was installed in place of the
- * log, and at a start that finds derived state lost or too old. The rows come from a snapshot at S, the
- * rest from the entries up to S, which must be committed here first (H18). Until then nothing is applied.
+ * Rebuilds derived state that is behind the log start: after a snapshot was installed, or at a start that finds
+ * derived state lost or too old. The rows come from a snapshot at index S, the rest from the entries up to S, which
+ * must be committed here first (H18). Until then nothing is applied.
  *
- * Nothing is kept about how far this has come: at every moment the base of the log, the snapshots and the
- * applied index say what is to be done. So a crash anywhere, a second snapshot, or another leader change
- * nothing but the time it takes.
+ * No progress is stored: the log's base, the snapshots and the applied index always determine the next step. So a
+ * crash, a second snapshot or a change of leader costs only time.
  */
 import { assert } from '../../base/assert.ts';
 import { CorruptionError, FatalError } from '../../base/errors.ts';
@@ -24,7 +23,7 @@ export interface StateRebuilderOptions {
   readonly state: SwitchableState;
   readonly home: DerivedHome;
   readonly files: SnapshotFiles;
-  /** Nothing reads the present state any more when it resolves, but for what goes through `state`. */
+  /** Resolves when the present state is read only through `state`. */
   readonly beforeSwitch: () => Promise<void>;
   readonly onRebuilt: (info: SnapshotInfo) => void;
   readonly onFatal: (error: unknown) => void;
@@ -46,11 +45,11 @@ export class StateRebuilder {
   }
 
   /** No snapshot here fits the log: one must come from elsewhere. */
-  get isHelpless(): boolean {
+  get isSnapshotMissing(): boolean {
     return this.isNeeded && this.#usable.length === 0;
   }
 
-  /** The snapshot that is waited for, or worked with. */
+  /** The snapshot that the rebuild waits for or uses. */
   get subject(): SnapshotInfo | null {
     if (this.#rebuilding !== null) return this.#rebuilding.info;
     return this.isNeeded ? (this.#usable[0] ?? null) : null;
@@ -66,7 +65,7 @@ export class StateRebuilder {
     this.check();
   }
 
-  /** Call it also when a snapshot has come. */
+  /** Also call it when a snapshot has arrived. */
   check(): void {
     if (this.#closed || this.#rebuilding !== null || !this.isNeeded) return;
     const info = this.#usable.findLast(({ appliedIndex }) => appliedIndex <= this.#committedIndex);
@@ -75,7 +74,7 @@ export class StateRebuilder {
       .catch(this.#options.onFatal)
       .finally(() => {
         this.#rebuilding = null;
-        // What came meanwhile; or the next snapshot, when this one was no good.
+        // Continue with what arrived meanwhile, or with the next snapshot if this one was damaged.
         this.check();
       });
     this.#rebuilding = { done, info };
@@ -90,7 +89,7 @@ export class StateRebuilder {
     await this.idle();
   }
 
-  /** Those whose entries the log has, or will have; ascending. */
+  /** The snapshots whose entries the log has or will have, ascending. */
   get #usable(): readonly SnapshotInfo[] {
     const { files } = this.#options;
     return files.all.filter(({ logStart }) => logStart.index > baseIndexOf(this.#options.log));
@@ -112,7 +111,7 @@ export class StateRebuilder {
       assert(state.appliedIndex >= info.appliedIndex, 'a snapshot brings the state at its index');
       onRebuilt(info);
     } catch (error) {
-      // Another snapshot took the place of the log while we read it: that one comes next.
+      // Another snapshot replaced the log during the read, and is used next.
       if (error instanceof EntriesGone || log.base !== base) return;
       if (!(error instanceof CorruptionError)) throw error;
       await files.setAside(info.appliedIndex, error.message);
@@ -138,7 +137,7 @@ export class StateRebuilder {
       return await log.readEntries(from, to, APPLY_READ_SIZE_BYTES_MAX);
     } catch (error) {
       if (!(error instanceof CorruptionError) || log.base !== base) throw error;
-      // Not the snapshot is damaged, but the log.
+      // The damage is in the log, not in the snapshot.
       throw new FatalError('logDamaged', `Cannot go on with a damaged log: ${error.message}`, {
         cause: error,
       });

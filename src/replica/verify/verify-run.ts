@@ -1,7 +1,6 @@
 /**
- * Verifies one replica while it serves: reads its whole log from the device, says what it is at the last
- * checkpoints, and derives its state again to compare it. Finds and tells; what follows from damage is decided
- * by damage-response.ts, which hears of it too.
+ * Verifies one replica while it serves: reads its whole log from the device, reports its state at the last
+ * checkpoints, and derives its state again to compare it. It only reports; damage-response.ts acts on damage.
  */
 import { CorruptionError } from '../../base/errors.ts';
 import { advance, LogIndex } from '../../base/units.ts';
@@ -30,20 +29,20 @@ import {
   PROGRESS_INTERVAL_MS,
 } from './limits.ts';
 
-/** An empty database, thrown away afterwards; or the reason for none, in words. */
+/** Runs `work` with a temporary empty database, or returns why there is none. */
 export type WithScratch = <T>(work: (store: KvStore) => Promise<T>) => Promise<T | string>;
 
 export interface VerifyParts {
   readonly replica: Pick<Replica, 'log' | 'state'>;
   readonly clock: Clock;
-  /** null: a replica whose log loses nothing. */
+  /** null: this replica's log is never compacted. */
   readonly snapshots: Pick<SnapshotFiles, 'all' | 'hold' | 'chunks'> | null;
   readonly standingAt: (index: LogIndex) => Standing | null;
   readonly withScratch: WithScratch;
   readonly onDamage: (damage: LogDamage) => void;
 }
 
-/** Whoever asked has gone away, or this node stops. */
+/** The caller has disconnected, or this node stops. */
 export class VerifyStopped extends Error {
   override readonly name = 'VerifyStopped';
 }
@@ -86,13 +85,13 @@ class Verifier {
     const { checkpointIndex } = this.#run;
     if (checkpointIndex === null) return;
     const deadlineMs = clock.monotonicMs() + CHECKPOINT_WAIT_MS_MAX;
-    // The checkpoint itself is the entry behind.
+    // The checkpoint itself is the next entry.
     while (replica.state.appliedIndex <= checkpointIndex && clock.monotonicMs() < deadlineMs) {
       if (!(await pause(clock, CHECKPOINT_POLL_MS, this.#signal))) throw new VerifyStopped();
     }
   }
 
-  /** From the first entry on, so that what is good is a stretch. */
+  /** Reads from the first entry on, so that the good entries form one range. */
   async verifyLog(): Promise<VerifiedLog> {
     const { onDisk } = this.#parts.replica.log;
     const extents = onDisk.segments();
@@ -104,7 +103,7 @@ class Verifier {
     for (const extent of extents) {
       for (let next = extent.firstIndex; next <= extent.lastIndex; ) {
         const outcome = await onDisk.check(next, extent.lastIndex, SCRUB_READ_SIZE_BYTES);
-        // Cut by a new leader, or retired: nothing of it is left to be judged.
+        // The entries were truncated or compacted meanwhile.
         if (outcome.kind === 'gone') break;
         readBytes += outcome.sizeBytes;
         if (outcome.kind === 'good') isFromDevice &&= outcome.isFromDevice;
@@ -145,7 +144,7 @@ class Verifier {
     return { outcome, index, rowCount, differenceCount, details: differences };
   }
 
-  /** @returns why it could not be done, in words, or what came of it */
+  /** @returns the result, or why the state could not be derived */
   async #rederived(): Promise<Rederived | string> {
     const { replica, withScratch, snapshots } = this.#parts;
     const source = this.#source();
@@ -163,7 +162,7 @@ class Verifier {
         }),
       );
     } catch (error) {
-      // Retention took the first entries, rot came, or a snapshot took the place of the state meanwhile.
+      // Meanwhile the log may have been compacted or damaged, or a snapshot may have replaced the state.
       const isExpected =
         error instanceof EntriesGone ||
         error instanceof CorruptionError ||
@@ -176,10 +175,10 @@ class Verifier {
   }
 
   /**
-   * The oldest snapshot that the log can be read from: then the most is derived again. It is our own, or was
-   * verified when it came, and its digest is that of the group.
+   * Chooses the oldest snapshot that fits the log, so that as much as possible is derived again. It was taken here or
+   * verified on arrival, and its digest is that of the group.
    *
-   * @returns null: the log has everything; why there is none, in words
+   * @returns null if the log is complete; a text if no snapshot fits
    */
   #source(): RederiveFrom | null | string {
     const { replica, snapshots } = this.#parts;
@@ -210,7 +209,7 @@ class Verifier {
     this.#onProgress(progress);
   }
 
-  /** At least a turn of the event loop. */
+  /** Waits for at least one turn of the event loop. */
   async #breathe(sizeBytes: number): Promise<void> {
     const { bytesPerSecond } = this.#run;
     const waitMs = bytesPerSecond === null ? 0 : (sizeBytes * 1_000) / bytesPerSecond;

@@ -1,4 +1,4 @@
-/** Verify on the port for peers and administration (proto/mqraft/verify.proto). One run at a time. */
+/** Serves verification on the port for peers and administration, one run at a time. */
 import { status } from '@grpc/grpc-js';
 import type { LogIndex } from '../../base/units.ts';
 import { pause } from '../../io/pause.ts';
@@ -17,7 +17,7 @@ import { type VerifyParts, VerifyStopped, verifyReplica } from './verify-run.ts'
 export interface VerifyServiceOptions extends VerifyParts {
   /** null: this node does not lead. */
   readonly checkpoint: () => Promise<LogIndex | null>;
-  /** The disk, or a bug. */
+  /** Receives bugs and disk failures. */
   readonly onFatal: (error: unknown) => void;
 }
 

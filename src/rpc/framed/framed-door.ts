@@ -1,6 +1,6 @@
 /**
- * Accepts framed streams at a gRPC port and passes each to the handler of its gRPC method, with the same checks of the
- * caller. A stream that is refused is closed without a word: its caller asks again by gRPC and hears the reason there.
+ * Accepts framed streams at a gRPC port and passes each to the handler of its gRPC method, with the same checks of
+ * the caller. A refused stream is closed without a reason: its caller retries by gRPC and gets the reason there.
  */
 import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -11,7 +11,7 @@ import type { ConnectionDoor } from '../../io/grpc-server.ts';
 import { createSortingDoor } from '../../io/sorting-door.ts';
 import { FRAMED_MARK, FramedSocket } from './framed-socket.ts';
 
-/** Bounds on a caller that has not said yet who it is. */
+/** Limits on a caller that has not identified itself yet. */
 const OPENING_SIZE_BYTES_MAX = 8 * KIB;
 const OPENING_MS_MAX = 10_000;
 

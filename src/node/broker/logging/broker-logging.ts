@@ -2,7 +2,7 @@
 
 import { unreachable } from '../../../base/assert.ts';
 import type { RegistrationEvent } from '../../../broker/cluster/registration.ts';
-import type { BackupServiceEvent } from '../../../replica/backup/backup-event.ts';
+import type { BackupServiceEvent } from '../../../replica/backup/backup-source.ts';
 import type { CheckpointEvent } from '../../../replica/consistency-check/checkpoint-judge.ts';
 import type { DamageEvent } from '../../../replica/damage-response.ts';
 import type { PeerEvent } from '../../../replica/peers/peer-transport.ts';

@@ -1,13 +1,10 @@
 /** The port for peers, forwarding and administration, and what other members are given there. */
 import {
   type Server,
-  ServerCredentials,
   type ServerDuplexStream,
-  type ServiceDefinition,
   status,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import { FatalError } from '../../../base/errors.ts';
 import { MIB } from '../../../base/sizes.ts';
 import type { Gateway } from '../../../broker/cluster/gateway.ts';
 import { BrokerError } from '../../../broker/common/broker-api.ts';
@@ -33,6 +30,7 @@ import {
   type InboundStream,
   type StreamHandlers,
 } from '../../../rpc/framed/framed-door.ts';
+import { bind, type RpcService } from '../../../rpc/server.ts';
 import { sourceOf } from '../../../store/log/repair/repair-source.ts';
 import { exitWith } from '../../process/exit.ts';
 import type { Logger } from '../../process/logger.ts';
@@ -42,9 +40,7 @@ import { logRepairServiceEvent } from '../logging/broker-logging.ts';
 const REQUEST_SIZE_BYTES_MAX = 32 * MIB;
 
 /** One service of the port. */
-export interface PeerService {
-  readonly definition: ServiceDefinition;
-  readonly implementation: UntypedServiceImplementation;
+export interface PeerService extends RpcService {
   /** The command line uses it too, so it needs no node certificate. */
   readonly isForOperators?: boolean;
 }
@@ -129,13 +125,11 @@ export async function listenForPeers(
   for (const each of [...streaming, adminService(admin, access), ...others.map(guarded)]) {
     server.addService(each.definition, each.implementation);
   }
-  await new Promise<void>((resolve, reject) => {
-    server.bindAsync(address, ServerCredentials.createInsecure(), (error) => {
-      if (error === null) return resolve();
-      const sentence = `Cannot listen on ${address} for peers: ${error.message}. Is another broker running?`;
-      reject(new FatalError('addressInUse', sentence, { cause: error }));
-    });
-  });
+  await bind(
+    server,
+    address,
+    (why) => `Cannot listen on ${address} for peers: ${why}. Is another broker running?`,
+  );
   transport.callPeers();
   return server;
 }

@@ -3,8 +3,7 @@
  * what they miss, says what it is doing, and hands the log on when it is whole.
  */
 
-import { type Server, ServerCredentials } from '@grpc/grpc-js';
-import { FatalError } from '../../../base/errors.ts';
+import type { Server } from '@grpc/grpc-js';
 import { sizeText } from '../../../base/size-text.ts';
 import type { AccessGate } from '../../../broker/front/access/access-gate.ts';
 import { adminService } from '../../../broker/front/native/admin-service.ts';
@@ -19,6 +18,7 @@ import { repairLog } from '../../../replica/repair/repair-log.ts';
 import { RepairPace } from '../../../replica/repair/repair-pace.ts';
 import { repairService } from '../../../replica/repair/repair-service.ts';
 import { createSnapshotClient } from '../../../replica/snapshot/snapshot-client.ts';
+import { bind } from '../../../rpc/server.ts';
 import type { CommitLog } from '../../../store/log/commit-log.ts';
 import type { LogRepairer } from '../../../store/log/repair/log-repairer.ts';
 import { type RepairState, startRepairEndpoint } from '../../monitoring/repair-endpoint.ts';
@@ -122,12 +122,6 @@ async function listen(
     answer: async () => ({ kind: 'failure', code: 'underRepair', message: what() }),
   });
   server.addService(administration.definition, administration.implementation);
-  await new Promise<void>((resolve, reject) => {
-    server.bindAsync(address, ServerCredentials.createInsecure(), (error) => {
-      if (error === null) return resolve();
-      const sentence = `Cannot listen on ${address} for peers: ${error.message}`;
-      reject(new FatalError('addressInUse', sentence, { cause: error }));
-    });
-  });
+  await bind(server, address, (why) => `Cannot listen on ${address} for peers: ${why}`);
   return server;
 }
