@@ -2,16 +2,27 @@
  * A draft is a message record that has no place yet. The node that receives a send writes it once; the leader copies it
  * into a proposal and fills in the checksum, the queue, the store time and the store host.
  */
+import { assert } from '../base/assert.ts';
 import { writeBinary } from '../base/binary-string.ts';
 import { type ByteBuilder, copyShort } from '../base/byte-builder.ts';
-import { viewOf, writeU64 } from '../base/bytes.ts';
+import { readU64, tryReadU64, viewOf, writeU64 } from '../base/bytes.ts';
 import { PhysicalOffset, QueueOffset } from '../base/units.ts';
-import { type HostAddress, IPV4_SIZE_BYTES } from './message/host-address.ts';
+import {
+  formatHostAddress,
+  type HostAddress,
+  IPV4_SIZE_BYTES,
+  PORT_MAX,
+} from './message/host-address.ts';
+import { parseProperties } from './message/message-properties.ts';
 import {
   BODY_CRC_AT,
+  BORN_HOST_AT,
   BORN_TIMESTAMP_AT,
   bodyCrcOf,
   encodeMessageRecord,
+  FLAG_AT,
+  MAGIC_AT,
+  MESSAGE_MAGIC_V1,
   type MessageLayout,
   messageLayoutAt,
   QUEUE_ID_AT,
@@ -26,6 +37,8 @@ import {
 /** The queue id of a draft whose producer leaves the choice to the broker. */
 export const ANY_QUEUE = 0xffff_ffff;
 
+const PORT_SIZE_BYTES = 4;
+const NO_HOST = '0.0.0.0:0';
 const BODY_LENGTH_SIZE_BYTES = 4;
 /** The length of the topic, and that of the properties. */
 const TEXT_LENGTHS_SIZE_BYTES = 1 + 2;
@@ -45,7 +58,7 @@ export function draftHeadOf(bornHost: string): Uint8Array {
     bornHost,
     reconsumeTimes: 0,
     storeTimestampMs: 0,
-    storeHost: '0.0.0.0:0',
+    storeHost: NO_HOST,
     body: new Uint8Array(0),
     properties: new Map(),
   });
@@ -79,6 +92,43 @@ export function writeDraft(bytes: Uint8Array, view: DataView, at: number, parts:
   const topicEnd = writeBinary(bytes, bodyAt + body.length + 1, topic);
   view.setUint16(topicEnd, properties.length);
   copyShort(properties.view, 0, view, topicEnd + 2, properties.length);
+}
+
+/** Checks every field before the body that the leader does not overwrite. */
+export function hasPlainHead(view: DataView, layout: MessageLayout): boolean {
+  const { at, bodySizeBytes, storeTimestampAt } = layout;
+  return (
+    view.getUint32(at + MAGIC_AT) === MESSAGE_MAGIC_V1 &&
+    (view.getInt32(at + SYS_FLAG_AT) & ~SYS_FLAG.bornHostIpv6) === 0 &&
+    tryReadU64(view, at + BORN_TIMESTAMP_AT) !== null &&
+    view.getUint32(storeTimestampAt - PORT_SIZE_BYTES) <= PORT_MAX &&
+    bodySizeBytes > 0
+  );
+}
+
+/** Decodes a valid draft. The fields that the leader overwrites are 0. */
+export function storedMessageOfDraft(view: DataView, layout: MessageLayout): StoredMessage {
+  const { at, bodyAt, topicAt, propertiesAt } = layout;
+  const bytes = Buffer.from(view.buffer, view.byteOffset, view.byteLength);
+  const portAt = layout.storeTimestampAt - PORT_SIZE_BYTES;
+  const ip = bytes.subarray(at + BORN_HOST_AT, portAt);
+  const properties = parseProperties(bytes.toString('latin1', propertiesAt, at + layout.sizeBytes));
+  assert(properties !== null, 'a valid draft has valid properties');
+  return {
+    topic: bytes.toString('latin1', topicAt, topicAt + layout.topicSizeBytes),
+    queueId: 0,
+    queueOffset: QueueOffset(0),
+    physicalOffset: PhysicalOffset(0),
+    flag: view.getInt32(at + FLAG_AT),
+    sysFlag: view.getInt32(at + SYS_FLAG_AT),
+    bornTimestampMs: readU64(view, at + BORN_TIMESTAMP_AT),
+    bornHost: formatHostAddress({ ip, port: view.getUint32(portAt) }),
+    storeTimestampMs: 0,
+    storeHost: NO_HOST,
+    reconsumeTimes: 0,
+    body: bytes.subarray(bodyAt, bodyAt + layout.bodySizeBytes),
+    properties,
+  };
 }
 
 export interface DraftPlace extends Pick<StoredMessage, 'queueId' | 'storeTimestampMs'> {

@@ -46,7 +46,7 @@ export class ReadBudget {
 
 export interface FrameConnectionOptions {
   /** null: the connection is cut without an answer. Never rejects. */
-  readonly answer: (request: Frame, failure: Error | null) => Promise<FrameAnswer | null>;
+  readonly answer: (request: Frame) => Promise<FrameAnswer | null>;
   /** Sees each frame first, with a view of all `bytes` of its span. It ends a JSON request that it takes with `settleTaken` or `handBack`. */
   readonly take?: (frame: FrameSpan, view: DataView) => boolean;
   /** Reading pauses at this many unanswered requests, and while the other end does not read. */
@@ -147,10 +147,10 @@ export class FrameConnection {
     this.#goOn();
   }
 
-  /** Has `answer` serve a request that was taken. @param failure what the request has failed with already */
-  handBack(frame: FrameSpan, failure: Error | null): void {
+  /** Decodes a request that was taken, and serves it like any other or with the given function. */
+  handBack(frame: FrameSpan, answer = this.#options.answer): void {
     this.#openCount--;
-    this.#receive(decodeFrame(bytesOfSpan(frame)), failure);
+    this.#receive(decodeFrame(bytesOfSpan(frame)), answer);
   }
 
   #read(piece: Buffer): void {
@@ -167,7 +167,7 @@ export class FrameConnection {
       }
       const frame = this.#unlessCorrupt(() => decodeFrame(bytesOfSpan(span)));
       if (frame === null) return;
-      this.#receive(frame, null);
+      this.#receive(frame, this.#options.answer);
     }
     if (this.#openCount >= this.#options.openMax) this.#stream.pause();
   }
@@ -183,14 +183,14 @@ export class FrameConnection {
     }
   }
 
-  #receive(frame: Frame, failure: Error | null): void {
+  #receive(frame: Frame, answerTo: FrameConnectionOptions['answer']): void {
     if (frame.isResponse) {
       this.#awaited?.get(frame.opaque)?.(frame);
       return;
     }
     this.#form = frame.form;
     this.#openCount++;
-    void this.#options.answer(frame, failure).then((answer) => this.#answer(frame, answer));
+    void answerTo(frame).then((answer) => this.#answer(frame, answer));
   }
 
   #answer({ form, opaque, isOneway }: Frame, answer: FrameAnswer | null): void {

@@ -1,11 +1,14 @@
-/** The short path of classic sends stores and answers what the general path does. */
+/** A classic send is stored and answered in the same way, whether it reaches the leader as a draft or decoded. */
 import { deepEqual, equal, ok } from 'node:assert/strict';
+import { createHmac } from 'node:crypto';
 import { type TestContext, test } from 'node:test';
+import * as api from '@opentelemetry/api';
 import fc from 'fast-check';
 import { ByteBuilder } from '../../src/base/byte-builder.ts';
 import { viewOf } from '../../src/base/bytes.ts';
 import { BrokerError, type BrokerGateway } from '../../src/broker/common/broker-api.ts';
 import { physicalOffsetOf } from '../../src/broker/front/classic/place-id.ts';
+import { MessageSpans } from '../../src/broker/front/opentelemetry/message-spans.ts';
 import { RecordBatch } from '../../src/broker/group/leader/record-batch.ts';
 import { readMessageAt } from '../../src/broker/group/messages/message-reader.ts';
 import {
@@ -22,6 +25,7 @@ import {
 } from '../../src/protocol/message-draft.ts';
 import { RESPONSE_CODE as CODE, REQUEST_CODE } from '../../src/protocol/remoting/codes.ts';
 import type { Frame } from '../../src/protocol/remoting/frame.ts';
+import { ManualClock } from '../memory/manual-clock.ts';
 import { withOverrides } from '../stack/planted/with-overrides.ts';
 import { openBroker, outgoing, TOPIC } from './broker-fixture.ts';
 import { openClassic } from './classic-client.ts';
@@ -110,7 +114,7 @@ test('each send has the same answer and record on both paths, and its retry on t
   let [runCount, shortCount] = [0, 0];
   await fc.assert(
     fc.asyncProperty(aSend, async ({ others, end, ...rest }) => {
-      // A message with a known id and other contents is declined by the short path.
+      // Ids are used again, with other contents.
       const id = ['UNIQ_KEY', `id${runCount % 400}`];
       const pairs = [id, ['run', runCount++], ...others].map((pair) => pair.join('\x01'));
       const sent = { ...rest, properties: pairs.join('\x02') + end };
@@ -180,6 +184,108 @@ test('a send whose time is over is refused, and after any other failure it takes
   deepEqual(port.path.kinds, ['sendDrafts', 'sendDrafts', 'send']);
 });
 
+const SECRET = 'correct horse';
+
+/** Alice and Bob may publish to the topic, and Eve may not. */
+async function openGuarded(
+  t: TestContext,
+  on: { access: boolean; quota: boolean; spans: boolean },
+) {
+  const kinds: string[] = [];
+  const spans = new MessageSpans({ api, clock: new ManualClock(), version: '1' });
+  const around = (gateway: BrokerGateway): BrokerGateway => {
+    const call: BrokerGateway['call'] = (request, context) => {
+      kinds.push(request.kind);
+      return gateway.call(request, context);
+    };
+    const watched = withOverrides(gateway, { call });
+    return on.spans ? spans.around(watched) : watched;
+  };
+  const fixture = await openClassic(t, { around, accessMode: on.access ? 'enforce' : 'off' });
+  const { serve } = fixture;
+  await fixture.send({ messageId: 'creates the topic' });
+  const rule = { resource: 'topic', pattern: TOPIC, actions: ['pub'], sources: [] } as const;
+  for (const user of ['alice', 'bob', 'eve']) {
+    await serve({ kind: 'userChange', mayCreate: true, user, secret: SECRET }, 'user');
+    const rules = [{ ...rule, isDenied: user === 'eve' }];
+    await serve({ kind: 'accessPut', user, rules, isReplaced: false }, 'user');
+  }
+  if (on.quota) {
+    const subject = on.access
+      ? ({ scope: 'user', name: 'alice' } as const)
+      : ({ scope: 'topic', name: TOPIC } as const);
+    const quotas = [{ ...subject, measure: 'send-messages', limit: 3 } as const];
+    await serve({ kind: 'quotaPut', quotas, isDryRun: false }, 'quotaPut');
+  }
+  let client = await fixture.connect();
+  const reconnect = async () => {
+    await client.hangUp();
+    client = await fixture.connect();
+  };
+  /** @param changed after signing */
+  const send = async (user: string, id: string, changed: object = {}, body = 'x') => {
+    const i = `UNIQ_KEY\x01${id}\x02WAIT\x01true`;
+    // In the order of their names.
+    const fields = { AccessKey: user, a: 'g', b: TOPIC, c: 'TBW102', e: 0, f: 0, g: 17, i };
+    const text = `${Object.values(fields).join('')}x`;
+    const Signature = createHmac('sha1', SECRET).update(text).digest('base64');
+    return client.ask(REQUEST_CODE.sendMessageV2, { ...fields, Signature, ...changed }, body);
+  };
+  return { ...fixture, kinds, send, reconnect };
+}
+
+for (let bits = 0; bits < 8; bits++) {
+  const on = { access: (bits & 1) > 0, quota: (bits & 2) > 0, spans: (bits & 4) > 0 };
+  test(`a send, its retry and a refusal are each one request of drafts, with ${JSON.stringify(on)}`, async (t) => {
+    const { broker, kinds, reconnect, send } = await openGuarded(t, on);
+    const first = await send('alice', 'a');
+    await reconnect();
+    deepEqual([...(await send('alice', 'a')).fields], [...first.fields]);
+    const codes = [first.code];
+    for (const id of ['b', 'c', 'd']) codes.push((await send('alice', id)).code);
+    const last = on.quota ? CODE.systemBusy : CODE.success;
+    deepEqual(codes, [CODE.success, CODE.success, CODE.success, last]);
+    deepEqual(kinds, Array(5).fill('sendDrafts'));
+    const { sentDuplicates, rejected } = broker.counters;
+    deepEqual([sentDuplicates, rejected.quotaExceeded], [1, on.quota ? 1 : 0]);
+  });
+}
+
+test('a plain send without the right, or changed after it was signed, does not reach the leader', async (t) => {
+  const { kinds, send } = await openGuarded(t, { access: true, quota: false, spans: false });
+  // The first header becomes the pattern that later ones are matched against.
+  equal((await send('alice', 'a')).code, CODE.success);
+  const changes = [
+    { a: 'h' },
+    { b: 'other' },
+    { c: 'other' },
+    { e: 1 },
+    { g: 18 },
+    { i: 'UNIQ_KEY\x01z' },
+    { AccessKey: 'bob' },
+    { AccessKey: '' },
+    { Signature: '' },
+    { more: 'x' },
+  ];
+  for (const changed of changes) equal((await send('alice', 'b', changed)).code, CODE.noPermission);
+  equal((await send('alice', 'b', {}, 'y')).code, CODE.noPermission);
+  equal((await send('eve', 'b')).code, CODE.noPermission);
+  equal(kinds.length, 1);
+  equal((await send('bob', 'b')).code, CODE.success);
+  equal((await send('bob', 'c', { __ZONE_NAME: 'added later' })).code, CODE.success);
+});
+
+test('the drafts of one request are charged to their own users', async (t) => {
+  const { kinds, send } = await openGuarded(t, { access: true, quota: true, spans: false });
+  const users = Array.from({ length: 10 }, (_, at) => (at % 2 === 0 ? 'alice' : 'bob'));
+  const answers = await Promise.all(users.map((user, at) => send(user, `id${at}`)));
+  deepEqual(
+    answers.flatMap(({ code }, at) => (code === CODE.success ? [] : at)),
+    [6, 8],
+  );
+  ok(kinds.length < users.length);
+});
+
 function draftOf(id: string, bornHost = '10.0.0.1:5000'): Buffer {
   const properties = new ByteBuilder().binary(`UNIQ_KEY\x01${id}\x02KEYS\x01k\x02`);
   const parts = {
@@ -226,7 +332,10 @@ test('a draft and its retry on the general path are stored once, whichever is be
       });
       const ways = [
         () =>
-          serve({ kind: 'sendDrafts', topics: [TOPIC], drafts: draftOf(messageId) }, 'draftsSent'),
+          serve(
+            { kind: 'sendDrafts', topics: [TOPIC], quotaUsers: [], drafts: draftOf(messageId) },
+            'draftsSent',
+          ),
         () => serve({ kind: 'send', messages: [message] }, 'sent'),
       ];
       const before = broker.counters.sent;
@@ -253,7 +362,7 @@ test('whatever byte of a draft is changed, it is refused, declined, or stored as
       drafts[at] = byte;
       try {
         const { receipts } = await serve(
-          { kind: 'sendDrafts', topics: [TOPIC], drafts },
+          { kind: 'sendDrafts', topics: [TOPIC], quotaUsers: [], drafts },
           'draftsSent',
         );
         const isDeclined = viewOf(receipts).getUint32(0) === DECLINED;
@@ -276,6 +385,11 @@ test('whatever byte of a draft is changed, it is refused, declined, or stored as
 test('a draft for a topic that the request does not name is declined, because rights are checked by those names', async () => {
   const { serve, send } = await openBroker();
   await send({ messageId: 'creates the topic' });
-  const request = { kind: 'sendDrafts', topics: ['other'], drafts: draftOf('id') } as const;
+  const request = {
+    kind: 'sendDrafts',
+    topics: ['other'],
+    quotaUsers: [],
+    drafts: draftOf('id'),
+  } as const;
   equal(viewOf((await serve(request, 'draftsSent')).receipts).getUint32(0), DECLINED);
 });

@@ -1,6 +1,6 @@
 /**
- * Plain sends as the classic port makes them (broker/front/classic/plain-sends.ts): drafts first, and the general path for each
- * that is declined. The port itself needs sockets, so the simulator has this model of it.
+ * Plain sends as the classic port makes them (broker/front/classic/plain-sends.ts): drafts first, and `send` for each
+ * that has no outcome. The port itself needs sockets, so the simulator has this model of it.
  */
 import { readU64, viewOf } from '../../src/base/bytes.ts';
 import { PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
@@ -22,13 +22,17 @@ export async function sendPlainly(
 ): Promise<readonly CallResult[]> {
   const sendGenerally = (message: OutgoingMessage) =>
     world.call(node, { kind: 'send', messages: [message] }, timeoutMs);
-  if (node.running?.gateway?.local.takesDrafts?.() !== true) {
+  if (node.running?.gateway?.local.takesDrafts?.(false) !== true) {
     return Promise.all(messages.map(sendGenerally));
   }
   const topics = [...new Set(messages.map(({ topic }) => topic))];
   const drafts = Buffer.concat(messages.map(draftOf));
   const { running } = node;
-  const result = await world.call(node, { kind: 'sendDrafts', topics, drafts }, timeoutMs);
+  const result = await world.call(
+    node,
+    { kind: 'sendDrafts', topics, drafts, quotaUsers: [] },
+    timeoutMs,
+  );
   const outcomes = messages.map(async (message, number): Promise<CallResult> => {
     // The connection has died with its process.
     if (node.running !== running) return { kind: 'unanswered' };
@@ -36,7 +40,13 @@ export async function sendPlainly(
     if (result.response.kind !== 'draftsSent') return result;
     const receipt = viewOf(result.response.receipts.subarray(number * DRAFT_RECEIPT.sizeBytes));
     const queueId = receipt.getUint32(0);
-    if (queueId === DECLINED) return sendGenerally(message);
+    if (queueId === DECLINED) {
+      const outcome = result.response.outcomes.find((each) => each.number === number);
+      if (outcome === undefined) return sendGenerally(message);
+      const { failure, receipts } = outcome;
+      if (failure === undefined) return { kind: 'answer', response: { kind: 'sent', receipts } };
+      return { kind: 'failure', error: new BrokerError(failure, outcome.message) };
+    }
     const queueOffset = QueueOffset(readU64(receipt, DRAFT_RECEIPT.queueOffsetAt));
     const physicalOffset = PhysicalOffset(readU64(receipt, DRAFT_RECEIPT.physicalOffsetAt));
     const { messageId } = message;

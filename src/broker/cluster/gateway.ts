@@ -95,6 +95,8 @@ type TryResult =
 const NEW_CALL = { hops: 0, retried: false } as const;
 /** The feature level of `sendEach` and `sendDrafts`. */
 const JOINT_LEVEL = 2;
+/** The feature level from which every leader charges drafts to quotas. */
+const DRAFT_QUOTAS_LEVEL = 3;
 
 class GroupGateway implements Gateway {
   readonly local: BrokerGateway['local'];
@@ -143,7 +145,8 @@ class GroupGateway implements Gateway {
       ],
       isLeaving: () => this.#isStopping || replica.state.admin.drained.includes(this.#nodeId),
       hasLeader: () => replica.leader() !== null,
-      takesDrafts: () => replica.state.featureLevel >= JOINT_LEVEL,
+      takesDrafts: (hasQuotas) =>
+        replica.state.featureLevel >= (hasQuotas ? DRAFT_QUOTAS_LEVEL : JOINT_LEVEL),
     };
   }
 

@@ -39,8 +39,8 @@ export interface BrokerGateway {
     /** This node is drained or stopping: it serves, and clients should go elsewhere. */
     isLeaving(): boolean;
     hasLeader(): boolean;
-    /** Whether sends may arrive as `sendDrafts`. A gateway that must see each message leaves it out. */
-    takesDrafts?: (() => boolean) | undefined;
+    /** Whether the feature level allows `sendDrafts`. Omitted: it does not. */
+    takesDrafts?(hasQuotas: boolean): boolean;
   };
   /** Creates a topic that a client has asked for, in one broker group of the cluster. */
   makeTopic(topic: string, queueCount: number, context: CallContext): Promise<void>;

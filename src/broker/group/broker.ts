@@ -61,9 +61,7 @@ import { Metadata } from './metadata/metadata.ts';
 import { consumeHandlers } from './pop/handlers.ts';
 import { InvisibilityRenewer } from './pop/invisibility-renewer.ts';
 import { ReceiveMessage } from './pop/receive-message.ts';
-import { Claims } from './produce/claims.ts';
 import { produceHandlers } from './produce/handlers.ts';
-import { SendDrafts } from './produce/send-drafts.ts';
 import { SendMessage } from './produce/send-message.ts';
 import { Pulling } from './pull/pulling.ts';
 import { findHandlers } from './query/find-messages.ts';
@@ -165,12 +163,11 @@ export class Broker {
     const purger = new TopicPurger(context);
     this.#tasks = [renewer, retentionOf(context, purger, options), this.#holding, checker, lite];
 
-    const claims = new Claims();
     const sending = { ...context, lite, meters: this.quotas.meters };
-    const send = new SendMessage(sending, claims);
+    const send = new SendMessage(sending);
     const deadLetters = new DeadLetters(context, send, turns);
     const handlers = withQuotas(sending, {
-      ...produceHandlers(send, new SendDrafts(sending, claims), lite),
+      ...produceHandlers(send, lite),
       ...frontHandlers(context.askFront),
       ...holdHandlers(context),
       ...transactionHandlers(context),

@@ -8,6 +8,18 @@ export interface ExtFields extends Iterable<readonly [string, string]> {
   forEach(visit: (value: string | number | boolean, name: string) => void): void;
 }
 
+/** Fields in the order in which clients sign them. */
+export interface SortedFields {
+  readonly names: readonly string[];
+  readonly values: readonly string[];
+}
+
+export function sortedFieldsOf(fields: ExtFields): SortedFields {
+  // By UTF-16 units, as Java sorts.
+  const names = [...fields.keys()].sort();
+  return { names, values: names.map((name) => fields.get(name) ?? '') };
+}
+
 /** The properties of an object, without a map of their own: each request and each answer has some. */
 export class ObjectFields implements ExtFields {
   readonly #values: Readonly<Record<string, string | number | boolean>>;

@@ -3,7 +3,7 @@
  *
  * The reader accepts a subset of what frame.ts and requests.ts accept, with the same meaning: a JSON header without white
  * space, whose values are ASCII texts or whole numbers, for one uncompressed message outside a transaction. It refuses nothing:
- * every other frame takes the general path.
+ * every other frame is decoded in full.
  *
  * The headers of one client differ in only a few values. The reader keeps the rest of a recent header as a pattern, and
  * parses a header in full only if it does not match.
@@ -11,11 +11,12 @@
 import { isBinaryAt } from '../../base/binary-string.ts';
 import { ByteBuilder } from '../../base/byte-builder.ts';
 import { KnownText } from '../../base/byte-scan.ts';
-import type { FrameSpan } from '../../base/frame-splitter.ts';
+import { bytesOfSpan, type FrameSpan } from '../../base/frame-splitter.ts';
 import { REQUEST_CODE } from './codes.ts';
-import { HEADER_AT } from './frame.ts';
+import { decodeFrame, HEADER_AT } from './frame.ts';
 import { flagOf } from './header-flags.ts';
 import { FRAME_LIMITS } from './limits.ts';
+import { type SortedFields, sortedFieldsOf } from './object-fields.ts';
 import { integerAt, literalEnd, NOT_PLAIN, numberEnd, QUOTE, unescapeText } from './plain-json.ts';
 
 const COMMA = 0x2c;
@@ -48,6 +49,10 @@ const RETRIES_MAX = FIELD_NAMES.indexOf('maxReconsumeTimes');
 const IS_BATCH = FIELD_NAMES.indexOf('batch');
 /** A member of the header itself. The reader keeps its place after those of the fields. */
 const OPAQUE = FIELD_NAMES.length;
+/** These two fields have the same name in both forms. */
+const ACCESS_KEY = OPAQUE + 1;
+const SIGNATURE = OPAQUE + 2;
+const PLACE_COUNT = SIGNATURE + 1;
 
 const CODE_PREFIX = '{"code":';
 
@@ -57,10 +62,17 @@ interface HeaderPattern {
   readonly gaps: readonly { readonly before: KnownText; readonly field: number }[];
   readonly rest: KnownText;
   readonly isOneway: boolean;
+  readonly code: number;
+  /** The fields in the order of their names; a number stands for the gap of that field. null until it is needed. */
+  sorted: {
+    readonly names: readonly string[];
+    readonly values: readonly (string | number)[];
+  } | null;
 }
 
 /** One object reads all frames. Its members describe the last frame, if it accepted that one. */
 export class PlainSendReader {
+  code = 0;
   opaque = 0;
   isOneway = false;
   /** Negative: any. */
@@ -70,12 +82,13 @@ export class PlainSendReader {
   /** Without JSON's escapes. The caller may change them. */
   readonly properties = new ByteBuilder();
   /** The values, without quotes. One that is absent ends at 0. */
-  readonly #from = new Int32Array(OPAQUE + 1);
-  readonly #to = new Int32Array(OPAQUE + 1);
+  readonly #from = new Int32Array(PLACE_COUNT);
+  readonly #to = new Int32Array(PLACE_COUNT);
   /** Receives the texts that a send does not read. */
   readonly #skipped = new ByteBuilder();
   #headerAt = 0;
   #pattern: HeaderPattern | null = null;
+  #isMatch = false;
   #fullParseCount = 0;
 
   get groupFrom(): number {
@@ -101,32 +114,51 @@ export class PlainSendReader {
     const headerSizeBytes = view.getUint32(this.#headerAt - 4);
     if (headerSizeBytes > Math.min(HEADER_SIZE_BYTES_MAX, to - this.#headerAt)) return false;
     this.bodyAt = this.#headerAt + headerSizeBytes;
-    if (this.#pattern !== null && this.#match(bytes, view, this.#pattern))
-      return this.#readNumbers(bytes);
+    this.#isMatch = this.#pattern !== null && this.#match(bytes, view, this.#pattern);
+    if (this.#isMatch) return this.#readNumbers(bytes);
     if (!this.#parse(bytes, view) || !this.#isOrdinary(bytes)) return false;
     if (this.#fullParseCount++ % FULL_PARSES_PER_PATTERN === 0)
       this.#pattern = this.#patternOf(bytes);
     return this.#readNumbers(bytes);
   }
 
-  #match(bytes: Buffer, view: DataView, { gaps, rest, isOneway }: HeaderPattern): boolean {
+  /** The fields of the frame that was just read, for its signature. Call it before changing `properties`. */
+  sortedFields(frame: FrameSpan): SortedFields {
+    const pattern = this.#isMatch ? this.#pattern : null;
+    if (pattern === null) return sortedFieldsOf(decodeFrame(bytesOfSpan(frame)).fields);
+    pattern.sorted ??= sortedPatternOf(pattern, frame);
+    const headerAt = this.#headerAt;
+    const header = frame.bytes.toString('latin1', headerAt, this.bodyAt);
+    const { bytes, length } = this.properties;
+    const values = pattern.sorted.values.map((value) => {
+      if (typeof value === 'string') return value;
+      if (value === PROPERTIES)
+        return Buffer.from(bytes.buffer, bytes.byteOffset, length).toString('latin1');
+      return header.slice(this.#from[value]! - headerAt, this.#to[value]! - headerAt);
+    });
+    return { names: pattern.sorted.names, values };
+  }
+
+  #match(bytes: Buffer, view: DataView, { gaps, rest, isOneway, code }: HeaderPattern): boolean {
     const end = this.bodyAt;
     let at = this.#headerAt;
     for (const { before, field } of gaps) {
       if (!before.beginsAt(view, at, end)) return false;
       const from = at + before.length;
-      const isText = field === GROUP || field === TOPIC || field === PROPERTIES;
+      const isText = field !== QUEUE_ID && field !== BORN_TIMESTAMP && field !== OPAQUE;
       at = isText ? this.#textEnd(view, from, field) : numberEnd(bytes, from, end);
       if (at === NOT_PLAIN) return false;
       this.#from[field] = from;
       this.#to[field] = at;
     }
     this.isOneway = isOneway;
+    this.code = code;
     return rest.isAt(view, at, end);
   }
 
   #patternOf(bytes: Buffer): HeaderPattern {
     const fields = [GROUP, TOPIC, PROPERTIES, QUEUE_ID, BORN_TIMESTAMP, OPAQUE];
+    fields.push(...[ACCESS_KEY, SIGNATURE].filter((field) => this.#isText(bytes, field)));
     let at = this.#headerAt;
     const gaps = fields
       .sort((a, b) => this.#from[a]! - this.#from[b]!)
@@ -136,7 +168,7 @@ export class PlainSendReader {
         return { before, field };
       });
     const rest = new KnownText(bytes.toString('latin1', at, this.bodyAt));
-    return { gaps, rest, isOneway: this.isOneway };
+    return { gaps, rest, isOneway: this.isOneway, code: this.code, sorted: null };
   }
 
   #parse(bytes: Buffer, view: DataView): boolean {
@@ -145,7 +177,8 @@ export class PlainSendReader {
     const codeEnd = numberEnd(bytes, codeAt, this.bodyAt);
     const code = integerAt(bytes, codeAt, codeEnd);
     if (code !== REQUEST_CODE.sendMessageV2 && code !== REQUEST_CODE.sendMessage) return false;
-    for (let field = 0; field <= OPAQUE; field++) this.#to[field] = 0;
+    this.code = code;
+    this.#to.fill(0);
     return this.#parseMembers(bytes, view, codeEnd, code === REQUEST_CODE.sendMessageV2);
   }
 
@@ -253,6 +286,18 @@ export class PlainSendReader {
   }
 }
 
+/** @param frame one that matches the pattern */
+function sortedPatternOf({ gaps, code }: HeaderPattern, frame: FrameSpan) {
+  const { names, values } = sortedFieldsOf(decodeFrame(bytesOfSpan(frame)).fields);
+  const hasLetters = code === REQUEST_CODE.sendMessageV2;
+  const valueOrGap = (value: string, at: number): string | number => {
+    const name = Buffer.from(names[at]!); // one for each value
+    const field = fieldNamed(name, 0, name.length, hasLetters);
+    return gaps.some((gap) => gap.field === field) ? field : value;
+  };
+  return { names, values: values.map(valueOrGap) };
+}
+
 function isTextMember(bytes: Buffer, from: number, to: number): boolean {
   return (
     isBinaryAt(bytes, from, to, 'language') ||
@@ -263,6 +308,8 @@ function isTextMember(bytes: Buffer, from: number, to: number): boolean {
 
 /** Negative for a field that a send does not read. */
 function fieldNamed(bytes: Buffer, from: number, to: number, hasLetters: boolean): number {
+  if (isBinaryAt(bytes, from, to, 'AccessKey')) return ACCESS_KEY;
+  if (isBinaryAt(bytes, from, to, 'Signature')) return SIGNATURE;
   if (!hasLetters) return FIELD_NAMES.findIndex((name) => isBinaryAt(bytes, from, to, name));
   const field = bytes[from]! - LETTER_A; // within the header
   return to - from === 1 && field < FIELD_NAMES.length ? field : -1;

@@ -31,6 +31,13 @@ const receipt = {
   firstBornTimestampMs: field(7, optional(u64)),
 };
 
+/** The receipts of a send, or why it was refused. */
+const outcome = {
+  receipts: field(1, list(receipt)),
+  failure: field(2, optional(word(BROKER_ERROR_CODES, 'internal'))),
+  message: field(3, text),
+};
+
 const sendFields = {
   messages: field(1, list(contents)),
   /** Identifies the sender for de-duplication. Absent from the command line and from old nodes. */
@@ -75,38 +82,40 @@ export const send = defineRequest('send', 10, {
   }),
 });
 
-/**
- * Sends that a node was asked for at the same time, each as if it came alone. An outcome is its receipts, or why it
- * failed.
- */
+/** Sends that reached a node in the same turn. Each is decided as if it came alone. */
 export const sendEach = defineRequest('sendEach', 26, {
   stream: 'writes',
   needs: ({ sends }) => publishes(sends.flatMap(({ messages }) => messages)),
   since: 2,
   fields: { sends: field(1, list(sendFields)) },
   answer: answer('sentEach', 26, {
-    outcomes: field(
-      1,
-      list({
-        receipts: field(1, list(receipt)),
-        failure: field(2, optional(word(BROKER_ERROR_CODES, 'internal'))),
-        message: field(3, text),
-      }),
-    ),
+    outcomes: field(1, list(outcome)),
   }),
   routeBy: 'askedGroup',
 });
 
 /**
- * Ordinary sends as records without a place (message-draft.ts). The leader stores those that are new and declines the
- * others, which the caller then sends as usual. A repeated request is safe: it declines what the first has stored.
+ * Plain sends as records without a place (message-draft.ts). A new message gets a receipt; a duplicate or a refused one is
+ * declined there and has an outcome. A draft has neither if this broker group lacks its topic, or if the leader runs
+ * 0.2.0. The caller then sends it as `send`, which is routed and may create the topic.
  */
 export const sendDrafts = defineRequest('sendDrafts', 27, {
   stream: 'writes',
   needs: ({ topics }) => topics.map((topic) => onTopic(topic, 'pub')),
   since: 2,
-  fields: { topics: field(1, listOf(text)), drafts: field(2, body) },
-  answer: answer('draftsSent', 27, { receipts: field(1, body) }),
+  fields: {
+    topics: field(1, listOf(text)),
+    drafts: field(2, body),
+    /** Each holds from the draft with that number until the next. Set by the node that authenticated the callers. */
+    quotaUsers: field(3, list({ from: field(1, u32), user: field(2, optional(text)) }), {
+      since: 3,
+    }),
+  },
+  answer: answer('draftsSent', 27, {
+    receipts: field(1, body),
+    /** Ascending by the number of the draft. */
+    outcomes: field(2, list({ ...outcome, number: field(4, u32) }), { since: 3 }),
+  }),
   routeBy: 'askedGroup',
 });
 

@@ -1,4 +1,4 @@
-/** A leader that takes every draft for a new message, although the general path knows its id. */
+/** A leader that takes every message for a new one, although the log has its id. */
 import type { Replica } from '../../../src/replica/replica.ts';
 import { withOverrides } from './with-overrides.ts';
 

@@ -1,10 +1,10 @@
 /** The requests that this port serves. All others are refused. */
-
 import {
   RESPONSE_CODE as CODE,
   REQUEST_CODE as REQUEST,
 } from '../../../protocol/remoting/codes.ts';
 import type { Frame } from '../../../protocol/remoting/frame.ts';
+import { sortedFieldsOf } from '../../../protocol/remoting/object-fields.ts';
 import { type Action, type Needs, onCluster, onGroup } from '../../../protocol/security/access.ts';
 import { BrokerError, type BrokerGateway } from '../../common/broker-api.ts';
 import type { Asker } from '../access/access-gate.ts';
@@ -69,7 +69,7 @@ import {
 } from './consume/popping.ts';
 import { pullMessage } from './consume/pulling.ts';
 import type { Environment, Handler, Peer } from './environment.ts';
-import { signatureOfFrame } from './frame-signature.ts';
+import { signatureOfFields } from './frame-signature.ts';
 import { queryMessage, viewMessageById } from './queries.ts';
 import { recallMessage } from './recalling.ts';
 import { refusalOf } from './refusals.ts';
@@ -208,18 +208,19 @@ export const dispatch: Handler = (request, peer, environment) => {
 };
 
 /** @returns the environment for this caller. @throws BrokerError unauthenticated, forbidden */
-function admitted(request: Frame, peer: Peer, environment: Environment): Environment {
+export function admitted(request: Frame, peer: Peer, environment: Environment): Environment {
   const { access, quotas } = environment;
   if (!access.isOn && MESSAGING.has(request.code)) {
     return quotas?.isOn
       ? { ...environment, gateway: metered(environment, null, peer) }
       : environment;
   }
-  const caller = access.askerOf(signatureOfFrame(request), peer.address, peer.certificate);
+  const signature = signatureOfFields(sortedFieldsOf(request.fields), request.body);
+  const caller = access.askerOf(signature, peer.address, peer.certificate);
   const asker = access.mode === 'enforce' ? caller : { ...caller, isPortOpen: false };
   const needs = NEEDS.get(request.code)?.(request) ?? 'anyUser';
   try {
-    access.require(asker, needs, { kind: NAMES.get(request.code) ?? String(request.code) });
+    access.require(asker, needs, { kind: requestNameOf(request.code) });
   } catch (error) {
     // Clients would read a refusal as "no offset" and skip to the end once they are admitted (consume/offsets.ts).
     const isMisread = request.code === REQUEST.queryConsumerOffset && error instanceof BrokerError;
@@ -231,6 +232,10 @@ function admitted(request: Frame, peer: Peer, environment: Environment): Environ
 
 function metered({ gateway, quotas }: Environment, asker: Asker | null, peer: Peer): BrokerGateway {
   return quotas?.isOn ? quotas.behind(asker, peer.signal, gateway) : gateway;
+}
+
+export function requestNameOf(code: number): string {
+  return NAMES.get(code) ?? String(code);
 }
 
 const NAMES = new Map<number, string>(Object.entries(REQUEST).map(([name, code]) => [code, name]));

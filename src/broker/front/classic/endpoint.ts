@@ -28,7 +28,7 @@ import { type Answer, answerOfError, NoAnswer } from './answer.ts';
 import { classicConsumers } from './clients/consumer-sessions.ts';
 import { LocalMembers } from './clients/local-members.ts';
 import { dispatch, isSend } from './dispatch.ts';
-import { type Environment, mayPublish, type Peer } from './environment.ts';
+import { type Environment, type Handler, mayPublish, type Peer } from './environment.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 import { PlainSends, Producer } from './plain-sends.ts';
 import { ProducerConnection } from './repeated-sends.ts';
@@ -227,14 +227,13 @@ class Clients {
         connection.request(code, new ObjectFields(fields), body, signal),
     };
     const connection: FrameConnection = new FrameConnection(stream, {
-      answer: (request, failure) => {
-        if (failure !== null) return this.#answerOfError(failure, request, peer);
+      answer: (request) => {
         if (request.code === REQUEST_CODE.unregisterClient) recipient.onUnregister();
         if (isSend(request)) {
           recipient.onSend();
           this.#plainSends.makeWayFor(connection);
         }
-        return this.#answer(request, peer);
+        return this.#answer(dispatch, request, peer);
       },
       take: (frame, view) => this.#plainSends.take(frame, view, producer),
       openMax: LIMITS.openCallsMax,
@@ -247,7 +246,9 @@ class Clients {
         void this.#environment.members.left(peer);
       },
     });
-    const producer = new Producer(connection, peer.address, recipient);
+    const producer = new Producer(connection, peer, recipient, (frame, handler) =>
+      connection.handBack(frame, (request) => this.#answer(handler, request, peer)),
+    );
     this.#open.set(connection, polling);
     // TLS connections are sockets too.
     if (stream instanceof Socket) stream.setTimeout(LIMITS.silenceMsMax, () => stream.destroy());
@@ -264,10 +265,10 @@ class Clients {
     for (const connection of [...this.#open.keys()]) connection.cut();
   }
 
-  #answer(request: Frame, peer: Peer): Promise<FrameAnswer | null> {
+  #answer(handler: Handler, request: Frame, peer: Peer): Promise<FrameAnswer | null> {
     const onError = (error: unknown) => this.#answerOfError(error, request, peer);
     try {
-      return dispatch(request, peer, this.#environment).then(frameAnswer, onError);
+      return handler(request, peer, this.#environment).then(frameAnswer, onError);
     } catch (error) {
       // A handler may throw synchronously.
       return onError(error);

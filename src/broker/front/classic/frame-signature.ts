@@ -2,7 +2,8 @@
  * How RocketMQ 4 clients sign: HMAC-SHA1 with their secret over the values of all fields, in the order of their names,
  * and the body.
  */
-import type { Frame } from '../../../protocol/remoting/frame.ts';
+
+import type { SortedFields } from '../../../protocol/remoting/object-fields.ts';
 import { isHmacOf, type Signature } from '../../../protocol/security/signature.ts';
 
 const SIGNATURE = 'Signature';
@@ -10,20 +11,24 @@ const SIGNATURE = 'Signature';
 const ADDED_LATER = ['__ZONE_NAME', '__ZONE_MODE', '_UNIQUE_KEY_QUERY'];
 
 /** null: the request is unsigned. */
-export function signatureOfFrame({ fields, body }: Frame): Signature | null {
-  const user = fields.get('AccessKey');
+export function signatureOfFields(fields: SortedFields, body: Uint8Array): Signature | null {
+  const { names, values } = fields;
+  const user = values[names.indexOf('AccessKey')];
   if (user === undefined || user === '') return null;
-  const claimed = Buffer.from(fields.get(SIGNATURE) ?? '', 'base64');
-  // By UTF-16 units, as Java sorts.
-  const names = [...fields.keys()].filter((name) => name !== SIGNATURE).sort();
-  const own = names.filter((name) => !ADDED_LATER.includes(name));
-  const signed = own.length === names.length ? [names] : [names, own];
+  const claimed = Buffer.from(values[names.indexOf(SIGNATURE)] ?? '', 'base64');
   return {
     user,
     isMadeWith: (secret) =>
-      signed.some((each) => {
-        const text = each.map((name) => fields.get(name) ?? '').join('');
-        return isHmacOf(claimed, secret, [text, body]);
-      }),
+      isHmacOf(claimed, secret, [signedText(fields, []), body]) ||
+      (ADDED_LATER.some((name) => names.includes(name)) &&
+        isHmacOf(claimed, secret, [signedText(fields, ADDED_LATER), body])),
   };
+}
+
+function signedText({ names, values }: SortedFields, omitted: readonly string[]): string {
+  let text = '';
+  names.forEach((name, at) => {
+    if (name !== SIGNATURE && !omitted.includes(name)) text += values[at];
+  });
+  return text;
 }

@@ -1,17 +1,14 @@
 /**
- * The short path of ordinary sends. Those that arrive in one turn of the event loop, on any connection, become drafts in one
- * buffer and one request (produce/send-drafts.ts). No message gets a promise or a decoded header of its own.
- *
- * A send that is not plain, or that the leader declines, is served from its frame as if this path did not exist.
+ * Turns the plain sends of one turn of the event loop, from all connections, into drafts in one buffer and one request
+ * (ADR-15). No message gets a promise or a decoded header of its own. Other sends are decoded by sending.ts.
  */
-import { nextTick } from 'node:process';
 import { setImmediate } from 'node:timers';
 import { ByteBuilder } from '../../../base/byte-builder.ts';
 import { indexOfByte, KnownText } from '../../../base/byte-scan.ts';
 import { readU64, viewOf } from '../../../base/bytes.ts';
 import type { FrameSpan } from '../../../base/frame-splitter.ts';
 import { RepeatedText } from '../../../base/repeated-text.ts';
-import { PhysicalOffset } from '../../../base/units.ts';
+import { PhysicalOffset, QueueOffset } from '../../../base/units.ts';
 import { knownHostAddress } from '../../../protocol/message/host-address.ts';
 import type { ByteSpan } from '../../../protocol/message/message-index-fields.ts';
 import {
@@ -28,52 +25,72 @@ import {
   draftSizeOf,
   writeDraft,
 } from '../../../protocol/message-draft.ts';
+import type { SortedFields } from '../../../protocol/remoting/object-fields.ts';
 import { PlainReceiptWriter } from '../../../protocol/remoting/plain-receipt.ts';
 import { PlainSendReader } from '../../../protocol/remoting/plain-send.ts';
+import { onTopic } from '../../../protocol/security/access.ts';
 import type { FrameConnection } from '../../../rpc/frame-connection.ts';
-import { ask, BrokerError } from '../../common/broker-api.ts';
+import {
+  type AnswerTo,
+  ask,
+  BrokerError,
+  type SendDraftsRequest,
+  type SendOutcome,
+  type SendReceipt,
+} from '../../common/broker-api.ts';
 import { NEVER } from '../../common/call-scope.ts';
 import { JOINT_CALLS, NAME_LIMITS } from '../../common/limits.ts';
 import { REGION, REGION_PROPERTY } from '../../common/message-contents.ts';
 import { senderOf } from '../../common/message-identity.ts';
 import { plainIdOfClient } from '../../common/plain-properties.ts';
 import type { Recipient } from '../sessions/told-receipts.ts';
-import type { Environment } from './environment.ts';
+import { admitted, requestNameOf } from './dispatch.ts';
+import type { Environment, Handler, Peer } from './environment.ts';
+import { signatureOfFields } from './frame-signature.ts';
 import { REMOTING_LIMITS } from './limits.ts';
 import { hostDigitsOf } from './place-id.ts';
 import { NO_LISTENER, type ProducerConnection } from './repeated-sends.ts';
 import { isRetryTopic } from './retrying.ts';
-import { clientIdOf } from './sending.ts';
+import { answerToSend, clientIdOf } from './sending.ts';
 
 /** Java and Go clients add it to each message. It is not stored. */
 const WAIT_PROPERTY = new KnownText('WAIT\x01');
+const SEND = { kind: 'send' };
 
 /** What the drafts of one connection share. */
 export class Producer {
   readonly connection: FrameConnection;
   readonly recipient: ProducerConnection;
-  readonly #address: string;
+  readonly peer: Peer;
+  /** Decodes a frame that was taken, and answers it with the handler. */
+  readonly answerWith: (frame: FrameSpan, handler: Handler) => void;
   #head: Uint8Array | null = null;
   #group: string | null = null;
   #added: Uint8Array = new Uint8Array(0);
 
-  constructor(connection: FrameConnection, address: string, recipient: ProducerConnection) {
+  constructor(
+    connection: FrameConnection,
+    peer: Peer,
+    recipient: ProducerConnection,
+    answerWith: Producer['answerWith'],
+  ) {
     this.connection = connection;
     this.recipient = recipient;
-    this.#address = address;
+    this.peer = peer;
+    this.answerWith = answerWith;
   }
 
   /** null: no record can hold the address. */
   get head(): Uint8Array | null {
-    if (this.#head === null && knownHostAddress(this.#address) !== null)
-      this.#head = draftHeadOf(this.#address);
+    if (this.#head === null && knownHostAddress(this.peer.address) !== null)
+      this.#head = draftHeadOf(this.peer.address);
     return this.#head;
   }
 
   /** The properties that the broker adds to the messages of this producer group. */
   addedFor(group: string): Uint8Array {
     if (group === this.#group) return this.#added;
-    const sender = senderOf(clientIdOf(group, this.#address));
+    const sender = senderOf(clientIdOf(group, this.peer.address));
     const added = new Map<string, string>().set(MESSAGE_PROPERTY.sender, sender);
     this.#added = new TextEncoder().encode(formatProperties(added.set(REGION_PROPERTY, REGION)));
     this.#group = group;
@@ -82,7 +99,7 @@ export class Producer {
 }
 
 interface PlainSend {
-  readonly connection: FrameConnection;
+  readonly producer: Producer;
   readonly topic: string;
   readonly frame: FrameSpan;
   /** null: nobody waits for an answer. */
@@ -100,6 +117,7 @@ interface Batch {
   readonly sends: PlainSend[];
   /** One for each send, relative to `from`. */
   readonly ids: ByteSpan[];
+  readonly quotaUsers: SendDraftsRequest['quotaUsers'][number][];
   readonly deadlineAtMonotonicMs: number;
 }
 
@@ -116,8 +134,7 @@ export class PlainSends {
   #usedBytes = 0;
   /** The last one takes the next draft. */
   #unsent: Batch[] = [];
-  #lastConnection: FrameConnection | null = null;
-  /** Connections that have had a send for the general path in this turn. */
+  /** Connections that have had a send that is not plain in this turn. */
   readonly #general = new Set<FrameConnection>();
 
   constructor(environment: Environment) {
@@ -125,7 +142,7 @@ export class PlainSends {
     this.#writer = new PlainReceiptWriter(hostDigitsOf(environment.storeHost), REGION);
   }
 
-  /** @returns whether this path has taken the frame, and will settle it at its connection */
+  /** @returns whether the frame is a plain send, which this class will settle at its connection */
   take(frame: FrameSpan, view: DataView, producer: Producer): boolean {
     const reader = this.#reader;
     if (!this.#isOpen || this.#general.has(producer.connection)) return false;
@@ -134,8 +151,10 @@ export class PlainSends {
     const { head } = producer;
     const topic = this.#topicText.read(view, reader.topicFrom, reader.topicTo);
     const bodySizeBytes = frame.to - bodyAt;
-    if (head === null || bodySizeBytes > JOINT_CALLS.sendSizeBytesMax) return false;
+    if (head === null || bodySizeBytes === 0 || bodySizeBytes > JOINT_CALLS.sendSizeBytesMax)
+      return false;
     if (topic.length > NAME_LIMITS.topicLengthMax || isRetryTopic(topic)) return false;
+    const signed = this.#environment.access.isOn ? reader.sortedFields(frame) : null;
     endProperties(properties);
     const id = plainIdOfClient(properties);
     if (id === null) return false;
@@ -151,13 +170,17 @@ export class PlainSends {
       properties,
     };
     producer.recipient.onSend();
-    this.#add(frame, producer, parts, id);
+    try {
+      this.#add(frame, producer, parts, id, this.#authorize(producer.peer, parts, signed));
+    } catch (error) {
+      producer.answerWith(frame, () => Promise.reject(error));
+    }
     return true;
   }
 
   /**
-   * Call it before a send takes the general path. It keeps the sends of a connection in order: the earlier ones leave now,
-   * and the later ones of this turn take the general path too.
+   * Call it before a send is decoded. It keeps the sends of a connection in order: the earlier ones leave now, and the
+   * later ones of this turn are decoded too.
    */
   makeWayFor(connection: FrameConnection): void {
     if (!this.#isOpen || this.#general.has(connection)) return;
@@ -166,18 +189,48 @@ export class PlainSends {
     if (this.#unsent.some(({ connections }) => connections.has(connection))) this.#sendUnsent();
   }
 
-  /** Signatures, quotas and spans need the decoded request. */
   get #isOpen(): boolean {
-    const { access, quotas, gateway } = this.#environment;
-    return !access.isOn && quotas?.isOn !== true && gateway.local.takesDrafts?.() === true;
+    const { quotas, gateway } = this.#environment;
+    return gateway.local.takesDrafts?.(quotas?.isOn === true) === true;
   }
 
-  /** @param id in the properties */
-  #add(frame: FrameSpan, producer: Producer, parts: DraftParts, id: ByteSpan): void {
+  /**
+   * The checks that dispatch.ts makes for a decoded send.
+   *
+   * @param signed null without access control
+   * @returns the user whose quotas apply
+   * @throws BrokerError unauthenticated, forbidden, quotaExceeded
+   */
+  #authorize(
+    peer: Peer,
+    { topic, body }: DraftParts,
+    signed: SortedFields | null,
+  ): string | undefined {
+    const { access, quotas } = this.#environment;
+    let user: string | undefined;
+    if (signed !== null) {
+      const asker = access.askerOf(signatureOfFields(signed, body), peer.address, peer.certificate);
+      access.require(asker, 'anyUser', { kind: requestNameOf(this.#reader.code) });
+      access.require(asker, [onTopic(topic, 'pub')], SEND);
+      if (asker.kind === 'user') user = asker.name;
+    }
+    if (quotas?.isOn !== true) return undefined;
+    const refusal = quotas.takeSlots({ user, topic }, peer.signal);
+    if (refusal !== null) throw refusal;
+    return user;
+  }
+
+  /** @param id its place in the properties */
+  #add(
+    frame: FrameSpan,
+    producer: Producer,
+    parts: DraftParts,
+    id: ByteSpan,
+    user: string | undefined,
+  ): void {
     const { connection } = producer;
     const sizeBytes = draftSizeOf(parts);
-    const batch = this.#batchFor(sizeBytes, connection);
-    this.#lastConnection = connection;
+    const batch = this.#batchFor(sizeBytes);
     writeDraft(this.#block, this.#view, batch.to, parts);
     batch.to += sizeBytes;
     this.#usedBytes = batch.to;
@@ -188,12 +241,14 @@ export class PlainSends {
     const recipient = opaque === null ? NO_LISTENER : producer.recipient;
     const { topic, bornTimestampMs } = parts;
     const before = batch.sends.at(-1);
-    if (before?.connection !== connection) batch.connections.add(connection);
+    if (before?.producer !== producer) batch.connections.add(connection);
     if (before?.topic !== topic) batch.topics.add(topic);
-    batch.sends.push({ connection, topic, frame, opaque, recipient, bornTimestampMs });
+    if (batch.quotaUsers.at(-1)?.user !== user)
+      batch.quotaUsers.push({ from: batch.sends.length, user });
+    batch.sends.push({ producer, topic, frame, opaque, recipient, bornTimestampMs });
   }
 
-  #batchFor(sizeBytes: number, connection: FrameConnection): Batch {
+  #batchFor(sizeBytes: number): Batch {
     if (this.#usedBytes + sizeBytes > this.#block.length) {
       this.#block = Buffer.allocUnsafeSlow(JOINT_CALLS.sizeBytesMax);
       this.#view = viewOf(this.#block);
@@ -210,17 +265,12 @@ export class PlainSends {
       connections: new Set(),
       sends: [],
       ids: [],
+      quotaUsers: [],
       deadlineAtMonotonicMs: clock.monotonicMs() + REMOTING_LIMITS.sendMs,
     };
-    if (this.#unsent.push(batch) === 1) this.#sendSoon(batch, connection);
+    // An immediate runs when every ready socket has been read.
+    if (this.#unsent.push(batch) === 1) setImmediate(() => this.#sendUnsent());
     return batch;
-  }
-
-  /** An immediate runs when every ready socket has been read. A sole client with one send at a time need not wait for that. */
-  #sendSoon({ sends }: Batch, connection: FrameConnection): void {
-    const send = (): void => this.#sendUnsent();
-    if (connection !== this.#lastConnection || connection.openCount > 0) setImmediate(send);
-    else nextTick(() => (sends.length === 1 ? send() : setImmediate(send)));
   }
 
   #sendUnsent(): void {
@@ -231,59 +281,98 @@ export class PlainSends {
 
   async #send(batch: Batch): Promise<void> {
     const { gateway, counters } = this.#environment;
-    const { block, from, to, sends, ids, deadlineAtMonotonicMs } = batch;
+    const { block, from, to, sends, ids, quotaUsers, deadlineAtMonotonicMs } = batch;
     const drafts = new Uint8Array(block.buffer, block.byteOffset + from, to - from);
     const request = {
       kind: 'sendDrafts',
       topics: [...batch.topics],
       drafts,
+      quotaUsers,
       checkedIds: ids,
     } as const;
-    let receipts: Uint8Array;
+    let answer: AnswerTo<SendDraftsRequest>;
     try {
-      ({ receipts } = await ask(gateway, request, { deadlineAtMonotonicMs, signal: NEVER }));
+      answer = await ask(gateway, request, { deadlineAtMonotonicMs, signal: NEVER });
     } catch (error) {
       if (!(error instanceof Error)) throw error;
       const isLate = error instanceof BrokerError && error.code === 'timeout';
       if (isLate) counters.rejected.timeout += sends.length;
-      // The general path tries again and gives the reason. The endpoint reports a timeout, or a bug, as for any request.
-      const failure = error instanceof BrokerError && !isLate ? null : error;
-      for (const { connection, frame } of sends) connection.handBack(frame, failure);
+      // While there is time, each is tried again as `send`, which every leader knows.
+      const mayRetry = error instanceof BrokerError && !isLate;
+      for (const { producer, frame } of sends) {
+        if (mayRetry) producer.connection.handBack(frame);
+        else producer.answerWith(frame, () => Promise.reject(error));
+      }
       return;
     }
-    this.#answer(batch, viewOf(receipts));
+    this.#answer(batch, answer);
   }
 
-  #answer({ block, from, sends, ids }: Batch, receipts: DataView): void {
+  #answer(batch: Batch, { receipts, outcomes }: AnswerTo<SendDraftsRequest>): void {
+    const { sends } = batch;
+    const view = viewOf(receipts);
     const answers = this.#answers.clear();
-    const { clock, told } = this.#environment;
-    const nowMs = clock.monotonicMs();
+    const nowMs = this.#environment.clock.monotonicMs();
     let settledCount = 0;
+    let nextOutcome = 0;
     for (let number = 0; number < sends.length; number++) {
-      const { connection, frame, opaque, recipient, bornTimestampMs } = sends[number]!; // below the length
-      const at = number * DRAFT_RECEIPT.sizeBytes;
-      const queueId = receipts.getUint32(at);
-      const physicalOffset =
-        queueId === DECLINED
-          ? null
-          : PhysicalOffset(readU64(receipts, at + DRAFT_RECEIPT.physicalOffsetAt));
-      const isTold =
-        physicalOffset !== null && told.tryTell(physicalOffset, bornTimestampMs, recipient, nowMs);
-      if (isTold) settledCount++;
-      else connection.handBack(frame, null);
-      if (isTold && opaque !== null) {
-        const queueOffset = readU64(receipts, at + DRAFT_RECEIPT.queueOffsetAt);
-        const id = ids[number]!; // one for each
-        const idFrom = from + id.from;
-        const idTo = from + id.to;
-        const receipt = { opaque, queueId, queueOffset, physicalOffset, ids: block, idFrom, idTo };
-        this.#writer.write(answers, receipt);
-      }
-      if (sends[number + 1]?.connection === connection) continue;
-      connection.settleTaken(settledCount, answers.take());
+      const send = sends[number]!; // below the length
+      if (view.getUint32(number * DRAFT_RECEIPT.sizeBytes) !== DECLINED) {
+        if (this.#tellReceipt(batch, number, view, nowMs)) settledCount++;
+      } else if (outcomes[nextOutcome]?.number === number) {
+        this.#tellOutcome(send, outcomes[nextOutcome++]!); // just seen
+      } else send.producer.connection.handBack(send.frame);
+      if (sends[number + 1]?.producer === send.producer) continue;
+      send.producer.connection.settleTaken(settledCount, answers.take());
       settledCount = 0;
     }
   }
+
+  /** @returns false if another attempt was given this receipt meanwhile, so that repeated-sends.ts has to decide */
+  #tellReceipt(batch: Batch, number: number, receipts: DataView, nowMs: number): boolean {
+    const send = batch.sends[number]!; // the caller's index
+    const { opaque, recipient, bornTimestampMs } = send;
+    const at = number * DRAFT_RECEIPT.sizeBytes;
+    const queueId = receipts.getUint32(at);
+    const queueOffset = QueueOffset(readU64(receipts, at + DRAFT_RECEIPT.queueOffsetAt));
+    const physicalOffset = PhysicalOffset(readU64(receipts, at + DRAFT_RECEIPT.physicalOffsetAt));
+    const id = batch.ids[number]!; // one for each
+    const ids = batch.block;
+    const idFrom = batch.from + id.from;
+    const idTo = batch.from + id.to;
+    if (!this.#environment.told.tryTell(physicalOffset, bornTimestampMs, recipient, nowMs)) {
+      const messageId = Buffer.from(ids.buffer, ids.byteOffset + idFrom, idTo - idFrom).toString();
+      settle(send, [{ messageId, queueId, queueOffset, physicalOffset, duplicate: false }]);
+      return false;
+    }
+    if (opaque !== null)
+      this.#writer.write(this.#answers, {
+        opaque,
+        queueId,
+        queueOffset,
+        physicalOffset,
+        ids,
+        idFrom,
+        idTo,
+      });
+    return true;
+  }
+
+  #tellOutcome(send: PlainSend, { receipts, failure, message }: SendOutcome): void {
+    if (failure === undefined) {
+      settle(send, receipts);
+      return;
+    }
+    this.#environment.counters.rejected[failure]++;
+    send.producer.answerWith(send.frame, () => Promise.reject(new BrokerError(failure, message)));
+  }
+}
+
+/** Answers a send that may be a retry, or a message that is sent again on purpose. */
+function settle({ producer, frame }: PlainSend, receipts: readonly SendReceipt[]): void {
+  producer.answerWith(frame, (request, peer, environment) =>
+    answerToSend(request, peer, admitted(request, peer, environment), receipts),
+  );
 }
 
 /** Ends the last value, which some clients leave open, and removes `WAIT`. */

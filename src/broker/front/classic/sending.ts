@@ -20,7 +20,7 @@ import { MESSAGE_LIMITS } from '../../common/limits.ts';
 import { REGION } from '../../common/message-contents.ts';
 import { senderOf } from '../../common/message-identity.ts';
 import { type Answer, OK } from './answer.ts';
-import { type Handler, within } from './environment.ts';
+import { type Environment, type Handler, type Peer, within } from './environment.ts';
 import { incomingMessage, type Origin } from './incoming-message.ts';
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 import { placeId } from './place-id.ts';
@@ -29,7 +29,16 @@ import { NO_LISTENER, receiptsToTell } from './repeated-sends.ts';
 import { isRetryTopic, sendCopyBack } from './retrying.ts';
 import { transactionIdOf } from './transactions.ts';
 
-export const sendMessage: Handler = (frame, peer, environment) => {
+export const sendMessage: Handler = (frame, peer, environment) =>
+  answerToSend(frame, peer, environment, null);
+
+/** @param known the leader's receipts, if it has seen the message as a draft already */
+export function answerToSend(
+  frame: Frame,
+  peer: Peer,
+  environment: Environment,
+  known: readonly SendReceipt[] | null,
+): Promise<Answer> {
   const header = readSendHeader(
     frame.code === REQUEST_CODE.sendMessage ? SEND_V1 : SEND_V2,
     frame.fields,
@@ -46,7 +55,11 @@ export const sendMessage: Handler = (frame, peer, environment) => {
   const context = frame.isOneway ? { ...call, signal: NEVER } : call;
   const send = { request, context, recipient: frame.isOneway ? NO_LISTENER : peer.recipient };
   // Not `await`: it would keep every local variable alive, and the collector copies whatever is in flight.
-  return ask(environment.gateway, request, context)
+  return (
+    known === null
+      ? ask(environment.gateway, request, context)
+      : Promise.resolve({ receipts: known })
+  )
     .then(({ receipts }) => receiptsToTell(send, receipts, environment))
     .then((receipts) => {
       const answer = answerOf(topic, receipts, environment.storeHost);
@@ -55,7 +68,7 @@ export const sendMessage: Handler = (frame, peer, environment) => {
       const recallHandle = classicRecallHandle(topic, environment.brokerName, handle);
       return { ...answer, fields: { ...answer.fields, recallHandle } };
     });
-};
+}
 
 function messagesIn(
   { code, body }: Frame,

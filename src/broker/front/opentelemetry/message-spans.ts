@@ -12,6 +12,7 @@ import {
   messageIdOf,
   messageLayoutAt,
 } from '../../../protocol/message/message-record.ts';
+import { DECLINED, DRAFT_RECEIPT } from '../../../protocol/message-draft.ts';
 import {
   BrokerError,
   type BrokerGateway,
@@ -20,8 +21,10 @@ import {
   type MessageContents,
   type PullRequest,
   type ReceiveRequest,
+  type SendDraftsRequest,
   type SendRequest,
 } from '../../common/broker-api.ts';
+import { decodeDraft, layoutsOf } from '../../common/drafts.ts';
 
 export type OpenTelemetryApi = Pick<
   typeof OpenTelemetry,
@@ -80,7 +83,7 @@ export class MessageSpans {
           throw error;
         }
       },
-      local: { ...gateway.local, takesDrafts: undefined },
+      local: gateway.local,
       makeTopic: (...asked) => gateway.makeTopic(...asked),
       elsewhere: (topic) => gateway.elsewhere(topic),
     };
@@ -90,6 +93,9 @@ export class MessageSpans {
     switch (request.kind) {
       case 'send':
         this.#recordSend(request, call);
+        break;
+      case 'sendDrafts':
+        this.#recordDrafts(request, call);
         break;
       case 'receive':
       case 'pull':
@@ -106,13 +112,37 @@ export class MessageSpans {
 
   #recordSend({ messages }: SendRequest, call: Call): void {
     const receipts = call.response?.kind === 'sent' ? call.response.receipts : [];
-    for (const [at, message] of messages.entries()) {
-      const traced = this.#traced(message, {
-        'messaging.message.body.size': message.body.length,
-        'mqraft.duplicate': receipts[at]?.duplicate,
-      });
-      if (traced !== null) this.#span('store', traced, call);
+    for (const [at, message] of messages.entries())
+      this.#recordStore(message, receipts[at]?.duplicate, call);
+  }
+
+  /** A draft that the classic port will send again as `send` gets its span then. */
+  #recordDrafts({ drafts }: SendDraftsRequest, call: Call): void {
+    const answer = call.response?.kind === 'draftsSent' ? call.response : null;
+    if (answer === null && call.error?.code !== 'timeout') return;
+    const view = viewOf(drafts);
+    const receipts = answer === null ? null : viewOf(answer.receipts);
+    const outcomes = new Map(answer?.outcomes.map((outcome) => [outcome.number, outcome]));
+    for (const [number, layout] of layoutsOf(view).entries()) {
+      const { message } = decodeDraft(view, layout);
+      const outcome = outcomes.get(number);
+      if (receipts === null) this.#recordStore(message, undefined, call);
+      else if (receipts.getUint32(number * DRAFT_RECEIPT.sizeBytes) !== DECLINED)
+        this.#recordStore(message, false, call);
+      else if (outcome !== undefined) {
+        const { failure } = outcome;
+        const error = failure === undefined ? null : new BrokerError(failure, outcome.message);
+        this.#recordStore(message, outcome.receipts[0]?.duplicate, { ...call, error });
+      }
     }
+  }
+
+  #recordStore(message: MessageContents, isDuplicate: boolean | undefined, call: Call): void {
+    const traced = this.#traced(message, {
+      'messaging.message.body.size': message.body.length,
+      'mqraft.duplicate': isDuplicate,
+    });
+    if (traced !== null) this.#span('store', traced, call);
   }
 
   #recordDeliveries(poll: ReceiveRequest | PullRequest, call: Call): void {

@@ -3,14 +3,9 @@
  * A connection takes a slot with its first send or poll for a user, topic or group, and keeps it until it closes.
  */
 import type { Clock } from '../../../io/clock.ts';
-import type { BrokerGateway, BrokerRequest } from '../../common/broker-api.ts';
+import type { BrokerError, BrokerGateway, BrokerRequest } from '../../common/broker-api.ts';
 import { QUOTA_LIMITS } from '../../group/quotas/limits.ts';
-import {
-  type Meter,
-  type Meters,
-  quotaExceeded,
-  type Subjects,
-} from '../../group/quotas/meters.ts';
+import { type Meters, quotaExceeded, type Subjects } from '../../group/quotas/meters.ts';
 import type { Asker } from '../access/access-gate.ts';
 
 export class QuotaGate {
@@ -35,8 +30,9 @@ export class QuotaGate {
     return {
       call: (request, context) => {
         const subjects = subjectsOf(request, user);
-        const full = subjects === null ? null : this.#takeSlots(subjects, connection);
-        if (full !== null) return this.#refuse(full, 'waitMs' in request ? request.waitMs : 0);
+        const refusal = subjects === null ? null : this.takeSlots(subjects, connection);
+        if (refusal !== null)
+          return this.#refuse(refusal, 'waitMs' in request ? request.waitMs : 0);
         return gateway.call(asker === null ? request : chargedTo(asker, request), context);
       },
       local: gateway.local,
@@ -45,13 +41,16 @@ export class QuotaGate {
     };
   }
 
-  /** All or none. @returns the meter that has no slot left */
-  #takeSlots(subjects: Subjects, connection: AbortSignal): Meter | null {
+  /** Takes all slots or none. @returns the refusal if a meter has no slot left */
+  takeSlots(subjects: Subjects, connection: AbortSignal): BrokerError | null {
     const wanted = this.meters
       .of(subjects, ['connections'])
       .filter(({ connections }) => !connections.has(connection));
     const full = wanted.find(({ connections, limit }) => connections.size >= limit);
-    if (full !== undefined) return full;
+    if (full !== undefined) {
+      full.throttledCount++;
+      return quotaExceeded(full);
+    }
     for (const { connections } of connection.aborted ? [] : wanted) {
       connections.add(connection);
       connection.addEventListener('abort', () => connections.delete(connection), { once: true });
@@ -59,12 +58,11 @@ export class QuotaGate {
     return null;
   }
 
-  async #refuse(full: Meter, waitMs: number): Promise<never> {
-    full.throttledCount++;
+  async #refuse(refusal: BrokerError, waitMs: number): Promise<never> {
     const pauseMs = Math.min(waitMs, QUOTA_LIMITS.refusalPauseMs);
     if (pauseMs > 0)
       await new Promise<void>((resolve) => void this.#clock.setTimer(pauseMs, resolve));
-    throw quotaExceeded(full);
+    throw refusal;
   }
 }
 
@@ -79,6 +77,11 @@ export function chargedTo(asker: Asker, request: BrokerRequest): BrokerRequest {
       return { ...request, quotaUser };
     case 'sendEach':
       return { ...request, sends: request.sends.map((send) => ({ ...send, quotaUser })) };
+    case 'sendDrafts':
+      return {
+        ...request,
+        quotaUsers: quotaUser === undefined ? [] : [{ from: 0, user: quotaUser }],
+      };
     default:
       return request;
   }

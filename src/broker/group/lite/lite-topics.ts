@@ -24,7 +24,6 @@ import {
   type LiteSyncRequest,
   type ReceiveRequest,
   type Send,
-  type SendReceipt,
 } from '../../common/broker-api.ts';
 import { LITE_LIMITS as LIMITS } from '../../common/limits.ts';
 import {
@@ -73,10 +72,7 @@ export class LiteTopics implements LeaderTask {
   }
 
   /** @param send stores what it is given */
-  async send(
-    request: Send,
-    send: (request: Send) => Promise<readonly SendReceipt[]>,
-  ): Promise<readonly SendReceipt[]> {
+  async send(request: Send, send: (request: Send) => Promise<void>): Promise<void> {
     const [first] = request.messages;
     const liteTopic = first?.liteTopic;
     if (first === undefined || liteTopic === undefined) return send(request);

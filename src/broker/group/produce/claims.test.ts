@@ -1,35 +1,39 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { Claims } from './claims.ts';
-import type { Attempt } from './recent-sends.ts';
+import { type Claim, Claims } from './claims.ts';
 
+/** Ids 1 and 2 have the same hash. */
 const attempts = ['t', 'u'].flatMap((topic) =>
-  ['1', '2'].flatMap((messageId) =>
-    ['a', 'b'].map((who) => ({ message: { topic, messageId }, who }) as Attempt),
+  [0, 1, 2].flatMap((id) =>
+    ['a', 'b'].map(
+      (who): Claim => ({
+        idHash: Math.min(id, 1),
+        idKey: `${topic} ${id}`,
+        who,
+        settled: undefined,
+      }),
+    ),
   ),
 );
 
 test('a claim belongs to one topic, id and sender until it is released', () => {
-  // Shared by all runs, so that the map is renewed several times.
   const claims = new Claims();
-  const model = new Map<Attempt, Promise<void>>();
-  const aStep = fc.tuple(fc.constantFrom(...attempts), fc.nat(3));
+  const model = new Map<Claim, Promise<void>>();
+  const aStep = fc.tuple(fc.nat(attempts.length - 1), fc.nat(3));
   fc.assert(
     fc.property(fc.array(aStep, { minLength: 300 }), (steps) => {
-      for (const [attempt, action] of steps) {
+      for (const [at, action] of steps) {
+        const [attempt, otherSender] = [attempts[at]!, attempts[at ^ 1]!];
         if (action === 0) {
+          const wasClaimed = model.has(attempt) || model.has(otherSender);
           model.set(attempt, Promise.resolve());
-          claims.add(attempt, model.get(attempt)!);
+          assert.equal(claims.add(attempt, model.get(attempt)!), wasClaimed);
         } else {
           model.delete(attempt);
           claims.release(attempt);
         }
-        for (const [at, each] of attempts.entries()) {
-          const otherSender = attempts[at ^ 1]!;
-          assert.equal(claims.get(each), model.get(each));
-          assert.equal(claims.hasId(each), model.has(each) || model.has(otherSender));
-        }
+        for (const each of attempts) assert.equal(claims.get(each), model.get(each));
       }
     }),
   );

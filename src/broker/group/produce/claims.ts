@@ -1,81 +1,50 @@
 /** The messages that are being proposed. A retry waits for the outcome of the first attempt instead of racing it. */
-import type { ByteSpan } from '../../../protocol/message/message-index-fields.ts';
-import { idHashOf, idTermOf } from '../../../store/state/tables/messages/index-terms.ts';
-import type { Attempt } from './recent-sends.ts';
+import { InFlightMap } from '../../../base/in-flight-map.ts';
+import type { Attempt } from './pending-send.ts';
 
-/** A new map after so many releases keeps its tables in V8's young generation (base/in-flight-map.ts). */
-const RENEWAL_COUNT = 1_024;
+export type Claim = Pick<Attempt, 'idHash' | 'idKey' | 'who' | 'settled'>;
 
-interface Claim {
-  readonly topic: string;
-  readonly who: string;
-  /** Settles when the outcome is known, whatever it is. */
-  readonly settled: Promise<void>;
-}
-
-/** By topic, then by sender. */
-type SharedId = Map<string, Map<string, Promise<void>>>;
+/** By topic and id, then by sender. */
+type SharedHash = Map<string, Map<string, Claim>>;
 
 export class Claims {
-  /** By the hash of the id, so such a claim also holds up other senders and topics. */
-  #drafts = new Map<number, Promise<void>>();
-  /** By message id. Nearly every id has one claim. */
-  #claims = new Map<string, Claim | SharedId>();
-  #releasedCount = 0;
+  /** Nearly every hash has one claim, whose id and sender are then never decoded. */
+  readonly #byIdHash = new InFlightMap<number, Claim | SharedHash>();
 
-  /** The claim of the same sender on the same id, or that of a draft which may have the id. */
-  get({ message: { topic, messageId }, who }: Attempt): Promise<void> | undefined {
-    const draft =
-      this.#drafts.size === 0 ? undefined : this.#drafts.get(idHashOf(idTermOf(messageId)));
-    if (draft !== undefined) return draft;
-    const claim = this.#claims.get(messageId);
-    if (claim instanceof Map) return claim.get(topic)?.get(who);
-    return claim?.topic === topic && claim.who === who ? claim.settled : undefined;
+  /** The outcome of the same sender's claim on the same id. */
+  get(claim: Claim): Promise<void> | undefined {
+    const known = this.#byIdHash.get(claim.idHash);
+    if (known === undefined) return undefined;
+    if (known instanceof Map) return known.get(claim.idKey)?.get(claim.who)?.settled;
+    return known.idKey === claim.idKey && known.who === claim.who ? known.settled : undefined;
   }
 
-  /** Whether any sender has claimed the id. */
-  hasId({ message: { topic, messageId } }: Attempt): boolean {
-    const claim = this.#claims.get(messageId);
-    return claim instanceof Map ? claim.has(topic) : claim?.topic === topic;
-  }
-
-  add({ message: { topic, messageId }, who }: Attempt, settled: Promise<void>): void {
-    const claim = { topic, who, settled };
-    const known = this.#claims.get(messageId);
-    if (known === undefined) this.#claims.set(messageId, claim);
-    else if (known instanceof Map) share(known, claim);
-    else this.#claims.set(messageId, share(share(new Map(), known), claim));
-  }
-
-  /** @param id where the id lies in the bytes; it is ASCII @returns false if somebody may have claimed it */
-  tryAddDraft(idHash: number, bytes: Buffer, id: ByteSpan, settled: Promise<void>): boolean {
-    if (this.#drafts.has(idHash)) return false;
-    if (this.#claims.size > 0 && this.#claims.has(bytes.toString('latin1', id.from, id.to)))
+  /** @returns whether any sender had claimed the id already */
+  add(claim: Claim, settled: Promise<void>): boolean {
+    claim.settled = settled;
+    const known = this.#byIdHash.get(claim.idHash);
+    if (known === undefined) {
+      this.#byIdHash.set(claim.idHash, claim);
       return false;
-    this.#drafts.set(idHash, settled);
-    return true;
+    }
+    const shared = known instanceof Map ? known : share(new Map(), known);
+    const wasClaimed = shared.has(claim.idKey);
+    this.#byIdHash.set(claim.idHash, share(shared, claim));
+    return wasClaimed;
   }
 
-  releaseDrafts(idHashes: readonly number[]): void {
-    if (idHashes.length === this.#drafts.size) this.#drafts = new Map();
-    else for (const idHash of idHashes) this.#drafts.delete(idHash);
-  }
-
-  release({ message: { topic, messageId }, who }: Attempt): void {
-    const claim = this.#claims.get(messageId);
-    if (claim instanceof Map) {
-      const senders = claim.get(topic);
-      senders?.delete(who);
-      if (senders?.size === 0) claim.delete(topic);
-      if (claim.size > 0) return;
-    } else if (claim?.topic !== topic || claim.who !== who) return;
-    this.#claims.delete(messageId);
-    if (++this.#releasedCount < RENEWAL_COUNT + this.#claims.size) return;
-    this.#releasedCount = 0;
-    this.#claims = new Map(this.#claims);
+  release(claim: Claim): void {
+    const known = this.#byIdHash.get(claim.idHash);
+    if (known instanceof Map) {
+      const senders = known.get(claim.idKey);
+      if (senders?.get(claim.who) === claim) senders.delete(claim.who);
+      if (senders?.size === 0) known.delete(claim.idKey);
+      if (known.size > 0) return;
+    } else if (known !== claim) return;
+    this.#byIdHash.delete(claim.idHash);
   }
 }
 
-function share(shared: SharedId, { topic, who, settled }: Claim): SharedId {
-  return shared.set(topic, (shared.get(topic) ?? new Map()).set(who, settled));
+function share(shared: SharedHash, claim: Claim): SharedHash {
+  return shared.set(claim.idKey, (shared.get(claim.idKey) ?? new Map()).set(claim.who, claim));
 }

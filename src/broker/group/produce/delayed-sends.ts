@@ -10,11 +10,9 @@ import { storedMessageOf } from '../../common/message-contents.ts';
 import { type DelayLimits, deliveryTimeOf, isDelayed } from '../messages/delivery-time.ts';
 import { type HoldRecords, heldAt, heldPlaceOf, holdRecordsOf } from '../messages/hold-records.ts';
 import type { TransactionSettings } from '../messages/transaction-limits.ts';
-import type { Attempt, MessagePlace } from './recent-sends.ts';
+import type { Attempt, MessagePlace } from '../produce/pending-send.ts';
 
 export type DelayedSends = ReadonlyMap<Attempt, HoldRecords>;
-
-const NONE: DelayedSends = new Map();
 
 export interface DelayedSendsOptions {
   readonly state: DerivedState;
@@ -32,7 +30,6 @@ export function delayedOf(
   options: DelayedSendsOptions,
 ): DelayedSends {
   const { state, nowMs, limits, storeHost, chosenQueueId } = options;
-  if (!attempts.some(({ message }) => message.isTransactional || isDelayed(message))) return NONE;
   const delayed = new Map<Attempt, HoldRecords>();
   for (const attempt of attempts) {
     const { message, sender } = attempt;

@@ -12,7 +12,7 @@ import { originOf } from '../../common/message-identity.ts';
 import { heldPlaceOf, isHeld } from '../messages/hold-records.ts';
 import type { TransactionSettings } from '../messages/transaction-limits.ts';
 import { OUTCOMES } from '../transactions/end-transaction.ts';
-import type { MessagePlace } from './recent-sends.ts';
+import type { MessagePlace } from './pending-send.ts';
 
 export interface OutcomeJudge {
   readonly state: DerivedState;

@@ -1,29 +1,86 @@
-/** The requests of producers, and what consumers say about lite topics. */
+/** The requests of producers and of lite-topic consumers. The three kinds of send differ only in their encoding. */
+import { assert } from '../../../base/assert.ts';
+import { viewOf, writeU64 } from '../../../base/bytes.ts';
+import { DRAFT_RECEIPT, declinedReceipts } from '../../../protocol/message-draft.ts';
+import type {
+  AnswerTo,
+  SendDraftsRequest,
+  SendOutcome,
+  SendReceipt,
+} from '../../common/broker-api.ts';
 import { isAboutState } from '../leader/fresh-answer.ts';
 import { changed, decided, type Handlers } from '../leader/handlers.ts';
 import type { LiteTopics } from '../lite/lite-topics.ts';
-import type { SendDrafts } from './send-drafts.ts';
+import type { Attempt, PendingSend } from './pending-send.ts';
+import { pendingDraftsOf } from './send-drafts.ts';
 import type { SendMessage } from './send-message.ts';
 
 export function produceHandlers(
   service: SendMessage,
-  drafts: SendDrafts,
   lite: LiteTopics,
 ): Handlers<'send' | 'sendEach' | 'sendDrafts' | 'liteSync'> {
   return {
-    send: decided(async (request) => ({ kind: 'sent', receipts: await service.send(request) })),
+    send: decided(async (request) => {
+      const send = service.pendingOf(request);
+      await service.decide([send]);
+      if (send.refusal !== null) throw send.refusal;
+      return { kind: 'sent', receipts: send.attempts.map(receiptOf) };
+    }),
     sendEach: {
-      answer: async ({ sends }) => ({ kind: 'sentEach', outcomes: await service.sendEach(sends) }),
-      isOnlyRead: ({ outcomes }) =>
-        outcomes.some(({ failure }) => failure !== undefined && isAboutState(failure)),
+      answer: async (request) => {
+        const sends = request.sends.map((each) => service.pendingOf(each));
+        await service.decide(sends);
+        return { kind: 'sentEach', outcomes: sends.map(outcomeOf) };
+      },
+      isOnlyRead: hasRefusalByState,
     },
-    sendDrafts: decided(async (request) => ({
-      kind: 'draftsSent',
-      receipts: await drafts.send(request),
-    })),
+    sendDrafts: {
+      answer: async (request) => {
+        const sends = pendingDraftsOf(request);
+        await service.decide(sends);
+        return answerToDrafts(sends);
+      },
+      isOnlyRead: hasRefusalByState,
+    },
     liteSync: changed(
       async (request) => ({ kind: 'liteSynced', hasChanged: await lite.sync(request) }),
       ({ hasChanged }) => hasChanged,
     ),
   };
+}
+
+function hasRefusalByState({ outcomes }: { readonly outcomes: readonly SendOutcome[] }): boolean {
+  return outcomes.some(({ failure }) => failure !== undefined && isAboutState(failure));
+}
+
+function answerToDrafts(sends: readonly PendingSend[]): AnswerTo<SendDraftsRequest> {
+  const receipts = declinedReceipts(sends.length);
+  const view = viewOf(receipts);
+  const outcomes: (SendOutcome & { readonly number: number })[] = [];
+  sends.forEach((send, number) => {
+    const place = send.attempts[0]?.place ?? null;
+    if (place !== null) {
+      const at = number * DRAFT_RECEIPT.sizeBytes;
+      view.setUint32(at, place.queueId);
+      writeU64(view, at + DRAFT_RECEIPT.queueOffsetAt, place.queueOffset);
+      writeU64(view, at + DRAFT_RECEIPT.physicalOffsetAt, place.physicalOffset);
+    } else if (send.refusal?.code !== 'topicNotFound') {
+      outcomes.push({ ...outcomeOf(send), number });
+    }
+  });
+  return { kind: 'draftsSent', receipts, outcomes };
+}
+
+function outcomeOf({ attempts, refusal }: PendingSend): SendOutcome {
+  if (refusal === null) return { receipts: attempts.map(receiptOf), message: '' };
+  return { receipts: [], failure: refusal.code, message: refusal.message };
+}
+
+function receiptOf({ message: { messageId }, place: own, first }: Attempt): SendReceipt {
+  const place = own ?? first;
+  assert(place !== null, 'each message of an accepted send has a place');
+  const { queueId, queueOffset, physicalOffset, recallHandle, firstBornTimestampMs } = place;
+  const receipt = { messageId, queueId, queueOffset, physicalOffset, duplicate: own === null };
+  const named = recallHandle === undefined ? receipt : { ...receipt, recallHandle };
+  return firstBornTimestampMs === undefined ? named : { ...named, firstBornTimestampMs };
 }

@@ -47,17 +47,6 @@ export function isClassicExempt(state: DerivedState, topic: string): boolean {
 }
 
 /** @throws BrokerError typeNotAccepted */
-export function checkTypeOf(
-  state: DerivedState,
-  config: TopicConfig,
-  message: OutgoingMessage,
-): void {
-  // Only the classic port marks its messages as traced.
-  if (message.isTraced === true) checkClassicType(state, config, messageTypeOf(message));
-  else checkType(config, messageTypeOf(message));
-}
-
-/** @throws BrokerError typeNotAccepted */
 export function checkClassicType(state: DerivedState, config: TopicConfig, type: number): void {
   if (acceptedTypes(config).includes(type) || isClassicExempt(state, config.topic)) return;
   checkType(config, type);

@@ -11,15 +11,11 @@ import { LruCache } from '../../../base/lru-cache.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
-import type { MessagePlace as QueuedPlace } from '../../../store/state/derived-state.ts';
 import { idTermOf } from '../../../store/state/tables/messages/index-terms.ts';
-import type { OutgoingMessage } from '../../common/broker-api.ts';
 import { RECENT_SENDS as LIMITS } from '../../common/limits.ts';
 import {
-  identityOf,
   identityOfStored,
   isSameMessage,
-  type MessageIdentity,
   originOf,
   printOf,
 } from '../../common/message-identity.ts';
@@ -27,59 +23,8 @@ import type { LeaderTime } from '../leader/leader-time.ts';
 import { readMessageAt } from '../messages/message-reader.ts';
 import type { TransactionSettings } from '../messages/transaction-limits.ts';
 import { firstOutcomesOf } from './first-outcome.ts';
+import type { Attempt, MessagePlace, PendingSend } from './pending-send.ts';
 import { PlaceIndex } from './place-index.ts';
-
-/** Where a message is. */
-export interface MessagePlace extends QueuedPlace {
-  /** Of a message that is held: it is in no queue. */
-  readonly recallHandle?: string;
-  /** Born time of the stored copy, if an earlier send had another born time or host. */
-  readonly firstBornTimestampMs?: number;
-}
-
-/** A message of a send on its way. */
-export class Attempt {
-  readonly message: OutgoingMessage;
-  readonly sender: string | null;
-  /** The sender, or what stands for it. */
-  readonly who: string;
-  /** Another message of the window has its id, or the same one. */
-  isIdKnown = false;
-  /** Its first attempt had success. */
-  first: MessagePlace | null = null;
-  /** There are other messages here. */
-  others: Set<PhysicalOffset> | null = null;
-  /** The earlier copies that messages of its send repeat: a message that is twice in a send has two. */
-  readonly taken: Set<PhysicalOffset> | null;
-  #print: number | null = null;
-  #identity: MessageIdentity | null = null;
-
-  constructor(
-    message: OutgoingMessage,
-    sender: string | null,
-    taken: Set<PhysicalOffset> | null = null,
-  ) {
-    this.taken = taken;
-    this.message = message;
-    this.sender = sender;
-    this.who = sender ?? originOf(message);
-  }
-
-  get print(): number {
-    this.#print ??= printOf(this.message, this.who);
-    return this.#print;
-  }
-
-  get idKey(): string {
-    // A topic has no blanks.
-    return `${this.message.topic} ${this.message.messageId}`;
-  }
-
-  get identity(): MessageIdentity {
-    this.#identity ??= identityOf(this.message, this.sender);
-    return this.#identity;
-  }
-}
 
 /**
  * The messages of a send that may find an earlier copy. Only so many copies with one print are compared, and each stands for
@@ -115,9 +60,32 @@ export class RecentSends {
     this.#replica = options.replica;
   }
 
+  /** Call it in the same turn before `find`. One search for all ids of a topic costs less than one for each. */
+  markKnownIds(sends: readonly PendingSend[]): void {
+    const byTopic = new Map<string, Attempt[]>();
+    for (const { topic, attempts } of sends) {
+      let all = byTopic.get(topic);
+      if (all === undefined) {
+        all = [];
+        byTopic.set(topic, all);
+      }
+      for (const attempt of attempts) {
+        attempt.mayBeKnown = false;
+        all.push(attempt);
+      }
+    }
+    for (const [topic, attempts] of byTopic) {
+      const idHashes = attempts.map(({ idHash }) => idHash);
+      for (const at of this.#replica.state.maybeKnownIds(topic, idHashes))
+        attempts[at]!.mayBeKnown = true; // a position in the list
+    }
+  }
+
   /** @returns null: `first` holds in this turn; else what to wait for, and to ask again after */
   find(attempt: Attempt): Promise<void> | null {
     if (attempt.first !== null) return null;
+    attempt.isIdKnown = false;
+    if (!attempt.mayBeKnown) return null;
     const { topic, messageId } = attempt.message;
     const [newest] = this.#replica.state.placesOfId(topic, idTermOf(messageId), 1);
     attempt.isIdKnown = newest !== undefined;
@@ -144,7 +112,7 @@ export class RecentSends {
   /** That may hold the message, oldest first. */
   #placesOf(attempt: Attempt): readonly PhysicalOffset[] {
     const places = this.#places;
-    const { message, others, print, sender } = attempt;
+    const { message, compared, print, sender } = attempt;
     const { dedupWindowStart } = this.#replica.state;
     const found = new Set(places.find(print, LIMITS.comparedMax));
     if (sender !== null) {
@@ -153,7 +121,7 @@ export class RecentSends {
       for (const place of places.find(nameless, LIMITS.comparedMax)) found.add(place);
     }
     return [...found]
-      .filter((place) => place >= dedupWindowStart && others?.has(place) !== true)
+      .filter((place) => place >= dedupWindowStart && compared?.has(place) !== true)
       .sort((a, b) => a - b);
   }
 
@@ -171,7 +139,7 @@ export class RecentSends {
     const outcomes = firstOutcomesOf(attempt.message, copies, judge);
     attempt.first = outcomes.find(({ physicalOffset }) => !taken?.has(physicalOffset)) ?? null;
     if (attempt.first !== null) taken?.add(attempt.first.physicalOffset);
-    attempt.others = new Set([...(attempt.others ?? []), ...places]);
+    attempt.compared = new Set([...(attempt.compared ?? []), ...places]);
   }
 
   /** Indexes the messages with the id that lie after the offset. @returns null: none had to be read */

@@ -5,28 +5,22 @@
  * afterwards for what it delivered.
  */
 
-import { assert } from '../../../base/assert.ts';
 import { viewOf } from '../../../base/bytes.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { messageLayoutAt } from '../../../protocol/message/message-record.ts';
-import { declinedReceipts } from '../../../protocol/message-draft.ts';
 import type { QuotaMeasure } from '../../../protocol/quota.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { idTermOf } from '../../../store/state/tables/messages/index-terms.ts';
-import {
-  type AnswerTo,
+import type {
+  AnswerTo,
   BrokerError,
-  type PullRequest,
-  type ReceiveRequest,
-  type Send,
-  type SendOutcome,
-  type SendReceipt,
+  PullRequest,
+  ReceiveRequest,
 } from '../../common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../common/limits.ts';
 import type { Volume } from '../../common/traffic.ts';
 import type { Handler, Handlers, ServeContext } from '../leader/handlers.ts';
 import type { Proposer } from '../leader/proposer.ts';
-import { layoutsOf } from '../produce/send-drafts.ts';
 import { QUOTA_LIMITS as LIMITS } from './limits.ts';
 import { type Meter, type Meters, quotaExceeded, type Subjects } from './meters.ts';
 
@@ -37,9 +31,22 @@ export interface RateLimiterOptions {
   readonly meters: Meters;
 }
 
-type Limited = Handlers<'send' | 'sendEach' | 'receive' | 'pull'>;
+/** What quotas need to know about a send. */
+interface ChargedSend {
+  readonly topic: string;
+  readonly quotaUser: string | undefined;
+  readonly attempts: readonly {
+    readonly bodySizeBytes: number;
+    readonly message: { readonly messageId: string };
+    /** null: this attempt has stored nothing. */
+    readonly place: object | null;
+  }[];
+  refusal: BrokerError | null;
+}
+
 type Poll = ReceiveRequest | PullRequest;
 
+const NO_METERS: readonly Meter[] = [];
 const SENDING: readonly QuotaMeasure[] = ['send-messages', 'send-bytes'];
 const RECEIVING: readonly QuotaMeasure[] = ['receive-messages', 'receive-bytes'];
 
@@ -52,28 +59,9 @@ export class RateLimiter {
   }
 
   around(handlers: Handlers): Handlers {
-    const { send, sendEach, sendDrafts, receive, pull } = handlers;
+    const { receive, pull } = handlers;
     return {
       ...handlers,
-      send: this.#whenOn(send, async (request, context) => {
-        const meters = this.#admit(request);
-        if (meters instanceof BrokerError) throw meters;
-        let receipts: readonly SendReceipt[] = [];
-        try {
-          ({ receipts } = await send.answer(request, context));
-          return { kind: 'sent', receipts };
-        } finally {
-          settle(meters, request, receipts);
-        }
-      }),
-      sendDrafts: this.#whenOn(sendDrafts, ({ drafts }) => ({
-        kind: 'draftsSent',
-        receipts: declinedReceipts(layoutsOf(viewOf(drafts)).length),
-      })),
-      sendEach: this.#whenOn(sendEach, async ({ sends }, context) => ({
-        kind: 'sentEach',
-        outcomes: await this.#sendEach(sendEach, sends, context),
-      })),
       receive: this.#whenOn(receive, (request, context) => this.#poll(receive, request, context)),
       pull: this.#whenOn(pull, (request, context) => this.#poll(pull, request, context)),
     };
@@ -89,54 +77,6 @@ export class RateLimiter {
     };
   }
 
-  async #sendEach(
-    plain: Limited['sendEach'],
-    all: readonly Send[],
-    context: ServeContext,
-  ): Promise<readonly SendOutcome[]> {
-    const verdicts = all.map((send) => ({ send, meters: this.#admit(send) }));
-    const admitted = verdicts.flatMap(({ send, meters }) =>
-      meters instanceof BrokerError ? [] : [{ send, meters }],
-    );
-    let outcomes: readonly SendOutcome[] = [];
-    try {
-      const sends = admitted.map(({ send }) => send);
-      ({ outcomes } = await plain.answer({ kind: 'sendEach', sends }, context));
-    } finally {
-      for (const [at, { send, meters }] of admitted.entries())
-        settle(meters, send, outcomes[at]?.receipts ?? []);
-    }
-    let next = 0;
-    return verdicts.map(({ meters: refusal }) => {
-      if (refusal instanceof BrokerError)
-        return { receipts: [], failure: refusal.code, message: refusal.message };
-      const outcome = outcomes[next++];
-      assert(outcome !== undefined, 'each admitted send has an outcome');
-      return outcome;
-    });
-  }
-
-  /** Charges all meters of the send, or none. */
-  #admit({ messages, quotaUser: user }: Send): readonly Meter[] | BrokerError {
-    const { state } = this.#options;
-    const meters = this.#refilled({ user, topic: messages[0]?.topic }, SENDING);
-    const slowest = slowestOf(meters);
-    if (slowest !== null) {
-      // The retry of a stored message should get its receipt. An id proves nothing, so the debt stays bounded.
-      const mayBeRepeat =
-        slowest.bucket.waitMs <= LIMITS.repeatDebtMsMax &&
-        messages.every(({ topic, messageId }) => {
-          return state.placesOfId(topic, idTermOf(messageId), 1).length > 0;
-        });
-      if (!mayBeRepeat) {
-        slowest.throttledCount++;
-        return quotaExceeded(slowest);
-      }
-    }
-    for (const meter of meters) meter.bucket.take(amountOf(meter, volumeOf(messages)));
-    return meters;
-  }
-
   async #poll<R extends Poll, A extends AnswerTo<Poll>>(
     plain: Handler<R, A>,
     request: R,
@@ -150,7 +90,7 @@ export class RateLimiter {
       CONSUME_LIMITS.waitMsMax,
       context.remainingMs - CONSUME_LIMITS.answerMarginMs,
     );
-    let meters = this.#refilled(subjects, RECEIVING);
+    let meters = refilled(this.#options, subjects, RECEIVING);
     if (slowestOf(meters) !== null)
       meters = await this.#awaitTokens(subjects, beganAtMs + patienceMs, context.signal);
     const waitedMs = Math.floor(clock.monotonicMs() - beganAtMs);
@@ -165,7 +105,7 @@ export class RateLimiter {
       signal,
       remainingMs: remainingMs - waitedMs,
     });
-    for (const meter of this.#refilled(subjects, RECEIVING)) {
+    for (const meter of refilled(this.#options, subjects, RECEIVING)) {
       const amount = amountOf(meter, deliveredBy(answer));
       meter.bucket.take(amount);
       meter.usedTotal += amount;
@@ -181,7 +121,7 @@ export class RateLimiter {
   ): Promise<readonly Meter[]> {
     const { clock, proposer } = this.#options;
     for (let isFirst = true; ; isFirst = false) {
-      const meters = this.#refilled(subjects, RECEIVING);
+      const meters = refilled(this.#options, subjects, RECEIVING);
       const slowest = slowestOf(meters);
       if (slowest === null) return meters;
       if (isFirst) slowest.throttledCount++;
@@ -195,12 +135,74 @@ export class RateLimiter {
       proposer.requireTerm();
     }
   }
+}
 
-  #refilled(subjects: Subjects, measures: readonly QuotaMeasure[]): readonly Meter[] {
-    const meters = this.#options.meters.of(subjects, measures);
-    for (const { bucket, limit } of meters) bucket.refill(limit, this.#options.clock.monotonicMs());
+/**
+ * Charges each send to all of its meters, or refuses it.
+ * @returns a function for when all have ended, which refunds duplicates and failed sends
+ */
+export function chargeSends(
+  options: RateLimiterOptions,
+  sends: readonly ChargedSend[],
+): () => void {
+  if (!options.meters.isOn) return noRefund;
+  let last: ChargedSend | null = null;
+  let meters = NO_METERS;
+  const charged = sends.map((send) => {
+    if (send.refusal !== null) return NO_METERS;
+    if (send.topic !== last?.topic || send.quotaUser !== last.quotaUser)
+      meters = refilled(options, { user: send.quotaUser, topic: send.topic }, SENDING);
+    last = send;
+    const slowest = slowestOf(meters);
+    if (slowest !== null && !mayBeRepeat(options.state, send, slowest)) {
+      slowest.throttledCount++;
+      send.refusal = quotaExceeded(slowest);
+      return NO_METERS;
+    }
+    for (const meter of meters) {
+      for (const { bodySizeBytes } of send.attempts)
+        meter.bucket.take(costOf(meter, bodySizeBytes));
+    }
     return meters;
+  });
+  return () => {
+    for (let at = 0; at < sends.length; at++) settle(charged[at]!, sends[at]!); // one for each
+  };
+}
+
+function noRefund(): void {}
+
+/** The retry of a stored message should get its receipt. An id proves nothing, so the debt stays bounded. */
+function mayBeRepeat(state: DerivedState, { topic, attempts }: ChargedSend, empty: Meter): boolean {
+  return (
+    empty.bucket.waitMs <= LIMITS.repeatDebtMsMax &&
+    attempts.every(
+      ({ message }) => state.placesOfId(topic, idTermOf(message.messageId), 1).length > 0,
+    )
+  );
+}
+
+function settle(meters: readonly Meter[], { attempts }: ChargedSend): void {
+  for (const meter of meters) {
+    for (const { bodySizeBytes, place } of attempts) {
+      if (place === null) meter.bucket.take(-costOf(meter, bodySizeBytes));
+      else meter.usedTotal += costOf(meter, bodySizeBytes);
+    }
   }
+}
+
+function costOf({ measure }: Meter, bodySizeBytes: number): number {
+  return measure === 'send-bytes' ? bodySizeBytes : 1;
+}
+
+function refilled(
+  options: RateLimiterOptions,
+  subjects: Subjects,
+  measures: readonly QuotaMeasure[],
+): readonly Meter[] {
+  const meters = options.meters.of(subjects, measures);
+  for (const { bucket, limit } of meters) bucket.refill(limit, options.clock.monotonicMs());
+  return meters;
 }
 
 /** The empty bucket that takes longest to refill; null if none is empty. */
@@ -212,21 +214,6 @@ function slowestOf(meters: readonly Meter[]): Meter | null {
   return slowest;
 }
 
-/** Gives back what was charged for duplicates, and for a send that failed. */
-function settle(
-  meters: readonly Meter[],
-  { messages }: Send,
-  receipts: readonly SendReceipt[],
-): void {
-  if (meters.length === 0) return;
-  const charged = volumeOf(messages);
-  const stored = volumeOf(messages.filter((_, at) => receipts[at]?.duplicate === false));
-  for (const meter of meters) {
-    meter.bucket.take(amountOf(meter, stored) - amountOf(meter, charged));
-    meter.usedTotal += amountOf(meter, stored);
-  }
-}
-
 function batchWithin(meters: readonly Meter[], poll: Poll) {
   const counts = meters
     .filter(({ measure }) => measure === 'receive-messages')
@@ -236,7 +223,7 @@ function batchWithin(meters: readonly Meter[], poll: Poll) {
 }
 
 function amountOf({ measure }: Meter, { messageCount, sizeBytes }: Volume): number {
-  return measure === 'send-bytes' || measure === 'receive-bytes' ? sizeBytes : messageCount;
+  return measure === 'receive-bytes' ? sizeBytes : messageCount;
 }
 
 function volumeOf(messages: readonly { readonly body: Uint8Array }[]): Volume {

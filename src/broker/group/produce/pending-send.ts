@@ -1,0 +1,151 @@
+/** A send and its messages while the leader decides about them, whether they arrived decoded or as drafts. */
+import type { PhysicalOffset } from '../../../base/units.ts';
+import type { MessageLayout } from '../../../protocol/message/message-record.ts';
+import { MESSAGE_TYPES } from '../../../protocol/message/message-types.ts';
+import type { MessagePlace as QueuedPlace } from '../../../store/state/derived-state.ts';
+import { idHashOf, idTermOf } from '../../../store/state/tables/messages/index-terms.ts';
+import type { BrokerError, OutgoingMessage, Send } from '../../common/broker-api.ts';
+import { decodeDraft, type SentMessage } from '../../common/drafts.ts';
+import {
+  identityOf,
+  type MessageIdentity,
+  originOf,
+  printOf,
+} from '../../common/message-identity.ts';
+import type { EncodedRecord } from '../leader/proposer.ts';
+import { messageTypeOf } from './message-type.ts';
+
+export interface MessagePlace extends QueuedPlace {
+  /** Set for a held message, which is in no queue. */
+  readonly recallHandle?: string;
+  /** Born time of the stored copy, if an earlier send had another born time or host. */
+  readonly firstBornTimestampMs?: number;
+}
+
+/** A draft that has passed validation. */
+export interface Draft {
+  readonly view: DataView;
+  readonly layout: MessageLayout;
+  readonly idHash: number;
+}
+
+/** One message of a send. A draft is decoded only if another message may have its id. */
+export class Attempt {
+  readonly draft: Draft | null;
+  /** Whether the de-duplication window may hold its id. Valid for one turn. */
+  mayBeKnown = false;
+  /** Whether the window does hold its id, for this message or another. */
+  isIdKnown = false;
+  /** Where an earlier attempt stored the message. */
+  first: MessagePlace | null = null;
+  /** Where this attempt stored it. */
+  place: MessagePlace | null = null;
+  /** Places that were already compared with it. */
+  compared: Set<PhysicalOffset> | null = null;
+  /** Earlier copies that messages of its send have matched. A message that is twice in a send needs two. */
+  readonly taken: Set<PhysicalOffset> | null;
+  /** While it is being proposed: resolves when the outcome is known, whatever it is. */
+  settled: Promise<void> | undefined = undefined;
+  #sent: SentMessage | null;
+  #idHash: number | null;
+  #who: string | null = null;
+  #print: number | null = null;
+  #identity: MessageIdentity | null = null;
+
+  constructor(source: SentMessage | Draft, taken: Set<PhysicalOffset> | null = null) {
+    const isDraft = 'layout' in source;
+    this.draft = isDraft ? source : null;
+    this.#sent = isDraft ? null : source;
+    this.#idHash = isDraft ? source.idHash : null;
+    this.taken = taken;
+  }
+
+  get #decoded(): SentMessage {
+    this.#sent ??= decodeDraft(this.draft!.view, this.draft!.layout); // one of the two is set
+    return this.#sent;
+  }
+
+  get message(): OutgoingMessage {
+    return this.#decoded.message;
+  }
+
+  get sender(): string | null {
+    return this.#decoded.sender;
+  }
+
+  /** The sender; if that is unknown, the born host and time. */
+  get who(): string {
+    this.#who ??= this.sender ?? originOf(this.message);
+    return this.#who;
+  }
+
+  get type(): number {
+    return this.draft === null ? messageTypeOf(this.message) : MESSAGE_TYPES.normal;
+  }
+
+  /** Only the classic port writes drafts, and only it marks messages as traced. */
+  get isClassic(): boolean {
+    return this.draft !== null || this.message.isTraced === true;
+  }
+
+  get bodySizeBytes(): number {
+    return this.draft === null ? this.message.body.length : this.draft.layout.bodySizeBytes;
+  }
+
+  get idHash(): number {
+    this.#idHash ??= idHashOf(idTermOf(this.message.messageId));
+    return this.#idHash;
+  }
+
+  get idKey(): string {
+    // A topic has no blanks.
+    return `${this.message.topic} ${this.message.messageId}`;
+  }
+
+  get print(): number {
+    this.#print ??= printOf(this.message, this.who);
+    return this.#print;
+  }
+
+  get identity(): MessageIdentity {
+    this.#identity ??= identityOf(this.message, this.sender);
+    return this.#identity;
+  }
+}
+
+/** Messages for one queue that are stored together or not at all. It ends with a refusal, or a place for each. */
+export interface PendingSend {
+  readonly topic: string;
+  attempts: readonly Attempt[];
+  /** null for a draft. */
+  readonly request: Send | null;
+  /** The producer's choice. */
+  readonly queueId: number | undefined;
+  readonly quotaUser: string | undefined;
+  /** Set for a copy that the broker makes: a command for the same entry. A copy is never a duplicate. */
+  readonly note: EncodedRecord | null;
+  /** Whether a missing topic may still be created. For a draft it may not: another broker group may have it. */
+  mayCreateTopic: boolean;
+  refusal: BrokerError | null;
+}
+
+export function pendingSendOf(
+  request: Send,
+  sender: string | null,
+  note: EncodedRecord | null = null,
+): PendingSend {
+  const { messages, queueId, quotaUser } = request;
+  const taken = messages.length > 1 ? new Set<PhysicalOffset>() : null;
+  const attempts = messages.map((message) => new Attempt({ message, sender }, taken));
+  const topic = messages[0]?.topic ?? '';
+  return {
+    topic,
+    attempts,
+    request,
+    queueId,
+    quotaUser,
+    note,
+    mayCreateTopic: true,
+    refusal: null,
+  };
+}
