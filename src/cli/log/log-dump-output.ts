@@ -2,7 +2,7 @@
 import { advance } from '../../base/units.ts';
 import { decodeMembership } from '../../protocol/log/membership-codec.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../raft/entry.ts';
-import { hex32 } from '../../store/offline/inspect/damage.ts';
+import { hex32 } from '../../store/log/walk/examine-entry.ts';
 import type { WalkedEntry } from '../../store/offline/inspect/walk-options.ts';
 import { jsonLine } from '../output/json.ts';
 import { labelled, membershipJson, membershipText, relativePath } from '../output/log-words.ts';

@@ -57,8 +57,8 @@ export const MARK_STEP_SIZE_BYTES = 4 * MIB;
 
 /** Places that the disk cannot read (EIO): so few are rot, more are a broken disk. */
 export const UNREADABLE_PLACES_MAX = 2;
-/** What a disk gives back or does not, as one. */
-export const UNREADABLE_STEP_SIZE_BYTES = 4 * KIB;
+/** The unit in which a disk loses data. After a failed read, the range is read page by page. */
+export const DISK_PAGE_SIZE_BYTES = 4 * KIB;
 
 /** One answer to a replica that repairs itself; a larger entry is sent all the same, alone. */
 export const REPAIR_READ_SIZE_BYTES_MAX = MIB;

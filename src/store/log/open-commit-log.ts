@@ -43,7 +43,7 @@ import {
   removeLeftovers,
 } from './startup/store-directory.ts';
 import { type StoreRules, standardStoreRules } from './store-rules.ts';
-import { UnreadablePlaces } from './walk/segment-reader.ts';
+import { UnreadablePlaces } from './walk/segment-source.ts';
 
 export interface OpenLogOptions {
   readonly directory: string;

@@ -5,18 +5,15 @@
 import { CorruptionError } from '../../../base/errors.ts';
 import { advance, LogIndex, type PhysicalOffset } from '../../../base/units.ts';
 import type { Disk } from '../../../io/disk.ts';
-import {
-  decodeEntryHeader,
-  storedSizeBytes,
-  verifyEntry,
-} from '../../../protocol/log/entry-codec.ts';
-import { ENTRY_HEADER_SIZE_BYTES, skipSegmentHeader } from '../../../raft/entry.ts';
+import { skipSegmentHeader } from '../../../raft/entry.ts';
 import type { StoredEntry } from '../commit-log.ts';
 import type { EntryTable } from '../segments/entry-table.ts';
 import { type LogPaths, segmentStartOf } from '../segments/log-paths.ts';
 import type { Mark, Region } from '../startup/region.ts';
 import type { ScanFindings } from '../startup/scan.ts';
+import { examineEntry } from '../walk/examine-entry.ts';
 import { SegmentReader } from '../walk/segment-reader.ts';
+import { wholeSource } from '../walk/segment-source.ts';
 import {
   NOTHING_COMMITTED,
   type RepairAnswer,
@@ -89,7 +86,7 @@ export class GoodEntries {
     let place = mark.physicalOffset;
     let reader = this.#readerAt(place);
     for (let index = mark.index; index <= range.to; index = advance(index, 1)) {
-      const entry = await entryAt(reader, place, segmentSizeBytes);
+      const entry = await entryAt(reader, place);
       if (entry?.desc.index !== index) throw new CorruptionError(`Entry ${index} is not good`);
       const end = advance(place, entry.desc.sizeBytes);
       place = skipSegmentHeader(end, segmentSizeBytes);
@@ -107,37 +104,19 @@ export class GoodEntries {
 
   #readerAt(place: PhysicalOffset): SegmentReader {
     const { disk, paths, segmentSizeBytes } = this.#parts;
-    const path = paths.segment(segmentStartOf(place, segmentSizeBytes));
-    return new SegmentReader(disk, { path, sizeBytes: segmentSizeBytes });
+    const startOffset = segmentStartOf(place, segmentSizeBytes);
+    const file = { path: paths.segment(startOffset), startOffset, sizeBytes: segmentSizeBytes };
+    return new SegmentReader(wholeSource(disk, file));
   }
 }
 
-/** @returns null when there is none that is good */
-async function entryAt(
-  reader: SegmentReader,
-  place: PhysicalOffset,
-  segmentSizeBytes: number,
-): Promise<StoredEntry | null> {
-  const position = place % segmentSizeBytes;
-  const room = segmentSizeBytes - position;
-  if (room < ENTRY_HEADER_SIZE_BYTES) return null;
-  const header = await loaded(reader, position, ENTRY_HEADER_SIZE_BYTES);
-  const decoded = decodeEntryHeader(header);
-  if (decoded.kind !== 'header' || decoded.header.desc.physicalOffset !== place) return null;
-  const { desc } = decoded.header;
-  const sizeBytes = storedSizeBytes(desc);
-  if (sizeBytes > room) return null;
-  const bytes = (await loaded(reader, position, sizeBytes)).slice();
-  return verifyEntry(bytes).kind === 'entry' ? { desc, bytes } : null;
-}
-
-async function loaded(
-  reader: SegmentReader,
-  position: number,
-  sizeBytes: number,
-): Promise<Uint8Array> {
-  if (!reader.has(position, sizeBytes)) await reader.load(position, sizeBytes);
-  return reader.bytes(position, sizeBytes);
+/** @returns null if no good entry starts there */
+async function entryAt(reader: SegmentReader, place: PhysicalOffset): Promise<StoredEntry | null> {
+  const found = await examineEntry(reader, place - reader.startOffset, null);
+  if (found.kind !== 'entry') return null;
+  // A filler's zeros are not sent, so damage among them does not matter here.
+  if (found.damage !== null && found.damage.kind !== 'badFiller') return null;
+  return { desc: found.header.desc, bytes: found.bytes.slice() };
 }
 
 /** The first of the entries up to `to` that fit in the bound together; at least `to`. */

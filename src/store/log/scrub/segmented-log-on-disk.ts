@@ -7,17 +7,16 @@
  * The log changes meanwhile: entries are cut, and what was cut is no damage. So a stretch is judged only
  * when the table still says after the read what it said before.
  */
-import { assert } from '../../../base/assert.ts';
 import { advance, type LogIndex, type PhysicalOffset } from '../../../base/units.ts';
 import { type Disk, DiskError } from '../../../io/disk.ts';
-import { chainCrcOf, verifyEntry } from '../../../protocol/log/entry-codec.ts';
+import { verifyEntry } from '../../../protocol/log/entry-codec.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
-import type { StoreIdentity } from '../commit-log.ts';
+import type { StoreIdentity, Tip } from '../commit-log.ts';
 import type { CheckOutcome, LogDamage, LogOnDisk, SegmentExtent } from '../log-on-disk.ts';
 import type { EntryTable } from '../segments/entry-table.ts';
 import { type LogPaths, segmentStartOf } from '../segments/log-paths.ts';
-import { encodeSegmentHeader } from '../segments/segment.ts';
-import { indexOfNonZero } from '../startup/scan-remains.ts';
+import { encodeSegmentHeader, type LogNames, segmentHeaderAfter } from '../segments/segment.ts';
+import { LogWalker } from '../walk/log-walker.ts';
 import { SCRUB_READ_ENTRIES_MAX } from './limits.ts';
 
 export interface LogOnDiskParts {
@@ -37,17 +36,15 @@ interface Stretch {
   readonly sizeBytes: number;
   /** What its first bytes must be; empty but at the start of a segment. */
   readonly head: Uint8Array;
-  readonly prevHeaderCrc: number;
+  readonly before: Tip;
   readonly entries: readonly KnownEntry[];
 }
 
 interface KnownEntry {
-  readonly index: LogIndex;
+  readonly tip: Tip;
   /** In the stretch. */
   readonly at: number;
-  readonly sizeBytes: number;
   readonly storedSizeBytes: number;
-  readonly headerCrc: number;
 }
 
 interface Problem {
@@ -97,7 +94,7 @@ export class SegmentedLogOnDisk implements LogOnDisk {
     const stretch = this.#stretchOf(from, to, sizeBytesMax);
     const last = stretch?.entries.at(-1);
     if (stretch === null || last === undefined) return { kind: 'gone' };
-    const read = { lastIndex: last.index, sizeBytes: stretch.sizeBytes };
+    const read = { lastIndex: last.tip.index, sizeBytes: stretch.sizeBytes };
     const first = await this.#look(stretch, 'device', reused);
     if (!this.#isCurrent(stretch)) return { kind: 'gone' };
     const { isFromDevice } = first;
@@ -134,39 +131,26 @@ export class SegmentedLogOnDisk implements LogOnDisk {
       const entrySizeBytes = table.sizeOf(index);
       const isOther = table.offsetOf(index) >= segment + segmentSizeBytes;
       if (isOther || (index > from && sizeBytes + entrySizeBytes > sizeBytesMax)) break;
-      const sizes = {
-        sizeBytes: entrySizeBytes,
+      entries.push({
+        tip: table.tipAt(index),
+        at: sizeBytes,
         storedSizeBytes: table.storedSizeOf(index),
-      };
-      entries.push({ index, at: sizeBytes, ...sizes, headerCrc: table.headerCrcOf(index) });
+      });
       sizeBytes += entrySizeBytes;
     }
-    const prevHeaderCrc = table.headerCrcOf((from - 1) as LogIndex);
-    const head = isFirst ? this.#segmentHeader(segment, from) : new Uint8Array(0);
+    const before = table.tipAt(advance(from, -1));
+    const head = isFirst
+      ? encodeSegmentHeader(segmentHeaderAfter(before, identity, segment))
+      : new Uint8Array(0);
     const path = paths().segment(segment);
     const position = start - segment;
-    return { path, segment, position, sizeBytes, head, prevHeaderCrc, entries };
-  }
-
-  #segmentHeader(startOffset: PhysicalOffset, startIndex: LogIndex): Uint8Array {
-    const { table, identity } = this.#parts;
-    const { clusterId, groupId, segmentSizeBytes } = identity;
-    const prev = (startIndex - 1) as LogIndex;
-    return encodeSegmentHeader({
-      clusterId,
-      groupId,
-      startOffset,
-      segmentSizeBytes,
-      startIndex,
-      prevTerm: table.termOf(prev),
-      prevHeaderCrc: table.headerCrcOf(prev),
-    });
+    return { path, segment, position, sizeBytes, head, before, entries };
   }
 
   #isCurrent({ entries }: Stretch): boolean {
     const { table } = this.#parts;
     // The chain covers what is before: when the last entry is the same, all of them are.
-    const last = entries.at(-1);
+    const last = entries.at(-1)?.tip;
     return (
       last !== undefined &&
       table.has(last.index) &&
@@ -175,18 +159,18 @@ export class SegmentedLogOnDisk implements LogOnDisk {
   }
 
   async #look(stretch: Stretch, way: 'device' | 'system', reused?: Uint8Array): Promise<Look> {
-    const { disk } = this.#parts;
+    const { disk, identity } = this.#parts;
     const { path, position, sizeBytes } = stretch;
     try {
       const { bytes, isFromDevice } =
         way === 'device'
           ? await disk.readPastCache(path, position, sizeBytes, reused)
           : { bytes: await disk.read(path, position, sizeBytes), isFromDevice: false };
-      return { ...judge(stretch, bytes), isFromDevice };
+      return { ...(await judge(stretch, bytes, identity)), isFromDevice };
     } catch (error) {
       if (!(error instanceof DiskError) || !READ_TROUBLE.has(error.code)) throw error;
       const found = `nothing: the disk cannot read it (${error.code})`;
-      const problems = [{ at: 0, index: firstIndexOf(stretch), found }];
+      const problems = [{ at: 0, index: advance(stretch.before.index, 1), found }];
       return { problems, entries: [], isFromDevice: way === 'device' };
     }
   }
@@ -195,15 +179,14 @@ export class SegmentedLogOnDisk implements LogOnDisk {
 /** What a disk says of bytes that are lost: a sector, or the file. */
 const READ_TROUBLE: ReadonlySet<string> = new Set(['EIO', 'ENOENT']);
 
-function firstIndexOf({ entries }: Stretch): LogIndex {
-  const [first] = entries;
-  assert(first !== undefined, 'a stretch has an entry');
-  return first.index;
-}
-
-function judge(stretch: Stretch, bytes: Uint8Array): Pick<Look, 'problems' | 'entries'> {
-  const { head, entries } = stretch;
-  const firstIndex = firstIndexOf(stretch);
+async function judge(
+  stretch: Stretch,
+  bytes: Uint8Array,
+  names: LogNames,
+): Promise<Pick<Look, 'problems' | 'entries'>> {
+  const { path, segment, position, head, entries } = stretch;
+  let { before } = stretch;
+  const firstIndex = advance(before.index, 1);
   if (bytes.length < stretch.sizeBytes) {
     const found = `the end of the file, ${stretch.sizeBytes - bytes.length} bytes too early`;
     return { problems: [{ at: bytes.length, index: firstIndex, found }], entries: [] };
@@ -214,34 +197,39 @@ function judge(stretch: Stretch, bytes: Uint8Array): Pick<Look, 'problems' | 'en
     problems.push({ at: differsAt, index: firstIndex, found: 'another segment header' });
   }
   const good: Uint8Array[] = [];
-  let prevHeaderCrc = stretch.prevHeaderCrc;
-  for (const entry of entries) {
-    const { at, sizeBytes, storedSizeBytes, index, headerCrc } = entry;
-    const stored = bytes.subarray(at, at + storedSizeBytes);
-    const problem = problemOf(entry, stored, prevHeaderCrc);
-    const nonZero = indexOfNonZero(bytes.subarray(at + storedSizeBytes, at + sizeBytes));
-    if (problem !== null) problems.push({ at, index, found: problem });
-    else if (nonZero === null) good.push(stored);
-    else {
+  const walker = new LogWalker(names, before);
+  walker.open({
+    path,
+    startOffset: segment,
+    sizeBytes: names.segmentSizeBytes,
+    read: async (from, sizeBytes) => bytes.subarray(from - position, from - position + sizeBytes),
+  });
+  for (const { tip, at, storedSizeBytes } of entries) {
+    // The table, not the disk, says where each entry lies, so damage never hides the entries after it.
+    walker.moveTo(position + at, before);
+    before = tip;
+    const { index } = tip;
+    const finding = await walker.look();
+    const isSame =
+      finding.kind === 'entry' &&
+      finding.header.headerCrc === tip.headerCrc &&
+      finding.misfit === null;
+    if (isSame && finding.damage === null) good.push(finding.bytes);
+    else if (isSame && finding.damage?.kind === 'badFiller') {
       const found = 'a byte that is not zero behind a filler';
-      problems.push({ at: at + storedSizeBytes + nonZero, index, found });
+      problems.push({ at: finding.damage.position - position, index, found });
+    } else {
+      problems.push({ at, index, found: describe(bytes.subarray(at, at + storedSizeBytes), tip) });
     }
-    prevHeaderCrc = headerCrc;
   }
   return { problems, entries: good };
 }
 
-function problemOf(
-  { index, headerCrc }: KnownEntry,
-  stored: Uint8Array,
-  prevHeaderCrc: number,
-): string | null {
+/** Says what lies in the place of a known entry that failed its checks. */
+function describe(stored: Uint8Array, { index, headerCrc }: Tip): string {
   const verified = verifyEntry(stored);
   if (verified.kind !== 'entry') return `bytes that are not entry ${index} (${verified.kind})`;
   const { header } = verified;
   if (header.headerCrc !== headerCrc) return `another entry, ${header.desc.index}`;
-  if (header.chainCrc !== chainCrcOf(stored, prevHeaderCrc)) {
-    return `entry ${index}, which does not follow the one before it`;
-  }
-  return null;
+  return `entry ${index}, which does not follow the one before it`;
 }

@@ -12,6 +12,7 @@ import { tryReadU64, viewOf, writeU64 } from '../../../base/bytes.ts';
 import { CRC32_ALGORITHM_ID, crc32 } from '../../../base/crc32.ts';
 import { LogIndex, PhysicalOffset, Term } from '../../../base/units.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
+import type { Tip } from '../commit-log.ts';
 
 /** `MQSG` */
 export const SEGMENT_MAGIC = 0x4d515347;
@@ -57,12 +58,16 @@ export const SEGMENT_HEADER_LAYOUT = [
   { name: 'crc', at: CRC_AT, sizeBytes: 4 },
 ] as const;
 
-export interface SegmentHeader {
+/** Identifies a log; the same in all its segment headers. */
+export interface LogNames {
   readonly clusterId: string;
   readonly groupId: string;
+  readonly segmentSizeBytes: number;
+}
+
+export interface SegmentHeader extends LogNames {
   /** Physical offset of the first byte of the file; entries start 4 KiB later. */
   readonly startOffset: PhysicalOffset;
-  readonly segmentSizeBytes: number;
   /** The first entry of the segment. */
   readonly startIndex: LogIndex;
   /** Of the entry before it; 0 and the chain seed for the first segment. */
@@ -76,6 +81,23 @@ export type SegmentHeaderResult =
   /** Prepared, not used. */
   | { readonly kind: 'zero' }
   | { readonly kind: 'damaged' };
+
+/** The header of the segment whose first entry follows `before`. */
+export function segmentHeaderAfter(
+  before: Omit<Tip, 'end'>,
+  { clusterId, groupId, segmentSizeBytes }: LogNames,
+  startOffset: PhysicalOffset,
+): SegmentHeader {
+  return {
+    clusterId,
+    groupId,
+    startOffset,
+    segmentSizeBytes,
+    startIndex: LogIndex(before.index + 1),
+    prevTerm: before.term,
+    prevHeaderCrc: before.headerCrc,
+  };
+}
 
 /** @returns the 4 KiB at the start of a segment. */
 export function encodeSegmentHeader(header: SegmentHeader): Uint8Array {

@@ -26,7 +26,7 @@ import { LogIndex, Term } from '../../../base/units.ts';
 import { tipOfBase } from '../segments/log-base.ts';
 import { LogPaths } from '../segments/log-paths.ts';
 import { newestNote, noteOnBase } from '../segments/sync-watermark.ts';
-import { UnreadablePlaces } from '../walk/segment-reader.ts';
+import { UnreadablePlaces } from '../walk/segment-source.ts';
 import { decideRecovery, type RecoveryEvidence, type RecoveryVerdict } from './recovery.ts';
 import { scanLog } from './scan.ts';
 import { openStore, readOrEmpty } from './store-directory.ts';

@@ -30,7 +30,7 @@
  *  7 the same, not known as committed  the same hole: it waits until a peer knows it as committed
  *  8 bad above W, good behind, batch unknown      `ambiguous`
  *  9 segment missing, or header bad twice         bad entries like any other (rows 3 to 8)
- * 10 read gives EIO                    bad entries; a third place ends the start (segment-reader.ts)
+ * 10 read gives EIO                    bad entries; a third place ends the start (segment-source.ts)
  * 11 one superblock slot bad           the other one is used (superblock.ts); every update writes both
  * 12 no valid superblock slot          refused before the scan (store-directory.ts)
  * 13 superblock older than the log     `refuse`

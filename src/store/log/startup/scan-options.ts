@@ -4,7 +4,7 @@ import type { Disk } from '../../../io/disk.ts';
 import type { EntryProblem } from '../../../protocol/log/entry-codec.ts';
 import type { StoreIdentity, Tip } from '../commit-log.ts';
 import type { LogPaths } from '../segments/log-paths.ts';
-import { SegmentReader, type UnreadablePlaces } from '../walk/segment-reader.ts';
+import { type SegmentSource, type UnreadablePlaces, wholeSource } from '../walk/segment-source.ts';
 
 export interface ScanOptions {
   readonly disk: Pick<Disk, 'read'>;
@@ -24,14 +24,12 @@ export interface ScanOptions {
   readonly forgives?: (problem: EntryProblem) => boolean;
 }
 
-export function readerOf(options: ScanOptions, start: PhysicalOffset): SegmentReader {
+export function sourceOf(options: ScanOptions, startOffset: PhysicalOffset): SegmentSource {
   const { disk, paths, identity, shortages, unreadable } = options;
-  const { segmentSizeBytes: sizeBytes } = identity;
-  const existingSizeBytes = shortages?.get(start) ?? sizeBytes;
-  return new SegmentReader(disk, {
-    path: paths.segment(start),
-    sizeBytes,
-    existingSizeBytes,
-    unreadable,
-  });
+  const file = {
+    path: paths.segment(startOffset),
+    startOffset,
+    sizeBytes: identity.segmentSizeBytes,
+  };
+  return wholeSource(disk, file, { existingSizeBytes: shortages?.get(startOffset), unreadable });
 }

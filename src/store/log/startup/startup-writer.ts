@@ -36,8 +36,10 @@ import {
   encodeRing,
   notePosition,
 } from '../segments/sync-watermark.ts';
-import { SegmentReader, UnreadablePlaces } from '../walk/segment-reader.ts';
-import { type ByteRange, isZero } from './scan-remains.ts';
+import { isZero } from '../walk/byte-search.ts';
+import { SegmentReader } from '../walk/segment-reader.ts';
+import { UnreadablePlaces, wholeSource } from '../walk/segment-source.ts';
+import type { ByteRange } from './scan-remains.ts';
 
 export class StartupWriter {
   readonly writer: LogWriter;
@@ -102,8 +104,10 @@ export class StartupWriter {
     const { path, position } = this.#placeOf(from);
     const existingSizeBytes = (await this.#disk.sizeOf(path)) ?? 0;
     const unreadable = new UnreadablePlaces();
-    const file = { path, sizeBytes: this.#segmentSizeBytes, existingSizeBytes, unreadable };
-    const reader = new SegmentReader(this.#disk, file);
+    const file = { path, startOffset: advance(from, -position), sizeBytes: this.#segmentSizeBytes };
+    const reader = new SegmentReader(
+      wholeSource(this.#disk, file, { existingSizeBytes, unreadable }),
+    );
     await reader.load(position, sizeBytes);
     const bytes = reader.bytes(position, sizeBytes);
     if (isZero(bytes)) return;

@@ -18,7 +18,7 @@ import { segmentStartOf } from '../../log/segments/log-paths.ts';
 import { follows, tipOf } from '../../log/startup/region.ts';
 import type { BackupIdentity } from './backup-facts.ts';
 import { type BackupPaths, partOf } from './backup-paths.ts';
-import { headerAfter } from './walk-log.ts';
+import { headerAfter } from './verify-log.ts';
 
 export interface LogWriterOptions {
   readonly disk: Pick<Disk, 'writeAt' | 'publish'>;

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { CorruptionError } from '../../../base/errors.ts';
 import type { Disk } from '../../../io/disk.ts';
 import type { OfferedSnapshot } from '../../../protocol/nodes/snapshots.ts';
-import { isZero } from '../../log/startup/scan-remains.ts';
+import { isZero } from '../../log/walk/byte-search.ts';
 import { ApplyDigest } from '../../state/apply-digest.ts';
 import { TABLE } from '../../state/kv/key-codec.ts';
 import { SNAPSHOT_CHUNK_SIZE_BYTES } from '../../state/limits.ts';

@@ -34,7 +34,7 @@ import { encodeManifest, type Manifest } from './manifest.ts';
 import { checkSnapshot, SnapshotWriter } from './snapshot-file.ts';
 import { decodeUnfinished, encodeUnfinished, type UnfinishedBackup } from './unfinished.ts';
 import { pastCache, surveyBackup, type VerifiedBackup } from './verify-backup.ts';
-import { walkLog } from './walk-log.ts';
+import { verifyLog } from './verify-log.ts';
 
 export interface TakeBackupOptions {
   readonly disk: Disk;
@@ -312,7 +312,7 @@ class Taking {
     }
     const hasSnapshot = await this.#hasSnapshot(what);
     onEvent({ kind: 'verifying' });
-    const { tip } = await walkLog({
+    const { tip } = await verifyLog({
       disk,
       signal,
       ...what,

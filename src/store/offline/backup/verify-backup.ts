@@ -14,7 +14,7 @@ import type { BackupSecurity } from './backup-security.ts';
 import { MANIFEST_SIZE_BYTES_MAX } from './limits.ts';
 import { decodeManifest, type Manifest } from './manifest.ts';
 import { type CheckedSnapshot, checkSnapshot } from './snapshot-file.ts';
-import { type WalkedLog, type WalkedPiece, walkLog } from './walk-log.ts';
+import { verifyLog, type WalkedLog, type WalkedPiece } from './verify-log.ts';
 
 export type BackupDisk = Pick<Disk, 'read' | 'sizeOf' | 'list'>;
 
@@ -71,7 +71,7 @@ export async function surveyBackup(options: SurveyOptions): Promise<VerifiedBack
     security,
   );
   onBytes(state.file.sizeBytes);
-  const log = await walkLog({
+  const log = await verifyLog({
     disk,
     signal,
     security,

@@ -10,7 +10,7 @@ import type { Tip } from '../../log/commit-log.ts';
 import { noteOnBase } from '../../log/segments/sync-watermark.ts';
 import { decideRecovery } from '../../log/startup/recovery.ts';
 import { scanLog } from '../../log/startup/scan.ts';
-import { UnreadablePlaces } from '../../log/walk/segment-reader.ts';
+import { UnreadablePlaces } from '../../log/walk/segment-source.ts';
 import type { Damage } from '../inspect/damage.ts';
 import { dumpLog } from '../inspect/dump-log.ts';
 import { type StoreView, segmentHeaderIn, viewStore } from '../inspect/store-view.ts';

@@ -45,7 +45,3 @@ export interface Damage {
   /** Was durable here once: rot. false: may be the torn end of a last write. null: beside the log. */
   readonly belowWatermark: boolean | null;
 }
-
-export function hex32(value: number): string {
-  return value.toString(16).padStart(8, '0');
-}

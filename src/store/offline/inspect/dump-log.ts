@@ -1,13 +1,14 @@
 /** The entries of a log one by one from an index on, in constant memory; what is damaged on the way is told. */
 
-import { LogIndex } from '../../../base/units.ts';
+import type { LogIndex } from '../../../base/units.ts';
+import type { LogNames } from '../../log/segments/segment.ts';
+import type { Predecessor } from '../../log/walk/examine-entry.ts';
+import { predecessorOf } from '../../log/walk/log-walker.ts';
 import type { Damage } from './damage.ts';
-import { LogWalk } from './log-walk.ts';
+import { LogInspector } from './log-inspector.ts';
 import type { ReadDisk } from './read-disk.ts';
-import type { Predecessor } from './segment-header-check.ts';
 import { AcceptedLog } from './startup.ts';
 import {
-  type LogNames,
   noteIn,
   type StoreView,
   segmentHeaderIn,
@@ -37,7 +38,7 @@ export async function dumpLog(options: DumpOptions): Promise<LogIndex | null> {
   if (names === null) return null;
   const start = await startFor(disk, { ...view, names }, from);
   let lastIndex: LogIndex | null = null;
-  const walk = new LogWalk({
+  const walk = new LogInspector({
     disk,
     segments: segments.slice(start.place),
     names,
@@ -77,9 +78,7 @@ async function startFor(
     if (header === null || header.startOffset !== segment.startOffset) continue;
     if (header.groupId !== names.groupId || header.clusterId !== names.clusterId) continue;
     if (header.startIndex > from || header.startIndex < 1) continue;
-    const index = LogIndex(header.startIndex - 1);
-    const before = { index, term: header.prevTerm, headerCrc: header.prevHeaderCrc };
-    return { place, before };
+    return { place, before: predecessorOf(header) };
   }
   return { place: 0, before: beforeFirst(view) };
 }

@@ -10,7 +10,7 @@ import type { LoggedMembership } from '../../../raft/membership.ts';
 import type { Damage } from './damage.ts';
 import { entriesText } from './gap.ts';
 import { MEMBERSHIPS_KEPT_MAX } from './limits.ts';
-import { LogWalk } from './log-walk.ts';
+import { LogInspector } from './log-inspector.ts';
 import type { ReadDisk } from './read-disk.ts';
 import { RecordAudit } from './record-audit.ts';
 import type { SegmentSummary } from './segment-summary.ts';
@@ -122,14 +122,14 @@ class StoreInspection {
     };
   }
 
-  #walkOf(): LogWalk | null {
+  #walkOf(): LogInspector | null {
     const { disk, signal, onProgress } = this.#options;
     const { names, segments, paths, superblock, base } = this.#view;
     if (names === null) return null;
     const before = beforeFirst(this.#view);
     const isFromOrigin = before.index === 0 && before.headerCrc !== null;
     if (!isFromOrigin) this.#audit.lose();
-    const walk = new LogWalk({
+    const walk = new LogInspector({
       disk,
       segments,
       names,
@@ -154,13 +154,13 @@ class StoreInspection {
     return walk;
   }
 
-  #checkedBytes(walk: LogWalk | null): number {
+  #checkedBytes(walk: LogInspector | null): number {
     const { endedAt = null, doneBytes = 0 } = walk ?? {};
     return endedAt === null ? doneBytes : endedAt - this.#view.begin.end;
   }
 
   /** One past the last entry. */
-  #endOf(walk: LogWalk | null): PhysicalOffset {
+  #endOf(walk: LogInspector | null): PhysicalOffset {
     const { begin } = this.#view;
     return walk === null || walk.segments.length === 0 ? begin.end : walk.end;
   }
@@ -222,7 +222,7 @@ class StoreInspection {
     await this.#options.onDamage(damage);
   }
 
-  async #startupAfter(walk: LogWalk | null): Promise<StartupVerdict> {
+  async #startupAfter(walk: LogInspector | null): Promise<StartupVerdict> {
     for (const damage of this.#contradictions(walk)) await this.#report(damage);
     const verdict = await startupVerdict(this.#options.disk, this.#view, this.#accepted);
     if (verdict.kind === 'refuses' && this.#damageCount === 0) {
@@ -236,7 +236,7 @@ class StoreInspection {
   }
 
   /** Every byte may be good and the log still not be what was noted of it. */
-  #contradictions(walk: LogWalk | null): readonly Damage[] {
+  #contradictions(walk: LogInspector | null): readonly Damage[] {
     const { superblock, note, paths, begin } = this.#view;
     const lastIndex = this.#last?.index ?? begin.index;
     const end = this.#endOf(walk);

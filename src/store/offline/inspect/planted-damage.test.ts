@@ -26,10 +26,11 @@ import {
   encodeRing,
   notePosition,
 } from '../../log/segments/sync-watermark.ts';
+import { searchEntry } from '../../log/walk/entry-search.ts';
+import { SegmentReader } from '../../log/walk/segment-reader.ts';
+import { tolerantSource } from '../../log/walk/segment-source.ts';
 import type { DamageKind } from './damage.ts';
 import { dumpLog } from './dump-log.ts';
-import { searchEntry } from './entry-search.ts';
-import { WindowReader } from './window-reader.ts';
 
 const SEGMENT = SMALL_IDENTITY.segmentSizeBytes;
 const chain = everyKindOfEntry();
@@ -376,10 +377,10 @@ test('the search finds an entry whose header lies across two windows', async () 
   const file = new Uint8Array(sizeBytes);
   file.set(bytes, at);
   image.files.set('/big', file);
-  const reader = new WindowReader(image, '/big', sizeBytes);
+  const startOffset = 0 as typeof desc.physicalOffset;
+  const reader = new SegmentReader(tolerantSource(image, { path: '/big', startOffset, sizeBytes }));
   const from = 4096;
-  const start = 0 as typeof desc.physicalOffset;
-  const found = await searchEntry({ reader, start, from, after: ORIGIN_TIP, onAdvance: () => {} });
+  const found = await searchEntry({ reader, from, after: ORIGIN_TIP, onAdvance: () => {} });
   assert.deepEqual(found, { at, nonZero: null });
   assert.notEqual(headerCrcOf(bytes), 0);
 });

@@ -1,7 +1,7 @@
 /** What is in one segment, counted while it is walked. */
 import type { LogIndex, Term } from '../../../base/units.ts';
 import type { EntryDesc, EntryType } from '../../../raft/entry.ts';
-import type { SegmentFile } from './store-view.ts';
+import type { SegmentFile } from '../../log/walk/segment-source.ts';
 
 /**
  * `full`: entries up to its end. `current`: the log ends here. `ready`: zeros, made before it is needed.

@@ -3,13 +3,13 @@
  * a directory in any state; what is wrong with it is store-damage.ts.
  */
 import { InvariantError } from '../../../base/assert.ts';
-import type { PhysicalOffset } from '../../../base/units.ts';
 import { CodecError } from '../../../protocol/schema.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { Tip } from '../../log/commit-log.ts';
 import { SEGMENT_SIZE_BYTES_MAX, SEGMENT_SIZE_BYTES_MIN } from '../../log/limits.ts';
 import { ORIGIN_TIP, tipOfBase } from '../../log/segments/log-base.ts';
 import { LogPaths } from '../../log/segments/log-paths.ts';
+import type { LogNames } from '../../log/segments/segment.ts';
 import {
   decodeSegmentHeader,
   parseSegmentFileName,
@@ -31,7 +31,8 @@ import {
   newestNote,
   noteOnBase,
 } from '../../log/segments/sync-watermark.ts';
-import { isZero } from '../../log/startup/scan-remains.ts';
+import { isZero } from '../../log/walk/byte-search.ts';
+import type { SegmentFile } from '../../log/walk/segment-source.ts';
 import { type BaseView, beginOf, generationIn, viewBase } from './base-view.ts';
 import { type DerivedView, viewDerived } from './derived-view.ts';
 import { fileHead } from './file-head.ts';
@@ -42,12 +43,6 @@ const DURABLE_NOTE_END = DURABLE_NOTE_LAYOUT.reduce(
   (end, { at, sizeBytes }) => Math.max(end, at + sizeBytes),
   0,
 );
-
-export interface SegmentFile {
-  readonly path: string;
-  readonly startOffset: PhysicalOffset;
-  readonly sizeBytes: number;
-}
 
 export interface SuperblockView {
   /** null: no such file. */
@@ -68,13 +63,6 @@ export interface RingView {
   readonly sizeBytes: number | null;
   readonly slots: readonly RingSlot[];
   readonly newest: DurableNote | null;
-}
-
-/** What every segment says of itself: from the superblock, or else from the segments. */
-export interface LogNames {
-  readonly clusterId: string;
-  readonly groupId: string;
-  readonly segmentSizeBytes: number;
 }
 
 export interface StoreView {

@@ -1,12 +1,14 @@
 /** What a walk through a log works on, and whom it tells what it finds. */
 import type { PhysicalOffset } from '../../../base/units.ts';
 import type { EntryHeader } from '../../../protocol/log/entry-codec.ts';
+import type { LogNames } from '../../log/segments/segment.ts';
+import type { Predecessor } from '../../log/walk/examine-entry.ts';
+import type { SegmentFile } from '../../log/walk/segment-source.ts';
 import type { Damage } from './damage.ts';
 import type { EntryBody } from './entry-body.ts';
 import type { ReadDisk } from './read-disk.ts';
-import type { Predecessor } from './segment-header-check.ts';
 import type { AcceptedLog } from './startup.ts';
-import type { LogNames, SegmentFile, StoreView } from './store-view.ts';
+import type { StoreView } from './store-view.ts';
 import type { Watermark } from './watermark.ts';
 
 /** An entry whose header is good and in its place. */

@@ -15,7 +15,7 @@ import { decodeSegmentHeader, encodeSegmentHeader } from '../../log/segments/seg
 import type { BackupIdentity } from '../backup/backup-facts.ts';
 import { partOf } from '../backup/backup-paths.ts';
 import { BACKUP_PIECE_SIZE_BYTES } from '../backup/limits.ts';
-import { headerAfter, type WalkedPiece } from '../backup/walk-log.ts';
+import { headerAfter, type WalkedPiece } from '../backup/verify-log.ts';
 import { tipAfter } from '../disaster-recovery/membership-entries.ts';
 
 export interface RestoredLogOptions {

@@ -2,18 +2,15 @@
  * Where the log goes on behind bytes that are no entry: the next header that is good in itself and names
  * the place where it lies. Also the extent of what is not zero on the way: at the end of a log nothing is.
  */
-import { advance, type LogIndex, type PhysicalOffset, type Term } from '../../../base/units.ts';
+import type { LogIndex, Term } from '../../../base/units.ts';
 import { decodeEntryHeader } from '../../../protocol/log/entry-codec.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
-import { SCAN_WINDOW_SIZE_BYTES } from '../../log/limits.ts';
-import { endOfNonZero, indexOfNonZero, placesOfMagic } from '../../log/startup/scan-remains.ts';
-import { PAGE_SIZE_BYTES } from './limits.ts';
-import type { WindowReader } from './window-reader.ts';
+import { DISK_PAGE_SIZE_BYTES, SCAN_WINDOW_SIZE_BYTES } from '../limits.ts';
+import { endOfNonZero, indexOfNonZero, placesOfMagic } from './byte-search.ts';
+import type { SegmentReader } from './segment-reader.ts';
 
 export interface SearchRequest {
-  readonly reader: WindowReader;
-  /** Of the segment. */
-  readonly start: PhysicalOffset;
+  readonly reader: SegmentReader;
   /** Position, a multiple of 8. */
   readonly from: number;
   /** What the entry found has to come after. */
@@ -41,7 +38,7 @@ export async function searchEntry(request: SearchRequest): Promise<SearchResult>
     const rest = reader.sizeBytes - position;
     const window = await loadWindow(reader, position, rest);
     if (window === null) {
-      const lost = Math.min(rest, PAGE_SIZE_BYTES - (position % PAGE_SIZE_BYTES));
+      const lost = Math.min(rest, DISK_PAGE_SIZE_BYTES - (position % DISK_PAGE_SIZE_BYTES));
       widen(position, position + lost);
       position += lost;
       continue;
@@ -67,25 +64,25 @@ interface Window {
 }
 
 async function loadWindow(
-  reader: WindowReader,
+  reader: SegmentReader,
   position: number,
   rest: number,
 ): Promise<Window | null> {
-  for (const stepSizeBytes of [SCAN_WINDOW_SIZE_BYTES, PAGE_SIZE_BYTES]) {
-    const inPage = stepSizeBytes - (position % PAGE_SIZE_BYTES);
+  for (const stepSizeBytes of [SCAN_WINDOW_SIZE_BYTES, DISK_PAGE_SIZE_BYTES]) {
+    const inPage = stepSizeBytes - (position % DISK_PAGE_SIZE_BYTES);
     const sizeBytes = Math.min(rest, inPage + ENTRY_HEADER_SIZE_BYTES);
     if (await reader.load(position, sizeBytes)) {
       return { bytes: reader.bytes(position, sizeBytes), stepSizeBytes: Math.min(rest, inPage) };
     }
   }
   // The page after this one may be what cannot be read.
-  const inPage = Math.min(rest, PAGE_SIZE_BYTES - (position % PAGE_SIZE_BYTES));
+  const inPage = Math.min(rest, DISK_PAGE_SIZE_BYTES - (position % DISK_PAGE_SIZE_BYTES));
   if (!(await reader.load(position, inPage))) return null;
   return { bytes: reader.bytes(position, inPage), stepSizeBytes: inPage };
 }
 
 function goodHeaderIn(
-  { reader, start, after }: SearchRequest,
+  { reader, after }: SearchRequest,
   { bytes, stepSizeBytes }: Window,
   position: number,
 ): number | null {
@@ -94,7 +91,7 @@ function goodHeaderIn(
     const decoded = decodeEntryHeader(bytes, at);
     if (decoded.kind !== 'header') continue;
     const { desc } = decoded.header;
-    if (desc.physicalOffset !== advance(start, position + at)) continue;
+    if (desc.physicalOffset !== reader.startOffset + position + at) continue;
     if (desc.sizeBytes > reader.sizeBytes - position - at) continue;
     if (desc.index > after.index && desc.term >= after.term) return at;
   }
