@@ -312,7 +312,7 @@ test('a token works once, for one directory, for a day', async () => {
 
   const again = await admins.change(add(4));
   ok(again.ticket);
-  match(await sentenceOf('s', ticket.token), /a newer one has taken its place/);
+  match(await sentenceOf('s', ticket.token), /a newer one has replaced it/);
   equal(await sentenceOf('s', again.ticket.token), 'answer');
   equal(await sentenceOf('s', again.ticket.token), 'answer', 'the answer may have been lost');
   match(await sentenceOf('t', again.ticket.token), /has joined with store s/);
@@ -438,7 +438,7 @@ test('without a leader a change is refused in time, and one node still says what
   await admins.group.pass(3_000);
   const reply = await admins.call(remove(1), {}, { at: b!, remainingMs: 2_000 });
   ok(reply.kind === 'failure' && reply.code === 'timeout');
-  match(reply.message, /no leader.*unknown: ask for the same again/);
+  match(reply.message, /no leader.*unknown: repeat the request/);
   const response = await admins.ask({ kind: 'members' }, {}, { at: b!, stale: true });
   ok(response.kind === 'members');
   equal(response.report.isFromLeader, false);

@@ -87,7 +87,7 @@ test('a recalled message never comes, and a repeated recall has the same outcome
   }
   await clock.advanceSettling(HOUR_MS);
   deepEqual(await receive(), []);
-  const tooLate = { code: 'invalidHandle', message: /Message a does not wait any more/ };
+  const tooLate = { code: 'invalidHandle', message: /Message a is no longer delayed/ };
   await rejects(recall(fixture, receipt?.recallHandle), tooLate);
 });
 
@@ -99,7 +99,7 @@ test('it is too late to recall what was delivered; a strange handle is called on
   await fixture.clock.advanceSettling(SECOND_MS);
   await rejects(recall(fixture, handle), { code: 'invalidHandle', message: /delivered/ });
   await fixture.serve({ kind: 'topicPut', topic: 'other', queueCount: 1 }, 'topicPut');
-  const strange = { code: 'invalidHandle', message: /none of a message of topic/ };
+  const strange = { code: 'invalidHandle', message: /does not belong to a message of topic/ };
   await rejects(recall(fixture, handle, 'other'), strange);
   for (const text of ['', 'x', handle.slice(1), `${handle}AAAA`, 'é'.repeat(2_000)]) {
     await rejects(recall(fixture, text), strange);

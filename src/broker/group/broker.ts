@@ -1,9 +1,9 @@
 /**
- * The broker of one replica: the services behind the requests, and what wakes them. Serves only while the
- * replica leads; whoever asks at another time gets LeadershipLost and belongs to the gateway.
+ * The broker of one replica: wires the services behind the requests to one GroupContext, and runs the leader tasks. It
+ * serves only while the replica leads; at other times requests fail with LeadershipLost, and the gateway forwards them.
  *
- * Invariant: nothing of one leadership reaches into the next. Claims, lanes and locks empty themselves
- * as their proposals end; what remains is reset here.
+ * Invariant: no state of one leadership reaches into the next. Claims, queues and locks empty themselves as their
+ * proposals end; the rest is reset here.
  */
 import { FatalError } from '../../base/errors.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -12,13 +12,7 @@ import { BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
 import type { ClusterKeys } from '../../protocol/security/signature.ts';
 import type { Leadership, Replica } from '../../replica/replica.ts';
 import type { CommittedEntry, RecordResult } from '../../store/state/derived-state.ts';
-import type {
-  BrokerRequest,
-  BrokerResponse,
-  LiveNode,
-  RoomReport,
-  TopicDescription,
-} from '../common/broker-api.ts';
+import type { BrokerRequest, BrokerResponse, LiveNode, RoomReport, TopicDescription } from '../common/broker-api.ts';
 import { type BrokerCounters, newBrokerCounters } from '../common/counters.ts';
 import type { ForwardTransport } from '../common/forward-transport.ts';
 import type { AskFront, FrontKind } from '../common/front-requests.ts';
@@ -31,11 +25,7 @@ import { type ActivitySources, activityHandlers } from './activity/handlers.ts';
 import { type IntegrityReport, nodeReport } from './admin/view/node-report.ts';
 import { ClientTable } from './consume/clients.ts';
 import { Subscribers } from './consume/subscribers.ts';
-import {
-  type MixedSubscription,
-  type SubscriptionEvent,
-  Subscriptions,
-} from './consume/subscriptions.ts';
+import { type MixedSubscription, type SubscriptionEvent, Subscriptions } from './consume/subscriptions.ts';
 import type { GroupContext, LeaderTask, WaitingConsumers } from './context.ts';
 import { DeadLetterMover } from './dead-letters/dead-letter-mover.ts';
 import { DeadLetters } from './dead-letters/dead-letters.ts';
@@ -80,38 +70,31 @@ export interface BrokerOptions {
   readonly replica: Replica;
   readonly clock: Clock;
   readonly autoCreateTopics: boolean;
-  /** `ip:port` that the messages stored here carry. */
+  /** The `ip:port` written into stored messages. */
   readonly storeHost: string;
   readonly askFront: AskFront;
-  /** Seals the secrets of users and signs their tokens. Left out: users cannot have secrets. */
+  /** Seals the secrets of users and signs their tokens. Default: users cannot have secrets. */
   readonly keys?: ClusterKeys | null;
-  /** Left out: the disk is never full. */
+  /** Default: the disk is never full. */
   readonly diskRoom?: () => RoomReport;
-  /** Left out: this node does not look after its log. */
+  /** Default: no scrub or checkpoint is reported. */
   readonly integrity?: () => IntegrityReport;
-  /** Left out: the defaults. */
   readonly retention?: RetentionLimits;
-  /** Left out: nothing may go, whatever the limits say. */
+  /** Default: no segment may be removed, whatever the limits say. */
   readonly retentionBounds?: RetentionBounds;
-  /** How often the leader looks. */
   readonly retentionPeriodMs?: number;
-  /** Left out: the default. */
   readonly bodySizeBytesMax?: number;
-  /** Left out: the defaults. */
   readonly delays?: DelayLimits;
-  /** Left out: the defaults. */
   readonly transactions?: TransactionSettings;
-  /** To producers at other nodes, about their transactions. Left out: those at this node are asked. */
+  /** Reaches clients that are connected to other nodes. Default: only those at this node. */
   readonly transport?: ForwardTransport;
-  /** Left out: bodies are expanded on this thread. */
+  /** Default: bodies are decompressed on this thread. */
   readonly expander?: Expander;
-  /** Files for a support bundle. Left out: none. */
+  /** Files for a support bundle. */
   readonly diagnostics?: ActivitySources['diagnostics'];
-  /** Where clients can go in this group. Left out: nowhere. */
+  /** The nodes of this broker group that accept clients. */
   readonly liveNodes?: () => readonly LiveNode[];
-  /** Left out: nobody listens. */
   readonly onTransactionParked?: (parked: TransactionParked) => void;
-  /** Left out: nobody listens. */
   readonly onSubscriptionEvent?: (event: SubscriptionEvent) => void;
 }
 

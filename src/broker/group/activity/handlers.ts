@@ -89,7 +89,7 @@ async function groupActivities(context: GroupContext, sources: ActivitySources) 
     sources.lags.groups(),
   ]);
   const { state } = context.replica;
-  // A group that is newer than the cached lags has members and traffic all the same.
+  // A consumer group that is newer than the cached lags can already have members and traffic.
   const byGroup = new Map(cached.map((each) => [each.group, each]));
   const lags = state
     .groups()

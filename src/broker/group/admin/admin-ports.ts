@@ -1,4 +1,4 @@
-/** What administration needs of the rest of the process, and of the other nodes. */
+/** What administration needs from the rest of the process and from the other nodes. */
 
 import type { NodeId } from '../../../base/units.ts';
 import { createAdminCallClient } from '../../../client/admin-client.ts';
@@ -13,23 +13,23 @@ import type { Replica } from '../../../replica/replica.ts';
 import type { MixedSubscription } from '../consume/subscriptions.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 
-/** The way to the admin service of another node. */
+/** Calls the admin service of another node. */
 export interface AdminTransport {
-  /** One try. Rejects with BrokerCallFailure only: no answer came, and the effect is open. */
+  /** One attempt. Rejects only with BrokerCallFailure: no answer came, and the effect is unknown. */
   call(address: string, call: AdminCall, signal: AbortSignal): Promise<AdminReply>;
   close(): void;
 }
 
-/** What only the process knows of itself. */
+/** Facts that only the process knows. */
 export interface NodeFacts {
   readonly version: string;
-  /** Of its settings; empty: none. */
+  /** The `zone` setting; empty if unset. */
   readonly zone: string;
   readonly uptimeMs: number;
   readonly loopDelayMsP99: number | null;
   readonly swapUsedBytes: number | null;
   readonly scrubFinishedAtMs: number | null;
-  /** What is being repaired while it follows, in words; empty: nothing. */
+  /** Describes a repair that runs while the node follows; empty if there is none. */
   readonly repair: string;
   readonly departure: Departure;
   /** As in NodeReport. */
@@ -37,40 +37,40 @@ export interface NodeFacts {
   readonly nameConflict?: NameConflict | undefined;
 }
 
-/** Long work of one node. Each answers in a sentence; throws AdminError when it cannot be done. */
+/** Long-running work on one node. Each returns a sentence for the operator, or throws AdminError. */
 export interface NodeTasks {
   /** Resolves when the snapshot is durable. */
   takeSnapshot(): Promise<string>;
-  /** Resolves when it has begun. */
+  /** Resolves when the scrub has started. */
   scrub(): Promise<string>;
 }
 
 export interface AdminOptions {
   readonly replica: Replica;
   readonly clock: Clock;
-  /** The broker's, which is then compared with the clocks of the other members. Left out: nothing is compared. */
+  /** The broker's time, to be compared with the other members' clocks. Default: no comparison. */
   readonly time?: LeaderTime;
-  /** As in ClockKeeperOptions. Left out: nobody listens. */
+  /** See ClockKeeperOptions. */
   readonly onClockOff?: (aheadMs: number) => void;
   readonly transport: AdminTransport;
-  /** With whom the group was founded: told to those who join. */
+  /** The initial members, passed on to joining nodes. */
   readonly founders: readonly { readonly nodeId: NodeId; readonly raftAddress: string }[];
   /** The `admin-from` setting, passed on to new members. */
   readonly adminFrom?: readonly string[];
   readonly facts: () => NodeFacts;
-  /** Left out: the node does not tell, and holds nobody to a requirement. */
+  /** Default: the node reports no security settings and enforces no requirement. */
   readonly security?: () => SecurityReport;
   readonly diskRoom: () => RoomReport | null;
   readonly tasks: NodeTasks;
-  /** Of consumer groups, as the leader sees their polls. */
+  /** Consumer groups whose members poll with different filters. */
   readonly mixedSubscriptions: () => readonly MixedSubscription[];
-  /** The leader raises the feature level of the group by itself up to here; null: as far as all support it. */
+  /** The highest feature level that the leader activates automatically; null: the highest that all members support. */
   readonly featureLevelMax?: number | null;
-  /** Random, for tokens. */
+  /** For join tokens. */
   readonly randomBytes: (count: number) => Uint8Array;
 }
 
-/** Keeps a connection to each address it was asked for: those of the members of the group. */
+/** Keeps one connection to each member that it has called. */
 export function createGrpcAdminTransport(): AdminTransport {
   const connections = new Connections(createAdminCallClient);
   return {

@@ -1,8 +1,8 @@
 /**
- * Administration of the group on one node: answers what this node can say or do, and sends everything
- * else to the leader. Every try of one call is safe to repeat, because a change is a wish for a state.
+ * Administration of the broker group on one node: answers what this node can, and forwards the rest to the leader.
+ * Every call is safe to repeat, because a change names a target state.
  *
- * A call is forwarded once at most: a node that was asked by another one and does not lead says so.
+ * A call is forwarded at most once: a follower that receives a forwarded call answers `notLeader`.
  */
 
 import type { LogIndex, NodeId } from '../../../base/units.ts';
@@ -41,7 +41,7 @@ import { CatchupMeter } from './view/catchup-meter.ts';
 import { GroupObserver } from './view/group-observer.ts';
 import { localHealth } from './view/local-health.ts';
 
-/** `again`: in a moment, of whoever leads then. */
+/** `again`: retry shortly, at the node that leads then. */
 type TryResult =
   | { readonly kind: 'reply'; readonly reply: AdminReply }
   /** `interrupted`: a leader may have acted on it. */
@@ -49,7 +49,7 @@ type TryResult =
 
 const INTERRUPTED: TryResult = { kind: 'interrupted' };
 
-/** The leader, in the audit trail. */
+/** The actor in the audit trail for changes that the leader makes on its own. */
 const BY_ITSELF: ChangeOptions = { ...NO_OPTIONS, actor: 'mq-raft' };
 
 export class Admin {
@@ -105,7 +105,7 @@ export class Admin {
   /** Answers a call from the peer port. Rejects only on a bug. */
   async answer(call: AdminCall, signal: AbortSignal): Promise<AdminReply> {
     if (this.#openCount >= ADMIN_CALLS_MAX) {
-      return failure('busy', `${this.#openCount} calls of administration are open. Ask again.`);
+      return failure('busy', `${this.#openCount} admin calls are in progress. Try again.`);
     }
     this.#openCount += 1;
     try {
@@ -120,7 +120,7 @@ export class Admin {
     const { replica } = this.#options;
     if (replica.leadership() === null) return;
     const successor = bestSuccessor(this.#observer.glance(), [this.#self]);
-    // It never rejects; when it fails, the others elect somebody after this node is gone.
+    // It never rejects. If the transfer fails, the others elect a leader after this node is gone.
     if (successor !== null) await replica.transferLeadership(successor);
   }
 
@@ -174,7 +174,7 @@ export class Admin {
     }
   }
 
-  /** What the asked node says or does by itself, leader or not; null: it is for the leader. */
+  /** Answers what needs no leader; null if the request is for the leader. */
   async #answerAlone({ request, stale, hops }: AdminCall): Promise<AdminResponse | null> {
     if (request.kind === 'snapshot' || request.kind === 'scrub') {
       return stale && hops > 0 && request.nodeId === this.#self ? this.#doWork(request) : null;
@@ -223,8 +223,8 @@ export class Admin {
 }
 
 /**
- * A refusal says that nothing was changed. That is not known when an earlier attempt may have changed the members, and
- * somebody else has changed them again since.
+ * A refusal promises that nothing was changed. That is unknown if an earlier attempt may have changed the membership
+ * and another change followed it.
  */
 function afterInterruption(call: AdminCall, reply: AdminReply, configIndex: LogIndex): AdminReply {
   if (call.options.dryRun || reply.kind !== 'answer') return reply;
@@ -240,7 +240,7 @@ function answered(response: AdminResponse): TryResult {
   return { kind: 'reply', reply: { kind: 'answer', response } };
 }
 
-/** What is not for the caller's eyes goes on as it is: a bug. */
+/** Rethrows unexpected errors, which are bugs. */
 function failureOf(error: unknown, request: AdminRequest): AdminReply {
   if (error instanceof AdminError) return failure(error.code, error.message);
   if (error instanceof BrokerError && error.code === 'busy') return failure('busy', error.message);
@@ -256,8 +256,8 @@ function failure(code: AdminError['code'], message: string): AdminReply {
 function sentenceOfTimeout(request: AdminRequest, leader: NodeId | null): string {
   const why =
     leader === null ? 'The group has no leader: no majority answers.' : `${leader} did not answer.`;
-  if (!isChange(request)) return `${why} Ask with stale for what one node knows.`;
-  return `${why} Whether anything was changed is unknown: ask for the same again, it goes on where it is.`;
+  if (!isChange(request)) return `${why} Use a stale read to see what one node knows.`;
+  return `${why} Whether anything was changed is unknown: repeat the request to resume it.`;
 }
 
 function pause(clock: Clock): Promise<void> {

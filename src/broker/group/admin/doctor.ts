@@ -1,4 +1,4 @@
-/** Looks over the whole group: what is red must be mended, what is yellow an operator should know. */
+/** The health checks of the whole group. A failed check needs action; a warning needs attention. */
 
 import { sizeText } from '../../../base/size-text.ts';
 import type { NodeId } from '../../../base/units.ts';
@@ -34,14 +34,14 @@ const MS_PER_HOUR = 3_600_000;
 
 export interface ClientTrouble {
   readonly mixed: readonly MixedSubscription[];
-  /** Transactions about which nobody decides. */
+  /** Undecided transactions that wait for an operator. */
   readonly parkedCount: number;
 }
 
 export interface LeaderClock {
   readonly nodeId: NodeId;
   readonly nowMs: number;
-  /** 0 while the leader goes by its own wall clock. */
+  /** 0 while the leader uses its own wall clock. */
   readonly wallAheadMs: number;
 }
 
@@ -78,7 +78,7 @@ export function examine(
   };
 }
 
-/** Red: no majority. Yellow: not one failure more is survived. */
+/** Fails without a majority; warns if one more failure would cost the majority. */
 function marginCheck(view: GroupView): Check {
   const { voters, outgoing } = view.membership;
   const sets = [voters, ...(outgoing.length === 0 ? [] : [outgoing])].map((set) =>
@@ -99,8 +99,8 @@ function transactionCheck(parkedCount: number): Check {
   return checkOf('decidedTransactions', parkedCount === 0 ? 'ok' : 'warning', {
     observed:
       parkedCount === 0
-        ? 'producers decide about their transactions'
-        : `of ${parkedCount} nobody says how they ended, and no producer is asked any more`,
+        ? 'no transaction is parked'
+        : `${parkedCount} parked: undecided, and no producer is asked any more`,
     limit: 'every transaction is committed or rolled back',
     remedy: '`mq-raft transaction list --parked`, then commit or roll back each',
   });
@@ -128,7 +128,7 @@ function answersCheck(members: readonly MemberHealth[]): Check {
         ? `${members.length} of ${members.length} answer`
         : silent.map(({ nodeId, silence }) => `${nodeId}: ${silence}`).join('; '),
     limit: 'every member answers within a second',
-    remedy: 'see that its process runs and its port for peers can be reached',
+    remedy: 'check that its process runs and its peer port can be reached',
   });
 }
 
@@ -152,7 +152,7 @@ function versionCheck(view: GroupView, healths: readonly NodeHealth[]): Check {
     1;
   return checkOf('sameVersion', isSame ? 'ok' : 'warning', {
     observed: `${said.join(', ')}; level ${view.featureLevel} is in force`,
-    limit: 'one version on all members, but for the time of an upgrade',
+    limit: 'one version on all members, except during an upgrade',
     remedy: 'finish the rolling upgrade',
   });
 }
@@ -184,7 +184,7 @@ function nodeChecks(health: NodeHealth, nowMs: number): readonly Check[] {
 function syncCheck({ nodeId, syncMsP99, isDiskStalled }: NodeHealth): Check {
   return check('syncTime', !isDiskStalled && (syncMsP99 ?? 0) < SYNC_MS_P99_MAX, {
     subject: nodeId,
-    observed: isDiskStalled ? 'a write does not end' : msText(syncMsP99, 'fsync p99'),
+    observed: isDiskStalled ? 'a disk write is stalled' : msText(syncMsP99, 'fsync p99'),
     limit: `below ${SYNC_MS_P99_MAX} ms`,
     remedy: 'look at its disk, and replace the member if it stays slow',
   });
@@ -213,7 +213,7 @@ function scrubCheck({ nodeId, scrubFinishedAtMs }: NodeHealth, nowMs: number): C
   });
 }
 
-/** Against the time that the leader goes by, so that its own wrong clock is not blamed on the others. */
+/** Compares with the time that the leader uses, so that its own wrong clock is not blamed on the others. */
 function skewCheck({ nodeId, clockSkewMs }: MemberHealth, leader: LeaderClock): readonly Check[] {
   if (clockSkewMs === null) return [];
   const skewMs = clockSkewMs + leader.wallAheadMs;
@@ -249,7 +249,7 @@ function historyChecks(paused: readonly Pause[], healths: readonly NodeHealth[])
         observed: conflict.sentence,
         limit: 'one cluster id for each broker name',
         remedy:
-          'stop the group that does not count, or give it name servers of its own; choose with serve-only on the name servers (docs/operations/backup.md)',
+          'stop the obsolete group, or give it name servers of its own; choose with serve-only on the name servers (docs/operations/backup.md)',
       }),
     );
   }
@@ -265,13 +265,13 @@ function historyChecks(paused: readonly Pause[], healths: readonly NodeHealth[])
   return checks;
 }
 
-/** Of the consumers: members of one group with different filters skip each other's messages. */
+/** Members of one consumer group with different filters skip each other's messages. */
 function subscriptionCheck(mixed: readonly MixedSubscription[]): Check {
   const told = mixed.slice(0, MIXED_SUBSCRIPTIONS_TOLD_MAX).map(sentenceOf);
   const moreCount = mixed.length - told.length;
   if (moreCount > 0) told.push(`${moreCount} more`);
   return checkOf('sameSubscriptions', mixed.length === 0 ? 'ok' : 'warning', {
-    observed: mixed.length === 0 ? 'no group is seen to disagree' : told.join('; '),
+    observed: mixed.length === 0 ? 'no consumer group has mixed filters' : told.join('; '),
     limit: 'all members of a group have the same filter for a topic',
     remedy: 'give each filter a consumer group of its own: these members skip messages',
   });

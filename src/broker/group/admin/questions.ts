@@ -1,6 +1,6 @@
 /**
- * What a node answers to each question of an operator, and to a new process that asks to be taken in. A change
- * has no handler of its own: it is a plan (plan.ts), and change-runner.ts carries it out.
+ * Handlers of the read-only admin requests and of joins. A change has no handler of its own: plan/ describes it, and
+ * changes/change-runner.ts carries it out.
  */
 import type { NodeId } from '../../../base/units.ts';
 import {
@@ -27,9 +27,9 @@ import { eventsReport, featuresReport, membersReport } from './view/reports.ts';
 
 /** Methods, not functions: admin.ts dispatches by kind. */
 export interface QuestionHandler<R extends AdminRequest, A extends AdminResponse> {
-  /** Of the leader; of any node where the request is declared so. */
+  /** Runs on the leader, or on any node if the request is declared so. */
   answer(request: R): Promise<A> | A;
-  /** Of the asked node, as far as it knows (`stale`). Left out: only the leader can tell. */
+  /** Answers a `stale` request from this node's own knowledge. Absent if only the leader can answer. */
   alone?(request: R): Promise<A> | A;
 }
 
@@ -61,7 +61,7 @@ export function questionHandlers(
         const zones = await observer.zones();
         return fresh(() => ({ kind: 'members', report: membersReport(replica, zones) }));
       },
-      // Who answers alone asks nobody.
+      // A stale answer does not survey the other members.
       alone: () => {
         const zones = new Map<NodeId, string>([[self, facts().zone]]);
         return { kind: 'members', report: membersReport(replica, zones) };

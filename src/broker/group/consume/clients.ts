@@ -1,14 +1,14 @@
 /**
- * Which clients are alive, in the eyes of the leader. Every node passes on what it hears, so a client
- * that moved from one node to another stays alive. In memory only: a new leader gives everybody the
- * benefit of the doubt until the longest allowed silence has passed.
+ * The leader's record of which clients are alive. Every node reports its clients, so a client that moves to another
+ * node stays alive. In memory only: a new leader treats all clients as alive until the longest allowed silence has
+ * passed.
  */
 import type { Clock } from '../../../io/clock.ts';
 import { AUTO_RENEW, CLIENTS_MAX } from '../../common/limits.ts';
 
 export class ClientTable {
   readonly #clock: Clock;
-  /** Monotonic time of the last sign of life; the longest unmentioned first. */
+  /** Monotonic time of each client's last sign of life, oldest first. */
   readonly #lastSeenMs = new Map<string, number>();
   #leadingSinceMs: number;
 
@@ -17,7 +17,7 @@ export class ClientTable {
     this.#leadingSinceMs = clock.monotonicMs();
   }
 
-  /** What was heard in an earlier leadership says nothing now. */
+  /** Forgets what an earlier leadership recorded. */
   reset(): void {
     this.#lastSeenMs.clear();
     this.#leadingSinceMs = this.#clock.monotonicMs();
@@ -27,7 +27,7 @@ export class ClientTable {
     this.#note(clientId, this.#clock.monotonicMs());
   }
 
-  /** Known to be dead, unlike one that a new leader has not heard of yet. */
+  /** Marks the client as dead, unlike one that a new leader has not heard from yet. */
   gone(clientId: string): void {
     this.#note(clientId, Number.NEGATIVE_INFINITY);
   }

@@ -1,6 +1,6 @@
 /**
- * A filter at work. The consume queue tells the hash of a tag and nothing else of a message, so a filter in
- * SQL has to read it: what it found is remembered, and plans are made of that.
+ * Applies message filters. The consume queue holds only the hash of a tag, so an SQL filter has to read each message;
+ * its results are cached for the planning of deliveries.
  */
 
 import { LruCache } from '../../../base/lru-cache.ts';
@@ -18,28 +18,27 @@ import type { ReceiveRequest, TagFilter } from '../../common/broker-api.ts';
 import { MATCHERS as LIMITS } from '../../common/limits.ts';
 import { parseSqlFilter } from '../../common/parse-sql-filter.ts';
 
-/** What a filter asks for. */
 export interface Condition {
-  /** Equal for filters that ask for the same in other words. */
+  /** Equal for equivalent filters. */
   readonly name: string;
   readonly takesAll: boolean;
   matches(message: StoredMessage): boolean;
 }
 
 export interface Matcher extends Condition {
-  /** Without what was found: small enough to be kept when nobody polls any more. */
+  /** The filter without its cached results: small enough to keep after the polls end. */
   readonly condition: Condition;
-  /** Of messages that came back, a plan looks at so many. */
+  /** How many expired deliveries one plan examines. */
   readonly dueMax: number;
-  /** Whether it may match, without reading it; null: that has to be read first. */
+  /** Whether the message may match, judged without reading it; null if it must be read. */
   glance(unit: QueueUnit): boolean | null;
-  /** What reading a message told. */
+  /** Caches the result of reading a message. */
   learn(unit: QueueUnit, isMatch: boolean): void;
 }
 
 /**
- * Filters in use, made once for a group and topic: of several that go through their topics at the same time, each
- * would make the others forget what they have found before they can use it.
+ * The filters in use, one instance per consumer group and topic. A shared instance would evict the results for one
+ * topic while scanning another.
  */
 export class Matchers {
   readonly #matchers = new LruCache<string, Matcher>(LIMITS.countMax);
@@ -107,9 +106,9 @@ class SqlMatcher implements Matcher {
   readonly takesAll = false;
   readonly dueMax = LIMITS.dueMax;
   readonly condition: Condition;
-  /** By place in the log, where a message stays what it is. */
+  /** Results by physical offset, whose message never changes. */
   #found = new Map<PhysicalOffset, boolean>();
-  /** Found before these, and forgotten together. */
+  /** The previous generation of results, evicted as a whole. */
   #foundBefore: ReadonlyMap<PhysicalOffset, boolean> = new Map();
 
   constructor(expression: SqlExpression) {

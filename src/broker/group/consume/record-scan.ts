@@ -1,6 +1,6 @@
 /**
- * Reads the messages that filters have to see before a turn of deliveries can be planned. However many are
- * left out, a turn is bounded, and other work of the process comes in between.
+ * Reads the messages that filters must see before deliveries can be planned. Each turn is bounded however many messages
+ * are filtered out, and yields to other work.
  */
 import type { Clock } from '../../../io/clock.ts';
 import type { CommitLog } from '../../../store/log/commit-log.ts';
@@ -19,7 +19,7 @@ export class RecordScan {
   readonly #clock: Clock;
   #count = 0;
   #sizeBytes = 0;
-  /** Since then nobody else could do anything. */
+  /** When the scan last yielded. */
   #busyFromMs = 0;
 
   constructor(log: Pick<CommitLog, 'readRecord'>, clock: Clock) {
@@ -33,12 +33,12 @@ export class RecordScan {
     this.#busyFromMs = this.#clock.monotonicMs();
   }
 
-  /** The turn has read its share; the next one goes on. */
+  /** This turn has read its share; the next one continues. */
   get isOver(): boolean {
     return this.#count >= CONSUME_LIMITS.scannedUnitsMax || this.#sizeBytes >= LIMITS.sizeBytesMax;
   }
 
-  /** Messages to ask for at once: the more, the longer nothing has matched. */
+  /** How many messages to request at once. Grows while nothing matches. */
   get lookAhead(): number {
     const leftCount = CONSUME_LIMITS.scannedUnitsMax - this.#count;
     return Math.min(leftCount, Math.max(LIMITS.lookAheadMin, 2 * this.#count));

@@ -1,6 +1,6 @@
 /**
- * Records which topics a group consumes, and whether by broadcast (tables/consumers/subscribed-topics.ts). Writes only
- * when that changes. Members that share the messages count for more than members that broadcast: the lag is theirs.
+ * Records which topics a consumer group consumes, and whether by broadcast (tables/consumers/subscribed-topics.ts).
+ * Writes only on a change. Clustering members take precedence over broadcasting ones, since the lag is theirs.
  */
 
 import { LruCache } from '../../../base/lru-cache.ts';
@@ -34,7 +34,7 @@ interface BroadcastPull extends GroupQueue {
 
 export class Subscribers {
   readonly #options: SubscribersOptions;
-  /** By group and topic: when a member that shares the messages was last heard. */
+  /** By consumer group and topic: when a clustering member was last seen. */
   readonly #sharedAtMs = new LruCache<string, number>(LIMITS.rememberedMax);
   /** The last pull of each broadcasting member and queue, the oldest first. */
   readonly #broadcastPulls = new Map<string, BroadcastPull>();
@@ -43,7 +43,7 @@ export class Subscribers {
     this.#options = options;
   }
 
-  /** A client has named its subscriptions. Topics that do not exist are left out. */
+  /** Records the subscriptions that a client announced. Ignores topics that do not exist. */
   async announce(group: string, topics: readonly string[]): Promise<void> {
     const { metadata, state } = this.#options;
     checkGroupName(group);
@@ -53,13 +53,13 @@ export class Subscribers {
     await Promise.all(known.map((topic) => this.share(group, topic)));
   }
 
-  /** A member that shares the messages with the others asks for the topic. */
+  /** Records that a clustering member consumes the topic. */
   async share(group: string, topic: string): Promise<void> {
     this.#sharedAtMs.set(`${group} ${topic}`, this.#options.clock.monotonicMs());
     await this.#put(group, topic, false);
   }
 
-  /** A member saves an offset of the group. Members that broadcast never do. */
+  /** Records that a member saves an offset, which broadcasting members never do. */
   async savesOffset(queue: GroupQueue): Promise<void> {
     const { group, topic } = queue;
     const { clock, state } = this.#options;
@@ -84,7 +84,7 @@ export class Subscribers {
     if (atMs - sharedAtMs >= LIMITS.silenceMsMax) await this.#put(group, topic, true);
   }
 
-  /** Physical offset of the oldest message that a running broadcasting member has still to pull; infinite: none. */
+  /** Physical offset of the oldest message that a running broadcasting member has yet to pull; infinite if none. */
   firstUnpulledOffset(): number {
     const { clock, state } = this.#options;
     const sinceMs = clock.monotonicMs() - LIMITS.silenceMsMax;

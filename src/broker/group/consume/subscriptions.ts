@@ -1,9 +1,9 @@
 /**
- * What the members of each group ask for, as the leader sees their polls. Two things follow from it:
+ * Tracks the filters with which the members of each consumer group poll, to detect two problems:
  * - Members with different filters for a topic skip each other's messages. Operators are told.
- * - A message that came back, and that no filter lets pass any more, would stay for ever.
+ * - An expired delivery that no filter matches any more would stay for ever.
  *
- * In memory only: a new leader begins anew, and finds out a little later.
+ * In memory only: a new leader starts afresh and detects them a little later.
  */
 import type { Clock } from '../../../io/clock.ts';
 import { type StoredMessage, tagOf } from '../../../protocol/message/message-record.ts';
@@ -12,7 +12,7 @@ import type { BrokerCounters } from '../../common/counters.ts';
 import { SUBSCRIPTIONS as LIMITS } from '../../common/limits.ts';
 import type { Condition } from './matcher.ts';
 
-/** One member, and what it asks for. */
+/** A member and its filter. */
 export type Subscriber = MessageFilter & { readonly clientId: string };
 
 export interface MixedSubscription {
@@ -21,10 +21,10 @@ export interface MixedSubscription {
   readonly subscribers: readonly [Subscriber, Subscriber];
 }
 
-/** Each at most once an hour for a group and topic. */
+/** Each is reported at most once an hour per consumer group and topic. */
 export type SubscriptionEvent =
   | ({ readonly kind: 'mixed' } & MixedSubscription)
-  /** A message, which has this tag, became a dead letter because nobody asks for it. */
+  /** A message with this tag became a dead letter because no filter matches it. */
   | {
       readonly kind: 'unwanted';
       readonly group: string;
@@ -44,36 +44,36 @@ interface Filter {
   readonly condition: Condition;
   readonly firstAskedAtMs: number;
   readonly lastAskedAtMs: number;
-  /** In the time of {@link Watch.polledMs}. */
+  /** Measured in {@link Watch.polledMs}. */
   readonly lastAskedPolledMs: number;
 }
 
-/** A group and a topic. */
+/** The filters of one consumer group on one topic. */
 interface Watch {
   readonly group: string;
   readonly topic: string;
   lastPollAtMs: number;
-  /** Time that goes on only while the group polls: nobody asks for anything in a pause. */
+  /** A clock that advances only while the consumer group polls, so that pauses do not count. */
   polledMs: number;
-  /** Since then no filter was forgotten. */
+  /** No filter was evicted since then. */
   completeFromPolledMs: number;
-  /** By name; the one that was asked for longest ago first. */
+  /** By name, least recently used first. */
   readonly filters: Map<string, Filter>;
-  /** `atMs`: when both were last there. */
+  /** `atMs`: when both were last seen. */
   mixed: { readonly subscribers: readonly [Subscriber, Subscriber]; readonly atMs: number } | null;
   readonly toldAtMs: Record<SubscriptionEvent['kind'], number>;
 }
 
 export class Subscriptions {
   readonly #options: SubscriptionsOptions;
-  /** The one that polled longest ago first. */
+  /** Least recently polled first. */
   readonly #watches = new Map<string, Watch>();
 
   constructor(options: SubscriptionsOptions) {
     this.#options = options;
   }
 
-  /** What was seen in an earlier leadership is not complete. */
+  /** Forgets the observations of an earlier leadership, which are incomplete. */
   reset(): void {
     this.#watches.clear();
   }
@@ -98,7 +98,7 @@ export class Subscriptions {
     this.#compare(watch, filter, nowMs);
   }
 
-  /** Those of now. */
+  /** The current conflicts. */
   mixed(): readonly MixedSubscription[] {
     const nowMs = this.#options.clock.monotonicMs();
     return [...this.#watches.values()].flatMap(({ group, topic, mixed }) =>
@@ -109,8 +109,8 @@ export class Subscriptions {
   }
 
   /**
-   * Tells of messages whether the group has polled for others, and never for them, for as long as a member
-   * may be away. null: nothing can be said, or everything is wanted.
+   * A test for messages that no filter of the consumer group has matched for as long as a member may be away. null if
+   * it is too early to tell, or if all messages are wanted.
    */
   unwanted(group: string, topic: string): ((message: StoredMessage) => boolean) | null {
     const watch = this.#watches.get(keyOf(group, topic));
@@ -125,7 +125,7 @@ export class Subscriptions {
     return (message) => !conditions.some((condition) => condition.matches(message));
   }
 
-  /** The message became a dead letter, because nobody asks for it. */
+  /** Reports that the message became a dead letter because no filter matches it. */
   gaveUp(group: string, topic: string, message: StoredMessage): void {
     this.#options.counters.unwanted++;
     const watch = this.#watches.get(keyOf(group, topic));
@@ -156,8 +156,8 @@ export class Subscriptions {
   }
 
   /**
-   * Both are alive when each has asked since the other began: a member that was restarted with another
-   * subscription is none beside itself.
+   * Two filters conflict only if each was used after the other first appeared. A member that restarted with a new
+   * subscription does not conflict with its old one.
    */
   #compare(watch: Watch, filter: Filter, nowMs: number): void {
     for (const other of watch.filters.values()) {

@@ -1,8 +1,8 @@
 /**
- * Moves a message that a group cannot consume to the group's dead-letter topic: one entry holds the
- * copy and the acknowledgement, so that the message is in exactly one of the two places.
+ * Moves a message that a consumer group cannot consume to its dead-letter topic. One entry holds the copy and the
+ * acknowledgement, so the message is in exactly one of the two places.
  *
- * The copy cannot be refused by apply, so the message is locked and looked at again before the move.
+ * Apply cannot refuse the copy, so the message is locked and checked again before the move.
  */
 
 import { assert } from '../../../base/assert.ts';
@@ -32,14 +32,14 @@ export interface ExpiredDelivery {
   readonly inFlight: InFlight;
 }
 
-/** What only the message itself can tell. */
+/** Conditions that need the contents of the message. */
 export interface MoveConditions {
   readonly reason: DeathReason;
   readonly mayMove: (message: StoredMessage) => boolean;
   readonly onMoved: (message: StoredMessage) => void;
 }
 
-/** Attempts of a delivery do not change. */
+/** Needs no second check: the attempt count of a delivery never changes. */
 const OUT_OF_ATTEMPTS: MoveConditions = {
   reason: 'expired',
   mayMove: () => true,
@@ -67,7 +67,7 @@ export class DeadLetterMover {
     });
   }
 
-  /** For a delivery that expired. Does nothing while someone else decides about it. */
+  /** For an expired delivery. Does nothing while the message is locked. */
   moveInBackground(
     { group, topic, queueId, inFlight }: ExpiredDelivery,
     { reason, mayMove, onMoved }: MoveConditions = OUT_OF_ATTEMPTS,
@@ -100,7 +100,7 @@ export class DeadLetterMover {
   ): Promise<HandleOutcome> {
     const { appender, counters, metadata, replica, storeHost, wake } = this.#context;
     const { group, topic, queueId, queueOffset, deliveryId } = name;
-    // A group that was deleted meanwhile has no settings: its letters go to the usual topic.
+    // A consumer group that was deleted meanwhile has no settings, so the default topic is used.
     const config = replica.state.group(group) ?? { group, deadLetterTopic: null };
     const target = (await metadata.deadLetterTopic(deadLetterTopicOf(config))).topic;
     const { attempt: attempts, clientId } = inFlight;
@@ -125,7 +125,7 @@ export class DeadLetterMover {
     return result.outcomes[0] ?? 'gone';
   }
 
-  /** null when retention has taken the message. */
+  /** null if retention has removed the message. */
   async #read({ topic, queueId, queueOffset }: DeliveryName): Promise<StoredMessage | null> {
     const { log, state } = this.#context.replica;
     const unit = state.queueUnit(topic, queueId, queueOffset);

@@ -1,12 +1,12 @@
 /**
- * Dead letters as an operator works with them: read, and replayed when the reason of their death is mended.
+ * Lists and replays dead letters for operators.
  *
- * A replay gives the message itself to the group again, where it lies in its own queue: it keeps its id and place,
- * no other group sees it, and nothing is stored twice. Members that pull do not come back to a place that they have
- * passed: they get a copy in the retry topic of their group. A copy in another topic is for what retention has taken, or
- * for somebody else: there every group gets it.
+ * A replay redelivers the original message from its own queue: it keeps its id and position, no other consumer group
+ * sees it, and nothing is stored twice. Pull consumers never return to an offset that they have passed, so they get a
+ * copy in their retry topic. A copy in another topic serves when retention has removed the original, or for other
+ * consumers; every consumer group of that topic gets it.
  *
- * The note that a dead letter was replayed is applied with the replay, so a run that broke off goes on with the rest.
+ * The mark that a dead letter was replayed is applied with the replay, so an interrupted run continues with the rest.
  */
 
 import { assert } from '../../../base/assert.ts';
@@ -38,7 +38,7 @@ import type { SendMessage } from '../produce/send-message.ts';
 import type { PullTurns } from '../pull/pull-turns.ts';
 import { consumedTopicOf, formatDescent, originalOf } from '../pull/retry-copy.ts';
 
-/** Dead letters lie in the first queue of their topic. */
+/** Dead letters are stored in the first queue of their topic. */
 const QUEUE_ID = 0;
 
 type DeadLetterPage = AnswerTo<DeadLetterListRequest>;
@@ -82,7 +82,7 @@ export class DeadLetters {
   }
 
   /**
-   * One after the other: what the first ones came to is true also when a later one fails.
+   * Replays one at a time, so earlier replays stand even if a later one fails.
    * @returns an outcome for each offset
    */
   async replay(order: DeadLetterReplayRequest): Promise<readonly ReplayOutcome[]> {
@@ -124,7 +124,7 @@ export class DeadLetters {
       runId: order.runId,
     };
     if (order.copyTo === null) return this.#redeliver(term, letter, order.group, note);
-    // Its transaction is committed and its time has come. Every group of the topic gets the copy.
+    // The copy is no longer transactional or delayed. Every consumer group of the topic gets it.
     const { isTransactional, producerGroup, deliverAtMs, liteTopic, ...contents } = contentsOf(
       letter.message,
     );
@@ -174,7 +174,7 @@ export class DeadLetters {
     return OUTCOMES[result.outcome];
   }
 
-  /** As if for the first time, to members that pull. */
+  /** Gives pull consumers a copy with no failed attempts. */
   async #sendAgain(
     term: Term,
     message: StoredMessage,
@@ -192,7 +192,7 @@ export class DeadLetters {
     });
   }
 
-  /** The message that died, if it is still in the log; not another one in the place of it. */
+  /** The original of the dead letter, if it is still in the log and no other message has taken its position. */
   async #originalOf(
     { message, death }: Letter,
     group: string,
@@ -203,14 +203,15 @@ export class DeadLetters {
       const unit = replica.state.queueUnit(topic, death.queueId, death.queueOffset);
       const found = unit === null ? null : await readMessage(replica.log, unit);
       if (found !== null && isOriginal(found, message)) return found;
-      // A member that receives had the message at that very place. Others with its id and body are other messages.
+      // A pop consumer had the message at exactly that position. Others with the same id and body are different
+      // messages.
       if (death.clientId !== '') return null;
     }
-    // What died was a copy, which is not what the group has to get again.
+    // The failed message was a retry copy; the consumer group must get the original.
     return originalOf(this.#context, { group, topic }, message);
   }
 
-  /** null: nothing is there, or it is no dead letter of the group. */
+  /** null if the offset holds no dead letter of this consumer group. */
   async #read(topic: string, group: string, queueOffset: QueueOffset): Promise<Letter | null> {
     const { log, state } = this.#context.replica;
     const unit = state.queueUnit(topic, QUEUE_ID, queueOffset);
@@ -218,7 +219,7 @@ export class DeadLetters {
     if (unit === null || message === null) return null;
     if (!message.properties.has(MESSAGE_PROPERTY.deadLetterOriginTopic)) return null;
     const death = parseDeath(message.properties.get(MESSAGE_PROPERTY.death));
-    // A letter of the first release does not say whose it is, but its topic does.
+    // A dead letter from the first release does not name its consumer group, but its topic does.
     if ((death?.group ?? groupOfReservedTopic(topic) ?? group) !== group) return null;
     return { topic, unit, queueOffset, message: asItWas(message, death), death };
   }
@@ -266,18 +267,21 @@ function isOriginal(found: StoredMessage, letter: StoredMessage): boolean {
   );
 }
 
-/** Which the producer chose. */
+/** The topic that the producer sent to. */
 function originTopicOf({ properties }: StoredMessage): string {
   return properties.get(MESSAGE_PROPERTY.deadLetterOriginTopic) ?? '';
 }
 
-/** Which the group consumed: not the producer's, if it consumes the dead letters of another group. */
+/**
+ * The topic that the consumer group consumed. It differs from the producer's if the group consumes another group's dead
+ * letters.
+ */
 function topicOfDeath({ death, message }: Letter): string {
   if (death === null) return originTopicOf(message);
   return consumedTopicOf(death.group, { ...message, topic: death.topic });
 }
 
-/** For the retry topic; it was never tried. */
+/** A copy for the retry topic, with no failed attempts. */
 function replayedOf(
   message: StoredMessage,
   topic: string,
@@ -296,7 +300,7 @@ function replayedOf(
   return { ...message, properties, physicalOffset: PhysicalOffset(0), reconsumeTimes: 0 };
 }
 
-/** A letter waits for no other message, so it has no message group; the message that died may have one. */
+/** Restores the message group, which a dead letter drops because it waits for no other message. */
 function asItWas(message: StoredMessage, death: DeathInGroup | null): StoredMessage {
   if (death === null || death.messageType === null) return message;
   const properties = new Map(message.properties);

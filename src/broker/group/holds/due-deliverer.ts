@@ -1,8 +1,8 @@
 /**
- * Delivers messages whose time has come: the real message in its queue and the end of the hold are one entry, so it
- * is delivered once, whoever leads. Never early by the leader's clock.
+ * Delivers delayed messages that are due, never early by the leader's clock. One entry queues the message and ends its
+ * hold, so it is delivered once even across leader changes.
  *
- * A message that cannot be read here, because a sector rots, holds up no other one: it is tried again later.
+ * A message that cannot be read here, because of a bad sector, blocks no other and is retried later.
  */
 import { readU64, viewOf } from '../../../base/bytes.ts';
 import { CorruptionError } from '../../../base/errors.ts';
@@ -38,7 +38,7 @@ export class DueDeliverer {
     this.#context = context;
   }
 
-  /** Some of what is due in each topic. It has failed if no topic got on: one that is stuck slows no other. */
+  /** Delivers one batch per topic. Fails only if no topic made progress, so a stuck topic slows no other. */
   async deliver(): Promise<'done' | 'failed'> {
     const { replica, time } = this.#context;
     let outcome: 'done' | 'failed' = 'failed';
@@ -52,11 +52,14 @@ export class DueDeliverer {
     return outcome;
   }
 
-  /** The first batch of which anything can be delivered. @returns false when there is none */
+  /**
+   * Delivers the first batch that has a deliverable message.
+   * @returns false if there is none
+   */
   async #deliverFirst(topic: string): Promise<boolean> {
     const { replica, time } = this.#context;
     const nowMs = time.nowMs();
-    // Ends: each batch lies behind the last one.
+    // Terminates: each batch starts after the previous one.
     for (let after: Hold | null = null; ; ) {
       const due = firstEntryOf(
         replica.state.holds.due(topic, HOLD_KIND.delivery, nowMs, HOLDS.batchCountMax, after),
@@ -88,7 +91,7 @@ export class DueDeliverer {
     }
   }
 
-  /** Each in the queue that its producer chose; the others together in any. */
+  /** A message goes to the queue that its producer chose; the others go together to any queue. */
   async #append(term: Term, config: TopicConfig, due: readonly DueMessage[]): Promise<void> {
     const anyQueueId = plainQueueOf(config, this.#nextQueue++);
     const byQueue = new Map<number, DueMessage[]>();
@@ -136,10 +139,10 @@ export class DueDeliverer {
     counters.deliveryLateMs = time.nowMs() - earliestMs;
   }
 
-  /** In the order of their times. */
+  /** Returns the messages in the order of their due times. */
   async #read(batch: readonly Hold[]): Promise<readonly DueMessage[]> {
     const { log } = this.#context.replica;
-    // In the order of the log, which then needs few reads.
+    // Reading in log order needs fewer reads.
     const places = [...batch].sort((a, b) => a.physicalOffset - b.physicalOffset);
     const reading = places.map(async (hold) => [hold, await readRecordOf(log, hold)] as const);
     const recordOf = new Map(await Promise.all(reading));
@@ -159,7 +162,7 @@ function firstEntryOf(holds: readonly Hold[]): readonly Hold[] {
   });
 }
 
-/** @returns null when it cannot be read here, or the topic was deleted meanwhile and its messages are gone */
+/** @returns null if the record cannot be read here, or its topic was deleted meanwhile */
 async function readRecordOf(
   log: Pick<CommitLog, 'readRecord'>,
   { physicalOffset, sizeBytes }: Hold,

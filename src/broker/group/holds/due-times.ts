@@ -1,6 +1,6 @@
 /**
- * Wakes the leader when a held message of some kind is due. One timer for all of them, whatever their number, and
- * none while nothing waits.
+ * Wakes the leader when a held message of one kind is due. Uses one timer for all of them, and none while nothing
+ * waits.
  */
 
 import type { Timer } from '../../../io/clock.ts';
@@ -14,7 +14,7 @@ export interface DueTimesOptions {
   readonly kind: HoldKind;
   /** Nothing is due while the group has this pause. */
   readonly pause: Pause;
-  /** Called again until nothing is due; a pause follows what has failed. */
+  /** Called repeatedly until nothing is due, with a pause after a failure. */
   readonly work: () => Promise<'done' | 'failed'>;
 }
 
@@ -39,7 +39,6 @@ export class DueTimes {
     this.#options = options;
   }
 
-  /** While this node leads. */
   start(): void {
     this.#isLeading = true;
     this.#sleep();
@@ -50,13 +49,13 @@ export class DueTimes {
     this.#cancel();
   }
 
-  /** After each entry: it may bring something that is due earlier. */
+  /** An applied entry may add a hold that is due earlier. */
   onApplied(results: readonly RecordResult[]): void {
     if (!this.#isLeading) return;
     if (results.some(({ kind }) => WAKING_RESULTS.has(kind))) this.#sleep();
   }
 
-  /** @param pauseMs at least so long */
+  /** @param pauseMs the shortest time to sleep */
   #sleep(pauseMs = 0): void {
     if (this.#isWorking || !this.#isLeading) return;
     const { clock, state, time } = this.#context;
@@ -66,7 +65,7 @@ export class DueTimes {
     this.#cancel();
     if (earliestMs === null) return;
     this.#timerAtMs = earliestMs;
-    // The wall clock may be set meanwhile, so nobody sleeps for long.
+    // The sleep is bounded, because the wall clock may be set meanwhile.
     const leftMs = Math.max(pauseMs, Math.min(earliestMs - time.nowMs(), HOLDS.sleepMsMax));
     this.#timer = clock.setTimer(Math.max(0, leftMs), () => {
       this.#timerAtMs = Number.POSITIVE_INFINITY;
@@ -82,7 +81,7 @@ export class DueTimes {
       return;
     }
     this.#isWorking = true;
-    // `work` fails for nothing that is expected.
+    // `work` rejects only on a bug.
     void work().then((outcome) => {
       this.#isWorking = false;
       this.#sleep(outcome === 'failed' ? HOLDS.failurePauseMs : 0);

@@ -1,6 +1,6 @@
 /**
- * The log may lose its beginning although a message there waits for its time: the message is written again at the end,
- * and its hold says so. Its name stays, so a recall finds it.
+ * Lets retention remove segments that contain held messages: each is rewritten at the end of the log, and its hold is
+ * updated. The hold id stays, so a recall still finds it.
  */
 import type { PhysicalOffset } from '../../../base/units.ts';
 import { writeStoreTimestamp } from '../../../protocol/message/message-record.ts';
@@ -19,9 +19,8 @@ export class HoldCarrier {
   }
 
   /**
-   * A bounded portion of what lies before the offset.
-   *
-   * @returns whether nothing is left there
+   * Rewrites a bounded number of the held messages before the offset.
+   * @returns whether none is left there
    */
   async carryFrom(offset: PhysicalOffset): Promise<boolean> {
     const { holds } = this.#context.replica.state;
@@ -30,14 +29,14 @@ export class HoldCarrier {
       const found = holds.before(offset, HOLDS.batchCountMax);
       if (found.length === 0) return true;
       const sizeBytes = await this.#carry(found);
-      // Somebody decides about all of them right now.
+      // All of them are locked right now.
       if (sizeBytes === 0) return false;
       leftBytes -= sizeBytes;
     }
     return false;
   }
 
-  /** Of one topic, what fits in one entry. */
+  /** Rewrites as many messages of one topic as fit in one entry. */
   async #carry(found: readonly HoldOfTopic[]): Promise<number> {
     const { appender, locks, proposer } = this.#context;
     const term = proposer.requireTerm();
@@ -63,13 +62,13 @@ export class HoldCarrier {
     }
   }
 
-  /** Nothing, when it was delivered before it was locked. */
+  /** Empty if the message was delivered before it was locked. */
   async #recordsOf({ topic, holdId }: HoldOfTopic): Promise<readonly EncodedRecord[]> {
     const { log, state } = this.#context.replica;
     const hold = state.holds.get(topic, holdId);
     if (hold === null) return [];
     const bytes = (await log.readRecord(hold.physicalOffset, hold.sizeBytes)).slice();
-    // It is as old as its place: else the next look would carry it again.
+    // The copy gets a new store time, or the next round would rewrite it again.
     writeStoreTimestamp(bytes, this.#context.time.nowMs());
     return [commandRecord({ kind: 'holdMove', topic, holdId }), { kind: 'message', bytes }];
   }

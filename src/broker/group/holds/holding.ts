@@ -1,4 +1,4 @@
-/** What the leader does about held messages when their time comes. */
+/** The leader task that delivers delayed messages and forgets ended holds when they are due. */
 
 import type { RecordResult } from '../../../store/state/derived-state.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
@@ -41,7 +41,7 @@ export class Holding implements LeaderTask {
   }
 }
 
-/** Outcomes of held messages are known for a while to whoever repeats a request; then they are forgotten. */
+/** The outcome of a hold is kept for a while, to answer repeated requests. This deletes the expired ones. */
 async function forgetEnded(context: GroupContext): Promise<'done' | 'failed'> {
   const { state, time, proposer } = context;
   const atMs = time.nowMs();

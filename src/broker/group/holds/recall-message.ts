@@ -1,7 +1,6 @@
 /**
- * Recall: a message that waits for its time is taken back. The log decides between it and the delivery, so whoever
- * hears OK can rely on it, also when the leader dies in the same moment: the outcome stays known for a while, and a
- * repeated recall gets it again.
+ * Recall: withdraws a delayed message. The log orders the recall against the delivery, so an OK holds even if the
+ * leader dies at that moment. The outcome is kept for a while, and a repeated recall gets the same answer.
  */
 
 import { assert } from '../../../base/assert.ts';
@@ -16,7 +15,7 @@ import { decodeHoldHandle, type HoldName } from '../messages/hold-handle.ts';
 
 const RECALLED = 'recalled';
 
-/** @returns the id of the message, which nobody will get */
+/** @returns the id of the recalled message */
 export async function recallMessage(
   context: GroupContext,
   request: {
@@ -29,7 +28,7 @@ export async function recallMessage(
   if (name === null) {
     throw new BrokerError(
       'invalidHandle',
-      `The recall handle is none of a message of topic "${request.topic}". Take it from the receipt of the send.`,
+      `The recall handle does not belong to a message of topic "${request.topic}". Take it from the receipt of the send.`,
     );
   }
   const recalled = () =>
@@ -63,7 +62,7 @@ async function recall(
   }
   throw new BrokerError(
     'invalidHandle',
-    `Message ${messageId} does not wait any more: it was delivered, or recalled some time ago.`,
+    `Message ${messageId} is no longer delayed: it was delivered, or recalled some time ago.`,
   );
 }
 

@@ -1,6 +1,6 @@
 /**
- * Takes messages over from a queue of RocketMQ: as they are, in their order, each once. Nobody sends them here, so the
- * rules for producers do not hold: a message keeps its id, its times and its properties, and its delay is over.
+ * Imports messages from a RocketMQ queue: unchanged, in order, each once. The rules for producers do not apply: a
+ * message keeps its id, times and properties, and is not delayed again.
  */
 
 import { CorruptionError } from '../../../base/errors.ts';
@@ -31,7 +31,7 @@ import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { queueOf } from '../messages/queues.ts';
 
-/** @returns whether they are stored; not when the progress is elsewhere than the request expects */
+/** @returns whether they were stored; false if the import is not at the position that the request expects */
 export function importMessages(
   context: GroupContext,
   request: ImportMessagesRequest,
@@ -133,7 +133,7 @@ function checkStorable(message: StoredMessage, sizeBytesMax: number): void {
 }
 
 const COMPRESSION = SEND_FLAG.compressed | SEND_FLAG.compressionType;
-/** RocketMQ has these names and we give them a meaning of our own; the others are about a delay that is over. */
+/** Properties that have another meaning here than in RocketMQ, or that describe a delay that is over. */
 const DROPPED = [
   ...[MESSAGE_PROPERTY.sender, MESSAGE_PROPERTY.death, MESSAGE_PROPERTY.delayLevel],
   ...[MESSAGE_PROPERTY.delayMs, MESSAGE_PROPERTY.deliverAtMs, MESSAGE_PROPERTY.descent],
@@ -145,13 +145,13 @@ function importedOf(message: StoredMessage, topic: string, isOrdered: boolean): 
   if (isOrdered && properties.has(MESSAGE_GROUP_PROPERTY)) {
     properties.set(MESSAGE_PROPERTY.messageType, FIFO_TYPE);
   }
-  // Where a group received message by message, RocketMQ 5 says it in the name of the retry topic alone.
+  // For a pop consumer group, RocketMQ 5 records the original topic only in the name of the retry topic.
   if (groupOfRetryTopic(topic) !== null && !properties.has(MESSAGE_PROPERTY.retryTopic)) {
     properties.set(MESSAGE_PROPERTY.retryTopic, message.topic.slice(topic.length + 1));
   }
   const origin = properties.get(MESSAGE_PROPERTY.retryTopic);
   const { deadLetterOriginTopic, deadLetterOriginMessageId, originMessageId } = MESSAGE_PROPERTY;
-  // RocketMQ 4 says it of dead letters as it does of retries.
+  // RocketMQ 4 records the original topic of a dead letter in the same property as that of a retry.
   if (topic.startsWith('%DLQ%') && origin !== undefined && !properties.has(deadLetterOriginTopic)) {
     properties.set(deadLetterOriginTopic, origin);
     properties.set(deadLetterOriginMessageId, properties.get(originMessageId) ?? '');

@@ -1,8 +1,8 @@
 /**
- * Where a group goes on here that has consumed at RocketMQ.
+ * Advances a consumer group to the offsets that it had reached in RocketMQ.
  *
- * Invariant: it passes over no message that it has not consumed there. Where messages of other producers lie between
- * those that were taken over, it begins at the first of them, and gets some messages once more.
+ * Invariant: it skips no message that it has not consumed there. If messages of other producers lie between the
+ * imported ones, it starts at the first of those and gets some messages again.
  */
 
 import { QueueOffset } from '../../../base/units.ts';
@@ -35,7 +35,7 @@ export async function importOffsets(
     const before = state.inFlightOf(group, topic, queueId).nextOffset;
     const isAhead = before > place.queueOffset;
     if (isNew && place.queueOffset === before) {
-      // Its members must not take it for a new group, which may begin at the end.
+      // Without an offset, its members would treat it as a new consumer group, which may start at the end.
       const command = { kind: 'offsetSave', ...queue, queueOffset: before } as const;
       await proposer.proposeCommand(proposer.requireTerm(), command);
     } else if (!isAhead && before !== place.queueOffset) {
@@ -46,7 +46,7 @@ export async function importOffsets(
   return moved;
 }
 
-/** @param sourceOffset the next one that the group would consume there */
+/** @param sourceOffset the next offset that the consumer group would consume in RocketMQ */
 export function placeOf(
   { sourceFirst, sourceNext, first, next, unevenFrom = next }: ImportProgress,
   sourceOffset: number,

@@ -1,7 +1,6 @@
 /**
- * Work that nobody waits for: renewals, dead letters, taking back. It may fail for want of
- * leadership or room, because a later round does it again; anything else is a bug and ends the
- * process as an unhandled rejection.
+ * Work that no request waits for, such as renewals and dead letters. It may fail for lack of leadership or disk space,
+ * since a later round repeats it. Any other error is a bug and ends the process as an unhandled rejection.
  */
 import { isExpected } from '../../common/leadership-lost.ts';
 

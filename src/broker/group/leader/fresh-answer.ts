@@ -1,16 +1,16 @@
 /**
- * Answers that come from derived state alone, and never pass through the log: lists, descriptions,
- * and every "there is no such thing". A leader that was paused or cut off would answer them from the
- * past, while its successor has long acknowledged something else (hazard H24).
+ * Answers that come from derived state alone and never pass through the log: lists, descriptions and every "not found".
+ * A leader that was paused or cut off could give stale ones after its successor has acknowledged something else (hazard
+ * H24).
  *
- * So the answer is made first, and then a majority is asked whether we lead. If it says so, and the
- * term is still the same, we led when the answer was made, and had applied everything acknowledged.
+ * So the answer is computed first, and then a majority confirms the leadership. If it does, in the same term, this node
+ * led when the answer was computed and had applied everything acknowledged.
  */
 import type { Replica } from '../../../replica/replica.ts';
 import { BrokerError, type BrokerErrorCode } from '../../common/broker-api.ts';
 import { LeadershipLost } from '../../common/leadership-lost.ts';
 
-/** What is refused because of what derived state holds, and not because of the request itself. */
+/** Refusals that depend on derived state rather than on the request itself. */
 const ABOUT_STATE: readonly BrokerErrorCode[] = [
   'topicNotFound',
   'groupNotFound',
@@ -25,8 +25,8 @@ export function isAboutState(code: BrokerErrorCode): boolean {
 }
 
 /**
- * @param needsProof whether an answer says something that another leader could contradict
- * @throws LeadershipLost when nobody confirms that the answer is of the present
+ * @param needsProof whether another leader could contradict the answer
+ * @throws LeadershipLost if no majority confirms that the answer is current
  */
 export async function freshAnswer<T>(
   replica: Replica,

@@ -1,10 +1,9 @@
 /**
- * Jobs in flushes, in the order in which they came; what cannot be flushed at once goes together into
- * the next one. Group commit without a timer: alone, a job does not wait; in a crowd, the batches
- * grow.
+ * Group commit without a timer. Jobs are flushed in arrival order, and those that cannot be flushed at once go together
+ * into the next flush: a lone job does not wait, and batches grow under load.
  *
- * Flushes begin in order, each in one turn up to its first pause. One is open at a time unless it
- * calls `onQueued`: from then on the next may begin beside it, up to `openMax` of them.
+ * Flushes start in order, each running synchronously up to its first await. Only one is open until it calls `onQueued`;
+ * then the next may start beside it, up to `openMax`.
  */
 
 import { BrokerError } from '../../common/broker-api.ts';
@@ -18,9 +17,8 @@ interface WaitingJob<Job, Result> {
 }
 
 /**
- * Gives one result per job, in their order; its error becomes the error of each.
- *
- * @param onQueued the flush has its place: the next one may count on it
+ * Returns one result per job, in order. If it rejects, every job rejects with that error.
+ * @param onQueued to be called when the flush has its position in the log, so that the next can build on it
  */
 export type Flush<Job, Result> = (
   jobs: readonly Job[],
@@ -34,11 +32,11 @@ export class GroupCommitQueue<Job, Result> {
   #waiting: WaitingJob<Job, Result>[] = [];
   #waitingBytes = 0;
   #openCount = 0;
-  /** The youngest open flush has not got its place yet. */
+  /** The newest open flush has not called `onQueued` yet. */
   #isPlacing = false;
   #isDraining = false;
 
-  /** @param onIdle nothing is waiting and nothing is open */
+  /** @param onIdle called when no job waits and no flush is open */
   constructor(flush: Flush<Job, Result>, onIdle: () => void, openMax = 1) {
     this.#flush = flush;
     this.#onIdle = onIdle;
@@ -91,7 +89,7 @@ export class GroupCommitQueue<Job, Result> {
       // The flush promises one result per job.
       for (const [at, { resolve }] of batch.entries()) resolve(results[at]!);
     } catch (error) {
-      // Whoever asked decides what the error means.
+      // The callers handle the error.
       for (const { reject } of batch) reject(error);
     }
     onPlaced();

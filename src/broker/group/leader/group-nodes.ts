@@ -1,4 +1,7 @@
-/** What the leader asks the other nodes of its group about their clients. A node that does not answer has none. */
+/**
+ * Lets the leader ask the other nodes of its broker group about their clients. A node that does not answer counts as
+ * having none.
+ */
 import type { NodeId } from '../../../base/units.ts';
 import { BrokerCallFailure } from '../../../client/broker-call-client.ts';
 import type { Replica } from '../../../replica/replica.ts';
@@ -20,7 +23,7 @@ export class GroupNodes implements OtherNodes {
     this.#transport = transport;
   }
 
-  /** Those that can be reached now; without this one. */
+  /** The other nodes that are reachable now. */
   others(): readonly NodeId[] {
     if (this.#transport === null) return [];
     const { nodeId: ownId, peers } = this.#replica.status();

@@ -1,6 +1,6 @@
 /**
- * What a node does with each kind of request: the folder of a feature has the handlers of its requests, and
- * broker.ts puts them together. A request that is declared and has no handler does not compile.
+ * Request handlers. Each feature's folder has the handlers of its requests, and broker.ts combines them. A declared
+ * request without a handler does not compile.
  */
 import type { AnswerOf, RequestOf } from '../../../protocol/requests/define-request.ts';
 import type { BrokerForms, BrokerRequest, BrokerResponse } from '../../common/broker-api.ts';
@@ -11,14 +11,14 @@ export interface ServeContext {
   readonly remainingMs: number;
   /** Aborted when nobody will read the answer. May be made on first use. */
   readonly signal: AbortSignal;
-  /** An earlier try ended without an answer: its effect may be there already. */
+  /** An earlier attempt got no answer, so it may already have taken effect. */
   readonly isRetry: boolean;
 }
 
 /** Methods, not functions: the broker dispatches by kind. */
 export interface Handler<R, A> {
   answer(request: R, context: ServeContext): Promise<A> | A;
-  /** Whether an answer says only what this node has read: then a majority confirms that it is of the present. */
+  /** Whether the answer rests only on this node's state. If so, a majority must confirm that it is current. */
   isOnlyRead(answer: A): boolean;
 }
 
@@ -27,17 +27,17 @@ export type Handlers<Kind extends BrokerRequest['kind'] = BrokerRequest['kind']>
 };
 export type AnyHandler = Handler<BrokerRequest, BrokerResponse>;
 
-/** The group decides it in the log, or the service proves what it has read by itself. */
+/** For an answer that is decided in the log, or whose freshness the service confirms itself. */
 export function decided<R, A>(answer: Handler<R, A>['answer']): Handler<R, A> {
   return { answer, isOnlyRead: () => false };
 }
 
-/** From derived state alone (hazard H24). */
+/** For an answer from derived state alone (hazard H24). */
 export function read<R, A>(answer: Handler<R, A>['answer']): Handler<R, A> {
   return { answer, isOnlyRead: () => true };
 }
 
-/** Decided in the log where there was something to change, and read where it was so already. */
+/** For an answer that is decided in the log if something changed, and only read otherwise. */
 export function changed<R, A>(
   answer: Handler<R, A>['answer'],
   hasChanged: (answer: A) => boolean,

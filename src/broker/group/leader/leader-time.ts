@@ -1,9 +1,9 @@
 /**
- * The time that goes into the log, and by which everything falls due. It is this node's wall clock while that is
- * steady (steady-clock.ts) and near the median of the members' clocks (admin/clock-keeper.ts); otherwise it is that
- * median. Followers keep it too, so the next leader goes on with the same time.
+ * The time that goes into the log and by which everything falls due. It is this node's wall clock while that is steady
+ * (steady-clock.ts) and near the median of the members' clocks (admin/keepers/clock-keeper.ts); otherwise it is that
+ * median. Followers keep it too, so the next leader continues with the same time.
  *
- * It stands still instead of going back a little. It goes back far only when most clocks were corrected.
+ * It pauses instead of stepping back a little. It steps back far only when most clocks were corrected.
  */
 
 import type { Clock } from '../../../io/clock.ts';
@@ -16,11 +16,11 @@ export class LeaderTime {
   readonly #clock: Clock;
   readonly #steady: SteadyClock;
   readonly #onSetBack: ((byMs: number) => void)[] = [];
-  /** Steady clocks of the other members, as they were last heard. */
+  /** The other members' steady clocks, as last reported. */
   #peers: readonly OriginMs[] = [];
-  /** The clock that was gone by after the last comparison; null: there was none. */
+  /** The clock chosen at the last comparison; null before the first. */
   #agreedMs: OriginMs | null = null;
-  /** null: nobody has to wait. */
+  /** Callbacks that wait for the first comparison; null if the time is known. */
   #waiting: (() => void)[] | null = null;
   #lastMs = 0;
 
@@ -38,26 +38,26 @@ export class LeaderTime {
     return nowMs;
   }
 
-  /** This node's own opinion, for its peers. */
+  /** This node's own steady clock, as reported to its peers. */
   steadyMs(): number {
     const monotonicMs = this.#clock.monotonicMs();
     const originMs = this.#steady.look(this.#clock.wallMs() - monotonicMs, monotonicMs);
     return Math.round(originMs + monotonicMs);
   }
 
-  /** How far the wall clock of this node is ahead of the time; 0 while it is gone by. */
+  /** How far this node's wall clock is ahead of the time in use; 0 while it is trusted. */
   wallAheadMs(): number {
     const { wallMs, timeMs } = this.#read();
     return wallMs - timeMs;
   }
 
-  /** Runs before anybody has used the earlier time. */
+  /** The listener runs before anything uses the earlier time. */
   onSetBack(listener: (byMs: number) => void): void {
     this.#onSetBack.push(listener);
   }
 
   /**
-   * @param peers with this node, a majority
+   * @param peers must form a majority together with this node
    * @param storedAtMs the newest time in the log
    */
   compare(peers: readonly OriginMs[], storedAtMs: number): void {
@@ -67,13 +67,13 @@ export class LeaderTime {
     const isPossible = (originMs: OriginMs) =>
       originMs + monotonicMs + CLOCKS.apartMsMax >= storedAtMs;
     this.#peers = peers;
-    // Without a past to go by, the log may know that the earlier clock is wrong.
+    // At the first comparison, the log may prove that the earlier clock is wrong.
     this.#agreedMs ??= !isPossible(earlyMs) && isPossible(lateMs) ? lateMs : earlyMs;
     this.#agreedMs = this.#choose(ownMs);
     this.stopWaiting();
   }
 
-  /** A process that has just started cannot tell whether its clock is right before it has heard the others. */
+  /** A process that has just started cannot trust its clock until it has compared it with the others. */
   waitForPeers(): void {
     this.#waiting ??= [];
   }
@@ -82,7 +82,7 @@ export class LeaderTime {
     return this.#waiting === null;
   }
 
-  /** At once if it is known. */
+  /** Runs `act` at once if the time is known. */
   whenKnown(act: () => void): void {
     if (this.#waiting === null) act();
     else this.#waiting.push(act);
@@ -105,9 +105,12 @@ export class LeaderTime {
     };
   }
 
-  /** Between two halves that disagree the one counts that counted before; else the earlier, by which nothing is early. */
+  /**
+   * If two halves disagree, keeps the one chosen before; otherwise takes the earlier, by which nothing is delivered
+   * early.
+   */
   #choose(ownMs: OriginMs): OriginMs {
-    // Every send comes by here, and nearly always all clocks agree.
+    // Fast path: every send passes here, and the clocks nearly always agree.
     if (this.#peers.every((peerMs) => isNear(peerMs, ownMs))) return ownMs;
     const [earlyMs, lateMs] = middlesOf([ownMs, ...this.#peers]);
     const medianMs = this.#agreedMs !== null && isNear(this.#agreedMs, lateMs) ? lateMs : earlyMs;
@@ -115,7 +118,7 @@ export class LeaderTime {
   }
 }
 
-/** The same twice if their number is odd. */
+/** The two middle clocks; the same one twice if the count is odd. */
 function middlesOf(clocks: OriginMs[]): readonly [OriginMs, OriginMs] {
   clocks.sort((a, b) => a - b);
   return [clocks[(clocks.length - 1) >> 1] ?? 0, clocks[clocks.length >> 1] ?? 0];

@@ -1,10 +1,10 @@
 /**
- * One decision at a time about one message of one group. The log orders decisions anyway and apply
- * refuses outdated ones; but a dead letter carries a copy that apply cannot take back, so it must not
- * race an acknowledgement or a redelivery.
+ * Serialises decisions about one message of one consumer group. The log orders decisions anyway, and apply refuses
+ * outdated ones; but a dead letter carries a copy that apply cannot take back, so it must not race an acknowledgement
+ * or a redelivery.
  *
- * There is no deadlock: the holder of a message lock may wait for the turn lock of the group (pull-turns.ts), and the holder of
- * a turn lock waits for no other lock.
+ * There is no deadlock: the holder of a message lock may wait for the consumer group's turn lock (pull/pull-turns.ts),
+ * and the holder of a turn lock waits for no other lock.
  */
 
 import { assert } from '../../../base/assert.ts';
@@ -12,7 +12,7 @@ import type { PhysicalOffset } from '../../../base/units.ts';
 
 export type ReleaseLock = () => void;
 
-/** @returns the name under which the message is locked */
+/** The lock name of a delivery. */
 export function messageKey(
   group: string,
   topic: string,
@@ -64,7 +64,7 @@ export class MessageLocks {
   }
 }
 
-/** One decision at a time about one held message (consume/message-locks.ts). */
+/** The lock name of a held message. */
 export function holdKey({
   topic,
   holdId,
@@ -72,6 +72,6 @@ export function holdKey({
   readonly topic: string;
   readonly holdId: PhysicalOffset;
 }): string {
-  // Locks of deliveries begin with the name of a group, and have two blanks more.
+  // Cannot clash with `messageKey`, which has two more blanks.
   return `${topic} ${holdId}`;
 }

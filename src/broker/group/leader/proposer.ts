@@ -1,8 +1,8 @@
 /**
- * Puts records into the log and turns what can happen into values and errors of this layer.
+ * Proposes records, and turns the outcomes into this layer's results and errors.
  *
- * Invariant: what was decided in one leadership is proposed in that leadership or not at all; what
- * the decision looked at may be outdated in the next one.
+ * Invariant: a decision is proposed in the leadership in which it was made, or not at all, since its inputs may be
+ * outdated in the next.
  */
 
 import { assert } from '../../../base/assert.ts';
@@ -18,7 +18,7 @@ import { type EncodedRecord, RecordBatch } from './record-batch.ts';
 
 export type { EncodedRecord };
 
-/** The group has members whose program does not know what was asked for, or has not agreed on it yet. */
+/** The request needs a feature level that the group has not activated yet. */
 export class FeatureNotYet extends BrokerError {
   constructor() {
     super(
@@ -107,7 +107,7 @@ function rejection(why: 'notLeader' | RefusalReason, sizeBytes: number): Error {
   if (why === 'busy') {
     return new BrokerError(
       'busy',
-      'The log has as many uncommitted bytes as it may. Send slower, or try again in a moment.',
+      'The log has reached its limit of uncommitted bytes. Send slower, or try again in a moment.',
     );
   }
   if (why === 'levelTooLow') return new FeatureNotYet();

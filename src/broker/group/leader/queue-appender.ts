@@ -1,11 +1,10 @@
 /**
- * Appends messages to queues. The leader fixes queue offset and store time here; they travel in the
- * record, and apply asserts that offsets are dense.
+ * Appends messages to queues. The leader assigns queue offset and store time here; they are written into the record,
+ * and apply asserts that offsets are dense.
  *
- * Invariant: the next offset of a queue is what the applied state says, plus the messages of proposals
- * of the same leadership that have their place in front (Replica.propose): those are applied first, or
- * the leadership has ended and later ones are not applied either. A refused proposal has no place and
- * leaves no gap.
+ * Invariant: a queue's next offset is that of the applied state, plus the messages of earlier queued proposals of the
+ * same leadership (Replica.propose). Either those are applied first, or the leadership has ended and later ones are not
+ * applied either. A refused proposal is not queued and leaves no gap.
  */
 
 import { assert } from '../../../base/assert.ts';
@@ -40,7 +39,7 @@ export interface AppendJob {
   /** The leadership in which it was decided that these messages are new. */
   readonly term: Term;
   readonly messages: readonly ((place: QueuePlace) => StoredMessage | Uint8Array)[];
-  /** They follow the messages. */
+  /** Appended after `messages`. */
   readonly drafts?: Drafts;
   readonly commands: readonly EncodedRecord[];
   readonly sizeBytes: number;
@@ -50,7 +49,7 @@ export type MessageStored = Extract<RecordResult, { readonly kind: 'messageStore
 
 export interface Appended {
   readonly stored: readonly MessageStored[];
-  /** Of the commands. */
+  /** The results of the commands. */
   readonly others: readonly RecordResult[];
 }
 
@@ -64,7 +63,7 @@ interface AppendBatch {
 
 interface PlacedRecords {
   readonly records: RecordBatch;
-  /** Of the queue, after these. */
+  /** The queue's next offset after this job. */
   readonly nextOffset: QueueOffset;
   readonly storeTimestampMs: number;
 }
@@ -72,7 +71,7 @@ interface PlacedRecords {
 /** Where a queue will end when its open proposals are applied. */
 interface QueueTail {
   readonly term: Term;
-  /** Proposals with a place that are not settled. */
+  /** Queued proposals that have not settled. */
   openCount: number;
   nextOffset: QueueOffset;
   storeTimestampMs: number;

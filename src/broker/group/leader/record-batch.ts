@@ -1,4 +1,4 @@
-/** Records of one proposal, each written where it will be proposed from. */
+/** The records of one proposal, encoded directly into the buffer that is proposed. */
 import { viewOf } from '../../../base/bytes.ts';
 import { KIB } from '../../../base/sizes.ts';
 import { Slab } from '../../../base/slab.ts';
@@ -17,13 +17,13 @@ import {
 import type { RecordsProposal } from '../../../replica/replica.ts';
 import type { OutgoingMessage } from '../../common/broker-api.ts';
 
-/** For those that the broker adds. */
+/** Allowance for the properties that the broker adds. */
 const PROPERTIES_ROUGH_SIZE_BYTES = 256;
 
 /** A proposal is dropped when its entry is applied, or when the leadership ends. */
 const slab = new Slab(128 * KIB);
 
-/** Good enough to bound what waits, and to make room for it. */
+/** An estimate, good enough to bound queues and to size buffers. */
 export function roughSizeOf(message: OutgoingMessage | StoredMessage): number {
   const { body, topic } = message;
   const sizeBytes =
@@ -34,7 +34,10 @@ export function roughSizeOf(message: OutgoingMessage | StoredMessage): number {
   return sizeBytes + length;
 }
 
-/** Of tag, keys, properties and trace context with their separators, in UTF-16 units. They can outweigh the body by far. */
+/**
+ * The length of tag, keys, properties and trace context with their separators, in UTF-16 units. It can far exceed the
+ * body.
+ */
 export function textsLengthOf(message: OutgoingMessage): number {
   const { classicProperties, keys, tag, traceContext, userProperties } = message;
   let length = (tag?.length ?? 0) + (traceContext?.length ?? 0) + lengthOf(userProperties);
@@ -60,7 +63,7 @@ export class RecordBatch {
   #at = 0;
   #count = 0;
 
-  /** @param sizeBytes that they will have, or about: what is missing costs a copy */
+  /** @param sizeBytes the expected total size; too low an estimate costs a copy */
   constructor(sizeBytes: number) {
     this.#bytes = slab.take(sizeBytes);
     this.#view = viewOf(this.#bytes);
@@ -96,7 +99,7 @@ export class RecordBatch {
     this.#count++;
   }
 
-  /** Nothing is added afterwards. */
+  /** No record may be added afterwards. */
   proposal(): RecordsProposal {
     const bytes = this.#bytes;
     const records = this.#at === bytes.length ? bytes : bytes.subarray(0, this.#at);

@@ -1,13 +1,13 @@
 /**
- * Refuses what a client wants to add to a log whose disk is full, before it enters the log (H10). What
- * consumers need in order to go on is not asked for: it lives on the reserve.
+ * Refuses new data from clients while the disk is full, before it enters the log (H10). The commands that consumers
+ * need to make progress bypass the gate and use the reserve.
  */
 import { BrokerError, type RoomReport } from '../../common/broker-api.ts';
 
 export class RoomGate {
   readonly #room: () => RoomReport | null;
 
-  /** @param room what is known of the disk of this node, which leads; null: nothing */
+  /** @param room the state of this node's disk; null if unknown */
   constructor(room: () => RoomReport | null) {
     this.#room = room;
   }

@@ -1,11 +1,11 @@
 /**
- * The wall clock of this node without its jumps. The monotonic clock shows them and bridges them; one that lasts is a
- * correction, and is followed.
+ * This node's wall clock without its jumps. The monotonic clock detects and bridges a jump; one that lasts is accepted
+ * as a correction.
  */
 import type { Clock } from '../../../io/clock.ts';
 import { CLOCKS } from '../../common/limits.ts';
 
-/** A clock, as what it reads when the monotonic clock of this process reads 0. */
+/** A clock, represented by its reading at monotonic time 0 of this process. */
 export type OriginMs = number;
 
 export function isNear(a: OriginMs, b: OriginMs): boolean {
@@ -13,7 +13,7 @@ export function isNear(a: OriginMs, b: OriginMs): boolean {
 }
 
 export class SteadyClock {
-  /** Of the wall clock at the last look. */
+  /** The wall clock's origin at the last reading. */
   #wallOriginMs: OriginMs;
   #originMs: OriginMs;
   #lookedAtMs: number;
@@ -27,7 +27,7 @@ export class SteadyClock {
 
   /** @returns `wallOriginMs` itself unless a jump is being bridged */
   look(wallOriginMs: OriginMs, monotonicMs: number): OriginMs {
-    // The longer nobody has looked, the further the two clocks may have drifted.
+    // The longer since the last reading, the further the two clocks may have drifted apart.
     const driftMsMax = CLOCKS.apartMsMax + (monotonicMs - this.#lookedAtMs);
     const isJump = Math.abs(wallOriginMs - this.#wallOriginMs) > driftMsMax;
     const wasFollowing = this.#originMs === this.#wallOriginMs;

@@ -1,6 +1,7 @@
 /**
- * What a consumer changes when it says which lite topics it wants. In an exclusive group a lite topic has one subscriber.
- * Who asks for it takes it from the other; the list of all that a client repeats every 30 s takes nothing from anybody.
+ * Computes how a consumer's lite topic subscriptions change. In an exclusive consumer group a lite topic has one
+ * subscriber. An explicit subscription takes it from its previous owner; the full list that a client repeats every 30 s
+ * takes nothing.
  */
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { exclusiveGroups } from '../../../store/state/features/lite/lite-choices.ts';
@@ -14,10 +15,10 @@ import type { LiteSyncRequest } from '../../common/broker-api.ts';
 export interface LiteChange {
   readonly added: readonly string[];
   readonly removed: readonly string[];
-  /** Another one has them now, and the consumer does not know it. */
+  /** Lite topics that another consumer has taken without this one knowing. */
   readonly lost: readonly string[];
   readonly isExclusive: boolean;
-  /** Subscriptions of the consumer afterwards. */
+  /** The consumer's number of subscriptions after the change. */
   readonly countAfter: number;
 }
 

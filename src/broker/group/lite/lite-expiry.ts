@@ -1,8 +1,8 @@
 /**
- * Gives up quiet lite topics: groups go on behind their messages, so that these wait for nobody, and the log may lose
- * them when it is large enough. Without a chosen time only those are given up that nobody subscribes to.
+ * Expires idle lite topics: consumer groups skip their messages, so that retention by size can remove them. Without a
+ * configured expiry, only lite topics without subscribers expire.
  *
- * What a consumer holds at the moment keeps its lite topic.
+ * A lite topic with a message in flight does not expire.
  */
 import type { QueueOffset } from '../../../base/units.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
@@ -25,7 +25,7 @@ export class LiteExpiry {
     this.#context = context;
   }
 
-  /** Looks at the next lite topics by name, as many as one sweep does. */
+  /** Examines one sweep's worth of lite topics, in name order. */
   async lookAt(home: string, fromName: string): Promise<void> {
     const { passAll, proposer, state } = this.#context;
     const rows = state.rows(liteGroups).rows({ topicNumber: state.topicNumber(home) });
@@ -33,7 +33,7 @@ export class LiteExpiry {
     const { min } = state.queueRange(home, LITE_QUEUE_ID);
     if (groups.length === 0 || this.#quietFrom(home).queueOffset === min) return;
     for (const group of groups) {
-      // A group has a place in a lite topic only behind what it has looked at.
+      // A consumer group can be positioned in a lite topic only within the messages that it has scanned.
       const { nextOffset } = state.inFlightOf(group, home, LITE_QUEUE_ID);
       if (nextOffset < this.#quietFrom(home).queueOffset) await passAll(group, home);
     }
@@ -44,7 +44,7 @@ export class LiteExpiry {
     }
   }
 
-  /** Messages from there on are young. */
+  /** The offset from which messages are too recent to expire. */
   #quietFrom(home: string): { readonly queueOffset: QueueOffset; readonly isChosen: boolean } {
     const { state, time } = this.#context;
     const topicNumber = state.topicNumber(topicOfLiteHome(home) ?? '');
@@ -73,7 +73,7 @@ export class LiteExpiry {
     return moves;
   }
 
-  /** The group has messages of it to consume, and no consumer holds one. */
+  /** The consumer group has unconsumed messages in the lite topic, and none in flight. */
   #isWaiting(group: string, home: string, orderKey: number): boolean {
     const { state, time } = this.#context;
     const { deliveries, order } = state.inFlightOf(group, home, LITE_QUEUE_ID);

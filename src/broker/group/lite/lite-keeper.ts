@@ -1,6 +1,6 @@
 /**
- * What nobody uses any more: consumers of lite topics that are gone, and lite topics without messages and subscribers.
- * A lite topic is there as long as the log has a message of it.
+ * Removes consumers of lite topics that are gone, and lite topics without messages or subscribers. A lite topic exists
+ * as long as the log has one of its messages.
  */
 
 import type { Timer } from '../../../io/clock.ts';
@@ -16,7 +16,7 @@ import { runInBackground } from '../leader/background.ts';
 import type { LiteExpiry } from './lite-expiry.ts';
 import type { LiteUses } from './lite-uses.ts';
 
-/** A consumer of lite topics, by the topic in which they lie. */
+/** A consumer of the lite topics in one home topic. */
 export interface LiteClient {
   readonly home: string;
   readonly group: string;
@@ -26,7 +26,7 @@ export interface LiteClient {
 export interface LiteKeeperOptions {
   readonly uses: LiteUses;
   readonly expiry: Pick<LiteExpiry, 'lookAt'>;
-  /** Ends its subscriptions. */
+  /** Ends the client's subscriptions. */
   readonly leave: (client: LiteClient) => Promise<unknown>;
 }
 
@@ -35,9 +35,9 @@ export class LiteKeeper {
   readonly #options: LiteKeeperOptions;
   #timer: Timer | null = null;
   #isSweeping = false;
-  /** Not alive at the last sweep. One that only moves to another node is at the next. */
+  /** Clients that were silent at the last sweep. One that only moved to another node is back by the next. */
   #silent: ReadonlySet<string> = new Set();
-  /** By home: where the next sweep goes on. */
+  /** By home: where the next sweep continues. */
   readonly #nextOf = new Map<string, string>();
 
   constructor(context: GroupContext, options: LiteKeeperOptions) {
@@ -45,7 +45,6 @@ export class LiteKeeper {
     this.#options = options;
   }
 
-  /** While this node leads. */
   start(): void {
     this.#timer?.cancel();
     this.#timer = this.#context.clock.setTimer(LIMITS.sweepPeriodMs, () => {
@@ -106,7 +105,7 @@ export class LiteKeeper {
     });
   }
 
-  /** Among the next ones of the topic. */
+  /** The unused ones among the home's next batch of lite topics. */
   #unusedOf(home: string): readonly { readonly liteTopic: string }[] {
     const { state } = this.#context;
     const { uses } = this.#options;

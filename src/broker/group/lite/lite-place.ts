@@ -1,4 +1,4 @@
-/** Where a consumer wants to begin in a lite topic, as an offset in the queue that all lite topics share. */
+/** Resolves a consumer's start position in a lite topic to an offset in the queue that all lite topics share. */
 import { unreachable } from '../../../base/assert.ts';
 import { advance, QueueOffset } from '../../../base/units.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
@@ -29,7 +29,7 @@ export function placeInHome(
   }
 }
 
-/** Looks at parts of the queue that double, from its end: about as many messages as are wanted. */
+/** Searches back from the end of the queue in ranges that double in size. */
 function tailOf(state: DerivedState, home: string, liteTopic: string, count: number): QueueOffset {
   const { min, next } = state.queueRange(home, LITE_QUEUE_ID);
   const topicNumber = state.topicNumber(home);

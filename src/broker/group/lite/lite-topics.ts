@@ -1,7 +1,7 @@
 /**
- * Lite topics: a topic has any number of them, and a consumer gets the messages of those that it subscribes to, each
- * in its order. The messages of all of them are in the only queue of a topic next to it, their home, where a group passes
- * what nobody asks for and finds it again when somebody does (consume/turn-order.ts).
+ * Lite topics: a topic has any number of them, and a consumer gets the messages of those that it subscribes to, each in
+ * order. All their messages are in the single queue of a companion topic, their home. A consumer group passes over
+ * messages without a subscriber, and returns to them when one appears (pop/turn-order.ts).
  *
  * Subscriptions are stored in the log, so they survive a leader change.
  */
@@ -49,7 +49,7 @@ export class LiteTopics implements LeaderTask {
   readonly #context: GroupContext;
   readonly #uses = new LiteUses();
   readonly #keeper: LiteKeeper;
-  /** By home, group and client: numbers of the lite topics that it subscribes to. */
+  /** By home, consumer group and client: the order keys of its subscribed lite topics. */
   readonly #orderKeys = new LruCache<string, ReadonlySet<number>>(LIMITS.clientsKnownMax);
 
   constructor(context: GroupContext) {
@@ -61,7 +61,7 @@ export class LiteTopics implements LeaderTask {
     });
   }
 
-  /** While this node leads. What an earlier leader has changed is in the state. */
+  /** Clears the cache, since another leader may have changed the subscriptions. */
   start(): void {
     this.#orderKeys.clear();
     this.#keeper.start();
@@ -101,7 +101,7 @@ export class LiteTopics implements LeaderTask {
     return { ...request, isLite, topic: await metadata.liteHome(topic) };
   }
 
-  /** null: everything, in a poll of another consumer. */
+  /** The order keys that the poll wants; null (all) unless it is a lite consumer's. */
   orderKeysFor({ topic, group, clientId, isLite }: ReceiveRequest): ReadonlySet<number> | null {
     if (isLite !== true) return null;
     const { state } = this.#context;
@@ -120,7 +120,7 @@ export class LiteTopics implements LeaderTask {
     return orderKeys;
   }
 
-  /** @returns false when everything was so already */
+  /** @returns false if nothing changed */
   async sync(request: LiteSyncRequest): Promise<boolean> {
     const { clients, metadata } = this.#context;
     const { clientId, group, topic, action } = request;
@@ -136,7 +136,10 @@ export class LiteTopics implements LeaderTask {
     return this.#uses.use(home, request.liteTopics, () => this.#change(home, request));
   }
 
-  /** The consumer is no more. @returns false when it was not known */
+  /**
+   * Removes the consumer.
+   * @returns false if it was not known
+   */
   async #leave({ home: topic, group, clientId }: LiteClient): Promise<boolean> {
     const { proposer, state } = this.#context;
     const subscriber = { topicNumber: state.topicNumber(topic), group, clientId };
@@ -152,7 +155,7 @@ export class LiteTopics implements LeaderTask {
   async #change(home: string, request: LiteSyncRequest): Promise<boolean> {
     const { proposer, state, wake } = this.#context;
     const { clientId, group, from } = request;
-    // Before it subscribes: it would get messages that it does not want.
+    // Move before subscribing, or the consumer would get messages that it does not want.
     if (from !== null) await this.#move(home, request, from);
     const subscriber = { topicNumber: state.topicNumber(home), group, clientId };
     const change = liteChangeOf(state, subscriber, request);
@@ -185,7 +188,7 @@ export class LiteTopics implements LeaderTask {
 
   async #move(home: string, { group, liteTopics: names }: LiteSyncRequest, from: LitePlace) {
     const { passAll, proposer, state } = this.#context;
-    // A group has a place in a lite topic only behind what it has looked at.
+    // A consumer group can be positioned in a lite topic only within the messages that it has scanned.
     await passAll(group, home);
     for (const liteTopic of names) {
       const queueOffset: QueueOffset = placeInHome(state, home, liteTopic, from);
@@ -194,7 +197,7 @@ export class LiteTopics implements LeaderTask {
     }
   }
 
-  /** Another consumer of its group has taken the lite topic from the client. */
+  /** Tells the client that another member of its consumer group has taken the lite topic. */
   #tellLoss(loss: Omit<LiteLostRequest, 'kind'>): void {
     const { askFront, nodes } = this.#context;
     const request = { kind: 'liteLost', ...loss } as const;

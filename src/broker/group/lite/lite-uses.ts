@@ -1,11 +1,11 @@
 /**
- * Lite topics that are about to be used, and those that are being forgotten: never the same ones. A message that is on
- * its way says the number of its lite topic, so the topic must not get another one meanwhile.
+ * Keeps a lite topic from being forgotten while it is about to be used. A pending message carries the number of its
+ * lite topic, so that number must not change meanwhile.
  */
 export class LiteUses {
   /** By home and name. */
   readonly #counts = new Map<string, number>();
-  /** By home: settles when its topics are forgotten, or not. */
+  /** By home: settles when the attempt to forget its lite topics has ended. */
   readonly #forgetting = new Map<string, Promise<unknown>>();
 
   isUsed(home: string, liteTopic: string): boolean {
@@ -27,12 +27,12 @@ export class LiteUses {
     }
   }
 
-  /** @param act begins in this turn: what was unused a moment ago still is. */
+  /** @param act starts synchronously, so lite topics just found unused still are */
   async forget(home: string, act: () => Promise<void>): Promise<void> {
     const forgetting = act();
     this.#forgetting.set(
       home,
-      // Its failure is the caller's; those who wait only want it to be over.
+      // The caller handles a failure; waiters only need it to end.
       Promise.allSettled([forgetting]),
     );
     try {

@@ -1,4 +1,4 @@
-/** Consumer groups by command: put, change, delete and describe. */
+/** Operator requests on consumer groups: put, change, delete, describe and list. */
 import { assert } from '../../../base/assert.ts';
 import type { GroupConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
@@ -41,13 +41,13 @@ export class Groups {
   }
 
   /**
-   * All of it or nothing.
-   * @returns whether the group is new
+   * Applies all settings or none.
+   * @returns whether the consumer group is new
    */
   async change(change: GroupChangeRequest): Promise<boolean> {
     const { group } = change;
     checkChange(change);
-    // Two changes of one group at once: the second one keeps what the first one has set.
+    // Serialised, so that concurrent changes do not overwrite each other.
     return this.#context.locks.withLock(group, async () => {
       const { gate, proposer, state } = this.#context;
       const term = proposer.requireTerm();
@@ -63,7 +63,7 @@ export class Groups {
   }
 
   /**
-   * The group itself goes last: whoever is interrupted asks again.
+   * Deletes the consumer group itself last, so that an interrupted request can be repeated.
    * @returns whether it existed
    */
   async delete(
@@ -84,7 +84,7 @@ export class Groups {
     });
   }
 
-  /** They would go on, make the group anew and consume everything again. */
+  /** Running consumers would recreate the consumer group and consume everything again. */
   #requireNoConsumer(group: string): void {
     const clientIds = this.#context.consumersOf(group);
     const [first] = clientIds;
@@ -157,7 +157,7 @@ export class Groups {
     return { ...describeGroup(state, config), queues: queues.flat() };
   }
 
-  /** By name, without their queues. */
+  /** Sorted by name, without their queues. */
   async list(): Promise<readonly GroupDescription[]> {
     const { clock, state } = this.#context;
     const groups: GroupDescription[] = [];
@@ -211,11 +211,11 @@ function checkMaxAttempts(maxAttempts: number): void {
   }
   throw new BrokerError(
     'badRequest',
-    `The most attempts is given as ${maxAttempts}, from 1 to ${maxAttemptsMax} are allowed.`,
+    `The maximum number of attempts is ${maxAttempts}, from 1 to ${maxAttemptsMax} are allowed.`,
   );
 }
 
-/** 0 and 0: RocketMQ's own. */
+/** Two zeros select RocketMQ's default delays. */
 function checkDelays(firstMs: number, lastMs: number): void {
   if (firstMs === 0 && lastMs === 0) return;
   const { retryDelayMsMin } = METADATA_LIMITS;
@@ -223,6 +223,6 @@ function checkDelays(firstMs: number, lastMs: number): void {
   if (firstMs >= retryDelayMsMin && firstMs <= lastMs && lastMs <= invisibleMsMax) return;
   throw new BrokerError(
     'badRequest',
-    `The delays go from ${firstMs} to ${lastMs} ms. They may grow, from ${retryDelayMsMin} ms on and to ${invisibleMsMax} ms at most.`,
+    `The delays go from ${firstMs} to ${lastMs} ms. They must not decrease, and must be from ${retryDelayMsMin} to ${invisibleMsMax} ms.`,
   );
 }

@@ -1,4 +1,4 @@
-/** Topics by command: put, delete, describe, list. */
+/** Operator requests on topics: put, change, delete, describe and list. */
 
 import { assert } from '../../../base/assert.ts';
 import { QueueOffset } from '../../../base/units.ts';
@@ -39,7 +39,7 @@ export class Topics {
   }
 
   /**
-   * All of it or nothing.
+   * Applies all settings or none.
    * @returns whether the topic is new
    */
   change(change: TopicChangeRequest): Promise<boolean> {
@@ -94,7 +94,7 @@ export class Topics {
     return this.#context.locks.withLock(topic, change);
   }
 
-  /** Each sets one thing, so that changes made at the same time keep each other's. */
+  /** Each command changes one setting, so that concurrent changes do not overwrite each other. */
   #commandsFor(change: TopicChangeRequest, before: TopicConfig | null): readonly Command[] {
     const { topic, minRetentionMs, messageTypes } = change;
     if (change.queueCount !== undefined) this.#checkQueueCount(topic, change.queueCount);
@@ -144,7 +144,7 @@ export class Topics {
     if (queueCount < before) {
       throw new BrokerError(
         'badRequest',
-        `Topic "${topic}" has ${before} queues; ${queueCount} would lose what lies in the others. Ask for ${before} or more.`,
+        `Topic "${topic}" has ${before} queues; ${queueCount} would lose the messages in the others. Ask for ${before} or more.`,
       );
     }
   }
@@ -164,7 +164,10 @@ export class Topics {
     return this.describe(topic);
   }
 
-  /** With its lite topics. @returns whether it existed */
+  /**
+   * Deletes its lite topics too.
+   * @returns whether it existed
+   */
   async delete(topic: string): Promise<boolean> {
     const { state, proposer, appender, wakePulls } = this.#context;
     if (state.topic(liteHomeOf(topic)) !== null) await this.delete(liteHomeOf(topic));
@@ -196,13 +199,13 @@ export class Topics {
     };
   }
 
-  /** Read in slices: messages do not wait for thousands of topics. */
+  /** Reads in slices, so that thousands of topics do not delay messages. */
   async list(): Promise<readonly TopicDescription[]> {
     const { clock, state } = this.#context;
     const topics: TopicDescription[] = [];
     let sliceAtMs = clock.monotonicMs();
     for (const { topic } of state.topics()) {
-      // In a pause it may have been changed or deleted.
+      // It may have been changed or deleted between two slices.
       const config = state.topic(topic);
       if (config !== null) topics.push(describeTopic(state, config));
       if (clock.monotonicMs() - sliceAtMs < METADATA_LIMITS.sliceMsMax) continue;
@@ -213,7 +216,7 @@ export class Topics {
   }
 }
 
-/** From messages at even distances in each queue; exact for short queues. */
+/** Samples evenly spaced messages of each queue; exact for short queues. */
 function estimatedSizeBytes(state: DerivedState, { queueCount, topic }: TopicConfig): number {
   let sizeBytes = 0;
   const perQueueMax = Math.ceil(METADATA_LIMITS.sizeSamplesMax / queueCount);
@@ -285,12 +288,12 @@ function liteExpiryOf(state: DerivedState, topic: string): number | undefined {
   return state.rows(liteExpiries).get({ topicNumber: state.topicNumber(topic) })?.expiryMs;
 }
 
-/** 0: none. */
+/** 0 means no expiry. */
 function checkLiteExpiry(expiryMs: number): void {
   const { expiryMsMax, expiryMsMin } = LITE_LIMITS;
   if (expiryMs === 0 || (expiryMs >= expiryMsMin && expiryMs <= expiryMsMax)) return;
   throw new BrokerError(
     'badRequest',
-    `Lite topics are given up after ${expiryMs} ms without a message; from ${expiryMsMin} to ${expiryMsMax} ms are allowed, or 0 for no time.`,
+    `The expiry of idle lite topics is ${expiryMs} ms; from ${expiryMsMin} to ${expiryMsMax} ms are allowed, or 0 for none.`,
   );
 }

@@ -1,4 +1,4 @@
-/** When a message is to be delivered: a time of its own, or one of RocketMQ's delay levels, which comes first. */
+/** When a message is due: by one of RocketMQ's delay levels, which takes precedence, or by its own delivery time. */
 import type { OutgoingMessage } from '../../common/broker-api.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { DELAY_LEVELS_MS } from '../../common/limits.ts';
@@ -8,21 +8,21 @@ const MINUTE_MS = 60 * SECOND_MS;
 const DAY_MS = 24 * 60 * MINUTE_MS;
 
 export interface DelayLimits {
-  /** How far ahead a message may be sent. */
+  /** The longest allowed delay. */
   readonly aheadMsMax: number;
-  /** Messages of the group that wait; null: as many as there are. */
+  /** The most delayed messages in the broker group; null: unlimited. */
   readonly waitingCountMax: number | null;
 }
 
 export const DELAY_LIMITS: DelayLimits = { aheadMsMax: 40 * DAY_MS, waitingCountMax: null };
 
-/** It has a time, if only one that is over. */
+/** Whether the message names a delay or a delivery time, even one in the past. */
 export function isDelayed({ delayLevel = 0, delayMs, deliverAtMs }: OutgoingMessage): boolean {
   return deliverAtMs !== undefined || delayMs !== undefined || delayLevel > 0;
 }
 
 /**
- * @returns null: at once, as for a time that is over
+ * @returns null for immediate delivery, also if the time is in the past
  * @throws BrokerError illegalDeliveryTime
  */
 export function deliveryTimeOf(

@@ -1,6 +1,6 @@
 /**
- * Names a held message for whoever sent it: a recall handle. Opaque ASCII; inside: version, hold id, message id and
- * a checksum, which covers the topic too. It tells a damaged handle from a real one, it does not prove who made it.
+ * The handle by which a producer names a held message. Opaque ASCII that encodes a version, the hold id, the message id
+ * and a checksum that also covers the topic. The checksum detects damage; it does not authenticate.
  */
 import { tryReadU64, viewOf, writeU64 } from '../../../base/bytes.ts';
 import { crc32 } from '../../../base/crc32.ts';
@@ -33,7 +33,7 @@ export function encodeHoldHandle({ topic, holdId, messageId }: HoldName): string
 export function decodeHoldHandle(topic: string, text: string): HoldName | null {
   if (text.length > ENCODED_LENGTH_MAX) return null;
   const bytes = Buffer.from(text, 'base64url');
-  // The decoder skips what it does not know.
+  // The base64 decoder ignores invalid characters.
   if (bytes.toString('base64url') !== text) return null;
   const crcAt = bytes.length - CRC_SIZE_BYTES;
   if (crcAt < MESSAGE_ID_AT) return null;

@@ -1,4 +1,4 @@
-/** A message on its way into the log that is in no queue yet, and back out of it. */
+/** Converts between a message and its held record, which is in the log but in no queue yet. */
 import { QueueOffset } from '../../../base/units.ts';
 import {
   encodeMessageRecord,
@@ -12,15 +12,15 @@ import type { QueuePlace } from '../leader/queue-appender.ts';
 import { encodeHoldHandle, type HoldName } from './hold-handle.ts';
 import { chosenQueueOf } from './queue-choice.ts';
 
-/** Why the record is held, and the record, in this order. */
+/** The `hold` command and the message record, in this order. */
 export type HoldRecords = readonly [EncodedRecord, EncodedRecord];
 
-/** It has no place in a queue. */
+/** The placeholder position of a message that is in no queue. */
 export function unqueuedAt(storeTimestampMs: number): QueuePlace {
   return { queueId: 0, queueOffset: QueueOffset(0), storeTimestampMs };
 }
 
-/** In a held record, which has no offset: its queue is the one that the producer chose. 0.2.0 wrote 0 in both fields. */
+/** In the offset field of a held record: the producer chose the queue. 0.2.0 wrote 0 in both fields. */
 const QUEUE_IS_CHOSEN = QueueOffset(1);
 
 /** @param chosenQueueId null: any queue will do */
@@ -37,7 +37,7 @@ export function queueOfHeld(
   return queueOffset === QUEUE_IS_CHOSEN ? chosenQueueOf(config, queueId) : null;
 }
 
-/** @param dueMs when the leader has to do something about it */
+/** @param dueMs when the leader must act on the hold */
 export function holdRecordsOf(
   message: StoredMessage,
   holdKind: HoldKind,
@@ -50,7 +50,7 @@ export function holdRecordsOf(
   return [commandRecord(command), { kind: 'message', bytes }];
 }
 
-/** What its sender hears of a message that is held, also when it sends it again. */
+/** The position reported to the producer of a held message, also on a repeated send. */
 export function heldPlaceOf(name: HoldName, queueId: number) {
   const recallHandle = encodeHoldHandle(name);
   return { queueId, queueOffset: QueueOffset(0), physicalOffset: name.holdId, recallHandle };

@@ -1,4 +1,4 @@
-/** Look-ups among the messages in flight, for all services: how they are found is said here only. */
+/** Look-ups of in-flight messages and receipt handles, shared by all services. */
 
 import type { QueueOffset } from '../../../base/units.ts';
 import { NO_ORDER } from '../../../protocol/message/message-group.ts';
@@ -38,7 +38,7 @@ export function hasSuccessor(
   return order.waiting(orderKey) !== null || order.inFlight(orderKey).length > 0;
 }
 
-/** Everything that the group holds of the topic. */
+/** All in-flight messages of the consumer group in the topic. */
 export function* allInFlight(
   state: DerivedState,
   group: string,

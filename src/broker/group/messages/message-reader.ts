@@ -15,7 +15,7 @@ import type { QueueUnit } from '../../../store/state/derived-state.ts';
 
 const SIZE_FIELD_END = TOTAL_SIZE_AT + 4;
 
-/** null when retention has taken the message while it was looked for. */
+/** null if retention has removed the message meanwhile. */
 export async function readMessage(
   log: Pick<CommitLog, 'readRecord'>,
   unit: QueueUnit,
@@ -31,8 +31,8 @@ export async function readMessage(
 }
 
 /**
- * The same, when only its place is known.
- * @throws CorruptionError when there is no message that is whole
+ * Reads a message of which only the physical offset is known.
+ * @throws CorruptionError if no intact message is there
  */
 export async function readMessageAt(
   log: Pick<CommitLog, 'readRecord'>,
@@ -46,7 +46,7 @@ export async function readMessageAt(
   return bytes === null ? null : decodeMessageRecord(bytes);
 }
 
-/** The message that a client says is at this place; null: there is none, or retention has taken it. */
+/** The message at an offset that a client named; null if there is none, or retention has removed it. */
 export async function findMessageAt(
   { log, state }: Pick<Replica, 'log' | 'state'>,
   physicalOffset: PhysicalOffset,

@@ -1,24 +1,27 @@
-/** Which queue of a topic gets a message, where neither a message group nor its producer says it. */
+/** Chooses the queue for a message that has no message group. */
 import type { TopicConfig } from '../../../store/state/derived-state.ts';
 
 type Queues = Pick<TopicConfig, 'queueCount' | 'priorityQueues'>;
 
-/** By turns: all but those of priorities. @param turn any number */
+/**
+ * Round-robin over the queues that are not reserved for a priority.
+ * @param turn any counter
+ */
 export function plainQueueOf({ queueCount, priorityQueues }: Queues, turn: number): number {
   let queueId = turn % (queueCount - priorityQueues.length);
-  // Ascending.
+  // `priorityQueues` is in ascending order of queue id.
   for (const taken of priorityQueues) if (taken.queueId <= queueId) queueId++;
   return queueId;
 }
 
-/** As its producer chose, among queues that it may not know well. */
+/** The queue that the producer chose, corrected if it is out of range or reserved for a priority. */
 export function chosenQueueOf(queues: Queues, chosen: number): number {
   const queueId = chosen % queues.queueCount;
   const isTaken = queues.priorityQueues.some((taken) => taken.queueId === queueId);
   return isTaken ? plainQueueOf(queues, chosen) : queueId;
 }
 
-/** null: the topic has none for it yet. */
+/** null if the topic has no queue for the priority yet. */
 export function queueOfPriority({ priorityQueues }: Queues, priority: number): number | null {
   return priorityQueues.find((queue) => queue.priority === priority)?.queueId ?? null;
 }

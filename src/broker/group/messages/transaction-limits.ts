@@ -1,10 +1,10 @@
-/** When the producer of an undecided transaction is asked how it ended. */
+/** Settings and bounds for asking producers about undecided transactions. */
 
 export interface TransactionSettings {
-  /** So long after the send for the first time, unless the message says otherwise. */
+  /** Time from the send to the first check, unless the message sets its own. */
   readonly firstCheckMs: number;
   readonly checkIntervalMs: number;
-  /** Then nobody is asked any more, and an operator decides. */
+  /** After this many checks the transaction is parked for an operator. */
   readonly checksMax: number;
 }
 
@@ -16,19 +16,19 @@ export const TRANSACTION_SETTINGS: TransactionSettings = {
 };
 
 export const TRANSACTIONS = {
-  /** How often the leader looks for undecided ones whose time has come. */
+  /** How often the leader scans for transactions that are due for a check. */
   scanPeriodMs: 1_000,
-  /** Without a live producer nobody is asked and nothing is counted; then the leader looks again. */
+  /** Pause before the leader returns to transactions that had no live producer. Such attempts are not counted. */
   noProducerPauseMs: 5_000,
-  /** Of one topic, in one look. */
+  /** Checks per topic in one scan. */
   checksPerScanMax: 256,
-  /** Of one topic, in one look: those without a producer cost a read, and no entry. */
+  /** Transactions without a producer per topic in one scan. Each costs a read, but no log entry. */
   passedPerScanMax: 4_096,
-  /** On their way to producers at the same time: each holds its message. */
+  /** Concurrent checks; each keeps its message in memory. */
   checksOpenMax: 16,
   /** RocketMQ's longest time until the first check. */
   firstCheckMsMax: 60 * 60 * 1_000,
-  /** In one answer to an operator. */
+  /** Transactions in one answer to an operator. */
   listedMax: 1_000,
   listedDefault: 100,
 } as const;

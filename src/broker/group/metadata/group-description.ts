@@ -1,5 +1,5 @@
-/** What a consumer group is, and how far it is, from derived state. */
-import type { QueueOffset } from '../../../base/units.ts';
+/** Describes a consumer group and its progress from derived state. */
+import { QueueOffset } from '../../../base/units.ts';
 import type { DerivedState, GroupConfig } from '../../../store/state/derived-state.ts';
 import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
 import { exclusiveGroups } from '../../../store/state/features/lite/lite-choices.ts';
@@ -7,7 +7,7 @@ import type { GroupDescription } from '../../common/broker-api.ts';
 import { DEAD_LETTERS } from '../../common/limits.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
 
-/** Without its queues. */
+/** Leaves out the queues. */
 export function describeGroup(state: DerivedState, config: GroupConfig): GroupDescription {
   const deadLetterTopic = deadLetterTopicOf(config);
   const deadLetters = countDeadLetters(state, deadLetterTopic);
@@ -16,13 +16,12 @@ export function describeGroup(state: DerivedState, config: GroupConfig): GroupDe
   return { ...config, ...choice, deadLetterTopic, deadLetters, queues: [] };
 }
 
-/** They lie in the first queue of their topic. null: there are none. */
+/** Dead letters are in the first queue of their topic. null if there are none. */
 function countDeadLetters(state: DerivedState, topic: string): GroupDescription['deadLetters'] {
   const queueId = 0;
   const { min, next } = state.queueRange(topic, queueId);
   if (min === next) return null;
-  const lastAtMs =
-    state.queueUnit(topic, queueId, (next - 1) as QueueOffset)?.storeTimestampMs ?? 0;
+  const lastAtMs = state.queueUnit(topic, queueId, QueueOffset(next - 1))?.storeTimestampMs ?? 0;
   const topicNumber = state.topicNumber(topic);
   let replayedCount = 0;
   for (const { queueOffset } of state.rows(replays).rows({ topicNumber, queueId })) {
@@ -32,7 +31,7 @@ function countDeadLetters(state: DerivedState, topic: string): GroupDescription[
   return { messageCount: next - min, replayedCount, lastAtMs };
 }
 
-/** The lag counts what the group has still to consume: never delivered, or not acknowledged. */
+/** The lag counts the messages that are undelivered or unacknowledged. */
 export function describeQueues(
   state: DerivedState,
   { group }: GroupConfig,

@@ -1,9 +1,9 @@
-/** Which topics a group consumes. Its lag, and what retention by size keeps for it, are counted in these. */
+/** The topics that a consumer group consumes. They determine its lag and what retention by size keeps for it. */
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { subscribedTopics } from '../../../store/state/features/consumers/subscribed-topics.ts';
 import { retryTopicOf } from '../../common/names.ts';
 
-/** Where it has an offset, has subscribed, or has retries; without those that it consumes by broadcast. */
+/** Topics in which it has an offset, a subscription or retries, except those that it consumes by broadcast. */
 export function topicsConsumedBy(state: DerivedState, group: string): readonly string[] {
   const topics = new Set(state.topicsOf(group));
   if (state.queueRange(retryTopicOf(group), 0).next > 0) topics.add(retryTopicOf(group));

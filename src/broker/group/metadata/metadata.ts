@@ -1,7 +1,6 @@
 /**
- * Topics and groups that come into being: by command, by a first send, by a first poll, or because a
- * message dies. Creation goes through the log before first use, and those who need the same name at
- * the same time share one creation.
+ * Creates topics and consumer groups: on request, on a first send or poll, or for a dead letter. Creation goes through
+ * the log before first use, and concurrent requests for one name share one creation.
  */
 import { assert } from '../../../base/assert.ts';
 import type { Term } from '../../../base/units.ts';
@@ -17,7 +16,7 @@ import type { RoomGate } from '../leader/room-gate.ts';
 
 /** RocketMQ permission bits. */
 export const PERMISSION = { read: 4, write: 2 } as const;
-/** In each `topicPut`, where it has no meaning: `topicTypesPut` says what a topic accepts. */
+/** Written into each `topicPut` but ignored there: `topicTypesPut` sets the accepted types. */
 const FIRST_TYPES: readonly number[] = [MESSAGE_TYPES.normal];
 
 export interface MetadataOptions {
@@ -34,7 +33,7 @@ export class Metadata {
   readonly #time: LeaderTime;
   readonly #gate: RoomGate;
   readonly #autoCreateTopics: boolean;
-  /** By `t`, `o` or `g`, then the name. */
+  /** Creations in progress, keyed by a letter for their kind and the name. */
   readonly #creating = new Map<string, Promise<void>>();
 
   constructor(options: MetadataOptions) {
@@ -63,7 +62,10 @@ export class Metadata {
     return this.#createdTopic(topic);
   }
 
-  /** In the first use of a lite topic. @returns its name; one queue, because all lite topics share their order */
+  /**
+   * Creates the home at the first use of a lite topic. It has one queue, which all its lite topics share.
+   * @returns the name of the home
+   */
   async liteHome(topic: string): Promise<string> {
     return (await this.deadLetterTopic(liteHomeOf(topic))).topic;
   }
@@ -72,7 +74,10 @@ export class Metadata {
     return this.deadLetterTopic(retryTopicOf(group));
   }
 
-  /** From here on its message groups have the queues that it has now. @throws BrokerError topicNotFound */
+  /**
+   * Fixes the topic's current queues as those of its message groups.
+   * @throws BrokerError topicNotFound
+   */
   async beginOrder(topic: string): Promise<void> {
     await this.#createOnce(`o${topic}`, async (term) => {
       const command = { kind: 'orderBegin', topic } as const;
@@ -83,7 +88,10 @@ export class Metadata {
     });
   }
 
-  /** From here on the topic has a queue for it. @throws BrokerError topicNotFound, badRequest */
+  /**
+   * Gives the topic a queue for the priority.
+   * @throws BrokerError topicNotFound, badRequest
+   */
   async beginPriority(topic: string, priority: number): Promise<void> {
     const known = this.#state.topic(topic)?.priorityQueues ?? [];
     const { prioritiesMax } = METADATA_LIMITS;
@@ -91,7 +99,7 @@ export class Metadata {
       const lowest = Math.min(...known.map((queue) => queue.priority));
       throw new BrokerError(
         'badRequest',
-        `Topic "${topic}" has messages of ${known.length} priorities, the most there are. Use one of them, such as ${lowest}.`,
+        `Topic "${topic}" has messages of ${known.length} priorities, which is the limit. Use one of them, such as ${lowest}.`,
       );
     }
     await this.#createOnce(`p${priority} ${topic}`, async (term) => {
@@ -141,7 +149,7 @@ export class Metadata {
     return command === null ? false : this.#put(term, command);
   }
 
-  /** @returns null when the group is so already */
+  /** @returns null if nothing would change */
   groupPut(group: string, maxAttempts: number): Command | null {
     const known = this.#state.group(group);
     if (known === null) {
@@ -173,7 +181,7 @@ export class Metadata {
 
   #createdTopic(topic: string): TopicConfig {
     const created = this.#state.topic(topic);
-    // Someone else's delete may have come right after our put.
+    // A concurrent delete may have followed the put.
     if (created === null) throw topicNotFound(topic);
     return created;
   }

@@ -1,9 +1,9 @@
 /**
- * Acknowledge: the group is done with a message. Repeating it is harmless: what is gone was
- * acknowledged before. A delivery that expired may still be acknowledged as long as nobody else got
- * the message. Acknowledgements that arrive together travel in one command.
+ * Acknowledge: the consumer group has finished with a message. Repeating it is harmless, since a message that is gone
+ * was acknowledged before. An expired delivery can still be acknowledged until the message is redelivered. Concurrent
+ * acknowledgements share one command.
  *
- * What the state already answers is not proposed; a majority confirms instead that the state is current.
+ * An outcome that the state already shows is not proposed; a majority confirms instead that the state is current.
  */
 
 import { assert, unreachable } from '../../../base/assert.ts';
@@ -21,13 +21,13 @@ import { deliveryOf, handleFor, hasSuccessor } from '../messages/in-flight.ts';
 
 interface AckEnd {
   readonly outcome: AckOutcome;
-  /** Nothing went through the log for it. */
+  /** The outcome was read from state, not decided in the log. */
   readonly isRead: boolean;
 }
 
 type Lane = GroupCommitQueue<AcknowledgedDelivery, HandleOutcome>;
 
-/** In a command; only bounds the batches. */
+/** The approximate size of one delivery in a command; only used to bound batches. */
 const DELIVERY_SIZE_BYTES = 48;
 
 export class AckMessage {
@@ -65,7 +65,7 @@ export class AckMessage {
         if (hasSuccessor(replica.state, handle)) wake(group, topic);
         return { outcome: ackOutcomeOf(outcome), isRead: false };
       } catch (error) {
-        // While we held the lock a poll may have passed the message over.
+        // A poll may have skipped the message while it was locked.
         wake(group, topic);
         throw error;
       }

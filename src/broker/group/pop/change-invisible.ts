@@ -1,15 +1,13 @@
 /**
- * Change the invisible time: prolong a delivery, or give the message back (0 ms). The handle is
- * replaced; the old one is void.
+ * Changes the invisible time: prolongs a delivery, or returns the message (0 ms). A new handle replaces the old one.
  *
- * A push consumer says in this way that it failed, and when it wants to try again. After the last attempt
- * there is no again: the message becomes a dead letter at once. Its deliveries are told by their automatic
- * renewal, which leaves it no reason to prolong them; a simple consumer that prolongs its work keeps it.
+ * A push consumer uses this to report a failure and to schedule the retry; after the last attempt the message becomes a
+ * dead letter at once. Push deliveries are recognised by their automatic renewal, which makes prolonging pointless. A
+ * simple consumer that prolongs a delivery keeps the message.
  *
- * A lite consumer may put a message off instead (`suspend`): that is no failure, so it is not counted.
+ * A lite consumer may postpone a message instead (`suspend`), which does not count as an attempt.
  *
- * A repeated call whose first answer was lost finds the successor of its handle in force: that was
- * its own doing, so it gets the answer that was lost.
+ * A repeated call whose first answer was lost finds the successor of its handle in force, and gets that answer again.
  */
 
 import { assert } from '../../../base/assert.ts';
@@ -28,7 +26,7 @@ import { messageKey } from '../leader/message-locks.ts';
 import { deliveryOf, handleFor, invalidHandle } from '../messages/in-flight.ts';
 import { isExhausted } from './delivery-plan.ts';
 
-/** From then on the log can say it. */
+/** The feature level from which the log can record a suspension. */
 const SUSPEND_LEVEL = 2;
 
 export class ChangeInvisible {

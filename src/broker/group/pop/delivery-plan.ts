@@ -1,14 +1,13 @@
 /**
- * Which messages a poll gets: a pure decision over the applied state. Nothing is handed out before
- * the decision is in the log.
+ * Which messages a poll gets: a pure decision over the applied state. Nothing is handed out before the decision is in
+ * the log.
  *
- * Order: what came back (its invisible time is over), then what waited for its message group
- * (turn-order.ts), then what is new, oldest first; among queues whose heads are equally old, the start
- * rotates. All of that of the highest priority first, then of the next. New messages that the filter leaves out count as consumed; redeliveries that it leaves out stay
- * for a consumer with another filter.
+ * Higher priorities come first. Within one priority the order is: expired deliveries, then messages that waited for
+ * their message group (turn-order.ts), then new messages, oldest first. The start rotates among queues whose heads are
+ * equally old. New messages that the filter rejects count as consumed; rejected redeliveries stay for a consumer with
+ * another filter.
  *
- * Polls of one turn are planned one after the other over the same views, so that each sees what the
- * former took.
+ * The polls of one turn are planned in sequence over the same views, so each sees what the earlier ones took.
  */
 import { advance, QueueOffset } from '../../../base/units.ts';
 import { NO_ORDER } from '../../../protocol/message/message-group.ts';
@@ -29,7 +28,7 @@ import { type Taker, TurnOrder } from './turn-order.ts';
 /** One queue as the polls of one turn see it. */
 export interface QueueView {
   readonly queueId: number;
-  /** Never delivered from here on; moves as polls take messages. */
+  /** The first offset that was never delivered; advances as polls take messages. */
   nextOffset: QueueOffset;
   /** One past the last message. */
   readonly end: QueueOffset;
@@ -66,16 +65,13 @@ export interface PickedMessage {
 
 export interface DeliveryPlan {
   readonly picks: readonly PickedMessage[];
-  /**
-   * Where each queue that the plan touches goes on: it gives messages, or moves past those that the
-   * filter left out. Empty when there is nothing to do.
-   */
+  /** The new next offset of each queue that delivers messages or skips filtered ones. Empty if there is nothing to do. */
   readonly nextOffsets: ReadonlyMap<number, QueueOffset>;
-  /** How many messages each of these queues goes on, if any. */
+  /** How far each of these queues advances, if at all. */
   readonly passedCounts: ReadonlyMap<number, number>;
-  /** What waits in them of each message group, where that changes. */
+  /** For each queue, the message groups whose waiting messages change. */
   readonly waiting: ReadonlyMap<number, readonly WaitingMessages[]>;
-  /** Without a look at these the plan ends early. */
+  /** Messages that the filter must read before the plan can go further. */
   readonly unread: readonly QueueUnit[];
 }
 
@@ -85,7 +81,7 @@ export interface SurveyOptions {
   readonly group: GroupConfig;
   readonly nowMs: number;
   readonly isDeadLetterTopic: boolean;
-  /** Someone else is deciding about the message right now. */
+  /** Another decision about the message is in progress. */
   readonly isLocked: (queueId: number, queueOffset: QueueOffset) => boolean;
 }
 
@@ -122,7 +118,7 @@ export function surveyQueues(options: SurveyOptions): QueueSurvey {
   return { views, exhausted, nextExpiryMs };
 }
 
-/** A message of the group's own dead-letter topic has nowhere left to go: it is tried for ever. */
+/** A message in the consumer group's own dead-letter topic has nowhere to go, so it is retried for ever. */
 export function isExhausted(
   inFlight: InFlight,
   group: GroupConfig,
@@ -142,17 +138,17 @@ export interface PlanOptions {
   readonly topic: string;
   readonly priorityQueues: readonly PriorityQueue[];
   readonly matcher: Matcher;
-  /** Of queues whose next message is unread, about so many are asked for. */
+  /** About how many messages to request from a queue whose next message is unread. */
   readonly lookAhead: number;
   readonly countMax: number;
   readonly taker: Taker;
   /** A queue gives only its oldest unacknowledged message, and only if none is in flight. */
   readonly isInQueueOrder: boolean;
-  /** Order keys of the messages that the poll wants; null: it has no choice, and nearly always so. */
+  /** Order keys of the messages that the poll wants; null for all, the usual case. */
   readonly only: ReadonlySet<number> | null;
   /** Rotates among queues with equally old heads. */
   readonly startQueue: number;
-  /** A message that came back was read for this poll, and its tag is another one with the same hash. */
+  /** An expired delivery was read for this poll, and has a different tag with the same hash. */
   readonly isPassedOver: (queueId: number, queueOffset: QueueOffset) => boolean;
 }
 
@@ -160,13 +156,13 @@ export function planDelivery(views: readonly QueueView[], options: PlanOptions):
   const planner = new Planner(views.length, options);
   for (const equals of byPriority(views, options.priorityQueues)) {
     planner.take(equals);
-    // What does not fit waits for the next answer, and with it what comes after.
+    // A message that does not fit waits for the next answer, as do all after it.
     if (planner.isFull) break;
   }
   return planner.plan();
 }
 
-/** The highest first; nearly always all queues have none. */
+/** Highest priority first. Usually no queue has one. */
 function byPriority(
   views: readonly QueueView[],
   priorityQueues: readonly PriorityQueue[],
@@ -188,7 +184,7 @@ class Planner {
   readonly #picks: PickedMessage[] = [];
   readonly #touched = new Set<QueueView>();
   readonly #passedCounts = new Map<number, number>();
-  /** Message groups of which more or less waits than before. */
+  /** Message groups whose waiting messages have changed. */
   readonly #reordered = new Map<QueueView, Set<number>>();
   readonly #unread: QueueUnit[] = [];
   #pickedBytes = 0;
@@ -233,7 +229,7 @@ class Planner {
     }
   }
 
-  /** One after the other of each message group, as far as the consumer may have them at once. */
+  /** Takes the waiting messages of each message group in order, as many as the consumer may have at once. */
   #takeReady(): void {
     const { taker, only } = this.#options;
     for (const view of this.#views) {
@@ -280,7 +276,10 @@ class Planner {
     return unit !== null && this.#mayMatch(unit) === null;
   }
 
-  /** Gives the first one, or leaves it out. @returns false when the answer is full, or enough was looked at */
+  /**
+   * Takes or filters out the first waiting message.
+   * @returns false if the answer is full or the scan limit is reached
+   */
   #takeWaiting(view: QueueView, waiting: WaitingMessages): boolean {
     if (this.#scansLeft === 0) return false;
     this.#scansLeft--;
@@ -322,7 +321,7 @@ class Planner {
     }
   }
 
-  /** The next message of the queue is unread: those behind it will be asked for soon. */
+  /** Requests the messages after an unread one too, since they will be needed soon. */
   #lookAhead(view: QueueView): void {
     const count = Math.ceil(this.#options.lookAhead / this.#viewCount);
     const end = Math.min(view.end, view.nextOffset + count);

@@ -1,4 +1,4 @@
-/** The requests of consumers, and those about them. */
+/** The requests of pop consumers, and the operator requests on dead letters and offsets. */
 
 import { unreachable } from '../../../base/assert.ts';
 import type { HandleOutcome } from '../../../store/state/derived-state.ts';
@@ -84,8 +84,8 @@ function checkedClientId(clientId: string): string {
 }
 
 /**
- * A consumer gives a message up. Clients repeat this until they hear that it worked, so a message
- * that this handle no longer holds counts as done: it is acknowledged, or on its way to someone else.
+ * A consumer gives up on a message. Clients repeat this until it succeeds, so a message that is no longer in flight
+ * counts as done.
  */
 async function deadLetter(
   request: DeadLetterRequest,

@@ -1,12 +1,12 @@
 /**
- * What the leader does about deliveries without being asked, every few seconds:
- * - renews those under auto-renew while their client lives, for the first time only if it must have them;
- * - moves those that expired out of attempts to the dead-letter topic, also when nobody polls;
- * - and those that came back and that the group does not ask for any more (`subscriptions.ts`);
- * - when a client says goodbye, gives back what it held under auto-renew;
- * - and, when the time is set back, sets all deadlines back with it.
+ * The leader task that maintains deliveries. It
+ * - renews auto-renewed deliveries while their client lives, unless the client may never have got them;
+ * - moves expired deliveries without attempts left to the dead-letter topic, even if nobody polls;
+ * - does the same with expired deliveries that no filter matches any more (consume/subscriptions.ts);
+ * - releases the auto-renewed deliveries of a client that disconnects;
+ * - moves all deadlines back when the time is set back.
  *
- * Timers only propose; what happens is in the log.
+ * Timers only propose; the log decides.
  */
 import { assert } from '../../../base/assert.ts';
 import type { Timer } from '../../../io/clock.ts';
@@ -40,7 +40,7 @@ export class InvisibilityRenewer implements LeaderTask {
   #knownBoots: ReadonlySet<string> = new Set();
   /** Deliveries whose answer may have been lost with a node; see `#noteLostNodes`. */
   #doubtfulIds: ReadonlySet<string> = new Set();
-  /** Deliveries that an earlier sweep of this round tried to move; those that stay must not keep others waiting. */
+  /** Deliveries that an earlier sweep of this round tried to move. Those that stay must not starve the others. */
   #triedIds: ReadonlySet<string> = new Set();
 
   constructor(context: GroupContext, deadLetterMover: DeadLetterMover) {
@@ -50,7 +50,7 @@ export class InvisibilityRenewer implements LeaderTask {
   }
 
   start(): void {
-    // A correction from before this leadership is noticed now, while it changes no deadline: the last leader did that.
+    // Absorbs a clock correction from before this leadership: the last leader already moved the deadlines.
     this.#context.time.nowMs();
     this.#knownBoots = this.#liveBoots();
     this.#timer?.cancel();
@@ -99,7 +99,7 @@ export class InvisibilityRenewer implements LeaderTask {
     this.#renew(renewals);
   }
 
-  /** Its late answers may still land: the handles stay valid, only the time is cut short. */
+  /** Only shortens the client's deliveries. The handles stay valid, so late acknowledgements still succeed. */
   release(clientId: string): void {
     const untilMs = this.#context.time.nowMs() + AUTO_RENEW.releaseDelayMs;
     const changes: ChangeInvisibleCommand[] = [];
@@ -111,7 +111,7 @@ export class InvisibilityRenewer implements LeaderTask {
     this.#shorten(changes);
   }
 
-  /** Else each delivery, and every message in order behind it, would wait longer by so much. */
+  /** Without this, each delivery and every ordered message behind it would wait `byMs` longer. */
   #bringForward(byMs: number): void {
     if (this.#timer === null) return;
     const free = [...this.#inFlightMessages()].filter((message) => !this.#isLocked(message));
@@ -129,7 +129,7 @@ export class InvisibilityRenewer implements LeaderTask {
     });
   }
 
-  /** null: it stays for a member that comes for it. */
+  /** null if the message must stay for a member that may want it. */
   #ifUnwanted({ group, topic, inFlight }: InFlightMessage, nowMs: number): MoveConditions | null {
     if (nowMs - inFlight.invisibleUntilMs < SUBSCRIPTIONS.absenceMsMax) return null;
     const { subscriptions } = this.#context;
@@ -143,8 +143,8 @@ export class InvisibilityRenewer implements LeaderTask {
   }
 
   /**
-   * A client that got no answer asks again at the node that it asked before (`AUTO_RENEW.renewBelowMs`). If
-   * that has died, it may ask nobody, and never hear of the message: then the message comes again.
+   * A client that got no answer asks the same node again (`AUTO_RENEW.renewBelowMs`). If that node has died, the client
+   * may never learn of the message, so the delivery is left to expire.
    */
   #needsRenewal(inFlight: InFlight, nowMs: number, liveBoots: ReadonlySet<string>): boolean {
     const { relay } = inFlight;
@@ -158,7 +158,7 @@ export class InvisibilityRenewer implements LeaderTask {
     );
   }
 
-  /** While a group is being upgraded its log names no relay, so a lost node may have been that of any delivery. */
+  /** During an upgrade the log does not name a delivery's relay, so a lost node may have relayed any of them. */
   #noteLostNodes(liveBoots: ReadonlySet<string>): void {
     if (this.#context.state.featureLevel >= RELAY_LEVEL) return;
     if ([...this.#knownBoots].every((boot) => liveBoots.has(boot))) return;
@@ -167,7 +167,7 @@ export class InvisibilityRenewer implements LeaderTask {
     );
   }
 
-  /** Nodes that are heard, by their present start. */
+  /** The boot ids of the active nodes. */
   #liveBoots(): ReadonlySet<string> {
     const { bootId, peers } = this.#context.replica.status();
     const heard = peers.filter(({ isActive }) => isActive !== false);
@@ -180,7 +180,7 @@ export class InvisibilityRenewer implements LeaderTask {
   }
 
   #renew(renewals: readonly ChangeInvisibleCommand[]): void {
-    // A round that takes longer than the period is not doubled; the next one finds what is left.
+    // Rounds do not overlap; the next one finds what is left.
     if (this.#renewing || renewals.length === 0) return;
     this.#renewing = true;
     runInBackground(async () => {
@@ -207,13 +207,13 @@ export class InvisibilityRenewer implements LeaderTask {
     return count;
   }
 
-  /** What is over, and what soon will be. */
+  /** Deliveries that have expired, or will by `untilMs`. */
   *#messagesDue(nowMs: number, untilMs: number): Generator<InFlightMessage> {
     const { state } = this.#context;
     for (const { group: groupName, topic: topicName, queueId } of state.queuesDue(untilMs)) {
       const [group, topic] = [state.group(groupName), state.topic(topicName)];
       if (group === null || topic === null) continue;
-      // Members that pull get what is over, and nobody else.
+      // In a pulled queue, expired deliveries go only to pull consumers.
       const isPulled = state.pulling.queues(groupName, topicName).has(queueId);
       const { deliveries } = state.inFlightOf(groupName, topicName, queueId);
       for (const inFlight of deliveries.dueUntil(untilMs)) {
@@ -236,7 +236,7 @@ export class InvisibilityRenewer implements LeaderTask {
   }
 }
 
-/** Keeps the handle. */
+/** A change of the deadline that keeps the handle. */
 function changeOf(
   { group, topic, queueId, inFlight }: InFlightMessage,
   invisibleUntilMs: number,

@@ -1,10 +1,10 @@
 /**
- * Answers to polls that never arrived. A client that got no answer asks again under the same attempt id,
- * and gets what it was given then: nobody else can have it, and nobody would give it back.
+ * Repeats answers to polls that never arrived. A client that got no answer asks again with the same attempt id and gets
+ * the same messages, which would otherwise stay invisible until they expire.
  *
- * Who was given what is in the log; here it is only found, without a look at everything in flight for
- * each poll. A client that asks again and again cannot read something of the answer: each further one has
- * half of the messages, and the rest goes to whoever polls, so that one bad message stays alone.
+ * The log records every delivery; this is only an index, so that a poll need not scan all in-flight messages. A client
+ * that keeps asking probably cannot read part of the answer. Each further answer therefore has half the messages and
+ * releases the rest, which isolates one bad message.
  */
 
 import { LruCache } from '../../../base/lru-cache.ts';
@@ -27,18 +27,18 @@ import { allInFlight, type DeliveryName, deliveryOf } from '../messages/in-fligh
 import { readMessage } from '../messages/message-reader.ts';
 import { readerOf } from './poll.ts';
 
-/** What one poll was given. */
+/** The deliveries of one poll. */
 interface Attempt {
   readonly deliveries: readonly DeliveryName[];
-  /** How often it was asked for again. */
+  /** How often the client has asked for them again. */
   readonly askCount: number;
 }
 
-/** Of one group and topic, in one leadership. */
+/** The attempts on one consumer group and topic in one leadership. */
 interface Attempts {
   readonly term: Term;
   readonly byName: Map<string, Attempt>;
-  /** Beyond it most are forgotten by everybody else. */
+  /** Beyond this count most entries are stale, and the index is rebuilt. */
   readonly countMax: number;
 }
 
@@ -50,7 +50,7 @@ export class LostAnswers {
     this.#context = context;
   }
 
-  /** The poll is about to be answered with these. */
+  /** Records the deliveries with which the poll is about to be answered. */
   given(request: ReceiveRequest, deliveries: readonly DeliveryName[]): void {
     if (request.attemptId === '') return;
     const known = this.#attempts.get(laneOf(request));
@@ -87,7 +87,7 @@ export class LostAnswers {
     return messages;
   }
 
-  /** Unless somebody else has done so meanwhile. */
+  /** Does nothing if the attempt was replaced meanwhile. */
   #replace(request: ReceiveRequest, attempt: Attempt, next: Attempt | null): void {
     const byName = this.#attempts.get(laneOf(request))?.byName;
     const name = nameOf(request);
@@ -178,7 +178,7 @@ export class LostAnswers {
   }
 }
 
-/** Whoever has changed a delivery has received it. */
+/** Whether the delivery may be a lost answer. A client that has changed a delivery has received it. */
 function isAnswer({ attemptId, deliveryId }: InFlight): boolean {
   return attemptId !== '' && isFirstOfDelivery(deliveryId);
 }
@@ -188,7 +188,7 @@ function laneOf({ group, topic }: ReceiveRequest): string {
   return `${group} ${topic}`;
 }
 
-/** The same for every poll that the client takes for the same attempt. */
+/** Equal for all polls that the client regards as one attempt. */
 export function nameOf({
   clientId,
   attemptId,

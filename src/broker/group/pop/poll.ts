@@ -1,9 +1,9 @@
 /**
- * One receive that waits for its answer. Settles once: with messages, empty when its waiting time is
- * over, or with an error.
+ * One receive request that waits for its answer. Settles once: with messages, empty when its waiting time is over, or
+ * with an error.
  *
- * An empty answer means that somebody looked and found nothing: even a poll that may not wait at all
- * is looked at once, and while the broker is delivering to it, the end of the waiting time is put off.
+ * An empty answer means that the queues were checked: even a poll with no waiting time is planned once, and the timeout
+ * is deferred while a delivery to it is in progress.
  */
 import type { QueueOffset } from '../../../base/units.ts';
 import type { Clock, Timer } from '../../../io/clock.ts';
@@ -15,7 +15,7 @@ import type { Taker } from './turn-order.ts';
 
 export interface PollOptions {
   readonly request: ReceiveRequest;
-  /** Of the request's filter. */
+  /** The request's filter. */
   readonly matcher: Matcher;
   readonly waitMs: number;
   readonly clock: Clock;
@@ -23,7 +23,7 @@ export interface PollOptions {
   readonly signal: AbortSignal;
   readonly resolve: (messages: readonly DeliveredMessage[]) => void;
   readonly reject: (error: unknown) => void;
-  /** Runs once, when the poll needs nothing more. */
+  /** Runs once, when the poll settles. */
   readonly onSettled: (poll: Poll) => void;
 }
 
@@ -38,12 +38,12 @@ export class Poll implements Taker {
   readonly #options: PollOptions;
   readonly #timer: Timer | null;
   readonly #onAbort = () => this.deliver([]);
-  /** Messages that came back and are not for this poll, which only reading them could tell. */
+  /** Expired deliveries that were read and found not to match this poll. */
   readonly #passedOver = new Set<string>();
   #countMax: number;
   #fitting: readonly StoredMessage[] = [];
   #settled = false;
-  /** The last look found nothing, and no later one is under way. */
+  /** The last plan found nothing, and no later one is in progress. */
   #isEmptyHanded = false;
   #isWaitOver: boolean;
 
@@ -67,18 +67,18 @@ export class Poll implements Taker {
     return this.#settled || this.#options.signal.aborted;
   }
 
-  /** Of the messages that are planned for it. */
+  /** The most messages to plan for this poll. */
   get countMax(): number {
     return this.#countMax;
   }
 
-  /** Once expanded, only these of its messages fit in an answer: the next plan has `countMax` at most. */
+  /** Limits the next plan to `countMax`, because only `fitting` fit in an answer after decompression. */
   shrink(countMax: number, fitting: readonly StoredMessage[]): void {
     this.#countMax = countMax;
     this.#fitting = fitting;
   }
 
-  /** The expanded messages of the last `shrink`, if they are these. */
+  /** The decompressed messages from the last `shrink`, if they are the same messages. */
   expandedBefore(messages: readonly StoredMessage[]): readonly StoredMessage[] | null {
     const isSame =
       messages.length === this.#fitting.length &&
@@ -94,7 +94,7 @@ export class Poll implements Taker {
     return this.#passedOver.size > 0 && this.#passedOver.has(`${queueId} ${queueOffset}`);
   }
 
-  /** Messages are on their way to it, or its filter is being moved past some. */
+  /** Called when a plan delivers messages to this poll, or skips some for its filter. */
   onFound(): void {
     this.#isEmptyHanded = false;
   }

@@ -1,12 +1,11 @@
 /**
- * Deliveries of one group from one topic. Polls wait here; a turn plans for all of them at once, puts
- * the decisions into the log as one proposal and answers when that is applied.
+ * Delivers one topic to one consumer group. Polls wait here; a turn plans for all of them at once, proposes the
+ * decisions together, and answers when they are applied.
  *
  * Invariants:
- * - One turn at a time, so two polls never get the same message.
+ * - One turn runs at a time, so two polls never get the same message.
  * - A message is handed out only after its delivery is applied, and only if apply accepted it.
- * - A poll that has gone away before the proposal costs nothing; after it, what it was given becomes
- *   visible again at once.
+ * - A poll that is cancelled before the proposal costs nothing; after it, its messages become visible again at once.
  */
 import { assert } from '../../../base/assert.ts';
 import type { QueueOffset, Term } from '../../../base/units.ts';
@@ -46,7 +45,7 @@ import {
 import { type LostAnswers, nameOf } from './lost-answers.ts';
 import { type Poll, readerOf } from './poll.ts';
 
-/** Since then a delivery says how far it moves its queue. */
+/** The feature level from which a delivery says how far it advances its queue. */
 const ORDER_LEVEL = 2;
 
 export interface PopDispatcherOptions {
@@ -56,7 +55,7 @@ export interface PopDispatcherOptions {
   readonly lostAnswers: LostAnswers;
   readonly lite: Pick<LiteTopics, 'orderKeysFor'>;
   readonly nextDeliveryId: (term: Term) => string;
-  /** Nothing waits here any more. */
+  /** Called when no poll waits any more. */
   readonly onIdle: () => void;
 }
 
@@ -65,7 +64,7 @@ interface PlannedPoll {
   readonly poll: Poll;
   readonly plan: DeliveryPlan;
   messages: readonly PlannedMessage[];
-  /** As the command lists them. */
+  /** The deliveries in the form of the command. */
   queues: readonly QueueDeliveries[];
 }
 
@@ -79,7 +78,7 @@ interface PlannedMessage {
 interface Decision {
   readonly term: Term;
   readonly planned: PlannedPoll[];
-  /** Without a look at these the plans end early. */
+  /** Messages that the filters must read before the plans can go further. */
   readonly unread: UnreadMessage[];
 }
 
@@ -88,10 +87,10 @@ export class PopDispatcher {
   readonly #options: PopDispatcherOptions;
   readonly #scan: RecordScan;
   readonly #polls = new Set<Poll>();
-  /** The last poll of each attempt: whoever names one again has given up the polls before. */
+  /** The latest poll of each attempt. A client that repeats an attempt has abandoned its earlier polls. */
   readonly #latestByName = new Map<string, Poll>();
   #running = false;
-  /** Something changed since the running turn looked. */
+  /** Something changed after the running turn surveyed the queues. */
   #dirty = false;
   #expiryTimer: Timer | null = null;
   #startQueue = 0;
@@ -125,7 +124,7 @@ export class PopDispatcher {
   /** There may be something to deliver. */
   wake(): void {
     this.#dirty = true;
-    // Failures become the answers of the polls; a rejection of the promise is a bug and ends us.
+    // Failures become the answers of the polls; a rejection is a bug and ends the process.
     if (!this.#running && this.#polls.size > 0) void this.#run();
   }
 
@@ -162,9 +161,9 @@ export class PopDispatcher {
       await this.#scan.read(decision.unread);
       decision = this.#decide();
     }
-    // Nobody else has done anything since the last survey: its redeliveries can be locked.
+    // No await since the survey, so its redeliveries can still be locked.
     const { term, planned, unread } = decision;
-    // Polls that are still here are looked at again.
+    // The remaining polls get another turn.
     if (planned.length > 0 || unread.length > 0) this.#dirty = true;
     if (planned.length === 0) return;
     this.#startQueue += planned.length;
@@ -266,7 +265,7 @@ export class PopDispatcher {
     }
     // The next turn plans for the other polls, from the same queue on.
     this.#startQueue -= all.length - planned.length;
-    // Later plans build on the offsets of earlier ones: when one falls, all are made again.
+    // Later plans build on the offsets of earlier ones, so if one is dropped, all are made again.
     if (planned.some(({ poll }) => poll.isGone)) return;
     const { proposer, time } = this.#context;
     const atMs = time.nowMs();
@@ -283,13 +282,13 @@ export class PopDispatcher {
     }
   }
 
-  /** The hash of a tag let pass what the tag itself may not; and retention may take what was planned. */
+  /** Drops planned messages whose tag matched only by its hash, or that retention has removed. */
   async #read(term: Term, { poll, plan }: PlannedPoll): Promise<readonly PlannedMessage[]> {
     const messages: PlannedMessage[] = [];
     for (const pick of plan.picks) {
       const message = await readMessage(this.#context.replica.log, pick.unit);
       if (message === null || !poll.matcher.matches(message)) {
-        // A new one counts as consumed; one that came back is left for others.
+        // A new message counts as consumed; a redelivery is left for other polls.
         if (pick.isAgain) poll.passOver(pick.queueId, pick.queueOffset);
         continue;
       }
@@ -345,7 +344,7 @@ export class PopDispatcher {
       poll.request,
       given.map((each) => this.#nameOf(each)),
     );
-    // It may have been asked for again while it was on its way.
+    // The client may have repeated the attempt while the delivery was being proposed.
     const latest = this.#latestOf(poll);
     if (latest.isGone) {
       this.#takeBack(term, given);
@@ -413,7 +412,7 @@ export class PopDispatcher {
   }
 }
 
-/** Only those in which something changes. */
+/** Only the queues in which something changes. */
 function queuesOf(
   { plan, messages }: PlannedPoll,
   maySayMoves: boolean,

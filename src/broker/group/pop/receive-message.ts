@@ -1,7 +1,7 @@
 /**
- * Receive (POP): hands messages to consumers of a group, each to one at a time. Checks the request and
- * finds its lane; the lanes do the work and sleep until something happens: a message, the end of an
- * invisible time, a change of leadership.
+ * Receive (POP): hands each message to one member of a consumer group at a time. Validates the request and passes it to
+ * the PopDispatcher of its consumer group and topic, which sleeps until a message arrives, an invisible time ends or
+ * leadership changes.
  */
 
 import type { Term } from '../../../base/units.ts';
@@ -32,7 +32,7 @@ export interface ReceiveMessageOptions {
   readonly deadLetterMover: DeadLetterMover;
 }
 
-/** How long a call may take, and who listens. */
+/** The deadline and the abort signal of a call. */
 export interface ReceiveContext {
   readonly remainingMs: number;
   readonly signal: AbortSignal;
@@ -42,8 +42,8 @@ export class ReceiveMessage {
   readonly pollers: RecentPollers;
   readonly #context: GroupContext;
   readonly #options: ReceiveMessageOptions;
-  /** By topic, then group. */
-  readonly #lanes = new Map<string, Map<string, PopDispatcher>>();
+  /** By topic, then consumer group. */
+  readonly #dispatchers = new Map<string, Map<string, PopDispatcher>>();
   readonly #lostAnswers: LostAnswers;
   readonly #matchers = new Matchers();
   #pollCount = 0;
@@ -76,7 +76,7 @@ export class ReceiveMessage {
     subscriptions.polled(request, matcher.condition);
     for (;;) {
       const attempt = this.#lostAnswers.find(request, topic);
-      // In the same turn: an answer that is being given now finds this poll in the lane.
+      // No await in between: an answer that is being given now finds this poll in the dispatcher.
       if (attempt === null) {
         return this.#poll(request, matcher, context).finally(this.pollers.begin(request));
       }
@@ -85,7 +85,7 @@ export class ReceiveMessage {
     }
   }
 
-  /** What the group has not looked at in a topic of lite topics, it passes: none of it is given to anybody. */
+  /** Moves the consumer group past the unread messages in a home of lite topics, delivering none. */
   async passAll(group: string, home: string): Promise<void> {
     const nobody = { clientId: '', attemptId: '', isLite: true, filter: { tags: [] } };
     const request: ReceiveRequest = {
@@ -102,33 +102,33 @@ export class ReceiveMessage {
     await this.#poll(request, this.#matchers.of(request), context);
   }
 
-  /** Something about deliveries of the group from the topic has changed. */
   wake(group: string, topic: string): void {
-    this.#lanes.get(topic)?.get(group)?.wake();
+    this.#dispatchers.get(topic)?.get(group)?.wake();
   }
 
   wakeTopic(topic: string): void {
-    for (const lane of this.#lanes.get(topic)?.values() ?? []) lane.wake();
+    for (const dispatcher of this.#dispatchers.get(topic)?.values() ?? []) dispatcher.wake();
   }
 
   /** Ends the waiting polls of a topic that has lost its read permission. */
   refusePolls(topic: string): void {
     for (const name of [topic, liteHomeOf(topic)]) {
-      const lanes = [...(this.#lanes.get(name)?.values() ?? [])];
-      for (const lane of lanes) lane.failAll(topicNotReadable(topic));
+      const dispatchers = [...(this.#dispatchers.get(name)?.values() ?? [])];
+      for (const dispatcher of dispatchers) dispatcher.failAll(topicNotReadable(topic));
     }
   }
 
-  /** The right to deliver is gone: every poll ends with the error, at once. */
+  /** Fails every waiting poll at once, when this node may no longer deliver. */
   failAll(error: Error): void {
-    for (const lanes of [...this.#lanes.values()]) {
-      for (const lane of [...lanes.values()]) lane.failAll(error);
+    for (const dispatchers of [...this.#dispatchers.values()]) {
+      for (const dispatcher of [...dispatchers.values()]) dispatcher.failAll(error);
     }
   }
 
-  /** Whose polls wait. */
+  /** The clients with a waiting poll. */
   *clientsOf(group: string): Generator<string> {
-    for (const lanes of this.#lanes.values()) yield* lanes.get(group)?.clientIds() ?? [];
+    for (const dispatchers of this.#dispatchers.values())
+      yield* dispatchers.get(group)?.clientIds() ?? [];
   }
 
   get pollCount(): number {
@@ -148,7 +148,7 @@ export class ReceiveMessage {
     }
     if (signal.aborted) return Promise.resolve([]);
     const waitMs = Math.min(request.waitMs, LIMITS.waitMsMax, remainingMs - LIMITS.answerMarginMs);
-    const lane = this.#laneOf(request);
+    const dispatcher = this.#dispatcherOf(request);
     this.#pollCount++;
     return new Promise((resolve, reject) => {
       const poll = new Poll({
@@ -161,22 +161,22 @@ export class ReceiveMessage {
         reject,
         onSettled: (settled) => {
           this.#pollCount--;
-          lane.remove(settled);
+          dispatcher.remove(settled);
         },
       });
-      lane.add(poll);
+      dispatcher.add(poll);
     });
   }
 
-  #laneOf({ group, topic }: ReceiveRequest): PopDispatcher {
-    let lanes = this.#lanes.get(topic);
-    if (lanes === undefined) {
-      lanes = new Map();
-      this.#lanes.set(topic, lanes);
+  #dispatcherOf({ group, topic }: ReceiveRequest): PopDispatcher {
+    let dispatchers = this.#dispatchers.get(topic);
+    if (dispatchers === undefined) {
+      dispatchers = new Map();
+      this.#dispatchers.set(topic, dispatchers);
     }
-    const known = lanes.get(group);
+    const known = dispatchers.get(group);
     if (known !== undefined) return known;
-    const lane = new PopDispatcher(this.#context, {
+    const dispatcher = new PopDispatcher(this.#context, {
       lite: this.#options.lite,
       deadLetterMover: this.#options.deadLetterMover,
       group,
@@ -185,17 +185,17 @@ export class ReceiveMessage {
       nextDeliveryId: (term) => this.#nextDeliveryId(term),
       onIdle: () => this.#forget(group, topic),
     });
-    lanes.set(group, lane);
-    return lane;
+    dispatchers.set(group, dispatcher);
+    return dispatcher;
   }
 
   #forget(group: string, topic: string): void {
-    const lanes = this.#lanes.get(topic);
-    lanes?.delete(group);
-    if (lanes?.size === 0) this.#lanes.delete(topic);
+    const dispatchers = this.#dispatchers.get(topic);
+    dispatchers?.delete(group);
+    if (dispatchers?.size === 0) this.#dispatchers.delete(topic);
   }
 
-  /** Unique in the history of all groups: one leader per term, one count per leader. */
+  /** Unique across all consumer groups and terms: one leader per term, one counter per leader. */
   #nextDeliveryId(term: Term): string {
     this.#deliveryCount++;
     return `${term.toString(36)}.${this.#deliveryCount.toString(36)}`;

@@ -1,10 +1,10 @@
 /**
- * The order of message groups in one queue, as the polls of one turn see it: a message is given only when nothing
- * before it in its group is in flight or waits. What cannot be given is passed and waits, so that no later look
- * meets it again.
+ * The order of message groups in one queue during one turn. A message is delivered only when no earlier message of its
+ * message group is in flight or waiting. A blocked message is passed and recorded as waiting, so later scans do not
+ * meet it again.
  *
- * A consumer that handles the messages of an answer one after the other, and goes on only behind success, may get
- * several of a group in one answer. It must be one: two answers are handled side by side.
+ * A consumer that handles an answer sequentially, and continues only after success, may get several messages of a
+ * message group in one answer. Never in two, since answers are handled concurrently.
  */
 import { advance, type QueueOffset } from '../../../base/units.ts';
 import { NO_ORDER } from '../../../protocol/message/message-group.ts';
@@ -12,7 +12,7 @@ import type { DerivedState, InFlight } from '../../../store/state/derived-state.
 import type { QueueOrderView } from '../../../store/state/tables/consumers/queue-order.ts';
 import type { WaitingMessages } from '../../../store/state/tables/consumers/waiting-messages.ts';
 
-/** Who takes messages: one poll in one turn. */
+/** One poll in one turn. */
 export interface Taker {
   readonly consumesInOrder: boolean;
 }
@@ -22,8 +22,8 @@ export class TurnOrder {
   readonly #topic: string;
   readonly #queueId: number;
   readonly #before: QueueOrderView;
-  /** A consumer has the message, and its time is not over. */
-  readonly #isHeld: (queueOffset: QueueOffset) => boolean;
+  /** Whether the message is in flight and has not expired. */
+  readonly #isInvisible: (queueOffset: QueueOffset) => boolean;
   /** By order key. */
   readonly #waiting = new Map<number, WaitingMessages>();
   readonly #takenBy = new Map<number, Taker>();
@@ -33,18 +33,18 @@ export class TurnOrder {
     topic: string,
     queueId: number,
     before: QueueOrderView,
-    isHeld: (queueOffset: QueueOffset) => boolean,
+    isInvisible: (queueOffset: QueueOffset) => boolean,
   ) {
     this.#state = state;
     this.#topic = topic;
     this.#queueId = queueId;
     this.#before = before;
-    this.#isHeld = isHeld;
+    this.#isInvisible = isInvisible;
   }
 
   /**
-   * Messages that waited for nothing but a poll when the turn began, the oldest group first. Of a poll that wants only
-   * some groups it may be one that another poll has just passed; whether it may be taken is another question.
+   * Message groups that waited only for a poll when the turn began, oldest first. With `only`, this includes messages
+   * that another poll has just passed; `mayTake` decides whether they can be taken.
    */
   *ready(only: ReadonlySet<number> | null): Generator<WaitingMessages> {
     if (only !== null) {
@@ -57,7 +57,7 @@ export class TurnOrder {
     }
   }
 
-  /** A consumer may want thousands of groups, and thousands may wait that nobody wants. */
+  /** A consumer may want thousands of message groups, and thousands of unwanted ones may be waiting. */
   #waitingAmong(only: ReadonlySet<number>): readonly WaitingMessages[] {
     const isFewer = only.size <= this.#before.ready.length + this.#waiting.size;
     const candidates = isFewer
@@ -76,7 +76,7 @@ export class TurnOrder {
     return waiting === null || waiting.messageCount === 0 ? null : waiting;
   }
 
-  /** The first one that waits, or, when none does, the next one of the queue. */
+  /** Whether the message group's first waiting message, or else its next new one, may be taken. */
   mayTake(orderKey: number, taker: Taker): boolean {
     if (orderKey === NO_ORDER) return true;
     if (this.#before.inFlight(orderKey).length > 0) return false;
@@ -85,20 +85,20 @@ export class TurnOrder {
   }
 
   /**
-   * A message that was in flight comes again when everything before it in its group is done. One that was replayed
-   * counts as in flight, and waits until no consumer holds a message of its group, even a later one.
+   * An expired delivery is repeated when everything before it in its message group is done. A replayed message counts
+   * as in flight, and waits until no consumer has a message of its message group, even a later one.
    */
   mayTakeAgain(orderKey: number, { queueOffset, attempt }: InFlight): boolean {
     if (orderKey === NO_ORDER) return true;
     const [first, ...others] = this.#before.inFlight(orderKey);
-    return first === queueOffset && (attempt > 0 || !others.some(this.#isHeld));
+    return first === queueOffset && (attempt > 0 || !others.some(this.#isInvisible));
   }
 
   take(orderKey: number, taker: Taker): void {
     if (orderKey !== NO_ORDER) this.#takenBy.set(orderKey, taker);
   }
 
-  /** The message is passed, and its turn comes later. */
+  /** Records the message as waiting. */
   hold(orderKey: number, queueOffset: QueueOffset): void {
     const waiting = this.waiting(orderKey);
     const firstOffset = waiting?.firstOffset ?? queueOffset;
@@ -106,7 +106,7 @@ export class TurnOrder {
     this.#waiting.set(orderKey, { orderKey, firstOffset, messageCount });
   }
 
-  /** The first one does not wait any more. */
+  /** Removes the first waiting message of the message group. */
   leaveFirst({ orderKey, firstOffset, messageCount }: WaitingMessages): void {
     const after = advance(firstOffset, 1);
     const next =
@@ -117,7 +117,7 @@ export class TurnOrder {
     this.#waiting.set(orderKey, { orderKey, firstOffset: next ?? after, messageCount: left });
   }
 
-  /** As it is after what was planned so far. */
+  /** The waiting messages of these message groups after the plans so far. */
   changed(orderKeys: Iterable<number>): readonly WaitingMessages[] {
     return [...orderKeys].flatMap((orderKey) => this.#waiting.get(orderKey) ?? []);
   }

@@ -1,8 +1,9 @@
 /**
- * Members of groups that divide the queues among themselves, as all nodes tell them together. In memory of the leader.
+ * The members of consumer groups that balance queues on the client, merged from the reports of all nodes. Kept in the
+ * leader's memory.
  *
- * Invariant: a client gets the complete list or none. With a part of it, a client would take over queues that others
- * consume, and a client that is missing in it would release all of its own.
+ * Invariant: a client gets the complete list or none. With a partial list, a client would take over queues that others
+ * consume, and a client missing from it would release all of its own.
  */
 
 import type { GroupMembers } from '../../common/broker-api.ts';
@@ -32,7 +33,7 @@ export class GroupMemberTable {
     this.#leadingSinceMs = this.#context.clock.monotonicMs();
   }
 
-  /** @returns the members of the same groups, of all nodes; nothing while some node has not spoken */
+  /** @returns the members of the same consumer groups on all nodes; empty until every node has reported */
   report(bootId: string, groups: readonly GroupMembers[]): readonly GroupMembers[] {
     const nowMs = this.#context.clock.monotonicMs();
     this.#reports.set(bootId, { atMs: nowMs, groups });
@@ -50,7 +51,7 @@ export class GroupMemberTable {
     return [...members].map(([group, clientIds]) => ({ group, clientIds: [...clientIds].sort() }));
   }
 
-  /** As far as nodes have said theirs. */
+  /** The members reported so far. */
   clientsOf(group: string): readonly string[] {
     const sinceMs = this.#context.clock.monotonicMs() - LIMITS.reportSilenceMsMax;
     return [...this.#reports.values()]

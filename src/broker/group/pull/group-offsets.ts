@@ -1,6 +1,6 @@
 /**
- * Where a group goes on in a queue, for members that keep count themselves. It is the offset that members have who receive
- * message by message: what those had in flight when they left is consumed when the others have passed it.
+ * Consumer offsets of pull consumers, which track their own position. Pop consumers share the same offset: messages
+ * that they left in flight count as consumed once a pull consumer has passed them.
  */
 import { QueueOffset } from '../../../base/units.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
@@ -24,7 +24,7 @@ export class GroupOffsets {
     this.#turns = turns;
   }
 
-  /** null: the group has never been there. */
+  /** null if the consumer group has no offset in the queue. */
   get(queue: GroupQueue): QueueOffset | null {
     const { state } = this.#context;
     checkGroupName(queue.group);
@@ -33,7 +33,7 @@ export class GroupOffsets {
     return state.progress(queue.group, queue.topic, queue.queueId).consumerOffset;
   }
 
-  /** Writes nothing where it changes nothing. */
+  /** Writes nothing if nothing changes. */
   async put(request: OffsetPutRequest): Promise<void> {
     const { proposer, state } = this.#context;
     checkGroupName(request.group);

@@ -1,11 +1,11 @@
-/** How members of a group consume a topic that leave it to the broker (tables/consumers/pop-modes.ts). */
+/** Whether members that let the broker choose consume a topic by pop or by pull (tables/consumers/pop-modes.ts). */
 import { popModes } from '../../../store/state/features/consumers/pop-modes.ts';
 import type { PopModeRequest } from '../../common/broker-api.ts';
 import { checkGroupName } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 
-/** @returns whether they receive message by message from now on */
+/** @returns whether they use pop from now on */
 export async function popMode(
   { group, topic, wanted }: PopModeRequest,
   { proposer, state, time }: GroupContext,

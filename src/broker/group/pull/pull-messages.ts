@@ -1,6 +1,6 @@
 /**
- * Pull: reads a queue for a member that keeps its own offset, and waits at its end for a message. Nothing is written but the
- * first time (pull-turns.ts): how far the group is, its members save themselves (group-offsets.ts).
+ * Pull: reads a queue for a member that keeps its own offset, and waits at the end for a new message. Only the first
+ * pull writes to the log (pull-turns.ts); members save their offsets themselves (group-offsets.ts).
  */
 
 import { assert } from '../../../base/assert.ts';
@@ -58,7 +58,7 @@ export class PullMessages {
       }
       const elsewhere = await this.#redirect(request, from);
       if (elsewhere !== null) return elsewhere;
-      const { nextOffset, records, heldUntilMs } = await this.#look(request, matcher, from);
+      const { nextOffset, records, invisibleUntilMs } = await this.#look(request, matcher, from);
       if (records.length > 0) return this.#answer(request, 'found', nextOffset, records);
       from = nextOffset;
       // No await between this read and the wait below, so no new message is missed.
@@ -71,7 +71,7 @@ export class PullMessages {
         return this.#answer(request, outcome, from);
       }
       let pauseMs = leftMs;
-      if (heldUntilMs !== null) pauseMs = Math.min(leftMs, LIMITS.heldPauseMs);
+      if (invisibleUntilMs !== null) pauseMs = Math.min(leftMs, LIMITS.heldPauseMs);
       // The scan was cut at its limit: continue without a pause, after other requests.
       else if (from < end) pauseMs = 0;
       await this.#somethingNew(request, pauseMs, call.signal);
@@ -110,8 +110,8 @@ export class PullMessages {
     const [reset, sentTo] = [state.pulling.reset(request), resetOf(state, request)];
     if (sentTo === null && from > next) return this.#answer(request, 'moved', next);
     this.#turns.note(request);
-    // Also for a member that is sent elsewhere: members that receive would move that offset on, and a new group would be
-    // told again that it has no offset, start at 0 again and be moved again.
+    // Also for a redirected member: otherwise pop consumers would advance that offset, and a new consumer group would
+    // again find no offset, start at 0 and be redirected.
     const start = sentTo ?? (from < min ? min : from);
     const back = request.group === TOOLS_GROUP ? null : await this.#turns.begin(request, start);
     const to = back ?? start;
@@ -139,7 +139,7 @@ export class PullMessages {
       if (record === null || !isMatch(matcher, found, record)) return;
       records.push(found.attempts === 0 ? record : withAttempts(record, found.attempts));
     });
-    return { records, nextOffset: scan.nextOffset, heldUntilMs: scan.heldUntilMs };
+    return { records, nextOffset: scan.nextOffset, invisibleUntilMs: scan.invisibleUntilMs };
   }
 
   #answer(
@@ -202,7 +202,7 @@ function isMatch(matcher: Matcher, { unit }: FoundUnit, record: Uint8Array): boo
   return matches;
 }
 
-/** Members that received message by message have had it so often. */
+/** Writes the attempts that pop consumers have made into the record. */
 function withAttempts(record: Uint8Array, attempts: number): Uint8Array {
   const message = decodeMessageRecord(record);
   const reconsumeTimes = message.reconsumeTimes + attempts;

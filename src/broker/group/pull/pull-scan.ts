@@ -1,8 +1,8 @@
 /**
- * What a pull finds in its queue: a pure look at the applied state.
+ * What a pull finds in its queue: a pure function of the applied state.
  *
- * Members that received message by message may have left something: what they have acknowledged is passed over, and what
- * one of them still holds is waited for.
+ * Pop consumers may have used the queue before. Messages that they acknowledged are skipped, and those still in flight
+ * are waited for.
  */
 import { advance, QueueOffset } from '../../../base/units.ts';
 import { NO_ORDER } from '../../../protocol/message/message-group.ts';
@@ -17,7 +17,7 @@ import { isSkippedRetry } from './skipped-retries.ts';
 
 export interface FoundUnit {
   readonly unit: QueueUnit;
-  /** How often members that receive have had it. */
+  /** The attempts that pop consumers have made. */
   readonly attempts: number;
 }
 
@@ -25,8 +25,8 @@ export interface PullScan {
   readonly units: readonly FoundUnit[];
   /** Where to look next. */
   readonly nextOffset: QueueOffset;
-  /** When somebody who holds the next message has to give it back; null: nobody does. */
-  readonly heldUntilMs: number | null;
+  /** When the delivery of the next message expires; null if it is not in flight. */
+  readonly invisibleUntilMs: number | null;
 }
 
 export interface PullScanOptions {
@@ -35,7 +35,7 @@ export interface PullScanOptions {
   readonly from: QueueOffset;
   readonly countMax: number;
   readonly nowMs: number;
-  /** false: certainly not. */
+  /** false if the message certainly does not match. */
   readonly mayMatch: (unit: QueueUnit) => boolean;
 }
 
@@ -52,8 +52,8 @@ export function scanQueue(options: PullScanOptions): PullScan {
     const unit = state.queueUnit(topic, queueId, at);
     if (unit !== null && !(at >= firstLeft && isConsumed(progress, at, unit))) {
       const delivery = progress.deliveries.at(at);
-      const heldUntilMs = delivery?.invisibleUntilMs ?? 0;
-      if (heldUntilMs > nowMs) return { units, nextOffset: at, heldUntilMs };
+      const invisibleUntilMs = delivery?.invisibleUntilMs ?? 0;
+      if (invisibleUntilMs > nowMs) return { units, nextOffset: at, invisibleUntilMs };
       if (mayMatch(unit) && !isSkippedRetry(state, group, { topic, queueId, queueOffset: at })) {
         const isFull =
           units.length > 0 && sizeBytes + unit.sizeBytes > CONSUME_LIMITS.batchSizeBytesMax;
@@ -64,10 +64,10 @@ export function scanQueue(options: PullScanOptions): PullScan {
     }
     at = advance(at, 1);
   }
-  return { units, nextOffset: at, heldUntilMs: null };
+  return { units, nextOffset: at, invisibleUntilMs: null };
 }
 
-/** Where members have to go on, within the queue; null: where they are. */
+/** The offset to which members must move, clamped to the queue; null if no reset is pending. */
 export function resetOf(state: DerivedState, queue: GroupQueue): QueueOffset | null {
   const reset = state.pulling.reset(queue);
   if (reset === null) return null;
@@ -75,7 +75,7 @@ export function resetOf(state: DerivedState, queue: GroupQueue): QueueOffset | n
   return QueueOffset(Math.max(reset, min));
 }
 
-/** From here on up to the offset of the group only some messages are left; infinite: nothing is. */
+/** The first unconsumed message before the consumer group's next offset; infinite if there is none. */
 export function firstLeftOf(
   state: DerivedState,
   { group, topic, queueId }: GroupQueue,

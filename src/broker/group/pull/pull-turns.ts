@@ -1,12 +1,12 @@
 /**
- * Which members of a group a queue belongs to: those that pull at offsets of their own, or those that receive message by
- * message. The log says it (tables/consumers/pulled-queues.ts), so it survives a change of leaders.
+ * Decides whether a queue belongs to the pull or the pop members of a consumer group. The log records it
+ * (tables/consumers/pulled-queues.ts), so it survives a leader change.
  *
- * Members that pull come first: they divide all queues among themselves and know of no others. When none has pulled for a
- * while and somebody else polls, the others have them again, from where the group is.
+ * Pull members take precedence, since they divide all queues among themselves and know of no others. When none has
+ * pulled for a while and a pop member polls, the queues return to pop at the group's offset.
  *
- * Invariant: who begins to pull a queue begins at the first message that the group has left there, or before it. What is
- * behind him counts as consumed when he saves his offset.
+ * Invariant: a member that starts to pull a queue starts at or before the group's first unconsumed message. Everything
+ * before its offset counts as consumed when it saves that offset.
  */
 
 import { LruCache } from '../../../base/lru-cache.ts';
@@ -23,7 +23,7 @@ import { firstLeftOf } from './pull-scan.ts';
 export class PullTurns {
   readonly #context: GroupContext;
   readonly #wake: (group: string, topic: string) => void;
-  /** By group and topic: when somebody pulled last. */
+  /** By consumer group and topic: the time of the last pull. */
   #pulledAtMs = new LruCache<string, number>(LIMITS.rememberedMax);
   readonly #givingBack = new Set<string>();
   #leadingSinceMs: number;
@@ -40,27 +40,27 @@ export class PullTurns {
     this.#leadingSinceMs = this.#context.clock.monotonicMs();
   }
 
-  /** Somebody pulls. */
+  /** Records a pull. */
   note({ group, topic }: GroupQueue): void {
     this.#pulledAtMs.set(keyOf(group, topic), this.#context.clock.monotonicMs());
   }
 
-  /** Whether the group has a place in the queue of which its members know. */
+  /** Whether the consumer group has an offset in the queue that its members should use. */
   isKnown({ group, topic, queueId }: GroupQueue): boolean {
     const { state } = this.#context;
     const pulled = state.pulling.queues(group, topic);
     if (pulled.size === 0) return state.topicsOf(group).includes(topic);
     if (pulled.has(queueId)) return true;
-    // Others may have received from it meanwhile.
+    // Pop consumers may have used the queue meanwhile.
     return (
       state.inFlightOf(group, topic, queueId).nextOffset > state.queueRange(topic, queueId).min
     );
   }
 
   /**
-   * From here on the queue gives nothing to members that receive.
-   * @param from where the first pull begins
-   * @returns where it has to begin instead; null: it may begin there
+   * Takes the queue away from pop consumers.
+   * @param from where the first pull starts
+   * @returns where it must start instead; null if it may start there
    */
   async begin(queue: GroupQueue, from: QueueOffset): Promise<QueueOffset | null> {
     const { state } = this.#context;
@@ -68,7 +68,7 @@ export class PullTurns {
     return this.whileReceiving(queue.group, () => this.#begin(queue, from));
   }
 
-  /** Nobody begins to pull before the action has ended. */
+  /** Runs `act` while no member can start to pull. */
   whileReceiving<T>(group: string, act: () => Promise<T>): Promise<T> {
     return this.#context.locks.withLock(`turns of ${group}`, act);
   }
@@ -81,7 +81,7 @@ export class PullTurns {
     const firstLeft = firstLeftOf(state, queue, state.inFlightOf(group, topic, queueId));
     if (firstLeft < from) return QueueOffset(firstLeft);
     const isKnown = this.isKnown(queue);
-    // The group has a place in all queues of a topic from which its members received.
+    // After pop consumers have used a topic, the consumer group has an offset in all its queues.
     const queueIds = isKnown && pulled.size === 0 ? allQueues(state, topic) : [queueId];
     const atMs = time.nowMs();
     const commands: Command[] = [
@@ -92,7 +92,7 @@ export class PullTurns {
     return null;
   }
 
-  /** A member is where an operator has sent it. */
+  /** Records that a member has reached the offset of an operator's reset. */
   async arrived({ group, topic, queueId }: GroupQueue, queueOffset: QueueOffset): Promise<void> {
     const { proposer } = this.#context;
     const queues = [{ queueId, queueOffset }];
@@ -100,7 +100,7 @@ export class PullTurns {
     await proposer.proposeCommand(proposer.requireTerm(), command);
   }
 
-  /** A consumer polls for messages. Gives it the queues if no consumer has pulled for a while. */
+  /** Called for each poll. Returns the queues to pop consumers if no member has pulled for a while. */
   giveBackIfSilent(group: string, topic: string): void {
     const { clock, proposer, state, time } = this.#context;
     const pulled = state.pulling.queues(group, topic);

@@ -1,4 +1,4 @@
-/** Members that divide the queues of their group among themselves and pull them, as RocketMQ 4 has it: all services for them. */
+/** The services for pull consumers, which divide their queues among themselves as in RocketMQ 4. */
 
 import { groupOfRetryTopic } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
@@ -50,7 +50,7 @@ export class Pulling {
     return this.#pulls.waitingCount;
   }
 
-  /** Members that divide the queues of the group. */
+  /** The pull members of the consumer group. */
   clientsOf(group: string): readonly string[] {
     return this.#members.clientsOf(group);
   }
@@ -98,7 +98,7 @@ export class Pulling {
     };
   }
 
-  /** With each change of the leadership. */
+  /** Called on every change of leadership. */
   reset(): void {
     this.turns.reset();
     this.#members.reset();

@@ -1,4 +1,7 @@
-/** Locks of queues (tables/consumers/queue-locks.ts): who has none must not consume them. */
+/**
+ * Queue locks for orderly consumers (tables/consumers/queue-locks.ts), which consume only the queues that they have
+ * locked.
+ */
 
 import { assert } from '../../../base/assert.ts';
 import { BrokerError, type QueueLockRequest } from '../../common/broker-api.ts';
@@ -8,7 +11,7 @@ import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 
-/** @returns the queues that the member has now, or that it has no more */
+/** @returns the queues that the member has locked or unlocked */
 export async function lockQueues(
   { clientId, group, isLocked, queueIds, topic }: QueueLockRequest,
   context: GroupContext,
@@ -45,7 +48,7 @@ export async function lockQueues(
   return free.filter((queueId) => !refused.includes(queueId));
 }
 
-/** Locks that were given before the time was set back: their holders keep them, for the usual time from now. */
+/** After the time was set back, shortens earlier locks to the usual duration from now. */
 async function shortenLocks(
   { group, topic }: Pick<QueueLockRequest, 'group' | 'topic'>,
   { proposer, state, time }: GroupContext,

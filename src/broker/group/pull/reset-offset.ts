@@ -1,7 +1,7 @@
 /**
- * Where a group goes on in a topic, set by an operator. From there on everything is as if it had never been
- * delivered. A reset that moves forward, or to the present, skips all earlier messages, with their deliveries in flight
- * and their retries. One that goes back leaves those alone: the operator asks for more messages, not for fewer.
+ * Resets a consumer group's offsets in a topic. Messages from the new offset on count as never delivered. A reset
+ * forward, or to the present, skips all earlier messages, with their in-flight deliveries and retries. A reset backward
+ * leaves those alone: the operator asks for more messages, not fewer.
  */
 
 import { assert, unreachable } from '../../../base/assert.ts';
@@ -45,7 +45,7 @@ export async function resetOffset(
   if (hasRetries) await skipRetries(context, turns, first);
   const plan = hasRetries ? planOf(context, request) : first;
   await move(context, sendingBack, plan);
-  // What members gave back meanwhile.
+  // Again, for the messages that members sent back meanwhile.
   await skipRetries(context, turns, plan);
   return plan.resets;
 }

@@ -1,6 +1,6 @@
 /**
- * Where a retry or a dead letter comes from, in one property of the copy: `source [queue offset place]`. The id cannot say
- * it: one message object may be sent many times, and one record may fail again after a reset.
+ * Records where a retry or a dead letter comes from, in one property of the copy: `source [queue offset place]`. The
+ * message id is not enough: one message object may be sent many times, and one record may fail again after a reset.
  */
 import { PhysicalOffset, QueueOffset } from '../../../base/units.ts';
 import { MESSAGE_PROPERTY } from '../../../protocol/message/message-properties.ts';
@@ -22,7 +22,7 @@ interface Sources {
 export interface Descent {
   /** The record that was copied: the original, an earlier retry or a dead letter. */
   readonly source: PhysicalOffset;
-  /** In the topic that the group consumes; null: unknown. */
+  /** The position in the consumed topic; null if unknown. */
   readonly original: OriginalPlace | null;
 }
 
@@ -46,7 +46,10 @@ export function descentOf({ properties }: StoredMessage): Descent | null {
   return { source, original };
 }
 
-/** The topic from which the group first got the message. A dead letter that it consumes names that of another group. */
+/**
+ * The topic from which the consumer group first got the message. A consumed dead letter names the topic of another
+ * group.
+ */
 export function consumedTopicOf(
   group: string,
   { properties, topic }: Pick<StoredMessage, 'properties' | 'topic'>,
@@ -80,7 +83,7 @@ export async function originalsOf(
   return bornAlike.length > 0 ? bornAlike : found;
 }
 
-/** Of equal messages, rather one that the group has done with: a retry merges with one that it still has. */
+/** Among equal messages, prefers one that the consumer group has finished: a retry would merge with an unfinished one. */
 export async function originalOf(
   sources: Sources,
   { group, topic }: { readonly group: string; readonly topic: string },

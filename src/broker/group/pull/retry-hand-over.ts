@@ -1,11 +1,10 @@
 /**
- * Members that pull get what they gave back as copies in the retry topic of their group. When none of them is there any more,
- * the members that receive message by message get the messages themselves, each in its own queue, and their deliveries are
- * counted on.
+ * Hands retries over from pull to pop. Pull consumers get their failed messages as copies in the retry topic. Once none
+ * of them is left, pop consumers get the originals instead, each in its own queue, and the attempts keep counting.
  *
  * Invariants:
- * - A copy is settled once: the note about it is applied with what becomes of it.
- * - Nobody begins to pull meanwhile (PullTurns.whileReceiving).
+ * - A copy is handed over once: its mark is applied together with the outcome.
+ * - No member starts to pull meanwhile (PullTurns.whileReceiving).
  */
 import { assert } from '../../../base/assert.ts';
 import { advance, QueueOffset } from '../../../base/units.ts';
@@ -23,16 +22,16 @@ import type { GroupQueue } from '../messages/queues.ts';
 import type { PullTurns } from './pull-turns.ts';
 import { consumedTopicOf, descentOf, originalOf } from './retry-copy.ts';
 
-/** In the retry topic. */
+/** A message in the retry topic. */
 interface Copy {
   readonly group: string;
   readonly queueOffset: QueueOffset;
   readonly message: StoredMessage;
-  /** From which the group first got it; the retry topic if the copy names none. */
+  /** The topic from which the consumer group first got it; the retry topic if the copy names none. */
   readonly origin: string;
 }
 
-/** Marks the notes. */
+/** The run id in the marks of handed-over copies. */
 const RUN_ID = 'retry';
 
 export class RetryHandOver {
@@ -45,7 +44,7 @@ export class RetryHandOver {
     this.#turns = turns;
   }
 
-  /** A member of the group receives, or there is something new in its retry topic. */
+  /** Called when a member polls, or the retry topic has a new message. */
   begin(group: string): void {
     const { replica } = this.#context;
     const topic = retryTopicOf(group);
@@ -66,7 +65,7 @@ export class RetryHandOver {
     });
   }
 
-  /** The first queue of the retry topic with something new in it; null while members pull. */
+  /** The first queue of the retry topic with a new message; null while members pull. */
   #next(group: string): GroupQueue | null {
     const { state } = this.#context.replica;
     const topic = retryTopicOf(group);
@@ -85,7 +84,7 @@ export class RetryHandOver {
     return QueueOffset(Math.max(min, nextOffset));
   }
 
-  /** @returns false when the next one has to wait */
+  /** @returns false if the next copy has to wait */
   async #handOver(queue: GroupQueue): Promise<boolean> {
     const { proposer, replica } = this.#context;
     if (this.#next(queue.group) === null) return false;
@@ -98,7 +97,7 @@ export class RetryHandOver {
       const copy = await this.#read(queue, at);
       if (copy === null) continue;
       if (replica.state.pulling.queues(group, copy.origin).size > 0) {
-        // Nobody may ever poll that topic again, and this copy would hold up those of all others.
+        // That topic may never be polled again, and this copy would block those of all other topics.
         this.#turns.giveBackIfSilent(group, copy.origin);
         break;
       }
@@ -112,7 +111,7 @@ export class RetryHandOver {
     return true;
   }
 
-  /** null: retention has taken it, or its topic was deleted. */
+  /** null if retention has removed the copy, or its topic was deleted. */
   async #read({ group, topic, queueId }: GroupQueue, queueOffset: QueueOffset) {
     const { log, state } = this.#context.replica;
     const unit = state.queueUnit(topic, queueId, queueOffset);
@@ -129,7 +128,7 @@ export class RetryHandOver {
     const { queueId: letterQueueId, queueOffset: letterOffset } = message;
     const topicNumber = replica.state.topicNumber(message.topic);
     const place = { topicNumber, queueId: letterQueueId, queueOffset: letterOffset };
-    // The leader before this one came so far.
+    // The previous leader has handed it over already.
     if (replica.state.rows(replays).get(place) !== null) return;
     const note = {
       deadLetterTopic: message.topic,
@@ -156,11 +155,11 @@ export class RetryHandOver {
       wake(group, topic);
       if (result.outcome !== 'gone') return;
     }
-    await this.#bury(copy, commandRecord({ kind: 'deadLetterCopied', ...note }));
+    await this.#moveToDeadLetters(copy, commandRecord({ kind: 'deadLetterCopied', ...note }));
   }
 
-  /** The original is not in this log, and its copy is in a topic that nobody reads any more. */
-  async #bury(
+  /** Moves a copy to the dead-letter topic: its original is not in this log, and the retry topic is no longer read. */
+  async #moveToDeadLetters(
     { group, message, origin }: Copy,
     note: ReturnType<typeof commandRecord>,
   ): Promise<void> {

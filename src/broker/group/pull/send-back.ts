@@ -1,9 +1,9 @@
 /**
- * A member that pulls could not consume a message. As in RocketMQ, the group gets a copy later, in a topic of its own that
- * all its members read, and the member goes on behind the message; after the last attempt the copy is a dead letter.
+ * A pull consumer failed to consume a message. As in RocketMQ, the consumer group later gets a copy in its retry topic,
+ * and the member continues after the message. After the last attempt the copy is a dead letter.
  *
- * A request is a repetition only if the same group gave back the same record before, and that copy is still what the answer
- * promised: a retry that waits for its time, or a recent dead letter. In doubt there are two copies.
+ * A request counts as repeated only if the same consumer group sent back the same record before, and that copy is still
+ * a waiting retry or a recent dead letter. When in doubt, a second copy is stored.
  */
 
 import { LruCache } from '../../../base/lru-cache.ts';
@@ -43,7 +43,7 @@ export class SendBack {
     this.#context = context;
   }
 
-  /** What fails from here on is a new death, also if the message has a dead letter already. */
+  /** After a reset, a failure makes a new dead letter even if the message has one already. */
   noteReset(group: string): void {
     this.#resets.set(group, this.#context.replica.state.appliedIndex);
   }
@@ -59,7 +59,7 @@ export class SendBack {
     gate.requireRoom();
     const group = await metadata.groupForReceive(request.group);
     const message = await this.#messageOf(request);
-    // The member had it in its hands during the reset.
+    // The member was processing this retry when a reset skipped it.
     if (request.copy === null && isSkippedRetry(replica.state, group.group, message)) return false;
     const isDead = request.isGivenUp || message.reconsumeTimes >= this.#retriesMax(group, request);
     const { topic } = isDead
@@ -88,11 +88,11 @@ export class SendBack {
       return { ...storedMessageOf(copy, null, place, storeHost), reconsumeTimes };
     }
     const message = await findMessageAt(replica, physicalOffset);
-    // No consumer was given a record that waits for its time or its producer, and a copy of it would be in no queue.
+    // A held record was never delivered to a consumer, and a copy of it would be in no queue.
     if (message !== null && !isHeld(message)) {
       const { queueId, queueOffset, topic } = message;
       const { deliveries } = replica.state.inFlightOf(group, topic, queueId);
-      // Members that receive have had it before.
+      // Counts the earlier attempts of pop consumers.
       const attempts = deliveries.at(queueOffset)?.attempt ?? 0;
       return { ...message, reconsumeTimes: message.reconsumeTimes + attempts };
     }

@@ -1,7 +1,7 @@
 /**
- * A reset that skips messages skips their retries too. The retry topic of a group mixes all topics that it consumes, so its
- * offset cannot simply move: a copy that waits for its time loses its hold, and one in the queue gets a note, for which pulls
- * and the hand-over pass it.
+ * A reset that skips messages skips their retries too. A retry topic mixes all topics of its consumer group, so its
+ * offset cannot simply move: a delayed copy loses its hold, and a queued copy gets a mark that makes pulls and the
+ * hand-over skip it.
  */
 
 import { advance, PhysicalOffset, QueueOffset } from '../../../base/units.ts';
@@ -25,13 +25,13 @@ export interface Skip {
   readonly topic: string;
   /** By queue: the messages before this offset are skipped. */
   readonly ends: ReadonlyMap<number, QueueOffset>;
-  /** Copies stored until then go even if their original is not in this log; null: such copies stay. */
+  /** Copies stored until then are skipped even if their original is not in this log; null: such copies stay. */
   readonly allUntilMs: number | null;
 }
 
 type Place = Pick<StoredMessage, 'topic' | 'queueId' | 'queueOffset'>;
 
-/** Marks the notes, and is the outcome of the holds. */
+/** The run id in the marks, and the outcome of the holds. */
 export const SKIPPED_BY_RESET = 'reset';
 
 export function isSkippedRetry(state: DerivedState, group: string, place: Place): boolean {
@@ -66,7 +66,7 @@ async function skipHeld(context: GroupContext, skip: Skip, topic: string): Promi
   const { log, state } = context.replica;
   const waiting = { topicNumber: state.topicNumber(topic), holdKind: HOLD_KIND.delivery };
   let from = { ...waiting, dueMs: 0, holdId: PhysicalOffset(0) };
-  // Ends with the last hold.
+  // Terminates after the last hold.
   for (;;) {
     const holdIds: PhysicalOffset[] = [];
     for (const { dueMs, holdId } of state.rows(holdsByTime).rows(waiting, from)) {
@@ -104,7 +104,7 @@ async function endHolds(
   }
 }
 
-/** One batch. The offset of the group moves over skipped copies that no other one precedes, so that they are no lag. */
+/** Marks one batch. The consumer offset moves past leading skipped copies, so that they do not count as lag. */
 async function skipQueued(
   context: GroupContext,
   skip: Skip,

@@ -1,4 +1,4 @@
-/** Looks messages up for people and their tools. What waits for its time or its producer is in no queue, and not shown. */
+/** Looks up messages for operators and their tools. Held messages are in no queue and are not shown. */
 
 import { concatBytes } from '../../../base/bytes.ts';
 import { advance, QueueOffset } from '../../../base/units.ts';
@@ -115,7 +115,7 @@ function queuesOf(
   });
 }
 
-/** Never delivered, delivered in vain, or held up by one of its message group that is done. */
+/** Whether the queue has a deliverable message: new, expired, or no longer blocked by its message group. */
 function hasMessage(
   state: DerivedState,
   { group, topic, queueId }: GroupQueue,

@@ -1,6 +1,6 @@
 /**
- * How far all consumer groups are behind, for overviews. Derived state is read in slices, so that messages do not wait
- * for it, and the more there is to read, the less often that happens. Every node can tell, also without a leader.
+ * The lag of all consumer groups, for overviews. Derived state is read in slices, so that messages are not delayed, and
+ * the longer a scan takes, the less often it runs. Works on every node, even without a leader.
  */
 
 import type { Clock, Timer } from '../../../io/clock.ts';
@@ -22,7 +22,7 @@ export interface TopicLag {
   readonly topic: string;
   readonly lag: number;
   readonly inFlightCount: number;
-  /** Store time of the oldest message that is not consumed; infinity: there is none. */
+  /** Store time of the oldest unconsumed message; infinite if there is none. */
   readonly oldestMs: number;
 }
 
@@ -30,7 +30,7 @@ interface Look {
   readonly groups: readonly GroupLag[];
   readonly topics: readonly TopicLag[];
   readonly appliedIndex: number;
-  /** Monotonic: until then nobody looks again. */
+  /** Monotonic time until which the result is reused. */
   readonly untilMs: number;
   readonly workMs: number;
 }
@@ -60,7 +60,7 @@ export class LagWatch {
     };
   }
 
-  /** By name. */
+  /** Sorted by name. */
   async groups(): Promise<readonly GroupLag[]> {
     return (await this.#latest()).groups;
   }
@@ -85,7 +85,7 @@ export class LagWatch {
       : this.#looking;
   }
 
-  /** From now on, until it is closed. */
+  /** Starts to sample the lags periodically, until `close`. */
   record(): void {
     if (this.#isClosed) return;
     void this.groups().then((groups) => this.#keep(groups));

@@ -1,6 +1,6 @@
 /**
- * Bodies in the lists that operators ask for. The command line and the page expand every format, but those of version 0.2.0
- * only gzip: so the others are expanded here, as far as one answer has room. The rest stay as they are stored.
+ * Decompresses bodies in the lists that operators request. The command line and the page of version 0.2.0 read only
+ * gzip, so other formats are decompressed here as far as one answer has room. The rest stay as stored.
  */
 import { compressionOf } from '../../../protocol/compression/compressed-body.ts';
 import type { MessageContents } from '../../common/broker-api.ts';
@@ -40,7 +40,7 @@ async function expandedIn<Row extends { readonly message: MessageContents }>(
   return rows.map((row) => ({ ...row, message: expanded(row.message) }));
 }
 
-/** @returns gives each of the messages its body for the answer */
+/** @returns a function that gives each of the messages its body for the answer */
 async function expanding(bodies: ReadableBodies, messages: readonly MessageContents[]) {
   const foreign = messages
     .filter(({ bodyEncoding }) => bodyEncoding === 'gzip')

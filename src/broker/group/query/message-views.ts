@@ -1,4 +1,4 @@
-/** Shows messages to operators, and where each group stands with them. Nothing is consumed, and nothing is written. */
+/** Shows messages to operators, with their status in each consumer group. Nothing is consumed or written. */
 
 import { type PhysicalOffset, QueueOffset } from '../../../base/units.ts';
 import {
@@ -101,7 +101,7 @@ function placesByKey(
     });
 }
 
-/** The newest of each queue in the range. */
+/** The newest messages of each queue in the time range. */
 function placesByTime(state: DerivedState, request: MessageFindRequest): PhysicalOffset[] {
   const { topic, fromMs = 0, toMs = Number.POSITIVE_INFINITY } = request;
   const countMax = Math.min(request.countMax, FOUND.countMax);
@@ -117,7 +117,7 @@ function placesByTime(state: DerivedState, request: MessageFindRequest): Physica
   return places;
 }
 
-/** @returns 0 while its producer has to decide; null: it waits no more */
+/** @returns the due time; 0 for an undecided transaction; null if the message is no longer held */
 function heldUntil(
   state: DerivedState,
   topic: string,
@@ -142,7 +142,7 @@ export function groupsOf(state: DerivedState, message: StoredMessage): readonly 
       const { attempt, clientId, invisibleUntilMs: visibleAtMs } = delivery;
       return { group, state: 'inFlight', attempt, clientId, visibleAtMs };
     }
-    // Behind one of its message group that is in flight.
+    // It may wait behind an in-flight message of its message group.
     const waitsFrom = order.waiting(orderKey)?.firstOffset ?? nextOffset;
     const isWaiting = queueOffset >= Math.min(waitsFrom, nextOffset);
     return { group, state: isWaiting ? 'waiting' : 'passed', ...NOT_HELD };

@@ -1,7 +1,7 @@
 /**
- * Tools of RocketMQ 4 ask a question at each broker name of a route, and show all that they get. A group has two names there
- * (docs/protocol/remoting.md), whose nodes both pass the question on to the leader. So only the first of the two nodes gets an
- * answer. Which one that is does not matter: right after a change of leader neither may be the one that leads.
+ * RocketMQ 4 tools send a query to each broker name of a route and show all results. A broker group has two names there
+ * (docs/protocol/remoting.md), and both nodes forward the query to the leader. To avoid duplicates, only the first of
+ * them gets results. It need not be the leader: right after an election, neither may be.
  */
 import type { FindByKeyRequest } from '../../common/broker-api.ts';
 import { FOUND } from '../../common/limits.ts';
@@ -15,7 +15,7 @@ export class SameQuestions {
   /** The oldest one first. */
   readonly #asked = new Map<string, Asked>();
 
-  /** Whether another node has asked the same for this client just now. */
+  /** Whether another node has just forwarded the same query for this client. */
   isAnsweredElsewhere(request: FindByKeyRequest, nowMs: number): boolean {
     const { askedNode, client, fromMs, key, toMs, topic } = request;
     if (askedNode === undefined || client === undefined) return false;

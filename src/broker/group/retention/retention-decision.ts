@@ -1,14 +1,14 @@
 /**
- * Where the log may begin: a pure decision over the applied state and what the replica says of its log.
- * Whole segments go, oldest first, as far as all of this holds:
- * - everything that goes is older than the age limit; or what stays is at least the size limit, and
- *   everything that goes is consumed (unconsumed.ts);
- * - held messages there are written again first (holds/hold-carrier.ts); by size, only if that gains room;
- * - no topic with a minimum of its own loses a message that is younger;
- * - the replica needs nothing of it any more: neither for itself nor for its peers (H17).
+ * Where the log may start: a pure decision over the applied state and the extent of the log. Whole segments are
+ * removed, oldest first, as long as all of this holds:
+ * - everything removed is older than the age limit; or the rest is at least the size limit, and everything removed is
+ *   consumed (unconsumed.ts);
+ * - held messages there are rewritten first (holds/hold-carrier.ts); by size, only if that frees space;
+ * - no topic loses a message within its own minimum retention;
+ * - the replica no longer needs the segments, for itself or for its peers (H17).
  *
- * How full the disk is does not matter here, except that the replica then waits for no peer. A full disk
- * refuses messages; it deletes none.
+ * Disk usage does not matter here, except that with a full disk the replica waits for no peer. A full disk refuses
+ * messages; it deletes none.
  */
 
 import { advance, type PhysicalOffset, QueueOffset } from '../../../base/units.ts';
@@ -20,9 +20,9 @@ import { topicOfLiteHome } from '../../common/names.ts';
 import { firstUnconsumedOffset } from './unconsumed.ts';
 
 export interface RetentionLimits {
-  /** null: by age nothing goes. */
+  /** null: no retention by age. */
   readonly ageMsMax: number | null;
-  /** Bytes of log that stay at least; null: by size nothing goes. */
+  /** The least bytes of log to keep; null: no retention by size. */
   readonly sizeBytesMax: number | null;
 }
 
@@ -39,7 +39,7 @@ export interface DecisionOptions {
   readonly extent: LogExtent;
   readonly limits: RetentionLimits;
   readonly nowMs: number;
-  /** Physical offset from which running broadcasting consumers have still to read. Left out: there are none. */
+  /** The lowest physical offset that running broadcasting consumers have yet to read; absent if there are none. */
   readonly broadcastFrom?: number;
 }
 
@@ -62,7 +62,7 @@ export function decideLogStart(options: DecisionOptions): LogStartDecision | nul
   return byAge === undefined ? null : { start: byAge, reason: 'age' };
 }
 
-/** Messages before the start are no younger than the first one behind it. */
+/** No message before the start is newer than the first one after it. */
 function isOldBefore(
   state: DerivedState,
   { physicalOffset }: SegmentStart,
@@ -94,7 +94,7 @@ function lastBySize(
   return consumed.findLast(({ physicalOffset }) => physicalOffset <= heldFrom);
 }
 
-/** Where there are too many to look at, as if all held messages lay there. */
+/** If there are too many to examine, assumes that all held messages lie before the start. */
 function heldBytesBefore({ holds }: DerivedState, { physicalOffset }: SegmentStart): number {
   const found = holds.before(physicalOffset, RETENTION.weighedHoldsMax);
   const sizeBytes = found.reduce((sum, hold) => sum + hold.sizeBytes, 0);
@@ -104,11 +104,11 @@ function heldBytesBefore({ holds }: DerivedState, { physicalOffset }: SegmentSta
   return (sizeBytes / found.length) * count;
 }
 
-/** Of the oldest message that its topic's own minimum still protects; infinite when none is. */
+/** Physical offset of the oldest message within its topic's minimum retention; infinite if there is none. */
 function firstProtectedOffset(state: DerivedState, nowMs: number): number {
   let first = Number.POSITIVE_INFINITY;
   for (const topic of state.topics()) {
-    // Lite topics are of the topic that producers and consumers name.
+    // Lite topics follow the settings of their parent topic.
     const parent = state.topic(topicOfLiteHome(topic.topic) ?? '');
     const minRetentionMs = Math.max(topic.minRetentionMs, parent?.minRetentionMs ?? 0);
     if (minRetentionMs === 0) continue;

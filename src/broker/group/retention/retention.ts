@@ -1,9 +1,9 @@
 /**
- * Retention: the leader looks from time to time whether the log may begin later, and proposes it. What
- * goes is decided by the command when it is applied, on all replicas alike; their files follow.
+ * Retention: the leader periodically checks whether the log may start later, and proposes the new start. Applying that
+ * command decides what is removed, equally on all replicas; their files are deleted afterwards.
  *
- * Age is measured with a clock that does not jump: the wall clock at the begin of the leadership and the
- * time since then, or the wall clock if that is earlier. Setting the clock a week ahead deletes nothing.
+ * Age uses a clock that does not jump: the time at the start of the leadership plus the monotonic time since, or the
+ * current time if that is earlier. Setting the clock a week ahead deletes nothing.
  */
 
 import { assert } from '../../../base/assert.ts';
@@ -15,7 +15,7 @@ import { runInBackground } from '../leader/background.ts';
 import { decideLogStart, type LogExtent, type RetentionLimits } from './retention-decision.ts';
 import type { TopicPurger } from './topic-purger.ts';
 
-/** Asked before every decision: what may go depends on the peers of this moment. */
+/** Called before every decision, since what may be removed depends on the peers at that moment. */
 export type RetentionBounds = () => LogExtent;
 
 /** For a log that cannot lose its first segments. */
@@ -39,7 +39,7 @@ export class Retention implements LeaderTask {
   #timer: Timer | null = null;
   #proposing = false;
   #isExpiring = false;
-  /** Wall time less monotonic time when this leadership began. */
+  /** Wall time minus monotonic time at the start of this leadership. */
   #wallAheadMs = 0;
 
   constructor(context: GroupContext, options: RetentionOptions) {
@@ -76,9 +76,9 @@ export class Retention implements LeaderTask {
       try {
         const { start, reason } = decision;
         const { appliedIndex } = state;
-        // The rest of what waits there follows in the next rounds; then the log begins later.
+        // Later rounds rewrite the remaining held messages; only then does the log start move.
         if (!(await carrier.carryFrom(start.physicalOffset))) return;
-        // While they were carried, a group may have come or been reset.
+        // A consumer group may have been created or reset while they were rewritten.
         const allowed =
           reason === 'size' && state.appliedIndex > appliedIndex ? decide() : decision;
         if (allowed === null || allowed.start.physicalOffset < start.physicalOffset) return;

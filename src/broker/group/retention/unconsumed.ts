@@ -1,4 +1,7 @@
-/** What retention by size keeps: every message in a queue until somebody has consumed it, and every group of its topic has. */
+/**
+ * Retention by size keeps a message until at least one consumer group, and every consumer group of its topic, has
+ * consumed it.
+ */
 import { advance, type QueueOffset } from '../../../base/units.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { replays } from '../../../store/state/features/dead-letters/replay-table.ts';
@@ -27,7 +30,7 @@ export function firstUnconsumedOffset(state: DerivedState): number {
   return first;
 }
 
-/** A dead letter is done with once it is replayed. In any other topic this is the first message. */
+/** A dead letter counts as consumed once it is replayed. In any other topic this is the first message. */
 function firstNotReplayed(state: DerivedState, topic: string, queueId: number): QueueOffset {
   const { min, next } = state.queueRange(topic, queueId);
   if (min === next) return min;

@@ -13,9 +13,9 @@ import {
 import { TRANSACTIONS } from '../messages/transaction-limits.ts';
 
 interface Cursors {
-  /** Everything up to here was looked at once. */
+  /** Everything up to here was examined once. */
   front: DuePlace;
-  /** Where the round goes on; null: at the beginning. */
+  /** Where the round continues; null: at the beginning. */
   round: DuePlace | null;
   /** Monotonic. */
   nextRoundAtMs: number;
@@ -43,7 +43,7 @@ export class CheckOrder {
     this.#cursors.clear();
   }
 
-  /** The next ones that nobody has looked at since they fell due. */
+  /** The next transactions that have not been examined since they fell due. */
   takeNew(topic: string, nowMs: number): readonly Hold[] {
     const cursors = this.#cursors.get(topic);
     const holds = this.#due(topic, nowMs, cursors?.front ?? null);

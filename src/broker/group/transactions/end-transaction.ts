@@ -1,7 +1,7 @@
 /**
- * A producer, or an operator in its place, decides about a transaction. The first decision stands: it is one entry of
- * the log, which for a commit holds the real message too. Its outcome stays known for a while, so a repeated decision
- * has the same answer, and one that contradicts it is told so.
+ * Commits or rolls back a transaction, for its producer or an operator. The first decision stands: it is one log entry,
+ * which for a commit also holds the queued message. The outcome is kept for a while, so a repeated decision gets the
+ * same answer and a contradicting one is refused.
  */
 
 import { assert } from '../../../base/assert.ts';
@@ -24,7 +24,7 @@ import { readMessageAt } from '../messages/message-reader.ts';
 import { plainQueueOf } from '../messages/queue-choice.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 
-/** In the log: for ever. */
+/** Stored in the log, so these must never change. */
 export const OUTCOMES: Readonly<Record<Decision, string>> = {
   commit: 'committed',
   rollback: 'rolled back',
@@ -65,7 +65,7 @@ export class EndTransaction {
     });
   }
 
-  /** @returns null when this decision counts, else the one before it */
+  /** @returns null if this decision took effect, otherwise the earlier one */
   async #decide(
     config: TopicConfig,
     { holdId, physicalOffset, rounds, sizeBytes }: Hold,
@@ -80,7 +80,7 @@ export class EndTransaction {
       counters.rolledBack++;
       return result.before[0] ?? null;
     }
-    // The message is in the log twice until retention takes the first one.
+    // A commit stores the message a second time.
     gate.requireRoom();
     const message = await readMessageAt(this.#context.replica.log, physicalOffset);
     assert(message !== null, 'the log does not lose a message that is held');

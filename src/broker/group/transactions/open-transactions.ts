@@ -1,4 +1,4 @@
-/** Transactions without a decision, as operators look for them: all, of a topic, or by an id or a key. */
+/** Lists undecided transactions for operators: all, by topic, or by id or key. */
 import { CorruptionError } from '../../../base/errors.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
@@ -60,7 +60,7 @@ export async function openTransactions(
     return [...new Set(holdIds)].flatMap((holdId) => state.holds.get(name, holdId) ?? []);
   }
 
-  /** null: it was decided while the list was made, and is gone. */
+  /** null if the transaction was decided and removed meanwhile. */
   async function describe(hold: HoldOfTopic): Promise<OpenTransaction | null> {
     const stored = await read(hold);
     if (stored === null) return null;
@@ -85,7 +85,7 @@ export async function openTransactions(
   }
 }
 
-/** Many may have one key: those behind the first few are listed without their bodies. */
+/** Many transactions may share one key, so only the first few are listed with their bodies. */
 function withinOneAnswer(transactions: readonly OpenTransaction[]): readonly OpenTransaction[] {
   let sizeBytes = 0;
   return transactions.map((each) => {

@@ -1,11 +1,11 @@
 /**
- * Asks producers about transactions that they left undecided. The leader decides who is asked and when; the node that
- * has the producer's stream tells it, and the producer answers with a decision like any other.
+ * Asks producers about transactions that they left undecided. The leader chooses the producer and the time; the node
+ * with that producer's stream forwards the check, and the producer answers with an ordinary decision.
  *
- * - A check is in the log before anybody is asked, so none begins after a decision, or under a leader of the past.
- * - Without a live producer nothing is counted: a transaction outlives an outage of its application.
- * - Transactions that nobody can be asked about hold up no others (check-order.ts).
- * - When the checks are used up, the message is parked: it stays, and an operator or a late producer decides.
+ * - A check is in the log before it is sent, so none starts after a decision or under a deposed leader.
+ * - Without a live producer nothing is counted, so a transaction outlives an outage of its application.
+ * - Transactions without a reachable producer block no others (check-order.ts).
+ * - When the checks are used up, the message is parked until an operator or a late producer decides.
  */
 import { assert } from '../../../base/assert.ts';
 import { CorruptionError } from '../../../base/errors.ts';
@@ -25,7 +25,7 @@ import { readMessageAt } from '../messages/message-reader.ts';
 import { TRANSACTIONS } from '../messages/transaction-limits.ts';
 import { CheckOrder } from './check-order.ts';
 
-/** Its producers were asked as often as they may be. */
+/** A transaction whose checks are used up. */
 export interface TransactionParked {
   readonly topic: string;
   readonly messageId: string;
@@ -43,7 +43,7 @@ interface FoundProducers {
   readonly ofGroup: ReadonlyMap<string, readonly PlaceOfProducers[]>;
 }
 
-/** Of a message that is told to its producer, and to no consumer. */
+/** Delivery fields for a message that goes to its producer, not to a consumer. */
 const NO_DELIVERY = { attempt: 1, handle: '', invisibleMs: 0 };
 
 export class TransactionChecker implements LeaderTask {
@@ -97,7 +97,7 @@ export class TransactionChecker implements LeaderTask {
     });
   }
 
-  /** Goes on past those without a producer, until it has enough checks for one look. */
+  /** Continues past transactions without a producer until it has enough checks for one scan. */
   async #checkTopic(topic: string, first: readonly Hold[], found: FoundProducers): Promise<void> {
     let [askedCount, passedCount] = [0, 0];
     for (let holds = first; holds.length > 0; ) {
@@ -156,9 +156,9 @@ export class TransactionChecker implements LeaderTask {
     const places = producerGroup === undefined ? ofTopic.get(topic) : ofGroup.get(producerGroup);
     if (places === undefined) return false;
     const round = await this.#countCheck(due);
-    // Since it was counted nothing else has run: no decision is applied here yet.
+    // No await since the check was counted, so no decision has been applied meanwhile.
     if (round === 0 || replica.leadership() === null) return true;
-    // Every other time also those are asked who have never sent in transactions, and may be able to answer.
+    // Every second check also tries producers that have never sent a transaction, since they may be able to answer.
     const proven = round % 2 === 1 ? places.filter(({ isProven }) => isProven) : [];
     const among = proven.length > 0 ? proven : places;
     const first = Math.floor(round / 2);
@@ -186,7 +186,7 @@ export class TransactionChecker implements LeaderTask {
     return answer?.isAsked ?? false;
   }
 
-  /** @returns which check it is; 0: somebody decides, or has decided */
+  /** @returns the number of this check; 0 if a decision is in progress or made */
   async #countCheck({ topic, holdId }: HoldOfTopic): Promise<number> {
     const { locks, proposer, replica, time, transactions } = this.#context;
     const release = locks.tryLock(holdKey({ topic, holdId }));
@@ -221,7 +221,7 @@ export class TransactionChecker implements LeaderTask {
     this.#onTransactionParked({ topic, messageId: message?.messageId ?? '' });
   }
 
-  /** null: it cannot be read here, or was decided meanwhile and is gone. */
+  /** null if the message cannot be read here, or was decided and removed meanwhile. */
   async #read({ physicalOffset }: Hold) {
     try {
       const stored = await readMessageAt(this.#context.replica.log, physicalOffset);

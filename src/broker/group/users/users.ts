@@ -1,31 +1,13 @@
-/** Users and their rules by command. */
-
+/** Operator requests on users and their rules. */
 import { createSecretKey } from 'node:crypto';
-import {
-  ACTION_BITS,
-  ALL_ACTIONS,
-  actionsOf,
-  bitsOf,
-  RESOURCE_KINDS,
-  RESOURCE_NUMBERS,
-  type ResourceKind,
-} from '../../../protocol/security/access.ts';
+import { ACTION_BITS, ALL_ACTIONS, actionsOf, bitsOf, RESOURCE_KINDS, RESOURCE_NUMBERS, type ResourceKind } from '../../../protocol/security/access.ts';
 import { createToken, TOKEN_VALIDITY_MS_MAX } from '../../../protocol/security/access-token.ts';
 import { parseAddressRange } from '../../../protocol/security/address-range.ts';
 import type { ClusterKeys } from '../../../protocol/security/signature.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { oldSecrets } from '../../../store/state/tables/access/access-forms.ts';
 import type { AccessRule, User } from '../../../store/state/tables/access/access-table.ts';
-import {
-  type AccessExplainRequest,
-  type AccessPutRequest,
-  type AccessRuleDescription,
-  type AccessTakeRequest,
-  type AnswerTo,
-  BrokerError,
-  type UserChangeRequest,
-  type UserDescription,
-} from '../../common/broker-api.ts';
+import { type AccessExplainRequest, type AccessPutRequest, type AccessRuleDescription, type AccessTakeRequest, type AnswerTo, BrokerError, type UserChangeRequest, type UserDescription } from '../../common/broker-api.ts';
 import { judge } from '../../common/judge.ts';
 import { USER_LIMITS as LIMITS } from '../../common/limits.ts';
 import { isReservedKind, quoted } from '../../common/names.ts';
@@ -50,7 +32,7 @@ export class Users {
     return this.#context.state.access.users().map((user) => this.#describe(user));
   }
 
-  /** All of it or nothing. */
+  /** Applies all settings or none. */
   async change(change: UserChangeRequest): Promise<UserDescription> {
     const { user, secret, mayCreate } = change;
     checkUserName(user);
@@ -147,13 +129,13 @@ export class Users {
     return { isAllowed: verdict.isAllowed, why: verdict.why, rule };
   }
 
-  /** Two changes of one user at once: the second one keeps what the first one has set. */
+  /** Serialises the changes of one user, so that they do not overwrite each other. */
   #changing(
     { user, isDryRun }: Pick<UserChangeRequest, 'user' | 'isDryRun'>,
     commandsFor: (before: User | null) => readonly Command[],
   ): Promise<UserDescription> {
     const { locks, state } = this.#context;
-    // No group has such a name.
+    // Cannot clash with the lock name of a consumer group.
     return locks.withLock(`user: ${user}`, async () => {
       const before = state.access.user(user);
       const commands = commandsFor(before);
@@ -203,7 +185,7 @@ export class Users {
     }
     const { sealKey, sealedSecret } = this.#seal(user, secret);
     if (before === null || !keepOldMs) return [{ kind: 'userSecretPut', user, sealedSecret }];
-    // A repeated request must not make an old secret of the new one.
+    // A repeated request must not turn the new secret into an old one.
     if (openSecret(sealKey, user, before.sealedSecret) === secret) return [];
     this.#checkKeeping(before, keepOldMs, atMs);
     return [{ kind: 'userSecretRotate', user, sealedSecret, atMs, validUntilMs: atMs + keepOldMs }];
@@ -219,7 +201,7 @@ export class Users {
     }
     const count = validOldSecrets(user, atMs).length;
     if (count < LIMITS.oldSecretsPerUserMax) return;
-    const sentence = `User "${user.user}" has ${count} old secrets that are still valid, the most. End them with: mq-raft user set ${user.user} --revoke-old`;
+    const sentence = `User "${user.user}" has ${count} old secrets that are still valid, which is the limit. End them with: mq-raft user set ${user.user} --revoke-old`;
     throw new BrokerError('badRequest', sentence);
   }
 
@@ -240,7 +222,10 @@ export class Users {
   #checkRoom(before: User | null): void {
     const count = this.#context.state.access.users().length;
     if (before !== null || count < LIMITS.userCountMax) return;
-    throw new BrokerError('forbidden', `There are ${count} users, the most. Delete some.`);
+    throw new BrokerError(
+      'forbidden',
+      `There are ${count} users, which is the limit. Delete some.`,
+    );
   }
 
   #rowOf(user: string, rule: AccessRuleDescription): AccessRule {
@@ -278,12 +263,12 @@ export class Users {
       );
     }
     if (/^[%|a-zA-Z0-9_-]{1,127}\*?$|^\*$/.test(pattern)) return pattern;
-    const sentence = `"${quoted(pattern)}" is no name of a ${resource}. Write a name, a prefix such as pay*, or * for all.`;
+    const sentence = `"${quoted(pattern)}" is not a valid ${resource} name. Write a name, a prefix such as pay*, or * for all.`;
     throw new BrokerError('badRequest', sentence);
   }
 }
 
-/** A denial that can never fit would leave open what its author believes closed. */
+/** A denial that can never match would leave open what its author believes closed. */
 function checkDenial({ resource, pattern, sources }: AccessRuleDescription): void {
   if (resource === 'topic' && isReservedKind(pattern)) {
     const sentence = `A rule on topic "${quoted(pattern)}" would deny nothing: retries and dead letters go by the rules of their group, lite topics by those of their topic. Deny that instead.`;

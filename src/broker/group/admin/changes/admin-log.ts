@@ -1,4 +1,4 @@
-/** Records of administration on their way into the log: one line of the trail with each deed. */
+/** Proposes administrative operations, each with one line for the audit trail. */
 import { createHash } from 'node:crypto';
 import { assert } from '../../../../base/assert.ts';
 import type { NodeId } from '../../../../base/units.ts';
@@ -9,7 +9,7 @@ import type { LeaderTime } from '../../leader/leader-time.ts';
 import type { Proposer } from '../../leader/proposer.ts';
 import { TOKEN_LIFETIME_MS, TOKEN_SIZE_BYTES } from '../limits.ts';
 
-/** What a line says beside the deed. */
+/** The text of an audit line. */
 export interface Words {
   readonly actor: string;
   readonly action: string;
@@ -33,15 +33,15 @@ export class AdminLog {
   }
 
   /**
-   * Applied here, and durable on a majority, when it resolves.
-   * @throws LeadershipLost when that is unknown; every deed may be asked for again
+   * Resolves when the operation is committed and applied here.
+   * @throws LeadershipLost if the outcome is unknown; every operation is safe to repeat
    */
-  async write(deed: AdminOperation, words: Words): Promise<AdminOutcome> {
+  async write(operation: AdminOperation, words: Words): Promise<AdminOutcome> {
     const { replica, proposer, time } = this.#options;
     const { actor, action, phase, planHash = '', details = '' } = words;
     const result = await proposer.proposeCommand(proposer.requireTerm(), {
       kind: 'admin',
-      deed,
+      deed: operation,
       line: {
         atMs: time.nowMs(),
         actor,
@@ -56,7 +56,7 @@ export class AdminLog {
     return result.outcome;
   }
 
-  /** A new token for the node; the one it had is void. */
+  /** Issues a new join token for the node and voids its previous one. */
   async issueToken(
     nodeId: NodeId,
     words: Words,

@@ -1,6 +1,6 @@
 /**
- * Decides on what operators want changed: looks at the group, makes the plan and the checks, takes the
- * operator lock, and carries it out. On the leader only, one change after the other.
+ * Runs the changes that operators request: observes the group, builds the plan and the checks, takes the operator lock
+ * and carries out the plan. Runs on the leader, one change at a time.
  */
 import { unreachable } from '../../../../base/assert.ts';
 import type { NodeId } from '../../../../base/units.ts';
@@ -56,7 +56,7 @@ interface Decision {
 
 export class ChangeRunner {
   readonly #options: ChangeRunnerOptions;
-  /** Changes wait for each other: the next one looks at what the last one has made. */
+  /** Changes are serialised, so each sees the result of the one before. */
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(options: ChangeRunnerOptions) {
@@ -64,13 +64,13 @@ export class ChangeRunner {
   }
 
   /**
-   * @throws LeadershipLost ask whoever leads now for the same
+   * @throws LeadershipLost repeat the request at the next leader
    * @throws AdminError
    * @throws BrokerError busy
    */
   run(change: AdminChange, options: ChangeOptions): Promise<AdminResponse> {
     const running = this.#last.then(() => this.#decide(change, options));
-    // Whoever asked gets the error; the next one only waits for the end.
+    // The caller gets the error; the next change only waits for this one to end.
     this.#last = running.then(
       () => undefined,
       () => undefined,
@@ -92,7 +92,7 @@ export class ChangeRunner {
     const isReached = this.#isReached(change, decision);
     if (options.dryRun) return { kind: 'planned', plan, checks: isReached ? [] : checks };
     if (isReached) {
-      // The last time it was asked, the answer was lost between the end and giving the lock back.
+      // An earlier attempt may have finished the change without releasing the lock.
       const isOurs = view.lock?.operationId === operationId;
       if (isOurs)
         await this.#options.log.write(
@@ -104,7 +104,7 @@ export class ChangeRunner {
     if (change.kind === 'rollingRestart') {
       throw new AdminError(
         'badRequest',
-        'A rolling restart is carried out node by node by whoever runs it: ask for its plan with dryRun.',
+        'The client carries out a rolling restart node by node: ask for its plan with dryRun.',
       );
     }
     if (change.kind === 'add' && isPartOf(change, options, view)) {
@@ -117,7 +117,7 @@ export class ChangeRunner {
     return this.#changeOther(change, decision);
   }
 
-  /** Nothing to do, and nothing that only asking again would bring: a new ticket, or the lock back. */
+  /** True if nothing is left to do, not even to issue a new ticket or to release the lock. */
   #isReached(change: AdminChange, { plan, view }: Decision): boolean {
     if (nextStepOf(plan) !== null) return false;
     if (change.kind !== 'add') return true;
@@ -127,8 +127,8 @@ export class ChangeRunner {
   }
 
   /**
-   * A leader that was lost in the middle, or an operator who went home, leaves the lock of a change that
-   * is through: it is given back. Of anything else its owner is to be asked.
+   * Releases the lock of a change that is complete, left behind by a lost leader or an absent operator. Any other lock
+   * stays with its owner.
    */
   async #sweepLock({ lock }: GroupView): Promise<boolean> {
     const desired = lock === null ? null : desiredMembershipOf(lock.action);
@@ -152,9 +152,9 @@ export class ChangeRunner {
     if (!isOurs) {
       const phase = former === '' ? 'begun' : 'stolen';
       const details = [words.details, former].filter((part) => part !== '').join(', ');
-      const deed = { kind: 'takeLock', operationId, steal: options.steal } as const;
-      const outcome = await log.write(deed, { ...words, phase, details });
-      // Somebody was quicker: the checks of now name who.
+      const operation = { kind: 'takeLock', operationId, steal: options.steal } as const;
+      const outcome = await log.write(operation, { ...words, phase, details });
+      // Another operation took the lock first; fresh checks name its owner.
       if (outcome !== 'done')
         return this.#refusedByLock(change, options, operationId, checks, plan);
     }
@@ -191,11 +191,12 @@ export class ChangeRunner {
   async #changeOther(change: OtherChange, decision: Decision): Promise<AdminResponse> {
     const { log, observer, work } = this.#options;
     const { view, words } = decision;
-    const write = (deed: AdminOperation, phase: string) => log.write(deed, { ...words, phase });
+    const write = (operation: AdminOperation, phase: string) =>
+      log.write(operation, { ...words, phase });
     switch (change.kind) {
       case 'transfer': {
         const to = change.to ?? bestSuccessor(view, [view.self]);
-        if (to === null) throw new AdminError('busy', 'Nobody else can lead now. Ask again.');
+        if (to === null) throw new AdminError('busy', 'No other voter can lead now. Try again.');
         await write({ kind: 'note' }, 'begun');
         await observer.handOver(to);
         return done(decision, `${to} leads`);
@@ -225,7 +226,7 @@ export class ChangeRunner {
           await write({ kind: 'note' }, 'done');
           return done(decision, sentence);
         } catch (error) {
-          // The trail knows no work without an end, but for that of a node that did not answer.
+          // A failed job gets a closing audit line too, with its error code.
           if (error instanceof AdminError) await write({ kind: 'note' }, error.code);
           throw error;
         }
@@ -262,7 +263,7 @@ export class ChangeRunner {
   }
 }
 
-/** The owner of a replacement has lost the ticket of its new node: that is no other operation. */
+/** Reissuing the ticket for the new node of a replacement belongs to that replacement. */
 function isPartOf(
   { nodeId }: Extract<AdminChange, { kind: 'add' }>,
   { actor }: ChangeOptions,
@@ -298,14 +299,14 @@ function alreadySo({ view, plan }: Decision, change: AdminChange): ChangedRespon
   return changed('alreadySo', sentence, view, plan, []);
 }
 
-/** @param departure null: it does not tell, or is down */
+/** @param departure null if the node is down or does not report it */
 function drainSentence(nodeId: NodeId, departure: Departure | null): string {
   const { state, userCount } = departure ?? { state: 'left', userCount: 0 };
   const users = `${userCount} client${userCount === 1 ? '' : 's'} still use${userCount === 1 ? 's' : ''} it`;
   if (state === 'left') {
     return `${nodeId} leads no more until undrain, and ${userCount === 0 ? 'no client needs it' : users}`;
   }
-  // Fits into a line of a terminal, where it is rewritten again and again.
+  // Must fit in one terminal line, where it is redrawn repeatedly.
   return userCount === 0
     ? `${nodeId} leads no more; its clients renew their routes within 35 s`
     : `${nodeId} leads no more; ${users}, routes are renewed every 30 s`;
@@ -332,12 +333,12 @@ function changed(
   };
 }
 
-/** Texts of an operator become rows of every replica. */
+/** Bounds the operator's text, which every replica stores. */
 function checkOptions({ actor }: ChangeOptions): void {
   if (actor.length >= 1 && actor.length <= ACTOR_LENGTH_MAX) return;
   throw new AdminError(
     'badRequest',
-    `The name of who asks has ${actor.length} characters, from 1 to ${ACTOR_LENGTH_MAX} are needed: it stands in the audit trail.`,
+    `The name of the actor has ${actor.length} characters, from 1 to ${ACTOR_LENGTH_MAX} are allowed. It is recorded in the audit trail.`,
   );
 }
 

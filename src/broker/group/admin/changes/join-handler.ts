@@ -1,7 +1,7 @@
 /**
- * Takes in new processes: a token for the node, used by one store, before it expires; then the store is
- * pinned in the membership, and only then the process learns what it must know to write its log. Asked
- * again by the same store it gives the same answer, so a lost answer costs nothing.
+ * Admits new nodes. The node's token must be unexpired and is used by one store only. That store is then pinned in the
+ * membership, and only then does the node learn what it needs to write its log. A repeated request from the same store
+ * gets the same answer.
  */
 
 import { unreachable } from '../../../../base/assert.ts';
@@ -26,7 +26,7 @@ export interface JoinHandlerOptions {
   readonly security: AdminOptions['security'];
 }
 
-/** Of pinning a store, when something else is under way. */
+/** Attempts to pin a store while another membership change is in progress. */
 const PIN_TRIES_MAX = 5;
 
 export class JoinHandler {
@@ -38,7 +38,7 @@ export class JoinHandler {
 
   /**
    * @throws AdminError joinRefused
-   * @throws LeadershipLost ask whoever leads now
+   * @throws LeadershipLost repeat the request at the next leader
    */
   async admit(request: JoinRequest): Promise<JoinGrant> {
     const { observer, log } = this.#options;
@@ -66,7 +66,7 @@ export class JoinHandler {
     const { nodeId, raftAddress, storeUuid, diskFreeBytes } = request;
     if (request.clusterId !== '' && request.clusterId !== clusterId) {
       throw refusal(
-        `This group is of cluster ${clusterId}, not of ${request.clusterId}: the address or the cluster id is wrong.`,
+        `This group belongs to cluster ${clusterId}, not to ${request.clusterId}: the address or the cluster id is wrong.`,
       );
     }
     if (request.groupId !== '' && request.groupId !== groupId) {
@@ -93,7 +93,7 @@ export class JoinHandler {
     }
   }
 
-  /** Before the token is used, so that it still works with the right settings. */
+  /** Runs before the token is used, so that the token still works once the settings are corrected. */
   #refuseLax({ nodeId, security }: JoinRequest): void {
     const own = this.#options.security?.();
     if (own?.required == null) return;
@@ -174,7 +174,7 @@ function tokenSentence(outcome: Exclude<AdminOutcome, 'done'>, { nodeId }: JoinR
   const again = `A new token is printed by \`mq-raft add ${nodeId}\`.`;
   switch (outcome) {
     case 'noToken':
-      return `The token is not that of ${nodeId}, or a newer one has taken its place. ${again}`;
+      return `The token is not that of ${nodeId}, or a newer one has replaced it. ${again}`;
     case 'tokenExpired':
       return `The token of ${nodeId} has expired. ${again}`;
     case 'tokenUsed':
@@ -184,7 +184,7 @@ function tokenSentence(outcome: Exclude<AdminOutcome, 'done'>, { nodeId }: JoinR
     case 'lockHeld':
     case 'lockLost':
     case 'levelLower':
-      return `It was not taken in: ${outcome}.`;
+      return `The node was not admitted: ${outcome}.`;
     default:
       return unreachable(outcome);
   }

@@ -1,9 +1,9 @@
 /**
- * Carries out changes of members, step by step, each step found from the membership as it is. So whoever
- * leads goes on where the last one was, and asking again resumes.
+ * Carries out membership changes step by step. Each step is derived from the current membership, so a repeated request
+ * resumes the change at any leader.
  *
- * The lock is taken first. A change that is made at once gives it back at the end; one that has to wait for
- * a new node keeps it, with its owner to be seen, until it is through or given up.
+ * The operator lock is taken first. An immediate change releases it at the end; a change that waits for a new node
+ * keeps it until the change is complete or aborted.
  */
 import { assert, InvariantError, unreachable } from '../../../../base/assert.ts';
 import { sizeText } from '../../../../base/size-text.ts';
@@ -37,7 +37,7 @@ export interface MembershipRunnerOptions {
   readonly security: AdminOptions['security'];
 }
 
-/** A change that passed its checks, on its way. */
+/** A running change that has passed its checks. */
 export interface Undertaking {
   readonly change: DesiredMembership;
   readonly options: ChangeOptions;
@@ -50,7 +50,7 @@ export type RunOutcome =
   | ChangedResponse
   | { readonly kind: 'refused'; readonly plan: Plan; readonly checks: readonly Check[] };
 
-/** More than any change has steps, with tries that lost a race. */
+/** More than the steps of any change, including attempts that lost a race. */
 const STEPS_MAX = 16;
 
 export class MembershipRunner {
@@ -60,7 +60,7 @@ export class MembershipRunner {
     this.#options = options;
   }
 
-  /** Requires: the lock is taken, and all checks passed on `first`. */
+  /** Requires that the lock is taken and that all checks passed on `first`. */
   async run(undertaking: Undertaking, first: GroupView): Promise<RunOutcome> {
     const { change } = undertaking;
     let view = first;
@@ -71,14 +71,14 @@ export class MembershipRunner {
       const outcome = await this.#doStep(step, undertaking, view);
       if (outcome !== null) return outcome;
       view = await this.#options.observer.look();
-      // Somebody else led meanwhile, and may have given the lock to another operation: all is looked at anew.
+      // Another leader may have given the lock to another operation meanwhile, so start over.
       if (view.term !== first.term) throw new LeadershipLost();
     }
     const plan = planOf(change, view);
     return this.#refuse(undertaking, plan, this.#checks(undertaking, view, plan));
   }
 
-  /** @returns null: done, look for the next one */
+  /** @returns null if the step is done and the next one can follow */
   async #doStep(
     step: PlanStep,
     undertaking: Undertaking,
@@ -95,7 +95,7 @@ export class MembershipRunner {
         const successor = bestSuccessor(view, courseOf(undertaking.change, view).leavers);
         assert(successor !== null, 'a leader leaves only when somebody can lead');
         await observer.handOver(successor);
-        // The next leader goes on, when it is asked for the same.
+        // The next leader continues when the request is repeated.
         throw new LeadershipLost();
       }
       case 'joint':
@@ -134,7 +134,7 @@ export class MembershipRunner {
     return null;
   }
 
-  /** Also for a learner whose ticket was lost: the token is shown once, and a new one voids it. */
+  /** Also for a learner whose ticket was lost: a token is shown only once, and a new one voids it. */
   async issueTicket(
     change: DesiredMembership,
     words: Omit<Words, 'phase'>,
@@ -154,7 +154,7 @@ export class MembershipRunner {
     return { ...ticket, ...(adminFrom !== '' && { adminFrom }), ...(isSecured && { security }) };
   }
 
-  /** A new node takes its time: whoever waits asks again. */
+  /** A new node needs time to catch up; the caller repeats its request to keep waiting. */
   async #wait(step: PlanStep, undertaking: Undertaking, view: GroupView): Promise<RunOutcome> {
     const { change } = undertaking;
     const isTicketDue = step.kind === 'join' && undertaking.ticket === null;
@@ -168,7 +168,7 @@ export class MembershipRunner {
     const { change } = undertaking;
     const plan = planOf(change, view);
     const course = courseOf(change, view);
-    // The core may find somebody behind whom we find close enough.
+    // The Raft core may consider a node behind that counts as caught up here.
     const awaited = awaitedOf(course, view) ?? course.newcomers[0];
     assert(awaited !== undefined, 'somebody is waited for');
     const progress = this.#options.meter.report(awaited, view);
@@ -195,11 +195,11 @@ export class MembershipRunner {
     const { change, words } = undertaking;
     const plan = planOf(change, view);
     const checks = this.#checks(undertaking, view, plan);
-    // What held when the operation began may not hold any more.
+    // The checks that passed at the start may fail by now.
     if (hasFailed(checks)) return this.#refuse(undertaking, plan, checks);
     const course = courseOf(change, view);
     const leavers = view.members.filter(({ nodeId }) => course.leavers.includes(nodeId));
-    // Before they are gone: afterwards nobody knows their stores.
+    // Before the removal, after which their stores are no longer known.
     for (const { nodeId, raftAddress, ...leaver } of leavers) {
       const storeUuid = leaver.storeUuid ?? leaver.health?.storeUuid ?? '';
       const isNoted = replica.state.admin.retired.some((one) => one.nodeId === nodeId);
@@ -209,7 +209,10 @@ export class MembershipRunner {
     return this.#ask(coreSteps(course, view), undertaking, view);
   }
 
-  /** Asks the core. @returns null: in force, committed and stable, or to be looked at again */
+  /**
+   * Proposes the change to the Raft core.
+   * @returns null if it is committed and stable, or must be examined again
+   */
   async #ask(
     steps: readonly MembershipStep[],
     undertaking: Undertaking,
@@ -228,7 +231,7 @@ export class MembershipRunner {
       return null;
     }
     const isOnlyBehind = problems.every((one) => isPassing(one) || one.kind === 'learnerBehind');
-    // It was close enough when we looked: a busy group is a little ahead again, and that passes.
+    // The node had caught up at the last check. A busy group is briefly ahead again, which is no reason to refuse.
     if (undertaking.change.kind === 'replace' && isOnlyBehind) {
       return this.#pending('catchUp', undertaking, view);
     }
@@ -261,7 +264,7 @@ export class MembershipRunner {
     return member !== null && member.storeUuid === null && !member.isMet;
   }
 
-  /** What has to wait for a node stays an operation; anything else is over with its refusal. */
+  /** A change that waits for a node keeps its lock; any other ends with the refusal. */
   async #refuse(
     undertaking: Undertaking,
     plan: Plan,
@@ -272,7 +275,7 @@ export class MembershipRunner {
   }
 
   async #release({ operationId, words }: Undertaking, phase: string): Promise<void> {
-    // It may have been stolen meanwhile: then it is not ours to give back.
+    // If another operation has taken over the lock meanwhile, this releases nothing.
     await this.#options.log.write({ kind: 'releaseLock', operationId }, { ...words, phase });
   }
 
@@ -286,7 +289,7 @@ function sentenceOf({ nodeId, state, lagBytes }: CatchupReport): string {
     case 'joining':
       return `${nodeId} is a learner; its process has not joined yet`;
     case 'silent':
-      return `${nodeId} has joined and is not heard now`;
+      return `${nodeId} has joined but does not answer now`;
     case 'copying':
     case 'caughtUp':
       return `${nodeId} copies the log and lacks ${sizeText(lagBytes)} of it`;

@@ -1,4 +1,4 @@
-/** Work that one node does for itself, here or on the member that is named. */
+/** Runs a snapshot or a scrub, on this node or on the named member. */
 import { BrokerCallFailure } from '../../../../client/broker-call-client.ts';
 import type { Clock } from '../../../../io/clock.ts';
 import { type AdminChange, AdminError, NO_OPTIONS } from '../../../../protocol/admin/admin.ts';
@@ -23,7 +23,7 @@ export class NodeWork {
     this.#options = options;
   }
 
-  /** @returns what was done, in words */
+  /** @returns a sentence that says what was done */
   doHere({ kind }: WorkChange): Promise<string> {
     const { tasks } = this.#options;
     return kind === 'snapshot' ? tasks.takeSnapshot() : tasks.scrub();

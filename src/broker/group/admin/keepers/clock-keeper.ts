@@ -1,5 +1,5 @@
 /**
- * Every node asks the other members for their clocks and tells its LeaderTime. It asks for their health, which every
+ * Every node reads the other members' clocks and passes them to its LeaderTime. It uses the health request, which every
  * release answers. Clocks never enter consensus.
  */
 import { PhysicalOffset } from '../../../../base/units.ts';
@@ -15,7 +15,7 @@ const PAST_THE_LOG = PhysicalOffset(Number.MAX_SAFE_INTEGER);
 
 export interface ClockKeeperOptions extends SurveyOptions {
   readonly time: LeaderTime;
-  /** The wall clock is no longer gone by, because it is so far ahead; 0: it is again. */
+  /** Called when the wall clock is distrusted, with how far it is ahead, and with 0 when it is trusted again. */
   readonly onClockOff: (aheadMs: number) => void;
 }
 
@@ -68,7 +68,7 @@ export class ClockKeeper {
   #compare(): void {
     if (this.#isAsking) return;
     this.#isAsking = true;
-    // It rejects for bugs only, which end the process.
+    // It rejects only on a bug, which ends the process.
     void this.#askPeers().then((peers) => {
       this.#isAsking = false;
       if (this.#timer === null) return;
@@ -94,7 +94,7 @@ export class ClockKeeper {
   }
 }
 
-/** null: no answer, or one so late that nobody knows when the clock was read. */
+/** null if the member did not answer, or answered too late to tell when it read its clock. */
 function originOf({ health, clockSkewMs, roundTripMs }: MemberHealth): OriginMs | null {
   if (health === null || clockSkewMs === null || (roundTripMs ?? 0) > HEALTH_ASK_MS_MAX)
     return null;

@@ -1,6 +1,6 @@
 /**
- * A drained node does not lead. When it wins an election all the same - it may be the only one that could
- * - it serves, and hands over as soon as somebody else is fit: a group without a leader is worse.
+ * A drained node should not lead. If it wins an election anyway, perhaps as the only eligible node, it serves and
+ * transfers leadership as soon as another voter is fit.
  */
 import type { Clock, Timer } from '../../../../io/clock.ts';
 import type { Replica } from '../../../../replica/replica.ts';
@@ -49,7 +49,7 @@ export class DrainKeeper {
     const successor = bestSuccessor(this.#observer.glance(), [nodeId]);
     if (successor === null) return;
     this.#isMoving = true;
-    // It never rejects; when it fails, the next look tries again.
+    // It never rejects. If the transfer fails, the next period tries again.
     void this.#replica.transferLeadership(successor).then(() => {
       this.#isMoving = false;
     });

@@ -1,7 +1,6 @@
 /**
- * Raises the feature level of the group by itself, once every member has run a program that supports the next
- * one for a while: until then an upgrade can be taken back node by node, afterwards it cannot. The raise is an
- * ordinary change, with the checks and the line in the audit trail of one that an operator asks for.
+ * Raises the group's feature level once every member has supported the next level for a while. Until then an upgrade
+ * can be rolled back node by node. The raise is an ordinary change, with the usual checks and audit line.
  */
 
 import { PhysicalOffset } from '../../../../base/units.ts';
@@ -20,9 +19,9 @@ export interface FeatureKeeperOptions {
   readonly replica: Replica;
   readonly clock: Clock;
   readonly observer: GroupObserver;
-  /** Highest level that is raised without being asked; null: what this program supports. */
+  /** The highest level to raise automatically; null: the highest that this program supports. */
   readonly levelMax: number | null;
-  /** @throws AdminError, BrokerError, LeadershipLost: it is tried again */
+  /** @throws AdminError, BrokerError, LeadershipLost: the next run tries again */
   readonly raise: (level: number) => Promise<unknown>;
 }
 
@@ -34,9 +33,9 @@ interface Able {
 export class FeatureKeeper {
   readonly #options: FeatureKeeperOptions;
   readonly #timer: LeaderTimer;
-  /** What every member supports, and how long this leader has seen it. */
+  /** The level that every member supports, and since when this leader has seen that. */
   #able: Able | null = null;
-  /** Until then the group counts as new, whatever it has stored since this leader began. */
+  /** The group counts as new until then, even if it has stored messages since this leadership began. */
   #newUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: FeatureKeeperOptions) {
@@ -60,12 +59,12 @@ export class FeatureKeeper {
     if (isNew) this.#newUntilMs = this.#options.clock.monotonicMs() + FEATURE_NEW_GROUP_MS;
   }
 
-  /** A group that has never stored a message has nothing to go back for. */
+  /** A group that has never stored a message needs no time for a rollback. */
   get #isEmpty(): boolean {
     return this.#options.replica.state.storeTimeFrom(PhysicalOffset(0)) === null;
   }
 
-  /** Its members are still starting, and its first client may need the level. */
+  /** In a new group the members are still starting, and the first client may need the level. */
   get #isNew(): boolean {
     return this.#options.clock.monotonicMs() < this.#newUntilMs;
   }

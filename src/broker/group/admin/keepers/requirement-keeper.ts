@@ -1,6 +1,6 @@
 /**
- * Puts a requirement into the log that this leader knows and the log does not: that of `require-security` in a new group,
- * or one that a recovery has dropped. It is an ordinary change, so it waits until every member can comply.
+ * Writes a security requirement that this leader knows but the log lacks: the `require-security` setting of a new
+ * group, or a requirement that a recovery dropped. It is an ordinary change, so it waits until every member can comply.
  */
 
 import type { Clock } from '../../../../io/clock.ts';
@@ -14,7 +14,7 @@ export interface RequirementKeeperOptions {
   readonly replica: Replica;
   readonly clock: Clock;
   readonly known: () => Requirement | null;
-  /** @throws AdminError, BrokerError, LeadershipLost: it is tried again */
+  /** @throws AdminError, BrokerError, LeadershipLost: the next run tries again */
   readonly run: (change: RequireChange) => Promise<unknown>;
 }
 

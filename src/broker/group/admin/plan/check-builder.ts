@@ -1,4 +1,4 @@
-/** Checks as sentences with numbers; the words of those that several kinds of changes share. */
+/** Builds checks, and holds those that several kinds of change share. */
 import type { NodeId } from '../../../../base/units.ts';
 import type { ChangeOptions } from '../../../../protocol/admin/admin.ts';
 import type {
@@ -16,7 +16,7 @@ export interface CheckWords {
   readonly subject?: NodeId | null;
   readonly observed: string;
   readonly limit: string;
-  /** Shown when it is not ok. */
+  /** Shown unless the check is ok. */
   readonly remedy: string;
 }
 
@@ -29,7 +29,7 @@ export function checkOf(id: CheckId, verdict: CheckVerdict, words: CheckWords): 
   return { id, verdict, subject, observed, limit, remedy: verdict === 'ok' ? '' : remedy };
 }
 
-/** What must hold for whatever is changed. */
+/** Preconditions of every change. */
 export function commonChecks(
   view: GroupView,
   options: ChangeOptions,
@@ -43,7 +43,7 @@ export function commonChecks(
       observed: view.isOwnTermCommitted
         ? `the leader of term ${view.term} has committed in it`
         : `the leader of term ${view.term} has committed nothing in it yet`,
-      limit: 'an entry of the own term is committed',
+      limit: 'an entry of the current term is committed',
       remedy: 'ask again in a moment',
     }),
     checkOf('operatorLock', lock === null || isOurs || options.steal ? 'ok' : 'failed', {
@@ -58,7 +58,7 @@ export function commonChecks(
           : `let ${lock.owner} finish it with \`mq-raft ${lock.action}\`, or take over with --steal`,
     }),
   ];
-  // Whoever goes on with an operation meets the entries that it has made itself.
+  // A resumed operation finds its own entries, which must not block it.
   if (isOurs) return checks;
   if (options.ifConfig !== null) {
     checks.push(
@@ -81,7 +81,7 @@ export function commonChecks(
   return checks;
 }
 
-/** What must hold before members change, whoever comes or goes. */
+/** Preconditions of every membership change. */
 export function settledChecks(view: GroupView, isInOwnJoint: boolean): readonly Check[] {
   const { membership, isCommitted, configIndex, transferTo } = view;
   const isUnderWay = !isCommitted || isJoint(membership);
@@ -91,7 +91,7 @@ export function settledChecks(view: GroupView, isInOwnJoint: boolean): readonly 
         ? `config #${configIndex} is ${isJoint(membership) ? 'joint' : 'not committed'}`
         : `config #${configIndex} is committed and stable`,
       limit: 'one change of members at a time',
-      remedy: 'ask again when it is through: the leader ends it by itself once a majority answers',
+      remedy: 'try again when it is complete: the leader finishes it once a majority answers',
     }),
     check('noTransferInProgress', transferTo === null, {
       observed: transferTo === null ? 'leadership stays' : `leadership goes to ${transferTo}`,
@@ -124,6 +124,6 @@ export function repairCheck(view: GroupView, leavers: readonly NodeId[]): Check 
             .map(({ nodeId, health, silence }) => `${nodeId}: ${health?.repair ?? silence}`)
             .join('; '),
     limit: 'only a member that leaves',
-    remedy: 'wait until it is whole: what it lacks, others must still have (`mq-raft check`)',
+    remedy: 'wait until it is repaired: it needs other copies of what it lacks (`mq-raft check`)',
   });
 }

@@ -1,7 +1,7 @@
 /**
- * What must hold before the group is changed (docs/operations/changes.md). All of it is looked at, and all that fails is
- * said at once. Made from a view of the leader; the core looks again when the entry is appended, and the
- * compare-and-set on the config entry catches whatever came between.
+ * The preconditions of each change (docs/operations/changes.md). All are evaluated, and all failures are reported
+ * together. They use the leader's view; the Raft core checks again when it appends the entry, and the compare-and-set
+ * on the config entry catches any change in between.
  */
 
 import { unreachable } from '../../../../base/assert.ts';
@@ -59,13 +59,13 @@ function membershipChecks(
 ): readonly Check[] {
   const course = courseOf(change, view);
   const settled = settledChecks(view, course.isInJoint);
-  // What was begun ends by itself: the arithmetic was done before it began.
+  // A joint phase ends by itself, and its quorums were checked before it began.
   if (course.isInJoint) return settled;
   const checks: Check[] = [...settled, repairCheck(view, course.leavers)];
   const before = arithmeticOf(view.membership.voters, isWellIn(view));
   checks.push(quorumCheck('quorumBefore', [before], QUORUM_REMEDY));
   if (change.kind === 'add') {
-    // It is a learner already: only its ticket is asked for.
+    // The node is a learner already, so only its ticket is requested.
     if (course.isReached) return checks;
     checks.push(...newcomerChecks(change.nodeId, change.raftAddress, view));
     return checks;
@@ -82,16 +82,16 @@ function membershipChecks(
   if (!isOfVoters) return checks;
   checks.push(...votersChecks(change, course, view, options));
   checks.push(...zoneChecks(course.votersNow, course.votersAfter, view));
-  // Of `replace`: what is not there yet is waited for, not refused.
+  // `replace` waits for a node that is not ready, instead of refusing.
   const mayWait = change.kind === 'replace';
   for (const nodeId of course.newcomers) {
     checks.push(...targetChecks(memberOf(view, nodeId), nodeId, view, mayWait, options));
   }
-  if (course.leavers.includes(view.self)) checks.push(heirCheck(view, course.leavers));
+  if (course.leavers.includes(view.self)) checks.push(successorCheck(view, course.leavers));
   return checks;
 }
 
-/** Those of whom something is left to do: of a wish that another one has half fulfilled, the other half. */
+/** The named nodes for which work remains: another change may have done part of this one. */
 function namedOf(
   { kind }: DesiredMembership,
   { joiners, leavers }: Course,
@@ -118,7 +118,7 @@ function knownCheck(nodeId: NodeId, view: GroupView): Check {
   });
 }
 
-/** A voter makes room for somebody else. */
+/** Checks the voter that is to be replaced. */
 function replacedCheck(
   { oldNodeId, newNodeId }: Extract<DesiredMembership, { kind: 'replace' }>,
   view: GroupView,
@@ -137,7 +137,7 @@ function replacedCheck(
   });
 }
 
-/** An id, an address and a place for somebody new. */
+/** Checks a new node's id and address, and that the group has room for it. */
 function newcomerChecks(nodeId: NodeId, raftAddress: string, view: GroupView): readonly Check[] {
   const { membership, members, retired } = view;
   const isUsed = membership.removed.includes(nodeId);
@@ -161,7 +161,7 @@ function newcomerChecks(nodeId: NodeId, raftAddress: string, view: GroupView): r
     check('addressValid', isValid, {
       subject: nodeId,
       observed: raftAddress === '' ? 'no address' : raftAddress.slice(0, ADDRESS_LENGTH_MAX),
-      limit: 'host:port of its port for peers',
+      limit: 'host:port of its peer port',
       remedy: 'give it with --addr, as the other members will reach it',
     }),
     checkOf(
@@ -178,33 +178,33 @@ function newcomerChecks(nodeId: NodeId, raftAddress: string, view: GroupView): r
         limit: 'one member at an address',
         remedy:
           owner === undefined
-            ? `see that the old process of ${former?.nodeId ?? 'the node'} does not run there any more`
+            ? `check that the old process of ${former?.nodeId ?? 'the node'} does not run there any more`
             : 'choose another port, or remove that member first',
       },
     ),
     check('memberCountMax', membership.members.length < MEMBER_COUNT_MAX, {
       observed: `${membership.members.length} members`,
-      limit: `at most ${MEMBER_COUNT_MAX}, with those that come and go`,
+      limit: `at most ${MEMBER_COUNT_MAX}, including joining and leaving nodes`,
       remedy: 'remove one first',
     }),
   ];
 }
 
-/** What the layers below can call; they take no other text. */
+/** Accepts only addresses that the transport can call. */
 export function isAddress(text: string): boolean {
   const parts = /^(?:[A-Za-z0-9._-]+|\[[0-9A-Fa-f:.]+\]):(\d{1,5})$/.exec(text);
   const port = Number(parts?.[1]);
   return text.length <= ADDRESS_LENGTH_MAX && port >= 1 && port <= 65_535;
 }
 
-/** Somebody must be able to lead. */
-function heirCheck(view: GroupView, except: readonly NodeId[]): Check {
+/** Another voter must be able to lead. */
+function successorCheck(view: GroupView, except: readonly NodeId[]): Check {
   const successor = bestSuccessor(view, except);
   const others = view.membership.voters.filter((id) => !except.includes(id));
   return check('eligibleLeader', successor !== null, {
     observed:
       successor === null
-        ? `of ${others.join(', ') || 'no other voter'} none is live, caught up and not drained`
+        ? `no other voter is live, caught up and not drained (others: ${others.join(', ') || 'none'})`
         : `${successor} can lead`,
     limit: 'one other voter that is live, caught up and not drained',
     remedy: 'bring one back, or undrain one',
@@ -220,7 +220,9 @@ function otherChecks(
 ): readonly Check[] {
   switch (change.kind) {
     case 'transfer':
-      return change.to === null ? [heirCheck(view, [view.self])] : transferChecks(change.to, view);
+      return change.to === null
+        ? [successorCheck(view, [view.self])]
+        : transferChecks(change.to, view);
     case 'drain':
       return drainChecks(change.nodeId, view);
     case 'undrain':
@@ -245,14 +247,14 @@ function otherChecks(
   }
 }
 
-/** Who is drained already is only waited for, whoever else has come to harm meanwhile. */
+/** A node that is already drained needs no successor check. */
 function drainChecks(nodeId: NodeId, view: GroupView): readonly Check[] {
   const known = voterCheck(nodeId, view);
   if (view.drained.includes(nodeId)) return [known];
-  return [known, heirCheck(view, [nodeId, ...view.drained])];
+  return [known, successorCheck(view, [nodeId, ...view.drained])];
 }
 
-/** Each voter in turn is down, whoever else is. */
+/** Each voter in turn will be down, in addition to those that are down now. */
 function restartChecks(view: GroupView): readonly Check[] {
   const { voters } = view.membership;
   const isLive = isWellIn(view);
@@ -282,8 +284,8 @@ function liveCheck(member: MemberView | null, nodeId: NodeId): Check {
   return check('targetLive', isLive, {
     subject: nodeId,
     observed: isLive ? `${nodeId} is heard` : `${nodeId} is silent: ${member?.silence ?? ''}`,
-    limit: 'heard within an election timeout',
-    remedy: 'see that its process runs and can be reached',
+    limit: 'answers within an election timeout',
+    remedy: 'check that its process runs and can be reached',
   });
 }
 
@@ -303,8 +305,10 @@ function transferChecks(to: NodeId, view: GroupView): readonly Check[] {
           ? `${to} is not a member`
           : `${to} is ${member.isActive ? 'heard' : 'silent'}, lacks ${sizeText(lagBytes)}` +
             (member.isDiskStalled ? ', its disk is stalled' : ''),
-      limit: `heard, at most ${sizeText(HANDOVER_LAG_BYTES_MAX)} behind, disk well, not drained`,
-      remedy: isDrained ? `mq-raft undrain ${to}` : 'choose another one, or wait until it is well',
+      limit: `answering, at most ${sizeText(HANDOVER_LAG_BYTES_MAX)} behind, disk healthy, not drained`,
+      remedy: isDrained
+        ? `mq-raft undrain ${to}`
+        : 'choose another one, or wait until it is healthy',
     }),
   ];
 }

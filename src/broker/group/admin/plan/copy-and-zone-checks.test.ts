@@ -76,7 +76,7 @@ function viewOf(all: readonly Node[], commitIndex: number): GroupView {
   };
 }
 
-/** Of the entry, with a finger on each node. */
+/** Counts the copies of the entry, node by node. */
 function copies(entry: number, all: readonly Node[]): number {
   let count = 0;
   for (const { durable, isActive, isDamaged } of all) {

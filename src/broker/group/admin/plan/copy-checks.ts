@@ -1,23 +1,22 @@
 /**
- * How often what is committed exists. A copy counts when its node is heard, nothing of its log is under
- * repair, and the entry is among those that this leader knows to be durable there: its own by its own
- * fsync, those of others by what they have acknowledged since it leads.
+ * Counts the copies of committed entries. A copy counts if its node is active, no part of its log is under repair, and
+ * this leader knows the entry to be durable there: from its own fsync, or from an acknowledgement in this term.
  *
- * Which entries of a damaged log are whole the leader does not know: none of them counts. Nor does a
- * node that is silent, for its disk may be what has failed. What retention has removed is no loss.
+ * No entry of a damaged log counts, since the leader does not know which are intact. Nor does a silent node, whose disk
+ * may have failed. Entries that retention removed are not a loss.
  */
 import type { Check } from '../../../../protocol/admin/admin-plan.ts';
 import { type GroupView, isUnderRepair, type MemberView } from '../view/group-view.ts';
 import { check, checkOf } from './check-builder.ts';
 import type { Course } from './desired-membership.ts';
 
-/** Of what is committed, from the start of the log: the end of what the node surely has. */
+/** The highest committed index that the member is known to have. */
 export function provenIndexOf(member: MemberView, { commitIndex }: GroupView): number {
   const counts = member.isActive && !isUnderRepair(member);
   return counts ? Math.min(member.durableIndex, commitIndex) : 0;
 }
 
-/** Somebody who stays has everything: what leaves is not the only copy of anything. */
+/** A remaining voter must have every committed entry, so that no leaving node takes the only copy. */
 export function soleCopyCheck({ leavers, votersAfter }: Course, view: GroupView): Check {
   const staying = view.members.filter(({ nodeId }) => votersAfter.includes(nodeId));
   const best = bestOf(staying, view);
@@ -30,13 +29,13 @@ export function soleCopyCheck({ leavers, votersAfter }: Course, view: GroupView)
       ? `${best?.nodeId ?? 'nobody'} stays and has everything up to ${view.commitIndex}`
       : `${missing} are proven on nobody who stays (${provenTexts(staying, view)}); ` +
         `${leavers.join(', ')} may have the only copy`,
-    limit: `a voter that stays, is heard and whole, and has everything up to ${view.commitIndex}`,
+    limit: `a remaining voter that answers, is undamaged and has everything up to ${view.commitIndex}`,
     remedy:
-      'let one who stays catch up or repair its log first: `mq-raft status`, `mq-raft repair --status`',
+      'let a remaining voter catch up or repair its log first: `mq-raft status`, `mq-raft repair --status`',
   });
 }
 
-/** Of `check`: the loss of any one disk loses nothing. A group of one has chosen otherwise, and is told. */
+/** For `check`: losing any one disk must lose no entry. A group of one only gets a warning. */
 export function twoCopiesCheck(view: GroupView): Check {
   const { members, membership } = view;
   const proven = members.map((member) => provenIndexOf(member, view)).toSorted((a, b) => b - a);
@@ -50,7 +49,7 @@ export function twoCopiesCheck(view: GroupView): Check {
       onceFrom === null
         ? `everything up to ${view.commitIndex} is on two nodes`
         : `${onceFrom} are proven on fewer than two nodes: ${provenTexts(members, view)}`,
-    limit: 'two copies of everything that is committed, on nodes that are heard and whole',
+    limit: 'two copies of everything that is committed, on undamaged nodes that answer',
     remedy: isAlone
       ? 'add members: what one disk holds is lost with it'
       : `do not stop ${holder ?? 'anybody'}; wait until another one has caught up or is repaired`,
@@ -62,7 +61,7 @@ function bestOf(members: readonly MemberView[], view: GroupView): MemberView | n
   return best ?? null;
 }
 
-/** `entries 501 to 1000`; null: none is beyond. */
+/** `entries 501 to 1000`; null if no committed entry is beyond `provenIndex`. */
 function rangeText(provenIndex: number, { commitIndex }: GroupView): string | null {
   return provenIndex >= commitIndex ? null : `entries ${provenIndex + 1} to ${commitIndex}`;
 }

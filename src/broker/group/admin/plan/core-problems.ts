@@ -1,4 +1,4 @@
-/** What the core says against a change, in the words of checks. */
+/** Turns the Raft core's objections to a change into checks. */
 import { unreachable } from '../../../../base/assert.ts';
 import { sizeText } from '../../../../base/size-text.ts';
 import type { Check } from '../../../../protocol/admin/admin-plan.ts';
@@ -6,7 +6,7 @@ import { HANDOVER_LAG_BYTES_MAX } from '../../../../raft/limits.ts';
 import type { ChangeProblem } from '../../../../raft/membership.ts';
 import { check } from './check-builder.ts';
 
-/** Problems of the moment: another look a little later may find none of them. */
+/** Whether the problem is transient, so that a retry may succeed. */
 export function isPassing(problem: ChangeProblem): boolean {
   const { kind } = problem;
   return (
@@ -37,7 +37,7 @@ export function checkOfProblem(problem: ChangeProblem): Check {
         ...failed(
           'targetCaughtUp',
           `${problem.nodeId} lacks ${sizeText(problem.lagBytes)}, or is silent`,
-          `heard, and at most ${sizeText(HANDOVER_LAG_BYTES_MAX)} behind`,
+          `answering, and at most ${sizeText(HANDOVER_LAG_BYTES_MAX)} behind`,
         ),
         subject: problem.nodeId,
       };

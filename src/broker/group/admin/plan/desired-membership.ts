@@ -1,6 +1,6 @@
 /**
- * What a change wants, put together with the group as it is: which voters there will be, who comes, who
- * leaves, and how far it is. Everything follows from the membership, so any leader can go on with it.
+ * Compares the desired membership with the current one: the future voters, the nodes that join and leave, and the
+ * progress so far. All of it follows from the membership, so any leader can resume a change.
  */
 
 import { unreachable } from '../../../../base/assert.ts';
@@ -16,16 +16,16 @@ export type DesiredMembership = Extract<
 >;
 
 export interface Course {
-  /** Voters when nothing else changes: in a joint phase, those of the new set. */
+  /** The current voters; in a joint phase, those of the new set. */
   readonly votersNow: readonly NodeId[];
   readonly votersAfter: readonly NodeId[];
-  /** Who is to be a voter, already one or not; ascending, as all of these. */
+  /** Nodes that are to be voters, including those that already are. All lists are in ascending order. */
   readonly joiners: readonly NodeId[];
-  /** Those of them that are no voters yet. */
+  /** The joiners that are not voters yet. */
   readonly newcomers: readonly NodeId[];
-  /** Who is to be gone, already gone or not. */
+  /** Nodes that are to be removed, including those that already are. */
   readonly leavers: readonly NodeId[];
-  /** The joint change of this wish is in force, and not yet left. */
+  /** The group is in the joint phase of this change. */
   readonly isInJoint: boolean;
   /** Nothing is left to do. */
   readonly isReached: boolean;
@@ -62,7 +62,7 @@ function votersWith(
   return ascending([...voters, ...joiners].filter((id) => !leavers.includes(id)));
 }
 
-/** One change at a time: a joint phase whose new set is what this wish leads to is its own. */
+/** Changes run one at a time, so a joint phase that leads to the desired voters belongs to this change. */
 function isInJoint(
   joiners: readonly NodeId[],
   leavers: readonly NodeId[],
@@ -101,12 +101,12 @@ function leaversOf(change: DesiredMembership): readonly NodeId[] {
   }
 }
 
-/** Each once: in which order they were typed makes no other wish. */
+/** Sorted and without duplicates, so that the order of the arguments does not matter. */
 function ascending(ids: readonly NodeId[]): readonly NodeId[] {
   return [...new Set(ids)].sort((a, b) => (a < b ? -1 : 1));
 }
 
-/** What the core is asked for by the one step that changes the voters, or drops learners. */
+/** What the Raft core must do in the one step that changes the voters or drops learners. */
 export function coreSteps(
   { joiners, leavers }: Course,
   view: GroupView,
@@ -127,8 +127,8 @@ export function coreSteps(
 }
 
 /**
- * The wish behind a lock, as far as its end can be told from the membership; null for other operations.
- * An address is not needed for that.
+ * Parses the action of a lock, without addresses, if the membership shows when it is complete; null for other
+ * operations.
  */
 export function desiredMembershipOf(
   action: string,
@@ -141,7 +141,7 @@ export function desiredMembershipOf(
   return { kind, oldNodeId, newNodeId, raftAddress: '' };
 }
 
-/** As it is typed; it also names the operation, so that asking again finds the same lock. */
+/** The change as it is typed. It also names the operation, so that a repeated request finds the same lock. */
 export function actionOf(change: AdminChange): string {
   switch (change.kind) {
     case 'promote':
@@ -172,7 +172,7 @@ export function actionOf(change: AdminChange): string {
   }
 }
 
-/** The pauses that it would end. */
+/** The pauses that the change would end. */
 export function resumedBy(
   { keepsMessages }: Extract<AdminChange, { kind: 'resume' }>,
   { paused }: GroupView,

@@ -229,7 +229,7 @@ test('without an allowance no change survives fewer failures, or leaves an even 
   );
 });
 
-test('the plan ends exactly where the wish is reached, and its hash does not depend on who is live', () => {
+test('the plan ends exactly at the desired membership, and its hash does not depend on who is live', () => {
   fc.assert(
     fc.property(scene, scene, desired, (where, elsewhere, change) => {
       const view = viewOf(where);
@@ -255,7 +255,7 @@ const ofSeveral = fc.record({
   nodeIds: someNodes,
 });
 
-test('several in one command are one wish, however they are typed', () => {
+test('several in one command are one change, however they are typed', () => {
   fc.assert(
     fc.property(scene, ofSeveral, fc.gen(), (where, change, draw) => {
       const view = viewOf(where);

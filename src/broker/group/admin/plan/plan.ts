@@ -1,4 +1,4 @@
-/** The steps of a change, with the arithmetic of quorums at each, and how far it is. */
+/** The steps of a change, with the quorum at each step and the progress so far. */
 
 import { unreachable } from '../../../../base/assert.ts';
 import { crc32 } from '../../../../base/crc32.ts';
@@ -30,7 +30,7 @@ const RESUME_STEPS = {
 } as const;
 const encoder = new TextEncoder();
 
-/** A step before it is known which one is the next. */
+/** A step whose state is not assigned yet. */
 interface Draft {
   readonly kind: StepKind;
   readonly sentence: string;
@@ -54,10 +54,7 @@ export function nextStepOf({ steps }: Plan): PlanStep | null {
   return steps.find(({ status }) => status === 'now') ?? null;
 }
 
-/**
- * Over what is decided, not over what is observed: sizes, who is live and who leads change from second to
- * second.
- */
+/** Covers what is decided, not what is observed: sizes, liveness and leadership change from second to second. */
 function hashOf(action: string, { configIndex }: GroupView, steps: readonly PlanStep[]): string {
   const left = steps.filter(({ kind, status }) => status !== 'done' && kind !== 'handOver');
   const parts = [action, String(configIndex), ...left.map(({ kind, sentence }) => kind + sentence)];
@@ -150,18 +147,18 @@ function membershipDrafts(change: DesiredMembership, view: GroupView): readonly 
   for (const leaver of leavers) {
     const store = memberOf(view, leaver)?.storeUuid ?? null;
     const name = store === null ? leaver : `${leaver} (store ${store})`;
-    const sentence = `${name} is never taken in again; wipe its directory before a new id uses it`;
+    const sentence = `${name} can never rejoin; wipe its directory before a new id uses it`;
     drafts.push({ kind: 'tombstone', sentence, isDone: course.isReached });
   }
   return drafts;
 }
 
-/** Nobody who decides comes or goes. */
+/** No voter joins or leaves. */
 function isOfLearnersOnly({ votersNow, votersAfter, isInJoint }: Course): boolean {
   return !isInJoint && votersNow.join() === votersAfter.join();
 }
 
-/** Of those who are to be voters the first that is not there yet, or lacks too much of the log. */
+/** The first future voter that is not connected yet or lags too far. */
 export function awaitedOf({ joiners }: Course, view: GroupView): NodeId | null {
   return (
     joiners.find((joiner) => arrivalDrafts(joiner, view).some(({ isDone }) => !isDone)) ?? null
@@ -182,7 +179,7 @@ function arrivalDrafts(joiner: NodeId, view: GroupView): readonly Draft[] {
     {
       kind: 'catchUp',
       sentence: `${joiner} copies the log`,
-      // Closer than what makes a member one to count on: the core takes nobody who is further away.
+      // Stricter than `isWell`: the Raft core promotes no node that lags further.
       isDone: isVoter || (isHere && isWell(member) && lagBytes <= HANDOVER_LAG_BYTES_MAX),
       bytes: isVoter ? 0 : lagBytes,
     },
@@ -223,7 +220,7 @@ function drainDrafts(nodeId: NodeId, view: GroupView): readonly Draft[] {
   return [...drafts, { kind: 'leave', sentence: `the clients of ${nodeId} go elsewhere`, isDone }];
 }
 
-/** Of a node that is down, or does not tell, nothing can be waited for; one that is only late is asked again. */
+/** A node that is down or does not report its clients is not waited for; one that is only late is asked again. */
 function hasLeft(view: GroupView, nodeId: NodeId): boolean {
   const member = memberOf(view, nodeId);
   if (member === null || member.health === null) return member?.isActive !== true;
@@ -231,7 +228,7 @@ function hasLeft(view: GroupView, nodeId: NodeId): boolean {
   return departure === null || departure.state === 'left';
 }
 
-/** The leader last: one move of the leadership in all. */
+/** The leader restarts last, so leadership moves only once. */
 function restartDrafts(view: GroupView): readonly Draft[] {
   const { voters } = view.membership;
   const order = [
@@ -243,7 +240,7 @@ function restartDrafts(view: GroupView): readonly Draft[] {
     const without = arithmeticOf(voters, (id) => id !== nodeId && isLive(id));
     return [
       oneDraft('drain', `mq-raft drain ${nodeId}`),
-      oneDraft('leave', `wait until the clients of ${nodeId} are elsewhere: drain does`),
+      oneDraft('leave', `wait until the clients of ${nodeId} have moved, as drain does`),
       { ...oneDraft('restart', `restart the process of ${nodeId}`), quorums: [without] },
       {
         ...oneDraft('gate', `wait until ${nodeId} is live and caught up, and check is green`),
@@ -254,7 +251,7 @@ function restartDrafts(view: GroupView): readonly Draft[] {
   });
 }
 
-/** Who leads best after us: well, not drained, with most of the log; of several, the first by name. */
+/** The best next leader: healthy, not drained, with the most of the log. Ties go to the first by name. */
 export function bestSuccessor(view: GroupView, except: readonly NodeId[]): NodeId | null {
   const fit = view.membership.voters.flatMap((nodeId) => {
     const member = memberOf(view, nodeId);

@@ -1,4 +1,7 @@
-/** What the group requires of every node: the step and the checks of a change, and what `check` says about it. */
+/**
+ * The security settings that the group requires of every node: the step and the checks of a change, and the report of
+ * `check`.
+ */
 import type { AdminChange } from '../../../../protocol/admin/admin.ts';
 import type { Check } from '../../../../protocol/admin/admin-plan.ts';
 import type { NodeHealth } from '../../../../protocol/admin/admin-report.ts';
@@ -21,7 +24,10 @@ export type RequireChange = Extract<AdminChange, { kind: 'require' }>;
 
 export const REQUIREMENT_LEVEL = 3;
 
-/** What the change does not name stays. The version is above all that members know, also from before a recovery. */
+/**
+ * Keeps what the change does not name. The version exceeds every version that members know, even from before a
+ * recovery.
+ */
 export function requirementAfter(change: RequireChange, view: GroupView): Requirement {
   const now = view.required ?? NOTHING_REQUIRED;
   const known = [view.required, ...view.members.map(({ health }) => health?.security?.required)];
@@ -59,12 +65,12 @@ export function requireChecks(change: RequireChange, view: GroupView): readonly 
         lowered
           .map((each) => `${SETTING_OF[each]} falls from ${before[each]} to ${after[each]}`)
           .join(', ') || 'nothing is lowered',
-      limit: 'a requirement is lowered on purpose only',
+      limit: 'a requirement is lowered only on explicit request',
       remedy: 'give --lower',
     }),
   ];
   if (!ASPECTS.some((aspect) => isStricter(aspect, after, before))) return checks;
-  // A learner that has not joined yet is looked at when it does.
+  // A learner that has not joined yet is checked when it joins.
   const members = view.members.filter((one) => one.isSelf || one.isMet || one.storeUuid !== null);
   const leader = members.find(({ isSelf }) => isSelf)?.health?.security;
   const isNewlyEnforced =
@@ -76,7 +82,7 @@ export function requireChecks(change: RequireChange, view: GroupView): readonly 
       return check('canComply', obstacle === null, {
         subject: member.nodeId,
         observed: `${member.nodeId}: ${obstacle ?? 'it can comply'}`,
-        limit: 'every member is up and has the key and certificates that it takes',
+        limit: 'every member is up and has the key and certificates that it needs',
         remedy: 'restart it with them (docs/access.md, docs/tls.md), or remove it',
       });
     }),

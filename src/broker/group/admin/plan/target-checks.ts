@@ -1,4 +1,4 @@
-/** Whether a learner is fit to become a voter: there, with the log, with room, and with a disk that is quick. */
+/** Whether a learner is fit to become a voter: connected, caught up, with free space and a fast disk. */
 import { sizeText } from '../../../../base/size-text.ts';
 import type { NodeId } from '../../../../base/units.ts';
 import type { ChangeOptions } from '../../../../protocol/admin/admin.ts';
@@ -8,7 +8,7 @@ import { DISK_ROOM_FACTOR, SYNC_MS_P99_MAX } from '../limits.ts';
 import { type GroupView, isUnderRepair, type MemberView } from '../view/group-view.ts';
 import { check, checkOf } from './check-builder.ts';
 
-/** @param mayWait what comes with time is no reason to refuse: the operation waits for it */
+/** @param mayWait the operation waits for conditions that time will meet, instead of refusing */
 export function targetChecks(
   member: MemberView | null,
   nodeId: NodeId,
@@ -20,7 +20,7 @@ export function targetChecks(
   const isHere = arrival.every(({ verdict }) => verdict === 'ok');
   const awaited = arrival.map((one) => later(one, mayWait));
   if (member === null) return awaited;
-  // Whoever copies a whole log has other sync times than a voter has.
+  // A node that is copying a whole log syncs more slowly than it will as a voter.
   const mayBeSlow = mayWait && !isHere && !member.isDiskStalled && !isUnderRepair(member);
   return [
     ...awaited,
@@ -47,15 +47,15 @@ function arrivalChecks(
   return [
     check('targetJoined', hasJoined, {
       subject: nodeId,
-      observed: hasJoined ? `${nodeId} has joined` : `no process of ${nodeId} was met yet`,
+      observed: hasJoined ? `${nodeId} has joined` : `no process of ${nodeId} has connected yet`,
       limit: 'its process has joined with its token',
       remedy: `start it with the line that \`mq-raft add ${nodeId}\` prints`,
     }),
     check('targetLive', isLive, {
       subject: nodeId,
       observed: isLive ? `${nodeId} is heard` : `${nodeId} is silent${silenceOf(member)}`,
-      limit: 'heard within an election timeout',
-      remedy: 'see that its process runs and can be reached',
+      limit: 'answers within an election timeout',
+      remedy: 'check that its process runs and can be reached',
     }),
     check('targetCaughtUp', isClose && isLive, {
       subject: nodeId,
@@ -78,8 +78,11 @@ function roomCheck({ nodeId, health }: MemberView, { logSizeBytes }: GroupView):
   );
   const words = {
     subject: nodeId,
-    observed: freeBytes === null ? `${nodeId} does not say` : `${sizeText(freeBytes)} are free`,
-    limit: `${sizeText(neededBytes)}: ${DISK_ROOM_FACTOR} times the leader's log less what is there`,
+    observed:
+      freeBytes === null
+        ? `${nodeId} does not report its free space`
+        : `${sizeText(freeBytes)} are free`,
+    limit: `${sizeText(neededBytes)}: ${DISK_ROOM_FACTOR} times the leader's log, minus what it has copied`,
     remedy: 'give it a larger disk: it must hold the whole log',
   };
   if (freeBytes === null) return checkOf('targetDiskRoom', 'warning', words);
@@ -96,7 +99,7 @@ function speedCheck(member: MemberView, { allow }: Pick<ChangeOptions, 'allow'>)
   return checkOf('targetDiskSpeed', verdict, {
     subject: nodeId,
     observed: isDiskStalled
-      ? `a write of ${nodeId} does not end`
+      ? `a disk write of ${nodeId} is stalled`
       : p99Ms === null
         ? `${nodeId} has synced nothing yet`
         : `fsync p99 of ${nodeId} is ${p99Ms.toFixed(1)} ms`,

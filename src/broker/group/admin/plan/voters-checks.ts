@@ -1,4 +1,4 @@
-/** The arithmetic of a change of voters: before, while both sets decide, and after. */
+/** The quorums of a change of voters: before, during and after the joint phase. */
 import type { NodeId } from '../../../../base/units.ts';
 import type { ChangeOptions } from '../../../../protocol/admin/admin.ts';
 import type {
@@ -12,12 +12,12 @@ import { checkOf, quorumCheck } from './check-builder.ts';
 import type { Course, DesiredMembership } from './desired-membership.ts';
 import { arithmeticOf, arithmeticText } from './quorum-arithmetic.ts';
 
-/** Below it no failure is survived. */
+/** Fewer voters survive no failure. */
 const VOTERS_MIN = 3;
 
 /**
- * Who is new counts as down: it may be the very machine that does not work. But a group of one voter
- * could never grow that way, so there it counts as it is.
+ * A new voter counts as down, since it may be the very machine that fails. A group of one voter could never grow by
+ * that rule, so there it counts as observed.
  */
 export function countsAsLive(course: Course, view: GroupView): (nodeId: NodeId) => boolean {
   const isLive = isWellIn(view);
@@ -52,10 +52,10 @@ function remedyFor({ leavers, newcomers }: Course, view: GroupView): string {
   if (names.length > 0 && leavers.some((id) => !names.includes(id))) {
     return `${names.join(', ')} must be back first, or is the one to remove or replace`;
   }
-  return 'more voters must be live and caught up first; to change a dead one for a new one use replace';
+  return 'more voters must be live and caught up first; to swap a dead voter for a new one, use replace';
 }
 
-/** Against the true state of the new ones: counted as down it would always be less. */
+/** Uses the observed state of the new voters: counting them as down would always lower the tolerance. */
 function toleranceCheck(
   course: Course,
   view: GroupView,
@@ -63,7 +63,7 @@ function toleranceCheck(
   before: QuorumArithmetic,
 ): Check {
   const isLive = isWellIn(view);
-  // Of those that have not caught up yet, what they will be is what counts.
+  // A new voter that is still catching up counts as it will be afterwards.
   const after = arithmeticOf(
     course.votersAfter,
     (id) => course.newcomers.includes(id) || isLive(id),
@@ -83,7 +83,7 @@ function sizeChecks(course: Course, options: ChangeOptions): readonly Check[] {
   return [
     checkOf('oddVoters', verdictOf(isEven, 'evenVoters', options), {
       observed: `${after} voters afterwards`,
-      limit: 'an odd number: the last of an even number survives no failure more',
+      limit: 'an odd number: an even number tolerates no extra failure',
       remedy: 'name two in one command, or accept an even number for now with --allow evenVoters',
     }),
     checkOf('threeVoters', verdictOf(isFew, 'belowThree', options), {

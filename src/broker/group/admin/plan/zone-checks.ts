@@ -1,6 +1,6 @@
 /**
- * Zones: what fails together, as the settings of the nodes say. A majority within one zone means that
- * the group stands still without it. Worth a word and never a refusal: two zones cannot do better.
+ * Zones are failure domains, taken from the nodes' settings. If one zone holds a majority, the group stops without it.
+ * That is a warning and never a refusal, since two zones cannot do better.
  */
 import type { NodeId } from '../../../../base/units.ts';
 import type { Check } from '../../../../protocol/admin/admin-plan.ts';
@@ -9,8 +9,8 @@ import { type GroupView, memberOf } from '../view/group-view.ts';
 import { checkOf } from './check-builder.ts';
 
 /**
- * @param now null: nothing is changed, and `after` is what there is
- * @returns none where no zone is set
+ * @param now null if nothing changes, and `after` is the current set
+ * @returns no checks if no zone is set
  */
 export function zoneChecks(
   now: readonly NodeId[] | null,
@@ -30,7 +30,7 @@ export function zoneChecks(
   ];
 }
 
-/** At most one can have it. */
+/** At most one zone can hold a majority. */
 export function zoneWithMajority(voters: readonly NodeId[], view: GroupView): string | null {
   const byZone = votersByZone(voters, view);
   const found = [...byZone].find(
@@ -39,7 +39,7 @@ export function zoneWithMajority(voters: readonly NodeId[], view: GroupView): st
   return found?.[0] ?? null;
 }
 
-/** Under the empty name: those without a zone, and those that have not told theirs. */
+/** Voters with no zone, or an unknown one, are listed under the empty name. */
 function votersByZone(
   voters: readonly NodeId[],
   view: GroupView,

@@ -1,4 +1,4 @@
-/** How fast members copy the log, from what the leader sees of them now and saw a while ago. */
+/** Measures how fast members catch up, from the leader's samples of their lag. */
 import type { NodeId } from '../../../../base/units.ts';
 import type { Clock } from '../../../../io/clock.ts';
 import type { CatchupReport } from '../../../../protocol/admin/admin-report.ts';
@@ -9,7 +9,7 @@ import { type GroupView, memberOf } from './group-view.ts';
 interface Sample {
   readonly atMs: number;
   readonly lagBytes: number;
-  /** Size of the leader's log less the lag. */
+  /** The size of the leader's log minus the lag. */
   readonly copiedBytes: number;
 }
 
@@ -55,7 +55,7 @@ export class CatchupMeter {
     }
     const seconds = (atMs - oldest.atMs) / MS_PER_SECOND;
     const bytesPerSecond = Math.max(0, (logBytes - lagBytes - oldest.copiedBytes) / seconds);
-    // The log goes on growing meanwhile: what counts is how the distance shrinks.
+    // The log keeps growing, so the estimate uses the rate at which the lag shrinks.
     const closingPerSecond = (oldest.lagBytes - lagBytes) / seconds;
     const remainingMs =
       closingPerSecond > 0 ? Math.round((lagBytes / closingPerSecond) * MS_PER_SECOND) : null;

@@ -1,7 +1,4 @@
-/**
- * The leader's look at the group, and its patience: views for plans and checks, and waiting until a
- * change of members is through.
- */
+/** Gives the leader views of the group for plans and checks, and waits for membership changes to complete. */
 import { unreachable } from '../../../../base/assert.ts';
 import type { LogIndex, NodeId } from '../../../../base/units.ts';
 import type { Clock } from '../../../../io/clock.ts';
@@ -15,14 +12,14 @@ import { type GroupView, memberOf } from './group-view.ts';
 import { type Answers, type SurveyOptions, surveyMembers } from './survey.ts';
 import { viewOf, type Zones } from './view-of.ts';
 
-/** Of a node that lives and did not answer in time. */
+/** Assumed for a live node that did not answer in time. */
 const NOT_HEARD: Departure = { state: 'serving', userCount: 0 };
 
 export class GroupObserver {
   readonly #replica: Replica;
   readonly #clock: Clock;
   readonly #survey: SurveyOptions;
-  /** What each node that ever answered said last. */
+  /** The zone that each node reported last. */
   readonly #zones = new Map<NodeId, string>();
 
   constructor(survey: SurveyOptions) {
@@ -31,7 +28,7 @@ export class GroupObserver {
     this.#survey = survey;
   }
 
-  /** Of this moment, without asking anybody. */
+  /** The current view, without asking the other members. */
   glance(): GroupView {
     return this.viewWith(new Map());
   }
@@ -44,7 +41,7 @@ export class GroupObserver {
     return this.#heard(await surveyMembers(this.#survey, () => true));
   }
 
-  /** Of the members, asked anew of those that are heard at all: nobody is waited for in vain. */
+  /** Refreshes the zones. Asks only active members, to avoid waiting for a timeout. */
   async zones(): Promise<Zones> {
     const { nodeId: self, peers } = this.#replica.status();
     const isHeard = (nodeId: NodeId): boolean =>
@@ -61,8 +58,8 @@ export class GroupObserver {
   }
 
   /**
-   * With the answers of all members, once a change that is about to be committed is. The leader pins the
-   * stores of new members by itself: that is over in a moment, and no reason to refuse anything.
+   * A view with the answers of all members, taken after a pending membership change has committed. The leader pins the
+   * stores of new members by itself; that is brief, and no reason to refuse a change.
    */
   async look(): Promise<GroupView> {
     const answers = await this.answers();
@@ -76,8 +73,8 @@ export class GroupObserver {
   }
 
   /**
-   * How far the clients of a node are that was just drained, as soon as it has heard of that itself.
-   * @returns null when it is down, or does not tell
+   * The progress of moving clients off a node that was just drained, once the node has applied the drain.
+   * @returns null if the node is down or does not report it
    * @throws LeadershipLost
    */
   async departureOf(nodeId: NodeId): Promise<Departure | null> {
@@ -99,8 +96,8 @@ export class GroupObserver {
   }
 
   /**
-   * Resolves when the membership of `index`, and what the leader makes of it, is committed and stable.
-   * @throws LeadershipLost the next leader ends it, and whoever asks again there hears how
+   * Resolves when the membership at `index`, and any entry that follows from it, is committed and stable.
+   * @throws LeadershipLost the next leader completes the change, and answers a repeated request
    */
   async untilSettled(index: LogIndex): Promise<void> {
     const untilMs = this.#clock.monotonicMs() + STEP_MS_MAX;
@@ -112,14 +109,14 @@ export class GroupObserver {
         throw new AdminError(
           'timeout',
           `Config #${membership.index} was not committed within ${STEP_MS_MAX} ms. Whether it will be is ` +
-            'unknown: look at the members, and ask for the same again.',
+            'unknown: check the members, and repeat the request.',
         );
       }
       await this.pause();
     }
   }
 
-  /** @throws LeadershipLost when nobody knows how it went */
+  /** @throws LeadershipLost if the outcome is unknown */
   async handOver(to: NodeId): Promise<void> {
     const outcome: TransferOutcome = await this.#replica.transferLeadership(to);
     switch (outcome.kind) {
@@ -130,11 +127,11 @@ export class GroupObserver {
       case 'aborted':
         throw new AdminError(
           'timeout',
-          `${to} did not take over within an election timeout, and this node leads on. Ask again, or ` +
+          `${to} did not take over within an election timeout, so this node still leads. Ask again, or ` +
             'choose another one.',
         );
       case 'refused':
-        // A drained leader hands over by itself too (drain-keeper.ts). Whoever leads afterwards is asked again.
+        // A drained leader also transfers by itself (drain-keeper.ts). The request is repeated at the next leader.
         if (outcome.why === 'notLeader' || outcome.why === 'inProgress') throw new LeadershipLost();
         throw new AdminError(
           'busy',

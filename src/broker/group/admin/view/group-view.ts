@@ -1,6 +1,6 @@
 /**
- * The group as its leader sees it at one moment: what plans and checks are made from. They look at
- * nothing else, so the same view gives the same plan.
+ * The group as its leader sees it at one moment. Plans and checks use nothing else, so the same view gives the same
+ * plan.
  */
 
 import type { LogIndex, NodeId, Term } from '../../../../base/units.ts';
@@ -31,9 +31,9 @@ export interface GroupView {
   readonly retired: readonly RetiredNode[];
   readonly featureLevel: number;
   readonly required: Requirement | null;
-  /** One that is enabled. */
+  /** An enabled super user exists. */
   readonly hasSuperUser: boolean;
-  /** Of the leader. */
+  /** The size of the leader's log. */
   readonly logSizeBytes: number;
 }
 
@@ -42,18 +42,18 @@ export interface MemberView {
   readonly storeUuid: string | null;
   readonly raftAddress: string;
   readonly isSelf: boolean;
-  /** Heard within an election timeout. */
+  /** Answered within the last election timeout. */
   readonly isActive: boolean;
-  /** Was met at least once by this leader. */
+  /** Has answered this leader at least once. */
   readonly isMet: boolean;
   readonly lagBytes: number;
-  /** What this leader knows to be durable there, from the start of the log to here; 0: nothing yet. */
+  /** The highest index that this leader knows to be durable there; 0 if none yet. */
   readonly durableIndex: LogIndex;
   readonly isDiskStalled: boolean;
   /** null: it did not answer, or was not asked. */
   readonly health: NodeHealth | null;
   readonly silence: string;
-  /** As it told this node last; empty: none is set. null: it has not told yet. */
+  /** The zone that it last reported; empty if unset, null if not reported yet. */
   readonly zone: string | null;
 }
 
@@ -62,15 +62,15 @@ export function memberOf(view: GroupView, nodeId: NodeId): MemberView | null {
 }
 
 /**
- * Somebody to count on: heard, with nearly all of the log, and a disk that works. Who is under repair is
- * not heard; who repairs while it follows, or reports a stalled disk, is not well.
+ * Healthy: active, with nearly all of the log and a working disk. A member that is under repair or reports a stalled
+ * disk is not.
  */
 export function isWell(member: MemberView): boolean {
   const isCloseEnough = member.isSelf || member.lagBytes <= WELL_LAG_SIZE_BYTES_MAX;
   return member.isActive && isCloseEnough && !member.isDiskStalled && !isUnderRepair(member);
 }
 
-/** Before it takes part, or while it does. */
+/** Covers both a repair before rejoining and a repair while following. */
 export function isUnderRepair({ health, silence }: MemberView): boolean {
   if (health === null) return silence.startsWith(UNDER_REPAIR);
   return health.repair !== '' || health.state === 'repairing';

@@ -1,4 +1,4 @@
-/** How this node is, in its own words; needs no leader. */
+/** This node's own health report; needs no leader. */
 
 import type { Clock } from '../../../../io/clock.ts';
 import type { NodeHealth } from '../../../../protocol/admin/admin-report.ts';
@@ -60,7 +60,7 @@ export function localHealth(options: LocalHealthOptions): NodeHealth {
   };
 }
 
-/** What is kept of the log. */
+/** The size of the retained log. */
 export function logSizeBytesOf(replica: Replica, status: ReplicaStatus): number {
   return Math.max(0, status.endOffset - replica.state.logStart.offset);
 }

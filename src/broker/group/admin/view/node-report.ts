@@ -26,7 +26,7 @@ export interface IntegrityReport {
   readonly nameConflict?: NameConflict | undefined;
 }
 
-/** Without a decision; of these, for an operator. */
+/** Counts the undecided transactions, and those of them that wait for an operator. */
 export function transactionCounts({
   state,
 }: {

@@ -1,4 +1,4 @@
-/** Answers to questions, made from what one node knows. */
+/** Builds the answers to read-only admin requests from what one node knows. */
 import type {
   EventsReport,
   FeaturesReport,

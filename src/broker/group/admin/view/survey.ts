@@ -1,6 +1,6 @@
 /**
- * Asks every member how it is, all at once and for a second at most. Who does not answer is not waited
- * for: that it is silent is the answer.
+ * Asks all members for their health in parallel, for at most a second. A member that does not answer is reported as
+ * silent.
  */
 
 import type { NodeId } from '../../../../base/units.ts';
@@ -22,7 +22,7 @@ export interface SurveyOptions {
   readonly ownHealth: () => NodeHealth;
 }
 
-/** @param isAsked who else is passed over, as if it were no member */
+/** @param isAsked members that it rejects are left out of the result */
 export async function surveyMembers(
   options: SurveyOptions,
   isAsked: (nodeId: NodeId) => boolean,
@@ -78,7 +78,7 @@ function answerOf(
   }
   const { health } = reply.response;
   if (health.nodeId !== nodeId) return silent(nodeId, `${health.nodeId} answers at its address`);
-  // It looked at its clock half of the way ago.
+  // The member read its clock half a round trip ago.
   const clockSkewMs = health.wallMs + roundTripMs / 2 - wallMs;
   return { nodeId, health, silence: '', clockSkewMs, roundTripMs };
 }

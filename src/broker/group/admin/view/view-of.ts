@@ -1,4 +1,4 @@
-/** Takes the view of the group from the leader's replica and the answers of the members. */
+/** Builds the view of the group from the leader's replica and the members' answers. */
 import { LogIndex, type NodeId } from '../../../../base/units.ts';
 import type { Member } from '../../../../raft/membership.ts';
 import type { Replica, ReplicaStatus } from '../../../../replica/replica.ts';
@@ -6,7 +6,7 @@ import type { GroupView, MemberView } from './group-view.ts';
 import { logSizeBytesOf } from './local-health.ts';
 import type { Answers } from './survey.ts';
 
-/** What nodes have told of their zones, so that those of silent ones are known as well. */
+/** The zones that nodes last reported, so that those of silent nodes are known too. */
 export type Zones = ReadonlyMap<NodeId, string>;
 
 export function viewOf(replica: Replica, answers: Answers, zones: Zones): GroupView {
@@ -61,7 +61,7 @@ function memberViewOf(
     isSelf: false,
     isActive: peer?.isActive === true && peer.connected,
     isMet: peer?.addresses != null,
-    // Of a stranger to the leader nothing is known to be there.
+    // A member that the leader has never reached is assumed to have no log.
     lagBytes: peer?.lagBytes ?? status.endOffset,
     durableIndex: peer?.matchIndex ?? LogIndex(0),
     isDiskStalled: peer?.isDiskStalled === true || said.health?.isDiskStalled === true,
