@@ -306,7 +306,10 @@ test('a token works once, for one directory, for a day', async () => {
     return reply.kind === 'failure' ? reply.message : reply.kind;
   };
   match(await sentenceOf('s', 'wrong'), /not that of n4/);
-  match(await sentenceOf('s', ticket.token, { clusterId: 'other' }), /of cluster c, not of other/);
+  match(
+    await sentenceOf('s', ticket.token, { clusterId: 'other' }),
+    /belongs to cluster c, not to other/,
+  );
   match(await sentenceOf('s', ticket.token, { diskFreeBytes: 10 }), /10 bytes free, but needs/);
   match(await sentenceOf('s', ticket.token, { raftAddress: 'n4:1' }), /added at n4:10912/);
 

@@ -1,8 +1,8 @@
 /** The bodies of calls in progress on this node, which must not take all of its memory. */
 
-import { textsLengthOf } from '../group/leader/record-batch.ts';
 import { BrokerError, type BrokerRequest, type SendRequest } from './broker-api.ts';
 import { GATEWAY_LIMITS } from './limits.ts';
+import { textsLengthOf } from './message-contents.ts';
 
 export class HeldBodies {
   #sizeBytes = 0;

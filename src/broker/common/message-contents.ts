@@ -2,7 +2,7 @@
  * Converts between a message as clients see it and its record in the log. Everything that RocketMQ has no field for is a
  * property, under a reserved name that users cannot set.
  */
-import { PhysicalOffset } from '../../base/units.ts';
+import { PhysicalOffset, type QueueOffset } from '../../base/units.ts';
 import {
   FIFO_TYPE,
   joinKeys,
@@ -17,7 +17,6 @@ import {
   type StoredMessage,
   tagOf,
 } from '../../protocol/message/message-record.ts';
-import type { QueuePlace } from '../group/leader/queue-appender.ts';
 import { compressionFlagsOf } from './body-compression.ts';
 import type { DeliveredMessage, MessageContents, OutgoingMessage } from './broker-api.ts';
 import { type DeathInGroup, formatDeath } from './death.ts';
@@ -259,4 +258,28 @@ export function deliveredMessageOf(
             messageId: properties.get(MESSAGE_PROPERTY.deadLetterOriginMessageId) ?? '',
           },
   });
+}
+
+/** What the leader adds when it appends. */
+export interface QueuePlace {
+  readonly queueId: number;
+  readonly queueOffset: QueueOffset;
+  readonly storeTimestampMs: number;
+}
+
+/**
+ * The length of tag, keys, properties and trace context with their separators, in UTF-16 units. It can far exceed the
+ * body.
+ */
+export function textsLengthOf(message: OutgoingMessage): number {
+  const { classicProperties, keys, tag, traceContext, userProperties } = message;
+  let length = (tag?.length ?? 0) + (traceContext?.length ?? 0) + lengthOf(userProperties);
+  for (const key of keys) length += key.length + 1;
+  return classicProperties === undefined ? length : length + lengthOf(classicProperties);
+}
+
+function lengthOf(properties: Readonly<Record<string, string>>): number {
+  let length = 0;
+  for (const name in properties) length += name.length + (properties[name]?.length ?? 0) + 2;
+  return length;
 }

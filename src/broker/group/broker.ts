@@ -12,7 +12,13 @@ import { BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
 import type { ClusterKeys } from '../../protocol/security/signature.ts';
 import type { Leadership, Replica } from '../../replica/replica.ts';
 import type { CommittedEntry, RecordResult } from '../../store/state/derived-state.ts';
-import type { BrokerRequest, BrokerResponse, LiveNode, RoomReport, TopicDescription } from '../common/broker-api.ts';
+import type {
+  BrokerRequest,
+  BrokerResponse,
+  LiveNode,
+  RoomReport,
+  TopicDescription,
+} from '../common/broker-api.ts';
 import { type BrokerCounters, newBrokerCounters } from '../common/counters.ts';
 import type { ForwardTransport } from '../common/forward-transport.ts';
 import type { AskFront, FrontKind } from '../common/front-requests.ts';
@@ -25,7 +31,11 @@ import { type ActivitySources, activityHandlers } from './activity/handlers.ts';
 import { type IntegrityReport, nodeReport } from './admin/view/node-report.ts';
 import { ClientTable } from './consume/clients.ts';
 import { Subscribers } from './consume/subscribers.ts';
-import { type MixedSubscription, type SubscriptionEvent, Subscriptions } from './consume/subscriptions.ts';
+import {
+  type MixedSubscription,
+  type SubscriptionEvent,
+  Subscriptions,
+} from './consume/subscriptions.ts';
 import type { GroupContext, LeaderTask, WaitingConsumers } from './context.ts';
 import { DeadLetterMover } from './dead-letters/dead-letter-mover.ts';
 import { DeadLetters } from './dead-letters/dead-letters.ts';
@@ -150,7 +160,8 @@ export class Broker {
     const send = new SendMessage(sending);
     const deadLetters = new DeadLetters(context, send, turns);
     const handlers = withQuotas(sending, {
-      ...produceHandlers(send, lite),
+      ...produceHandlers(send),
+      ...lite.handlers(),
       ...frontHandlers(context.askFront),
       ...holdHandlers(context),
       ...transactionHandlers(context),

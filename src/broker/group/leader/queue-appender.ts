@@ -16,17 +16,11 @@ import type { DerivedState, RecordResult } from '../../../store/state/derived-st
 import { BrokerError } from '../../common/broker-api.ts';
 import { LeadershipLost } from '../../common/leadership-lost.ts';
 import { LANE_OPEN_MAX } from '../../common/limits.ts';
+import type { QueuePlace } from '../../common/message-contents.ts';
 import { GroupCommitQueue } from './group-commit-queue.ts';
 import type { LeaderTime } from './leader-time.ts';
 import type { Proposer } from './proposer.ts';
 import { type EncodedRecord, RecordBatch } from './record-batch.ts';
-
-/** What the leader adds when it appends. */
-export interface QueuePlace {
-  readonly queueId: number;
-  readonly queueOffset: QueueOffset;
-  readonly storeTimestampMs: number;
-}
 
 export interface Drafts {
   readonly view: DataView;

@@ -1,4 +1,5 @@
 /** The records of one proposal, encoded directly into the buffer that is proposed. */
+
 import { viewOf } from '../../../base/bytes.ts';
 import { KIB } from '../../../base/sizes.ts';
 import { Slab } from '../../../base/slab.ts';
@@ -16,6 +17,7 @@ import {
 } from '../../../protocol/message-draft.ts';
 import type { RecordsProposal } from '../../../replica/replica.ts';
 import type { OutgoingMessage } from '../../common/broker-api.ts';
+import { textsLengthOf } from '../../common/message-contents.ts';
 
 /** Allowance for the properties that the broker adds. */
 const PROPERTIES_ROUGH_SIZE_BYTES = 256;
@@ -32,23 +34,6 @@ export function roughSizeOf(message: OutgoingMessage | StoredMessage): number {
   let length = 0;
   for (const [name, value] of message.properties) length += name.length + value.length + 2;
   return sizeBytes + length;
-}
-
-/**
- * The length of tag, keys, properties and trace context with their separators, in UTF-16 units. It can far exceed the
- * body.
- */
-export function textsLengthOf(message: OutgoingMessage): number {
-  const { classicProperties, keys, tag, traceContext, userProperties } = message;
-  let length = (tag?.length ?? 0) + (traceContext?.length ?? 0) + lengthOf(userProperties);
-  for (const key of keys) length += key.length + 1;
-  return classicProperties === undefined ? length : length + lengthOf(classicProperties);
-}
-
-function lengthOf(properties: Readonly<Record<string, string>>): number {
-  let length = 0;
-  for (const name in properties) length += name.length + (properties[name]?.length ?? 0) + 2;
-  return length;
 }
 
 export interface EncodedRecord {

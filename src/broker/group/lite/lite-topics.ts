@@ -5,6 +5,7 @@
  *
  * Subscriptions are stored in the log, so they survive a leader change.
  */
+
 import { assert } from '../../../base/assert.ts';
 import { LruCache } from '../../../base/lru-cache.ts';
 import type { QueueOffset } from '../../../base/units.ts';
@@ -36,6 +37,7 @@ import {
 } from '../../common/names.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
+import { changed, type Handlers } from '../leader/handlers.ts';
 import { checkType } from '../produce/message-type.ts';
 import { checkWritable } from '../produce/send-message.ts';
 import { checkSend } from '../produce/send-validation.ts';
@@ -71,7 +73,16 @@ export class LiteTopics implements LeaderTask {
     this.#keeper.stop();
   }
 
-  /** @param send stores what it is given */
+  handlers(): Handlers<'liteSync'> {
+    return {
+      liteSync: changed(
+        async (request) => ({ kind: 'liteSynced', hasChanged: await this.#sync(request) }),
+        ({ hasChanged }) => hasChanged,
+      ),
+    };
+  }
+
+  /** @param send stores the messages */
   async send(request: Send, send: (request: Send) => Promise<void>): Promise<void> {
     const [first] = request.messages;
     const liteTopic = first?.liteTopic;
@@ -121,7 +132,7 @@ export class LiteTopics implements LeaderTask {
   }
 
   /** @returns false if nothing changed */
-  async sync(request: LiteSyncRequest): Promise<boolean> {
+  async #sync(request: LiteSyncRequest): Promise<boolean> {
     const { clients, metadata } = this.#context;
     const { clientId, group, topic, action } = request;
     checkTopicName(topic);

@@ -7,8 +7,8 @@ import {
 } from '../../../protocol/message/message-record.ts';
 import type { TopicConfig } from '../../../store/state/derived-state.ts';
 import type { HoldKind } from '../../../store/state/tables/holds/hold-table.ts';
+import type { QueuePlace } from '../../common/message-contents.ts';
 import { commandRecord, type EncodedRecord } from '../leader/proposer.ts';
-import type { QueuePlace } from '../leader/queue-appender.ts';
 import { encodeHoldHandle, type HoldName } from './hold-handle.ts';
 import { chosenQueueOf } from './queue-choice.ts';
 

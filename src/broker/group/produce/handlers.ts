@@ -1,4 +1,4 @@
-/** The requests of producers and of lite-topic consumers. The three kinds of send differ only in their encoding. */
+/** The requests of producers. The three kinds of send differ only in their encoding. */
 import { assert } from '../../../base/assert.ts';
 import { viewOf, writeU64 } from '../../../base/bytes.ts';
 import { DRAFT_RECEIPT, declinedReceipts } from '../../../protocol/message-draft.ts';
@@ -9,16 +9,14 @@ import type {
   SendReceipt,
 } from '../../common/broker-api.ts';
 import { isAboutState } from '../leader/fresh-answer.ts';
-import { changed, decided, type Handlers } from '../leader/handlers.ts';
-import type { LiteTopics } from '../lite/lite-topics.ts';
+import { decided, type Handlers } from '../leader/handlers.ts';
 import type { Attempt, PendingSend } from './pending-send.ts';
 import { pendingDraftsOf } from './send-drafts.ts';
 import type { SendMessage } from './send-message.ts';
 
 export function produceHandlers(
   service: SendMessage,
-  lite: LiteTopics,
-): Handlers<'send' | 'sendEach' | 'sendDrafts' | 'liteSync'> {
+): Handlers<'send' | 'sendEach' | 'sendDrafts'> {
   return {
     send: decided(async (request) => {
       const send = service.pendingOf(request);
@@ -42,10 +40,6 @@ export function produceHandlers(
       },
       isOnlyRead: hasRefusalByState,
     },
-    liteSync: changed(
-      async (request) => ({ kind: 'liteSynced', hasChanged: await lite.sync(request) }),
-      ({ hasChanged }) => hasChanged,
-    ),
   };
 }
 

@@ -24,7 +24,6 @@ import type { LeaderTime } from '../leader/leader-time.ts';
 import { commandRecord, type Proposer } from '../leader/proposer.ts';
 import type { QueueAppender } from '../leader/queue-appender.ts';
 import type { RoomGate } from '../leader/room-gate.ts';
-import type { LiteTopics } from '../lite/lite-topics.ts';
 import type { DelayLimits } from '../messages/delivery-time.ts';
 import { chosenQueueOf, plainQueueOf, queueOfPriority } from '../messages/queue-choice.ts';
 import type { TransactionSettings } from '../messages/transaction-limits.ts';
@@ -50,7 +49,8 @@ export interface SendMessageOptions extends RateLimiterOptions {
   readonly bodySizeBytesMax: number;
   readonly delays: DelayLimits;
   readonly transactions: TransactionSettings;
-  readonly lite: Pick<LiteTopics, 'send'>;
+  /** Redirects a send for a lite topic to its home, and passes that to `store`. */
+  readonly lite: { send(request: Send, store: (request: Send) => Promise<void>): Promise<void> };
 }
 
 export class SendMessage {

@@ -20,6 +20,7 @@ import {
   CLASSIC_PROPERTIES,
   propertiesOf,
   RESERVED_PROPERTIES,
+  textsLengthOf,
 } from '../../common/message-contents.ts';
 import {
   checkLiteTopic,
@@ -30,7 +31,6 @@ import {
   quoted,
 } from '../../common/names.ts';
 import { propertiesProblemOf } from '../../common/request-bounds.ts';
-import { textsLengthOf } from '../leader/record-batch.ts';
 import { isDelayed } from '../messages/delivery-time.ts';
 import { TRANSACTIONS } from '../messages/transaction-limits.ts';
 import { checkGrpcRules } from './grpc-rules.ts';

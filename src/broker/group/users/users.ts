@@ -1,13 +1,30 @@
 /** Operator requests on users and their rules. */
 import { createSecretKey } from 'node:crypto';
-import { ACTION_BITS, ALL_ACTIONS, actionsOf, bitsOf, RESOURCE_KINDS, RESOURCE_NUMBERS, type ResourceKind } from '../../../protocol/security/access.ts';
+import {
+  ACTION_BITS,
+  ALL_ACTIONS,
+  actionsOf,
+  bitsOf,
+  RESOURCE_KINDS,
+  RESOURCE_NUMBERS,
+  type ResourceKind,
+} from '../../../protocol/security/access.ts';
 import { createToken, TOKEN_VALIDITY_MS_MAX } from '../../../protocol/security/access-token.ts';
 import { parseAddressRange } from '../../../protocol/security/address-range.ts';
 import type { ClusterKeys } from '../../../protocol/security/signature.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { oldSecrets } from '../../../store/state/tables/access/access-forms.ts';
 import type { AccessRule, User } from '../../../store/state/tables/access/access-table.ts';
-import { type AccessExplainRequest, type AccessPutRequest, type AccessRuleDescription, type AccessTakeRequest, type AnswerTo, BrokerError, type UserChangeRequest, type UserDescription } from '../../common/broker-api.ts';
+import {
+  type AccessExplainRequest,
+  type AccessPutRequest,
+  type AccessRuleDescription,
+  type AccessTakeRequest,
+  type AnswerTo,
+  BrokerError,
+  type UserChangeRequest,
+  type UserDescription,
+} from '../../common/broker-api.ts';
 import { judge } from '../../common/judge.ts';
 import { USER_LIMITS as LIMITS } from '../../common/limits.ts';
 import { isReservedKind, quoted } from '../../common/names.ts';
