@@ -174,7 +174,7 @@ test('what is no question or no change gets a sentence that says why', async (t)
     ['replay', posted('"x"'.padEnd(70_000)), 400, /object in JSON/],
     ['replay', posted({ group: GROUP, offsets: [-1] }), 400, /offsets/],
     ['operate', posted({ change: { kind: 'recover' } }), 400, /change/],
-    ['decide', posted({}, { [TOKEN_HEADER]: 'of-an-earlier-start' }), 403, /load it again/],
+    ['decide', posted({}, { [TOKEN_HEADER]: 'of-an-earlier-start' }), 403, /Reload it/],
     ['decide', posted({}, { origin: 'http://shop.example' }), 403, /page of this node only/],
     ['topics', { headers: { 'sec-fetch-site': 'cross-site' } }, 403, /page of this node only/],
   ];
