@@ -14,7 +14,7 @@ await build({
   target: 'es2022',
   jsx: 'automatic',
   jsxImportSource: 'preact',
-  // With the licences of what is in it.
+  // Keeps the licences of the bundled packages.
   legalComments: 'inline',
   logLevel: 'warning',
 });

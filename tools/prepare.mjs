@@ -33,7 +33,7 @@ function makePackage() {
   run('tools/embed-proto.mjs');
   run('node_modules/typescript/bin/tsc', '-p', 'tsconfig.package.json');
   makeTypes();
-  // Compiled beside it, so that servers that run from here miss their files for a moment only.
+  // Compiled into another folder, so that servers running from `dist` lack their files only briefly.
   rmSync('dist', { recursive: true, force: true });
   renameSync('dist.new', 'dist');
   run('tools/build-page.mjs');
@@ -42,7 +42,7 @@ function makePackage() {
   run('tools/warm-programs.mjs');
 }
 
-/** Of what others import; those of the rest stay out. */
+/** Declarations for the two libraries only. */
 function makeTypes() {
   const options = ['--declaration', '--emitDeclarationOnly', '--outDir', 'dist.types'];
   run('node_modules/typescript/bin/tsc', '-p', 'tsconfig.package.json', ...options);
@@ -50,7 +50,7 @@ function makeTypes() {
   rmSync('dist.types', { recursive: true, force: true });
 }
 
-/** With those that they are made of. */
+/** Copies the declarations of a module and of all that they import. */
 function keepTypes(source) {
   const path = source.replace(/\.ts$/, '.d.ts');
   if (existsSync(join('dist.new', path))) return;

@@ -1,4 +1,4 @@
-/** A bug of ours - never bad input, never a failing disk. Nobody catches it: the process ends. */
+/** A bug in this program, never bad input or a failing disk. It is not caught, so the process ends. */
 export class InvariantError extends Error {
   override readonly name = 'InvariantError';
 }

@@ -1,6 +1,6 @@
 /** Strings with one character for each byte, as Node's `latin1` makes them. */
 
-/** UTF-8 bytes as a binary string. Texts in ASCII, nearly all, are their own. */
+/** UTF-8 bytes as a binary string. ASCII text is returned unchanged. */
 export function binaryOf(text: string): string {
   for (let i = 0; i < text.length; i++) {
     if (text.charCodeAt(i) > 0x7f) return Buffer.from(text).toString('latin1');
@@ -15,7 +15,7 @@ export function textOf(binary: string): string {
   return binary;
 }
 
-/** Copies a binary string. For keys, a loop is faster than a call of native code. @returns one past it */
+/** Copies a binary string. For keys, a loop is faster than a native call. @returns the end position */
 export function writeBinary(target: Uint8Array, at: number, binary: string): number {
   for (let i = 0; i < binary.length; i++) target[at + i] = binary.charCodeAt(i);
   return at + binary.length;
@@ -32,7 +32,7 @@ export function isBinaryAt(bytes: Uint8Array, from: number, to: number, binary: 
 /** From this length on, a call of native code is faster than a loop. */
 const SHORT_TEXT_LENGTH_MAX = 48;
 
-/** Writes UTF-8 where there is room for it. @returns its size in bytes */
+/** Writes UTF-8; the target must have room for it. @returns its size in bytes */
 export function writeText(target: Buffer, at: number, text: string): number {
   if (text.length > SHORT_TEXT_LENGTH_MAX) return target.write(text, at);
   for (let i = 0; i < text.length; i++) {

@@ -32,7 +32,7 @@ export function tryReadU64(view: DataView, at: number): number | null {
   return high * TWO_TO_32 + view.getUint32(at + 4);
 }
 
-/** Without a view, which costs more to make than a short row to read. */
+/** Avoids a DataView, which costs more to create than a short row costs to read. */
 export function byteAt(bytes: Uint8Array, at: number): number {
   const byte = bytes[at];
   if (byte === undefined) throw new RangeError(`No byte at ${at} of ${bytes.length}`);
@@ -70,7 +70,7 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   return whole;
 }
 
-/** The same bytes in as few parts as can be without a copy: neighbours in one buffer become one. */
+/** Merges parts that are adjacent in one buffer, without copying. */
 export function adjacentRuns(parts: readonly Uint8Array[]): readonly Uint8Array[] {
   const runs: Uint8Array[] = [];
   let first = 0;

@@ -39,7 +39,7 @@ export function crc32OfRange(bytes: Uint8Array, from: number, to: number, seed =
   return ~crc >>> 0;
 }
 
-/** Of a text that has one character for each byte. */
+/** Checksum of a string that has one character for each byte. */
 export function crc32OfBinary(binary: string): number {
   let crc = ~0;
   for (let i = 0; i < binary.length; i++) crc = step(crc, binary.charCodeAt(i));
@@ -63,7 +63,7 @@ export function crc32Joined(seed: number, partCrc: number, partSizeBytes: number
   return (shifted ^ partCrc) >>> 0;
 }
 
-/** By n: x^(8 * 2^n). The highest bit is the lowest power, as everywhere in this CRC. */
+/** Entry n is x^(8 * 2^n). The highest bit is the lowest power, as everywhere in this CRC. */
 const shifts = [0x0080_0000];
 
 function shiftOf(bit: number): number {

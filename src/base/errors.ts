@@ -1,34 +1,34 @@
 /**
- * The families of trouble that are not bugs (bugs are InvariantError in assert.ts).
- * Process exit codes are part of the contract with operators and supervisors.
+ * Errors that are not bugs (for bugs, see InvariantError in assert.ts). Operators and supervisors rely on the exit
+ * codes.
  */
 
 /** Exit codes of the server processes. 70 is an InvariantError. */
 export const EXIT_CODE = {
   invariantBroken: 70,
-  /** Write or sync of log or superblock failed; the page cache may lie (hazard H2). */
+  /** A write or sync of the log or superblock failed, so the page cache cannot be trusted (hazard H2). */
   diskFailed: 74,
   badConfiguration: 78,
   directoryLocked: 75,
-  /** The directory holds what recovery refuses to explain. */
+  /** The log has damage that recovery cannot attribute to a crash. */
   logDamaged: 76,
-  /** No valid identity or vote memory, or it belongs to another node, group or cluster. */
+  /** The stored identity or vote is invalid, or belongs to another node, group or cluster. */
   identityRefused: 77,
   addressInUse: 79,
-  /** A majority of the group says that its directory is not the one it knows, or that it was removed. */
+  /** A majority of the group does not recognise this node's directory, or reports the node as removed. */
   refusedByGroup: 80,
-  /** The node was removed from its group: its id is never used again, and no start helps. */
+  /** The node was removed from its group. Its id is never reused, so a restart does not help. */
   removedFromGroup: 82,
-  /** The group does not take the new node in: the token, the address or the directory is wrong. */
+  /** The group refused the new node: the token, the address or the directory is wrong. */
   joinRefused: 83,
-  /** The disk failed three times within an hour: no start helps before somebody has looked (H2). */
+  /** The disk failed three times within an hour. Starts are refused until an operator clears the record (H2). */
   diskDistrusted: 81,
-  /** The log or the state was written by a newer program, which goes on from here: nothing is damaged. */
+  /** A newer version wrote the log or the state. Nothing is damaged, and that version can still use them. */
   programTooOld: 84,
 } as const;
 export type FatalReason = keyof typeof EXIT_CODE;
 
-/** The environment cannot be worked with: bin/ prints the sentence and exits with the reason's code. */
+/** A failure of the environment. The process prints the message and exits with the reason's code. */
 export class FatalError extends Error {
   override readonly name = 'FatalError';
   readonly reason: FatalReason;
@@ -38,7 +38,7 @@ export class FatalError extends Error {
   }
 }
 
-/** Bytes that do not say what they should. Recovery or the caller decides; never skipped. */
+/** Bytes that fail validation. Recovery or the caller handles it; it is never ignored. */
 export class CorruptionError extends Error {
   override readonly name = 'CorruptionError';
 }

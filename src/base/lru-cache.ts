@@ -1,4 +1,4 @@
-/** A bounded map that forgets what was used longest ago. */
+/** A bounded map that evicts the least recently used entries. */
 import { assert } from './assert.ts';
 import { InFlightMap } from './in-flight-map.ts';
 
@@ -8,7 +8,9 @@ export class LruCache<K extends number | string, V> {
   readonly #sizeMax: number;
   /** In order of last use. A plain Map would keep each evicted value alive until the next full collection. */
   #entries = new InFlightMap<K, V>();
-  /** Used last. Most reads repeat the one before, and moving a key makes the map rehash now and then. */
+  /**
+   * The most recently used key. Most reads repeat the previous one, and moving a key makes the map rehash now and then.
+   */
   #newest: K | undefined;
 
   constructor(sizeMax: number) {

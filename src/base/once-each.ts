@@ -1,6 +1,6 @@
 /** For warnings that every message of a stream may cause. */
 
-/** More different warnings add nothing, and would have to be remembered. */
+/** Bounds the texts that are remembered. Further ones are dropped. */
 const TEXTS_MAX = 20;
 
 /** Passes each text on only the first time. */

@@ -1,6 +1,6 @@
 /**
- * Durations, sizes, counts and times as people write them. Each function returns null for what is none, so that the
- * caller can name its option or setting.
+ * Parses durations, sizes, counts and times. Each function returns null for invalid input, so that the caller can name
+ * its option or setting.
  */
 
 const DURATION_UNITS_MS: Readonly<Record<string, number>> = {
@@ -22,7 +22,7 @@ const DURATION_UNITS_MS: Readonly<Record<string, number>> = {
   week: 604_800_000,
 };
 
-/** As GNU tools have it: `k` and `KiB` are 1024, `kB` is 1000. */
+/** As in GNU tools: `k` and `KiB` are 1024, `kB` is 1000. */
 const SIZE_UNITS_BYTES: Readonly<Record<string, number>> = {
   b: 1,
   byte: 1,
@@ -103,7 +103,7 @@ export function parseTime(text: string): number | null {
       cleaned(text).replaceAll('/', '-'),
     ) ?? [];
   const offset = zone === 'utc' ? 'Z' : zone.toUpperCase().replace(/(\d\d)(\d\d)$/, '$1:$2');
-  // Date.parse takes February 30 for a day of March.
+  // Date.parse accepts February 30 as a day in March.
   const dayMs = Date.parse(`${day}T00:00Z`);
   const isDay = dayMs >= 0 && new Date(dayMs).toISOString().startsWith(day ?? '-');
   const atMs = Date.parse(`${day}T${clock}${offset}`);
@@ -117,12 +117,12 @@ function quantity(text: string, units: Readonly<Record<string, number>>): number
   return digits === undefined || factor === undefined ? null : whole(Number(digits) * factor);
 }
 
-/** Also what a Chinese keyboard types: full-width digits and letters. */
+/** Also accepts the full-width digits and letters of Chinese keyboards. */
 function cleaned(text: string): string {
   return text.normalize('NFKC').trim().toLowerCase();
 }
 
-/** 0.1 + 0.2 seconds are 300 ms; half a message is none. */
+/** Tolerates floating-point error, but returns null for a real fraction. */
 function whole(value: number): number | null {
   const rounded = Math.round(value);
   return Number.isSafeInteger(rounded) && Math.abs(value - rounded) < 1e-3 ? rounded : null;

@@ -2,7 +2,7 @@
 
 const UNITS = ['KiB', 'MiB', 'GiB', 'TiB'] as const;
 
-/** Three digits that matter: `512 bytes`, `64.0 MiB`. */
+/** Three significant digits: `512 bytes`, `64.0 MiB`. */
 export function sizeText(bytes: number): string {
   if (bytes < 1024) return bytes === 1 ? '1 byte' : `${bytes} bytes`;
   let value = bytes;

@@ -1,9 +1,9 @@
 /**
- * Branded numbers: a brand costs nothing at run time and stops the mistakes this domain is made of,
- * such as reading a physical offset at a queue offset.
+ * Branded numbers. A brand costs nothing at run time and prevents mistakes such as using a queue offset as a physical
+ * offset.
  *
- * All are safe integers (below 2^53): as bytes of log that is 8 PiB, as entries 285 years at one
- * million per second. The constructors below and the byte decoders are the only ways in.
+ * All are safe integers (below 2^53): 8 PiB of log, or 285 years of entries at one million per second. Only the
+ * constructors below and the byte decoders create them.
  */
 import { assert, fail } from './assert.ts';
 
@@ -12,14 +12,14 @@ type Unit<Name extends string> = number & { readonly [unit]: Name };
 
 /** Raft epoch with at most one leader. 0 is "before the first election". */
 export type Term = Unit<'Term'>;
-/** Place of an entry in the Raft log; the first is 1, 0 is "before the first". */
+/** Position of an entry in the Raft log; the first is 1, 0 is "before the first". */
 export type LogIndex = Unit<'LogIndex'>;
-/** Byte place in the whole commit log, segment headers included. */
+/** Byte position in the whole commit log, segment headers included. */
 export type PhysicalOffset = Unit<'PhysicalOffset'>;
 /** Number of a message in its queue; the first is 0. */
 export type QueueOffset = Unit<'QueueOffset'>;
 
-/** Name of one replica, unique in its group for ever: `n1`. */
+/** Name of one replica, such as `n1`. It is never reused within a group. */
 export type NodeId = string & { readonly [unit]: 'NodeId' };
 
 function checked(value: number): number {

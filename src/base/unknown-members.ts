@@ -5,7 +5,7 @@ export type Members = Readonly<Record<string, readonly string[]>>;
 
 export interface UnknownMember {
   readonly name: string;
-  /** The member that it stands for and that the object lacks; null if ignoring it changes nothing that was asked for. */
+  /** The missing member that was probably meant; null if the unknown one can be ignored safely. */
   readonly meant: string | null;
 }
 

@@ -2,7 +2,7 @@
 export interface Clock {
   /** Milliseconds with a fraction since an arbitrary start; never goes back. */
   monotonicMs(): number;
-  /** Wall clock, ms since the Unix epoch; may jump. Only ever a payload, never a timeout. */
+  /** Wall clock in ms since the Unix epoch. It may jump, so never use it for timeouts. */
   wallMs(): number;
   /** Calls back once, no earlier than `delayMs`. */
   setTimer(delayMs: number, onFire: () => void): Timer;

@@ -1,13 +1,11 @@
 /**
- * The disk as the store needs it, in two halves that never wait for each other.
+ * The store's interface to the disk, in two parts that never wait for each other.
  *
- * `Disk`: ordinary file operations, asynchronous, for start-up, reads and preparing segments.
- * `LogWriter`: one first-in first-out lane of positional writes, each batch durable before it is
- * reported. It is the only way bytes of a log, a superblock or their companions change while a
- * store is open, so the order of `submit` calls is the order in which things become durable.
+ * `Disk`: ordinary asynchronous file operations, for start-up, reads and preparing segments.
+ * `LogWriter`: one first-in first-out queue of positional writes; each batch is durable before it is reported. While a
+ * store is open, its log and superblock change only through it, so writes become durable in the order of `submit`.
  *
- * Paths are strings with `/`. Whoever implements the port owns faults and time: io/node/ talks to
- * the kernel, test/memory/ keeps apart what was written and what was synced.
+ * Paths use `/`. io/node/ implements this on the kernel, and test/memory/ simulates it with unsynced writes and faults.
  */
 import { KIB, MIB } from '../base/sizes.ts';
 
@@ -28,31 +26,31 @@ export class DiskError extends Error {
   }
 }
 
-/** The code of an operation that has not ended for so long that it is given up (H11). */
+/** The code of an operation that timed out (H11). */
 export const STALLED = 'STALLED';
 
-/** There is no room, or none for this user: waiting may help, and nothing is wrong with the disk. */
+/** The disk is full or the user's quota is exhausted. The disk is healthy, and waiting may help. */
 export function isOutOfSpace(error: unknown): error is DiskError {
   return error instanceof DiskError && (error.code === 'ENOSPC' || error.code === 'EDQUOT');
 }
 
-/** Of the file system that holds a directory. */
+/** Space on the file system that holds a directory. */
 export interface DiskRoom {
   readonly totalBytes: number;
-  /** What this process may still take. */
+  /** Available to this process. */
   readonly freeBytes: number;
 }
 
-/** What a read past the cache came to. */
+/** The result of a read that bypasses the page cache. */
 export interface DeviceRead {
-  /** As of `Disk.read`. */
+  /** As from `Disk.read`. */
   readonly bytes: Uint8Array;
-  /** false: the platform cannot, and these are the bytes that the system remembers. */
+  /** false: the platform has no direct reads, so the bytes may come from the page cache. */
   readonly isFromDevice: boolean;
 }
 
 export interface PreallocateOptions {
-  /** If the file would leave less to others, the call fails with `ENOSPC` before it takes anything. Default 0. */
+  /** If less than this would stay free, the call fails with `ENOSPC` before it allocates anything. Default 0. */
   readonly keepFreeBytes?: number;
   /** The disk may allocate the blocks without writing them (ADR-19). */
   readonly mayReserve?: boolean;
@@ -76,10 +74,10 @@ export interface Disk {
   /** The caller owns the bytes. Shorter than asked only at the end of the file. */
   read(path: string, position: number, sizeBytes: number): Promise<Uint8Array>;
   /**
-   * As `read`, but what the device holds, not what the system remembers of it, where the platform can. For
-   * whoever doubts the disk: slower, and nothing is faster for it later.
+   * Like `read`, but bypasses the page cache where the platform allows it. It is slower, and meant for checking the
+   * device.
    *
-   * @param reused memory of the caller that the bytes may be a view of
+   * @param reused a buffer of the caller; the result may be a view of it
    */
   readPastCache(
     path: string,
@@ -87,14 +85,12 @@ export interface Disk {
     sizeBytes: number,
     reused?: Uint8Array,
   ): Promise<DeviceRead>;
-  /**
-   * Writes a whole new file: content durable, name durable, and at no time does `path` name a part of it.
-   */
+  /** Writes a whole file atomically. Content and name are durable when it resolves. */
   writeFile(path: string, bytes: Uint8Array): Promise<void>;
   /**
-   * Makes a file of zeros with every block allocated. Content and name are durable when it resolves; until then
-   * `path` does not exist. Once `signal` is aborted it gives up with the code `ABORTED`. Whenever it gives up, it gives
-   * back what it took.
+   * Creates a file of zeros with every block allocated. Content and name are durable when it resolves; until then
+   * `path` does not exist. Once `signal` is aborted it fails with the code `ABORTED`. Any failure frees the allocated
+   * space.
    */
   preallocate(
     path: string,
@@ -102,24 +98,21 @@ export interface Disk {
     signal: AbortSignal,
     options?: PreallocateOptions,
   ): Promise<void>;
-  /** Into a file that is made when it is missing, in parts: nothing of it is durable before `publish`. */
+  /** Writes part of a file, creating it if needed. Nothing is durable before `publish`. */
   writeAt(path: string, position: number, bytes: Uint8Array): Promise<void>;
-  /**
-   * Gives a file another name in its directory, in the place of whatever had it: first the content is
-   * durable, then the name.
-   */
+  /** Syncs a file, then renames it durably within its directory, replacing any file of that name. */
   publish(from: string, to: string): Promise<void>;
   /** Room on the file system of an existing directory. */
   room(directory: string): Promise<DiskRoom>;
-  /** Makes durable which names the directory has; what an earlier process created included (H8). */
+  /** Makes the directory's entries durable, including those that an earlier process created (H8). */
   syncDirectory(directory: string): Promise<void>;
   /** Durable when it resolves. Removing what is not there is no error. */
   remove(path: string, options?: RemoveOptions): Promise<void>;
-  /** With the files in it, one after the other: a crash leaves some of them. Durable when it resolves. */
+  /** Removes its files one by one, so a crash may leave some. Durable when it resolves. */
   removeDirectory(path: string): Promise<void>;
   /**
-   * Keeps every other process away from the directory until released or until this process ends.
-   * @throws FatalError `directoryLocked` when another one is there.
+   * Locks the directory against other processes until it is released or this process ends.
+   * @throws FatalError `directoryLocked` when another process holds it
    */
   lock(directory: string): Promise<DirectoryLock>;
   openLogWriter(events: LogWriterEvents): LogWriter;
@@ -131,13 +124,13 @@ export interface DirectoryLock {
 }
 
 export interface LogWriterEvents {
-  /** At most once. No batch completes afterwards: what the page cache holds may be a lie (H2). */
+  /** Called at most once. No batch completes afterwards, because the page cache may differ from the disk (H2). */
   readonly onFail: (error: DiskError) => void;
   /** After each fdatasync of a group of batches, before their `onDone`. */
   readonly onSync: (durationMs: number) => void;
 }
 
-/** A file open for writing in one lane. */
+/** A file that one `LogWriter` has opened. */
 export interface WriterFile {
   readonly path: string;
   readonly id: number;
@@ -161,8 +154,8 @@ export interface WriteBatch {
    */
   readonly sync: 'group' | 'alone';
   /**
-   * Written after the sync, and itself made durable only some time later: a note that may be lost
-   * but is never premature. Of the batches that share a sync only the last note is written.
+   * Written after the sync and made durable later, so it may be lost but never precedes its batch. Among batches that
+   * share a sync, only the last note is written.
    */
   readonly note: DiskWrite | null;
   readonly onDone: () => void;
@@ -172,16 +165,16 @@ export interface WriteBatch {
 export const BATCH_SIZE_BYTES_MAX = 4 * MIB;
 /** Writes of one batch. */
 export const BATCH_WRITES_MAX = 1024;
-/** Bytes that can be written and not yet synced at any moment: batches that share one sync. */
+/** Most bytes that are written but not yet synced: the batches that share one sync. */
 export const UNSYNCED_SIZE_BYTES_MAX = 8 * MIB;
-/** What a disk writes wholly or not at all, in simulation. Real ones promise no less. */
+/** The unit of atomic writes in simulation. Real disks guarantee at least this. */
 export const SECTOR_SIZE_BYTES = KIB / 2;
 
 /** Batches are performed and completed in the order of `submit`. */
 export interface LogWriter {
   /** Opens an existing file for writing. A failure surfaces through `onFail`. */
   open(path: string): WriterFile;
-  /** After everything submitted for it. */
+  /** Closes the file after all batches submitted for it. */
   closeFile(file: WriterFile): void;
   /** The bytes must not change until `onDone`. */
   submit(batch: WriteBatch): void;

@@ -1,7 +1,7 @@
 /** Looks at the first bytes of a connection to detect its protocol. */
 import type { Duplex } from 'node:stream';
 
-/** A socket, as far as this needs one; what TLS makes of it has the same. */
+/** A plain or TLS socket. */
 type Connection = Duplex & { setTimeout?: (ms: number) => void };
 
 /** Reads the first bytes and puts them back for the next reader. Closes the connection if none arrive. */

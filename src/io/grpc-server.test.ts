@@ -39,11 +39,11 @@ test('a client may send the whole window before the server reads', async () => {
   const server = createGrpcServer({ flowWindowSizeBytes: WIDE_SIZE_BYTES });
   const session = connect(`http://127.0.0.1:${await listen(server)}`);
   try {
-    // Of a stream; the first settings are the library's own.
+    // The window of a stream; the first settings are the library's own.
     while (session.remoteSettings?.initialWindowSize !== WIDE_SIZE_BYTES) {
       await once(session, 'remoteSettings');
     }
-    // Of the connection: it went out before the settings above were answered.
+    // The window of the connection went out before the settings above were answered.
     await ping(session);
     equal(session.state.remoteWindowSize, WIDE_SIZE_BYTES);
   } finally {

@@ -22,10 +22,13 @@ import { MIB } from '../base/sizes.ts';
 import { IDENTITY_HEADER, identityUri, verifiedIdentityOf } from './certificate-identity.ts';
 import { type DirectMethod, serveDirectly } from './grpc-direct-call.ts';
 
-/** Longest delay of a timer of Node, and largest number that grpc-js does not cut: 24.8 days. */
+/** The longest delay of a Node timer, and the largest that grpc-js does not truncate: 24.8 days. */
 const TIMEOUT_MS_MAX = 2 ** 31 - 1;
 
-/** Far more than a client polls at once; a flood is still ended. Of a connection, and refilled per second. */
+/**
+ * Per connection; the rate is per second. Far above a client's concurrent polls, but a flood still closes the
+ * connection.
+ */
 const RESET_LIMITS = { streamResetBurst: 10_000, streamResetRate: 1_000 };
 
 /** The default of grpc-js. */
@@ -43,7 +46,7 @@ const UNIT_MS: Readonly<Record<string, number>> = {
   n: 0.000_001,
 };
 
-/** In the metadata of each call: how its client connects. What the client itself sends there is replaced. */
+/** Call metadata that holds the client's scheme. A value sent by the client is overwritten. */
 export const SCHEME_HEADER = 'x-scheme';
 
 export type GrpcSession = Pick<ServerHttp2Session, 'destroyed' | 'socket' | 'once'>;
@@ -51,7 +54,7 @@ export type GrpcSession = Pick<ServerHttp2Session, 'destroyed' | 'socket' | 'onc
 export interface GrpcServerOptions extends ChannelOptions {
   /** Runs for each new connection, before its first call. */
   readonly onSession?: (session: GrpcSession) => void;
-  /** Of a connection and of each stream; default: what HTTP/2 begins with, 65,535. */
+  /** For the connection and for each stream. Default: 65,535, as in HTTP/2. */
   readonly flowWindowSizeBytes?: number;
   /** Default: every connection is HTTP/2 in plain text. */
   readonly door?: ConnectionDoor | null;
@@ -59,12 +62,12 @@ export interface GrpcServerOptions extends ChannelOptions {
   readonly directMethods?: ReadonlyMap<string, DirectMethod>;
 }
 
-/** Looks at a connection before HTTP/2 does; it may speak TLS. */
+/** Inspects a connection before HTTP/2 gets it, and may terminate TLS. */
 export interface ConnectionDoor {
   /**
-   * Has each connection admitted, itself or what is spoken inside it, or ends it.
+   * For each connection, calls `admit` with the socket or its decrypted stream, or closes it.
    *
-   * @returns what takes the connections of one server
+   * @returns the receiver for the connections of one server
    */
   open(admit: (connection: Duplex) => void, protocol?: ApplicationProtocol): OpenDoor;
 }
@@ -74,11 +77,11 @@ export type ApplicationProtocol = 'h2' | 'http/1.1';
 
 export interface OpenDoor {
   receive(connection: Duplex): void;
-  /** Ends the connections that have not been admitted: a server closes only when it has none. Idempotent. */
+  /** Closes the connections not yet admitted, which would keep the server from closing. Idempotent. */
   close(): void;
 }
 
-/** What `Server` has below its types. */
+/** Private members of `Server`. */
 interface ServerInside {
   createHttp2Server?: (credentials: unknown) => Http2Server;
   readonly commonServerOptions?: object;
@@ -104,7 +107,7 @@ export function createGrpcServer(options: GrpcServerOptions): Server {
     // Before the listener of the library, which reads the headers.
     http2Server.prependListener('stream', (_, headers) => {
       dropDistantDeadline(headers);
-      // `http` or `https`: the library keeps headers with a colon from the handlers of calls.
+      // `http` or `https`. The library hides pseudo-headers from call handlers.
       headers[SCHEME_HEADER] = headers[':scheme'] ?? '';
     });
     if (flowWindowSizeBytes !== undefined) {
@@ -197,10 +200,7 @@ export function putInFront(
   };
 }
 
-/**
- * A call whose deadline no timer here can hold has none here. Its client has the deadline too, and cancels the
- * call when it is reached.
- */
+/** Removes a deadline that is too distant for a timer. The client still enforces it by cancelling the call. */
 export function dropDistantDeadline(headers: IncomingHttpHeaders): void {
   if ((timeoutMsOf(headers) ?? 0) > TIMEOUT_MS_MAX) delete headers[TIMEOUT_HEADER];
 }
@@ -214,7 +214,7 @@ function timeoutMsOf(headers: IncomingHttpHeaders): number | null {
 }
 
 function widen(session: ServerHttp2Session, sizeBytes: number): void {
-  // A client that went away while its connection was accepted.
+  // The client disconnected while its connection was being accepted.
   if (session.destroyed) return;
   session.settings({ initialWindowSize: sizeBytes });
   session.setLocalWindowSize(sizeBytes);

@@ -1,16 +1,16 @@
 /**
- * A listening socket that somebody else has opened, and keeps open when this process ends: whoever connects
- * meanwhile is not refused, but waits for the next process.
+ * A listening socket that the service manager opened and keeps open across restarts. Clients that connect meanwhile
+ * wait for the next process instead of being refused.
  */
 import type { Duplex } from 'node:stream';
 
 export interface InheritedSocket {
   /**
-   * Connections that came before wait until now. Once.
+   * Starts accepting, including the connections that already wait. Call it once.
    *
    * @returns `host:port` of the socket
    */
   accept(take: (connection: Duplex) => void): Promise<string>;
-  /** Takes no more, so that they wait for whoever comes next. Idempotent. */
+  /** Stops accepting, so that new connections wait for the next process. Idempotent. */
   close(): void;
 }

@@ -1,6 +1,6 @@
 /**
- * How this process speaks to brokers and name servers. It is one decision for the whole process, taken by bin/
- * before the first connection, as its settings or flags say.
+ * Credentials and signing for all connections of this process to brokers and name servers. They are set once, before
+ * the first connection.
  */
 import {
   type ChannelCredentials,
@@ -44,7 +44,7 @@ const signing: Interceptor = (options, next) =>
     },
   });
 
-/** To a broker or a name server, as this process speaks to them. */
+/** A client for a broker or name server, with the credentials and signer of this process. */
 export function nodeClient(address: string, options: ChannelOptions): Client {
   const interceptors = signer === null ? [] : [signing];
   return new Client(address, nodeCredentials(), {

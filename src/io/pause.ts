@@ -1,7 +1,7 @@
 /** A pause that ends early when its owner stops. */
 import type { Clock } from './clock.ts';
 
-/** @returns whether it came to its end */
+/** @returns false if it was aborted */
 export function pause(clock: Clock, delayMs: number, signal: AbortSignal): Promise<boolean> {
   return new Promise((resolve) => {
     const end = (isOver: boolean): void => {

@@ -6,10 +6,10 @@ import type { ConnectionDoor, OpenDoor } from './grpc-server.ts';
 const SILENCE_MS_MAX = 10_000;
 
 export interface SortingDoorOptions {
-  /** In front of this one: it may take TLS off. */
+  /** Runs before this one, and may terminate TLS. */
   readonly door: ConnectionDoor | null;
   readonly isOther: (firstByte: number) => boolean;
-  /** Gets the connections of the other protocol; they end with the port. */
+  /** Receives the connections of the other protocol. They close with the port. */
   readonly admitOther: (connection: Duplex) => void;
 }
 

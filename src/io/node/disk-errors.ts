@@ -1,4 +1,4 @@
-/** System errors of Node as the port's DiskError. */
+/** Converts Node's system errors to DiskError. */
 import { DiskError } from '../disk.ts';
 
 export function codeOf(error: unknown): string {
@@ -8,7 +8,7 @@ export function codeOf(error: unknown): string {
   return 'UNKNOWN';
 }
 
-/** Runs a system call and names it should it fail. */
+/** Runs a system call, and names the operation and path in its error. */
 export async function attempting<T>(
   operation: string,
   path: string,

@@ -1,25 +1,25 @@
 /**
- * Sockets as systemd hands them over (sd_listen_fds(3)): open files from number 3 on, said in three variables.
+ * Socket activation by systemd (sd_listen_fds(3)): file descriptors from 3 on, described by three environment
+ * variables.
  */
 import { createServer } from 'node:net';
 import { FatalError } from '../../base/errors.ts';
 import type { InheritedSocket } from '../inherited-socket.ts';
 
-/** What is handed over follows standard input, output and error. */
 const FIRST_FD = 3;
 const NAME = 'grpc';
 
 /**
- * Of several sockets the one that is named `grpc`; a single one needs no name.
+ * Picks the only socket, or among several the one named `grpc`.
  *
- * @returns null: none is meant for this process
- * @throws FatalError when there are several and none is named so
+ * @returns null if none was passed to this process
+ * @throws FatalError if there are several and none has that name
  */
 export function inheritedFd(
   variables: Readonly<Record<string, string | undefined>>,
   pid: number,
 ): number | null {
-  // They are inherited by every process below: only the one that is named has been given the sockets.
+  // Child processes inherit the variables, but only the process that they name got the sockets.
   if (variables['LISTEN_PID'] !== String(pid)) return null;
   const count = Number(variables['LISTEN_FDS'] ?? '0');
   if (!Number.isSafeInteger(count) || count < 1) return null;

@@ -1,4 +1,4 @@
-/** A file to which lines are added, each durable when that is said of it. A line that a crash has cut is taken away. */
+/** An append-only file of lines, each durable once `add` resolves. A line torn by a crash is removed. */
 import { type FileHandle, open, readFile } from 'node:fs/promises';
 import { attempting } from './disk-errors.ts';
 
@@ -13,7 +13,7 @@ export class LineFile {
     this.#sizeBytes = sizeBytes;
   }
 
-  /** Made when it is missing; its name is durable when the caller has synced the directory. @throws DiskError */
+  /** Creates the file if needed. The caller must sync the directory to make its name durable. @throws DiskError */
   static open(path: string): Promise<LineFile> {
     return attempting('open', path, async () => {
       const handle = await open(path, 'a', 0o600);

@@ -33,15 +33,15 @@ test('choosePorts() moves what is taken, and only that', async (t) => {
   ok(await isPortFree(HOST, ports[0]!));
 });
 
-test('choosePorts() does not move onto a port that another one wishes for', async (t) => {
+test('choosePorts() does not move onto a port that another one prefers', async (t) => {
   const port = await taken(t);
-  const wishes = [port, port + 1, port + 2, port + 3];
-  const ports = await choosePorts(HOST, wishes);
+  const preferred = [port, port + 1, port + 2, port + 3];
+  const ports = await choosePorts(HOST, preferred);
   equal(new Set(ports).size, 4);
-  ok(!wishes.includes(ports[0]!), 'the moved one is beyond all wishes');
+  ok(!preferred.includes(ports[0]!), 'the moved one is beyond all preferred ports');
 });
 
-test('choosePorts() gives one port once, also when it is wished for twice', async (t) => {
+test('choosePorts() gives one port once, also when it is asked for twice', async (t) => {
   const port = await taken(t);
   const [a, b] = await choosePorts(HOST, [port, port]);
   ok(a !== b);

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 
 const PORT_MAX = 65_535;
-/** Ports tried from the wished one upwards. */
+/** Ports tried above the preferred one. */
 const TRY_COUNT_MAX = 1_000;
 
 /** True when a server could listen there now. */
@@ -11,7 +11,7 @@ export function isPortFree(host: string, port: number): Promise<boolean> {
   return new Promise((resolve, reject) => {
     const server = createServer();
     server.once('error', (error: NodeJS.ErrnoException) => {
-      // In use, or (below 1024) not ours to take.
+      // In use, or a privileged port.
       if (error.code === 'EADDRINUSE' || error.code === 'EACCES') resolve(false);
       else reject(error);
     });
@@ -19,7 +19,7 @@ export function isPortFree(host: string, port: number): Promise<boolean> {
   });
 }
 
-/** So many ports that nobody uses now, chosen by the system. All are held until the last is known. */
+/** Free ports chosen by the system. All stay bound until the last is known, so they differ. */
 export async function freePorts(host: string, count: number): Promise<readonly number[]> {
   const servers = Array.from({ length: count }, () => createServer());
   const ports: number[] = [];
@@ -36,22 +36,22 @@ export async function freePorts(host: string, count: number): Promise<readonly n
 }
 
 /**
- * The wished ports where they are free, else the next free one that nobody else wishes for, so that
- * one taken port moves one listener and not all of them.
+ * Returns each preferred port if it is free, else the next free port that is not in the list. So one taken port moves
+ * only one listener.
  */
 export async function choosePorts(
   host: string,
-  wishes: readonly number[],
+  preferred: readonly number[],
 ): Promise<readonly number[]> {
-  const reserved = new Set(wishes);
+  const reserved = new Set(preferred);
   const chosen: number[] = [];
-  for (const wish of wishes) {
-    const isFirst = !chosen.includes(wish);
-    if (isFirst && (await isPortFree(host, wish))) {
-      chosen.push(wish);
+  for (const port of preferred) {
+    const isFirst = !chosen.includes(port);
+    if (isFirst && (await isPortFree(host, port))) {
+      chosen.push(port);
       continue;
     }
-    chosen.push(await nextFree(host, wish, reserved));
+    chosen.push(await nextFree(host, port, reserved));
   }
   return chosen;
 }

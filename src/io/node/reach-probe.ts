@@ -1,8 +1,8 @@
-/** Whether an address can be connected to from here, and what a host name means at this moment. */
+/** Checks whether an address is reachable from here, and resolves host names. */
 import { lookup } from 'node:dns/promises';
 import { connect, isIP } from 'node:net';
 
-/** @returns null when somebody answers, else a clause with the reason. */
+/** @returns null if the connection succeeds, else the reason */
 export function reachProblem(
   host: string,
   port: number,
@@ -20,7 +20,7 @@ export function reachProblem(
   });
 }
 
-/** @returns the literal of a host name, or null when it means nothing now. */
+/** @returns the IP address of a host, or null if it does not resolve */
 export async function resolvedHost(host: string): Promise<string | null> {
   if (isIP(bare(host)) !== 0) return host;
   try {

@@ -1,9 +1,9 @@
-/** A small text file, however an editor has saved it. */
+/** Reads a small text file in UTF-8 or UTF-16. */
 import { readFileSync } from 'node:fs';
 import { TextDecoder } from 'node:util';
 import { encodingOf } from '../../base/text-encoding.ts';
 
-/** Throws what the system says. */
+/** Throws the system's error. */
 export function readText(path: string): string {
   const bytes = readFileSync(path);
   return new TextDecoder(encodingOf(bytes)).decode(bytes);

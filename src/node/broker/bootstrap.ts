@@ -1,9 +1,9 @@
 /**
- * What the group is, for this node: said by its operator (a founder), remembered from when it joined, or
- * asked of the group now (a new node with a token).
+ * Determines the node's broker group: from the configuration (a founder), from the record of an earlier join, or by
+ * joining now with a token.
  *
- * A new node writes nothing that could vote: until the group has taken its store in, there is no
- * superblock. Its uuid is durable before the token is used, so a crash at any point is only a delay.
+ * A new node cannot vote before the group has admitted its store, because it has no superblock until then. Its uuid is
+ * durable before the token is used, so a crash at any point only delays the join.
  */
 
 import { FatalError } from '../../base/errors.ts';
@@ -28,7 +28,6 @@ import type { Logger } from '../process/logger.ts';
 import type { AskedOptions, BrokerOptions } from './broker-options.ts';
 import { noteRequirement } from './security/requirement-note.ts';
 
-/** What of the settings decides it. */
 export type BootstrapSettings = Pick<
   AskedOptions,
   | 'clusterId'
@@ -50,17 +49,17 @@ export interface BootstrapTools {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Pick<Logger, 'info' | 'warn'>;
-  /** The way to a member that is asked to take the node in. */
+  /** Connects to a member for the join request. */
   readonly connect: (address: string) => AdminCallClient;
   readonly mintUuid: () => string;
-  /** Shown to the group, which takes in nobody who cannot comply with what it requires. */
+  /** Sent with the join request. The group refuses a node that cannot meet its security requirements. */
   readonly security?: SecurityReport;
   readonly signal: AbortSignal;
 }
 
-/** One node's time to take us in: its leader may be in an election. */
+/** Timeout for one member, long enough for an election. */
 const JOIN_CALL_MS = 10_000;
-/** After all addresses were tried in vain. */
+/** Pause after all addresses have failed. */
 const JOIN_PAUSE_MS = 1_000;
 
 export async function bootstrap<Asked extends BootstrapSettings>(
@@ -76,7 +75,7 @@ async function settled(asked: BootstrapSettings, tools: BootstrapTools): Promise
   const found = await readFounding(disk, directory);
   if (found !== null && found.nodeId !== nodeId) {
     throw identity(
-      `${directory} is that of node ${found.nodeId}, but the configuration says ${nodeId}`,
+      `${directory} belongs to node ${found.nodeId}, but the configuration says ${nodeId}`,
     );
   }
   if (found !== null && found.group !== null) return joined(asked, found, found.group);
@@ -84,7 +83,7 @@ async function settled(asked: BootstrapSettings, tools: BootstrapTools): Promise
   return join(asked, found, tools);
 }
 
-/** A member that joined once: what it was told then holds for ever. */
+/** A member that joined earlier. The configuration must not contradict the recorded group. */
 function joined(
   asked: BootstrapSettings,
   { storeUuid }: Founding,
@@ -95,7 +94,9 @@ function joined(
     ['group-id', asked.groupId, group.groupId],
   ] as const) {
     if (own === null || own === theirs) continue;
-    throw identity(`${asked.directory} is of ${name} ${theirs}, but the configuration says ${own}`);
+    throw identity(
+      `${asked.directory} belongs to ${name} ${theirs}, but the configuration says ${own}`,
+    );
   }
   if (asked.members.length > 0) {
     throw identity(
@@ -160,9 +161,9 @@ async function join(
       groupId: asked.groupId ?? '',
       ...(tools.security !== undefined && { security: tools.security }),
     };
-    const grant = await takenIn(asked, request, tools);
+    const grant = await askToJoin(asked, request, tools);
     const { clusterId, groupId, segmentSizeBytes, founders, required } = grant;
-    // First: once the group is written down, the node does not ask again.
+    // Written first, because the node does not ask again once the group is recorded.
     if (required !== undefined) await withDisk(() => noteRequirement(disk, directory, required));
     const group: FoundedGroup = { clusterId, groupId, segmentSizeBytes, founders };
     await withDisk(() => writeFounding(disk, directory, { ...begun, group }));
@@ -173,19 +174,19 @@ async function join(
   }
 }
 
-/** What has voted or acknowledged anything is no new node. */
+/** Refuses a directory that may have voted or acknowledged entries. */
 async function refuseUsed(disk: Disk, directory: string): Promise<void> {
   const segments = await disk.list(`${directory}/data`);
   const superblock = await disk.sizeOf(`${directory}/superblock`);
   if (superblock === null && segments.length === 0) return;
   throw identity(
-    `${directory} has data of a node already: a new member starts with an empty directory. If it is that of ` +
+    `${directory} has data of a node already: a new member starts with an empty directory. If it belongs to ` +
       'a founder, start it with members',
   );
 }
 
-/** Asks one member after the other, for as long as it takes. @throws FatalError when the group says no */
-async function takenIn(
+/** Tries the members in turn until one admits the node. @throws FatalError if the group refuses */
+async function askToJoin(
   { join: addresses }: BootstrapSettings,
   request: JoinRequest,
   tools: BootstrapTools,
@@ -201,13 +202,13 @@ async function takenIn(
     }
     logger.warn(
       { event: 'group.join_waits', problems },
-      'Nobody could take this node in: asking again',
+      'No member could admit this node: retrying',
     );
     await pause(clock);
   }
 }
 
-/** @returns the grant, or why there was no answer that counts */
+/** @returns the grant, or the reason for a failure that can be retried */
 async function ask(
   address: string,
   request: JoinRequest,
@@ -253,7 +254,7 @@ function identity(sentence: string): FatalError {
   return new FatalError('identityRefused', `Cannot start: ${sentence}`);
 }
 
-/** The process is being stopped: whoever stops it ends it. */
+/** Never resolves: the process is stopping, and the stop handler exits. */
 function never(): Promise<never> {
   return new Promise(() => {});
 }

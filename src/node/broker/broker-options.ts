@@ -1,4 +1,4 @@
-/** What a broker process is told, as its object graph wants it. */
+/** The settings of a broker, in the form that its parts take. */
 import { NodeId } from '../../base/units.ts';
 import type { DelayLimits } from '../../broker/group/messages/delivery-time.ts';
 import type { TransactionSettings } from '../../broker/group/messages/transaction-limits.ts';
@@ -28,64 +28,64 @@ export interface Member {
   readonly raftAddress: string;
 }
 
-/** What is known of the group is settled before anything is opened: founding.ts. */
+/** The options after bootstrap.ts has determined the broker group. */
 export interface BrokerOptions extends Omit<AskedOptions, 'clusterId' | 'groupId' | 'token'> {
   readonly clusterId: string;
   readonly groupId: string;
-  /** With whom the group was founded; a node that joined is not among them. */
+  /** The initial members. A node that joined later is not among them. */
   readonly members: readonly Member[];
-  /** Of a directory that has no superblock yet; null: minted then. */
+  /** For a directory without a superblock; null: a new uuid is generated. */
   readonly storeUuid: string | null;
 }
 
-/** What the operator says. */
+/** The options as configured. */
 export interface AskedOptions {
   readonly nodeId: NodeId;
-  /** null: whatever the group is called. */
+  /** null: taken from the group that the node joins. */
   readonly clusterId: string | null;
   readonly groupId: string | null;
   /** Empty: the node joins, or has joined. */
   readonly members: readonly Member[];
-  /** Members that are asked to take the node in. */
+  /** Addresses of members to send the join request to. */
   readonly join: readonly string[];
   readonly token: string | null;
-  /** What fails together with this node; null: nobody has said. */
+  /** The failure domain; null if not set. */
   readonly zone: string | null;
   readonly directory: string;
-  /** What is listened on. */
+  /** Listen addresses. */
   readonly grpc: string;
   readonly raft: string;
   readonly http: string;
   /** null: RocketMQ 4 clients are not served. */
   readonly remoting: RemotingAddresses | null;
-  /** What others are told. */
+  /** The addresses that clients, peers and name servers are given. */
   readonly advertised: Addresses;
   readonly nameServers: readonly string[];
   readonly segmentSizeBytes: number;
-  /** null: by the size of the disk. */
+  /** null: derived from the size of the disk. */
   readonly diskReserveBytes: number | null;
-  /** 0: for ever. */
+  /** 0: no limit by age. */
   readonly retentionHours: number;
   /** 0: no limit by size. */
   readonly retentionBytes: number;
-  /** Messages for a given time are accepted so far ahead. */
+  /** How far ahead a delivery time may be. */
   readonly delayDaysMax: number;
-  /** So many of them may wait; 0: any number. */
+  /** Most delayed messages that may wait; 0: no limit. */
   readonly delayedMessagesMax: number;
   /** All settings under their configuration keys, for support bundles. */
   readonly settings: BrokerValues;
   /** When producers are asked about transactions that they left without a decision. */
   readonly transactions: TransactionSettings;
-  /** A member that is silent for longer does not hold the log. */
+  /** Retention stops waiting for a member that has been silent for longer. */
   readonly memberGraceSeconds: number;
-  /** The log is read again at most so fast; 0: never. */
+  /** The scrubber's maximum read rate per second; 0 turns it off. */
   readonly scrubRateBytes: number;
-  /** And at least so often; 0: never. */
+  /** Target time for one pass of the scrubber; 0 turns it off. */
   readonly scrubPeriodHours: number;
   readonly cachesAllWrites: boolean;
-  /** From the wish to stop to the stop, at most. */
+  /** How long a stopping node waits for its clients to move. */
   readonly stopGraceSeconds: number;
-  /** Of the group, which its leader raises by itself up to here; null: as far as all members support it. */
+  /** The leader raises the group's feature level up to this; null: to the highest that all members support. */
   readonly featureLevelMax: number | null;
   readonly tls: TlsOptions;
   readonly access: AccessOptions;
@@ -99,7 +99,7 @@ const MS_PER_SECOND = 1_000;
 const MS_PER_HOUR = 60 * 60 * 1_000;
 const HOURS_PER_DAY = 24;
 
-/** Requires that `brokerProblems` has none. */
+/** The values must have passed `brokerProblems`. */
 export function brokerOptionsOf(values: BrokerValues): AskedOptions {
   return {
     nodeId: NodeId(values['node-id']),

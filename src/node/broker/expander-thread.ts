@@ -1,4 +1,4 @@
-/** The thread of expander.ts: answers each expansion, in their order. */
+/** The worker thread of expander.ts. It answers requests in order. */
 import { parentPort } from 'node:worker_threads';
 import { EXPANDING } from '../../broker/common/limits.ts';
 import {
@@ -11,7 +11,7 @@ import { ZSTD_TIMEOUT_MS } from '../../protocol/compression/zstd-frame.ts';
 const US_PER_MS = 1_000;
 
 parentPort?.on('message', (expansion: Expansion) => {
-  // Copies: a body may be a view of pooled memory, which cannot be handed over.
+  // Copies, because a view of pooled memory cannot be transferred.
   const own = expand(expansion).map(({ body, isGzip }) => ({ body: new Uint8Array(body), isGzip }));
   parentPort?.postMessage(
     own,
@@ -19,7 +19,10 @@ parentPort?.on('message', (expansion: Expansion) => {
   );
 });
 
-/** On an overloaded machine a good body can run out of time. It gets twice as long, until the process has had its share. */
+/**
+ * On an overloaded machine a valid body can time out. It is retried with twice the time until the process has used its
+ * CPU allowance.
+ */
 function expand(expansion: Expansion): readonly ExpandedBody[] {
   for (let timeoutMs = ZSTD_TIMEOUT_MS; ; timeoutMs *= 2) {
     const [beganMs, cpuBefore] = [performance.now(), process.cpuUsage()];

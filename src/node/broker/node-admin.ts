@@ -1,4 +1,4 @@
-/** Administration on this node, with what only the process knows of itself. */
+/** Wires the administration service to the facts that only the process knows. */
 
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -26,7 +26,7 @@ import type { Integrity } from './storage/integrity.ts';
 
 const NS_PER_MS = 1e6;
 const MS_PER_SECOND = 1_000;
-/** Delays of long ago say nothing about now. */
+/** Event loop delays are reported for this window only. */
 const DELAY_WINDOW_MS = 60_000;
 
 export interface NodeAdminOptions {
@@ -58,7 +58,7 @@ export function startAdmin(
     loopDelayMsP99: delays.count === 0 ? null : delays.percentile(99) / NS_PER_MS,
     swapUsedBytes: swapUsedBytes(),
     scrubFinishedAtMs: integrity.report().scrub?.lastFinishedAtMs ?? null,
-    // Damage that is found and not mended: nobody else may leave meanwhile.
+    // Unrepaired damage. While there is any, no other member may leave.
     repair: integrity.report().scrub?.damage ?? '',
     departure: departure(),
     nameConflict: nameConflict(),
@@ -99,12 +99,12 @@ function logClock(logger: Logger, aheadMs: number): void {
   else {
     logger.warn(
       { event: 'clock.distrusted', aheadMs },
-      'The clock has jumped, or is far from those of the other members: timers do not go by it',
+      'The clock has jumped, or is far from those of the other members: timers ignore it',
     );
   }
 }
 
-/** Of this process. null where the system does not tell. */
+/** Swap used by this process; null if the system does not report it. */
 function swapUsedBytes(): number | null {
   try {
     const kib = /^VmSwap:\s+(\d+) kB$/m.exec(readFileSync('/proc/self/status', 'utf8'))?.[1];

@@ -15,10 +15,10 @@ import type { Logger } from '../process/logger.ts';
 import type { NodeTls } from '../process/node-tls.ts';
 import { type BrokerOptions, delaysOf, retentionOf } from './broker-options.ts';
 import { threadExpander } from './expander.ts';
+import { handOver } from './hand-over.ts';
 import { logRegistrationEvent } from './logging/broker-logging.ts';
 import { diagnosticFiles } from './logging/diagnostics.ts';
-import { logSubscriptionEvent } from './logging/subscription-logging.ts';
-import { logTransactionParked } from './logging/transaction-logging.ts';
+import { logSubscriptionEvent, logTransactionParked } from './logging/leader-logging.ts';
 import { startAdmin } from './node-admin.ts';
 import { storeHostOf } from './ports/advertised.ts';
 import { openHttpPort } from './ports/http-port.ts';
@@ -28,7 +28,6 @@ import { listenForPeers, peerServices } from './ports/peer-port.ts';
 import { exposureOf } from './security/node-access.ts';
 import type { DiskCare } from './storage/disk-care.ts';
 import { startIntegrity } from './storage/integrity.ts';
-import { takeLeave } from './take-leave.ts';
 
 const MS_PER_SECOND = 1_000;
 
@@ -95,7 +94,7 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
       isStopping = true;
       await registration.close();
       const graceMs = options.stopGraceSeconds * MS_PER_SECOND;
-      await takeLeave({ admin, gateway, messaging, clock, graceMs });
+      await handOver({ admin, gateway, messaging, clock, graceMs });
       await Promise.all([messaging.close(), remoting?.close()]);
       await services.close();
       raftServer.forceShutdown();

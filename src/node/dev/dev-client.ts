@@ -1,4 +1,4 @@
-/** What a local cluster is asked, by addresses that its starter knows. */
+/** Queries a local cluster at its known addresses. */
 
 import { createBrokerCallClient } from '../../client/broker-call-client.ts';
 import { clusterStatus, type GroupStatus } from '../../client/cluster-status.ts';
@@ -15,7 +15,7 @@ export function openDevClient(endpoints: readonly KnownNode[], clock: Clock): Mq
   return new MqClient({ directory, connect: createBrokerCallClient, clock, timeoutMs });
 }
 
-/** Asks the nodes of one group, on connections that last for this question only. */
+/** Queries the nodes of one broker group over temporary connections. */
 export async function askGroup(nodes: readonly KnownNode[], clock: Clock) {
   const client = openDevClient(nodes, clock);
   try {
@@ -27,8 +27,8 @@ export async function askGroup(nodes: readonly KnownNode[], clock: Clock) {
 }
 
 /**
- * One node leads, all others follow it in its term. Nodes answer at different moments of an
- * election, so each of them being content is not enough.
+ * Whether one node leads and all others follow it in its term. Nodes answer at different moments of an election, so
+ * their individual health is not enough.
  */
 export function isSettled({ leader, nodes }: GroupStatus): boolean {
   const term = nodes.find(({ nodeId }) => nodeId === leader)?.report?.term;

@@ -1,6 +1,6 @@
 /**
- * The directory of a local cluster: its record, whether somebody runs it, and wiping. Only what
- * `mq-raft dev` makes is ever deleted, by name.
+ * The directory of a local cluster: its record, its running supervisor, and wiping. Only files that `mq-raft dev`
+ * creates are deleted, by name.
  */
 import {
   accessSync,
@@ -23,7 +23,7 @@ import {
 
 const LOGS = 'logs';
 const NODE_FOLDER = /^n[1-9]\d?$/;
-/** What a user can mend by naming another directory. */
+/** Errors that another directory would avoid. */
 const UNUSABLE = [
   'EACCES',
   'EPERM',
@@ -42,7 +42,7 @@ export class DevDirectory {
     this.path = path;
   }
 
-  /** Makes it when it is missing. @returns why nothing can be kept there; null: all is well */
+  /** Creates the directory if needed. @returns why it is unusable, or null */
   make(): string | null {
     try {
       mkdirSync(this.path, { recursive: true });
@@ -65,7 +65,7 @@ export class DevDirectory {
     return existsSync(path) ? parseDevRecord(readFileSync(path, 'utf8')) : null;
   }
 
-  /** Whole or not at all: commands read it at any time. */
+  /** Atomic, because commands may read it at any time. */
   save(record: DevRecord): void {
     mkdirSync(this.path, { recursive: true });
     const path = join(this.path, DEV_RECORD_FILE);
@@ -73,7 +73,7 @@ export class DevDirectory {
     renameSync(`${path}.new`, path);
   }
 
-  /** Folders of nodes: their number is the size of the cluster for ever. */
+  /** The nodes' folders. Their number fixes the size of the cluster. */
   nodeFolders(): readonly string[] {
     if (!existsSync(this.path)) return [];
     return readdirSync(this.path).filter((name) => NODE_FOLDER.test(name));
@@ -86,7 +86,7 @@ export class DevDirectory {
   }
 }
 
-/** The process that runs the cluster; null: nobody does. */
+/** The pid of the process that runs the cluster, or null. */
 export function runningSupervisor(record: DevRecord | null): number | null {
   const pid = record?.pid ?? null;
   if (pid === null || pid === process.pid || !isAlive(pid)) return null;
@@ -98,12 +98,12 @@ function isAlive(pid: number): boolean {
     process.kill(pid, 0);
     return true;
   } catch (error) {
-    // EPERM: it lives and belongs to another user.
+    // EPERM: the process exists and belongs to another user.
     return (error as NodeJS.ErrnoException).code === 'EPERM';
   }
 }
 
-/** After a crash the number may have gone to another program; Linux can tell. */
+/** After a crash the pid may have been reused by another program. Only Linux reveals that. */
 function isSomethingElse(pid: number): boolean {
   const path = `/proc/${pid}/cmdline`;
   if (!existsSync(path)) return false;

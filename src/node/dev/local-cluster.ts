@@ -1,7 +1,4 @@
-/**
- * The processes of a local cluster. No child outlives us: each holds a pipe whose end tells it that
- * we are gone, however we went.
- */
+/** The processes of a local cluster. Each child stops when its pipe to this process closes, so none outlives it. */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { DevNode } from '../../cli/dev/dev-banner.ts';
@@ -17,7 +14,7 @@ import { brokerArgs, type DevPlan } from './plan.ts';
 
 const binFolder = fileURLToPath(new URL('../../bin/', import.meta.url));
 
-/** An orderly stop flushes and leaves the routes; this is ample for both. */
+/** Ample time for a clean stop, which flushes and unregisters. */
 export const STOP_GRACE_MS = 10_000;
 const TAIL_LINES = 8;
 
@@ -27,7 +24,6 @@ export interface LocalClusterOptions {
   readonly segmentSizeBytes: number;
   readonly autoCreateTopics: boolean;
   readonly clock: Clock;
-  /** A process ended that nobody had asked to. */
   readonly onUnexpectedExit: (child: Child, exit: ChildExit) => void;
 }
 
@@ -35,21 +31,21 @@ export interface LocalClusterOptions {
 export class ChildFailed extends Error {
   override readonly name = 'ChildFailed';
   readonly exit: ChildExit;
-  /** What it said last, for people. */
-  readonly lastWords: readonly string[];
+  /** The end of its log, for the error message. */
+  readonly failureLines: readonly string[];
   readonly logPath: string;
   constructor(child: Child, exit: ChildExit) {
     super(child.name);
     this.exit = exit;
     this.logPath = child.logPath;
-    this.lastWords = lastWords(logTail(child.logPath, TAIL_LINES));
+    this.failureLines = failureLines(logTail(child.logPath, TAIL_LINES));
   }
 }
 
 export class LocalCluster {
   readonly #options: LocalClusterOptions;
   readonly #children = new Map<string, Child>();
-  /** By node, as its ready line said. */
+  /** By node, from its ready line. */
   readonly #syncMsP99 = new Map<string, number>();
   /** By {@link kill}. */
   readonly #killed = new Set<Child>();
@@ -98,7 +94,7 @@ export class LocalCluster {
       .filter((id) => this.#children.get(id)?.isRunning !== true);
   }
 
-  /** Brokers first, so that they can leave the routes. @returns who had to be killed */
+  /** Stops brokers first, so that they can unregister. @returns the names of the processes that had to be killed */
   async stop(): Promise<readonly string[]> {
     this.#isStopping = true;
     const brokers = this.#options.plan.nodes.map(({ id }) => id);
@@ -115,7 +111,7 @@ export class LocalCluster {
     return child.exited;
   }
 
-  /** Whether our process goes on as long as these run. */
+  /** Whether the children keep this process alive. */
   hold(isHeld: boolean): void {
     for (const child of this.#children.values()) child.hold(isHeld);
   }
@@ -129,7 +125,7 @@ export class LocalCluster {
     await this.#start(nameServerName(i), 'namesrv.js', ['--listen', address, '--supervised']);
   }
 
-  /** @returns the line in which it said that it is ready */
+  /** @returns the child's ready line */
   async #start(name: string, script: string, args: readonly string[]): Promise<string> {
     const logPath = join(this.#options.logFolder, `${name}.log`);
     const plan = { name, script: join(binFolder, script), args, logPath };
@@ -179,13 +175,13 @@ function nameServerName(i: number): string {
   return `namesrv-${i + 1}`;
 }
 
-/** The sentence of a fatal line says it all; else the end of the log has to. */
-export function lastWords(tail: readonly string[]): readonly string[] {
+/** The message of a final fatal line, or else the whole tail of the log. */
+export function failureLines(tail: readonly string[]): readonly string[] {
   const sentence = /^\{"level":"fatal".*"msg":("(?:[^"\\]|\\.)*")/.exec(tail.at(-1) ?? '')?.[1];
   return sentence === undefined ? tail : String(JSON.parse(sentence)).split('\n');
 }
 
-/** The line is our own broker's, but another version of it may say less. */
+/** Another version of the broker may omit the field. */
 function syncMsP99In(readyLine: string): number | null {
   const ready: unknown = JSON.parse(readyLine);
   if (typeof ready !== 'object' || ready === null || !('fsyncP99Ms' in ready)) return null;

@@ -3,14 +3,14 @@ import { test } from 'node:test';
 import type { DevRecord } from '../../cli/invocation/dev-record.ts';
 import { brokerArgs, planDev, shownDirectory } from './plan.ts';
 
-const asWished = async (wishes: readonly number[]) => wishes;
+const asPreferred = async (preferred: readonly number[]) => preferred;
 const base = {
   directory: '/data',
   nodeCount: 3,
   groupCount: 1,
   basePort: null,
   record: null,
-  choosePorts: asWished,
+  choosePorts: asPreferred,
 };
 
 test('a new cluster takes the well-known ports', async () => {
@@ -27,20 +27,20 @@ test('a new cluster takes the well-known ports', async () => {
   deepEqual(plan.moves, []);
 });
 
-test('no two listeners wish for one port, for any number of nodes', async () => {
+test('no two listeners prefer one port, for any number of nodes', async () => {
   for (const nodeCount of [1, 3, 5]) {
     for (const basePort of [null, 20_000]) {
-      let wished: readonly number[] = [];
-      const choosePorts = async (wishes: readonly number[]) => {
-        wished = wishes;
-        return wishes;
+      let asked: readonly number[] = [];
+      const choosePorts = async (preferred: readonly number[]) => {
+        asked = preferred;
+        return preferred;
       };
       await planDev({ ...base, nodeCount, basePort, choosePorts });
-      equal(new Set(wished).size, 2 + 4 * nodeCount);
+      equal(new Set(asked).size, 2 + 4 * nodeCount);
       if (basePort !== null)
         deepEqual(
-          wished,
-          wished.map((_, i) => basePort + i),
+          asked,
+          asked.map((_, i) => basePort + i),
         );
     }
   }
@@ -63,8 +63,8 @@ test('ports of the last run are kept, except with --base-port', async () => {
 });
 
 test('a port that was not to be had is told', async () => {
-  const choosePorts = async (wishes: readonly number[]) =>
-    wishes.map((port) => (port === 8082 ? 8090 : port));
+  const choosePorts = async (preferred: readonly number[]) =>
+    preferred.map((port) => (port === 8082 ? 8090 : port));
   const plan = await planDev({ ...base, choosePorts });
   deepEqual(plan.moves, [{ what: 'n2 gRPC', from: 8082, to: 8090 }]);
   equal(plan.nodes[1]?.grpc, '127.0.0.1:8090');

@@ -25,7 +25,7 @@ const RAFT_PORT_STEP = 10;
 export interface DevPlan {
   readonly nodes: readonly DevNodeRecord[];
   readonly nameServers: readonly string[];
-  /** Ports that were wished for and are taken. */
+  /** Preferred ports that were taken, with their replacements. */
   readonly moves: readonly { readonly what: string; readonly from: number; readonly to: number }[];
 }
 
@@ -36,14 +36,14 @@ export interface PlanOptions {
   readonly groupCount: number;
   readonly basePort: number | null;
   readonly record: DevRecord | null;
-  readonly choosePorts: (wishes: readonly number[]) => Promise<readonly number[]>;
+  readonly choosePorts: (preferred: readonly number[]) => Promise<readonly number[]>;
 }
 
 export async function planDev(options: PlanOptions): Promise<DevPlan> {
-  const wishes = wishedPorts(options);
-  const ports = await options.choosePorts(wishes.map(({ port }) => port));
+  const preferred = preferredPorts(options);
+  const ports = await options.choosePorts(preferred.map(({ port }) => port));
   const at = (i: number): string => `${HOST}:${ports[i]}`;
-  const moves = wishes.flatMap(({ what, port }, i) => {
+  const moves = preferred.flatMap(({ what, port }, i) => {
     const to = ports[i] ?? port;
     return to === port ? [] : [{ what, from: port, to }];
   });
@@ -82,19 +82,24 @@ export function brokerArgs(
   ];
 }
 
-/** As a user would write it, from where they are. */
+/** The path as a user would type it in the directory `from`. */
 export function shownDirectory(directory: string, from: string): string {
   const path = relative(from, directory);
   if (path === '') return '.';
   return path.startsWith('..') || isAbsolute(path) ? directory : `./${path}`;
 }
 
-interface Wish {
+interface PreferredPort {
   readonly what: string;
   readonly port: number;
 }
 
-function wishedPorts({ nodeCount, groupCount, basePort, record }: PlanOptions): readonly Wish[] {
+function preferredPorts({
+  nodeCount,
+  groupCount,
+  basePort,
+  record,
+}: PlanOptions): readonly PreferredPort[] {
   const kept = basePort === null ? record : null;
   const names = Array.from({ length: NAME_SERVER_COUNT }, (_, i) => ({
     what: `name server ${i + 1}`,
@@ -117,7 +122,7 @@ function wishedPorts({ nodeCount, groupCount, basePort, record }: PlanOptions): 
       },
     ];
   });
-  // Behind the others, whose ports with a base stay what they were without these.
+  // Listed last, so that they do not shift the ports that follow from a base port.
   const remoting = ids.map((id, i) => {
     const old = kept?.nodes.find((node) => node.id === id);
     const base = basePort === null ? null : basePort + NAME_SERVER_COUNT + 3 * ids.length + i;

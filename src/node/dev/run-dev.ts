@@ -1,6 +1,6 @@
 /**
- * `mq-raft dev`: a local cluster from start to Ctrl-C. Says what happens on one line each; only the
- * banner, or the line of JSON, goes to standard output.
+ * `mq-raft dev`: runs a local cluster until Ctrl-C. Events go to standard error, one line each; only the banner or its
+ * JSON goes to standard output.
  */
 import { resolve } from 'node:path';
 import { type DevView, devBanner, devJson, statusChanges } from '../../cli/dev/dev-banner.ts';
@@ -32,7 +32,7 @@ const READY_TIMEOUT_MS = 60_000;
 const READY_POLL_MS = 50;
 const WATCH_POLL_MS = 500;
 const RESTART_DELAY_MS = 1_000;
-/** A node that ends again and again is left alone. */
+/** A node that keeps exiting is not restarted. */
 const RESTART_COUNT_MAX = 5;
 
 export interface DevWorld {
@@ -47,9 +47,9 @@ export interface DevWorld {
   readonly interrupted: AbortSignal;
   readonly interruptedAgain: AbortSignal;
   openClient(nodes: readonly KnownNode[]): MqClient;
-  /** Whether the user says yes; null: there is nobody to ask. */
+  /** Whether the user confirms; null without a terminal. */
   ask(question: string): Promise<boolean | null>;
-  /** Each Enter on a terminal; null where there is none. @returns what ends it */
+  /** Calls the listener for each Enter. @returns a function that removes it; null without a terminal */
   onEnter(listener: () => void): (() => void) | null;
 }
 
@@ -65,7 +65,7 @@ export async function runDev(options: DevOptions, world: DevWorld): Promise<numb
   }
 }
 
-/** Everything that can be refused, before a process is started. @returns null when declined */
+/** Runs all checks before any process starts. @returns null if the user declines */
 async function prepare(
   directory: DevDirectory,
   options: DevOptions,
@@ -119,7 +119,7 @@ async function prepare(
     groupCount,
     basePort,
     record,
-    choosePorts: (wishes) => choosePorts(HOST, wishes),
+    choosePorts: (preferred) => choosePorts(HOST, preferred),
   });
   for (const { what, from, to } of plan.moves) {
     world.stderr.write(`port ${from} is taken: ${what} uses ${to}\n`);
@@ -150,7 +150,6 @@ async function wipe(
   return true;
 }
 
-/** One run. */
 class Dev {
   readonly #directory: DevDirectory;
   readonly #plan: DevPlan;
@@ -199,14 +198,14 @@ class Dev {
     return interruptedAgain.aborted ? CLI_EXIT.interrupted : CLI_EXIT.ok;
   }
 
-  /** After any end: no child may stay, also when something went wrong here. */
+  /** Call it on every exit path, so that no child is left. */
   close(): void {
     this.#stopListening?.();
     this.#cluster.killAll();
     for (const client of this.#clients) client.close();
   }
 
-  /** @returns null when it did not come up, which has been said. */
+  /** @returns null if the cluster did not start; the reason has been printed */
   async #start(): Promise<ClusterStatus | null> {
     const { stderr, clock, interrupted } = this.#world;
     const waiting = new Progress(stderr, clock, () => 'starting the cluster ...');
@@ -224,7 +223,7 @@ class Dev {
     }
   }
 
-  /** In each group a leader serves, and every node answers. */
+  /** Waits until each broker group has a serving leader and every node answers. */
   async #ready(): Promise<ClusterStatus | null> {
     const { clock, interrupted } = this.#world;
     const deadlineAtMs = clock.monotonicMs() + READY_TIMEOUT_MS;
@@ -331,7 +330,7 @@ class Dev {
 
   #sayFailed(error: ChildFailed): void {
     this.#say(`${error.message} did not start: ${exitText(error.exit)}`);
-    for (const line of error.lastWords) this.#say(`  ${line}`);
+    for (const line of error.failureLines) this.#say(`  ${line}`);
     this.#say(`its log: ${error.logPath}`);
   }
 

@@ -15,7 +15,7 @@ import { isReady } from '../dev/ready-probe.ts';
 export interface ClusterOptions {
   /** 3 (or 5) to see what happens when one dies. Default: 1. */
   readonly nodes?: 1 | 3 | 5;
-  /** Whether a topic comes into being when a client first asks for it. Default: yes. */
+  /** Whether a topic is created when a client first uses it. Default: true. */
   readonly autoCreateTopics?: boolean;
 }
 
@@ -67,11 +67,11 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
     } catch (error) {
       await cluster.stop();
       if (!(error instanceof ChildFailed)) throw error;
-      const { exit, lastWords } = error;
+      const { exit, failureLines } = error;
       const isTaken = exit.kind === 'code' && exit.code === EXIT_CODE.addressInUse;
       if (isTaken && tries < START_TRIES_MAX) continue;
       const how = exit.kind === 'code' ? exitCodeMeaning(exit.code) : exit.signal;
-      const words = [`startCluster: ${error.message} did not start: ${how}`, ...lastWords];
+      const words = [`startCluster: ${error.message} did not start: ${how}`, ...failureLines];
       throw new Error(words.join('\n'), { cause: error });
     }
   }
@@ -97,7 +97,7 @@ class TestCluster implements Cluster {
       groupCount: 1,
       basePort: null,
       record: null,
-      choosePorts: (wishes) => freePorts(HOST, wishes.length),
+      choosePorts: (preferred) => freePorts(HOST, preferred.length),
     });
     // Tests cannot kill a name server, so a second one would only slow the start.
     const nameServers = plan.nameServers.slice(0, 1);

@@ -1,7 +1,6 @@
 /**
- * The HTTP endpoint for operators: the page, with what it asks below /api/, and /livez, /readyz and /metrics for
- * programs.
- * Whatever a caller sends, there is an answer, and a connection that dawdles is cut.
+ * The HTTP endpoint for operators: the web page and its API below /api/, and /livez, /readyz and /metrics. Every
+ * request gets an answer, and slow connections are closed.
  */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
@@ -45,7 +44,7 @@ export interface HttpEndpointOptions {
   readonly listenAddress: string;
   readonly replica: NodeView;
   readonly sources: MetricsSources;
-  /** True while the node is stopping: it wants no more clients. */
+  /** True while the node is stopping. */
   readonly isDraining: () => boolean;
   readonly logger?: EndpointLogger;
   /** Left out: there is no page. */
@@ -55,7 +54,7 @@ export interface HttpEndpointOptions {
   readonly door?: ConnectionDoor | null;
   /** Other machines get the page only over HTTPS. */
   readonly requiresTls?: boolean;
-  /** Why this node serves nobody; null or left out: it serves. Read for each request, as is `requiresTls`. */
+  /** Why this node refuses all clients; null or absent if it serves. Read for each request, like `requiresTls`. */
   readonly refusal?: string | null;
 }
 
@@ -100,7 +99,7 @@ export async function startHttpEndpoint(options: HttpEndpointOptions): Promise<H
         respond(request, response, refusal ?? (await pageOf(request, url, options, metrics)));
       };
       serve().catch((err: unknown) => {
-        // A view with a mistake in it must not end a broker.
+        // A bug in a view must not end the broker.
         logger.error({ event: 'http.page_failed', err, path: url?.pathname }, 'Could not answer');
         response.destroy();
       });
@@ -116,7 +115,7 @@ export async function startHttpEndpoint(options: HttpEndpointOptions): Promise<H
     metrics.close();
     throw error;
   }
-  // One connection could not be taken, for example for want of file descriptors; the next may be.
+  // Accepting one connection failed, for example for lack of file descriptors. The server keeps listening.
   server.on('error', (err) => logger.warn({ event: 'http.accept', err }, 'Lost a connection'));
   const { port } = server.address() as AddressInfo;
   const host = listen.host.includes(':') ? `[${listen.host}]` : listen.host;
@@ -138,7 +137,7 @@ interface Page {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** null: what was asked for is no path. */
+/** null if the request target is not a valid path. */
 function urlOf({ url = '' }: IncomingMessage): URL | null {
   return URL.canParse(url, ANY_ORIGIN) ? new URL(url, ANY_ORIGIN) : null;
 }
@@ -169,7 +168,7 @@ async function pageOf(
     case '/metrics/detailed':
       return metricsPage(await metrics.render(DETAILED_SERIES_MAX));
     default:
-      return textPage(404, 'Not here. Served are /livez, /readyz and /metrics\n');
+      return textPage(404, 'Not found. Try /livez, /readyz or /metrics\n');
   }
 }
 
@@ -182,14 +181,14 @@ function healthPage(checks: readonly Check[], verbose: boolean): Page {
   return textPage(statusCode, healthText(checks, verbose));
 }
 
-/** Nothing from elsewhere, no script within the page, and in no frame. */
+/** Forbids external resources, inline scripts and framing. */
 const PAGE_HEADERS = {
   'content-security-policy':
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
   'cross-origin-opener-policy': 'same-origin',
   'cross-origin-resource-policy': 'same-origin',
   'referrer-policy': 'no-referrer',
-  // A newer program brings other files under the same names.
+  // A newer version serves different files under the same names.
   'cache-control': 'no-cache',
 } as const;
 
@@ -201,7 +200,7 @@ function textPage(statusCode: number, body: string): Page {
   return { statusCode, contentType: TEXT_CONTENT_TYPE, body };
 }
 
-/** null: the caller may have the path. */
+/** null if the caller is authorised for the path. */
 function refusalPage(access: AccessGate, request: IncomingMessage, path: string): Page | null {
   const { method = '' } = request;
   try {

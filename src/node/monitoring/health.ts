@@ -1,6 +1,6 @@
 /**
- * Two questions of those who run a node. Live: would a restart help? A node without quorum is
- * live, or an orchestrator would kill the healthy minority. Ready: shall clients come here?
+ * Health checks. Liveness fails only if a restart would help: a node without quorum is live, or an orchestrator would
+ * kill the healthy minority. Readiness tells whether clients should use this node.
  */
 
 import { unreachable } from '../../base/assert.ts';
@@ -11,14 +11,14 @@ import type { NodeView } from './node-view.ts';
 export interface Check {
   readonly name: string;
   readonly ok: boolean;
-  /** What was seen, with the number. */
+  /** The observed value, in words. */
   readonly detail: string;
 }
 
-/** That there is an answer at all shows that the event loop turns. */
+/** Any answer already proves that the event loop runs. */
 export function liveChecks(replica: NodeView): readonly Check[] {
   const check = diskCheck(replica, LIVE_DISK_STALL_MS_MAX);
-  // No restart makes room.
+  // A restart would not free disk space.
   return [{ ...check, ok: check.ok || replica.log.diskStats.waitsForRoom() }];
 }
 
@@ -28,7 +28,7 @@ export function readyChecks(
   refusal: string | null = null,
 ): readonly Check[] {
   const { nodeId, leader, commitIndex, appliedIndex, install } = replica.status();
-  // It has won, and its first entry is on its way.
+  // This node has won the election, and its first entry is not applied yet.
   const isTakingOver = leader === nodeId && replica.leadership() === null;
   const applyLag = Math.max(0, commitIndex - appliedIndex);
   return [

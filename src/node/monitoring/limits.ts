@@ -3,7 +3,7 @@ import { KIB } from '../../base/sizes.ts';
 
 export const HEADER_SIZE_BYTES_MAX = 8 * KIB;
 export const REQUEST_MS_MAX = 5_000;
-/** How often connections are looked at; Node's own default is as long as six slow requests. */
+/** How often request timeouts are checked. Node's default is six times the timeout. */
 export const CONNECTION_CHECK_MS = 1_000;
 export const IDLE_CONNECTION_MS_MAX = 30_000;
 export const CONNECTION_COUNT_MAX = 256;
@@ -19,7 +19,7 @@ export const READY_APPLY_LAG_MAX = 1_024;
 /** Step at which the event loop's delay is sampled. */
 export const EVENT_LOOP_RESOLUTION_MS = 10;
 
-/** Series of one family of metrics that has one for each topic or consumer group. */
+/** Most series in a metric family that has one for each topic or consumer group. */
 export const METRICS_SERIES_MAX = 500;
 /** The same at /metrics/detailed. */
 export const DETAILED_SERIES_MAX = 20_000;

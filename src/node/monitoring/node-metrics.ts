@@ -1,7 +1,6 @@
 /**
- * The metrics page of one node: what the operator needs to see that promises hold and where time
- * goes. Labels have few values, but for topics and consumer groups (traffic-metrics.ts), which are bounded. Read at each
- * scrape; only the count of leader changes is kept here, since nobody else keeps it.
+ * The metrics of one node, read at each scrape. Labels have few values, except topics and consumer groups
+ * (traffic-metrics.ts), whose number is capped. Only the count of leader changes is kept here.
  */
 
 import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks';
@@ -46,7 +45,7 @@ export interface MetricsSources {
   readonly lags: Pick<LagWatch, 'topics'>;
   /** Since 1970. */
   wallMs(): number;
-  /** Of the process, in bytes. */
+  /** Memory of this process, in bytes. */
   memory(): { readonly rss: number; readonly heapUsed: number; readonly external: number };
   /** Lines of the log of this process that were dropped because they could not be written. */
   droppedLogLineCount(): number;
@@ -73,7 +72,7 @@ export class NodeMetrics {
     replica.onRoleChange((status) => this.#noteLeader(status));
   }
 
-  /** @param seriesMax of a family with a series for each topic or consumer group */
+  /** @param seriesMax most series in a family that has one for each topic or consumer group */
   async render(seriesMax: number): Promise<string> {
     const lags = this.#replica.leadership() === null ? null : await this.#sources.lags.topics();
     const text = new MetricsText();
@@ -107,7 +106,7 @@ export class NodeMetrics {
   #writeRaft(text: MetricsText, status: ReplicaStatus): void {
     const roles = ROLES.map((role) => ({ labels: { role }, value: status.role === role ? 1 : 0 }));
     text.gauge('mqraft_raft_term', 'Current term.', status.term);
-    text.gauge('mqraft_raft_role', 'One for the role that this node has.', roles);
+    text.gauge('mqraft_raft_role', '1 for the current role of this node.', roles);
     text.gauge('mqraft_raft_has_leader', 'Whether a leader is known.', status.leader ? 1 : 0);
     text.gauge('mqraft_raft_last_index', 'Index of the last entry of the log.', status.lastIndex);
     text.gauge('mqraft_raft_durable_index', 'Last entry synced here.', status.durableIndex);
@@ -115,7 +114,7 @@ export class NodeMetrics {
     text.gauge('mqraft_raft_applied_index', 'Last entry applied here.', status.appliedIndex);
     text.counter(
       'mqraft_raft_leader_changes_total',
-      'Leaders after the first.',
+      'Leader changes seen by this node.',
       this.#leaderChanges,
     );
     const connected = status.peers.filter((peer) => peer.connected).length;
@@ -130,7 +129,7 @@ export class NodeMetrics {
   #writeLog(text: MetricsText, { logStart, firstIndex, keptBytes }: ReplicaStatus): void {
     text.gauge('mqraft_log_start_index', 'First entry that the group keeps.', logStart.index);
     text.gauge('mqraft_log_first_index', 'First entry on the disk of this node.', firstIndex);
-    text.gauge('mqraft_log_kept_bytes', 'From there to the end of the log.', keptBytes);
+    text.gauge('mqraft_log_kept_bytes', 'Size of the log that is kept on this node.', keptBytes);
   }
 
   #writeSnapshots(
@@ -142,23 +141,47 @@ export class NodeMetrics {
       labels: { phase },
       value: install?.phase === phase ? 1 : 0,
     }));
-    text.gauge('mqraft_snapshot_install', 'One for what a snapshot for this node is at.', phases);
+    text.gauge(
+      'mqraft_snapshot_install',
+      '1 for the current phase of a snapshot installation.',
+      phases,
+    );
     const percent = install?.percent ?? 100;
-    text.gauge('mqraft_snapshot_install_percent', 'Chunks of it that are here.', percent);
+    text.gauge(
+      'mqraft_snapshot_install_percent',
+      'Share of the snapshot chunks that have arrived.',
+      percent,
+    );
     if (metrics === null) return;
     text.gauge('mqraft_snapshot_index', 'Entry of the newest snapshot here.', metrics.newestIndex);
     text.gauge(
       'mqraft_snapshot_duration_seconds',
-      'Time that the last one took to take.',
+      'Duration of the last snapshot.',
       metrics.takenMs / 1_000,
     );
-    text.counter('mqraft_snapshots_taken_total', 'Taken by this node.', metrics.taken);
-    text.counter('mqraft_snapshot_failures_total', 'Not taken, for now.', metrics.takeFailures);
-    text.counter('mqraft_snapshots_installed_total', 'Of others, installed.', metrics.installed);
-    text.gauge('mqraft_snapshots_sending', 'Nodes to which one is under way.', metrics.sending);
+    text.counter('mqraft_snapshots_taken_total', 'Snapshots taken by this node.', metrics.taken);
+    text.counter(
+      'mqraft_snapshot_failures_total',
+      'Failed attempts to take a snapshot.',
+      metrics.takeFailures,
+    );
+    text.counter(
+      'mqraft_snapshots_installed_total',
+      'Snapshots installed from other nodes.',
+      metrics.installed,
+    );
+    text.gauge(
+      'mqraft_snapshots_sending',
+      'Nodes that are downloading a snapshot from this one.',
+      metrics.sending,
+    );
     const { sentSizeBytes, receivedSizeBytes } = metrics;
-    text.counter('mqraft_snapshot_sent_bytes_total', 'Chunks given to others.', sentSizeBytes);
-    text.counter('mqraft_snapshot_received_bytes_total', 'Chunks got.', receivedSizeBytes);
+    text.counter('mqraft_snapshot_sent_bytes_total', 'Snapshot bytes sent.', sentSizeBytes);
+    text.counter(
+      'mqraft_snapshot_received_bytes_total',
+      'Snapshot bytes received.',
+      receivedSizeBytes,
+    );
   }
 
   #writeDisk(text: MetricsText): void {
@@ -191,7 +214,7 @@ export class NodeMetrics {
         labels: { level: name },
         value: level === name ? 1 : 0,
       }));
-      text.gauge('mqraft_disk_room', 'One for how much room there is.', levels);
+      text.gauge('mqraft_disk_room', '1 for the current level of free disk space.', levels);
     }
     text.gauge(
       'mqraft_log_waits_for_room',
@@ -204,17 +227,29 @@ export class NodeMetrics {
     if (certificate != null) {
       text.gauge(
         'mqraft_tls_certificate_expiry_timestamp_seconds',
-        'When the TLS certificate of this node ends.',
+        'When the TLS certificate of this node expires.',
         certificate.expiresAtMs / 1_000,
       );
     }
     if (scrub !== null) {
       const finishedAtMs = scrub.lastFinishedAtMs ?? Number.NaN;
-      text.counter('mqraft_scrub_bytes_total', 'Bytes of the log read again.', scrub.readBytes);
-      text.counter('mqraft_scrub_passes_total', 'Times it was read to the end.', scrub.passCount);
+      text.counter(
+        'mqraft_scrub_bytes_total',
+        'Bytes of the log read by the scrubber.',
+        scrub.readBytes,
+      );
+      text.counter(
+        'mqraft_scrub_passes_total',
+        'Completed passes of the scrubber.',
+        scrub.passCount,
+      );
       text.counter('mqraft_scrub_findings_total', 'Damaged places found.', scrub.findingCount);
-      text.gauge('mqraft_scrub_pass_bytes', 'Of this pass: read so far.', scrub.passDoneBytes);
-      text.gauge('mqraft_scrub_pass_total_bytes', 'Of this pass: in all.', scrub.passTotalBytes);
+      text.gauge('mqraft_scrub_pass_bytes', 'Bytes read in the current pass.', scrub.passDoneBytes);
+      text.gauge(
+        'mqraft_scrub_pass_total_bytes',
+        'Total bytes of the current pass.',
+        scrub.passTotalBytes,
+      );
       text.gauge(
         'mqraft_scrub_last_finished_timestamp_seconds',
         'When the last pass ended; not a number before the first.',
@@ -227,11 +262,19 @@ export class NodeMetrics {
       );
     }
     const { lastIndex, agreedIndex, divergence } = checkpoints;
-    text.gauge('mqraft_checkpoint_last_index', 'Last one of the group.', lastIndex ?? 0);
-    text.gauge('mqraft_checkpoint_agreed_index', 'Last one true of this node.', agreedIndex ?? 0);
+    text.gauge(
+      'mqraft_checkpoint_last_index',
+      'Index of the last checkpoint of the broker group.',
+      lastIndex ?? 0,
+    );
+    text.gauge(
+      'mqraft_checkpoint_agreed_index',
+      'Index of the last checkpoint that this node matched.',
+      agreedIndex ?? 0,
+    );
     text.gauge(
       'mqraft_state_diverged',
-      'Whether this node is not what its group says that it should be.',
+      'Whether this node differs from a checkpoint of its broker group.',
       divergence === null ? 0 : 1,
     );
   }
@@ -257,14 +300,14 @@ export class NodeMetrics {
     );
     text.gauge(
       'mqraft_fsyncs_per_acknowledged_message',
-      'Syncs of the log by messages stored, since the start.',
+      'Syncs of the log per stored message, since the start.',
       perMessage,
     );
     const { received, redelivered, acknowledged, deadLettered, forwarded } = counters;
     text.counter('mqraft_received_messages_total', 'Deliveries to consumers.', received);
     text.counter('mqraft_redelivered_messages_total', 'Deliveries after the first.', redelivered);
     text.counter('mqraft_consumed_messages_total', 'Acknowledged deliveries.', acknowledged);
-    text.counter('mqraft_dead_letters_total', 'Messages given up by a group.', deadLettered);
+    text.counter('mqraft_dead_letters_total', 'Messages that became dead letters.', deadLettered);
     text.counter(
       'mqraft_unwanted_messages_total',
       'Dead letters because no member of the group asked for their tag any more.',
@@ -275,7 +318,11 @@ export class NodeMetrics {
       'Polls of groups whose members have different filters for a topic, and skip messages.',
       counters.mixedPolls,
     );
-    text.counter('mqraft_expired_messages_total', 'Taken by retention.', counters.expired);
+    text.counter(
+      'mqraft_expired_messages_total',
+      'Messages expired by retention.',
+      counters.expired,
+    );
     text.counter(
       'mqraft_expired_in_flight_total',
       'Deliveries that ended because retention took the message.',
@@ -285,15 +332,19 @@ export class NodeMetrics {
     text.counter('mqraft_forwarded_calls_total', 'Calls passed on to the leader.', forwarded);
     text.counter('mqraft_rejected_total', 'Calls that failed, by reason.', rejections(counters));
     const { clientCount, streamCount } = messaging.clients();
-    text.gauge('mqraft_grpc_clients', 'Clients heard of lately.', clientCount);
+    text.gauge('mqraft_grpc_clients', 'Recently active gRPC clients.', clientCount);
     text.gauge('mqraft_grpc_telemetry_streams', 'Open telemetry streams.', streamCount);
     const { state: departure, userCount } = messaging.departure();
     text.gauge(
       'mqraft_grpc_departure',
-      'How far the clients of a drained or stopping node are.',
+      '1 for the current stage of moving clients off a drained or stopping node.',
       DEPARTURE_STATES.map((state) => ({ labels: { state }, value: state === departure ? 1 : 0 })),
     );
-    text.gauge('mqraft_grpc_departure_users', 'Clients that use a node which leaves.', userCount);
+    text.gauge(
+      'mqraft_grpc_departure_users',
+      'Clients that still use a drained or stopping node.',
+      userCount,
+    );
     text.counter(
       'mqraft_grpc_rejected_total',
       'Requests of RocketMQ 5 clients not answered OK, by status code.',
@@ -304,7 +355,11 @@ export class NodeMetrics {
     );
     const { backgroundFailures, unexpectedErrors } = messaging.counts;
     text.counter('mqraft_grpc_lost_notices_total', 'Client notices lost.', backgroundFailures);
-    text.counter('mqraft_grpc_unexpected_errors_total', 'Bugs met.', unexpectedErrors);
+    text.counter(
+      'mqraft_grpc_unexpected_errors_total',
+      'Unexpected errors in gRPC calls.',
+      unexpectedErrors,
+    );
   }
 
   #writeTransactions(text: MetricsText): void {
@@ -313,11 +368,19 @@ export class NodeMetrics {
     text.gauge('mqraft_open_transactions', 'Messages without a decision.', openCount);
     text.gauge(
       'mqraft_parked_transactions',
-      'Of these, no producer is asked any more: an operator has to decide.',
+      'Open transactions that are no longer checked and need an operator.',
       parkedCount,
     );
-    text.counter('mqraft_committed_transactions_total', 'Committed here as leader.', committed);
-    text.counter('mqraft_rolled_back_transactions_total', 'Rolled back.', rolledBack);
+    text.counter(
+      'mqraft_committed_transactions_total',
+      'Transactions committed by this node as leader.',
+      committed,
+    );
+    text.counter(
+      'mqraft_rolled_back_transactions_total',
+      'Transactions rolled back by this node as leader.',
+      rolledBack,
+    );
     text.counter(
       'mqraft_transaction_checks_total',
       'Producers that were asked how a transaction ended.',
@@ -336,7 +399,7 @@ export class NodeMetrics {
     );
     text.gauge(
       'mqraft_delayed_next_timestamp_seconds',
-      'When the next of them is due, since 1970; absent while none waits.',
+      'When the next delayed message is due, since 1970; absent while none waits.',
       nextMs === null ? [] : [{ labels: {}, value: nextMs / 1_000 }],
     );
     text.counter(
@@ -346,10 +409,14 @@ export class NodeMetrics {
     );
     text.gauge(
       'mqraft_delayed_lateness_seconds',
-      'How late the last of them were, at most.',
+      'Largest lateness among the delayed messages delivered last.',
       counters.deliveryLateMs / 1_000,
     );
-    text.counter('mqraft_recalled_messages_total', 'Taken back in time.', counters.recalled);
+    text.counter(
+      'mqraft_recalled_messages_total',
+      'Delayed messages recalled before their delivery.',
+      counters.recalled,
+    );
   }
 
   #writeTraffic(
@@ -361,17 +428,17 @@ export class NodeMetrics {
     const { counters, wallMs } = this.#sources;
     const { state } = this.#replica;
     const topics = new Set(state.topics().map(({ topic }) => topic));
-    const groups = new Set(state.groups().map(({ group }) => group));
+    const consumerGroups = new Set(state.groups().map(({ group }) => group));
     counters.traffic.keepOnly(
       (topic) => topics.has(topic),
-      (group) => groups.has(group),
+      (consumerGroup) => consumerGroups.has(consumerGroup),
     );
     const sources = {
       lags,
       traffic: counters.traffic,
       nowMs: wallMs(),
       topicCount: topics.size,
-      groupCount: groups.size,
+      consumerGroupCount: consumerGroups.size,
       openTransactionCount: transactionCounts(this.#replica).openCount,
       delayedCount: state.holds.total(HOLD_KIND.delivery),
     };

@@ -1,4 +1,4 @@
-/** What the HTTP endpoint needs to see of a replica; every Replica has it. */
+/** The part of a Replica that the HTTP endpoint reads. */
 import type { Replica, ReplicaStatus } from '../../replica/replica.ts';
 import type { DiskStats } from '../../store/log/commit-log.ts';
 import type { DerivedState } from '../../store/state/derived-state.ts';

@@ -1,6 +1,6 @@
 /**
- * What the HTTP port says while the log of this node is repaired: it lives, it is not ready, and what is
- * missing. The endpoint of a node in service (endpoint.ts) takes the port over afterwards.
+ * The HTTP endpoint during a log repair: live, not ready, and metrics of what is missing. The regular endpoint
+ * (endpoint.ts) takes over the port afterwards.
  */
 import { createServer, type ServerResponse } from 'node:http';
 import { FatalError } from '../../base/errors.ts';
@@ -84,16 +84,16 @@ function answer(
     case '/metrics': {
       const text = new MetricsText();
       text.gauge('mqraft_repair_active', 'One while the log is under repair.', 1);
-      text.gauge('mqraft_repair_missing_entries', 'Entries that are missing.', missingCount);
+      text.gauge('mqraft_repair_missing_entries', 'Log entries that are missing.', missingCount);
       if (missingBytes !== null) {
-        text.gauge('mqraft_repair_missing_bytes', 'What they take in the log.', missingBytes);
+        text.gauge('mqraft_repair_missing_bytes', 'Size of the missing entries.', missingBytes);
       }
-      text.gauge('mqraft_repair_bytes_per_second', 'Put back, of late.', bytesPerSecond);
+      text.gauge('mqraft_repair_bytes_per_second', 'Recent rate of the repair.', bytesPerSecond);
       send(response, 200, text.toString(), METRICS_CONTENT_TYPE);
       return;
     }
     default:
-      send(response, 404, 'Not here. Served are /livez, /readyz and /metrics\n');
+      send(response, 404, 'Not found. Try /livez, /readyz or /metrics\n');
   }
 }
 

@@ -14,14 +14,14 @@ export interface TrafficSources {
   readonly openTransactionCount: number;
   readonly delayedCount: number;
   readonly topicCount: number;
-  readonly groupCount: number;
+  readonly consumerGroupCount: number;
   /** Wall clock. */
   readonly nowMs: number;
 }
 
 type Labels = Readonly<Record<string, string>>;
 
-/** @param seriesMax of one family; those with the most messages, or the largest lag, come first */
+/** @param seriesMax most series in a family; those with the most messages, or the largest lag, come first */
 export function writeTraffic(
   text: MetricsText,
   sources: TrafficSources,
@@ -34,7 +34,7 @@ export function writeTraffic(
   const gauge = (name: string, help: string, value: number) =>
     text.gauge(name, help, [{ labels: node, value }]);
   gauge('rocketmq_topic_number', 'Topics.', sources.topicCount);
-  gauge('rocketmq_consumer_group_number', 'Consumer groups.', sources.groupCount);
+  gauge('rocketmq_consumer_group_number', 'Consumer groups.', sources.consumerGroupCount);
   gauge(
     'rocketmq_half_messages',
     'Messages that wait for the decision of a transaction.',
@@ -104,7 +104,7 @@ function writeLags(
   );
   text.gauge(
     'rocketmq_consumer_lag_latency',
-    'Milliseconds since the oldest of them was stored.',
+    'Age of the oldest unconsumed message, in milliseconds.',
     samplesOf(ageMs),
   );
   text.gauge(
@@ -114,7 +114,7 @@ function writeLags(
   );
   text.gauge(
     'rocketmq_consumer_ready_messages',
-    'Messages that nobody has yet.',
+    'Messages that are ready for delivery.',
     samplesOf(({ inFlightCount, lag }) => Math.max(0, lag - inFlightCount)),
   );
 }

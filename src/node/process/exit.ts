@@ -22,9 +22,8 @@ export function setExitHook(hook: ExitHook): void {
 }
 
 /**
- * Ends the process at once. No reply may leave after this: what waits for a disk that failed must
- * not be released (hazard H2), so there is no orderly shutdown. And no waiting for threads: one of them
- * may hang in a disk that hangs (H11).
+ * Ends the process at once, without a clean shutdown: replies that wait for a failed disk must not be sent (hazard H2).
+ * It does not wait for threads either, because one may hang on the disk (H11).
  */
 export function exitWith(error: unknown): never {
   const isExpected = error instanceof FatalError;
@@ -40,8 +39,8 @@ export function exitWith(error: unknown): never {
 }
 
 /**
- * The end of a replica. That of a node which was removed is orderly: it promises nothing to anybody any
- * more, and name servers and clients are told that it goes. It is given so long for that.
+ * Ends the process after a fatal error of the replica. A node that was removed from its group has nothing left to
+ * acknowledge, so it gets a bounded time to stop cleanly and notify name servers and clients.
  */
 export function endWith(error: Error, logger: Logger, stop: () => Promise<void>): void {
   if (!(error instanceof FatalError) || error.reason !== 'removedFromGroup') exitWith(error);
@@ -56,7 +55,7 @@ export function endWith(error: Error, logger: Logger, stop: () => Promise<void>)
   }, exitWith);
 }
 
-/** Threads hang in the disk, and no exit gets past them. */
+/** Threads hang on the disk, so a normal exit would block. */
 function isStall(error: unknown): boolean {
   return error instanceof Error && error.cause instanceof DiskError && error.cause.code === STALLED;
 }

@@ -7,7 +7,7 @@ export type { Logger };
 
 let onGap = (_lineCount: number): void => undefined;
 
-/** The only way of a server to standard error: any other one could wait for a reader. */
+/** Servers write to standard error only through this, because any other way could block. */
 export const standardError = new LineOutput(STDERR, { onGap: (lineCount) => onGap(lineCount) });
 
 const RECENT_CHARACTERS_MAX = 256 * 1024;

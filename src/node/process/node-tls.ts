@@ -1,4 +1,4 @@
-/** TLS of a server process, as its settings say: at its ports, and on its way to other nodes. */
+/** TLS of a server process, for its ports and for its connections to other nodes. */
 
 import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
@@ -30,7 +30,7 @@ const FOLDER = 'tls';
 
 export interface TlsOptions {
   readonly mode: TlsValues['tls-mode'];
-  /** null: the process makes one. */
+  /** null: the process creates a self-signed certificate. */
   readonly files: { readonly certPath: string; readonly keyPath: string } | null;
   /** null: the own certificate and public authorities are trusted. */
   readonly caPath: string | null;
@@ -54,14 +54,14 @@ export interface NodeTlsOptions {
 }
 
 export interface NodeTls {
-  /** For the ports; null: they know no TLS. */
+  /** For the ports; null if TLS is off. */
   readonly door: ConnectionDoor | null;
   /** null: there is none. */
   certificate(): CertificateReport | null;
-  /** Once the data directory is there: a self-made certificate is kept in it. */
+  /** Call it once the data directory exists, to save a self-signed certificate there. */
   keep(): void;
   means(): Pick<SecurityReport, 'hasCertificate' | 'isNodeCertificate' | 'plainTo'>;
-  /** Takes the place of the settings, for connections from now on. */
+  /** Overrides the settings for new connections. */
   require(modes: TlsModes): void;
   /** Ends the connections in plain text that would no longer be admitted. */
   endPlainText(): void;
@@ -235,7 +235,10 @@ function logCertificateEvent(logger: Logger, event: CertificateEvent): void {
     case 'notKept': {
       const { folder, why } = event;
       const fields = { event: 'tls.certificate_not_kept', folder, why };
-      logger.warn(fields, 'The certificate that was made lasts until the next start only');
+      logger.warn(
+        fields,
+        'Cannot save the self-signed certificate: the next start creates a new one',
+      );
       return;
     }
     case 'changed': {

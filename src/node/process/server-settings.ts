@@ -1,4 +1,4 @@
-/** How a server process comes to its configuration: reads the file, settles, or says what is wrong and ends. */
+/** Loads the configuration of a server process from flags, environment and file. */
 import { EXIT_CODE } from '../../base/errors.ts';
 import { parseCommandLine } from '../../config/command-line.ts';
 import { type ConfigFile, parseConfigFile } from '../../config/config-file.ts';
@@ -25,7 +25,7 @@ export function settleServer<Table extends SettingTable>(
   return settle(server, { flags, variables, file });
 }
 
-/** Ends the process when there is nothing to start. */
+/** Exits after printing the help or the problems of the configuration. */
 export function settledOrEnd<Table extends SettingTable>(
   server: ServerSettings<Table>,
   check: (settled: Extract<Settled<Table>, { kind: 'settled' }>) => readonly Problem[],

@@ -3,7 +3,7 @@
 /**
  * Calls back once. A second signal ends the process at once.
  *
- * @param supervised standard input is a pipe of the supervisor: its end means that it died
+ * @param supervised standard input is a pipe from the supervisor, and its end means that the supervisor died
  */
 export function onStopSignal(supervised: boolean, onStop: (why: string) => void): void {
   let hasStopped = false;

@@ -50,15 +50,15 @@ import { startedAs } from './started-as.ts';
 import { userFiles, userInput } from './user-files.ts';
 
 const DEFAULT_COLUMNS = 80;
-/** npm passes on the Ctrl-C that the terminal has sent us already: that is one, not two. */
+/** npm forwards the Ctrl-C that the terminal has already sent. Signals this close together count as one. */
 const SAME_SIGNAL_MS = 500;
 const ORPHAN_POLL_MS = 500;
-/** Below this, text is better cut by the terminal than broken into words. */
+/** In a narrower terminal, its own wrapping reads better than ours. */
 const COLUMNS_MIN = 60;
 const clock = new NodeClock();
 
 function outputOf(stream: NodeJS.WriteStream): Output {
-  // The reader of a pipe may leave early (`| head`): that is its right, and our end.
+  // The reader of a pipe may exit early (`| head`), which ends this command normally.
   stream.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code !== 'EPIPE') throw error;
     process.exit(CLI_EXIT.ok);
@@ -74,7 +74,7 @@ function outputOf(stream: NodeJS.WriteStream): Output {
   };
 }
 
-/** For `dev`, which looks after servers: a reader that does not read, or Ctrl-S, must not stop it. */
+/** For `dev`, which supervises servers and must not block on an unread pipe or Ctrl-S. */
 function outputWithoutWaiting(fd: number, { isTty, columns }: Output): Output {
   const lines = new LineOutput(fd);
   process.on('exit', () => lines.end());
@@ -124,7 +124,7 @@ function openAdmin(target: Target, timeoutMs: number, group: string | null): Adm
   return new AdminClient({ directory, connect: createAdminCallClient, clock, timeoutMs, group });
 }
 
-/** Containers run under numbers that no name belongs to. */
+/** A container may run under a uid that has no name. */
 function userName(): string {
   try {
     return userInfo().username;
@@ -148,7 +148,7 @@ function newId(): string {
 async function askLine(question: string, signal: AbortSignal): Promise<string | null> {
   if (!process.stdin.isTTY) return null;
   const lines = createInterface({ input: process.stdin, output: process.stderr });
-  // While a line is read, Ctrl-C comes to its reader.
+  // While it reads a line, readline intercepts Ctrl-C.
   lines.on('SIGINT', () => process.emit('SIGINT'));
   try {
     return (await lines.question(question, { signal })).trim();
@@ -234,7 +234,7 @@ function environmentOf(
   };
 }
 
-/** Not in a store's directory: a dry run leaves that alone. */
+/** Uses a temporary folder, because a dry run must not change the store's directory. */
 async function withScratch<T>(disk: NodeDisk, work: (store: KvStore) => Promise<T>): Promise<T> {
   const { DerivedDirectory } = await import('../../store/state/derived-directory.ts');
   const { withScratchDatabase } = await import('../../store/state/scratch-database.ts');
@@ -277,8 +277,8 @@ export async function runCliProcess(): Promise<void> {
 }
 
 /**
- * Below npm a shell may stand between us and the one who signals, and die of the signal alone:
- * nobody would be left to stop us.
+ * Under npm, an intermediate shell may receive the signal and exit without forwarding it. So a change of the parent
+ * counts as an interrupt.
  */
 function onOrphaned(listener: () => void): void {
   if (process.env['npm_execpath'] === undefined) return;

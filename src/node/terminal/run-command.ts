@@ -2,8 +2,8 @@
 import { spawn } from 'node:child_process';
 
 /**
- * Its output goes to standard error: standard output holds our data. Ctrl-C of a terminal reaches it by
- * itself; an abort ends it wherever else the wish comes from.
+ * The program's output goes to standard error, because standard output carries data. A terminal's Ctrl-C reaches it
+ * directly, and `signal` covers other interrupts.
  */
 export function runCommand(words: readonly string[], signal: AbortSignal): Promise<string | null> {
   const [program = '', ...args] = words;

@@ -1,4 +1,4 @@
-/** What the user typed to start this program, so that hints can be typed as they stand. */
+/** The command that started this program, so that hints can be pasted as they are. */
 import { basename, delimiter, dirname, relative } from 'node:path';
 
 /** @param script absolute path of the program, links not followed */

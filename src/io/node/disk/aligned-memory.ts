@@ -7,7 +7,7 @@ import { KIB } from '../../../base/sizes.ts';
 
 /** Devices have blocks of 512 bytes or of this size. */
 export const BLOCK_SIZE_BYTES = 4 * KIB;
-/** null: this system has no such flag. A file system that cannot obey it answers EINVAL. */
+/** null: the platform has no such flag. A file system that does not support it returns EINVAL. */
 export const O_DIRECT = (constants.O_DIRECT as number | undefined) ?? null;
 
 const WASM_PAGE_SIZE_BYTES = 64 * KIB;

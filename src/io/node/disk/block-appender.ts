@@ -21,7 +21,7 @@ export interface AppendTarget {
   /** Padding never goes beyond it. */
   readonly sizeBytes: number;
   write(position: number, bytes: Uint8Array): void;
-  /** Gets whole blocks only. */
+  /** Receives whole blocks only. */
   writeUncached(position: number, blocks: Uint8Array): void;
 }
 

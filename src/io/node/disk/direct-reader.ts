@@ -13,12 +13,12 @@ const STEP_SIZE_BYTES = MIB;
 export class DirectReader {
   /** Made when first needed. */
   #memory: Uint8Array | null = null;
-  /** Reads take turns, because there is one memory. Never rejects. */
+  /** Serialises reads, which share one buffer. Never rejects. */
   #turn: Promise<void> = Promise.resolve();
 
   /**
    * Fills the bytes, up to the end of the file.
-   * @returns the filled part; null when the system or the file system cannot
+   * @returns the filled part; null if direct reads are not supported
    */
   read(path: string, position: number, bytes: Uint8Array): Promise<Uint8Array | null> {
     const reading = this.#turn.then(() => this.#read(path, position, bytes));

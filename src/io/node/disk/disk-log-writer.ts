@@ -35,10 +35,10 @@ import {
   type WorkerReport,
 } from './disk-shared.ts';
 
-/** Far beyond what the bounds on uncommitted entries let through; reaching it is a bug upstream. */
+/** Far above what the limits on uncommitted entries allow, so reaching it is a bug in the caller. */
 const WAITING_BATCHES_MAX = 65_536;
 
-/** Something that is published as a whole. `onDone` is null for opening, closing, stopping. */
+/** Work that is published atomically. `onDone` is null for opening, closing and stopping. */
 interface Job {
   readonly steps: readonly Step[];
   readonly alone: boolean;
@@ -79,7 +79,7 @@ export class NodeLogWriter implements LogWriter {
   readonly #published: Published[] = [];
   readonly #stopped: Promise<void>;
   #onStopped: () => void = () => {};
-  /** Counters: descriptors and bytes published, and those free again. */
+  /** Descriptors and bytes published so far, and those freed again. */
   #descriptorsUsed = 0;
   #descriptorsFreed = 0;
   #dataUsed = 0;
@@ -99,7 +99,7 @@ export class NodeLogWriter implements LogWriter {
     });
     this.#worker = new Worker(new URL('./disk-worker.js', import.meta.url), {
       workerData: memory,
-      // Options of the process, such as how its main script is read, are none of the worker's.
+      // Options of the process, such as `--input-type`, do not apply to the worker.
       execArgv: [],
       // Its garbage is short-lived, and a young generation keeps the size that it has grown to.
       resourceLimits: { maxYoungGenerationSizeMb: 1 },
@@ -111,7 +111,7 @@ export class NodeLogWriter implements LogWriter {
     this.#worker.on('exit', () => this.#onExit());
   }
 
-  /** It makes no call any more. */
+  /** Whether the worker has made its last system call. */
   get isOver(): boolean {
     return this.#state === 'stopped' || this.#state === 'failed';
   }
@@ -284,7 +284,7 @@ export class NodeLogWriter implements LogWriter {
         this.#fail(new DiskError(report.operation, report.path, report.code));
         return;
       case 'lost':
-        // Nobody handles this: the rejection ends the process, and what is not acknowledged stays so.
+        // Deliberately unhandled: the rejection ends the process before anything more is acknowledged.
         void lostError(report.directory).then((error) => Promise.reject(error));
         return;
       case 'stopped':
@@ -304,7 +304,7 @@ export class NodeLogWriter implements LogWriter {
     assert(last?.descriptors === consumed, 'the worker consumes whole batches');
     this.#descriptorsFreed = last.descriptors;
     this.#dataFreed = last.dataBytes;
-    // The worker is idle now: what waits goes first, the callbacks may take their time.
+    // The worker is idle, so it gets new work before the callbacks run.
     this.#publishWaiting();
     if (syncMs !== NO_SYNC) this.#events.onSync(syncMs);
     for (const job of done) job.onDone?.();
@@ -318,7 +318,7 @@ export class NodeLogWriter implements LogWriter {
 
   #fail(error: DiskError): void {
     if (this.#state === 'failed' || this.#state === 'stopped') return;
-    // It sleeps until the process ends, and is no reason for the process to go on.
+    // The worker sleeps until the process ends, and must not keep it alive.
     this.#worker.unref();
     this.#settle('failed');
     this.#events.onFail(error);

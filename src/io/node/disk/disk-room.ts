@@ -1,7 +1,7 @@
 /**
- * Room on a file system, in bytes. Linux counts blocks in units of `f_frsize`. Older versions of Node tell only
- * `f_bsize`, the best size of a transfer: on FUSE and virtiofs that may be 32 times as much, and a full disk
- * would look empty.
+ * Space on a file system, in bytes. Linux counts blocks in units of `f_frsize`. Older versions of Node report only
+ * `f_bsize`, the preferred transfer size. On FUSE and virtiofs that may be 32 times larger, and a full disk would look
+ * empty.
  */
 import { execFile } from 'node:child_process';
 import type { StatsFs } from 'node:fs';
@@ -10,11 +10,14 @@ import { promisify } from 'node:util';
 import { KIB } from '../../../base/sizes.ts';
 import type { DiskRoom } from '../../disk.ts';
 
-/** linux/magic.h. virtiofs has the type of FUSE, and an overlay the sizes of what lies below it. */
+/**
+ * From linux/magic.h. virtiofs reports the type of FUSE, and an overlay reports the sizes of its underlying file
+ * system.
+ */
 const TYPES_WITH_TWO_SIZES = [0x65735546, 0x794c7630];
 /** ext2 to ext4, XFS, Btrfs and tmpfs: no need to start a process to ask. */
 const TYPES_WITH_ONE_SIZE = [0xef53, 0x58465342, 0x9123683e, 0x01021994];
-/** Where nobody tells the unit: rather too little room than too much. */
+/** Used when the unit is unknown. It underestimates the space rather than overestimating it. */
 const UNIT_SIZE_BYTES_MIN = 4 * KIB;
 const ASK_MS_MAX = 5_000;
 
@@ -23,7 +26,7 @@ type Sizes = Pick<StatsFs, 'type' | 'bsize' | 'blocks' | 'bavail'> & {
   readonly frsize?: number;
 };
 
-/** What the answers come from; replaced in tests. */
+/** Replaced in tests. */
 export interface FileSystemSource {
   statfs(directory: string): Promise<Sizes>;
   /** Rejects where the system has no such program. */
@@ -43,7 +46,7 @@ const SYSTEM: FileSystemSource = {
 
 export class RoomReader {
   readonly #source: FileSystemSource;
-  /** By directory and what is mounted there. A process is started once for each, as rooms are read twice a second. */
+  /** By directory and mount. Cached, because finding a unit starts a process and space is read twice a second. */
   readonly #units = new Map<string, Promise<number>>();
 
   constructor(source = SYSTEM) {
@@ -72,7 +75,7 @@ export class RoomReader {
       const unitBytes = await this.#source.askUnitBytes(directory);
       return unitBytes > 0 ? unitBytes : careful;
     } catch (error) {
-      // No such program, or not one of Linux, where both sizes are the same.
+      // The program is missing, or this is not Linux; on other systems both sizes are equal.
       if (!(error instanceof Error && 'code' in error)) throw error;
       return careful;
     }

@@ -23,7 +23,7 @@ export const DATA_AT = 4; // open (the path), write, note
 export const SYNC_MS = 5;
 export const NO_SYNC = -1;
 const DESCRIPTOR_FIELDS = 6;
-/** `begin` uses the same numbers for something else. */
+/** `begin` reuses these fields. */
 export const BATCH_DESCRIPTORS = 1; // those that follow it
 export const BATCH_ALONE = 2; // 1: sync mode `alone`
 
@@ -35,7 +35,7 @@ export const OPERATION_CODE = {
   zero: 5,
   note: 6,
   stop: 7,
-  // These two have the numbers of `write`.
+  // These two use the fields of `write`.
   appendCached: 8,
   appendUncached: 9,
 } as const;
@@ -52,7 +52,7 @@ export interface SharedMemory {
   readonly control: SharedArrayBuffer;
   readonly descriptors: SharedArrayBuffer;
   readonly data: SharedArrayBuffer;
-  /** Where the calls of the worker are counted for a watchdog; null: nobody watches. */
+  /** Counts the worker's system calls for the watchdog; null without a watchdog. */
   readonly watch: SharedArrayBuffer | null;
   /** Nothing is reported as durable once one of these directories has another owner. */
   readonly guards: readonly LockGuard[];
@@ -73,7 +73,10 @@ export function createSharedMemory(
   };
 }
 
-/** What the worker says. A number completes and frees all descriptors before it; it passes between threads faster than an object. */
+/**
+ * A message from the worker. A number completes and frees all descriptors before it; it passes between threads faster
+ * than an object.
+ */
 export type WorkerReport =
   | number
   | {

@@ -81,7 +81,7 @@ export class OpenFile implements AppendTarget {
     this.#directFd = null;
   }
 
-  /** A write may be short: this goes on until all is written or the system gives a reason. */
+  /** Retries short writes until everything is written or an error occurs. */
   #writeAll(fd: number, position: number, bytes: Uint8Array): void {
     for (let at = 0; at < bytes.length; ) {
       at += attempt('write', this.#path, () =>

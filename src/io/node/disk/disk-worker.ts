@@ -1,12 +1,10 @@
 /**
- * The thread that owns the write side of a log: it takes every batch that is queued, writes all of
- * them, makes one fdatasync per file, and reports. While it syncs, the next group gathers: group commit
- * without a timer.
+ * The thread that writes a log. It takes all queued batches, writes them, calls fdatasync once per file, and reports.
+ * The next batches queue up during the sync: group commit without a timer.
  *
- * System calls are synchronous, because a thread of our own is neither slowed nor blocked by the
- * users of Node's shared pool (H32). It sleeps on the shared word, not in its event loop.
- * After the first error it does nothing but sleep until the process ends: what the page cache holds after a
- * failed sync may not be on the disk, and no second try can tell (H2).
+ * System calls are synchronous, so that users of Node's shared pool cannot delay them (H32). The thread waits on the
+ * shared word, not in its event loop. After the first error it only sleeps until the process ends: after a failed sync
+ * the page cache may differ from the disk, and a retry would not reveal it (H2).
  */
 import { type MessagePort, parentPort, workerData } from 'node:worker_threads';
 import { assert } from '../../../base/assert.ts';
@@ -32,11 +30,11 @@ import {
 } from './disk-shared.ts';
 import { attempt, FailedCall, OpenFile } from './disk-worker-file.ts';
 
-/** Notes reach the disk this long after the last time when the thread is idle... */
+/** An idle thread syncs notes this long after their previous sync... */
 const NOTE_SYNC_IDLE_MS = 100;
-/** ...and this long after it under constant load, when their sync delays a batch. */
+/** ...and a busy one this long after it, because that sync delays a batch. */
 const NOTE_SYNC_BUSY_MS = 1000;
-/** A thread that was held up for longer looks whose the directory is before it writes, too. */
+/** If the last ownership check is older than this, the thread also checks before it writes. */
 const OWNED_MS_MAX = 1_000;
 const ZEROS = new Uint8Array(MIB);
 const WRITES: ReadonlySet<number> = new Set([
@@ -86,7 +84,7 @@ class DiskThread {
     this.#guards = memory.guards;
   }
 
-  /** Ends when it is told to stop; at the first error it sleeps. */
+  /** Returns on a stop request. After an error it never returns. */
   serve(): void {
     try {
       while (!this.#stopping) {
@@ -105,9 +103,8 @@ class DiskThread {
   }
 
   /**
-   * Who hears of a failure ends the process at once. A thread that takes itself down meanwhile loses the ground
-   * under its feet, and the process its exit code: one end in ten was a segmentation fault. One that sleeps
-   * does not move; whoever wants it gone terminates it.
+   * The main thread ends the process as soon as it learns of a failure. A worker that exited at the same time crashed
+   * one in ten processes with a segmentation fault, losing the exit code. So it sleeps until it is terminated.
    */
   #sleepForEver(): never {
     const never = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
@@ -124,7 +121,7 @@ class DiskThread {
     else Atomics.wait(this.#control, PUBLISHED, published, dueInMs);
   }
 
-  /** Batches up to `published`, or one batch that wants to be alone. */
+  /** Performs the batches up to `published`, or a single batch with the sync mode `alone`. */
   #performGroup(published: number): void {
     if (monotonicMs() - this.#ownedAtMs > OWNED_MS_MAX) this.#requireOwner();
     let batchCount = 0;

@@ -1,9 +1,9 @@
 /**
- * The disk of this machine. Reads and preparation run on Node's thread pool; the write side of a log
- * has a thread of its own (disk-log-writer.ts), so that neither waits for the other.
+ * The real disk. Reads and preparation run on Node's thread pool, and log writes on a thread of their own
+ * (disk-log-writer.ts), so neither waits for the other.
  *
- * Every new name is made under `<path>.new` and renamed when its content is durable, then the directory
- * is synced (H8): whoever sees a file sees all of it.
+ * A new file is written as `<path>.new` and renamed once its content is durable; then the directory is synced (H8). So
+ * a visible file is always complete.
  */
 import {
   constants,
@@ -39,18 +39,18 @@ import { type LogWriterOptions, NodeLogWriter } from './disk-log-writer.ts';
 import { RoomReader } from './disk-room.ts';
 import { removeInSteps } from './remove-in-steps.ts';
 
-/** What is stored holds messages or secrets, so it is created for its owner only. What exists keeps its mode. */
+/** Stored files hold messages or secrets, so only their owner may read them. Existing files keep their mode. */
 const OWNER_FILE_MODE = 0o600;
 const OWNER_DIRECTORY_MODE = 0o700;
 
-/** Files kept open for reading; the one not used for longest goes first. */
+/** Files kept open for reading. The least recently used one is closed first. */
 const READ_HANDLES_MAX = 64;
 /** One write of zeros. It delays a sync of the log by a few milliseconds at most. */
 const PREALLOCATE_STEP_SIZE_BYTES = MIB;
 /** Growing a file costs a journal commit per sync, so not every step is synced. */
 const PREALLOCATE_STEPS_PER_SYNC = 8;
 
-/** Shared: what it has learnt of a file system holds for all. */
+/** Shared, so that each file system's block size is looked up once. */
 const rooms = new RoomReader();
 
 export interface NodeDiskOptions
@@ -58,8 +58,8 @@ export interface NodeDiskOptions
   /** Without it, a prepared file is always filled with zeros. */
   readonly reserver?: BlockReserver;
   /**
-   * Saves opening a file for each read. Whoever sets it must keep the disk until its `close`: Node 26 ends a process
-   * that leaves an open file to the garbage collector.
+   * Saves opening a file for each read. The caller must then call `close`: Node 26 ends a process that leaves an open
+   * file to the garbage collector.
    */
   readonly keepsFilesOpen?: boolean;
 }
@@ -75,7 +75,7 @@ export class NodeDisk implements Disk {
   /** Made when first needed, and never written. */
   #zeros: Uint8Array | null = null;
   #watched: NodeLogWriter | null = null;
-  /** Of the directories that are locked through this disk. */
+  /** One for each directory that is locked through this disk. */
   readonly #guards = new Set<LockGuard>();
 
   constructor(options: NodeDiskOptions = {}) {
@@ -108,7 +108,7 @@ export class NodeDisk implements Disk {
       mkdir(path, { recursive: true, mode: OWNER_DIRECTORY_MODE }),
     );
     if (first === undefined) return;
-    // Each level that is new is an entry in the one above it.
+    // Each new directory is an entry in its parent, which must be synced too.
     for (let level = path; ; level = dirname(level)) {
       await syncDirectory(dirname(level));
       if (level === first || dirname(level) === level) return;
@@ -172,7 +172,7 @@ export class NodeDisk implements Disk {
     signal: AbortSignal,
     { keepFreeBytes = 0, mayReserve = false, beforeStep }: PreallocateOptions = {},
   ): Promise<void> {
-    // What an earlier process began takes room, too.
+    // An unfinished file of an earlier process takes up space.
     await attempting('remove', newNameOf(path), () => rm(newNameOf(path), { force: true }));
     const { freeBytes } = await this.room(dirname(path));
     if (freeBytes < sizeBytes + keepFreeBytes) throw new DiskError('prepare', path, 'ENOSPC');
@@ -186,7 +186,7 @@ export class NodeDisk implements Disk {
       });
       if (!isWanted) throw new DiskError('prepare', path, 'ABORTED');
     } catch (error) {
-      // Half a file must not hold the room for which everybody waits.
+      // Frees the partial file's space, which other writes may be waiting for.
       await this.remove(newNameOf(path));
       throw error;
     }
@@ -229,7 +229,7 @@ export class NodeDisk implements Disk {
 
   openLogWriter(events: LogWriterEvents): LogWriter {
     const options = { guards: [...this.#guards], cachesAllWrites: this.#cachesAllWrites };
-    // Two that count in one place would hide each other.
+    // Two writers that share a counter would hide each other's stalls.
     if (this.#watched?.isOver === false)
       return new NodeLogWriter(events, { ...options, watch: null });
     this.#watched = new NodeLogWriter(events, { ...options, watch: this.#watch });
@@ -262,7 +262,7 @@ export class NodeDisk implements Disk {
       });
       const [oldest] = this.#readHandles.keys();
       assert(oldest !== undefined, 'at least the new handle is there');
-      // Closing waits for reads under way; an error in closing a file we only read means nothing.
+      // Closing waits for reads in progress. An error in closing a read-only file is harmless.
       if (this.#readHandles.size > READ_HANDLES_MAX) void this.#forgetReadHandle(oldest);
     }
     return handle;
@@ -276,8 +276,8 @@ export class NodeDisk implements Disk {
       const handle = await opening;
       await handle.close();
     } catch (error) {
-      // Whoever wanted to read was told that it cannot be opened; and a file that was only read
-      // loses nothing when the system cannot close it. Anything else is a bug.
+      // The reader already got the error from opening, and a failed close of a read-only file loses nothing. Any other
+      // error is a bug.
       if (codeOf(error) === 'UNKNOWN') throw error;
     }
   }
@@ -315,7 +315,7 @@ async function reserve({ path, sizeBytes }: Filling, reserver: BlockReserver): P
 /**
  * Falls back to the page cache if the file system refuses O_DIRECT, or if the size is not whole blocks.
  *
- * @returns false when it was told to stop
+ * @returns false if it was aborted
  */
 async function writeZeros(filling: Filling, flags: number): Promise<boolean> {
   try {

@@ -1,6 +1,5 @@
 /**
- * How fast the disk below a directory makes small writes durable: measured before a broker serves,
- * because the figure tells an operator more than any other, and the few syncs of a start are noise.
+ * Measures the latency of small durable writes before a broker serves. The few syncs of a start are too noisy for that.
  */
 import { closeSync, fdatasyncSync, fsyncSync, openSync, unlinkSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,10 +7,10 @@ import { KIB } from '../../../base/sizes.ts';
 
 const PROBE_NAME = 'probe.tmp';
 const BLOCK_SIZE_BYTES = 4 * KIB;
-/** Overwriting allocated blocks is what the log does: preallocated segments. */
+/** The probe overwrites allocated blocks, as the log does in its preallocated segments. */
 const BLOCK_COUNT = 16;
 const SAMPLE_COUNT_MAX = 100;
-/** A slow disk is known to be slow long before all samples are taken. */
+/** Cuts the probe short on a slow disk. */
 const DURATION_MS_MAX = 150;
 const QUANTILE = 0.99;
 

@@ -135,7 +135,7 @@ class World {
     assert.deepEqual(others, [], 'while nobody is held up, a directory has one owner');
   }
 
-  /** Of two entries that are acknowledged the owner of the newer one has read the older one. */
+  /** The writer of each acknowledged entry has read all entries acknowledged before it. */
   #acknowledge(by: Actor, writtenAt: number): void {
     const entry = { by, writtenAt };
     for (const other of this.#acknowledged) {

@@ -1,38 +1,40 @@
 /**
- * How one process becomes the owner of a directory that has a LOCK or none. The steps are small, each may be
- * the last of its process, and whatever is left behind the next process can work with.
+ * How a process becomes the owner of a directory, with or without an existing LOCK. The process may crash after any
+ * step, and the next one can continue from what is left.
  *
- * Whoever has the directory from the kernel (`isAlone`) has no rival. Where the kernel cannot say so, two
- * things stand in for it, and both count what was seen, never what a clock says:
+ * A process that holds the kernel's lock on a local file system (`isAlone`) has no rival. Otherwise two rules apply.
+ * Both rely on observed changes and never compare clocks:
  *
- * 1. An owner touches LOCK every {@link BEAT_EVERY_MS}. A newcomer that cannot tell whether it lives looks on
- *    for {@link WATCH_MS}, and whatever changes in the directory meanwhile is life.
- * 2. Of newcomers that take over together the last one to put its own LOCK there wins: each looks again
- *    after {@link SETTLE_MS} (Fischer's algorithm). A process that was held up for longer than that between two
- *    steps can take the directory from its new owner, as a newcomer can take it from an owner that was stopped
- *    for longer than WATCH_MS. Either finds out before it promises anything: see disk-lock-guard.ts.
+ * 1. The owner touches LOCK every {@link BEAT_EVERY_MS}. A newcomer that cannot tell whether the owner is alive watches
+ *    the directory for {@link WATCH_MS}; any change means that it is.
+ * 2. If several newcomers take over at once, the last to write its LOCK wins: each checks again after {@link SETTLE_MS}
+ *    (Fischer's algorithm).
+ *
+ * A process that stalls for longer than that between two steps can take the directory from its new owner, and a
+ * newcomer can take it from an owner that stalled for longer than WATCH_MS. The loser notices before it acknowledges
+ * anything: see disk-lock-guard.ts.
  */
 import type { Presence } from './disk-lock-owner.ts';
 
 export const BEAT_EVERY_MS = 2_000;
 /**
- * Longer than an event loop may stand still before its process is ended (process-watchdog.ts), and than
- * network file systems remember what a file was like (NFS: 3 to 30 s, sshfs: 20 s).
+ * Longer than the watchdog lets an event loop stall (process-watchdog.ts), and than network file systems cache
+ * attributes (NFS: 3 to 30 s, sshfs: 20 s).
  */
 export const WATCH_MS = 34_000;
 export const SETTLE_MS = 1_000;
-/** LOCK comes and goes while others start and stop. */
+/** LOCK may appear and disappear while other processes start and stop. */
 const ATTEMPTS_MAX = 10;
 
 export interface LockPlace {
-  /** Puts our LOCK where there is none. @returns false when there is one */
+  /** Creates our LOCK. @returns false if one exists */
   create(): Promise<boolean>;
-  /** Puts our LOCK in the place of what is there. */
+  /** Replaces the existing LOCK with ours. */
   replace(): Promise<void>;
-  /** What LOCK says now, and which file it is; null: there is none. */
+  /** The state of LOCK's owner, and its inode; null if there is no LOCK. */
   look(): Promise<{ readonly presence: Presence; readonly file: bigint } | null>;
   isOurs(): Promise<boolean>;
-  /** Differs from what it was whenever an owner has touched LOCK, or anybody anything else, since. */
+  /** A fingerprint that changes when LOCK or any other file in the directory is touched. */
   signs(): Promise<string>;
   wait(ms: number): Promise<void>;
 }

@@ -1,6 +1,6 @@
 /**
- * The file LOCK on a real disk, for disk-lock-claim.ts. It is made under a name of its own and appears by
- * `link` or `rename`: whoever sees it sees all of it.
+ * The file LOCK on a real disk, for disk-lock-claim.ts. It is written under a temporary name and published by `link` or
+ * `rename`, so it is always complete.
  */
 import { randomBytes } from 'node:crypto';
 import {
@@ -21,9 +21,9 @@ import type { LockPlace } from './disk-lock-claim.ts';
 import type { LockGuard } from './disk-lock-guard.ts';
 import { LOCK_NAME, type Owner, presenceOf, readOwner } from './disk-lock-owner.ts';
 
-/** A directory in which c32f520 removes a stale LOCK; a process killed meanwhile leaves it. */
+/** A directory that c32f520 creates while it removes a stale LOCK. A process killed meanwhile leaves it behind. */
 const TAKEOVER_NAME = 'LOCK.takeover';
-/** Names of a LOCK that is being made. */
+/** Temporary names of LOCK. */
 const UNFINISHED_PATTERN = /^LOCK\.\d+\.[0-9a-f]+$/;
 
 export interface LockFilePlan {
@@ -39,7 +39,7 @@ export class LockFile implements LockPlace {
   readonly guard: LockGuard;
   readonly #plan: LockFilePlan;
   readonly #ownPath: string;
-  /** Open as long as we have it, for `touch` and for the sake of {@link LockGuard}. */
+  /** Open while we own the directory, for `touch` and to pin the inode for {@link LockGuard}. */
   readonly #handle: FileHandle;
 
   private constructor(plan: LockFilePlan, ownPath: string, handle: FileHandle, file: bigint) {
@@ -105,18 +105,17 @@ export class LockFile implements LockPlace {
     await this.#handle.utimes(now, now);
   }
 
-  /** What killed processes left. */
+  /** Removes the temporary files of killed processes. */
   async removeLeftovers(): Promise<void> {
     const { directory, isAlone } = this.#plan;
     await unlessGone(() => rmdir(join(directory, TAKEOVER_NAME)));
-    // A rival may be about to use its own.
+    // Another process may be about to publish its temporary file.
     if (!isAlone) return;
     for (const name of await readdir(directory)) {
       if (UNFINISHED_PATTERN.test(name)) await unlessGone(() => unlink(join(directory, name)));
     }
   }
 
-  /** The directory is free for the next one. */
   async remove(): Promise<void> {
     const { path } = this.guard;
     await attempting('release', path, async () => {
@@ -139,7 +138,7 @@ export async function signsOfLife(directory: string): Promise<string> {
   const lock = await statAnew(join(directory, LOCK_NAME));
   const signs = [`${lock?.ino} ${lock?.mtimeNs}`];
   for (const name of (await readdir(directory)).sort()) {
-    // Others who want the directory are no owners.
+    // Files of competing newcomers are no sign of an owner.
     if (name.startsWith(LOCK_NAME)) continue;
     const found = await unlessGone(() => stat(join(directory, name), { bigint: true }));
     signs.push(`${name} ${found?.size} ${found?.mtimeNs}`);
@@ -147,7 +146,7 @@ export async function signsOfLife(directory: string): Promise<string> {
   return signs.join('\n');
 }
 
-/** Network file systems ask their server when a file is opened, at the latest. */
+/** Opening a file makes a network file system refresh its attributes. */
 async function statAnew(
   path: string,
 ): Promise<{ readonly ino: bigint; readonly mtimeNs: bigint } | null> {

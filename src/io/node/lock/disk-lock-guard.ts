@@ -1,25 +1,24 @@
 /**
- * Whether a directory is still its owner's. An owner may have been stopped for so long that another process
- * took over, and an older release may have taken LOCK for stale. Who takes over puts its own LOCK there
- * before it reads the log. So what was synced before LOCK was still ours is in the log that the new owner
- * finds, and may be acknowledged; nothing else may.
+ * Checks that this process still owns a directory. Another process may have taken over during a long stall, or an older
+ * release may have judged LOCK stale. A new owner writes its LOCK before it reads the log. So data that was synced
+ * while LOCK was still ours is in the log that the new owner reads, and only such data may be acknowledged.
  *
- * Synchronous, for the disk thread (disk-worker.ts), which looks between each sync and its report.
+ * Synchronous, because the disk thread (disk-worker.ts) checks between each sync and its report.
  */
 import { closeSync, fstatSync, openSync, statSync } from 'node:fs';
 import { codeOf } from '../disk-errors.ts';
 
 export interface LockGuard {
   readonly directory: string;
-  /** Of the file LOCK. */
+  /** Path of the file LOCK. */
   readonly path: string;
-  /** Inode of our LOCK; the owner has it open, so that no other file gets the number. */
+  /** Inode of our LOCK. The owner keeps the file open, so the number is not reused. */
   readonly file: bigint;
-  /** The file system may answer from memory what other machines have changed. */
+  /** The file system may serve cached attributes of files that other machines have changed. */
   readonly isRemote: boolean;
 }
 
-/** A LOCK that is gone counts, too: another owner may have come, worked, and left in order. */
+/** A missing LOCK counts as taken: another owner may have started, written and stopped cleanly. */
 export function isTaken(guard: LockGuard): boolean {
   return (guard.isRemote ? inodeAnew(guard.path) : inodeOf(guard.path)) !== guard.file;
 }
@@ -28,7 +27,7 @@ function inodeOf(path: string): bigint | null {
   return statSync(path, { bigint: true, throwIfNoEntry: false })?.ino ?? null;
 }
 
-/** Network file systems ask their server when a file is opened, at the latest. */
+/** Opening a file makes a network file system refresh its attributes. */
 function inodeAnew(path: string): bigint | null {
   let fd: number;
   try {

@@ -1,10 +1,9 @@
 /**
- * A lock that the kernel keeps for a directory as long as a process has it open: flock(2) on the directory
- * itself. Every namespace of the machine sees it, no file can be removed from under it, and it ends
- * with its process, however that ends.
+ * flock(2) on the directory itself. It is visible in all namespaces of the machine, does not depend on a removable
+ * file, and is released however the process ends.
  *
- * Node cannot call flock, but a lock belongs to the open file and not to the process: the program `flock`
- * (util-linux, busybox) inherits ours, locks it, and ends. See ADR-1 for what else there is.
+ * Node cannot call flock, but the lock belongs to the open file and not to the process: the program `flock`
+ * (util-linux, busybox) inherits our descriptor, locks it, and exits. ADR-1 lists the alternatives.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -17,14 +16,14 @@ export type KernelLock =
   | { readonly kind: 'held'; readonly handle: FileHandle }
   | { readonly kind: 'busy' | 'unavailable' };
 
-/** A look at who has a directory (`shared`) takes its lock for a moment. */
+/** A probe (`shared`) holds the lock briefly, so a busy lock is tried again. */
 const ATTEMPTS_MAX = 3;
 const ATTEMPT_PAUSE_MS = 30;
-/** The directory in the child: the first number after the three standard ones. */
+/** The directory's descriptor in the child: the first after the three standard ones. */
 const CHILD_FD = 3;
 const BUSY_EXIT_CODE = 1;
 
-/** By the number that statfs(2) gives: what one machine has for itself, so that its kernel sees every user. */
+/** statfs(2) types of local file systems, whose users are all visible to this kernel. */
 const LOCAL_FILE_SYSTEMS: ReadonlySet<number> = new Set([
   0xef53, // ext2, ext3, ext4
   0x58465342, // xfs
@@ -72,10 +71,10 @@ async function flock(
   try {
     const [code] = await once(child, 'close');
     if (code === 0) return 'held';
-    // The program of busybox ends with 1 for every reason, but is silent only for this one.
+    // The `flock` of busybox exits with 1 for every failure, but prints nothing only when the lock is busy.
     return code === BUSY_EXIT_CODE && complaint === '' ? 'busy' : 'unavailable';
   } catch (error) {
-    // No such program, or no room for a process.
+    // The program is missing, or no process can be started.
     if (codeOf(error) === 'UNKNOWN') throw error;
     return 'unavailable';
   }

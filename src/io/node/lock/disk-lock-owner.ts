@@ -1,6 +1,6 @@
 /**
- * The file LOCK of a directory: which process has it. And what that says to another process, which may be in
- * another pid namespace (container) or on another host, where the number means nothing.
+ * The content of LOCK, which names the owning process, and whether that process is alive. The owner may be in another
+ * pid namespace (container) or on another host, where its pid means nothing.
  *
  * The first three fields are those of c32f520, which reads no others.
  */
@@ -17,11 +17,11 @@ const FIELDS_UP_TO_NAME = 2;
 
 export interface Owner {
   readonly pid: number;
-  /** Empty where the system does not tell. */
+  /** Empty if the system does not report it. */
   readonly bootId: string;
-  /** Clock ticks after boot at which the process started; empty where the system does not tell. */
+  /** The process's start time in clock ticks after boot; empty if the system does not report it. */
   readonly startTime: string;
-  /** `pid:[4026531836]`; empty where there are none, null: the owner did not say. */
+  /** Such as `pid:[4026531836]`; empty on systems without namespaces; null if LOCK lacks the field. */
   readonly pidNamespace: string | null;
   readonly host: string | null;
   /** ISO 8601, by the clock of the owner. */
@@ -42,7 +42,7 @@ export async function ownerHere(hasKernelLock: boolean): Promise<Owner> {
   };
 }
 
-/** @returns null when there is no lock file, or one that says nothing. */
+/** @returns null if LOCK is missing or cannot be parsed */
 export async function readOwner(directory: string): Promise<Owner | null> {
   try {
     const value: unknown = JSON.parse(await readFile(join(directory, LOCK_NAME), 'utf8'));
@@ -69,33 +69,30 @@ function textOf(value: unknown): string | null {
   return typeof value === 'string' ? value : null;
 }
 
-/** `unknown`: only a longer look at the directory tells. */
+/** `unknown`: the directory must be watched to find out. */
 export type Presence = 'alive' | 'gone' | 'unknown';
 
-/**
- * @param isAlone the kernel has given the directory to `self`, on a file system that only this machine uses:
- * no owner that has the lock of the kernel, too, can be alive.
- */
+/** @param isAlone `self` holds the kernel's lock on a local file system, so no earlier holder of that lock is alive */
 export async function presenceOf(
   owner: Owner | null,
   self: Owner,
   isAlone: boolean,
 ): Promise<Presence> {
-  // Nobody writes half a LOCK: a power cut left it.
+  // LOCK is published atomically, so only a power cut leaves an unreadable one.
   if (owner === null) return isAlone ? 'gone' : 'unknown';
   if (couldSee(owner, self)) {
     if (await isRunning(owner)) {
-      // A number without a start time may belong to another process by now.
+      // Without a start time, the pid may have been reused by another process.
       const isCertain = owner.startTime !== '' || owner.pidNamespace === null;
       return isCertain ? 'alive' : 'unknown';
     }
     if (owner.pidNamespace !== null || self.pidNamespace === '') return 'gone';
   }
-  // An owner of c32f520 has no lock of the kernel: if it is in another container, nothing here shows it.
+  // c32f520 takes no kernel lock, so such an owner in another container is invisible from here.
   return isAlone && owner.hasKernelLock !== false ? 'gone' : 'unknown';
 }
 
-/** Whether the process would be among those that `self` sees. */
+/** Whether the owner's pid would be visible to `self`. */
 export function couldSee(owner: Owner, self: Owner): boolean {
   if (owner.bootId !== self.bootId) return false;
   return owner.pidNamespace === null || owner.pidNamespace === self.pidNamespace;
@@ -113,7 +110,7 @@ async function isRunning(owner: Owner): Promise<boolean> {
   }
 }
 
-/** For a sentence that goes on with "is using it". */
+/** The subject of a message that continues with "is using it". */
 export function nameOf(owner: Owner, self: Owner): string {
   const { pid, host, since, pidNamespace } = owner;
   const isElsewhere = host !== null && host !== self.host;

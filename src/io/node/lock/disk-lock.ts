@@ -1,14 +1,14 @@
 /**
- * Keeps two processes from working on one directory, wherever they are. In this order:
+ * Keeps two processes from using one directory, even on different machines. It takes three locks in order:
  *
- * 1. The kernel's lock on the directory (disk-lock-kernel.ts): all processes of one machine see it.
- * 2. On Linux, a listening socket in the abstract namespace, named by device and inode of the directory.
- *    c32f520 has no other lock that ends with its process, so this one stays. It does not reach across
- *    network namespaces (containers).
- * 3. A file LOCK that names its owner, and that the owner touches as a sign of life. It decides where the
- *    kernel cannot: disk-lock-claim.ts.
+ * 1. The kernel's lock on the directory (disk-lock-kernel.ts), which all processes of one machine see.
+ * 2. On Linux, a listening socket in the abstract namespace, named by the directory's device and inode. It stays
+ *    because c32f520 has no other lock that ends with its process. It does not reach across network namespaces
+ *    (containers).
+ * 3. The file LOCK, which names its owner and is touched as a heartbeat. It decides where the kernel cannot:
+ *    disk-lock-claim.ts.
  *
- * Whoever loses the directory all the same ends before it acknowledges anything more: disk-lock-guard.ts.
+ * A process that still loses the directory ends before it acknowledges anything more: disk-lock-guard.ts.
  */
 import { stat } from 'node:fs/promises';
 import { createServer, type Server } from 'node:net';
@@ -93,10 +93,10 @@ async function takeLockFile(directory: string, kernel: KernelLock): Promise<Lock
 }
 
 /**
- * Touches LOCK, and looks whether it is still ours: an owner that writes nothing learns it here. Nobody handles
- * the loss of a directory: the rejection ends the process.
+ * Touches LOCK periodically and checks that it is still ours, so that an idle owner also notices a takeover. That
+ * rejection is deliberately unhandled and ends the process.
  *
- * Its timer keeps it from the garbage collector, and so the kernel's lock too, even if the caller drops it.
+ * The timer keeps this object, and with it the kernel's lock, alive even if the caller drops it.
  */
 class HeldLock implements GuardedLock {
   readonly guard: LockGuard;
@@ -138,7 +138,7 @@ class HeldLock implements GuardedLock {
       await this.#file.touch();
       return !(await this.#file.isOurs());
     } catch (error) {
-      // A full or failing disk, or no file number left. Should others take us for dead, the guard notices.
+      // A full or failing disk, or no free descriptor. If another process takes over as a result, the guard notices.
       if (codeOf(error) === 'UNKNOWN') throw error;
       return false;
     }
@@ -150,14 +150,14 @@ async function lockedError(directory: string): Promise<FatalError> {
   return new FatalError('directoryLocked', `Cannot lock ${directory}: ${who} is using it`);
 }
 
-/** @returns how the process ends that has lost its directory */
+/** @returns the fatal error for a process that has lost its directory */
 export async function lostError(directory: string): Promise<FatalError> {
   const who = await userOf(directory);
   const how = who === null ? 'its file LOCK is gone' : `${who} has taken it over`;
   return new FatalError('directoryLocked', `Cannot go on with ${directory}: ${how}`);
 }
 
-/** @returns null when LOCK names nobody who may be alive: a winner writes it a moment after it has won */
+/** @returns null if LOCK names no process that may be alive; a new owner writes it shortly after taking the other locks */
 async function userOf(directory: string): Promise<string | null> {
   const [owner, self] = [await readOwner(directory), await ownerHere(false)];
   if (owner === null || (await presenceOf(owner, self, false)) === 'gone') return null;

@@ -1,6 +1,6 @@
 /**
- * Who has a directory open, found out without taking it: from the file LOCK, from the kernel's lock, from the
- * lock's socket (disk-lock.ts), and at last from signs of life. Writes nothing.
+ * Finds the process that uses a directory, without writing anything. It checks LOCK, the kernel's lock, the lock's
+ * socket (disk-lock.ts) and finally the heartbeat.
  */
 import { stat } from 'node:fs/promises';
 import { connect } from 'node:net';
@@ -13,15 +13,15 @@ import { signsOfLife } from './disk-lock-file.ts';
 import { isLocal, takeKernelLock } from './disk-lock-kernel.ts';
 import { ownerHere, presenceOf, readOwner } from './disk-lock-owner.ts';
 
-/** A look, no decision: whoever wants to write watches for longer (disk-lock-claim.ts). */
+/** Enough for a report. A process that takes the directory over watches for longer (disk-lock-claim.ts). */
 const WATCH_MS = 2 * BEAT_EVERY_MS;
 
-/** `pid` is null when the holder is alive and has no process id here. */
+/** `pid` is null if the holder is alive but not visible in this pid namespace. */
 export interface LockHolder {
   readonly pid: number | null;
 }
 
-/** @returns null: nobody, or there is no such directory. */
+/** @returns null if the directory is unused or missing */
 export async function lockHolder(directory: string): Promise<LockHolder | null> {
   const place = await placeOf(directory);
   if (place === null) return null;

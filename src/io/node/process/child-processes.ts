@@ -1,12 +1,12 @@
 /**
- * Server processes as children: their log goes to a file, their first line on standard output says
- * that they are ready, and the end of their standard input (ours to hold) tells them that we died.
+ * Runs servers as child processes. A child logs to a file, prints one line on standard output when it is ready, and
+ * stops when its standard input closes, which happens when the parent dies.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, mkdirSync, openSync, readFileSync, statSync, truncateSync } from 'node:fs';
 import { dirname } from 'node:path';
 
-/** A log that has grown beyond this starts anew with the next start. */
+/** A larger log is truncated at the next start. */
 export const LOG_SIZE_BYTES_MAX = 64 * 1024 * 1024;
 const READY_LINE_LENGTH_MAX = 64 * 1024;
 
@@ -33,7 +33,7 @@ export interface Child {
   readonly exited: Promise<ChildExit>;
   readonly isRunning: boolean;
   kill(signal: NodeJS.Signals): void;
-  /** Whether our process goes on as long as this one runs. It does, unless told otherwise. */
+  /** Whether this child keeps the parent process alive. Default: true. */
   hold(isHeld: boolean): void;
 }
 
@@ -45,7 +45,7 @@ export async function startChild(plan: ChildPlan): Promise<Child> {
     child = spawn(process.execPath, [plan.script, ...plan.args], {
       stdio: ['pipe', 'pipe', log],
       env: plan.variables,
-      // A group of its own: Ctrl-C in the terminal is for us, who then stop it in order.
+      // Its own process group, so that Ctrl-C reaches only the parent, which stops the children in order.
       detached: true,
     });
   } finally {
@@ -57,7 +57,7 @@ export async function startChild(plan: ChildPlan): Promise<Child> {
     child.once('spawn', resolve);
     child.once('error', reject);
   });
-  // The pipe breaks when the child dies first: its exit says more.
+  // The pipe breaks if the child dies first. Its exit reports that.
   child.stdin?.on('error', () => {});
   let isRunning = true;
   void exited.then(() => {
@@ -79,7 +79,7 @@ export async function startChild(plan: ChildPlan): Promise<Child> {
   };
 }
 
-/** The pipes are sockets, which their types do not say. */
+/** The pipes are sockets, although their types do not show it. */
 function setHeld(part: object | null, isHeld: boolean): void {
   const change = isHeld ? 'ref' : 'unref';
   if (part !== null && change in part) (part as { ref(): void; unref(): void })[change]();

@@ -1,4 +1,4 @@
-/** Ends the process, while the thread that wants it sees to it that this comes about. */
+/** Ends the process from a thread of its own, so that the watchdog can still kill it if the exit hangs. */
 import { workerData } from 'node:worker_threads';
 import { endProcess } from './end-process.ts';
 

@@ -1,16 +1,15 @@
 /**
- * Ends this process at once with an exit code, from any thread and whatever the others do.
+ * Ends this process at once with an exit code, from any thread.
  *
- * `process.exit` waits for every worker thread, so one that hangs in a system call keeps the process
- * alive for as long as the disk hangs; and in a worker it ends the worker only. The one documented way of
- * Node around both is a WASI program that exits: with `returnOnExit: false` that is the C library's exit.
- * Should it ever be missing, the process kills itself, and only the exit code is lost.
+ * `process.exit` waits for every worker thread, so one that hangs in a system call keeps the process alive; and in a
+ * worker it ends only the worker. Node's one documented alternative is a WASI program that exits: with `returnOnExit:
+ * false` that calls the C library's exit. If WASI is missing, the process kills itself, and only the exit code is lost.
  *
- * That exit frees Node's globals under the other threads. One that is just loading its modules may then end the
- * process with SIGSEGV, which also loses only the exit code.
+ * That exit frees Node's globals while other threads run. A thread that is loading its modules may then cause SIGSEGV,
+ * which also loses only the exit code.
  *
- * Even that exit may hang: it waits for Node's thread pool, where a call may hang in the same disk. Then
- * the watchdog (process-watchdog.ts), to which the end was announced, ends the process by SIGKILL.
+ * Even that exit may hang, because it waits for Node's thread pool, where a call may hang on the same disk. The
+ * watchdog (process-watchdog.ts) is notified beforehand, and then sends SIGKILL.
  */
 import { createRequire } from 'node:module';
 import type { WASI } from 'node:wasi';
@@ -20,7 +19,7 @@ const EXIT_CODE_MAX = 255;
 /** How shells and container engines report an end by SIGKILL. */
 const KILLED_EXIT_CODE = 137;
 
-/** Part of the language's surroundings, but not of the types of Node. */
+/** A global that Node's types lack. */
 interface WasmGlobals {
   readonly WebAssembly: {
     readonly Module: new (bytes: Uint8Array) => object;
@@ -56,15 +55,12 @@ export function endProcess(code: number): never {
   try {
     exitThroughWasi(code);
   } finally {
-    // Whatever has gone wrong: a process that must end does not go on.
+    // Whatever failed, the process must still end.
     killProcess();
   }
 }
 
-/**
- * Where threads hang in the disk: an exit with a code waits for some of those, and pulls the ground from
- * under others, which then dump core.
- */
+/** For threads that hang on the disk. A normal exit would wait for some of them and make others dump core. */
 export function killProcess(): never {
   process.kill(process.pid, 'SIGKILL');
   // The kernel drops that signal for process 1 of a container (pid_namespaces(7)). `_exit` has the same effect.

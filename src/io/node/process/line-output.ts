@@ -1,7 +1,7 @@
 /**
- * Standard output or standard error of a server. Neither may stop the service: the reader of a pipe may not
- * read, a terminal may be held by Ctrl-S, the disk of a log file may be full. What cannot be written now waits
- * in memory; when that is full, lines are dropped and counted until everything that waits is written.
+ * Non-blocking standard output or standard error for a server. A pipe may be unread, a terminal paused by Ctrl-S, or a
+ * log file's disk full, and none of that may stop the service. Lines that cannot be written are buffered. When the
+ * buffer is full, lines are dropped and counted until it has drained.
  */
 import { constants, fstatSync, openSync, writeSync } from 'node:fs';
 import { MIB } from '../../../base/sizes.ts';
@@ -11,12 +11,12 @@ export const STDERR = 2;
 
 export const WAITING_SIZE_BYTES_MAX = MIB;
 const RETRY_MS = 100;
-/** An end of the process waits so long for a reader. */
+/** How long an exit waits for the reader. */
 const END_MS_MAX = 1_000;
 const END_PAUSE_MS = 5;
 
 export interface LineOutputOptions {
-  /** Everything that waited is written, and so many lines are missing behind it. */
+  /** Called once the buffer has drained, with the number of lines dropped. */
   readonly onGap?: (lineCount: number) => void;
 }
 
@@ -27,7 +27,7 @@ export class LineOutput {
   readonly #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
   #droppedCount = 0;
-  /** Part of `droppedCount`, not told yet. */
+  /** Dropped lines not yet reported to `onGap`. */
   #gapLineCount = 0;
   #retry: NodeJS.Timeout | null = null;
 
@@ -54,7 +54,7 @@ export class LineOutput {
     if (this.#retry === null) this.#writeOrRetry();
   }
 
-  /** For the end of the process: blocks until all is written, but not for long; then drops the rest. */
+  /** For the exit: blocks until everything is written or {@link END_MS_MAX} has passed, then drops the rest. */
   end(lastLine = ''): void {
     this.#append(Buffer.from(lastLine));
     const endAtMs = performance.now() + END_MS_MAX;
@@ -82,7 +82,7 @@ export class LineOutput {
     if (lineCount > 0) this.#onGap(lineCount);
   }
 
-  /** @returns whether nothing waits any more */
+  /** @returns whether the buffer is empty */
   #writeWaiting(): boolean {
     for (let bytes = this.#waiting[0]; bytes !== undefined; bytes = this.#waiting[0]) {
       const writtenBytes = writeNow(this.#fd, bytes);
@@ -96,18 +96,18 @@ export class LineOutput {
 }
 
 /**
- * The same file, opened for writing without waiting. Opened anew, because processes that share an open file
- * share its flags: another one could make it wait again, and would itself meet errors that it does not expect.
+ * Reopens the file in non-blocking mode. Processes that share an open file also share its flags, so another process
+ * could make it blocking again, or get errors that it does not expect.
  */
 export function withoutWaiting(fd: number): number {
-  // A regular file has no reader to wait for; opened anew it would be written from its beginning.
+  // A regular file has no reader to wait for, and reopening it would write from its beginning.
   if (fstatSync(fd).isFile()) return fd;
   const { O_WRONLY, O_NONBLOCK, O_NOCTTY } = constants;
   try {
     return openSync(`/proc/self/fd/${fd}`, O_WRONLY | O_NONBLOCK | O_NOCTTY);
   } catch (error) {
     if (!isSystemError(error)) throw error;
-    // A socket, a pipe of another user, or no Linux. Node's own stream makes pipes and sockets not wait.
+    // A socket, another user's pipe, or not Linux. Creating Node's own stream makes pipes and sockets non-blocking.
     void (fd === STDOUT ? process.stdout : process.stderr);
     return fd;
   }
@@ -117,7 +117,7 @@ function writeNow(fd: number, bytes: Uint8Array): number {
   try {
     return writeSync(fd, bytes);
   } catch (error) {
-    // Full, gone, or broken: whatever it is, it may pass, and the service does not depend on it.
+    // The output is full, closed or broken. That may be temporary, and the service does not depend on it.
     if (!isSystemError(error)) throw error;
     return 0;
   }

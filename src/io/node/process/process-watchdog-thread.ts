@@ -1,7 +1,6 @@
 /**
- * The watchdog's thread (process-watchdog.ts). It owns nothing, waits for nobody, and touches no file
- * but standard error, and that one without waiting: it may lie on the disk that hangs. (Files in /proc
- * lie on none.)
+ * The watchdog's thread (process-watchdog.ts). It must never block, so it touches only /proc and standard error. It
+ * writes the latter asynchronously, because it may be a file on the disk that hangs.
  */
 import { readFileSync, write } from 'node:fs';
 import { Worker, workerData } from 'node:worker_threads';
@@ -23,17 +22,17 @@ export interface WatchPlan extends StallLimits {
   readonly lookEveryMs: number;
 }
 
-/** So long the last words may take. */
-const LAST_WORDS_MS_MAX = 250;
-/** So long an end with an exit code may take... */
+/** Time allowed for writing the fatal log line. */
+const FATAL_LINE_MS_MAX = 250;
+/** Time allowed for an exit with a code... */
 const END_MS_MAX = 1_000;
-/** ...and one that the main thread has announced: it may have a note to write. */
+/** ...and for one that the main thread has announced, which may first write a note. */
 const ANNOUNCED_END_MS_MAX = 5_000;
 
-/** Field 3 of the statistics of a thread: after the name, which may hold anything. */
+/** Field 3 of /proc/self/stat. It follows the name, which may contain any character. */
 const HELD_PATTERN = /^.*\) D /s;
 
-const lastWords = withoutWaiting(STDERR);
+const standardError = withoutWaiting(STDERR);
 const plan = workerData as WatchPlan;
 const words = new Int32Array(plan.memory);
 const judge = new StallJudge(plan);
@@ -61,20 +60,20 @@ function look(): void {
     msg: sentenceOf(stall),
     cause: null,
   };
-  // Nothing can be done about last words that are not heard.
-  write(lastWords, `${JSON.stringify(line)}\n`, () => undefined);
-  setTimeout(() => end(reason), LAST_WORDS_MS_MAX);
+  // A failure to write this line cannot be reported.
+  write(standardError, `${JSON.stringify(line)}\n`, () => undefined);
+  setTimeout(() => end(reason), FATAL_LINE_MS_MAX);
 }
 
 function end(reason: FatalReason): void {
   if (reason === 'diskFailed') killProcess();
   const code = EXIT_CODE[reason];
-  // In another thread: it may hang all the same, and this one must not.
+  // The exit may hang too, so it runs in another thread.
   new Worker(new URL('./end-process-thread.js', import.meta.url), { workerData: code });
   setTimeout(killProcess, END_MS_MAX);
 }
 
-/** Told by Linux, from memory; elsewhere nobody knows. */
+/** Reads /proc, which needs no disk. Always false on other systems than Linux. */
 function isMainThreadHeld(): boolean {
   if (process.platform !== 'linux') return false;
   // The state of a process is that of its main thread. No pid in the path: /proc may be of another pid namespace.

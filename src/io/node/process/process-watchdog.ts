@@ -1,11 +1,10 @@
 /**
- * A watchdog in a thread of its own (H11): ends the process, with its exit code where that is possible
- * and by SIGKILL where threads hang in the disk, when one system call of the disk thread does
- * not return, or when the event loop does not turn, for too long. The event loop notices most of that
- * itself (replica/disk-watchdog.ts), and earlier; this is for when it hangs too, as it does when it
- * touches a page of the database on a disk that hangs.
+ * A watchdog thread (H11). It ends the process when a system call of the disk thread or the event loop stalls for too
+ * long: with an exit code if possible, and by SIGKILL if threads hang on the disk. The event loop detects most disk
+ * stalls earlier (replica/disk-watchdog.ts). This thread is for when the loop hangs too, for example on a database page
+ * of a stalled disk.
  *
- * A stopped and continued process is not taken for a hung one: see stall-judge.ts.
+ * A process that was stopped and continued does not count as hung: see stall-judge.ts.
  */
 import { url as inspectorUrl } from 'node:inspector';
 import { Worker } from 'node:worker_threads';
@@ -14,13 +13,13 @@ import { ENDING, MAIN_BEATS, WATCH_WORDS } from './stall-judge.ts';
 
 const LOOK_EVERY_MS = 500;
 const BEAT_EVERY_MS = 250;
-/** Ample for a start that reads a large database; nothing of ours works for seconds without a pause. */
+/** Enough for a start that reads a large database. No other work blocks the event loop for seconds. */
 const MAIN_MS_MAX = 30_000;
 
 export interface ProcessWatchdog {
   /** For the disk whose calls are watched. */
   readonly memory: SharedArrayBuffer;
-  /** The process is about to end itself; should it hang in doing so, it is killed. */
+  /** Announces an exit, so that the watchdog kills the process if the exit hangs. */
   expectEnd(): void;
   /** Idempotent. */
   close(): void;
@@ -36,7 +35,7 @@ export function startProcessWatchdog(limits: {
     memory,
     lookEveryMs: LOOK_EVERY_MS,
     diskMsMax: limits.diskMsMax,
-    // In a debugger the event loop stands still for as long as somebody looks.
+    // A debugger may pause the event loop indefinitely.
     mainMsMax: inspectorUrl() === undefined ? (limits.mainMsMax ?? MAIN_MS_MAX) : null,
   };
   const worker = new Worker(new URL('./process-watchdog-thread.js', import.meta.url), {

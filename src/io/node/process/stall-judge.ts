@@ -1,19 +1,18 @@
 /**
- * Decides whether something hangs, from counters that whoever works counts up. Time is counted in looks
- * of the watcher and not read from a clock: when the whole process stands still (SIGSTOP, a suspended
- * machine, no CPU for anybody), the watcher stands still too, and nothing looks older afterwards.
+ * Detects stalls from counters that the watched threads increment. Time is measured in polls of the watchdog and not by
+ * a clock. So a pause of the whole process (SIGSTOP, a suspended machine, CPU starvation) does not count as a stall.
  */
 
-/** Of the shared memory: calls of the disk thread, begun and ended: odd while one is under way. */
+/** Index in shared memory. Incremented before and after each call of the disk thread, so it is odd during a call. */
 export const DISK_CALLS = 0;
-/** Counted up by the main thread whenever it runs. */
+/** Incremented by the main thread whenever it runs. */
 export const MAIN_BEATS = 1;
 /** Not 0: the process is ending itself. */
 export const ENDING = 2;
 export const WATCH_WORDS = 3;
 
 export interface StallLimits {
-  /** One wait for the disk: a system call of the disk thread, or whatever the main thread is held by. */
+  /** Longest wait for the disk, in a system call of the disk thread or on the main thread. */
   readonly diskMsMax: number;
   /** null: the main thread is not watched. */
   readonly mainMsMax: number | null;
@@ -22,12 +21,9 @@ export interface StallLimits {
 export interface Sight {
   readonly diskCalls: number;
   readonly mainBeats: number;
-  /**
-   * The kernel holds the main thread in a wait that nothing interrupts, as it does for a disk: the
-   * database of derived state is mapped into memory, so touching it may be such a wait.
-   */
+  /** The main thread is in uninterruptible sleep. Touching the memory-mapped database on a stalled disk causes that. */
   readonly isMainHeld: boolean;
-  /** How far apart two looks of a running watcher are. */
+  /** The polling interval. */
   readonly sinceLastMs: number;
 }
 
@@ -47,7 +43,7 @@ export class StallJudge {
     this.#limits = limits;
   }
 
-  /** The main thread has not run since the last look. */
+  /** Whether the main thread has not run since the last poll. */
   isMainQuiet(mainBeats: number): boolean {
     return mainBeats === this.#last.mainBeats;
   }

@@ -1,6 +1,6 @@
 /**
- * The certificate of this process while it runs. Files are read again and again, because whoever renews them
- * tells nobody; a self-made one is kept in a folder, so that it stays the same from start to start.
+ * Holds the current certificate of this process. Its files are polled, so it can be renewed without a restart. A
+ * self-signed one is saved in a folder and reused at the next start.
  */
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
@@ -23,14 +23,13 @@ const SELF_MADE_VALIDITY_MS = 730 * DAY_MS;
 const CLOCK_SKEW_MS = DAY_MS;
 const CERT_FILE = 'cert.pem';
 const KEY_FILE = 'key.pem';
-/** Only the user of this process. */
 const [FOLDER_MODE, KEY_MODE] = [0o700, 0o600];
 
 export type CertificateOrigin =
   | { readonly kind: 'files'; readonly certPath: string; readonly keyPath: string }
   | {
       readonly kind: 'selfMade';
-      /** null: it lasts as long as the process. */
+      /** null: the certificate is not saved. */
       readonly folder: string | null;
       /** Besides those of this machine. */
       readonly hosts: readonly string[];
@@ -40,7 +39,7 @@ export type CertificateEvent =
   | { readonly kind: 'made'; readonly folder: string | null; readonly hosts: readonly string[] }
   | { readonly kind: 'notKept'; readonly folder: string; readonly why: string }
   | { readonly kind: 'changed'; readonly expiresAtMs: number }
-  /** The files have changed to something that cannot be used: the old certificate stays. */
+  /** The changed files are unusable, so the old certificate stays in use. */
   | { readonly kind: 'refused'; readonly why: string }
   | { readonly kind: 'expiring'; readonly expiresAtMs: number };
 
@@ -54,12 +53,11 @@ export class CertificateKeeper implements CertificateSource {
   readonly #options: CertificateKeeperOptions;
   readonly #listeners = new Set<(pair: CertificatePair) => void>();
   #current: ServerCertificate;
-  /** A self-made one that is in no file yet. */
-  #isLoose = false;
+  /** The certificate is self-signed and not saved yet. */
+  #isUnsaved = false;
   #mayWrite = false;
   #refusedWhy = '';
   #warnedAtMs = Number.NEGATIVE_INFINITY;
-  /** null: nothing has been read yet. */
   #timer: Timer | null = null;
 
   /** @throws CertificateProblem when the files cannot be used */
@@ -79,21 +77,18 @@ export class CertificateKeeper implements CertificateSource {
     return () => this.#listeners.delete(listener);
   }
 
-  /**
-   * A self-made certificate goes into its folder, from now on. Not earlier than the directory above is made and
-   * durable, which is the business of the store.
-   */
+  /** Allows saving a self-signed certificate. Call it once the store has durably created the data directory. */
   keep(): void {
     this.#mayWrite = true;
     const { origin, onEvent } = this.#options;
-    if (!this.#isLoose || origin.kind === 'files' || origin.folder === null) return;
+    if (!this.#isUnsaved || origin.kind === 'files' || origin.folder === null) return;
     const { folder } = origin;
     const why = writePair(folder, this.#current);
     if (why !== null) onEvent({ kind: 'notKept', folder, why });
-    this.#isLoose = false;
+    this.#isUnsaved = false;
   }
 
-  /** Looks at the files now. */
+  /** Reads the files now. */
   refresh(): void {
     try {
       const next = this.#read();
@@ -158,7 +153,7 @@ export class CertificateKeeper implements CertificateSource {
       validFromMs: nowMs - CLOCK_SKEW_MS,
       validToMs: expiresAtMs,
     });
-    this.#isLoose = true;
+    this.#isUnsaved = true;
     this.#options.onEvent({ kind: 'made', folder, hosts });
     return { ...pair, expiresAtMs };
   }
@@ -174,7 +169,7 @@ export function readPem(path: string): PemFile {
   }
 }
 
-/** null: none, or one that was half written. */
+/** null if the pair is missing or incomplete. */
 function keptIn(folder: string | null): ServerCertificate | null {
   if (folder === null) return null;
   try {
@@ -185,7 +180,7 @@ function keptIn(folder: string | null): ServerCertificate | null {
   }
 }
 
-/** @returns why not; null: it is kept */
+/** @returns the reason for a failure, or null */
 function writePair(folder: string, { cert, key }: CertificatePair): string | null {
   try {
     mkdirSync(folder, { recursive: true, mode: FOLDER_MODE });

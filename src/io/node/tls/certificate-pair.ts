@@ -1,6 +1,6 @@
 /**
- * A certificate and its key as people have them in files: with a byte order mark, with line ends of Windows, the
- * chain in any order, both in one file, keys of every kind. What cannot be used is told by its cause.
+ * Reads a certificate and its key from PEM files. Accepts a byte order mark, Windows line endings, a chain in any
+ * order, both in one file, and any key type. Errors name the cause.
  */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
@@ -42,7 +42,7 @@ export function readCertificatePair(certFile: PemFile, keyFile: PemFile): Server
       `The key in ${keyFile.path} does not belong to the certificate in ${certFile.path}`,
     );
   }
-  // TLS sends the own certificate first.
+  // TLS requires the leaf certificate first.
   const ordered = [own, ...chain.filter((certificate) => certificate !== own)];
   const pair = {
     cert: ordered.map((certificate) => certificate.toString()).join(''),
@@ -92,7 +92,7 @@ function certificateOf({ path }: PemFile, { text }: Block): X509Certificate {
 function keyOf({ path }: PemFile, { label, text }: Block): KeyObject {
   if (label.startsWith('ENCRYPTED') || text.includes('Proc-Type: 4,ENCRYPTED')) {
     throw new CertificateProblem(
-      `The key in ${path} is encrypted, and nobody is there to type a passphrase: write it without one, with ` +
+      `The key in ${path} is encrypted, and a server cannot ask for a passphrase: write it without one, with ` +
         `\`openssl pkey -in ${path} -out plain.key\`, and let only the user of this process read it`,
     );
   }

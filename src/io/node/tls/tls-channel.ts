@@ -1,24 +1,24 @@
 /**
- * Connections to other nodes with TLS. Of the credentials of grpc-js they differ in three things: a changed file
- * of authorities counts from the next connection on, an IP address is checked without being sent as the server
- * name, which Node 26 refuses, and whoever does not take TLS yet can be spoken to in plain text.
+ * TLS for connections to other nodes. It differs from the credentials of grpc-js in three ways: changed authorities
+ * apply from the next connection on; an IP address is verified without being sent as the server name, which Node 26
+ * refuses; and it can fall back to plain text for a node that has no TLS yet.
  */
 import { connect as connectTcp, isIP, type Socket } from 'node:net';
 import { connect as connectTls, type SecureContext } from 'node:tls';
 import { type ChannelCredentials, credentials } from '@grpc/grpc-js';
 
-/** Of a handshake: two ways there and back. */
+/** A handshake takes two round trips. */
 const HANDSHAKE_MS_MAX = 5_000;
 
 type Connector = ReturnType<ChannelCredentials['_createSecureConnector']>;
 type ConnectorArguments = Parameters<ChannelCredentials['_createSecureConnector']>;
 
 export interface TlsChannelOptions {
-  /** Whom to trust; asked for each connection. */
+  /** The trusted authorities. Called for each connection. */
   readonly context: () => SecureContext;
   /**
-   * Told when there was no TLS with an address, and then plain text is spoken; null: there is no connection then.
-   * Read for each connection.
+   * Called when a handshake fails, before the fallback to plain text; null disables the fallback. Read for each
+   * connection.
    */
   readonly onPlainText: ((address: string, why: string) => void) | null;
   readonly onSecured?: (address: string) => void;
@@ -37,7 +37,7 @@ export function tlsChannelCredentials(options: TlsChannelOptions): ChannelCreden
       return {
         ...plain,
         connect: async (socket) => {
-          // A socket forgets it when it is closed.
+          // A closed socket no longer reports its address.
           const { remoteAddress: host = '', remotePort: port = 0 } = socket;
           try {
             const secure = await secured(socket, address, context());
@@ -56,7 +56,7 @@ export function tlsChannelCredentials(options: TlsChannelOptions): ChannelCreden
   return own;
 }
 
-/** Rejects with what is wrong with the other side or its certificate. */
+/** Rejects if the handshake or the verification of the certificate fails. */
 function secured(socket: Socket, address: string, secureContext: SecureContext): Promise<Socket> {
   const host = address.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1');
   const name = isIP(host) === 0 ? { servername: host } : {};
@@ -79,7 +79,7 @@ function secured(socket: Socket, address: string, secureContext: SecureContext):
   });
 }
 
-/** What has seen a TLS handshake is of no use for plain text. */
+/** Opens a new socket, because one that attempted TLS cannot carry plain text. */
 function connectedTo(host: string, port: number): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const socket = connectTcp({ host, port, noDelay: true });

@@ -1,6 +1,6 @@
 /**
- * One port for plain text and TLS: the first byte of a connection tells which it is, for a TLS handshake begins
- * with 0x16 and HTTP/2 with the P of its preface. Official clients speak TLS unless they are told otherwise.
+ * One port for plain text and TLS. The first byte tells them apart: a TLS handshake begins with 0x16, and HTTP/2 with
+ * the P of its preface. Official clients use TLS by default.
  */
 import { X509Certificate } from 'node:crypto';
 import { createServer as createHttp2Server, type ServerHttp2Stream } from 'node:http2';
@@ -22,7 +22,7 @@ import type { CertificatePair } from '../../x509.ts';
 const SILENCE_MS_MAX = 10_000;
 const TLS_HANDSHAKE = 0x16;
 const HTTP2_PREFACE = 'PRI * HTTP/2.0';
-/** gRPC, FAILED_PRECONDITION: it helps nothing to try again. */
+/** gRPC's FAILED_PRECONDITION, which clients do not retry. */
 const REFUSED_STATUS = '9';
 export const TLS_ONLY = 'this port takes TLS only';
 
@@ -32,7 +32,7 @@ export interface TlsDoorOptions {
   readonly clientAuthorities?: AuthoritySource | null;
   /** Whether connections in plain text are admitted too. Read for each connection. */
   readonly takesPlainText: boolean;
-  /** Is told of each such connection. */
+  /** Called for each plain-text connection. */
   readonly onPlainText?: (connection: Socket) => void;
   /** A handshake that failed, mostly because the client does not trust the certificate. */
   readonly onRefusedHandshake?: (from: string, why: string) => void;
@@ -42,7 +42,7 @@ export interface TlsDoorOptions {
 
 export interface CertificateSource {
   readonly current: CertificatePair;
-  /** @returns what ends it */
+  /** @returns a function that removes the listener */
   onChange(listener: (pair: CertificatePair) => void): () => void;
 }
 
@@ -67,7 +67,7 @@ class TlsDoor implements OpenDoor {
   /** Created for the first handshake: it takes milliseconds, and most ports never see one. */
   #tls: TlsServer | null = null;
   readonly #refusal = refusalServer();
-  /** Not admitted yet, or never to be. */
+  /** Connections that have not been admitted. */
   readonly #waiting = new Set<Socket>();
   /** Connections with an identity, and the fingerprint of the authority that vouches for it. */
   readonly #identified = new Map<TLSSocket, string>();
@@ -179,7 +179,7 @@ function rootOf(certificate: DetailedPeerCertificate): DetailedPeerCertificate {
   return issuer === certificate ? certificate : rootOf(issuer);
 }
 
-/** Both ends of a TCP connection name it. */
+/** A TCP connection is identified by its two endpoints. */
 function isSameConnection(a: Socket, b: Socket): boolean {
   return a.remotePort === b.remotePort && a.remoteAddress === b.remoteAddress;
 }

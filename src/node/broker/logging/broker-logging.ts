@@ -1,4 +1,4 @@
-/** Turns the events of the layers into log lines: one per decision, `area.noun_verb` as the name. */
+/** Logs the events of the lower layers, one line each, named `area.noun_verb`. */
 
 import { unreachable } from '../../../base/assert.ts';
 import type { RegistrationEvent } from '../../../broker/cluster/registration.ts';
@@ -37,15 +37,12 @@ export function logReplicaEvent(logger: Logger, event: ReplicaEvent): void {
       logger.error({ event: 'raft.chain_broken', ...fields }, 'A log copy is damaged or foreign');
       return;
     case 'membershipChanged':
-      logger.info(
-        { event: 'raft.membership_changed', ...fields },
-        'Another membership is in force',
-      );
+      logger.info({ event: 'raft.membership_changed', ...fields }, 'The membership has changed');
       return;
     case 'snapshotIgnored':
       logger.warn(
         { event: 'snapshot.ignored', ...fields },
-        'Was told to install a snapshot that is not here: it will be offered again',
+        'The snapshot to install is missing here: it will be offered again',
       );
       return;
     case 'snapshotTaken':
@@ -71,7 +68,7 @@ export function logReplicaEvent(logger: Logger, event: ReplicaEvent): void {
     case 'refusedByGroup':
       logger.error(
         { event: 'raft.refused_by_group', ...fields },
-        'Most members refuse this node: it gives up unless that changes soon',
+        'Most members refuse this node: it stops unless that changes soon',
       );
       return;
     case 'removedFromGroup':
@@ -83,7 +80,7 @@ export function logReplicaEvent(logger: Logger, event: ReplicaEvent): void {
     case 'storesNotPinned':
       logger.error(
         { event: 'raft.stores_not_pinned', ...fields },
-        'The stores of the members cannot be brought into the membership',
+        'Cannot record the store ids of the members in the membership',
       );
       return;
     case 'diskStalled':
@@ -102,7 +99,7 @@ export function logSnapshotFileEvent(logger: Logger, { path, problem }: Snapshot
   logger.error(fields, 'A snapshot is damaged; it was put aside');
 }
 
-/** Of snapshots, and of the beginning of the log. */
+/** Events of snapshots and log compaction. */
 export function logSnapshotEvent(logger: Logger, event: SnapshotEvent): void {
   const { kind, ...fields } = event;
   const [level, name, sentence] = SNAPSHOT_LINES[kind];
@@ -117,24 +114,28 @@ const SNAPSHOT_LINES: Readonly<
   snapshotOffered: ['info', 'snapshot.offered', 'A node is too far behind: offered it a snapshot'],
   snapshotGiven: ['info', 'snapshot.given', 'The node has the snapshot, and is told to install it'],
   snapshotNotGiven: ['warn', 'snapshot.not_given', 'The node did not get the snapshot'],
-  snapshotPulling: ['info', 'snapshot.pulling', 'Getting a snapshot, from where it was left'],
+  snapshotPulling: [
+    'info',
+    'snapshot.pulling',
+    'Downloading a snapshot, resuming any earlier attempt',
+  ],
   snapshotPulled: ['info', 'snapshot.pulled', 'The snapshot is here, verified and durable'],
   snapshotInstalled: [
     'warn',
     'snapshot.installed',
-    'The log begins anew with a snapshot; not of use before its entries are here',
+    'The log restarts at a snapshot, which is usable once its entries have arrived',
   ],
   stateRebuilt: ['info', 'snapshot.state_rebuilt', 'Derived state was made from a snapshot'],
   snapshotMissing: [
     'error',
     'snapshot.missing',
-    'The log needs a snapshot, and nobody gives one: asking again',
+    'The log needs a snapshot, and no member offers one: retrying',
   ],
   logCompacted: ['info', 'log.compacted', 'Removed the beginning of the log'],
   membersOverridden: [
     'error',
     'retention.members_overridden',
-    'The disk is nearly full: retention waits no longer for members that are behind',
+    'The disk is nearly full: retention no longer waits for members that are behind',
   ],
 };
 
@@ -156,13 +157,13 @@ export function logPeerEvent(logger: Logger, event: PeerEvent): void {
     case 'strangerAdmitted':
       logger.warn(
         { event: 'peer.stranger_admitted', ...fields },
-        'A node talks to us that our membership does not name: ours may be old',
+        'A node outside the known membership has connected: that membership may be outdated',
       );
       return;
     case 'unprovenStart':
       logger.warn(
         { event: 'peer.unproven_start', ...fields },
-        'A peer was started too often since it was seen to tell whether its directory is an old image',
+        'A peer has restarted too often since the last contact to check whether its directory is an old copy',
       );
       return;
     case 'unusableAddress':
@@ -188,7 +189,7 @@ export function logDerivedEvent(logger: Logger, event: DerivedEvent): void {
     case 'commitWaitsForRoom':
       logger.error(
         { event: 'derived.commit_waits' },
-        'The disk has no room for derived state; committed when there is',
+        'The disk has no room for derived state: the commit waits for free space',
       );
       return;
     case 'databaseDamaged':
@@ -252,7 +253,7 @@ export function logRegistrationEvent(logger: Logger, event: RegistrationEvent): 
     case 'rivalRefused':
       logger.warn(
         { event: 'namesrv.rival_refused', ...fields },
-        'A group with another history asks for the name of this one',
+        'A broker group with another history tries to register under the same name',
       );
       return;
     case 'claimRefused':
@@ -266,7 +267,7 @@ export function logRegistrationEvent(logger: Logger, event: RegistrationEvent): 
   }
 }
 
-/** A log that is repaired before the node takes part. */
+/** Events of a log repair at start-up. */
 export function logRepairEvent(logger: Logger, event: RepairEvent): void {
   const { kind, ...fields } = event;
   switch (kind) {
@@ -285,7 +286,7 @@ export function logRepairEvent(logger: Logger, event: RepairEvent): void {
     case 'repairCutInFront':
       logger.warn(
         { event: 'repair.log_begins_later', ...fields },
-        'The group has removed what is missing: the log begins later, as that of the others',
+        'The group has deleted the missing entries: this log now starts later, like those of the other members',
       );
       return;
     case 'repairGivenUp':
@@ -295,8 +296,8 @@ export function logRepairEvent(logger: Logger, event: RepairEvent): void {
       logger.warn(
         { event: 'repair.waiting', ...fields },
         event.kind === 'repairWaits' && event.needsSnapshot
-          ? 'The group has removed what is missing: this node needs a snapshot'
-          : 'Nobody can help yet: asking again',
+          ? 'The group has deleted the missing entries: this node needs a snapshot'
+          : 'No member can supply the missing entries yet: retrying',
       );
       return;
     case 'repairDone':
@@ -307,7 +308,7 @@ export function logRepairEvent(logger: Logger, event: RepairEvent): void {
   }
 }
 
-/** Help for others. */
+/** Events of serving other nodes' repairs. */
 export function logRepairServiceEvent(logger: Logger, event: RepairServiceEvent): void {
   const { kind, ...fields } = event;
   switch (kind) {
@@ -336,7 +337,7 @@ export function logIntegrityEvent(logger: Logger, event: IntegrityEvent): void {
     case 'scrubReadFlaky':
       logger.warn(
         { event: 'scrub.read_flaky', ...fields },
-        'A first read was bad and the second was not: cable, memory or controller',
+        'A read failed its check but succeeded when repeated: check cables, memory and the controller',
       );
       return;
     case 'scrubPassed':
@@ -345,7 +346,7 @@ export function logIntegrityEvent(logger: Logger, event: IntegrityEvent): void {
     case 'damageKept':
       logger.error(
         { event: 'scrub.damage_kept', ...fields },
-        'The log on disk is damaged, and the group needs this node as it is',
+        'The log on disk is damaged, but this node keeps running because the group needs it',
       );
       return;
     case 'handingOver':
@@ -357,13 +358,13 @@ export function logIntegrityEvent(logger: Logger, event: IntegrityEvent): void {
     case 'stateDiverged':
       logger.error(
         { event: 'state.diverged', ...fields },
-        'This replica is not what the leader says that it should be',
+        'This replica differs from the checkpoint of the leader',
       );
       return;
     case 'othersDiffer':
       logger.error(
         { event: 'state.others_differ', ...fields },
-        'Other replicas are not as this one',
+        'Other replicas differ from this one',
       );
       return;
     default:
@@ -386,7 +387,7 @@ function logBackupEvent(logger: Logger, event: BackupServiceEvent): void {
     case 'backupSourceRotten':
       logger.error(
         { event: 'backup.source_rotten', ...fields },
-        'Read damage in the own log or snapshot; the backup goes on with another node',
+        'Found damage in the local log or snapshot; the backup continues from another node',
       );
       return;
     default:

@@ -1,7 +1,6 @@
 /**
- * What others are told to connect to, checked by connecting to it: a wrong address is found at start by
- * a line in the log instead of at night by every client. Never fatal, for not every machine reaches
- * itself by the name that others use.
+ * Checks the advertised addresses by connecting to them, so that a wrong one shows in the log at start. A failure is
+ * never fatal, because some machines cannot reach themselves by their public name.
  */
 import { Term } from '../../../base/units.ts';
 import { BrokerCallFailure, createBrokerCallClient } from '../../../client/broker-call-client.ts';
@@ -14,8 +13,8 @@ const LOOPBACK = '127.0.0.1';
 const REACH_TIMEOUT_MS = 2_000;
 
 /**
- * The literal that is stored in messages as the place where they were taken in. Tools of RocketMQ ask there for a message by
- * the id of its place, so it is the port for them.
+ * The address stored in each message as its store host. RocketMQ's tools look up a message by its offset id there, so
+ * it is the classic port.
  */
 export async function storeHostOf({
   advertised,
@@ -51,10 +50,10 @@ export async function checkAdvertised(
   if (signal.aborted) return;
   for (const [told, why] of problems) {
     if (why === null) continue;
-    const hint = 'it may be right all the same if this machine cannot reach itself so';
+    const hint = 'the address may still be correct if this machine cannot reach itself through it';
     logger.warn(
       { event: 'process.unreachable_advertised', told, why, hint },
-      'Cannot reach myself',
+      'Cannot reach an advertised address',
     );
   }
 }
@@ -63,7 +62,7 @@ function reachOf(address: string): Promise<string | null> {
   return reachProblem(hostOf(address), portOf(address), REACH_TIMEOUT_MS);
 }
 
-/** Peers would talk to whoever answers there: it has to be this very store. */
+/** Checks that this very store answers at the advertised Raft address. */
 async function otherThanMe(
   address: string,
   storeUuid: string,
@@ -77,7 +76,7 @@ async function otherThanMe(
     const call = { remainingMs: REACH_TIMEOUT_MS, hops: 0, leaderTerm: Term(0), retried: false };
     const reply = await client.call({ ...call, request }, signal);
     if (reply.kind !== 'answer' || reply.response.kind !== 'status') {
-      return `who answers there does not say who it is (${reply.kind})`;
+      return `the server there does not identify itself (${reply.kind})`;
     }
     const { status } = reply.response;
     if (status.storeUuid === storeUuid) return null;

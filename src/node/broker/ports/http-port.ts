@@ -52,7 +52,7 @@ export async function openHttpPort(
   };
 }
 
-/** What metrics tell of the process and of what runs in it unasked. */
+/** The sources of the process and snapshot metrics. */
 function processSources(replica: RunningReplica) {
   return {
     snapshots: () => replica.metrics().snapshots,

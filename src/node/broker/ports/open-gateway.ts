@@ -1,4 +1,4 @@
-/** The gateway of a node among the other broker groups that its name servers know, and the way to all of them. */
+/** Builds the gateway that routes requests to this node's broker group and to the others that the name servers list. */
 import type { NodeId } from '../../../base/units.ts';
 import { ClusterGateway } from '../../../broker/cluster/cluster-gateway.ts';
 import {
@@ -39,7 +39,8 @@ export async function openGateway(
 ): Promise<OpenGateway> {
   const { clock, replica } = options;
   const memberRaftAddress = (member: NodeId) => addressOf(replica, member);
-  // Sockets have been polled then: calls of many clients, and those of gRPC, which come one by one, go together.
+  // Runs after sockets have been polled, so that calls from many clients, and gRPC calls that arrive one by one, are
+  // batched.
   const soon = (run: () => void) => void clock.setTimer(0, run);
   const own = createGateway({ ...options, memberRaftAddress, soon });
   const { clusterId, groupId } = replica.status();

@@ -1,4 +1,4 @@
-/** The page of a broker: its files, and where it asks. */
+/** The web page of a broker: its static files and its data sources. */
 
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -86,11 +86,11 @@ export function openPage(options: BrokerOptions, tools: PageTools): OpenPage {
   };
 }
 
-/** What only other nodes know. */
+/** Queries that need other nodes. */
 class OtherNodes {
   readonly #groupId: string;
   readonly #tools: PageTools;
-  /** Knows this node, and by it the others of its group: for when no name server answers. */
+  /** Finds the members of this broker group through this node, for when no name server answers. */
   readonly #alone: MqClient;
   readonly #admins = new Map<string, AdminClient>();
 
@@ -158,7 +158,7 @@ class OtherNodes {
   }
 }
 
-/** They are made with the program (tools/build-page.mjs). */
+/** Built by tools/build-page.mjs. */
 function pageFiles(): ReadonlyMap<string, PageFile> {
   const files = Object.entries(FILES).map(([name, contentType]): [string, PageFile] => {
     const body = readFileSync(new URL(`../../../page/${name}`, import.meta.url));

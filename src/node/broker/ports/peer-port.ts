@@ -1,4 +1,4 @@
-/** The port for peers, forwarding and administration, and what other members are given there. */
+/** The Raft port: replication, forwarding, administration, repair and snapshots. */
 import {
   type Server,
   type ServerDuplexStream,
@@ -36,7 +36,7 @@ import { exitWith } from '../../process/exit.ts';
 import type { Logger } from '../../process/logger.ts';
 import { logRepairServiceEvent } from '../logging/broker-logging.ts';
 
-/** A forwarded send of the largest message, with room for its envelope; peers need more, see there. */
+/** Fits a forwarded send of the largest message with its envelope. */
 const REQUEST_SIZE_BYTES_MAX = 32 * MIB;
 
 /** One service of the port. */
@@ -45,7 +45,7 @@ export interface PeerService extends RpcService {
   readonly isForOperators?: boolean;
 }
 
-/** What other members are given: what they have lost of the log, and snapshots of derived state. */
+/** The services that other members use, such as log repair and snapshot transfer. */
 export function peerServices(
   replica: RunningReplica,
   verify: PeerService,
@@ -71,7 +71,7 @@ export function peerServices(
   ];
 }
 
-/** What other nodes ask; the command line asks some of it too, for a super user. */
+/** Guards a service for other nodes. The command line may call some of them as a super user. */
 export function forNodes(
   access: AccessGate,
   { definition, implementation, isForOperators = false }: PeerService,

@@ -1,4 +1,4 @@
-/** The port for RocketMQ 4 clients. One that nobody asked for is done without when it is taken. */
+/** The port for RocketMQ 4 clients. If the default port is taken, the broker runs without it. */
 import { FatalError } from '../../../base/errors.ts';
 import type { BrokerGateway } from '../../../broker/common/broker-api.ts';
 import type { AccessGate } from '../../../broker/front/access/access-gate.ts';
@@ -18,7 +18,7 @@ import { VERSION } from '../../process/version.ts';
 import type { BrokerOptions } from '../broker-options.ts';
 import { storeHostOf } from './advertised.ts';
 
-/** Clients with `vipChannelEnabled`, and the dashboard, send to a port that is two lower than the one they are told. */
+/** Clients with `vipChannelEnabled`, and the dashboard, connect to the advertised port minus two. */
 const SECOND_PORT = REMOTING_PORT - 2;
 
 export interface RemotingPortTools extends Sessions {

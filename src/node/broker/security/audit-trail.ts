@@ -1,6 +1,6 @@
 /**
- * What this node has refused and what operators have asked of it, in files of its data directory (protocol/security/audit-chain.ts).
- * `mq-raft audit` reads them.
+ * Records refusals and operator requests in files of the data directory (protocol/security/audit-chain.ts). `mq-raft
+ * audit` reads them.
  */
 import type { AccessEvent } from '../../../broker/front/access/access-gate.ts';
 import type { Disk } from '../../../io/disk.ts';
@@ -16,11 +16,11 @@ import type { ReadDisk } from '../../../store/offline/inspect/read-disk.ts';
 
 export interface AuditLimits {
   readonly fileSizeBytesMax: number;
-  /** The oldest one goes when there are more. */
+  /** Beyond this count, the oldest file is deleted. */
   readonly fileCountMax: number;
 }
 
-/** 1 GiB together: years of changes, and weeks of refusals by the thousand. */
+/** 1 GiB in total: years of changes, or weeks of frequent refusals. */
 const LIMITS: AuditLimits = { fileSizeBytesMax: 16 * 1024 * 1024, fileCountMax: 64 };
 
 interface Waiting {
@@ -30,18 +30,18 @@ interface Waiting {
 }
 
 export interface AuditTrailOptions {
-  /** Of the node. */
+  /** The node's data directory. */
   readonly directory: string;
   readonly disk: ReadDisk & Pick<Disk, 'makeDirectory' | 'remove' | 'syncDirectory'>;
   readonly clock: { wallMs(): number };
-  /** Nothing may happen any more that would not be on record. */
+  /** Must stop the node, so that no action goes unrecorded. */
   readonly onFail: (error: unknown) => void;
   readonly limits?: AuditLimits;
 }
 
 export class AuditTrail {
   readonly #options: AuditTrailOptions;
-  /** Bounded: refusals by RefusalBook, and each operator waits for his own. */
+  /** Bounded: refusals are rate-limited, and each operator request waits for its own record. */
   #waiting: Waiting[] = [];
   #writing: Promise<void> | null = null;
   /** null: nothing has been written since the start. */
@@ -61,7 +61,7 @@ export class AuditTrail {
     });
   }
 
-  /** After everything that was added. */
+  /** Waits for pending records. */
   async close(): Promise<void> {
     await this.#writing;
     await this.#file?.close();

@@ -1,4 +1,4 @@
-/** Access control of a broker process: the key of its cluster, how it signs, and the gate behind its ports. */
+/** Access control of a broker process: the cluster key, request signing, and the gate for its ports. */
 
 import { networkInterfaces } from 'node:os';
 import { FatalError } from '../../../base/errors.ts';
@@ -22,7 +22,7 @@ import type { BrokerOptions } from '../broker-options.ts';
 import { AuditTrail } from './audit-trail.ts';
 
 export interface NodeAccess {
-  /** @param state null: the node has none yet, and only other nodes are let in */
+  /** @param state null before derived state is open; then only other nodes are admitted */
   gate(state: Pick<DerivedState, 'access'> | null): AccessGate;
   /** After the last request. */
   close(): Promise<void>;
@@ -96,7 +96,7 @@ function reportUnreadable(error: unknown): never {
   throw new BrokerError('internal', `Cannot read the audit trail: ${error.message}`);
 }
 
-/** Nothing may happen of which there is no record. */
+/** Ends the process, so that no action goes unrecorded. */
 function exitForAudit(error: unknown): never {
   if (!(error instanceof DiskError)) exitWith(error);
   const sentence = `Cannot write the audit trail: ${error.message}`;
@@ -130,7 +130,7 @@ export function logExposure(logger: Logger, exposure: string | undefined): void 
   );
 }
 
-/** Every refusal and every change comes by here. */
+/** Logs every refusal and every change. */
 function logAccessEvent(logger: Logger, { kind, ...facts }: AccessEvent): void {
   const fields = { event: `access.${kind}`, ...facts };
   switch (kind) {
@@ -141,6 +141,6 @@ function logAccessEvent(logger: Logger, { kind, ...facts }: AccessEvent): void {
       logger.warn(fields, 'Would refuse a request if access-mode were enforce');
       return;
     case 'operated':
-      logger.info(fields, 'An operator has asked');
+      logger.info(fields, 'Received an operator request');
   }
 }

@@ -1,4 +1,4 @@
-/** What the group requires, as this process keeps it: from its settings and its directory, into its log and back. */
+/** Keeps the security that the group requires in step between the settings, the data directory and the log. */
 import { createHash } from 'node:crypto';
 import { NodeSecurity } from '../../../broker/front/access/node-security.ts';
 import type { Clock } from '../../../io/clock.ts';
@@ -13,7 +13,7 @@ import { notedRequirement, noteRequirement } from './requirement-note.ts';
 
 /** Enough to tell keys apart. */
 const KEY_ID_DIGITS = 8;
-/** The answer to the change itself may travel in plain text. */
+/** Leaves time for the reply to the change itself, which may still use plain text. */
 const PLAIN_TEXT_GRACE_MS = 2_000;
 
 export interface SecurityTools {
@@ -36,7 +36,7 @@ export function openSecurity(asked: AskedOptions, { tls, clock }: SecurityTools)
   return security;
 }
 
-/** After the join, which notes what it was told, and before a port opens. */
+/** Call it after the join, which records the group's requirement, and before any port opens. */
 export async function keepRequirement(
   security: NodeSecurity,
   directory: string,

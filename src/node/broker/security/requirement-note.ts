@@ -1,4 +1,7 @@
-/** The file `required`: the newest requirement that this node has known, for the time in which derived state does not tell. */
+/**
+ * The file `required` holds the latest security requirement that this node has seen. It applies while derived state is
+ * unavailable or behind.
+ */
 import { CorruptionError, FatalError } from '../../../base/errors.ts';
 import type { Disk } from '../../../io/disk.ts';
 import { type Requirement, requirement } from '../../../protocol/requests/security.ts';
@@ -21,7 +24,7 @@ export async function notedRequirement(disk: Disk, directory: string): Promise<R
   if (sizeBytes === null) return null;
   const bytes = Buffer.from(await disk.read(path, 0, sizeBytes));
   try {
-    // The shape makes values of its fields.
+    // The shape guarantees the fields of a Requirement.
     return shape.readFields(new ByteReader(bytes, 0, sizeBytes, 'call'), sizeBytes) as Requirement;
   } catch (error) {
     if (!(error instanceof CorruptionError)) throw error;

@@ -1,4 +1,4 @@
-/** A broker whose database is damaged, or takes no more commits, ends at once: it must not stay ready. */
+/** A broker exits at once when its database is damaged or cannot commit, so that it does not stay ready. */
 import { writeFileSync } from 'node:fs';
 import { FatalError } from '../../../base/errors.ts';
 import type { DerivedEvent } from '../../../store/state/open-derived-state.ts';
@@ -14,7 +14,10 @@ export function onDerivedEvent(logger: Logger, event: DerivedEvent): void {
   exitWith(new FatalError('diskFailed', sentence, { cause: event.error }));
 }
 
-/** Writes synchronously, so that no other exit comes first. A mark that a power cut loses is made again. */
+/**
+ * Writes the damage mark synchronously, so that no other exit comes first. If a power cut loses it, the damage is found
+ * again.
+ */
 function condemned({ reason, message }: FatalError, markPath: string): FatalError {
   try {
     writeFileSync(markPath, message);

@@ -1,6 +1,6 @@
 /**
- * What a broker process does about its disk beside writing to it: remembers failures (H2), watches for
- * hangs from a thread of its own (H11), and keeps an eye on the room that is left (H10).
+ * Disk health of a broker: records failures (H2), detects stalls from a watchdog thread (H11), and monitors free space
+ * (H10).
  */
 
 import { FatalError } from '../../../base/errors.ts';
@@ -20,7 +20,7 @@ import type { BrokerOptions } from '../broker-options.ts';
 import { logRoomEvent } from '../logging/broker-logging.ts';
 import { diskFailureOf, noteDiskFailure, readDiskFailures, requireTrust } from './disk-failures.ts';
 
-/** The event loop looks at the same limit, knows more, and shall have the first word. */
+/** The event loop checks the same limit and can report more detail, so it gets a head start. */
 const WATCHDOG_MARGIN_MS = 1_500;
 
 /** Before the directory is touched. @throws FatalError diskDistrusted */
@@ -74,7 +74,7 @@ export class DiskCare {
     });
   }
 
-  /** Requires the directory. @throws FatalError when its file system says nothing */
+  /** The directory must exist. @throws FatalError if its free space cannot be read */
   async watchRoom(options: BrokerOptions): Promise<DiskSpaceGuard> {
     const { segmentSizeBytes, diskReserveBytes: reserveBytes } = options;
     try {
@@ -93,7 +93,7 @@ export class DiskCare {
     }
   }
 
-  /** As far as it is watched already. */
+  /** false before `watchRoom`. */
   get isRoomScarce(): boolean {
     return this.#guard !== null && this.#guard.room.level !== 'ok';
   }
@@ -103,7 +103,7 @@ export class DiskCare {
     return { clock: this.#clock, stopping: this.#stopping.signal };
   }
 
-  /** Nobody waits for room any more. */
+  /** Aborts the commits that wait for free space. */
   stopWaiting(): void {
     this.#stopping.abort();
     this.#guard?.close();

@@ -1,11 +1,9 @@
 /**
- * The memory of failed writes and syncs of a data directory (H2), for the next start and for operators:
- * one line of JSON per failure, in the directory itself and beside it, where another file system may
- * still take it. Either copy alone will do.
+ * Records failed writes and syncs of a data directory (H2), for the next start and for operators. Each failure is one
+ * JSON line, written both inside the directory and beside it, which may be another file system. Either copy is enough.
  *
- * A process may come back after such a failure, because what the kernel may have lied about is written
- * again at the start. A disk that fails again and again is another matter: after the third failure
- * within an hour no start is allowed until somebody has looked, and has deleted both files.
+ * A restart after a failure is safe, because the start rewrites data that may not have reached the disk. After three
+ * failures within an hour, starts are refused until an operator deletes both files.
  */
 import { closeSync, fsyncSync, openSync, readFileSync, writeSync } from 'node:fs';
 import { resolve } from 'node:path';
@@ -15,20 +13,20 @@ import { DiskError, isOutOfSpace } from '../../../io/disk.ts';
 /** Failures within the window after which the disk is not trusted any more. */
 const FAILURE_COUNT_MAX = 3;
 const WINDOW_MS = 60 * 60 * 1000;
-/** Beyond the last ones nothing is worth reading. */
+/** Only the most recent failures are read. */
 const REMEMBERED_MAX = 32;
 const FILE_NAME = 'DISK_FAILED';
 
-/** Refusals by the system that say nothing about the disk. */
-const INNOCENT_CODES: readonly string[] = ['EACCES', 'EPERM', 'ENOENT', 'EMFILE', 'ENFILE'];
-/** What changes the disk, as the disk port names it. */
+/** Errors that do not indicate a faulty disk. */
+const NON_DISK_CODES: readonly string[] = ['EACCES', 'EPERM', 'ENOENT', 'EMFILE', 'ENFILE'];
+/** The operations of DiskError that write. */
 const WRITING_OPERATIONS: readonly string[] = ['write', 'sync', 'prepare', 'rename', 'remove'];
 
 export interface DiskFailure {
   readonly atMs: number;
   readonly operation: string;
   readonly path: string;
-  /** The name the system gives it: EIO. */
+  /** The system's error code, such as EIO. */
   readonly code: string;
   readonly pid: number;
 }
@@ -39,16 +37,16 @@ export function failurePathsOf(directory: string): readonly [string, string] {
   return [`${path}/${FILE_NAME}`, `${path}.${FILE_NAME}`];
 }
 
-/** null: it is no failed write or sync, or not the disk's doing. */
+/** null unless the error is a write or sync that failed because of the disk. */
 export function diskFailureOf(error: unknown, atMs: number): DiskFailure | null {
   const cause = error instanceof FatalError && error.reason === 'diskFailed' ? error.cause : null;
   if (!(cause instanceof DiskError) || isOutOfSpace(cause)) return null;
   const { operation, path, code } = cause;
-  if (!WRITING_OPERATIONS.includes(operation) || INNOCENT_CODES.includes(code)) return null;
+  if (!WRITING_OPERATIONS.includes(operation) || NON_DISK_CODES.includes(code)) return null;
   return { atMs, operation, path, code, pid: process.pid };
 }
 
-/** @returns for each place why the failure could not be noted there; empty: it is in both */
+/** @returns the reason for each copy that could not be written */
 export function noteDiskFailure(directory: string, failure: DiskFailure): readonly string[] {
   const { atMs, ...facts } = failure;
   const line = `${JSON.stringify({ time: new Date(atMs).toISOString(), ...facts })}\n`;
@@ -71,7 +69,7 @@ export function noteDiskFailure(directory: string, failure: DiskFailure): readon
   return problems;
 }
 
-/** Oldest first. What cannot be read says nothing: the store behind it will be heard of soon enough. */
+/** Oldest first. Unreadable files are skipped, because opening the store reports such a fault. */
 export function readDiskFailures(directory: string): readonly DiskFailure[] {
   const failures = new Map<string, DiskFailure>();
   for (const path of failurePathsOf(directory)) {
@@ -111,7 +109,7 @@ function linesOf(path: string): readonly string[] {
   }
 }
 
-/** null: a torn line, or none of ours. */
+/** null for a torn or malformed line. */
 function failureIn(line: string): DiskFailure | null {
   let value: unknown;
   try {

@@ -1,6 +1,6 @@
 /**
- * A directory whose log was found to be another one than its group has, with good checksums: no start repairs
- * that, and no start may take part with it. So it is noted in the directory, and whoever starts it is told.
+ * Marks a directory whose log differs from its group's although its checksums are valid. A restart cannot repair that,
+ * so every later start is refused with the recorded reason.
  */
 import { FatalError } from '../../../base/errors.ts';
 import type { Disk } from '../../../io/disk.ts';
@@ -21,8 +21,8 @@ export async function requireNoDivergence(disk: Disk, directory: string): Promis
     .trim();
   throw new FatalError(
     'logDamaged',
-    `${what}. No start repairs that: keep ${directory} for whoever wants to know why, and let this node ` +
-      `be replaced by one with an empty directory. (This was noted in ${path}.)`,
+    `${what}. A restart cannot repair that: keep ${directory} for analysis, and replace this node ` +
+      `by one with an empty directory. (This was noted in ${path}.)`,
   );
 }
 

@@ -1,6 +1,6 @@
 /**
- * Everything by which a broker process looks after the integrity of its replica: the scrubber, the checkpoints
- * and their comparison, verifying on demand, and what follows from what they find.
+ * Wires the integrity checks of a replica: the scrubber, checkpoint comparison and verification on demand, and acts on
+ * their findings.
  */
 import { FatalError } from '../../../base/errors.ts';
 import type { IntegrityReport } from '../../../broker/group/admin/view/node-report.ts';
@@ -41,14 +41,14 @@ export interface IntegrityParts {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Of the disk, for others than us. */
+  /** Disk space that must stay free. */
   readonly reserveBytes: () => number;
 }
 
 export interface Integrity {
   readonly verify: VerifyService;
   report(): IntegrityReport;
-  /** Begins a pass of the scrubber. @returns what came of it, in words; null: this node does not scrub */
+  /** Starts a pass of the scrubber. @returns a message for the operator; null if scrubbing is off */
   scrubNow(): string | null;
   /** Before the replica is closed. Idempotent. */
   stop(): Promise<void>;
@@ -140,7 +140,7 @@ function reportOf(progress: ScrubProgress) {
   return { passCount, findingCount, ...sizes, bytesPerSecond, lastFinishedAtMs, isLate };
 }
 
-/** Sees to it that the next start does not go on with what is wrong. */
+/** Marks the diverged state or log, so that the next start does not use it. */
 async function condemn(
   { options: { directory }, disk }: IntegrityParts,
   divergence: Divergence,
@@ -149,7 +149,7 @@ async function condemn(
   if (divergence.kind === 'state') {
     const derived = new DerivedDirectory(disk, directory);
     await derived.condemn(await derived.current(), what);
-    const sentence = `${what}. This node ends, and makes its state anew from its log when it starts again`;
+    const sentence = `${what}. This node ends, and rebuilds its state from its log when it starts again`;
     return new FatalError('logDamaged', sentence);
   }
   await noteDivergence(disk, directory, what);
@@ -166,7 +166,7 @@ async function withScratch<T>(
   const { freeBytes } = await disk.room(directory);
   const neededBytes = Math.ceil(sizeBytes * SCRATCH_ROOM_FACTOR) + reserveBytes();
   if (freeBytes < neededBytes) {
-    return `${freeBytes} bytes are free on the disk, and a second database wants ${neededBytes} to be`;
+    return `${freeBytes} bytes are free on the disk, and a second database needs ${neededBytes}`;
   }
   return withScratchDatabase(disk, directory, work);
 }

@@ -1,6 +1,6 @@
 /**
- * A broker whose log is damaged, before it takes part: it asks the others for what is missing, gives them
- * what they miss, says what it is doing, and hands the log on when it is whole.
+ * The start-up stage of a broker with a damaged log. It fetches the missing entries from its peers, serves their
+ * repairs, and reports progress until the log is complete.
  */
 
 import type { Server } from '@grpc/grpc-js';
@@ -89,13 +89,13 @@ function textOf({ missing, missingBytes, bytesPerSecond }: RepairState): string 
   return `${missing} missing${size}${rate}`;
 }
 
-/** The repairer of the moment: there is a new one after each start-over. */
+/** `current` is a function, because each restart of the repair creates a new repairer. */
 function serviceOf(current: () => LogRepairer, clock: Clock, logger: Logger) {
   return repairService({
     source: { identity: current().identity, read: (range) => current().read(range) },
     isUnderRepair: true,
     clock,
-    // Nobody writes here but the repair, which is in no hurry.
+    // Only the repair writes, and it needs no priority.
     pendingMs: () => 0,
     onEvent: (event) => logRepairServiceEvent(logger, event),
     onFatal: exitWith,

@@ -1,6 +1,8 @@
-/** What the leader finds out about the subscriptions of consumers, as log lines. */
+/** Logs what the leader finds out about subscriptions and transactions. */
+
 import { unreachable } from '../../../base/assert.ts';
 import type { SubscriptionEvent } from '../../../broker/group/consume/subscriptions.ts';
+import type { TransactionParked } from '../../../broker/group/transactions/transaction-checker.ts';
 import type { Logger } from '../../process/logger.ts';
 
 export function logSubscriptionEvent(logger: Logger, event: SubscriptionEvent): void {
@@ -23,4 +25,12 @@ export function logSubscriptionEvent(logger: Logger, event: SubscriptionEvent): 
     default:
       unreachable(kind);
   }
+}
+
+export function logTransactionParked(logger: Logger, parked: TransactionParked): void {
+  const { topic, messageId } = parked;
+  logger.error(
+    { event: 'transaction.parked', topic, messageId },
+    'No producer decides about this transaction: mq-raft transaction list --parked',
+  );
 }

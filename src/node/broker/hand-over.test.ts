@@ -2,20 +2,20 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '../../../test/memory/manual-clock.ts';
 import { NodeId } from '../../base/units.ts';
-import { takeLeave } from './take-leave.ts';
+import { handOver } from './hand-over.ts';
 
 const GRACE_MS = 10_000;
 
 function setUp({ isDrained = false, graceMs = GRACE_MS, userCount = 1 } = {}) {
   const clock = new ManualClock();
-  const deeds: string[] = [];
+  const steps: string[] = [];
   const node = { userCount, isOver: false };
-  void takeLeave({
+  void handOver({
     clock,
     graceMs,
-    admin: { stepAside: async () => void deeds.push('steps aside') },
+    admin: { stepAside: async () => void steps.push('steps aside') },
     gateway: {
-      beginStopping: () => void deeds.push('leaves the routes'),
+      beginStopping: () => void steps.push('leaves the routes'),
       local: {
         topic: () => null,
         group: () => null,
@@ -28,13 +28,13 @@ function setUp({ isDrained = false, graceMs = GRACE_MS, userCount = 1 } = {}) {
   }).then(() => {
     node.isOver = true;
   });
-  return { clock, deeds, node };
+  return { clock, steps, node };
 }
 
 test('it hands over, leaves the routes, and stays until its clients are elsewhere', async () => {
-  const { clock, deeds, node } = setUp();
+  const { clock, steps, node } = setUp();
   await clock.advanceSettling(5_000);
-  deepEqual(deeds, ['leaves the routes', 'steps aside']);
+  deepEqual(steps, ['leaves the routes', 'steps aside']);
   equal(node.isOver, false);
   node.userCount = 0;
   await clock.advanceSettling(100);
@@ -50,7 +50,7 @@ test('it stays no longer than its grace', async () => {
   equal(node.isOver, true);
 });
 
-for (const [name, options, deeds] of [
+for (const [name, options, steps] of [
   ['without clients', { userCount: 0 }, ['leaves the routes', 'steps aside']],
   ['once it was drained', { isDrained: true }, ['leaves the routes', 'steps aside']],
   ['without a grace, and then nothing is handed over', { graceMs: 0 }, ['leaves the routes']],
@@ -59,6 +59,6 @@ for (const [name, options, deeds] of [
     const scene = setUp(options);
     await scene.clock.advanceSettling(0);
     equal(scene.node.isOver, true);
-    deepEqual(scene.deeds, deeds);
+    deepEqual(scene.steps, steps);
   });
 }

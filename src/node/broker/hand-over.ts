@@ -1,6 +1,6 @@
 /**
- * What a node does when it is told to stop and was not drained before: it hands over, leaves the routes that
- * it gives, and serves on until its clients are elsewhere, or its grace is over.
+ * Graceful stop of a node that was not drained: it hands over leadership, removes itself from the routes that it
+ * serves, and keeps serving until its clients have moved or the grace period ends.
  */
 
 import type { Gateway } from '../../broker/cluster/gateway.ts';
@@ -8,21 +8,20 @@ import type { MessagingEndpoint } from '../../broker/front/grpc/endpoint.ts';
 import type { Admin } from '../../broker/group/admin/admin.ts';
 import type { Clock } from '../../io/clock.ts';
 
-/** How often it looks whether somebody is left. */
-const LOOK_PERIOD_MS = 100;
+const POLL_MS = 100;
 
-export interface LeaveOptions {
+export interface HandOverOptions {
   readonly admin: Pick<Admin, 'stepAside'>;
   readonly gateway: Pick<Gateway, 'beginStopping' | 'local'>;
   readonly messaging: Pick<MessagingEndpoint, 'departure'>;
   readonly clock: Clock;
-  /** 0: not at all. */
+  /** 0: stop without handing over or waiting. */
   readonly graceMs: number;
 }
 
-export async function takeLeave(options: LeaveOptions): Promise<void> {
+export async function handOver(options: HandOverOptions): Promise<void> {
   const { admin, gateway, messaging, clock, graceMs } = options;
-  // Whoever drained it has waited for its clients already.
+  // A drain has already waited for the clients.
   const isDrained = gateway.local.isLeaving();
   gateway.beginStopping();
   if (graceMs === 0) return;
@@ -33,7 +32,7 @@ export async function takeLeave(options: LeaveOptions): Promise<void> {
     const { state, userCount } = messaging.departure();
     if (state === 'left' || userCount === 0) return;
     await new Promise<void>((resolve) => {
-      clock.setTimer(LOOK_PERIOD_MS, resolve);
+      clock.setTimer(POLL_MS, resolve);
     });
   }
 }
