@@ -19,10 +19,10 @@ import {
 } from '../../protocol/admin/admin.ts';
 import type { SecurityReport } from '../../protocol/requests/security.ts';
 import {
-  type FoundedGroup,
-  type Founding,
-  readFounding,
-  writeFounding,
+  type BootstrapGroup,
+  type BootstrapRecord,
+  readBootstrapRecord,
+  writeBootstrapRecord,
 } from '../../store/log/startup/founding-file.ts';
 import type { Logger } from '../process/logger.ts';
 import type { AskedOptions, BrokerOptions } from './broker-options.ts';
@@ -72,7 +72,7 @@ export async function bootstrap<Asked extends BootstrapSettings>(
 async function settled(asked: BootstrapSettings, tools: BootstrapTools): Promise<BootstrapResult> {
   const { disk } = tools;
   const { directory, nodeId } = asked;
-  const found = await readFounding(disk, directory);
+  const found = await readBootstrapRecord(disk, directory);
   if (found !== null && found.nodeId !== nodeId) {
     throw identity(
       `${directory} belongs to node ${found.nodeId}, but the configuration says ${nodeId}`,
@@ -86,8 +86,8 @@ async function settled(asked: BootstrapSettings, tools: BootstrapTools): Promise
 /** A member that joined earlier. The configuration must not contradict the recorded group. */
 function joined(
   asked: BootstrapSettings,
-  { storeUuid }: Founding,
-  group: FoundedGroup,
+  { storeUuid }: BootstrapRecord,
+  group: BootstrapGroup,
 ): BootstrapResult {
   for (const [name, own, theirs] of [
     ['cluster-id', asked.clusterId, group.clusterId],
@@ -106,7 +106,7 @@ function joined(
   return settledAs(group, storeUuid);
 }
 
-function founder(asked: BootstrapSettings, found: Founding | null): BootstrapResult {
+function founder(asked: BootstrapSettings, found: BootstrapRecord | null): BootstrapResult {
   const { clusterId, groupId, members, segmentSizeBytes } = asked;
   if (clusterId === null || groupId === null) {
     throw new FatalError(
@@ -124,7 +124,7 @@ function founder(asked: BootstrapSettings, found: Founding | null): BootstrapRes
 
 async function join(
   asked: BootstrapSettings,
-  found: Founding | null,
+  found: BootstrapRecord | null,
   tools: BootstrapTools,
 ): Promise<BootstrapResult> {
   const { disk, mintUuid } = tools;
@@ -148,7 +148,7 @@ async function join(
   try {
     await refuseUsed(disk, directory);
     const begun = found ?? { nodeId, storeUuid: mintUuid(), group: null };
-    if (found === null) await withDisk(() => writeFounding(disk, directory, begun));
+    if (found === null) await withDisk(() => writeBootstrapRecord(disk, directory, begun));
     const { freeBytes } = await disk.room(directory);
     const request: JoinRequest = {
       kind: 'join',
@@ -165,8 +165,8 @@ async function join(
     const { clusterId, groupId, segmentSizeBytes, founders, required } = grant;
     // Written first, because the node does not ask again once the group is recorded.
     if (required !== undefined) await withDisk(() => noteRequirement(disk, directory, required));
-    const group: FoundedGroup = { clusterId, groupId, segmentSizeBytes, founders };
-    await withDisk(() => writeFounding(disk, directory, { ...begun, group }));
+    const group: BootstrapGroup = { clusterId, groupId, segmentSizeBytes, founders };
+    await withDisk(() => writeBootstrapRecord(disk, directory, { ...begun, group }));
     tools.logger.info({ event: 'group.joined', ...group }, 'The group has taken this node in');
     return settledAs(group, begun.storeUuid);
   } finally {
@@ -235,7 +235,7 @@ function grantOf(address: string, reply: AdminReply): JoinGrant | string {
 }
 
 function settledAs(
-  { clusterId, groupId, segmentSizeBytes, founders }: FoundedGroup,
+  { clusterId, groupId, segmentSizeBytes, founders }: BootstrapGroup,
   storeUuid: string | null,
 ): BootstrapResult {
   return { clusterId, groupId, segmentSizeBytes, members: founders, storeUuid };

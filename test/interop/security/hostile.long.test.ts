@@ -168,9 +168,9 @@ suite('hostile bytes and connections', { timeout: 180_000 }, () => {
   test('an http request for anything else than a page is refused in words', async () => {
     const { http } = hostile.cluster.nodes[0]!;
     const refusals = [
-      ['/nowhere', 'GET', 404, /Served are \/livez, \/readyz and \/metrics/],
+      ['/nowhere', 'GET', 404, /Try \/livez, \/readyz or \/metrics/],
       ['/metrics', 'DELETE', 405, /Only GET is served here/],
-      ['/%', 'GET', 404, /Not here/],
+      ['/%', 'GET', 404, /Not found/],
     ] as const;
     for (const [path, method, status, words] of refusals) {
       const signal = AbortSignal.timeout(HANG_UP_TIMEOUT_MS);

@@ -39,8 +39,8 @@ const founding = {
   group: field(3, orNull(message(group))),
 };
 
-export type Founding = ValueOf<typeof founding>;
-export type FoundedGroup = ValueOf<typeof group>;
+export type BootstrapRecord = ValueOf<typeof founding>;
+export type BootstrapGroup = ValueOf<typeof group>;
 
 /** `MQF1`. */
 const MAGIC = 0x4d514631;
@@ -48,19 +48,22 @@ const MAGIC_AT = 0;
 const VERSION_AT = MAGIC_AT + 4;
 const BODY_SIZE_AT = VERSION_AT + 4;
 const BODY_CRC_AT = BODY_SIZE_AT + 4;
-export const FOUNDING_HEADER_SIZE_BYTES = BODY_CRC_AT + 4;
+export const BOOTSTRAP_HEADER_SIZE_BYTES = BODY_CRC_AT + 4;
 const VERSION = 1;
 const FILE_NAME = 'founding';
 
 const shape = new MessageShape(founding);
 
 /** null: the node is a founder, or has no store yet. @throws FatalError when it cannot be understood */
-export async function readFounding(disk: Disk, directory: string): Promise<Founding | null> {
+export async function readBootstrapRecord(
+  disk: Disk,
+  directory: string,
+): Promise<BootstrapRecord | null> {
   const path = `${directory}/${FILE_NAME}`;
   const sizeBytes = await disk.sizeOf(path);
   if (sizeBytes === null) return null;
   const bytes = await disk.read(path, 0, sizeBytes);
-  const decoded = decodeFounding(bytes);
+  const decoded = decodeBootstrapRecord(bytes);
   if (decoded !== null) return decoded;
   throw new FatalError(
     'identityRefused',
@@ -70,29 +73,33 @@ export async function readFounding(disk: Disk, directory: string): Promise<Found
 }
 
 /** Durable when it resolves. */
-export function writeFounding(disk: Disk, directory: string, value: Founding): Promise<void> {
-  return disk.writeFile(`${directory}/${FILE_NAME}`, encodeFounding(value));
+export function writeBootstrapRecord(
+  disk: Disk,
+  directory: string,
+  value: BootstrapRecord,
+): Promise<void> {
+  return disk.writeFile(`${directory}/${FILE_NAME}`, encodeBootstrapRecord(value));
 }
 
-export function encodeFounding(value: Founding): Uint8Array {
+export function encodeBootstrapRecord(value: BootstrapRecord): Uint8Array {
   const writer = new ByteWriter('call');
   shape.writeFields(writer, value);
   const body = writer.take();
-  const bytes = new Uint8Array(FOUNDING_HEADER_SIZE_BYTES + body.length);
+  const bytes = new Uint8Array(BOOTSTRAP_HEADER_SIZE_BYTES + body.length);
   const view = viewOf(bytes);
   view.setUint32(MAGIC_AT, MAGIC);
   view.setUint32(VERSION_AT, VERSION);
   view.setUint32(BODY_SIZE_AT, body.length);
   view.setUint32(BODY_CRC_AT, crc32(body));
-  bytes.set(body, FOUNDING_HEADER_SIZE_BYTES);
+  bytes.set(body, BOOTSTRAP_HEADER_SIZE_BYTES);
   return bytes;
 }
 
 /** null for bytes that are no such file of this version. */
-export function decodeFounding(bytes: Uint8Array): Founding | null {
-  if (bytes.length < FOUNDING_HEADER_SIZE_BYTES) return null;
+export function decodeBootstrapRecord(bytes: Uint8Array): BootstrapRecord | null {
+  if (bytes.length < BOOTSTRAP_HEADER_SIZE_BYTES) return null;
   const view = viewOf(bytes);
-  const body = bytes.subarray(FOUNDING_HEADER_SIZE_BYTES);
+  const body = bytes.subarray(BOOTSTRAP_HEADER_SIZE_BYTES);
   const isWhole =
     view.getUint32(MAGIC_AT) === MAGIC &&
     view.getUint32(VERSION_AT) === VERSION &&
@@ -102,7 +109,7 @@ export function decodeFounding(bytes: Uint8Array): Founding | null {
   try {
     const reader = new ByteReader(Buffer.from(body), 0, body.length, 'call');
     // The shape makes values of its fields.
-    return shape.readFields(reader, body.length) as Founding;
+    return shape.readFields(reader, body.length) as BootstrapRecord;
   } catch (error) {
     if (!(error instanceof CorruptionError)) throw error;
     return null;

@@ -18,7 +18,7 @@ import {
   SUPERBLOCK_SIZE_BYTES,
   type Superblock,
 } from '../../log/segments/superblock.ts';
-import { readFounding, writeFounding } from '../../log/startup/founding-file.ts';
+import { readBootstrapRecord, writeBootstrapRecord } from '../../log/startup/founding-file.ts';
 import { readOrEmpty } from '../../log/startup/store-directory.ts';
 import { segmentHeaderIn, viewStore } from '../inspect/store-view.ts';
 import { type RecoveryKind, writeReport } from './recovery-report.ts';
@@ -69,7 +69,7 @@ export async function executeRebirth<Task extends RebirthTask>(
     if (old.identity.clusterId !== task.newClusterId) {
       await prepare?.(paths, old);
       await renameSegments(disk, task, old.identity.clusterId);
-      await renameFounding(disk, task);
+      await renameBootstrapRecord(disk, task);
       await complete?.();
       await writeReborn(disk, old, task);
     }
@@ -124,11 +124,14 @@ async function renameSegments(
 }
 
 /** Of a node that joined its group later: by this file it knows its own cluster at a start. */
-async function renameFounding(disk: Disk, { directory, newClusterId }: RebirthTask): Promise<void> {
-  const founding = await readFounding(disk, directory);
+async function renameBootstrapRecord(
+  disk: Disk,
+  { directory, newClusterId }: RebirthTask,
+): Promise<void> {
+  const founding = await readBootstrapRecord(disk, directory);
   if (founding === null || founding.group === null) return;
   const group = { ...founding.group, clusterId: newClusterId };
-  await writeFounding(disk, directory, { ...founding, group });
+  await writeBootstrapRecord(disk, directory, { ...founding, group });
 }
 
 async function writeAll(

@@ -15,7 +15,7 @@ import { Prng } from '../../../base/prng.ts';
 import { LogIndex, NodeId, Term } from '../../../base/units.ts';
 import { encodeMembership } from '../../../protocol/log/membership-codec.ts';
 import { foundingMembership } from '../../../raft/membership.ts';
-import { readFounding, writeFounding } from '../../log/startup/founding-file.ts';
+import { readBootstrapRecord, writeBootstrapRecord } from '../../log/startup/founding-file.ts';
 import { inspectStore } from '../inspect/inspect-store.ts';
 import { disagreementsAmong } from './disagreements.ts';
 import type { RecoveryWorld } from './recovered-store.ts';
@@ -219,10 +219,10 @@ test('a node that had joined later knows its new cluster by its founding file, t
   await aGroupStore(disk, '/a', n1, aGroupLog(3));
   const founders = [{ nodeId: n2, raftAddress: 'h:1' }];
   const group = { clusterId: 'test-cluster', groupId: 'g1', segmentSizeBytes: 8192, founders };
-  await writeFounding(disk, '/a', { nodeId: n1, storeUuid: 'uuid', group });
+  await writeBootstrapRecord(disk, '/a', { nodeId: n1, storeUuid: 'uuid', group });
   const plan = planned(planRecovery([await survey(disk, '/a')], [], WISH));
   await executeRecovery(taskOf(plan, {}), aWorld(disk));
-  const founding = await readFounding(disk, '/a');
+  const founding = await readBootstrapRecord(disk, '/a');
   deepEqual(founding?.group, { ...group, clusterId: 'test-cluster-r1' });
 });
 
