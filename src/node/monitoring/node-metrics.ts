@@ -6,14 +6,12 @@
 import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks';
 import { ROOM_LEVELS, type RoomReport } from '../../broker/common/broker-api.ts';
 import type { BrokerCounters } from '../../broker/common/counters.ts';
-import type { EndpointCounts } from '../../broker/front/grpc/counters.ts';
 import type { QuotaGate } from '../../broker/front/quotas/quota-gate.ts';
 import {
   type IntegrityReport,
   transactionCounts,
 } from '../../broker/group/admin/view/node-report.ts';
 import type { LagWatch, TopicLag } from '../../broker/group/query/lag-watch.ts';
-import { DEPARTURE_STATES, type Departure } from '../../protocol/admin/admin-report.ts';
 import { INSTALL_PHASES } from '../../protocol/broker-api.ts';
 import type { Role } from '../../raft/effects.ts';
 import type { ReplicaStatus } from '../../replica/replica.ts';
@@ -21,16 +19,17 @@ import type { SnapshotMetrics } from '../../replica/snapshot/snapshot-status.ts'
 import { HOLD_KIND } from '../../store/state/tables/holds/hold-table.ts';
 import { writeHistory } from './history-metrics.ts';
 import { EVENT_LOOP_RESOLUTION_MS } from './limits.ts';
+import {
+  type MessagingMetrics,
+  writeCalls,
+  writeDelayed,
+  writeMessages,
+  writeTransactions,
+} from './message-metrics.ts';
 import { MetricsText, type Sample } from './metrics-text.ts';
 import type { NodeView } from './node-view.ts';
 import { writeQuotas } from './quota-metrics.ts';
 import { writeTraffic } from './traffic-metrics.ts';
-
-export interface MessagingMetrics {
-  readonly counts: EndpointCounts;
-  clients(): { readonly clientCount: number; readonly streamCount: number };
-  departure(): Departure;
-}
 
 export interface MetricsSources {
   readonly quotas?: QuotaGate;
@@ -84,8 +83,11 @@ export class NodeMetrics {
     this.#writeRoom(text, this.#sources.diskRoom());
     this.#writeIntegrity(text, this.#sources.integrity());
     writeHistory(text, this.#replica.state.admin.paused, this.#sources.integrity().nameConflict);
-    this.#writeMessages(text);
-    this.#writeDelayed(text);
+    const { counters, messaging } = this.#sources;
+    writeMessages(text, counters, this.#replica);
+    writeTransactions(text, counters, this.#replica);
+    writeCalls(text, counters, messaging);
+    writeDelayed(text, counters, this.#replica);
     if (lags !== null) this.#writeTraffic(text, lags, status, seriesMax);
     writeQuotas(text, this.#sources.quotas?.meters.all() ?? [], seriesMax);
     this.#writeProcess(text, status);
@@ -279,146 +281,6 @@ export class NodeMetrics {
     );
   }
 
-  #writeMessages(text: MetricsText): void {
-    const { counters, messaging } = this.#sources;
-    const { syncCount } = this.#replica.log.diskStats;
-    const perMessage = counters.sent === 0 ? Number.NaN : syncCount / counters.sent;
-    text.counter(
-      'mqraft_acknowledged_messages_total',
-      'Messages stored and acknowledged by this node as leader.',
-      counters.sent,
-    );
-    text.counter(
-      'mqraft_duplicate_messages_total',
-      'Messages that their producer had sent before; answered with the first outcome.',
-      counters.sentDuplicates,
-    );
-    text.counter(
-      'mqraft_taken_id_messages_total',
-      'Messages stored although another recent one had the same id.',
-      counters.sentWithTakenId,
-    );
-    text.gauge(
-      'mqraft_fsyncs_per_acknowledged_message',
-      'Syncs of the log per stored message, since the start.',
-      perMessage,
-    );
-    const { received, redelivered, acknowledged, deadLettered, forwarded } = counters;
-    text.counter('mqraft_received_messages_total', 'Deliveries to consumers.', received);
-    text.counter('mqraft_redelivered_messages_total', 'Deliveries after the first.', redelivered);
-    text.counter('mqraft_consumed_messages_total', 'Acknowledged deliveries.', acknowledged);
-    text.counter('mqraft_dead_letters_total', 'Messages that became dead letters.', deadLettered);
-    text.counter(
-      'mqraft_unwanted_messages_total',
-      'Dead letters because no member of the group asked for their tag any more.',
-      counters.unwanted,
-    );
-    text.counter(
-      'mqraft_mixed_subscription_polls_total',
-      'Polls of groups whose members have different filters for a topic, and skip messages.',
-      counters.mixedPolls,
-    );
-    text.counter(
-      'mqraft_expired_messages_total',
-      'Messages expired by retention.',
-      counters.expired,
-    );
-    text.counter(
-      'mqraft_expired_in_flight_total',
-      'Deliveries that ended because retention took the message.',
-      counters.expiredInFlight,
-    );
-    this.#writeTransactions(text);
-    text.counter('mqraft_forwarded_calls_total', 'Calls passed on to the leader.', forwarded);
-    text.counter('mqraft_rejected_total', 'Calls that failed, by reason.', rejections(counters));
-    const { clientCount, streamCount } = messaging.clients();
-    text.gauge('mqraft_grpc_clients', 'Recently active gRPC clients.', clientCount);
-    text.gauge('mqraft_grpc_telemetry_streams', 'Open telemetry streams.', streamCount);
-    const { state: departure, userCount } = messaging.departure();
-    text.gauge(
-      'mqraft_grpc_departure',
-      '1 for the current stage of moving clients off a drained or stopping node.',
-      DEPARTURE_STATES.map((state) => ({ labels: { state }, value: state === departure ? 1 : 0 })),
-    );
-    text.gauge(
-      'mqraft_grpc_departure_users',
-      'Clients that still use a drained or stopping node.',
-      userCount,
-    );
-    text.counter(
-      'mqraft_grpc_rejected_total',
-      'Requests of RocketMQ 5 clients not answered OK, by status code.',
-      [...messaging.counts.rejectedByCode].map(([code, value]) => ({
-        labels: { code: String(code) },
-        value,
-      })),
-    );
-    const { backgroundFailures, unexpectedErrors } = messaging.counts;
-    text.counter('mqraft_grpc_lost_notices_total', 'Client notices lost.', backgroundFailures);
-    text.counter(
-      'mqraft_grpc_unexpected_errors_total',
-      'Unexpected errors in gRPC calls.',
-      unexpectedErrors,
-    );
-  }
-
-  #writeTransactions(text: MetricsText): void {
-    const { committed, rolledBack, transactionChecks } = this.#sources.counters;
-    const { openCount, parkedCount } = transactionCounts(this.#replica);
-    text.gauge('mqraft_open_transactions', 'Messages without a decision.', openCount);
-    text.gauge(
-      'mqraft_parked_transactions',
-      'Open transactions that are no longer checked and need an operator.',
-      parkedCount,
-    );
-    text.counter(
-      'mqraft_committed_transactions_total',
-      'Transactions committed by this node as leader.',
-      committed,
-    );
-    text.counter(
-      'mqraft_rolled_back_transactions_total',
-      'Transactions rolled back by this node as leader.',
-      rolledBack,
-    );
-    text.counter(
-      'mqraft_transaction_checks_total',
-      'Producers that were asked how a transaction ended.',
-      transactionChecks,
-    );
-  }
-
-  #writeDelayed(text: MetricsText): void {
-    const { counters } = this.#sources;
-    const { holds } = this.#replica.state;
-    const nextMs = holds.earliestMs(HOLD_KIND.delivery);
-    text.gauge(
-      'mqraft_delayed_messages',
-      'Messages that wait for their time.',
-      holds.total(HOLD_KIND.delivery),
-    );
-    text.gauge(
-      'mqraft_delayed_next_timestamp_seconds',
-      'When the next delayed message is due, since 1970; absent while none waits.',
-      nextMs === null ? [] : [{ labels: {}, value: nextMs / 1_000 }],
-    );
-    text.counter(
-      'mqraft_delayed_delivered_total',
-      'Messages that this node as leader delivered at their time.',
-      counters.deliveredLater,
-    );
-    text.gauge(
-      'mqraft_delayed_lateness_seconds',
-      'Largest lateness among the delayed messages delivered last.',
-      counters.deliveryLateMs / 1_000,
-    );
-    text.counter(
-      'mqraft_recalled_messages_total',
-      'Delayed messages recalled before their delivery.',
-      counters.recalled,
-    );
-  }
-
   #writeTraffic(
     text: MetricsText,
     lags: readonly TopicLag[],
@@ -470,8 +332,4 @@ export class NodeMetrics {
     const labels = { version, cluster: clusterId, group: groupId, node: nodeId };
     text.gauge('mqraft_build_info', 'Always 1.', [{ labels, value: 1 }]);
   }
-}
-
-function rejections({ rejected }: BrokerCounters): Sample[] {
-  return Object.entries(rejected).map(([reason, value]) => ({ labels: { reason }, value }));
 }
