@@ -14,7 +14,7 @@ export interface PackerOptions {
   readonly core: RaftCore;
   readonly proposals: Proposals;
   readonly mayServe: () => boolean;
-  /** Leadership is being handed over: what is queued waits for the end of that. */
+  /** Leadership is being handed over: queued proposals wait until it ends. */
   readonly isTransferring: () => boolean;
   /** Whether the log takes another write now. */
   readonly logIsFree: () => boolean;
@@ -57,7 +57,7 @@ export class Packer {
     assert(batch?.tag === result.tag, 'the core answers the proposal of this step');
     this.#batchInCore = null;
     if (result.result === 'rejected') {
-      // No room: it and all behind it wait, because later queue offsets follow earlier ones.
+      // No room: this batch and all later ones wait, because later queue offsets follow earlier ones.
       proposals.putBack(batch);
       if (!mayServe()) proposals.rejectQueued();
       return;

@@ -1,5 +1,7 @@
 /** One broker in memory behind its gRPC port and its classic port. */
+
 import type { TestContext } from 'node:test';
+import { QuotaGate } from '../../src/broker/front/quota-gate.ts';
 import { REQUEST_CODE as REQUEST } from '../../src/protocol/remoting/codes.ts';
 import { PULL_FLAG } from '../../src/protocol/remoting/requests.ts';
 import { setUp } from '../grpc/set-up.ts';
@@ -11,9 +13,9 @@ export async function openBothPorts(
   options: Parameters<typeof openClassic>[1] = {},
 ) {
   const classic = await openClassic(t, options);
-  const { access, broker, gateway } = classic;
+  const { access, broker, clock, gateway } = classic;
   await classic.serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');
-  const grpc = await setUp(t, { access, gateway, quotas: broker.quotas });
+  const grpc = await setUp(t, { access, gateway, quotas: new QuotaGate(broker.meters, clock) });
   return { ...classic, grpc };
 }
 

@@ -2,6 +2,7 @@
  * The classic protocol over a real connection to a broker that leads a group of one, without a library: a test says what is
  * on the wire.
  */
+
 import { connect, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
 import { createGateway } from '../../src/broker/cluster/gateway.ts';
@@ -11,6 +12,7 @@ import {
   startRemotingEndpoint,
 } from '../../src/broker/front/classic/endpoint.ts';
 import { SILENT_LOGGER } from '../../src/broker/front/endpoint-logger.ts';
+import { QuotaGate } from '../../src/broker/front/quota-gate.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
 import { encodeFrames, type Frame, FrameReader } from '../../src/protocol/remoting/frame.ts';
 import { withOverrides } from '../stack/planted/with-overrides.ts';
@@ -61,7 +63,7 @@ export async function openClassic(
     brokerName: 'broker-a',
     clusterName: 'test',
     version: '1.2.3',
-    quotas: broker.quotas,
+    quotas: new QuotaGate(broker.meters, clock),
     listenAddress: '127.0.0.1:0',
     secondPort: options.secondPort ?? null,
     connectionCountMax: options.connectionCountMax ?? 100,

@@ -131,7 +131,7 @@ test('each send has the same answer and record on both paths, and its retry on t
     }),
     { numRuns: 600 },
   );
-  ok(shortCount > 60, `${shortCount} sends took only the short path`);
+  ok(shortCount > 60, `${shortCount} sends travelled only as drafts`);
 });
 
 test('sends that arrive together share a request, and equal ones among them are all stored', async (t) => {
@@ -170,7 +170,7 @@ test('the sends of a connection keep their order, whichever path each takes', as
   );
 });
 
-test('a send whose time is over is refused, and after any other failure it takes the general path', async (t) => {
+test('a send whose time is over is refused, and after any other failure it is sent again decoded', async (t) => {
   let failure: BrokerError | null = null;
   const port = await openPort(t, (kind) => {
     if (failure !== null && kind === 'sendDrafts') throw failure;
@@ -315,7 +315,7 @@ test('a placed draft is the record that the general encoder writes, with hosts o
   }
 });
 
-test('a draft and its retry on the general path are stored once, whichever is being proposed first', async () => {
+test('a draft and its decoded retry are stored once, whichever is being proposed first', async () => {
   const { broker, serve, send } = await openBroker();
   await send({ messageId: 'creates the topic' });
   for (let turns = 0; turns < 12; turns++) {

@@ -2,7 +2,7 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import fc from 'fast-check';
 import { LeadershipLost } from '../../src/broker/common/leadership-lost.ts';
-import { chargedTo } from '../../src/broker/front/quotas/quota-gate.ts';
+import { chargedTo } from '../../src/broker/front/quota-gate.ts';
 import { MetricsText } from '../../src/node/monitoring/metrics-text.ts';
 import { writeQuotas } from '../../src/node/monitoring/quota-metrics.ts';
 import { type Quota, quotaId } from '../../src/protocol/quota.ts';
@@ -174,11 +174,11 @@ test('both ports draw on one quota, and refuse with the same words', async (t) =
   equal((await classicPull(classic)).code, CODE.systemBusy);
   match((await runAt(fixture, 'quota', 'list')).stdout, /send-messages +2\/s +2\n/);
   const text = new MetricsText();
-  writeQuotas(text, fixture.broker.quotas.meters.all(), 10);
+  writeQuotas(text, fixture.broker.meters.all(), 10);
   match(text.toString(), /^mqraft_quota_used_total\{.*"receive-bytes"\} 5$/m);
   await runAt(fixture, 'quota', 'delete', '--topic', TOPIC);
   equal((await classicSend(classic)).code, CODE.success);
-  equal(fixture.broker.quotas.isOn, false);
+  equal(fixture.broker.meters.isOn, false);
 });
 
 test('a connection of either port keeps its slot until it closes', async (t) => {
@@ -189,10 +189,7 @@ test('a connection of either port keeps its slot until it closes', async (t) => 
     await fixture.connect(),
   ];
   const freed = () =>
-    fixture.grpc.until(
-      () => fixture.broker.quotas.meters.all()[0]?.connections.size === 0,
-      'a free slot',
-    );
+    fixture.grpc.until(() => fixture.broker.meters.all()[0]?.connections.size === 0, 'a free slot');
   await set(fixture, '--topic * --connections 1');
   for (let i = 0; i < 2; i++) equal((await classicSend(first)).code, CODE.success);
   match((await grpcSend(grpc, 'A')).message, /limited to 1 connections per node/);

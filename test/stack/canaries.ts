@@ -242,7 +242,7 @@ export const STACK_CANARIES: readonly StackCanary[] = [
   },
   {
     id: 'blind-drafts',
-    bug: 'The short path stores a draft whose id the log already has',
+    bug: 'The leader stores a draft whose id the log already has',
     bugs: { ...NO_BUGS, wrapReplica: takesDraftsForNew },
     witnesses: [witness('plain-sends', ['A2'], 1)],
   },

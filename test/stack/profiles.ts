@@ -39,7 +39,7 @@ export interface StackProfile {
   readonly hasChats: boolean;
   /** Messages die soon, and an operator replays them. */
   readonly replays: boolean;
-  /** Producers use the short path of the classic port. */
+  /** Producers send drafts, as the classic port does. */
   readonly sendsDrafts: boolean;
   /** Mean time between two commands of operators; null: there are none. */
   readonly loss: LossProfile | null;

@@ -28,7 +28,7 @@ export interface StackScript {
   readonly hasChats?: boolean;
   /** Messages die soon, and an operator replays them. */
   readonly replays?: boolean;
-  /** Producers use the short path of the classic port. */
+  /** Producers send drafts, as the classic port does. */
   readonly sendsDrafts?: boolean;
   readonly faults: readonly StackFault[];
   /** What operators type; null, or in older scripts nothing: there are none. */

@@ -1,6 +1,6 @@
 /**
- * Sends or acknowledgements of one turn of the event loop go on as one call, which pays once for its deadline, its way
- * to the leader and its wait for the log. Each keeps its own outcome. A call that comes alone goes on as it is.
+ * Combines the sends, or the acknowledgements, of one turn of the event loop into one call, which shares one deadline, one
+ * trip to the leader and one wait for the log. Each keeps its own outcome. A lone call is passed on unchanged.
  */
 
 import { InFlightMap } from '../../base/in-flight-map.ts';
@@ -136,7 +136,7 @@ export class JointCalls<Request extends BrokerRequest> {
         else resolve(outcome);
       });
     } catch (error) {
-      // An older program leads again: it has done nothing.
+      // An older version has become leader, and has executed nothing of the request.
       const isUnknown = error instanceof BrokerError && error.code === 'unsupported';
       for (const call of calls) {
         if (isUnknown) this.#runAlone(call);

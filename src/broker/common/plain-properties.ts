@@ -1,8 +1,8 @@
 /**
  * Recognises, on bytes, properties that send-validation.ts would accept and that `propertiesOf` would write the same way:
- * printable ASCII, well within every limit, of a normal message. It refuses nothing; other messages take the general path.
+ * printable ASCII, well within every limit, of a normal message. It refuses nothing; other messages travel decoded.
  *
- * Danger: a retry may take the other path. It is recognised only if both paths store the same properties.
+ * Danger: a retry may use the other encoding. It is recognised only if both encodings store the same properties.
  */
 import { unreachable } from '../../base/assert.ts';
 import type { ByteBuilder } from '../../base/byte-builder.ts';

@@ -24,9 +24,9 @@ import type { ForwardTransport } from '../common/forward-transport.ts';
 import type { AskFront, FrontKind } from '../common/front-requests.ts';
 import { LeadershipLost } from '../common/leadership-lost.ts';
 import { MESSAGE_LIMITS, RETENTION } from '../common/limits.ts';
+import { Meters } from '../common/quota-meters.ts';
 import { type Expander, ReadableBodies } from '../common/readable-bodies.ts';
 import type { Volume } from '../common/traffic.ts';
-import { QuotaGate } from '../front/quotas/quota-gate.ts';
 import { type ActivitySources, activityHandlers } from './activity/handlers.ts';
 import { type IntegrityReport, nodeReport } from './admin/view/node-report.ts';
 import { ClientTable } from './consume/clients.ts';
@@ -68,7 +68,6 @@ import { findHandlers } from './query/find-messages.ts';
 import { LagWatch } from './query/lag-watch.ts';
 import { withListedBodies } from './query/listed-bodies.ts';
 import { withQuotas } from './quotas/handlers.ts';
-import { Meters } from './quotas/meters.ts';
 import { NOTHING_MAY_GO, Retention, type RetentionBounds } from './retention/retention.ts';
 import type { RetentionLimits } from './retention/retention-decision.ts';
 import { TopicPurger } from './retention/topic-purger.ts';
@@ -124,7 +123,8 @@ export class Broker {
   /** Administration compares it with the clocks of the other members. */
   readonly time: LeaderTime;
   readonly lags: LagWatch;
-  readonly quotas: QuotaGate;
+  /** Shared with the endpoints, which count connections. */
+  readonly meters: Meters;
   readonly bodies: ReadableBodies;
   readonly #context: GroupContext;
   readonly #receive: ReceiveMessage;
@@ -135,12 +135,12 @@ export class Broker {
   #closed = false;
 
   constructor(options: BrokerOptions) {
-    const { replica, clock } = options;
+    const { replica } = options;
     const context = openContext(options, this.counters, this.#waitingConsumers());
     this.#context = context;
     this.time = context.time;
     this.lags = new LagWatch(context);
-    this.quotas = new QuotaGate(new Meters(context.state), clock);
+    this.meters = new Meters(context.state);
     this.bodies = context.bodies;
     this.#holding = new Holding(context);
     const onParked = options.onTransactionParked ?? (() => undefined);
@@ -156,7 +156,7 @@ export class Broker {
     const purger = new TopicPurger(context);
     this.#tasks = [renewer, retentionOf(context, purger, options), this.#holding, checker, lite];
 
-    const sending = { ...context, lite, meters: this.quotas.meters };
+    const sending = { ...context, lite, meters: this.meters };
     const send = new SendMessage(sending);
     const deadLetters = new DeadLetters(context, send, turns);
     const handlers = withQuotas(sending, {

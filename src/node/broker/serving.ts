@@ -65,7 +65,7 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
   };
   const services = await startServices(options, tools, late);
   const { admin, broker, front, gateway, integrity, diskRoom, report } = services;
-  const { bodies, counters, lags, quotas } = broker;
+  const { bodies, counters, lags, meters } = broker;
   const doors = { clock, logger, door: tls.door, access, security };
 
   const peers = peerServices(replica, integrity.verify, clock, logger);
@@ -82,7 +82,7 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
     addresses: options.advertised,
     bodies,
     replica,
-    sources: { counters, quotas, lags, messaging, diskRoom, integrity: report },
+    sources: { counters, meters, lags, messaging, diskRoom, integrity: report },
     isDraining: () => isStopping,
   });
   late.metrics = http.metrics;

@@ -2,11 +2,10 @@
  * The metrics of one node, read at each scrape. Labels have few values, except topics and consumer groups
  * (traffic-metrics.ts), whose number is capped. Only the count of leader changes is kept here.
  */
-
 import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks';
 import { ROOM_LEVELS, type RoomReport } from '../../broker/common/broker-api.ts';
 import type { BrokerCounters } from '../../broker/common/counters.ts';
-import type { QuotaGate } from '../../broker/front/quotas/quota-gate.ts';
+import type { Meters } from '../../broker/common/quota-meters.ts';
 import {
   type IntegrityReport,
   transactionCounts,
@@ -32,7 +31,7 @@ import { writeQuotas } from './quota-metrics.ts';
 import { writeTraffic } from './traffic-metrics.ts';
 
 export interface MetricsSources {
-  readonly quotas?: QuotaGate;
+  readonly meters?: Meters;
   readonly counters: BrokerCounters;
   /** The gRPC endpoint. */
   readonly messaging: MessagingMetrics;
@@ -89,7 +88,7 @@ export class NodeMetrics {
     writeCalls(text, counters, messaging);
     writeDelayed(text, counters, this.#replica);
     if (lags !== null) this.#writeTraffic(text, lags, status, seriesMax);
-    writeQuotas(text, this.#sources.quotas?.meters.all() ?? [], seriesMax);
+    writeQuotas(text, this.#sources.meters?.all() ?? [], seriesMax);
     this.#writeProcess(text, status);
     return text.toString();
   }

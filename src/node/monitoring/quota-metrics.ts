@@ -1,5 +1,5 @@
 /** Metrics of the quotas that this node has applied to a request. */
-import type { Meter } from '../../broker/group/quotas/meters.ts';
+import type { Meter } from '../../broker/common/quota-meters.ts';
 import type { MetricsText, Sample } from './metrics-text.ts';
 
 /** @param seriesMax most series in a family; the most throttled come first */

@@ -1,4 +1,5 @@
 /** One broker process: the production services, gateway and both endpoints, without sockets. */
+
 import type { NodeId } from '../../../src/base/units.ts';
 import { createGateway, type Gateway } from '../../../src/broker/cluster/gateway.ts';
 import type { BrokerCall, BrokerReply } from '../../../src/broker/common/broker-api.ts';
@@ -8,6 +9,7 @@ import { type EndpointLogger, SILENT_LOGGER } from '../../../src/broker/front/en
 import { Front } from '../../../src/broker/front/front.ts';
 import { environmentOf, implementation } from '../../../src/broker/front/grpc/endpoint.ts';
 import { OpenConnections } from '../../../src/broker/front/grpc/open-connections.ts';
+import { QuotaGate } from '../../../src/broker/front/quota-gate.ts';
 import { type Broker, type BrokerOptions, createBroker } from '../../../src/broker/group/broker.ts';
 import { GroupNodes } from '../../../src/broker/group/leader/group-nodes.ts';
 import { TRANSACTION_SETTINGS } from '../../../src/broker/group/messages/transaction-limits.ts';
@@ -89,7 +91,8 @@ export class BrokerNode {
       memberRaftAddress: (id) => id,
     });
     const error: EndpointLogger['error'] = (fields) => onBug(Reflect.get(fields, 'err'));
-    const { bodies, counters, quotas } = broker;
+    const { bodies, counters } = broker;
+    const quotas = new QuotaGate(broker.meters, clock);
     const shared = {
       gateway: this.gateway,
       clock,

@@ -22,7 +22,7 @@ import { ReadableBodies } from '../../common/readable-bodies.ts';
 import { type AccessGate, openGate } from '../access/access-gate.ts';
 import type { EndpointLogger } from '../endpoint-logger.ts';
 import { normalizedPeer, parseHostPort } from '../grpc/addresses.ts';
-import type { QuotaGate } from '../quotas/quota-gate.ts';
+import type { QuotaGate } from '../quota-gate.ts';
 import type { Sessions } from '../sessions/sessions.ts';
 import { type Answer, answerOfError, NoAnswer } from './answer.ts';
 import { classicConsumers } from './clients/consumer-sessions.ts';

@@ -7,7 +7,7 @@ import type { BrokerCounters } from '../../common/counters.ts';
 import type { ReadableBodies } from '../../common/readable-bodies.ts';
 import type { AccessGate } from '../access/access-gate.ts';
 import type { EndpointLogger } from '../endpoint-logger.ts';
-import type { QuotaGate } from '../quotas/quota-gate.ts';
+import type { QuotaGate } from '../quota-gate.ts';
 import type { ToldReceipts } from '../sessions/told-receipts.ts';
 import type { Answer } from './answer.ts';
 import type { LocalMembers } from './clients/local-members.ts';

@@ -1,4 +1,4 @@
-/** A message as a client of RocketMQ 4 sends it: what is not its body is in one text of properties. */
+/** Decodes a message from a classic client, which sends nearly all but the body as one text of properties. */
 
 import { randomUUID } from 'node:crypto';
 import {
@@ -58,7 +58,7 @@ export function incomingMessage(
   });
   const message: OutgoingMessage = {
     topic,
-    // Old clients leave it to the broker.
+    // Old clients send no id.
     messageId: properties.get(MESSAGE_PROPERTY.uniqueKey) || randomUUID(),
     body,
     bodyEncoding: isCompressed(sysFlag, body) ? 'gzip' : 'identity',
@@ -76,7 +76,7 @@ export function incomingMessage(
   const classic = [...properties].filter(([name]) => CLASSIC_PROPERTIES.has(name));
   const priority = numberIn(properties, MESSAGE_PROPERTY.priority, INT_MAX);
   return Object.assign(message, {
-    // A number with a sign, which the log has too.
+    // The flag is signed on the wire and in the log, and unsigned in requests.
     ...(flag !== 0 && { userFlag: flag >>> 0 }),
     ...delayOf(properties),
     ...transactionOf(sysFlag, properties),
@@ -110,7 +110,7 @@ function transactionOf(
   properties: ReadonlyMap<string, string>,
 ): Pick<OutgoingMessage, 'firstCheckAfterMs' | 'isTransactional' | 'producerGroup'> {
   if ((sysFlag & SEND_FLAG.transaction) !== TRANSACTION.prepared) return {};
-  // RocketMQ takes -1, and whatever is no number, for its default.
+  // RocketMQ uses its default for -1 and for anything that is not a number.
   const isChosen = /^\+?\d+$/.test(properties.get(FIRST_CHECK_PROPERTY) ?? '');
   const firstCheckSeconds = isChosen ? numberIn(properties, FIRST_CHECK_PROPERTY, INT_MAX) : null;
   return {
@@ -120,7 +120,7 @@ function transactionOf(
   };
 }
 
-/** The first that there is, as in RocketMQ. */
+/** The first property that is present decides, as in RocketMQ. */
 function delayOf(
   properties: ReadonlyMap<string, string>,
 ): Pick<OutgoingMessage, 'delayLevel' | 'delayMs' | 'deliverAtMs'> {
@@ -134,7 +134,7 @@ function delayOf(
   return deliverAtMs === null ? {} : { deliverAtMs };
 }
 
-/** A negative one counts as 0: no level, and a time that is over. */
+/** A negative number counts as 0, which means no delay level, or a time in the past. */
 function numberIn(
   properties: ReadonlyMap<string, string>,
   name: string,
@@ -150,7 +150,7 @@ function numberIn(
   );
 }
 
-/** The flags say how, and so does the body itself, which is what counts from here on. */
+/** Checks that the flags agree with the body, because later only its first bytes identify the compression. */
 function isCompressed(sysFlag: number, body: Uint8Array): boolean {
   if ((sysFlag & SEND_FLAG.compressed) === 0) return false;
   const type = sysFlag & SEND_FLAG.compressionType;

@@ -63,7 +63,7 @@ export interface ClassicSend {
 
 let anewCount = 0;
 
-/** @param receipts what the leader has answered @returns those for the producer */
+/** @param receipts the leader's answer @returns the receipts for the producer */
 export function receiptsToTell(
   send: ClassicSend,
   receipts: readonly SendReceipt[],
@@ -89,12 +89,12 @@ async function settle(
   environment: Environment,
 ): Promise<readonly SendReceipt[]> {
   const { request, recipient } = send;
-  // Neither is empty.
+  // Neither list is empty.
   const [first, { bornTimestampMs }] = [receipts[0]!, request.messages[0]!];
   const gapMs = bornTimestampMs - (first.firstBornTimestampMs ?? bornTimestampMs);
   if (recipient.state === 'cut') return receipts;
   if (gapMs <= -LIMITS.patienceMs && recipient !== NO_LISTENER) {
-    // It has waited in a stalled node. If somebody does listen, an error loses nothing.
+    // This attempt was held up in a stalled node. If its client still waits, an error is safe.
     throw new BrokerError(
       'timeout',
       'A later attempt to send this message has overtaken this one.',

@@ -82,7 +82,7 @@ function messagesIn(
   return batch.map((sent) => incomingMessage(header, sent, origin));
 }
 
-/** A message that was received has them. They are not stored again, and each hop or delivery has other values. */
+/** Properties of a received message. They are dropped when it is sent on, and differ for each hop or delivery. */
 const MARKS_OF_DELIVERY = [MESSAGE_PROPERTY.sender, 'CONSUME_START_TIME', 'MAX_OFFSET', 'POP_CK'];
 
 /** What a retry shares with its first attempt besides the message: the rest of its batch, or the delivery that it passes on. */
@@ -94,12 +94,12 @@ function occasionOf({ properties }: SendHeader, messages: readonly OutgoingMessa
   return marks.length === 0 ? '' : ` ${senderOf(marks.join())}`;
 }
 
-/** Sends come in runs from one producer, and the leader finds a string that it has seen before much sooner. */
+/** Sends come in runs from one producer, and reusing the string makes the leader's lookup much faster. */
 let last = { producerGroup: '', address: '', sender: ' ' };
 
 /**
- * The same for each attempt, whatever connection and node it takes: a client says who it is in its heartbeat only, which
- * comes later.
+ * Identifies a producer across connections and nodes. Its own client id is not available: only its heartbeat carries that,
+ * and may come after the first send.
  */
 export function clientIdOf(producerGroup: string, address: string): string {
   if (last.producerGroup !== producerGroup || last.address !== address) {
@@ -122,7 +122,7 @@ function answerOf(topic: string, receipts: readonly SendReceipt[], storeHost: st
       queueOffset: first?.queueOffset ?? 0,
       transactionId: first === undefined ? '' : transactionIdOf(topic, first),
       MSG_REGION: REGION,
-      // Else clients that are set to leave traces do not.
+      // Without it, clients write no message traces even if they are configured to.
       TRACE_ON: true,
     },
   };

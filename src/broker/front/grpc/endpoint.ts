@@ -20,7 +20,7 @@ import type { BrokerGateway } from '../../common/broker-api.ts';
 import { ReadableBodies } from '../../common/readable-bodies.ts';
 import { type AccessGate, openGate } from '../access/access-gate.ts';
 import { type EndpointLogger, SILENT_LOGGER } from '../endpoint-logger.ts';
-import type { QuotaGate } from '../quotas/quota-gate.ts';
+import type { QuotaGate } from '../quota-gate.ts';
 import type { Sessions } from '../sessions/sessions.ts';
 import { parseHostPort } from './addresses.ts';
 import { BackgroundCalls } from './clients/background-calls.ts';

@@ -5,7 +5,7 @@ import type { BrokerGateway } from '../../common/broker-api.ts';
 import type { ReadableBodies } from '../../common/readable-bodies.ts';
 import type { AccessGate } from '../access/access-gate.ts';
 import type { EndpointLogger } from '../endpoint-logger.ts';
-import type { QuotaGate } from '../quotas/quota-gate.ts';
+import type { QuotaGate } from '../quota-gate.ts';
 import type { BackgroundCalls } from './clients/background-calls.ts';
 import type { ClientDrain } from './clients/client-drain.ts';
 import type { ClientRegistry } from './clients/client-registry.ts';

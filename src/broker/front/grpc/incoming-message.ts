@@ -1,6 +1,6 @@
 /**
- * A message as clients send it, turned into what the broker stores. Checks only what this protocol
- * alone knows: message types, digests, encodings; the rest is the send service's.
+ * Converts a gRPC message for the broker. It checks only what is specific to this protocol: message types, digests and
+ * encodings. The leader validates the rest.
  */
 import { hash } from 'node:crypto';
 import { crc32 } from '../../../base/crc32.ts';
@@ -53,7 +53,7 @@ export function toOutgoingMessage(
 }
 
 /**
- * The fields decide the type, as in RocketMQ; only TRANSACTION is said by `message_type` alone.
+ * The fields decide the type, as in RocketMQ; only TRANSACTION is taken from `message_type` alone.
  */
 function refuseUnlessServed(system: SystemProperties): void {
   refuseUnlessGroupIsLegal(system);
@@ -116,7 +116,7 @@ function refuseUnlessGroupIsLegal({ messageGroup, messageType }: SystemPropertie
 /** The end of the year 9999, the last that protobuf knows. */
 const WIRE_SECONDS_MAX = 253_402_300_799;
 
-/** Never early: a part of a millisecond counts as a whole one. */
+/** Rounds up to a millisecond, so that delivery is never early. */
 function deliverAtMsOf({ deliveryTimestamp, messageType }: SystemProperties): number | null {
   if (deliveryTimestamp === null) {
     if (messageType !== MESSAGE_TYPE.delay) return null;
@@ -146,7 +146,7 @@ function bornTimestampMs(system: SystemProperties, nowMs: number): number {
   return ms;
 }
 
-/** A digest is optional; one that is there and wrong means the body was damaged on its way. */
+/** A digest is optional; a wrong one means the body was damaged on its way. */
 function refuseUnlessDigestMatches(digest: Digest | null, body: Uint8Array): void {
   if (digest === null || digest.checksum === '') return;
   const expected = digestsOf(digest.type, body);

@@ -21,12 +21,12 @@ interface SendResultEntry {
   readonly status: Status;
   readonly messageId: string;
   /**
-   * Of a held message its name. RocketMQ answers the message id for every type, and its own client tests look for
-   * that; but producers that are started alike give equal ids to different messages.
+   * The handle of a transactional message, else the message id. RocketMQ always answers the id, and its client tests
+   * expect that, but producers that are started alike give equal ids to different messages.
    */
   readonly transactionId: string;
   readonly offset: number;
-  /** Only of a message that waits for its time. */
+  /** Set only for a delayed message. */
   readonly recallHandle: string;
 }
 

@@ -27,7 +27,7 @@ import {
 import { type AccessGate, type Asker, isOperation, openGate } from '../access/access-gate.ts';
 import { askerOfCall, judgedReply, type SignedCall } from '../access/grpc-asker.ts';
 import type { Lookup } from '../access/touched.ts';
-import { chargedTo } from '../quotas/quota-gate.ts';
+import { chargedTo } from '../quota-gate.ts';
 
 export interface BrokerService {
   readonly definition: ServiceDefinition;

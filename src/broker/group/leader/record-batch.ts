@@ -1,5 +1,4 @@
 /** The records of one proposal, encoded directly into the buffer that is proposed. */
-
 import { viewOf } from '../../../base/bytes.ts';
 import { KIB } from '../../../base/sizes.ts';
 import { Slab } from '../../../base/slab.ts';

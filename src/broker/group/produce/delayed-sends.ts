@@ -1,7 +1,4 @@
-/**
- * The messages of a send that wait, for their time or for the decision of their producer: they are held, beside those
- * that go into a queue at once.
- */
+/** The messages of a send that are held until their delivery time, or until their transaction ends. */
 import { assert } from '../../../base/assert.ts';
 import type { DerivedState, RecordResult } from '../../../store/state/derived-state.ts';
 import { HOLD_KIND, type HoldKind } from '../../../store/state/tables/holds/hold-table.ts';
@@ -49,7 +46,7 @@ interface Wait {
   readonly dueMs: number;
 }
 
-/** null: it goes into its queue at once. */
+/** null: the message is not held. */
 function waitOf(
   message: OutgoingMessage,
   { nowMs, limits, transactions }: DelayedSendsOptions,
@@ -62,7 +59,7 @@ function waitOf(
   return dueMs === null ? null : { kind: HOLD_KIND.delivery, dueMs };
 }
 
-/** @param results of the records of {@link delayedOf}, in their order */
+/** @param results one for each record from {@link delayedOf}, in their order */
 export function placesOfDelayed(
   delayed: DelayedSends,
   results: readonly RecordResult[],

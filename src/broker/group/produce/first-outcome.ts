@@ -67,13 +67,13 @@ function wasDelivered(held: StoredMessage, queued: readonly StoredMessage[]): bo
   return queued.some((copy) => originOf(copy) === originOf(held));
 }
 
-/** Then the place that the receipt named is not known any more. */
+/** Whether retention may have copied the hold forward, which loses the place that its receipt named. */
 function mayBeCarried(state: DerivedState, message: OutgoingMessage): boolean {
   const start = state.logStart.offset;
   return placesOfId(state, message).some(({ physicalOffset }) => physicalOffset < start);
 }
 
-/** Then no producer has a receipt that names this place. */
+/** Whether the copy reached its queue from a hold. No receipt names the place of such a copy. */
 function wasHeld(message: OutgoingMessage, { bornTimestampMs }: StoredMessage): boolean {
   const { delayLevel = 0, delayMs = 0, deliverAtMs = 0 } = message;
   return delayLevel > 0 || delayMs > 0 || deliverAtMs > bornTimestampMs;

@@ -1,6 +1,6 @@
 /**
  * What RocketMQ's proxy demands of gRPC producers, beyond send-validation.ts. Its brokers demand none of it, so classic
- * producers and the command line are free of these rules, and consumers of both protocols get messages that break them.
+ * producers and the command line are exempt, and consumers of both protocols can receive messages that break these rules.
  */
 
 import { BrokerError, type OutgoingMessage } from '../../common/broker-api.ts';

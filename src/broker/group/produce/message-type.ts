@@ -1,7 +1,4 @@
-/**
- * Which types of messages a topic accepts. The fields of a message say its type, as in RocketMQ: each kind of
- * message adds the line for its field to `messageTypeOf`, and takes its refusal out of grpc/incoming-message.ts.
- */
+/** Which types of messages a topic accepts. As in RocketMQ, the fields of a message determine its type. */
 import {
   ANY_TYPE,
   EVERY_TYPE,
@@ -22,7 +19,7 @@ export function messageTypeOf(message: OutgoingMessage): number {
   return message.liteTopic === undefined ? MESSAGE_TYPES.normal : MESSAGE_TYPES.lite;
 }
 
-/** Of a topic for which nobody chose: every type. */
+/** A topic without configured types accepts all. */
 export function acceptedTypes({
   messageTypes,
 }: Pick<TopicConfig, 'messageTypes'>): readonly number[] {
@@ -30,7 +27,7 @@ export function acceptedTypes({
 }
 
 /**
- * As the log says it: ascending, each once, and none for every type.
+ * The form stored in the log: ascending, without repeats, and empty for "all types".
  * @throws BrokerError badRequest
  */
 export function chosenTypes(types: readonly number[]): readonly number[] {

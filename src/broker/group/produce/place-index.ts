@@ -1,10 +1,9 @@
 /**
- * Places in the log by a 32-bit print of what lies there: small enough to hold every message of a
- * de-duplication window. Two messages can have one print, so whoever finds a place looks at what is
- * there.
+ * Places in the log by a 32-bit fingerprint of their message, compact enough for a whole de-duplication window. Fingerprints
+ * can collide, so the caller compares the record at each place.
  *
- * A ring of the last places; those with the same low bits of the print are chained, newest first. A
- * chain ends where the ring has been written over.
+ * A ring holds the latest places. Those whose fingerprints share their low bits are chained, newest first, and a chain
+ * ends where the ring has been overwritten.
  */
 import { PhysicalOffset } from '../../../base/units.ts';
 
@@ -15,7 +14,7 @@ export class PlaceIndex {
   #mask = CAPACITY_FIRST - 1;
   /** Number of the newest place; the first is 1. */
   #last = 0;
-  // By number of the place, in the ring.
+  // Indexed by the number of the place, modulo the capacity.
   #prints = new Uint32Array(CAPACITY_FIRST);
   #offsets = new Float64Array(CAPACITY_FIRST);
   #previous = new Float64Array(CAPACITY_FIRST);
@@ -51,7 +50,7 @@ export class PlaceIndex {
     return found;
   }
 
-  /** Before anything was written over. */
+  /** Called only before the ring has wrapped. */
   #grow(): void {
     const [prints, offsets, count] = [this.#prints, this.#offsets, this.#last];
     const maskBefore = this.#mask;

@@ -1,10 +1,9 @@
 /**
- * Tells a message that is sent again from another one with the same id. The log says it: what may be
- * the same message is read and compared. Once an id is sent a second time, its messages are indexed by
- * sender and contents, so that a thousand producers with equal ids do not read each other's messages.
+ * Tells a repeated message from another one with the same id, by reading the candidates from the log and comparing them.
+ * Once an id is sent a second time, its messages are indexed by sender and contents, so that a thousand producers with
+ * equal ids do not read each other's messages.
  *
- * Whatever cannot be read any more, or is one of too many, is taken for another message: a message is
- * stored twice rather than not at all.
+ * A candidate that cannot be read, or exceeds a limit, counts as a different message: storing twice is better than losing.
  */
 import { CorruptionError } from '../../../base/errors.ts';
 import { LruCache } from '../../../base/lru-cache.ts';
@@ -27,8 +26,8 @@ import type { Attempt, MessagePlace, PendingSend } from './pending-send.ts';
 import { PlaceIndex } from './place-index.ts';
 
 /**
- * The messages of a send that may find an earlier copy. Only so many copies with one print are compared, and each stands for
- * one message: a search for the others would read them all again, in vain.
+ * The messages of a send that can still match an earlier copy. A bounded number of copies per fingerprint is compared, and
+ * each copy matches one message, so searching for further equal messages is pointless.
  */
 export function worthLookingFor(attempts: readonly Attempt[]): readonly Attempt[] {
   if (attempts.length <= LIMITS.comparedMax) return attempts;
@@ -50,9 +49,9 @@ export class RecentSends {
   readonly #options: RecentSendsOptions;
   readonly #replica: Replica;
   readonly #places = new PlaceIndex(LIMITS.indexedMax);
-  /** By id: its newest message that is in the index, or the reading of more. */
+  /** By id: the place of its newest indexed message, or the load in progress. */
   readonly #indexed = new LruCache<string, PhysicalOffset | Promise<void>>(LIMITS.loadedIdsMax);
-  /** Messages that are in the index, although they lie after that newest one. */
+  /** Places that `add` has indexed beyond that newest one. */
   readonly #added = new Set<PhysicalOffset>();
 
   constructor(options: RecentSendsOptions) {
@@ -81,7 +80,7 @@ export class RecentSends {
     }
   }
 
-  /** @returns null: `first` holds in this turn; else what to wait for, and to ask again after */
+  /** @returns null if `attempt.first` is valid for this turn; else a promise after which to call again */
   find(attempt: Attempt): Promise<void> | null {
     if (attempt.first !== null) return null;
     attempt.isIdKnown = false;
@@ -109,14 +108,14 @@ export class RecentSends {
     this.#places.add(attempt.print, physicalOffset);
   }
 
-  /** That may hold the message, oldest first. */
+  /** The places that may hold the message, oldest first. */
   #placesOf(attempt: Attempt): readonly PhysicalOffset[] {
     const places = this.#places;
     const { message, compared, print, sender } = attempt;
     const { dedupWindowStart } = this.#replica.state;
     const found = new Set(places.find(print, LIMITS.comparedMax));
     if (sender !== null) {
-      // Nodes of the first release did not write down who sent a message.
+      // Version 0.1.0 did not store the sender.
       const nameless = printOf(message, originOf(message));
       for (const place of places.find(nameless, LIMITS.comparedMax)) found.add(place);
     }
@@ -168,7 +167,7 @@ export class RecentSends {
     }
   }
 
-  /** null: it is gone or damaged. Damage is for the scrubber to report, not for a producer to meet. */
+  /** null: the record is gone or damaged. The scrubber reports damage; it must not fail a send. */
   async #read(place: PhysicalOffset): Promise<StoredMessage | null> {
     try {
       return await readMessageAt(this.#replica.log, place);

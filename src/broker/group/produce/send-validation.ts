@@ -1,6 +1,6 @@
 /**
- * What a send may contain, checked before anything else happens: what a record can hold, and still holds as a retry or a
- * dead letter. The classes of error are those of RocketMQ's proxy; each sentence names the value, the limit and the way out.
+ * Validates a send: a record must be able to hold each message, also as a retry or a dead letter. The error codes are
+ * those of RocketMQ's proxy; each message names the value, the limit and the remedy.
  */
 
 import { knownHostAddress } from '../../../protocol/message/host-address.ts';
@@ -35,7 +35,7 @@ import { isDelayed } from '../messages/delivery-time.ts';
 import { TRANSACTIONS } from '../messages/transaction-limits.ts';
 import { checkGrpcRules } from './grpc-rules.ts';
 
-/** What a decoder puts where bytes were no text. */
+/** Decoders put it in place of invalid UTF-8. */
 const REPLACEMENT_CHARACTER = '\ufffd';
 
 const UTF8_BYTES_PER_UNIT_MAX = 3;
@@ -79,7 +79,7 @@ export function checkSend(request: Send): string {
   return first.topic;
 }
 
-/** The topic of a message without a lite topic. @throws BrokerError */
+/** Checks the topic of a message without a lite topic. @throws BrokerError */
 export function checkPlainTopic(topic: string): void {
   if (isLiteHome(topic)) throw isOfLiteTopics(topic);
   checkTopic(topic);
@@ -118,7 +118,7 @@ function checkOneQueue(request: Send, first: OutgoingMessage): void {
   }
 }
 
-/** The limit that the operator has chosen. @throws BrokerError bodyTooLarge */
+/** Applies the configured limit. @throws BrokerError bodyTooLarge */
 export function checkBodySizes({ messages }: Send, sizeBytesMax: number): void {
   for (const { body } of messages) {
     if (body.length <= sizeBytesMax) continue;
@@ -130,7 +130,7 @@ export function checkBodySizes({ messages }: Send, sizeBytesMax: number): void {
 }
 
 /**
- * A consumer's copy of a message that it has received. It may be larger than a send: the broker has added to it.
+ * Checks a received message that a consumer sends back. It may be larger than a send, because the broker added properties.
  * @throws BrokerError
  */
 export function checkMessage(message: OutgoingMessage): void {
@@ -285,7 +285,6 @@ function checkMessageId(messageId: string): void {
   }
 }
 
-/** It is delivered when its producer decides, so it cannot wait for something else too. */
 function checkPriority(message: OutgoingMessage): void {
   if (message.priority === undefined) return;
   if (isDelayed(message) || message.messageGroup !== undefined || message.isTransactional) {
@@ -325,7 +324,7 @@ function checkTransaction(message: OutgoingMessage): void {
   }
 }
 
-/** What the client's library fills in, not the user. */
+/** Checks the fields that the client library fills in. */
 function checkOrigin(message: OutgoingMessage): void {
   if (knownHostAddress(message.bornHost) === null) {
     throw new BrokerError(

@@ -7,10 +7,10 @@ import {
   type QuotaPutRequest,
 } from '../../common/broker-api.ts';
 import { checkGroupName, checkTopicName } from '../../common/names.ts';
+import { QUOTA_LIMITS as LIMITS } from '../../common/quota-meters.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { checkUserName } from '../users/users.ts';
-import { QUOTA_LIMITS as LIMITS } from './limits.ts';
 import { RateLimiter, type RateLimiterOptions } from './rate-limiter.ts';
 
 const NAME_CHECKS = { user: checkUserName, topic: checkTopicName, group: checkGroupName };

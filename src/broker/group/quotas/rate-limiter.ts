@@ -18,11 +18,16 @@ import type {
   ReceiveRequest,
 } from '../../common/broker-api.ts';
 import { CONSUME_LIMITS } from '../../common/limits.ts';
+import {
+  QUOTA_LIMITS as LIMITS,
+  type Meter,
+  type Meters,
+  quotaExceeded,
+  type Subjects,
+} from '../../common/quota-meters.ts';
 import type { Volume } from '../../common/traffic.ts';
 import type { Handler, Handlers, ServeContext } from '../leader/handlers.ts';
 import type { Proposer } from '../leader/proposer.ts';
-import { QUOTA_LIMITS as LIMITS } from './limits.ts';
-import { type Meter, type Meters, quotaExceeded, type Subjects } from './meters.ts';
 
 export interface RateLimiterOptions {
   readonly state: DerivedState;
@@ -139,7 +144,7 @@ export class RateLimiter {
 
 /**
  * Charges each send to all of its meters, or refuses it.
- * @returns a function for when all have ended, which refunds duplicates and failed sends
+ * @returns a function that refunds duplicates and failed sends; call it when all have ended
  */
 export function chargeSends(
   options: RateLimiterOptions,

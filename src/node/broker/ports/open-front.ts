@@ -1,6 +1,8 @@
 /** Builds the front of a node, and opens its two ports for RocketMQ clients. */
+
 import { Front } from '../../../broker/front/front.ts';
 import { startMessagingEndpoint } from '../../../broker/front/grpc/endpoint.ts';
+import { QuotaGate } from '../../../broker/front/quota-gate.ts';
 import type { GroupNodes } from '../../../broker/group/leader/group-nodes.ts';
 import { inheritedFd, inheritSocket } from '../../../io/node/inherited-socket.ts';
 import type { NodeAddresses } from '../../../replica/replica.ts';
@@ -31,7 +33,8 @@ export async function openEndpoints(
   { addresses, broker, front, replica, ...tools }: EndpointTools,
 ) {
   const { clock, gateway, logger } = tools;
-  const { bodies, quotas } = broker;
+  const { bodies } = broker;
+  const quotas = new QuotaGate(broker.meters, clock);
   const shared = { ...tools, ...front.sessions, gateway: tracedGateway(gateway, clock, logger) };
   const names = messagingNames(options, addresses, logger);
   const messaging = await startMessagingEndpoint({ bodies, quotas, ...shared, ...names });

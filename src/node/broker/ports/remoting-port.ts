@@ -6,6 +6,7 @@ import {
   type RemotingEndpoint,
   startRemotingEndpoint,
 } from '../../../broker/front/classic/endpoint.ts';
+import { QuotaGate } from '../../../broker/front/quota-gate.ts';
 import type { Sessions } from '../../../broker/front/sessions/sessions.ts';
 import type { Broker } from '../../../broker/group/broker.ts';
 import { portOf } from '../../../config/broker-settings.ts';
@@ -27,7 +28,7 @@ export interface RemotingPortTools extends Sessions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly door: ConnectionDoor | null;
-  readonly broker: Pick<Broker, 'bodies' | 'counters' | 'quotas'>;
+  readonly broker: Pick<Broker, 'bodies' | 'counters' | 'meters'>;
   readonly replica: Pick<Replica, 'status'>;
 }
 
@@ -51,7 +52,7 @@ export async function openRemotingPort(
       clusterName: clusterId,
       bootId: replica.status().bootId,
       counters: broker.counters,
-      quotas: broker.quotas,
+      quotas: new QuotaGate(broker.meters, tools.clock),
       bodySizeBytesMax: options.bodySizeBytesMax,
       bodies: broker.bodies,
     });

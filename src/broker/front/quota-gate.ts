@@ -2,23 +2,22 @@
  * The part of quotas that only the client's own node can do: it names the user for the leader, and counts connections.
  * A connection takes a slot with its first send or poll for a user, topic or group, and keeps it until it closes.
  */
-import type { Clock } from '../../../io/clock.ts';
-import type { BrokerError, BrokerGateway, BrokerRequest } from '../../common/broker-api.ts';
-import { QUOTA_LIMITS } from '../../group/quotas/limits.ts';
-import { type Meters, quotaExceeded, type Subjects } from '../../group/quotas/meters.ts';
-import type { Asker } from '../access/access-gate.ts';
+import type { Clock } from '../../io/clock.ts';
+import type { BrokerError, BrokerGateway, BrokerRequest } from '../common/broker-api.ts';
+import { type Meters, QUOTA_LIMITS, quotaExceeded, type Subjects } from '../common/quota-meters.ts';
+import type { Asker } from './access/access-gate.ts';
 
 export class QuotaGate {
-  readonly meters: Meters;
+  readonly #meters: Meters;
   readonly #clock: Clock;
 
   constructor(meters: Meters, clock: Clock) {
-    this.meters = meters;
+    this.#meters = meters;
     this.#clock = clock;
   }
 
   get isOn(): boolean {
-    return this.meters.isOn;
+    return this.#meters.isOn;
   }
 
   /**
@@ -43,7 +42,7 @@ export class QuotaGate {
 
   /** Takes all slots or none. @returns the refusal if a meter has no slot left */
   takeSlots(subjects: Subjects, connection: AbortSignal): BrokerError | null {
-    const wanted = this.meters
+    const wanted = this.#meters
       .of(subjects, ['connections'])
       .filter(({ connections }) => !connections.has(connection));
     const full = wanted.find(({ connections, limit }) => connections.size >= limit);

@@ -7,11 +7,36 @@ import {
   type QuotaScope,
   quotaId,
   retryAdvice,
-} from '../../../protocol/quota.ts';
-import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { BrokerError } from '../../common/broker-api.ts';
-import { TokenBucket } from '../../front/quotas/token-bucket.ts';
-import { QUOTA_LIMITS } from './limits.ts';
+} from '../../protocol/quota.ts';
+import { BrokerError } from './broker-api.ts';
+
+export const QUOTA_LIMITS = {
+  /** Unused allowance accumulates for this long. */
+  burstMs: 1_000,
+  /** A send that repeats a stored message id is still checked for being a duplicate while the debt is at most this long. */
+  repeatDebtMsMax: 1_000,
+  /** Push consumers poll again 20 ms after a refusal, so a poll without a connection slot is refused after a pause. */
+  refusalPauseMs: 1_000,
+  /** A throttled poll notices a raised limit or a lost leadership within this time. */
+  recheckMs: 250,
+  /** All are in memory on every node, and in one answer to `quota list`. */
+  countMax: 20_000,
+  perRequestMax: 1_000,
+  /** Defaults give every name its own meters. Beyond this count the oldest meter is dropped. */
+  metersMax: 200_000,
+} as const;
+
+const MS_PER_SECOND = 1_000;
+
+/** What meters read from the derived state. */
+interface MeteredState {
+  readonly quotas: {
+    readonly count: number;
+    limitsOf(scope: QuotaScope, name: string): ReadonlyMap<QuotaMeasure, number> | null;
+  };
+  topic(name: string): object | null;
+  group(name: string): object | null;
+}
 
 /** The names that a request counts against. */
 export type Subjects = { readonly [Scope in QuotaScope]?: string | undefined };
@@ -28,10 +53,10 @@ export interface Meter extends QuotaKey {
 }
 
 export class Meters {
-  readonly #state: DerivedState;
+  readonly #state: MeteredState;
   readonly #meters = new Map<string, Meter>();
 
-  constructor(state: DerivedState) {
+  constructor(state: MeteredState) {
     this.#state = state;
   }
 
@@ -93,6 +118,39 @@ export class Meters {
     };
     this.#meters.set(id, meter);
     return meter;
+  }
+}
+
+/**
+ * A token bucket that can go into debt. A request is admitted while one token is there, and then charged in full: a
+ * message larger than the rate still gets through, and the average holds.
+ */
+class TokenBucket {
+  #perSecond = 0;
+  /** In thousandths of a token, so that whole milliseconds add whole numbers. */
+  #balance = Number.POSITIVE_INFINITY;
+  #atMs = 0;
+
+  /** Brings the bucket up to date. Call it before the other methods. */
+  refill(perSecond: number, nowMs: number): void {
+    const earned = (nowMs - this.#atMs) * this.#perSecond;
+    this.#balance = Math.min(this.#balance + earned, perSecond * QUOTA_LIMITS.burstMs);
+    this.#perSecond = perSecond;
+    this.#atMs = nowMs;
+  }
+
+  get tokenCount(): number {
+    return Math.floor(this.#balance / MS_PER_SECOND);
+  }
+
+  /** Until there is a token; 0 if there is one now. */
+  get waitMs(): number {
+    return Math.max(0, Math.ceil((MS_PER_SECOND - this.#balance) / this.#perSecond));
+  }
+
+  /** A negative count gives tokens back. */
+  take(tokenCount: number): void {
+    this.#balance -= tokenCount * MS_PER_SECOND;
   }
 }
 
