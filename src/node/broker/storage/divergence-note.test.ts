@@ -10,7 +10,7 @@ test('a directory that was noted as another one is refused, with what was found 
   await assert.rejects(requireNoDivergence(disk, '/data/n1'), {
     name: 'FatalError',
     reason: 'logDamaged',
-    message: /^The log up to entry 7 is not .* let this node be replaced .*\/data\/n1\/DIVERGED/,
+    message: /^The log up to entry 7 is not .* replace this node .*\/data\/n1\/DIVERGED/,
   });
   await requireNoDivergence(disk, '/data/n2');
 });
