@@ -17,7 +17,7 @@ type Leaderless = readonly [number, RegExp] | null;
 interface Row {
   readonly args: readonly string[];
   readonly table: RegExp;
-  /** Of the last line of JSON; null: it prints none, in either form. */
+  /** The kind of the last line of JSON; null: it prints none, in either form. */
   readonly kind: string | null;
   readonly leaderless: Leaderless;
   readonly exit?: number;
@@ -200,7 +200,7 @@ const ROWS: Readonly<Record<string, Row>> = {
   },
   'dlq replay': {
     args: ['billing', '--all'],
-    table: /^1 message has gone/,
+    table: /^1 message was sent/,
     kind: 'deadLettersReplayed',
     leaderless: OUTCOME_UNKNOWN,
   },
@@ -212,7 +212,7 @@ const ROWS: Readonly<Record<string, Row>> = {
   },
   'user add': {
     args: ['bob'],
-    table: /^user bob may do nothing yet\nsecret: ID1$/m,
+    table: /^user bob has no permissions yet\nsecret: ID1$/m,
     kind: 'user',
     leaderless: OUTCOME_UNKNOWN,
   },
@@ -272,7 +272,7 @@ const ROWS: Readonly<Record<string, Row>> = {
   },
   'acl explain': {
     args: ['--user', 'billing', '--topic', 'orders', '--action', 'pub'],
-    table: /^pub {5}refused: no rule is about it$/m,
+    table: /^pub {5}refused: no rule matches$/m,
     kind: 'accessExplained',
     exit: 4,
     leaderless: TIMED_OUT,
@@ -291,7 +291,7 @@ const ROWS: Readonly<Record<string, Row>> = {
   },
   'group reset-offset': {
     args: ['billing', '--topic', 'orders', '--to', 'earliest'],
-    table: /^group billing goes on/,
+    table: /^group billing resumes/,
     kind: 'offsetReset',
     leaderless: OUTCOME_UNKNOWN,
   },
@@ -333,7 +333,7 @@ const ROWS: Readonly<Record<string, Row>> = {
   },
   'message recall': {
     args: ['orders', 'AQ'],
-    table: /^message 01AB .* taken back/,
+    table: /^message 01AB .* is recalled/,
     kind: 'recalled',
     leaderless: OUTCOME_UNKNOWN,
   },

@@ -1,6 +1,6 @@
 /**
- * `mq-raft`: from arguments to an exit code. Commands print through ports; nothing here touches the
- * process, so tests run whole commands in memory.
+ * `mq-raft`: from arguments to an exit code. Commands use only their environment, never the process, so tests run them
+ * in memory.
  */
 
 import { Command, CommanderError, Option } from 'commander';
@@ -25,7 +25,7 @@ export async function runCli(
 ): Promise<number> {
   const exit = await runArguments(args, environment);
   if (exit !== CLI_EXIT.usage && exit !== CLI_EXIT.notFound) return exit;
-  // A line that was copied from a document looks right and is not.
+  // Text copied from a document may contain invisible or look-alike characters.
   for (const [i, argument] of args.entries()) {
     const stray = strayCharacterIn(argument);
     if (stray !== null) environment.stderr.write(`note: argument ${i + 1} has ${stray}\n`);
@@ -45,7 +45,7 @@ async function runArguments(args: readonly string[], environment: CliEnvironment
   } catch (error) {
     if (error instanceof CliError) return report(error, environment);
     if (!(error instanceof CommanderError)) throw error;
-    // Commander has printed its sentence; asking for help is no mistake.
+    // Commander has already printed its message. Asking for help is not an error.
     return error.exitCode === 0 ? CLI_EXIT.ok : CLI_EXIT.usage;
   }
   return exit;
@@ -86,8 +86,8 @@ function leftBehind({ what }: Doing, effect: Effect): string {
     case 'write':
       return `: whether ${what} took effect is unknown`;
     case 'change':
-      return `: what the group has decided stays. The same command goes on,
-\`mq-raft member list\` shows where it is, \`mq-raft unlock\` gives it up`;
+      return `: completed steps are kept. Rerun the command to resume;
+\`mq-raft member list\` shows the progress, \`mq-raft unlock\` abandons it`;
   }
 }
 
@@ -125,7 +125,7 @@ export async function buildProgram(
       getErrHasColors: () => false,
     })
     .configureHelp({ showGlobalOptions: true })
-    .showHelpAfterError('(--help shows what there is)')
+    .showHelpAfterError('(see --help for usage)')
     .addOption(
       new Option('-o, --output <form>', 'output format')
         .choices(['table', 'json'])
@@ -161,7 +161,7 @@ function inGroup(heading: string, commands: readonly Command[]): readonly Comman
   return commands;
 }
 
-/** Commands are made before their parent is configured in no order that matters. */
+/** Applies the root's settings to the finished tree, so that the order of construction does not matter. */
 function inheritSettings(command: Command, from: Command): void {
   command.copyInheritedSettings(from);
   command.helpCommand(false);

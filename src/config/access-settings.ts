@@ -1,4 +1,4 @@
-/** Settings of a broker about who may do what. */
+/** Access control settings of a broker. */
 
 import * as z from 'zod';
 import { ACCESS_MODES } from '../protocol/requests/access.ts';

@@ -1,4 +1,4 @@
-/** The settings of a broker: the one table from which flags, variables, help and the docs page come. */
+/** The settings of a broker. Flags, variables, help and docs/configuration.md are generated from this table. */
 import * as z from 'zod';
 import { GIB, KIB } from '../base/sizes.ts';
 import { parseHostAddress } from '../protocol/message/host-address.ts';
@@ -27,20 +27,22 @@ const SEGMENT_SIZE_BYTES_DEFAULT = GIB;
 const SEGMENT_SIZE_BYTES_MIN = 64 * KIB;
 /** The store's limit (src/store/log/limits.ts). */
 const SEGMENT_SIZE_BYTES_MAX = 2 * GIB;
-/** More is a slip of the pen. */
+/** A larger value is probably a typo. */
 const DISK_RESERVE_BYTES_MAX = 1024 * GIB;
 /** SNAPSHOT_LIMITS.memberGraceMs of the replica. */
 const MEMBER_GRACE_SECONDS_DEFAULT = 3_600;
 /** Thirty days; the disk is full long before. */
 const MEMBER_GRACE_SECONDS_MAX = 2_592_000;
 const RETENTION_HOURS_DEFAULT = 72;
-/** A hundred years; for ever is 0. */
+/** A hundred years; 0 means forever. */
 const RETENTION_HOURS_MAX = 876_600;
-/** Push consumers look for another node every 5 s; renewing all routes takes 30 s, and few wait so long. */
+/**
+ * Push consumers look for another node every 5 s. A full route refresh takes 30 s, but few supervisors wait that long.
+ */
 export const STOP_GRACE_SECONDS_DEFAULT = 10;
-/** An hour: more is a slip of the pen. */
+/** An hour; a larger value is probably a typo. */
 const STOP_GRACE_SECONDS_MAX = 3_600;
-/** There will be fewer releases. */
+/** A sanity bound. */
 const FEATURE_LEVEL_LIMIT = 1_000;
 const MEMBER_COUNT_MAX = 9;
 const NAME_SERVER_COUNT_MAX = 16;
@@ -319,7 +321,7 @@ export interface Addresses {
   readonly http: string;
 }
 
-/** What is wrong only when looked at together. */
+/** Problems that involve several settings. */
 export function brokerProblems(values: BrokerValues): readonly Problem[] {
   const nodeId = values['node-id'];
   const ids = values.members.map((member) => member.nodeId);
@@ -329,7 +331,7 @@ export function brokerProblems(values: BrokerValues): readonly Problem[] {
   }
   for (const key of ['cluster-id', 'group-id'] as const) {
     if (ids.length === 0 || values[key] !== null) continue;
-    problems.push(problem(key, 'a founder (members is given) must say it', `give ${flagOf(key)}`));
+    problems.push(problem(key, 'required on a founder (members is given)', `give ${flagOf(key)}`));
   }
   if (ids.length > 0 && values.join.length > 0) {
     const what = 'a node is a founder (members) or joins later (join), not both';
@@ -341,13 +343,12 @@ export function brokerProblems(values: BrokerValues): readonly Problem[] {
   const advertised = advertisedAddresses(values);
   for (const name of ['grpc', 'raft', 'http'] as const) {
     if (!isEveryAddress(advertised[name])) continue;
-    const what = `${advertised[name]} is no address that others can connect to`;
+    const what = `${advertised[name]} is not an address that others can connect to`;
     problems.push(problem(`advertise-${name}`, what, `give ${flagOf(`advertise-${name}`)}`));
   }
   return problems;
 }
 
-/** What others are told. */
 export function advertisedAddresses(values: BrokerValues): Addresses {
   const own = values.members.find(({ nodeId }) => nodeId === values['node-id'])?.raftAddress;
   const outward = (listen: string): string =>
@@ -363,13 +364,13 @@ export function advertisedAddresses(values: BrokerValues): Addresses {
 /** The port for RocketMQ 4 clients. */
 export interface RemotingAddresses {
   readonly listen: string;
-  /** What clients are told. */
+  /** The address given to clients. */
   readonly advertised: string;
-  /** The operator wants it: then the process does not start without it. */
+  /** Set explicitly, so a failure to bind it is fatal. */
   readonly isAsked: boolean;
 }
 
-/** null: there is none. */
+/** null if the port is off. */
 export function remotingAddresses(values: BrokerValues): RemotingAddresses | null {
   const asked = values.remoting;
   if (asked === 'off') return null;
@@ -379,12 +380,12 @@ export function remotingAddresses(values: BrokerValues): RemotingAddresses | nul
   return { listen, advertised, isAsked: asked !== null };
 }
 
-/** `0.0.0.0` or `::`: all addresses of this machine, and none for anybody else. */
+/** Whether it is a wildcard address (`0.0.0.0` or `::`), which cannot be advertised. */
 export function isEveryAddress(address: string): boolean {
   return ['0.0.0.0', '[::]', '::', '*'].includes(hostOf(address));
 }
 
-/** Whether nobody has to be asked what it means. */
+/** Whether the host is an IP address, which needs no DNS lookup. */
 export function isLiteralAddress(address: string): boolean {
   return isLiteral(address);
 }

@@ -15,7 +15,7 @@ export type CommandLine =
   | {
       readonly kind: 'flags';
       readonly flags: Readonly<Record<string, string | true>>;
-      /** Where the file is, by flag or variable. */
+      /** Path of the configuration file, from the flag or the variable. */
       readonly configPath: string | null;
     }
   | { readonly kind: 'help'; readonly text: string }
@@ -53,7 +53,9 @@ export function parseCommandLine(
     return { kind: 'refused', problems: [problem('command line', what), ...unknown] };
   }
   if (unknown.length > 0 || extra.length > 0) {
-    const idle = extra.map((each) => problem('command line', `'${each}' belongs to no flag`));
+    const idle = extra.map((each) =>
+      problem('command line', `'${each}' is not the value of any flag`),
+    );
     return { kind: 'refused', problems: [...unknown, ...idle] };
   }
   const { [CONFIG_FILE_KEY]: configPath, ...flags } = byKey(server, command);
@@ -79,7 +81,8 @@ function nameInCommander(key: string): string {
 
 function unknownFlag({ table }: ServerSettings, word: string): Problem {
   const name = word.replace(/^--?/, '').replace(/=.*$/, '');
-  if (!word.startsWith('-')) return problem('command line', `'${word}' belongs to no flag`);
+  if (!word.startsWith('-'))
+    return problem('command line', `'${word}' is not the value of any flag`);
   const near = nearestWord(name, [CONFIG_FILE_KEY, ...Object.keys(table)]);
   return problem(
     word,
@@ -102,8 +105,8 @@ function commandOf(server: ServerSettings): Command {
   command.addHelpText(
     'after',
     `
-A flag counts before its variable (as ${example}), a variable before the file, the file
-before the default. More on each: mq-raft config explain <key>`,
+A flag overrides its variable (such as ${example}), a variable the file, and the file
+the default. More on each: mq-raft config explain <key>`,
   );
   return command;
 }

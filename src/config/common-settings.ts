@@ -14,7 +14,7 @@ export const wholeBytes = z
   .number('must be a number of bytes')
   .int('must be a whole number of bytes');
 
-/** A host name is resolved when it is used, again each time. IPv6 literals stand in brackets. */
+/** A host name is resolved on every use. IPv6 literals are written in brackets. */
 export const peerAddress = z
   .string('must be host:port')
   .regex(/^([^\s:[\]]+|\[[0-9A-Fa-f:.]+\]):\d{1,5}$/, { error: 'must be host:port', abort: true })
@@ -23,7 +23,7 @@ export const peerAddress = z
     return port <= PORT_MAX;
   }, `must have a port up to ${PORT_MAX}`);
 
-/** Stored in messages as the place where they were taken in: a literal, resolved by nobody. */
+/** Must be an IP literal, because it is stored in messages as their store host. */
 export const listenAddress = peerAddress.refine(
   (text) => parseHostAddress(text) !== null,
   'must be ip:port, not a host name',
@@ -59,7 +59,7 @@ export const logLevel = setting({
 
 export const filePath = z.string('must be a path').min(1, 'must be a path').nullable();
 
-/** Of every port for gRPC of a server process. */
+/** TLS settings, shared by all ports of a server process. */
 export const tlsSettings = {
   'tls-mode': setting({
     form: 'text',
@@ -113,7 +113,7 @@ export const tlsSettings = {
 
 export type TlsValues = ValuesOf<typeof tlsSettings>;
 
-/** What is wrong only when looked at together. */
+/** Problems that involve several TLS settings. */
 export function tlsProblems(values: TlsValues): readonly Problem[] {
   const { 'tls-mode': mode, 'tls-cert': cert, 'tls-key': key } = values;
   if (cert !== null && key === null) {

@@ -1,18 +1,18 @@
 /**
- * A configuration file: YAML, one map of settings. Every key is remembered with its line, so that each
- * problem can be found; what YAML itself objects to is a problem like any other.
+ * Parses a configuration file, which is one YAML map. Each key keeps its line number for error messages, and syntax
+ * errors are reported like other problems.
  */
 import type * as Yaml from 'yaml';
 import { type Problem, problem } from './problem.ts';
 import { loadYaml, parseYaml } from './yaml-file.ts';
 
-/** More is a slip: a data file instead of a configuration. */
+/** A larger file is not a configuration. */
 const FILE_SIZE_CHARACTERS_MAX = 256 * 1024;
 
 export interface FileEntry {
   readonly key: string;
   readonly line: number;
-  /** As YAML has it. */
+  /** As parsed from YAML. */
   readonly value: unknown;
   /** A number as it was written, such as `007`; null for other values. */
   readonly digits: string | null;
@@ -28,7 +28,7 @@ export interface ConfigFile {
 
 export function parseConfigFile(path: string, text: string): ConfigFile {
   if (text.length > FILE_SIZE_CHARACTERS_MAX) {
-    const what = `it has ${text.length} characters, at most ${FILE_SIZE_CHARACTERS_MAX} make sense`;
+    const what = `it has ${text.length} characters, at most ${FILE_SIZE_CHARACTERS_MAX} are allowed`;
     return { path, entries: [], problems: [problem(path, what)], suspects: [] };
   }
   const { isMap, isScalar } = loadYaml();

@@ -60,7 +60,7 @@ test('an empty variable is not set', () => {
 test('all problems are told at once, each with its place', () => {
   const file = `${FILE}segmnet-size-bytes: 1\nretention-hours: soon\ngrpc: a.name:8081\n`;
   deepEqual(refused(file, { variables: { MQ_RAFT_BROKER_RAFT: 'x' } }), [
-    'b.yaml:9: segmnet-size-bytes is no setting (did you mean segment-size-bytes?)',
+    'b.yaml:9: segmnet-size-bytes is not a setting (did you mean segment-size-bytes?)',
     'b.yaml:11: grpc: must be ip:port, not a host name, not "a.name:8081"',
     'MQ_RAFT_BROKER_RAFT: raft: must be host:port, not "x"',
     'b.yaml:10: retention-hours: must be a number of hours, not "soon"',
@@ -145,7 +145,7 @@ test('a variable that is no setting is a note; those of Kubernetes are nobody’
     MQ_RAFT_BROKER_CONFIG: 'b.yaml',
   };
   deepEqual(settled(FILE, { variables }).notes, [
-    'MQ_RAFT_BROKER_GRCP is no setting and has no effect: did you mean MQ_RAFT_BROKER_GRPC?',
+    'MQ_RAFT_BROKER_GRCP is not a setting and has no effect: did you mean MQ_RAFT_BROKER_GRPC?',
   ]);
 });
 
@@ -194,13 +194,16 @@ test('who listens everywhere advertises the host that the members know', () => {
 
 test('nobody is told to connect to every address', () => {
   const { values } = settled(FILE, { flags: { 'advertise-http': '0.0.0.0:1' } });
-  match(brokerProblems(values).map(problemText).join(), /no address that others can connect to/);
+  match(
+    brokerProblems(values).map(problemText).join(),
+    /not an address that others can connect to/,
+  );
 });
 
 const lines: readonly (readonly [string, readonly string[], RegExp])[] = [
   ['a misspelt flag', ['--gprc', 'x'], /--gprc: there is no such flag \(did you mean --grpc\?\)/],
   ['a flag without its value', ['--dir'], /argument missing/],
-  ['a stray word', ['broker.yaml'], /'broker.yaml' belongs to no flag/],
+  ['a stray word', ['broker.yaml'], /'broker.yaml' is not the value of any flag/],
 ];
 for (const [what, argv, want] of lines) {
   test(`the command line refuses ${what}`, () => {

@@ -1,4 +1,4 @@
-/** The settings of a broker about messages for a given time. */
+/** Settings of a broker for delayed messages. */
 import * as z from 'zod';
 import { setting } from './setting.ts';
 

@@ -4,13 +4,13 @@ import { GIB, MIB } from '../base/sizes.ts';
 import { wholeBytes } from './common-settings.ts';
 import { setting } from './setting.ts';
 
-/** Little beside what a disk gives, and a fraction of a core. */
+/** A small share of a disk's bandwidth and of one core. */
 const SCRUB_RATE_BYTES_DEFAULT = 20 * MIB;
-/** More than any disk gives. */
+/** Faster than any disk. */
 const SCRUB_RATE_BYTES_MAX = 64 * GIB;
-/** A week: rot is found while the other copies are good. */
+/** A week, so that corruption is found while the other copies are intact. */
 const SCRUB_PERIOD_HOURS_DEFAULT = 168;
-/** A year; never is 0. */
+/** A year; 0 disables scrubbing. */
 const SCRUB_PERIOD_HOURS_MAX = 8_784;
 
 export const diskSettings = {

@@ -1,8 +1,8 @@
-/** Which of the known words somebody meant. */
+/** Suggests the known word that is closest to a misspelt one. */
 
-/** More differences, and it was another word. */
+/** At a greater edit distance it is probably a different word. */
 const DISTANCE_MAX = 3;
-/** Shorter, and it is a part of too much. */
+/** A shorter word is a substring of too many others. */
 const PART_LENGTH_MIN = 4;
 
 /** @returns null when none is near. */
@@ -24,7 +24,7 @@ function normal(word: string): string {
   return word.toLowerCase().replaceAll(/[-_.]/g, '');
 }
 
-/** Letters to insert, delete, replace or swap with their neighbour (optimal string alignment). */
+/** Edit distance with transpositions (optimal string alignment). */
 export function distanceOf(a: string, b: string): number {
   const rows: number[][] = [Array.from({ length: b.length + 1 }, (_, j) => j)];
   const at = (i: number, j: number): number => rows[i]?.[j] ?? 0;

@@ -1,10 +1,10 @@
-/** What is wrong with a configuration. All problems are told at once: an operator starts a server once. */
+/** A problem in a configuration. All problems are reported together, so that one attempt to start finds them all. */
 
 export interface Problem {
   /** `broker.yaml:12`, `--grpc`, `MQ_RAFT_BROKER_GRPC`, or the key where nothing was given. */
   readonly where: string;
   readonly what: string;
-  /** What was probably meant; null: nobody knows. */
+  /** What was probably meant; null if there is no suggestion. */
   readonly hint: string | null;
 }
 

@@ -1,9 +1,9 @@
-/** Settings of a broker about clients of RocketMQ 4. */
+/** Settings of a broker for RocketMQ 4 clients. */
 import * as z from 'zod';
 import { listenAddress, peerAddress } from './common-settings.ts';
 import { setting } from './setting.ts';
 
-/** RocketMQ's. */
+/** RocketMQ's default. */
 export const REMOTING_PORT = 10_911;
 
 export const remotingSettings = {

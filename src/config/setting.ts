@@ -1,7 +1,6 @@
 /**
- * One line of the table of settings of a server process. Everything that is said about a setting
- * anywhere (flag, variable, file key, help, page, `config explain`) comes from its line, and all its
- * names are one name: `segment-size-bytes`, `--segment-size-bytes`, `MQ_RAFT_BROKER_SEGMENT_SIZE_BYTES`.
+ * One setting of a server process. Its flag, variable, file key, help and documentation are generated from this
+ * definition, and share one name: `segment-size-bytes`, `--segment-size-bytes`, `MQ_RAFT_BROKER_SEGMENT_SIZE_BYTES`.
  */
 import type { z } from 'zod';
 
@@ -17,19 +16,19 @@ export type Form =
 
 export interface Setting<Schema extends z.ZodType = z.ZodType> {
   readonly form: Form;
-  /** What stands for the value in help: `host:port`, `bytes`, `hours`. */
+  /** The value's placeholder in help: `host:port`, `bytes`, `hours`. */
   readonly value: string;
   readonly schema: Schema;
-  /** undefined: it must be given. */
+  /** The default; undefined if the setting is required. */
   readonly standard: z.output<Schema> | undefined;
-  /** The default in words, where the value does not say it. */
+  /** Describes the default, if the value alone does not. */
   readonly standardText?: string;
   /** One line, for the list of flags. */
   readonly help: string;
-  /** Why one would set it and what to mind. */
+  /** Longer explanation: when to set it, and caveats. */
   readonly more: string;
   readonly example: string;
-  /** Not shown to anybody. */
+  /** The value is never printed. */
   readonly isSecret?: true;
 }
 
@@ -49,12 +48,12 @@ export interface ServerSettings<Table extends SettingTable = SettingTable> {
   readonly table: Table;
 }
 
-/** Keeps the type of each line. */
+/** Preserves the schema type of each setting. */
 export function setting<Schema extends z.ZodType>(line: Setting<Schema>): Setting<Schema> {
   return line;
 }
 
-/** The file with the rest of the settings: not a setting itself, for a file cannot name itself. */
+/** Names the configuration file. It is not a setting, because a file cannot name itself. */
 export const CONFIG_FILE_KEY = 'config';
 
 export function flagOf(key: string): string {

@@ -1,7 +1,6 @@
 /**
- * Settles a configuration from its four sources: flag before variable before file before default.
- * A value is judged even where another one overrides it: a file with a mistake in it is a trap for
- * the day on which the flag is left out.
+ * Resolves a configuration from flags, variables, the file and defaults, in that order of precedence. Overridden values
+ * are validated too, so that a mistake in the file does not surface only when a flag is removed.
  */
 import { oddCharacterIn, strayCharacterIn } from '../base/odd-characters.ts';
 import { ambiguityOf, parseDuration, parseNumber, parseSize } from '../base/quantities.ts';
@@ -36,7 +35,7 @@ export type Settled<Table extends SettingTable> =
       readonly kind: 'settled';
       readonly values: ValuesOf<Table>;
       readonly origins: ReadonlyMap<keyof Table & string, Origin>;
-      /** Not wrong, but probably not meant. */
+      /** Warnings about values that are valid but probably unintended. */
       readonly notes: readonly string[];
     }
   | { readonly kind: 'refused'; readonly problems: readonly Problem[] };
@@ -65,7 +64,7 @@ export function settle<Table extends SettingTable>(
       origins.set(key, counting.origin);
       notes.push(...pathNotes(key, line, counting));
     } else if (line.standard === undefined) {
-      // A file that cannot be read may well have it.
+      // An unreadable file may contain the setting, so do not report it as missing.
       if (!isUnread(sources.file)) problems.push(missing(server, key, line));
     } else {
       values[key] = line.standard;
@@ -74,7 +73,7 @@ export function settle<Table extends SettingTable>(
   }
   if (problems.length > 0)
     return { kind: 'refused', problems: [...(sources.file?.suspects ?? []), ...problems] };
-  // Every key of the table has been judged by its own schema above.
+  // Every key has been validated by its own schema above.
   return {
     kind: 'settled',
     values: values as ValuesOf<Table>,
@@ -153,7 +152,7 @@ function shown(value: unknown): string {
   return typeof value === 'number' && Number.isNaN(value) ? 'a word' : JSON.stringify(value);
 }
 
-/** Text of a flag or variable. What has not the form is left for the schema to object to. */
+/** Parses the text of a flag or variable. Malformed text is passed on for the schema to reject. */
 function valueOfText(text: string, { form, value: unit }: Setting, home?: string): unknown {
   switch (form) {
     case 'text':
@@ -236,14 +235,11 @@ function unknownKeys({ table }: ServerSettings, { file }: Sources): Problem[] {
   return unknown.map(({ key, line }) => {
     const near = nearestWord(key, known);
     const hint = near === null ? null : `did you mean ${near}?`;
-    return problem(`${file?.path}:${line}`, `${key} is no setting`, hint);
+    return problem(`${file?.path}:${line}`, `${key} is not a setting`, hint);
   });
 }
 
-/**
- * Only a note: whoever runs a service of our name in Kubernetes finds variables like
- * MQ_RAFT_BROKER_SERVICE_HOST, which nobody has set by hand.
- */
+/** Only a warning: Kubernetes sets variables like MQ_RAFT_BROKER_SERVICE_HOST for a service with our name. */
 function unknownVariables(
   server: ServerSettings,
   variables: Sources['variables'],
@@ -257,6 +253,6 @@ function unknownVariables(
     .sort()
     .map((name) => {
       const near = nearestWord(name, known);
-      return `${name} is no setting and has no effect${near === null ? '' : `: did you mean ${near}?`}`;
+      return `${name} is not a setting and has no effect${near === null ? '' : `: did you mean ${near}?`}`;
     });
 }

@@ -6,7 +6,7 @@ import { setting } from './setting.ts';
 const TRANSACTION_CHECK_AFTER_SECONDS_DEFAULT = 6;
 const TRANSACTION_CHECK_INTERVAL_SECONDS_DEFAULT = 30;
 const TRANSACTION_CHECKS_DEFAULT = 15;
-/** An hour: more is a slip of the pen. */
+/** An hour; a larger value is probably a typo. */
 const TRANSACTION_CHECK_SECONDS_MAX = 3_600;
 const TRANSACTION_CHECKS_MAX = 100_000;
 

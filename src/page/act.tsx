@@ -1,4 +1,4 @@
-/** Changes: who may make them, and how one is asked for. */
+/** Permissions, requests and confirmations for changes made from the page. */
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Changes } from './api.ts';
@@ -9,10 +9,10 @@ import { Dialog } from './parts.tsx';
 import { useSession } from './session.ts';
 
 export interface Act {
-  /** false: this browser may look only, and says so. */
+  /** false: the session is read-only. */
   readonly mayChange: boolean;
   readonly isBusy: boolean;
-  /** Why the last one failed; null: it did not. */
+  /** The error of the last change; null if it succeeded. */
   readonly trouble: string | null;
   /** @returns null when it failed */
   make<N extends keyof Changes>(
@@ -55,7 +55,7 @@ export function ActTrouble({ act }: { readonly act: Act }): VNode {
   );
 }
 
-/** What is about to happen, and the button that makes it so. What destroys something wants its name typed. */
+/** Describes a change and offers the button that runs it. A destructive change requires typing a name. */
 export function Confirmation({
   act,
   children,

@@ -1,8 +1,8 @@
 /**
- * What the page asks its broker: `GET /api/NAME?...` for each question, `POST /api/NAME` with JSON for each change. The
- * broker has a handler for each of them (src/broker/front/http/api/); both sides are checked against this one declaration.
+ * The page's HTTP API: `GET /api/NAME?...` for queries, `POST /api/NAME` with JSON for changes. The page and the
+ * broker's handlers (src/broker/front/http/api/) are both type-checked against this declaration.
  *
- * It belongs to the page of the same version and changes with it. Programs use `-o json` of the command line.
+ * The API is private to the page of the same version. Programs should use `-o json` of the command line.
  */
 
 import type { ClusterAudit } from '../client/cluster-audit.ts';
@@ -25,9 +25,9 @@ import type {
   TopicDescription,
 } from '../protocol/broker-api.ts';
 
-/** By name: what is asked with, as it stands in the address, and the answer. */
+/** The URL parameters and the answer of each query, by name. */
 export interface Questions {
-  /** First of all: who is asked, and what this browser may do. */
+  /** Requested first: identifies the node and the session's permissions. */
   session: { asks: Nothing; answer: Session };
   overview: { asks: Nothing; answer: Overview };
   topics: { asks: ListQuery & { readonly system?: string }; answer: TopicPage };
@@ -44,18 +44,18 @@ export interface Questions {
 }
 
 export interface Changes {
-  /** First with `dryRun`: the plan, and what speaks against it. Then with the hash of that plan. */
+  /** Called with `dryRun` for the plan and its checks, then with the hash of that plan. */
   operate: { asks: Operation; answer: AdminResponse };
   replay: { asks: ReplayOrder; answer: { readonly outcomes: readonly ReplayOutcome[] } };
-  /** Changes nothing: where each queue would go on. */
-  planReset: { asks: ResetWish; answer: { readonly queues: readonly Located<QueueReset>[] } };
+  /** Previews the new offset of each queue. */
+  planReset: { asks: ResetRequest; answer: { readonly queues: readonly Located<QueueReset>[] } };
   reset: { asks: ResetOrder; answer: { readonly queues: readonly Located<QueueReset>[] } };
   decide: { asks: DecisionOrder; answer: { readonly repeated: boolean } };
 }
 
 type Nothing = Readonly<Record<string, never>>;
 
-/** Numbers as texts: they stand in an address. */
+/** Numbers are strings, because they are URL parameters. */
 interface ListQuery {
   /** Part of the name. */
   readonly find?: string;
@@ -68,7 +68,7 @@ export interface Session {
   readonly groupId: string;
   readonly clusterId: string;
   readonly version: string;
-  /** With each change, in the header `x-mq-raft-token`; null: this browser may look only. */
+  /** Sent with each change in the header `x-mq-raft-token`; null for a read-only session. */
   readonly token: string | null;
   /** null: anonymous. */
   readonly user: string | null;
@@ -92,18 +92,18 @@ export interface Overview {
   readonly groups: readonly BrokerGroupView[];
   readonly nameServers: ClusterStatus['nameServers'];
   readonly atMs: number;
-  /** null: nobody could tell. */
+  /** null if unknown. */
   readonly messaging: {
     readonly topicCount: number;
     readonly messageCount: number;
-    /** Ever: two looks give a rate. */
+    /** Cumulative; two samples give a rate. */
     readonly storedCount: number;
     readonly delayedCount: number;
     readonly parkedCount: number;
     readonly groupCount: number;
     readonly lag: number;
     readonly deadLetterCount: number;
-    /** With the largest lag. */
+    /** The consumer groups with the largest lag. */
     readonly behind: readonly GroupRow[];
   } | null;
 }
@@ -113,13 +113,13 @@ export interface BrokerGroupView {
   readonly cluster: string;
   readonly leader: string | null;
   readonly term: number | null;
-  /** Failures that the group survives now; null: nobody leads, and so nobody knows. */
+  /** Failures that the group survives now; null without a leader. */
   readonly survives: number | null;
   readonly voters: readonly string[];
-  /** Of the voters, how many decide together. */
+  /** The quorum size. */
   readonly needed: number;
   readonly liveVoterCount: number;
-  /** What an operator has begun, and when. */
+  /** The operation in progress, and who started it. */
   readonly underWay: { readonly action: string; readonly owner: string } | null;
   readonly nodes: readonly NodeRow[];
 }
@@ -128,7 +128,7 @@ export interface NodeRow {
   readonly nodeId: string;
   readonly role: string;
   readonly state: NodeState;
-  /** Why it does not answer, or what is wrong with it; empty: nothing. */
+  /** Why the node does not answer or is unhealthy; empty if it is fine. */
   readonly why: string;
   /** What other machines can do there without credentials; null if nothing. */
   readonly exposure: string | null;
@@ -136,7 +136,7 @@ export interface NodeRow {
   readonly certificateEndsAtMs: number | null;
   readonly isDrained: boolean;
   readonly zone: string;
-  /** Entries that the leader has and the disk of this node has not; null: unknown. */
+  /** Entries of the leader that are not on this node's disk; null if unknown. */
   readonly lag: number | null;
   readonly syncMsP99: number | null;
   readonly disk: RoomReport | null;
@@ -151,17 +151,17 @@ export interface TopicRow {
   readonly queueCount: number;
   readonly messageCount: number;
   readonly delayedCount: number;
-  /** Of the delayed ones; null: there is none. */
+  /** When the next delayed message is due; null if there is none. */
   readonly nextDeliveryAtMs: number | null;
   readonly messageTypes: readonly number[];
   readonly permission: number;
-  /** All messages that ever were in its queues: two looks give a rate. */
+  /** Cumulative; two samples give a rate. */
   readonly storedCount: number;
 }
 
 export interface TopicPage extends Partial {
   readonly rows: readonly TopicRow[];
-  /** That fit. */
+  /** Number of matches. */
   readonly count: number;
   readonly from: number;
   readonly atMs: number;
@@ -169,9 +169,9 @@ export interface TopicPage extends Partial {
 
 export interface TopicView extends Partial {
   readonly topic: TopicDescription;
-  /** Those with the largest lag. */
+  /** The consumer groups with the largest lag. */
   readonly groups: readonly GroupLag[];
-  /** All that there are. */
+  /** Total, including the groups not listed. */
   readonly groupCount: number;
 }
 
@@ -197,7 +197,7 @@ export interface GroupView extends Partial {
   readonly history: readonly LagSample[];
 }
 
-/** Text as its producer wrote it, cut where it is long; null: it is no text. */
+/** The decompressed body as text, truncated if long; null for a binary body. */
 export interface BodyView {
   readonly text: string | null;
   readonly hex: string | null;
@@ -250,10 +250,10 @@ export interface LetterView {
 
 export interface LetterPage {
   readonly brokerGroup: string;
-  /** All that there are. */
+  /** All broker groups of the cluster. */
   readonly brokerGroups: readonly string[];
   readonly letters: readonly LetterView[];
-  /** For the page before; null: this is the first. */
+  /** Cursor of the previous page; null on the first page. */
   readonly before: number | null;
 }
 
@@ -286,7 +286,7 @@ export interface Operation {
   readonly group: string;
   readonly change: AdminChange;
   readonly dryRun: boolean;
-  /** Hash of the plan that was shown; null: any, to go on with what has begun. */
+  /** Hash of the plan that was shown; null to resume an operation in progress. */
   readonly ifPlan: string | null;
   readonly allow: readonly Allowance[];
 }
@@ -299,13 +299,13 @@ export interface ReplayOrder {
   readonly runId: string;
 }
 
-export interface ResetWish {
+export interface ResetRequest {
   readonly group: string;
   readonly topic: string;
   readonly to: 'earliest' | 'latest' | { readonly atMs: number };
 }
 
-/** What a plan has named: asked again, it means the same places. */
+/** The offsets from a plan, so that repeating the request is idempotent. */
 export interface ResetOrder {
   readonly group: string;
   readonly topic: string;
@@ -318,7 +318,7 @@ export interface DecisionOrder {
   readonly decision: Decision;
 }
 
-/** Of an answer other than 200. */
+/** Body of a response with a status other than 200. */
 export interface Trouble {
   readonly error: string;
 }

@@ -1,15 +1,15 @@
-/** The way from the browser to its broker. */
+/** Requests from the browser to the broker that serves the page. */
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Changes, Questions, Trouble } from './api.ts';
 
 const TIMEOUT_MS = 15_000;
 export const PERIOD_MS = 2_000;
-/** After failures, twice as long each time. */
+/** The poll period doubles after each failure, up to this limit. */
 const PERIOD_MS_MAX = 16_000;
 
 type Name = keyof Questions;
 
-/** The broker has refused, or does not answer. `message` is for people. */
+/** The broker refused the request or did not answer. `message` is shown to the user. */
 export class AskFailed extends Error {
   override readonly name = 'AskFailed';
 }
@@ -61,20 +61,20 @@ async function fetched<Answer>(path: string, init: RequestInit): Promise<Answer>
     throw new Unauthenticated((answer as Trouble).error);
   } catch (error) {
     if (error instanceof AskFailed || init.signal?.aborted) throw error;
-    // The browser's own words for a broker that is away say nothing to people.
+    // The browser's message for a network error would not help the user.
     throw new AskFailed('', { cause: error });
   }
 }
 
 export interface Live<Answer> {
-  /** The last one; null: there was none yet. */
+  /** The latest answer; null before the first. */
   readonly answer: Answer | null;
-  /** Why there is no newer one; empty: no words for it. null: there is no trouble. */
+  /** Why the latest request failed, possibly empty; null if it succeeded. */
   readonly trouble: string | null;
   readonly refresh: () => void;
 }
 
-/** Asks again and again while somebody looks. With other words the old answer stays until the new one is there. */
+/** Polls while the page is visible. When the parameters change, the old answer stays until the new one arrives. */
 export function useAnswer<N extends Name>(
   name: N,
   asks: Questions[N]['asks'],
@@ -84,7 +84,7 @@ export function useAnswer<N extends Name>(
   const [trouble, setTrouble] = useState<string | null>(null);
   const askNow = useRef(() => {});
   const key = JSON.stringify([name, asks]);
-  // The key stands for the name and what is asked with.
+  // The key covers the name and the parameters.
   useEffect(() => {
     const leaving = new AbortController();
     let timer: ReturnType<typeof setTimeout> | undefined;

@@ -1,4 +1,4 @@
-/** One line over time. A canvas says nothing to those who do not see it: the same is there as a table. */
+/** A line chart over time. The data is also offered as a table, because screen readers cannot read a canvas. */
 import type { VNode } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
@@ -12,7 +12,7 @@ export interface Point {
 }
 
 const HEIGHT = 200;
-/** The first points are not drawn a screen apart. */
+/** Keeps the first few points from being stretched across the chart. */
 const SPAN_S_MIN = 60;
 /** Rows of the table, the latest ones first. */
 const ROWS_MAX = 60;
@@ -56,7 +56,7 @@ function Line({ label, points }: { readonly label: string; readonly points: read
   const words = useWords();
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | null>(null);
-  // New points go into the same chart, below.
+  // New points update the existing chart, in the effect below.
   useEffect(() => {
     const { current: element } = box;
     if (element === null) return;

@@ -26,7 +26,7 @@ export function durationText(ms: number, { locale }: Words): string {
   return value.toLocaleString(locale, { style: 'unit', unit, unitDisplay: 'long' });
 }
 
-/** Of a disk: `0.42 ms`. */
+/** A disk latency: `0.42 ms`. */
 export function msText(ms: number, { locale }: Words): string {
   return `${ms.toLocaleString(locale, { maximumSignificantDigits: 2 })} ms`;
 }
@@ -40,7 +40,7 @@ export function timeText(atMs: number): string {
   return `${day} ${two(at.getHours())}:${two(at.getMinutes())}:${two(at.getSeconds())}`;
 }
 
-/** Control characters and marks that turn the direction of text round are shown as what they are. */
+/** Makes control characters and bidirectional marks visible. */
 export function plainText(text: string): string {
   return text.replace(HIDDEN, (hidden) => {
     const code = hidden.codePointAt(0) ?? 0;

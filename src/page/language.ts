@@ -24,7 +24,7 @@ export function keepLanguage(language: Language): void {
   try {
     localStorage.setItem(KEPT_AS, language);
   } catch (error) {
-    // A browser that keeps nothing chooses again the next time.
+    // Without storage, the choice is not remembered.
     if (!(error instanceof DOMException)) throw error;
   }
 }

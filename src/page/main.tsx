@@ -1,4 +1,4 @@
-/** The frame of the page: who answers, the views, and the one that is shown. */
+/** The frame of the page: the serving node, the menu and the current view. */
 
 import { render, type VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
@@ -27,7 +27,7 @@ import { Account, SignIn } from './views/sign-in.tsx';
 import { Topic, Topics } from './views/topics.tsx';
 import { Waiting } from './views/waiting.tsx';
 
-/** A broker that was started again has another token. */
+/** A restarted broker has a new token. */
 const SESSION_PERIOD_MS = 10_000;
 
 function Page(): VNode {
@@ -72,7 +72,7 @@ function focusHeadline(): void {
   document.querySelector<HTMLElement>('main h1')?.focus();
 }
 
-/** Another view: whoever does not see it hears where they are. */
+/** Announces a change of view to screen readers. */
 function useHeadline({ name, view }: Place, title: string, session: Session | null): void {
   const [isFirst, setFirst] = useState(true);
   const cluster = session?.clusterId ?? 'mq-raft';

@@ -1,4 +1,4 @@
-/** What all views are made of. Text of users is given to `Foreign`, and is never markup. */
+/** Components shared by the views. User-supplied text goes through `Foreign`, and is never treated as markup. */
 import type { ComponentChildren, VNode } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import type { SilentGroup } from './api.ts';
@@ -6,13 +6,13 @@ import type { Live } from './ask.ts';
 import { countText, durationText, plainText, timeText } from './format.ts';
 import { useWords } from './language.ts';
 
-/** Written by somebody else: names, keys, bodies. Its direction stays its own. */
+/** User-supplied text such as names, keys and bodies, with its text direction isolated. */
 export function Foreign({ text }: { readonly text: string }): VNode {
   return <bdi class="foreign">{plainText(text)}</bdi>;
 }
 
 export type Tone = 'good' | 'warn' | 'bad' | 'quiet';
-/** With the colour, for those who do not see it. */
+/** Shown beside the colour, for colour-blind users. */
 const SIGNS: Readonly<Record<Tone, string>> = { good: '✓', warn: '!', bad: '✕', quiet: '·' };
 
 export function Mark({ tone, text }: { readonly tone: Tone; readonly text: string }): VNode {
@@ -58,7 +58,7 @@ export interface Column<Row> {
 }
 
 export interface TableProps<Row> {
-  /** For those who do not see it. */
+  /** For screen readers. */
   readonly label: string;
   readonly columns: readonly Column<Row>[];
   readonly rows: readonly Row[];
@@ -69,7 +69,7 @@ export function Table<Row>({ columns, keyOf, label, rows }: TableProps<Row>): VN
   const classOf = ({ isExtra, isNumber }: Column<Row>): string =>
     `${isNumber === true ? 'number' : ''} ${isExtra === true ? 'extra' : ''}`;
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: whoever has no pointer scrolls a wide table by keys
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll a wide table
     <section class="scroll" tabIndex={0} aria-label={label}>
       <table>
         <thead>
@@ -97,7 +97,7 @@ export function Table<Row>({ columns, keyOf, label, rows }: TableProps<Row>): VN
   );
 }
 
-/** Below a list that does not show everything. */
+/** Shown below a truncated list. */
 export function Rest({ count, shown }: { readonly count: number; readonly shown: number }) {
   const words = useWords();
   if (count <= shown) return null;
@@ -108,12 +108,12 @@ export function Empty({ children }: { readonly children: ComponentChildren }): V
   return <div class="empty">{children}</div>;
 }
 
-/** As it is typed. */
+/** A shell command. */
 export function Command({ text }: { readonly text: string }): VNode {
   return <code class="command">{text}</code>;
 }
 
-/** What there is to say while an answer is missing, old, or of a part of the cluster only. */
+/** Shows a notice while an answer is missing, stale or partial. */
 export function Answered<Answer>({
   children,
   live,

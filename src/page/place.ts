@@ -1,10 +1,10 @@
-/** Where in the page somebody is: behind the # of the address, so that links and the way back work. */
+/** The current view, kept in the URL fragment so that links and the back button work. */
 import { useEffect, useState } from 'preact/hooks';
 import { VIEWS, type View } from './view-names.ts';
 
 export interface Place {
   readonly view: View;
-  /** A topic, a group; empty: the list of them. */
+  /** The topic or consumer group shown; empty for the list. */
   readonly name: string;
   readonly asks: Readonly<Record<string, string>>;
 }
@@ -32,7 +32,7 @@ export function linkTo(view: View, name = '', asks: Readonly<Record<string, stri
   return `#/${path}${query === '' ? '' : `?${query}`}`;
 }
 
-/** What is typed and chosen stands in the address as well, without a step back for each letter. */
+/** Stores filters and choices in the URL without adding history entries. */
 export function stayWith(place: Place, asks: Readonly<Record<string, string>>): void {
   history.replaceState(null, '', linkTo(place.view, place.name, { ...place.asks, ...asks }));
   dispatchEvent(new HashChangeEvent('hashchange'));

@@ -1,4 +1,4 @@
-/** Who answers, and what this browser may do there. */
+/** The serving node and the permissions of this session. */
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';
 import type { Session } from './api.ts';

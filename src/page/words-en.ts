@@ -216,7 +216,7 @@ export const en = {
       waiting: (group: string) => `${group}: not delivered yet`,
       inFlight: (group: string, attempt: number, client: string) =>
         `${group}: attempt ${attempt}, with ${client}`,
-      passed: (group: string) => `${group}: acknowledged, left out by its filter, or dead`,
+      passed: (group: string) => `${group}: acknowledged, filtered out, or dead-lettered`,
     },
     againAt: 'is the next delivery, unless it is acknowledged',
     nobody: 'No group has consumed from its topic.',
@@ -240,7 +240,7 @@ export const en = {
       failed: 'failed',
       expired: 'not acknowledged in time',
       givenUp: 'given up by the consumer',
-      unwanted: 'nobody asks for it any more',
+      unwanted: 'no consumer requests it any more',
     },
     select: (id: string) => `Select ${id}`,
     selectAll: 'Select all that were not replayed',
@@ -251,7 +251,7 @@ export const en = {
     outcomes: {
       replayed: (count: number) => `${plural(count, 'message')} replayed`,
       before: (count: number) => `${count} replayed before`,
-      held: (count: number) => `${count} with the group already`,
+      held: (count: number) => `${count} already back with the group`,
       originalGone: (count: number) =>
         `${count} gone from the topic: send a copy with mq-raft dlq replay --copy-to`,
       gone: (count: number) => `${count} gone`,
@@ -298,7 +298,7 @@ export const en = {
     node: 'Node',
     kinds: {
       transfer: 'Make it the leader',
-      drain: 'Drain: clients and leadership go elsewhere',
+      drain: 'Drain: move clients and leadership away',
       undrain: 'Take it back into service',
       snapshot: 'Take a snapshot',
       scrub: 'Scrub: verify its whole log',
@@ -335,7 +335,7 @@ export const en = {
     topic: 'Topic',
     to: 'Resume from',
     earliest: 'the first message that is kept',
-    latest: 'the end: only what comes from now on',
+    latest: 'the end: only new messages',
     time: 'a time',
     show: 'Show the plan',
     queue: 'Queue',

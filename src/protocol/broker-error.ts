@@ -48,3 +48,17 @@ export class BrokerError extends Error {
     this.code = code;
   }
 }
+
+/**
+ * Marks the `unsupported` error of a request that needs a higher feature level. The wire has no separate code for it,
+ * and released versions send and look for these words, so they must not change.
+ */
+export const LEVEL_TOO_LOW = 'raised its feature level';
+
+export function isLevelTooLow(error: unknown): boolean {
+  return (
+    error instanceof BrokerError &&
+    error.code === 'unsupported' &&
+    error.message.includes(LEVEL_TOO_LOW)
+  );
+}

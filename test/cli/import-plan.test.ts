@@ -111,7 +111,7 @@ const STEPS: readonly (readonly [string, Partial<GroupState>, readonly number[],
   ['ready', {}, [9, 1, 0], /^wait: 9 messages/],
   ['ready', {}, [0, 1, 0], /^start the consumers of billing here; move the producers/],
   ['here', { isAhead: true }, [0, 1, 0], /^move the producers/],
-  ['here', { isAhead: true }, [0, 0, 4], /^leave RocketMQ running: 4 messages wait/],
+  ['here', { isAhead: true }, [0, 0, 4], /^leave RocketMQ running: 4 delayed messages are waiting/],
   ['here', { isAhead: true }, [0, 0, 0], /^nothing is left at RocketMQ/],
 ];
 for (const [phase, state, [behindCount = 0, arrivedCount = 0, delayedCount = 0], next] of STEPS) {

@@ -61,7 +61,7 @@ test('without users to take over nothing is written, and it says why', async () 
   const cases = [
     [null, [], 3, /has no ACL 2\.0[\s\S]*plain_acl\.yml/],
     [{ users: [], acls: [] }, [], 3, /has no users/],
-    [{ users: [{ username: 'shop' }], acls: [] }, [], 4, /does not tell its secret/],
+    [{ users: [{ username: 'shop' }], acls: [] }, [], 4, /does not reveal its secret/],
     [{ users: [SHOP], acls: [] }, ['--once'], 2, /--once/],
   ] as const;
   for (const [access, flags, exit, told] of cases) {

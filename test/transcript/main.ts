@@ -70,7 +70,7 @@ class Night {
     const replace = `replace ${dead} n4 --addr ${at}`;
     let line = '';
     const interrupted = await this.#terminal.run(replace, async (running) => {
-      await running.shows(/type \S+ to go on:$/);
+      await running.shows(/type \S+ to continue:$/);
       running.type(dead);
       const screen = await running.shows(/--dir \S+/);
       line = /^ {2}(mq-raft-broker [\s\S]*?--dir \S+)/m.exec(screen)?.[1] ?? '';
@@ -82,7 +82,7 @@ class Night {
 
     await this.#machines.startByLine('n4', line);
     const resumed = await this.#terminal.run(replace, async (running) => {
-      await running.shows(/type \S+ to go on:$/);
+      await running.shows(/type \S+ to continue:$/);
       running.type(dead);
     });
     this.#keep('resumed', resumed, 0);

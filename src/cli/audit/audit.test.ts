@@ -26,7 +26,7 @@ test('a whole trail is intact, and says by which hash it is known again', async 
   equal(await terminal.run('audit', 'verify', '/n1', '--has', lastHash), 0, terminal.stderr.text);
   match(terminal.stdout.text, /^intact: 3 records\nlast: number 3, 2026-01-02T03:04:05.000Z$/m);
   equal(await terminal.run('audit', 'verify', '/n1', '--has', 'ab'), 8);
-  match(terminal.stdout.text, /no record has the hash/);
+  match(terminal.stdout.text, /no record has the given hash/);
 });
 
 test('a changed record is named, as JSON too', async () => {

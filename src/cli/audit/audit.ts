@@ -1,4 +1,4 @@
-/** `mq-raft audit list|verify|export`: what a node has refused, and what operators have asked of it. */
+/** `mq-raft audit list|verify|export`: the refused requests and operator changes that a node has recorded. */
 
 import { type Command, Option } from 'commander';
 import { clusterAudit } from '../../client/cluster-audit.ts';
@@ -139,7 +139,7 @@ async function verifyTrail(
     return isIntact ? CLI_EXIT.ok : CLI_EXIT.unhealthy;
   }
   for (const { file, line, sentence } of damages) print(`${file}, line ${line}: ${sentence}\n`);
-  if (!isThere) print('no record has the hash that was looked for\n');
+  if (!isThere) print('no record has the given hash\n');
   print(`${isIntact ? 'intact' : 'NOT intact'}: ${plural(count, 'record')}\n`);
   if (last !== null) print(`last: number ${last.number}, ${last.at}\n${last.hash}\n`);
   return isIntact ? CLI_EXIT.ok : CLI_EXIT.unhealthy;
@@ -191,7 +191,7 @@ async function read(
   throw new CliError({
     exit: CLI_EXIT.notFound,
     what: `${directory} has no audit trail`,
-    why: 'a node keeps one as soon as it refuses something, or an operator asks it something',
+    why: 'a node starts one at its first refused request or operator change',
     todo: 'see docs/access.md to switch access control on',
   });
 }

@@ -1,4 +1,4 @@
-/** Reading the directory of a backup, and the sentences when it is none. */
+/** Reads a backup directory, and explains why a directory is not a usable backup. */
 import { CorruptionError, FatalError } from '../../base/errors.ts';
 import { DiskError, isOutOfSpace } from '../../io/disk.ts';
 import type { Manifest } from '../../store/offline/backup/manifest.ts';
@@ -6,12 +6,12 @@ import { type BackupDisk, readManifest } from '../../store/offline/backup/verify
 import { CliError } from '../invocation/cli-error.ts';
 import { CLI_EXIT } from '../invocation/exit-codes.ts';
 
-/** Without a slash at its end. */
+/** Strips trailing slashes. */
 export function plainDirectory(name: string): string {
   return name.replace(/(?<=.)\/+$/, '');
 }
 
-/** @throws CliError when it is no backup, CorruptionError when it is a damaged one */
+/** @throws CliError if the directory holds no backup, CorruptionError if the backup is damaged */
 export async function manifestIn(disk: BackupDisk, directory: string): Promise<Manifest> {
   const found = await readManifest(disk, directory);
   switch (found.kind) {
@@ -20,9 +20,9 @@ export async function manifestIn(disk: BackupDisk, directory: string): Promise<M
     case 'unfinished':
       throw new CliError({
         exit: CLI_EXIT.unhealthy,
-        what: `${directory} is not a whole backup`,
-        why: 'it was begun and not finished: there is no MANIFEST.json',
-        todo: `go on with it: mq-raft backup ${directory}`,
+        what: `${directory} is an incomplete backup`,
+        why: 'it was interrupted: there is no MANIFEST.json',
+        todo: `resume it: mq-raft backup ${directory}`,
       });
     case 'none':
       throw new CliError({
@@ -34,18 +34,18 @@ export async function manifestIn(disk: BackupDisk, directory: string): Promise<M
   }
 }
 
-/** @returns what is thrown: other errors as they are */
+/** @returns the error to throw; unexpected errors are returned unchanged */
 export function backupTrouble(error: unknown, directory: string): unknown {
   const options = { cause: error };
   if (error instanceof CorruptionError) {
-    const what = `${directory} is damaged: it is no backup that can be relied on`;
+    const what = `${directory} is damaged: do not rely on this backup`;
     const todo = 'use another copy of it, or take a new one';
     return new CliError({ exit: CLI_EXIT.unhealthy, what, why: error.message, todo }, options);
   }
   if (error instanceof DiskError) {
     const todo = isOutOfSpace(error)
-      ? 'make room; the same command goes on'
-      : 'the same command may be given again';
+      ? 'free disk space, then rerun the command to resume'
+      : 'rerun the command';
     const what = `${directory}: ${error.message}`;
     return new CliError({ exit: CLI_EXIT.failure, what, why: null, todo }, options);
   }

@@ -1,4 +1,4 @@
-/** The nodes of a group, as a backup asks them. */
+/** Finds the nodes from which a backup is read. */
 import type { LogIndex } from '../../base/units.ts';
 import type { BackupNodeClient } from '../../client/backup-client.ts';
 import { clusterStatus } from '../../client/cluster-status.ts';
@@ -11,14 +11,14 @@ import { CliError } from '../invocation/cli-error.ts';
 import { CLI_EXIT } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 
-/** The nodes of the group, as they are known at each moment; connections are kept. */
+/** Looks up the group's current nodes on each use, and reuses connections. */
 export class BackupNodes {
   readonly #invocation: Invocation;
   readonly #only: string | null;
   readonly #open = new Map<string, BackupNodeClient>();
-  /** By address: why the node did not let the caller in when it was last asked. */
+  /** The reason for each node's latest refusal of the caller, by address. */
   readonly #refusals = new Map<string, string>();
-  /** By address. */
+  /** The leader's address. */
   #leader: string | null = null;
 
   constructor(invocation: Invocation, only: string | null) {
@@ -26,12 +26,12 @@ export class BackupNodes {
     this.#only = only;
   }
 
-  /** How far everything reaches that was acknowledged until now; the leader alone knows. */
+  /** Asks the leader for a log index that covers everything acknowledged so far. */
   async mark(isPatient: boolean): Promise<LogIndex> {
     const { environment, signal, timeoutMs } = this.#invocation;
     const { clock } = environment;
     const untilMs = clock.monotonicMs() + (isPatient ? Infinity : Math.max(timeoutMs, MARK_MS_MIN));
-    // Ends with an answer, or when the time is over.
+    // Ends with an answer or at the deadline.
     for (;;) {
       const why: string[] = [];
       const known = await this.#known();
@@ -49,7 +49,7 @@ export class BackupNodes {
     }
   }
 
-  /** @param why gets the reason of each node that does not say */
+  /** @param why collects the reason of each node that gives no mark */
   async #markAmong(nodes: readonly KnownNode[], why: string[]): Promise<LogIndex | null> {
     const { signal } = this.#invocation;
     for (const { raft, nodeId } of nodes) {
@@ -60,7 +60,7 @@ export class BackupNodes {
           this.#leader = raft;
           return committedIndex;
         }
-        why.push(`${name} does not lead`);
+        why.push(`${name} is not the leader`);
       } catch (error) {
         signal.throwIfAborted();
         if (!(error instanceof BackupNodeFailure)) throw error;
@@ -70,7 +70,7 @@ export class BackupNodes {
     return null;
   }
 
-  /** Followers first: live traffic is the leader's. */
+  /** Followers first, because the leader carries the live traffic. */
   async inOrder(): Promise<readonly BackupNodeClient[]> {
     const sources = await this.#sources();
     const [refusal, ...more] = sources.map(({ raft }) => this.#refusals.get(raft));
@@ -105,7 +105,7 @@ export class BackupNodes {
     return { all, others: all.filter((node) => !isKnown(node)), leader };
   }
 
-  /** None while no name server answers. */
+  /** Empty while no name server answers. */
   async #known(): Promise<readonly KnownNode[]> {
     try {
       return (await this.#invocation.admin().group()).nodes;
@@ -142,7 +142,7 @@ export class BackupNodes {
   }
 }
 
-/** None while no name server answers. */
+/** Empty while no name server answers. */
 async function clusterGroups(client: MqClient, signal: AbortSignal) {
   try {
     return (await clusterStatus(client, signal)).groups;
@@ -154,16 +154,16 @@ async function clusterGroups(client: MqClient, signal: AbortSignal) {
 
 function forbidden(why: string): CliError {
   const todo = 'give the --credentials of a super user';
-  return new CliError({ exit: CLI_EXIT.refused, what: 'backup: you may not do this', why, todo });
+  return new CliError({ exit: CLI_EXIT.refused, what: 'backup: permission denied', why, todo });
 }
 
-/** An election in progress is no reason to give up. */
+/** Long enough to outlast an election. */
 const MARK_MS_MIN = 10_000;
 
 function noLeader(why: readonly string[]): CliError {
   return new CliError({
     exit: CLI_EXIT.unavailable,
-    what: 'backup: nobody could say what has been acknowledged until now',
+    what: 'backup: no leader reported what has been acknowledged',
     why: why.length === 0 ? 'no node is known' : why.join('; '),
     todo: 'look at `mq-raft status`; --wait waits for an election',
   });

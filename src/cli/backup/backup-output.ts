@@ -1,4 +1,4 @@
-/** Backups and restores, as text and as JSON; and how far one has come. */
+/** Progress and results of backups and restores, as text and as JSON. */
 
 import { resolve } from 'node:path';
 import type { Clock } from '../../io/clock.ts';
@@ -19,7 +19,7 @@ import { servingFlags } from '../production/serving-flags.ts';
 
 const LABELS_AT = 11;
 
-/** Bytes and entries as they come, and the line that shows them. */
+/** Counts copied bytes and entries, and formats the progress line. */
 export class CopyMeter {
   readonly #clock: Clock;
   readonly #startedAtMs: number;
@@ -27,7 +27,7 @@ export class CopyMeter {
   #phaseSinceMs: number;
   #phaseSizeBytes = 0;
   #copiedSizeBytes = 0;
-  /** Of the entries, where this run began, where it is, and where it ends. */
+  /** First, current and last entry index of this run. */
   #entries: { readonly from: number; readonly at: number; readonly of: number } | null = null;
   #expectedSizeBytes: number | null = null;
 
@@ -41,7 +41,7 @@ export class CopyMeter {
     return this.#clock.monotonicMs() - this.#startedAtMs;
   }
 
-  /** So many bytes will be read. */
+  /** Sets the total number of bytes to read. */
   expect(sizeBytes: number): void {
     this.#expectedSizeBytes = sizeBytes;
   }
@@ -80,7 +80,7 @@ export class CopyMeter {
     if (this.#entries !== null) {
       const { from, at, of } = this.#entries;
       parts.push(`entry ${at} of ${of}`, rateText(this.#phaseSizeBytes, tookMs));
-      // Entries are of different sizes: this is as good as it gets before they are seen.
+      // Only an estimate: entries differ in size.
       if (at > from) parts.push(`${durationText(((of - at) * tookMs) / (at - from))} left`);
     }
     return parts.join(', ');
@@ -107,7 +107,7 @@ export function manifestText(
   const facts: readonly (readonly [string, string])[] = [
     ...factsOf(manifest),
     ['verified', `${sizeText(sizeBytes)} in ${plural(manifest.files.length, 'file')}, ${took}`],
-    ['backup', `${directory} is whole`],
+    ['backup', `${directory} is complete and intact`],
   ];
   return textOf(facts, columns);
 }
@@ -145,7 +145,7 @@ export function manifestJson(manifest: Manifest) {
   };
 }
 
-/** @param context that reaches the new cluster; null: there is none */
+/** @param context name of the context for the new cluster; null if none was written */
 export function restoreText(plan: RestorePlan, columns: number, context: string | null): string {
   const { manifest, clusterId, term, members, made } = plan;
   const target =
@@ -157,13 +157,10 @@ export function restoreText(plan: RestorePlan, columns: number, context: string 
   return textOf(
     [
       ...factsOf(manifest),
-      ['cluster', `${clusterId} instead of ${old}: neither takes the other's nodes for members`],
-      ['members', `${voters}; with stores of their own`],
-      ['removed', `${usedIds(manifest).join(', ')}: these names are never members of it`],
-      [
-        'added',
-        `the pause and a config entry behind the log, in term ${term}; no other byte of it changes`,
-      ],
+      ['cluster', `${clusterId} instead of ${old}: the two clusters refuse each other's nodes`],
+      ['members', `${voters}; with new stores`],
+      ['removed', `${usedIds(manifest).join(', ')}: these ids cannot be used in the new cluster`],
+      ['added', `a pause and a config entry after the log, in term ${term}; nothing else changes`],
       ['paused', `${pausedText(plan.paused)}, until: mq-raft resume ${target}`],
       ['makes', `${directories}: ${size}`],
     ],
@@ -188,7 +185,7 @@ export function restoreJson(plan: RestorePlan) {
   };
 }
 
-/** One line for each directory that was made. */
+/** One start command for each restored directory. */
 export function startLines(
   plan: RestorePlan,
   nameServers: readonly string[],

@@ -30,7 +30,7 @@ test('backup says what it holds, and that it was verified', async () => {
   match(terminal.stdout.text, /^of +group g1 of test-cluster, taken \d{4}-/m);
   match(terminal.stdout.text, /^log +entries 1 to \d+ with 21 messages$/m);
   match(terminal.stdout.text, /^state +1 topic and 0 groups at entry \d+$/m);
-  match(terminal.stdout.text, /^backup +\/b is whole$/m);
+  match(terminal.stdout.text, /^backup +\/b is complete and intact$/m);
 });
 
 test('backup and verify as JSON: 64-bit numbers are strings', async () => {
@@ -48,7 +48,7 @@ test('backup and verify as JSON: 64-bit numbers are strings', async () => {
 test('a directory that holds something is left alone', async () => {
   const terminal = await backedUp();
   equal(await terminal.run('backup', '/b'), 4);
-  match(terminal.stderr.text, /\/b holds a whole backup/);
+  match(terminal.stderr.text, /\/b already holds a complete backup/);
   await terminal.writable.writeFile('/other/notes', new Uint8Array(1));
   equal(await terminal.run('backup', '/other'), 4);
   match(terminal.stderr.text, /\/other is not empty/);
@@ -58,7 +58,7 @@ test('without a leader nothing is begun; a node that goes away leaves what can b
   const { terminal, node } = await aTerminal();
   node.isGone = true;
   equal(await terminal.run('backup', '/b'), 11);
-  match(terminal.stderr.text, /nobody could say what has been acknowledged/);
+  match(terminal.stderr.text, /no leader reported what has been acknowledged/);
   deepEqual(terminal.writable.paths, []);
   node.isGone = false;
   const { entries } = node;
@@ -69,7 +69,7 @@ test('without a leader nothing is begun; a node that goes away leaves what can b
   };
   equal(await terminal.run('backup', '/b'), 130);
   equal(await terminal.run('backup', 'verify', '/b'), 8);
-  match(terminal.stderr.text, /begun and not finished/);
+  match(terminal.stderr.text, /it was interrupted/);
 });
 
 test('what was cut off is gone on with; with a damaged note it is begun anew', async () => {
@@ -88,7 +88,7 @@ test('what was cut off is gone on with; with a damaged note it is begun anew', a
     }
     if (isDamaged) next.writable.rot('/b/UNFINISHED.json', 0, Uint8Array.of(0));
     equal(await next.run('backup', '/b'), 0, next.stderr.text);
-    match(next.stderr.text, isDamaged ? /begun anew/ : /going on with entry 6$/m);
+    match(next.stderr.text, isDamaged ? /starting over/ : /resuming at entry 6$/m);
     equal(await next.run('backup', 'verify', '/b'), 0);
   }
 });
@@ -121,7 +121,10 @@ test('restore --dry-run says what would be different, and makes nothing', async 
   const args = ['restore', '/b', '--to', '/new', '--node', MEMBERS, '--dry-run'];
   equal(await terminal.run(...args), 0);
   match(terminal.stdout.text, /^cluster +test-cluster-\w{8} instead of test-cluster/m);
-  match(terminal.stdout.text, /^removed +n1, n2, n3: these names are never members of it$/m);
+  match(
+    terminal.stdout.text,
+    /^removed +n1, n2, n3: these ids cannot be used in the new cluster$/m,
+  );
   match(terminal.stdout.text, /^makes +\/new\/m1, \/new\/m2, \/new\/m3: /m);
   equal(await terminal.run(...args, '-o', 'json'), 0);
   const line = lastJson(terminal.stdout.text);
@@ -201,7 +204,7 @@ test('backup without the permission is refused at once, also with --wait', async
       return name === 'n1' ? node : following(node);
     };
     equal(await terminal.run('backup', '/b', '--wait', '--node', 'n3'), 4, terminal.stderr.text);
-    match(terminal.stderr.text, /you may not do this\n.*shop is no super user/);
+    match(terminal.stderr.text, /permission denied\n.*shop is no super user/);
   }
 });
 

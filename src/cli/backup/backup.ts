@@ -1,4 +1,4 @@
-/** `mq-raft backup`: a verified copy of the committed log while the group serves; `backup verify`: is it still one. */
+/** `mq-raft backup` takes a verified online copy of the committed log; `backup verify` checks such a copy. */
 import type { Command } from 'commander';
 import { CorruptionError } from '../../base/errors.ts';
 import { parseSize } from '../../base/quantities.ts';
@@ -79,13 +79,13 @@ export function addBackupCommand(program: Command, run: Run): Command {
   return backup;
 }
 
-/** A chunk comes before the connection counts as lost. */
+/** At a lower rate the connection could time out between two chunks. */
 const RATE_MIN = 256 * KIB;
 
 function parseRate(text: string): number {
   const bytes = parseSize(text);
   if (bytes !== null && bytes >= RATE_MIN) return bytes;
-  throw usageError(`--rate '${text}' is not at least 256K of bytes a second`, 'for example 20M');
+  throw usageError(`--rate '${text}' is not a rate of at least 256K per second`, 'for example 20M');
 }
 
 async function take(
@@ -102,8 +102,7 @@ async function take(
   try {
     const state = await backupStateOf(disk, directory);
     if (state === 'finished' || state === 'other') throw occupied(directory, state);
-    if (state === 'unfinished')
-      note(`${directory} holds a backup that was cut off: going on with it`);
+    if (state === 'unfinished') note(`${directory} holds an interrupted backup: resuming it`);
     const markedIndex = await nodes.mark(options.wait === true);
     const manifest = await takeBackup({
       disk,
@@ -141,13 +140,13 @@ function tell(event: BackupEvent, note: (text: string) => void): void {
       note(`reading from ${event.node}, from entry ${event.firstIndex} on`);
       return;
     case 'resumed':
-      note(`reading from ${event.node}, going on with entry ${event.nextIndex}`);
+      note(`reading from ${event.node}, resuming at entry ${event.nextIndex}`);
       return;
     case 'begunAnew':
-      note(`begun anew, for it cannot go on with what is here: ${event.why}`);
+      note(`starting over, because the partial backup cannot be resumed: ${event.why}`);
       return;
     case 'nodeFailed':
-      note(`${event.node} cannot go on: ${event.why}`);
+      note(`${event.node} cannot continue: ${event.why}`);
       return;
     case 'copied':
     case 'verifying':
@@ -159,7 +158,10 @@ function tell(event: BackupEvent, note: (text: string) => void): void {
 function occupied(directory: string, state: 'finished' | 'other'): CliError {
   return new CliError({
     exit: CLI_EXIT.refused,
-    what: state === 'finished' ? `${directory} holds a whole backup` : `${directory} is not empty`,
+    what:
+      state === 'finished'
+        ? `${directory} already holds a complete backup`
+        : `${directory} is not empty`,
     why: null,
     todo: 'give an empty directory; each backup has its own',
   });
@@ -172,7 +174,7 @@ function takeTrouble(error: unknown, directory: string): unknown {
         exit: CLI_EXIT.pending,
         what: `backup ${directory}: not finished`,
         why: error.message,
-        todo: 'the same command goes on where it was; --wait waits for as long as it takes',
+        todo: 'rerun the command to resume; --wait retries indefinitely',
       },
       { cause: error },
     );
@@ -181,9 +183,9 @@ function takeTrouble(error: unknown, directory: string): unknown {
     return new CliError(
       {
         exit: CLI_EXIT.unhealthy,
-        what: `backup ${directory}: what was written is not what is read again`,
+        what: `backup ${directory}: the copy failed verification`,
         why: error.message,
-        todo: 'the same command fetches anew what is damaged; look at the disk that it lies on',
+        todo: 'check the backup disk; rerun the command to fetch the damaged files again',
       },
       { cause: error },
     );

@@ -1,4 +1,4 @@
-/** `mq-raft restore`: the directories of a new cluster out of a backup. Offline. */
+/** `mq-raft restore`: creates the directories of a new cluster from a backup, offline. */
 
 import type { Command } from 'commander';
 import { BackupSecurity } from '../../store/offline/backup/backup-security.ts';
@@ -32,8 +32,7 @@ interface RestoreOptions extends ProductionFlags {
   readonly dryRun?: true;
 }
 
-const DRILL_NOTE =
-  'For a drill, start name servers of its own: the live ones refuse a second history.';
+const DRILL_NOTE = 'For a drill, use separate name servers: the live ones refuse a restored copy.';
 
 const SECURED_NOTE = `The backup is of a secured cluster. Commands to the new one, also mq-raft resume, need
 its --credentials, and with TLS its --ca. If the old nodes were stricter than these lines, add their settings.`;
@@ -62,15 +61,15 @@ Examples:
 
 export function addRestoreCommand(program: Command, run: Run): Command {
   return addProductionOptions(program.command('restore'))
-    .description('make the directories of a new cluster from a backup, offline')
+    .description('create the directories of a new cluster from a backup, offline')
     .argument('<backup>', 'directory of a backup')
     .requiredOption('--to <directory>', 'each member gets a directory in here')
     .requiredOption('--node <members>', 'members of the new cluster: m1=host:port,...')
-    .option('--node-id <id>', 'make the directory of this member only')
-    .option('--cluster-id <id>', 'of the new cluster (default: a new one)')
+    .option('--node-id <id>', 'create the directory of this member only')
+    .option('--cluster-id <id>', 'id of the new cluster (default: a new one)')
     .option(...ADMIN_FROM_OPTION)
     .option('--paused', 'also hold delayed messages and transaction checks')
-    .option('--dry-run', 'say what would be made, and make nothing')
+    .option('--dry-run', 'print the plan, and create nothing')
     .addHelpText('after', HELP)
     .action((backup: string, _options, command: Command) =>
       run(
@@ -103,7 +102,7 @@ async function restore(
     if (options.dryRun === true) {
       if (output === 'json') print(jsonLine({ kind: 'restorePlan', ...restoreJson(plan) }));
       else print(restoreText(plan, stdout.columns, context));
-      note('Nothing was made, and of the backup only the manifest was read.');
+      note('Nothing was created. Only the manifest of the backup was read.');
       return CLI_EXIT.ok;
     }
     if (output === 'table') print(restoreText(plan, stdout.columns, context));
@@ -152,7 +151,7 @@ function printStart({ output, print, note }: Invocation, restored: Restored): vo
     );
     return;
   }
-  print(`done: the backup was good, and every directory is whole. Start the members:\n`);
+  print(`done: the backup and every new directory are intact. Start the members:\n`);
   for (const line of start) print(`  ${line}\n`);
   if (machines !== null) {
     print(`When they run:\n  mq-raft status --context ${plan.clusterId}\n`);
@@ -176,7 +175,7 @@ async function planned(
   const only = options.nodeId ?? null;
   if (only !== null && options.clusterId === undefined) {
     const todo = 'give --cluster-id, the same one for every member';
-    throw usageError('Members that are made one by one need one cluster id', todo);
+    throw usageError('Members that are restored separately need one cluster id', todo);
   }
   const { stores, newId } = environment;
   const manifest = await manifestIn(stores.disk, backup);
@@ -207,7 +206,7 @@ function accepted(verdict: RestoreVerdict): RestorePlan {
 function refused(problems: readonly string[]): CliError {
   return new CliError({
     exit: CLI_EXIT.refused,
-    what: 'restore: refused, nothing was made',
+    what: 'restore: refused, nothing was created',
     why: problems.join('\n'),
     todo: null,
   });
@@ -224,7 +223,7 @@ function parseMembers(text: string): readonly { nodeId: string; raftAddress: str
 const ID_LENGTH_MAX = 64;
 const MINTED_LENGTH = 8;
 
-/** The old one with an ending that no other restore has. */
+/** The old cluster id with a random suffix. */
 function mintedId(old: string, random: string): string {
   const ending = `-${random.slice(-MINTED_LENGTH).toLowerCase()}`;
   return `${old.slice(0, ID_LENGTH_MAX - ending.length)}${ending}`;

@@ -29,7 +29,7 @@ export class Meter {
     return this.#latencyUs.count;
   }
 
-  /** One message is done, whose latency counts from `sinceMs`. */
+  /** Records a completed message; its latency is measured from `sinceMs`. */
   record(sinceMs: number, sizeBytes: number): void {
     this.#lastAtMs = this.#clock.monotonicMs();
     this.#sizeBytes += sizeBytes;

@@ -1,4 +1,4 @@
-/** Questions to a group, with a sign of life while they take long, and only the answer that was asked for. */
+/** Sends an admin query to a group, shows progress while it waits, and checks the kind of the answer. */
 import type { Command } from 'commander';
 import {
   type AdminAnswerTo,
@@ -10,7 +10,7 @@ import type { Invocation } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
 import { brokerGroupOption } from './change.ts';
 
-/** @param stale what the asked node knows by itself is enough */
+/** @param stale accept one node's local view, which needs no leader */
 export async function askGroup<Q extends AdminQuestion>(
   invocation: Invocation,
   question: Q,

@@ -1,14 +1,14 @@
-/** How far a new member is. */
+/** Catch-up progress of a new member. */
 import type { CatchupReport } from '../../protocol/admin/admin-report.ts';
 import { jsonLine } from '../output/json.ts';
 import { sizeText } from '../output/log-words.ts';
 
 const STATE_WORDS: Readonly<Record<CatchupReport['state'], string>> = {
-  joining: 'its process was not met yet',
+  joining: 'it has not connected yet',
   copying: 'copying',
   caughtUp: 'caught up',
-  silent: 'it was met, and does not answer now',
-  voting: 'it votes already',
+  silent: 'it connected earlier, but does not answer now',
+  voting: 'it is already a voter',
 };
 
 /** `n4: copying, 812 MiB of 1.20 GiB left, 98.2 MiB/s, 8 s left`. */

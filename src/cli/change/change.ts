@@ -1,9 +1,8 @@
 /**
- * Every change of the group goes the same way: its plan first, as a dry run; then, where it destroys, the
- * user's word; then the change itself, bound to the very plan that was shown; then, as long as it takes, the
- * same change again until nothing is left to do.
+ * Runs a change of the group in four steps: fetch the plan as a dry run; ask for confirmation if it is destructive;
+ * submit the change, bound to the plan that was shown; repeat the request until it is complete.
  *
- * Whoever leaves in between (Ctrl-C, a lost connection) leaves a state that the same command goes on from.
+ * After Ctrl-C or a lost connection, the same command resumes the change.
  */
 import { type Command, Option } from 'commander';
 import { LogIndex } from '../../base/units.ts';
@@ -46,10 +45,10 @@ import {
 } from './plan-output.ts';
 
 const POLL_INTERVAL_MS = 1_000;
-/** What is asked again and again may fail in between: an election, a lost connection. */
+/** Polls may fail during an election or after a lost connection. */
 const POLL_FAILURES_MAX = 30;
 const WAIT_DEFAULT_MS = 5 * 60_000;
-/** A copy of a whole log takes its time. */
+/** Copying a whole log can take hours. */
 export const WAIT_COPY_MS = 24 * 3_600_000;
 
 export interface ChangeFlags {
@@ -58,25 +57,25 @@ export interface ChangeFlags {
   readonly ifConfig?: number;
   readonly ifPlan?: string;
   readonly steal?: true;
-  /** true: as long as it usually takes; false: not at all. */
+  /** true: wait for the default time; false: do not wait. */
   readonly wait?: number | boolean;
   readonly allow?: readonly Allowance[];
 }
 
-/** What a command knows of its change beside the wish itself. */
+/** How a command confirms and presents its change. */
 export interface ChangeKind {
-  /** What is typed to confirm; null: nothing is destroyed. */
+  /** The word to type as confirmation; null if the change is not destructive. */
   readonly confirm: string | null;
   readonly waitMs?: number;
-  /** Flags that were given as options of their own. */
+  /** Risks accepted through dedicated flags such as --allow-even. */
   readonly allow?: readonly Allowance[];
-  /** There is nothing to run. */
+  /** The command only prints a plan. */
   readonly isPlanOnly?: true;
-  /** The command as it is typed, where the plan does not say all of it. */
+  /** The command to suggest, if the plan's action omits some of its arguments. */
   readonly typed?: string;
   /** Writes the folder of the new node's machine; without it, a start line is printed. */
   readonly writeFolder?: ((ticket: JoinTicket) => WrittenMachine) | null;
-  /** What the user may want next. */
+  /** Hint about the next step. */
   readonly next?: string;
 }
 
@@ -101,11 +100,11 @@ export function brokerGroupOption(): Option {
   return new Option('--group <id>', 'broker group, where the cluster has several');
 }
 
-/** Several may be given; commander's own check of choices goes with its own parser. */
+/** Parses a repeatable --allow. A custom parser replaces commander's check of the choices, so it is repeated here. */
 function collectedRisk(text: string, before: readonly Allowance[] = []): readonly Allowance[] {
   const risk = ALLOWANCES.find((each) => each === text);
   if (risk !== undefined) return [...before, risk];
-  throw usageError(`--allow '${text}' is no risk`, `one of ${ALLOWANCES.join(', ')}`);
+  throw usageError(`--allow '${text}' is not a known risk`, `one of ${ALLOWANCES.join(', ')}`);
 }
 
 const parseConfigIndex = parseCount('--if-config', 0, Number.MAX_SAFE_INTEGER);
@@ -127,7 +126,7 @@ export async function runChange(
   if (isRefused) return refused(invocation, planned);
   if (flags.dryRun === true) return shown(invocation, planned, { ...kind, allow: options.allow });
   await confirm(invocation, planned, flags, kind);
-  // From here on: this plan or none.
+  // Bind the change to the plan that was shown.
   const bound = { ...options, dryRun: false, ifPlan: planned.plan.hash };
   const response = await ask(invocation, change, bound);
   if (response.kind === 'refused') return refused(invocation, response);
@@ -163,7 +162,7 @@ function waitOf({ wait }: ChangeFlags, { waitMs }: ChangeKind): number | null {
   return typeof wait === 'number' ? wait : (waitMs ?? WAIT_DEFAULT_MS);
 }
 
-/** As long as nothing was asked for but a plan, nothing can have changed. */
+/** Fetches the plan. It is a dry run, so a failure here means that nothing was changed. */
 async function plannedFirst(
   invocation: Invocation,
   change: AdminChange,
@@ -180,7 +179,7 @@ async function plannedFirst(
         exit: CLI_EXIT.unavailable,
         what: `${change.kind}: no leader answers; nothing was changed`,
         why: error.message,
-        todo: '`mq-raft status` shows who is there; a group without its majority cannot be changed',
+        todo: '`mq-raft status` shows which nodes are up; a group without its majority cannot be changed',
       },
       { cause: error },
     );
@@ -202,15 +201,15 @@ async function ask(
 
 function changedOnly(response: AdminResponse): ChangedResponse {
   if (response.kind === 'changed') return response;
-  throw new AdminError('internal', `The group answered ${response.kind} where a change was asked`);
+  throw new AdminError('internal', `The group answered ${response.kind} to a change request`);
 }
 
-/** The plan is what a dry run is for: data. */
+/** Prints the plan of a dry run to stdout. */
 function shown(invocation: Invocation, planned: PlanOutcome, kind: ChangeKind): CliExit {
   const { environment, output, paint, print } = invocation;
   const { columns } = environment.stdout;
   const { plan, checks } = planned;
-  // A plan that is only followed has nobody else who would refuse it.
+  // The server never executes a plan-only change, so it cannot refuse an unsafe one: check here.
   const isDeadly = kind.isPlanOnly === true && plan.steps.some(cannotDecide);
   const exit = isDeadly ? CLI_EXIT.refused : CLI_EXIT.ok;
   if (output === 'json') {
@@ -222,7 +221,8 @@ function shown(invocation: Invocation, planned: PlanOutcome, kind: ChangeKind): 
   const yes = kind.confirm === null ? '' : ' --yes';
   const command = `mq-raft ${typed} --if-config ${plan.configIndex}${yes}${invocation.targetFlags}`;
   print(`Nothing was changed.${kind.isPlanOnly === true ? '' : `  Run:\n  ${command}`}\n`);
-  if (isDeadly) invocation.note('Do not follow it now: a step would leave the group undecided.');
+  if (isDeadly)
+    invocation.note('Do not follow it now: a step would leave the group without a quorum.');
   return exit;
 }
 
@@ -259,7 +259,7 @@ function refused(invocation: Invocation, outcome: PlanOutcome): CliExit {
   throw new CliError({
     exit: isConflict ? CLI_EXIT.conflict : CLI_EXIT.refused,
     what: `${plan.action}: refused, nothing was changed`,
-    // The numbers stand above; whoever reads JSON has only this.
+    // The text form has already printed the checks; in JSON form this is the only explanation.
     why: failed
       .map(({ id, observed }) => (output === 'json' ? `${id}: ${observed}` : id))
       .join(output === 'json' ? '; ' : ', '),
@@ -291,22 +291,20 @@ function finished(
 ): CliExit {
   const { environment, output, paint, print, note } = invocation;
   const { state, sentence, configIndex, checks, ticket } = response;
-  // While it is under way they are what is waited for.
+  // While the change is pending, these checks are what it waits for, not warnings.
   const warnings = state === 'pending' ? [] : checks.filter(({ verdict }) => verdict === 'warning');
   for (const { id, observed } of warnings) note(`mind ${id}: ${observed}`);
   const machine = ticket === null ? undefined : writeFolder?.(ticket);
   if (output === 'json') print(changedJsonLine(response, machine));
   else {
-    const word = { done: 'done', alreadySo: 'already so', pending: 'under way' }[state];
+    const word = { done: 'done', alreadySo: 'nothing to do', pending: 'under way' }[state];
     const text = brokenFor(environment.stdout, `${word}: ${sentence} (config #${configIndex})`);
     print(`${paint(word, state === 'pending' ? 'accent' : 'good')}${text.slice(word.length)}\n`);
     if (ticket !== null)
       print(welcomeText(invocation, ticket, machine, environment.stdout.columns));
   }
   if (state === 'pending')
-    note(
-      `the same command goes on where it is; \`mq-raft unlock${invocation.targetFlags}\` gives it up`,
-    );
+    note(`rerun the command to resume; \`mq-raft unlock${invocation.targetFlags}\` abandons it`);
   else if (state === 'done' && next !== undefined && output === 'table') note(next);
   return CLI_EXIT.ok;
 }
@@ -323,7 +321,7 @@ function welcomeText(
     : `\n${folderText(ticket, machine, nowMs, columns, paint)}`;
 }
 
-/** Of an operation that has begun: elections end, learners catch up, and a disk has a bad minute. */
+/** Checks whose failure is transient once an operation has started: an election, a lagging learner, a slow disk. */
 const PASSING: readonly Check['id'][] = [
   'ownTermCommitted',
   'noTransferInProgress',
@@ -333,7 +331,7 @@ const PASSING: readonly Check['id'][] = [
   'soleCopy',
 ];
 
-/** Asks the same again until it is done. */
+/** Repeats the request until the change is complete. */
 class Waiting {
   readonly #invocation: Invocation;
   readonly #change: AdminChange;
@@ -351,7 +349,7 @@ class Waiting {
   ) {
     this.#invocation = invocation;
     this.#change = change;
-    // The membership moves as the change goes on: by its own hand.
+    // The change itself alters the membership, so the preconditions no longer apply.
     this.#options = { ...options, dryRun: false, ifConfig: null, ifPlan: null, steal: false };
     this.#kind = kind;
   }
@@ -374,11 +372,14 @@ class Waiting {
     } finally {
       progress.stop();
     }
-    // It was not so when it was asked for the first time.
+    // The first request started the change, so report it as done by this command.
     return finished(this.#invocation, { ...latest, state: 'done' }, this.#kind);
   }
 
-  /** @returns null when nobody could say. @throws CliError when it cannot go on */
+  /**
+   * @returns null after a transient failure.
+   * @throws CliError if the change cannot continue
+   */
   async #again(progress: Progress): Promise<ChangedResponse | null> {
     const { signal } = this.#invocation;
     try {
@@ -403,7 +404,7 @@ class Waiting {
     }
   }
 
-  /** What passes by itself was begun, and is waited for: it is said once. */
+  /** Reports a transient failure once, and keeps waiting. */
   #wait(failed: readonly Check[], progress: Progress): void {
     const waitedFor = failed.map(({ id }) => id).join();
     if (waitedFor === this.#waitedFor) return;

@@ -1,7 +1,4 @@
-/**
- * A plan and what speaks against it. Each step says who decides while it runs and how many failures are
- * survived meanwhile, for that is what an operator has to weigh.
- */
+/** A plan and its checks. Each step shows its quorums and how many failures the group survives while it runs. */
 import type { ChangedResponse, JoinTicket } from '../../protocol/admin/admin.ts';
 import type { Check, Plan, PlanStep, QuorumArithmetic } from '../../protocol/admin/admin-plan.ts';
 import { jsonLine } from '../output/json.ts';
@@ -43,7 +40,7 @@ export function planText(plan: Plan, columns: number, paint: Paint): string {
   return `${[title, ...body].join('\n')}\n`;
 }
 
-/** Else it is a sentence only, and need not fit into a column. */
+/** A step without quorums is plain text and need not fit a column. */
 function isDeciding({ quorums }: PlanStep): boolean {
   return quorums.length > 0;
 }
@@ -84,7 +81,7 @@ function stepSentence({ sentence, status, bytes }: PlanStep): string {
   return `${printable(sentence)}${size}${mark}`;
 }
 
-/** Where the table is too wide: the step, and below it who decides. */
+/** Layout for narrow terminals: the step, with its quorums below. */
 function narrowStep(step: PlanStep, number: number, columns: number, paint: Paint): string[] {
   const label = `  ${String(number).padStart(2)} `;
   const lines = [...labelled(label, stepSentence(step), DETAILS_AT, columns)];
@@ -107,7 +104,7 @@ function liveText({ live, voters }: QuorumArithmetic): string {
   return `${live.length}/${voters.length}`;
 }
 
-/** The weakest set counts: each must have its majority. */
+/** The minimum over all voter sets, because each needs its majority. */
 function toleranceOf(quorums: readonly QuorumArithmetic[]): number | null {
   return quorums.length === 0 ? null : Math.min(...quorums.map(({ tolerates }) => tolerates));
 }
@@ -127,7 +124,7 @@ export function checksText(checks: readonly Check[], columns: number, paint: Pai
   const [failed, warnings] = [count('failed'), count('warning')];
   const parts = [
     paint(`${count('ok')}/${checks.length} ok`, failed + warnings === 0 ? 'good' : 'plain'),
-    ...(warnings > 0 ? [paint(`${warnings} to mind`, 'accent')] : []),
+    ...(warnings > 0 ? [paint(`${warnings} to review`, 'accent')] : []),
     ...(failed > 0 ? [paint(`${failed} FAILED`, 'bad')] : []),
   ];
   const worth = checks.filter(({ verdict }) => verdict !== 'ok');
@@ -135,7 +132,7 @@ export function checksText(checks: readonly Check[], columns: number, paint: Pai
   return `${[`CHECKS ${parts.join(', ')}`, ...lines].join('\n')}\n`;
 }
 
-/** What was seen, what it must be, and the way out. */
+/** The observed value, the required value and the remedy. */
 export function checkLines(check: Check, columns: number, paint: Paint): string[] {
   const { id, verdict, subject, observed, limit, remedy } = check;
   const word = { ok: 'ok', warning: 'mind', failed: 'FAILED' }[verdict];

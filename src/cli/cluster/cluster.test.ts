@@ -235,7 +235,7 @@ test('init writes a valid commented configuration for each founder, and nothing 
     deepEqual(settled.values.namesrv, ['a:9876', 'b:9876']);
   }
   equal(await group.run(...INIT, '--out', '/etc/mq'), 4);
-  match(group.terminal.stderr.text, /\/etc\/mq\/n1\.yaml, .* are there already/);
+  match(group.terminal.stderr.text, /\/etc\/mq\/n1\.yaml, .* are already present/);
   equal(await group.run(...INIT, '--out', '/etc/mq', '--overwrite', '-o', 'json'), 0);
 });
 

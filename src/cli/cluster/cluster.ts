@@ -1,4 +1,4 @@
-/** `mq-raft cluster`: a group as a whole. */
+/** `mq-raft cluster`: commands for a whole broker group. */
 
 import { type Command, Option } from 'commander';
 import { addStaleOption, askGroup, type StaleFlag } from '../change/admin-question.ts';
@@ -84,7 +84,11 @@ Examples:
   build: (command, run) =>
     void addChangeOptions(command)
       .option('--stale', 'show the local view of one node; needs no leader')
-      .option('--finalize <level>', 'raise it', parseCount('--finalize', 1, LEVEL_MAX))
+      .option(
+        '--finalize <level>',
+        'raise the feature level to this one',
+        parseCount('--finalize', 1, LEVEL_MAX),
+      )
       .action((options: FeaturesOptions, self: Command) =>
         run(
           self,

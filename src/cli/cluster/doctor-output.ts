@@ -1,4 +1,4 @@
-/** What the doctor found, and what a node says of its health. */
+/** Results of `cluster check`, and the health reports of nodes. */
 import type { Check } from '../../protocol/admin/admin-plan.ts';
 import type {
   CheckReport,
@@ -54,7 +54,7 @@ export function healthLines(
     ];
   });
   const hasZones = members.some(({ health }) => health !== null && health.zone !== '');
-  // Nodes that are asked one by one are compared with nobody.
+  // Clock skew is known only when the leader has polled the nodes.
   const hasClocks = members.some(({ clockSkewMs }) => clockSkewMs !== null);
   const useless = [...(hasZones ? [] : ['zone']), ...(hasClocks ? [] : ['clock'])];
   const omissions = { useless, dispensable: DISPENSABLE };

@@ -1,6 +1,6 @@
 /**
- * `mq-raft cluster init`: a commented configuration for each founder. It makes no directory and no identity:
- * a broker does that at its first start, on its own machine.
+ * `mq-raft cluster init`: writes a commented configuration for each founding member. Each broker creates its data
+ * directory and identity at its first start.
  */
 import type { Command } from 'commander';
 import { CliError, usageError } from '../invocation/cli-error.ts';
@@ -97,7 +97,7 @@ function init(invocation: Invocation, options: InitOptions): CliExit {
     throw new CliError({
       exit: CLI_EXIT.refused,
       what: `init: refused, nothing was written`,
-      why: `${taken.join(', ')} ${taken.length === 1 ? 'is' : 'are'} there already`,
+      why: `${taken.join(', ')} ${taken.length === 1 ? 'is' : 'are'} already present`,
       todo: 'give another --out, or --overwrite',
     });
   }
@@ -135,7 +135,7 @@ function votersOf({ voters: text, allowEven }: InitOptions): readonly Member[] {
     throw new CliError({
       exit: CLI_EXIT.refused,
       what: `init: ${voters.length} voters`,
-      why: 'an even number survives no more failures than one less, and needs one more to agree',
+      why: 'an even number tolerates no more failures than one voter fewer, and needs a larger quorum',
       todo: 'name an odd number, or give --allow-even',
     });
   }

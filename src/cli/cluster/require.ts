@@ -10,9 +10,9 @@ import type { Invocation } from '../invocation/invocation.ts';
 import type { Verb } from '../invocation/verb.ts';
 import { jsonLine } from '../output/json.ts';
 
-type Wish = Omit<Extract<AdminChange, { kind: 'require' }>, 'kind' | 'mayLower'>;
+type Modes = Omit<Extract<AdminChange, { kind: 'require' }>, 'kind' | 'mayLower'>;
 
-interface RequireOptions extends Wish, ChangeFlags {
+interface RequireOptions extends Modes, ChangeFlags {
   readonly lower?: true;
 }
 
@@ -20,8 +20,8 @@ export const requireVerb: Verb = {
   name: 'require',
   short: null,
   description: 'the access mode and TLS that every node must have; raise or lower them',
-  help: `Takes effect without a restart. A node may be stricter, never laxer. What is not
-named stays as it is.
+  help: `Takes effect without a restart. A node may be stricter, never laxer. Modes that
+are not given stay unchanged.
 
 Examples:
   mq-raft cluster require
@@ -43,31 +43,31 @@ Examples:
   },
 };
 
-function flagsOf(wish: Wish): readonly string[] {
+function flagsOf(modes: Modes): readonly string[] {
   return ASPECTS.flatMap((aspect) =>
-    wish[aspect] === undefined ? [] : `--${SETTING_OF[aspect]} ${wish[aspect]}`,
+    modes[aspect] === undefined ? [] : `--${SETTING_OF[aspect]} ${modes[aspect]}`,
   );
 }
 
 function change(invocation: Invocation, options: RequireOptions): Promise<CliExit> {
   const { accessMode, tlsMode, tlsClientAuth } = options;
   const mayLower = options.lower === true;
-  const wish = { kind: 'require', accessMode, tlsMode, tlsClientAuth, mayLower } as const;
+  const change = { kind: 'require', accessMode, tlsMode, tlsClientAuth, mayLower } as const;
   const typed = ['cluster require', ...flagsOf(options), ...(mayLower ? ['--lower'] : [])];
   const confirm = mayLower ? 'lower' : 'require';
-  return runChange(invocation, wish, options, { confirm, typed: typed.join(' ') });
+  return runChange(invocation, change, options, { confirm, typed: typed.join(' ') });
 }
 
 async function show(invocation: Invocation, { lower }: RequireOptions): Promise<CliExit> {
   if (lower === true)
     throw usageError(
-      '--lower names nothing',
+      '--lower needs a mode to lower',
       'give --access-mode, --tls-mode or --tls-client-auth',
     );
   const { report } = await askGroup(invocation, { kind: 'members' });
   const { required = null } = report;
   const text =
-    required === null ? 'nothing: each node goes by its settings' : securityText(required);
+    required === null ? 'nothing: each node uses its own settings' : securityText(required);
   invocation.print(
     invocation.output === 'json'
       ? jsonLine({ kind: 'requirement', required })

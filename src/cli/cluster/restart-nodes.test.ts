@@ -14,7 +14,7 @@ import type { AdminRequest, AdminResponse } from '../../protocol/admin/admin.ts'
 const IDS = ['n1', 'n2', 'n3'].map(NodeId);
 const UPTIME_MS = 86_400_000;
 
-/** Three nodes that can be drained, restarted by whoever does that, and asked. */
+/** Three nodes that can be drained, restarted and queried. */
 class Restartable {
   readonly group = new MemoryGroup();
   readonly drained = new Set<NodeId>();
@@ -166,7 +166,7 @@ test('a command that fails stops it, with the node drained and the way on', asyn
   match(nodes.text, /restart n2 at 10\.0\.0\.2: it ended with code 255/);
   match(
     nodes.text,
-    /goes on with\n {2}mq-raft rolling-restart --since \S+ --command 'restart \{node\} at \{host\}'/,
+    /resume with\n {2}mq-raft rolling-restart --since \S+ --command 'restart \{node\} at \{host\}'/,
   );
 });
 
@@ -200,7 +200,7 @@ test('somebody who is drained already is a question to the operator', async () =
   nodes.drained.add(NodeId('n3'));
   equal(await nodes.group.run('rolling-restart', ...COMMAND), 4);
   deepEqual(nodes.deeds, []);
-  match(nodes.text, /mq-raft undrain n3; or go on with the --since/);
+  match(nodes.text, /mq-raft undrain n3; or resume with the --since/);
 });
 
 for (const args of [

@@ -1,9 +1,9 @@
 /**
- * Walks an operator through the restart of all voters: drain one, wait until its clients are elsewhere, restart
- * its process (by a command, or by hand: then its next start is noticed), wait until the group is whole, undrain.
+ * Restarts all voters in turn: drain one, wait for its clients to move, restart its process (by a command, or by hand),
+ * wait until the group is healthy, undrain.
  *
- * What is done is seen in the group itself: which nodes are drained, and when their processes started. So
- * whoever comes back after an interruption gives the time at which it began, and it goes on.
+ * Progress is derived from the group: which nodes are drained, and when their processes started. An interrupted run
+ * therefore resumes from its start time alone.
  */
 import type { NodeId } from '../../base/units.ts';
 import { delay } from '../../client/delay.ts';
@@ -24,17 +24,17 @@ import { jsonLine } from '../output/json.ts';
 import { hasStarted, missingWithout, nextToRestart } from './restart-order.ts';
 
 const LOOK_INTERVAL_MS = 1_000;
-/** An election, or a lost connection, while something is waited for. */
+/** Polls may fail during an election or after a lost connection. */
 const FAILURES_MAX = 30;
-/** From the end of the command to the process that answers: a log of some size is read at the start. */
+/** Time for a restarted process to answer; it reads part of its log at startup. */
 const RESTART_MS_MAX = 10 * 60_000;
-/** From the answer of the process to a group that is whole: it copies what it lacks. */
+/** Time for a restarted node to catch up. */
 const GATE_MS_MAX = 60 * 60_000;
 
 export interface RestartOptions {
   /** Processes that started later are done; null: begin now. */
   readonly sinceMs: number | null;
-  /** null: somebody does it by hand. */
+  /** null: the operator restarts each process by hand. */
   readonly command: NodeCommand | null;
 }
 
@@ -98,8 +98,8 @@ export class RollingRestart {
     const before = await this.#health(member);
     const { sentence } = await this.#change({ kind: 'drain', nodeId }, `draining ${nodeId}`);
     this.#progress.say(`drained: ${sentence}`);
-    // It took a while, and somebody else may have gone meanwhile.
-    await this.#until(`the group to do without ${nodeId}`, GATE_MS_MAX, async () =>
+    // Draining takes time, and another node may have failed meanwhile.
+    await this.#until(`the group to have a quorum without ${nodeId}`, GATE_MS_MAX, async () =>
       missingWithout(await this.#members(), nodeId),
     );
     const leftAtMs = clock.monotonicMs();
@@ -128,7 +128,7 @@ export class RollingRestart {
       exit: CLI_EXIT.failure,
       what: `rolling-restart: ${nodeId} is drained, and its command failed`,
       why: `${words.join(' ')}: ${trouble}`,
-      todo: `see to it that the process of ${nodeId} runs, and go on`,
+      todo: `make sure that the process of ${nodeId} runs, then resume`,
     });
   }
 
@@ -142,13 +142,13 @@ export class RollingRestart {
       const health = await this.#health(member);
       if (health === null) return `${nodeId} is down, waiting for its process`;
       const isNew = before === null || health.bootCount !== before.bootCount;
-      return isNew ? null : `${nodeId} still runs as before, waiting for its restart`;
+      return isNew ? null : `${nodeId} has not restarted yet, waiting`;
     });
   }
 
-  /** The same checks that a plan of a rolling restart needs: any voter could be away next. */
+  /** Waits until the checks of a rolling restart pass, so that any voter can be stopped next. */
   async #untilWhole(nodeId: NodeId): Promise<void> {
-    await this.#until(`the group to be whole with ${nodeId}`, GATE_MS_MAX, async () => {
+    await this.#until(`the group to be healthy with ${nodeId}`, GATE_MS_MAX, async () => {
       const failed = await this.#failedChecks();
       return failed[0] === undefined
         ? null
@@ -156,7 +156,7 @@ export class RollingRestart {
     });
   }
 
-  /** @param look says in words what is missing; null: nothing */
+  /** @param look describes what is still missing; null when the wait is over */
   async #until(
     what: string,
     patienceMs: number,
@@ -171,9 +171,9 @@ export class RollingRestart {
       if (environment.clock.monotonicMs() >= untilMs) {
         throw new CliError({
           exit: CLI_EXIT.pending,
-          what: `rolling-restart: waited ${Math.round(patienceMs / 60_000)} min in vain for ${what}`,
+          what: `rolling-restart: timed out after ${Math.round(patienceMs / 60_000)} min waiting for ${what}`,
           why: missing,
-          todo: 'see what keeps it, and go on',
+          todo: 'find the cause, then resume',
         });
       }
       await delay(environment.clock, LOOK_INTERVAL_MS, signal);
@@ -201,7 +201,7 @@ export class RollingRestart {
   async #requirePossible(): Promise<void> {
     const { members } = await this.#members();
     const drained = members.find(({ isDrained }) => isDrained);
-    // Half done: that one may be down, and comes first. Each restart has its own look at the others.
+    // When resuming, the drained node may be down and is restarted first. Each restart checks the other nodes again.
     if (drained !== undefined && this.#isContinued) return;
     const failed = await this.#failedChecks();
     if (failed.length > 0) throw refusal('rolling-restart', failed);
@@ -209,8 +209,8 @@ export class RollingRestart {
     throw new CliError({
       exit: CLI_EXIT.refused,
       what: `rolling-restart: refused, ${drained.nodeId} is drained`,
-      why: 'somebody has drained it for a reason of their own, or a rolling restart was interrupted',
-      todo: `mq-raft undrain ${drained.nodeId}; or go on with the --since that was printed then`,
+      why: 'an operator has drained it, or a rolling restart was interrupted',
+      todo: `mq-raft undrain ${drained.nodeId}; or resume with the --since that the interrupted run printed`,
     });
   }
 
@@ -230,10 +230,10 @@ export class RollingRestart {
       this.#invocation.admin().question({ kind: 'members' }, { signal }),
     );
     if (answer.kind === 'members') return answer.report;
-    throw new AdminError('internal', `The group answered ${answer.kind} where members was asked`);
+    throw new AdminError('internal', `The group answered ${answer.kind} to a members request`);
   }
 
-  /** By our own clock: nobody compares the clocks of two machines. */
+  /** Process start times on the local clock, so that clock skew between machines does not matter. */
   async #startTimes({ members }: MembersReport): Promise<ReadonlyMap<NodeId, number>> {
     const { clock } = this.#invocation.environment;
     const times = new Map<NodeId, number>();
@@ -252,7 +252,7 @@ export class RollingRestart {
     return typeof health === 'string' ? null : health;
   }
 
-  /** Asks again while nobody can say. */
+  /** Retries after transient failures. */
   async #asking<T>(ask: () => Promise<T>): Promise<T> {
     for (let failures = 0; ; failures++) {
       try {
@@ -280,7 +280,7 @@ export class RollingRestart {
   #sayHowToGoOn(): void {
     const command = this.#command === null ? '' : ` --command ${quoted(this.#command.text)}`;
     this.#invocation.note(
-      `what is done stays done; it goes on with\n  mq-raft rolling-restart --since ${this.#since}${command}`,
+      `completed restarts are kept; resume with\n  mq-raft rolling-restart --since ${this.#since}${command}`,
     );
   }
 

@@ -27,7 +27,7 @@ function next({
   return nextToRestart({ ...all, members }, startedAt, SINCE_MS);
 }
 
-test('whoever restarts and undrains what it is told comes to an end, each node once, the leader last', () => {
+test('following the order restarts each node once, the leader last', () => {
   fc.assert(
     fc.property(group, (before) => {
       let now = before;

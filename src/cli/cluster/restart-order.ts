@@ -1,16 +1,15 @@
-/** Which node a rolling restart turns to next. */
+/** Chooses the next node of a rolling restart. */
 import type { NodeId } from '../../base/units.ts';
 import type { MembersReport } from '../../protocol/admin/admin-report.ts';
 
-/** @param startedAtMs when its process started, by the clock of whoever asks; null: it does not answer */
+/** Start time of a node's process on the caller's clock; null if the node does not answer. */
 export type StartedAt = (nodeId: NodeId) => number | null;
 
 /**
- * One that is half done comes first, the leader last: one move of the leadership in all. Learners are not
- * among them: nothing depends on them.
+ * A drained node comes first and the leader last, so leadership moves only once. Learners are skipped.
  *
  * @param sinceMs processes that started later are done
- * @returns null: nothing is left to do
+ * @returns null if no node is left
  */
 export function nextToRestart(
   { voters, members, leader }: Pick<MembersReport, 'voters' | 'members' | 'leader'>,
@@ -30,7 +29,7 @@ export function hasStarted(startedAtMs: number | null, sinceMs: number): boolean
   return startedAtMs !== null && startedAtMs >= sinceMs;
 }
 
-/** @returns what keeps the group from deciding while this voter is away, in words; null: nothing */
+/** @returns why the group would lose its quorum without this voter; null if it would not */
 export function missingWithout(
   { voters, members }: Pick<MembersReport, 'voters' | 'members'>,
   away: NodeId,

@@ -1,4 +1,4 @@
-/** `mq-raft rolling-restart`: the plan of it, or the way through it. */
+/** `mq-raft rolling-restart`: prints the plan or runs it. */
 import { type Command, Option } from 'commander';
 import { brokerGroupOption, runChange } from '../change/change.ts';
 import { type NodeCommand, parseCommand } from '../invocation/command-words.ts';
@@ -17,7 +17,7 @@ export const rollingRestart: Verb = {
   short: 'rolling-restart',
   description: 'restart all nodes, one after another, without a failed send',
   help: `For each node: drain it, wait until its clients are elsewhere (about 35 s),
-restart its process, wait until the group is whole again, undrain it. The leader
+restart its process, wait until the group is healthy, undrain it. The leader
 comes last.
 
 Without --command, you are prompted to restart each process yourself.

@@ -30,7 +30,7 @@ export function isHealthy({ groups }: ClusterStatus): boolean {
   return groups.every(({ leader }) => leader !== null);
 }
 
-/** Nobody answered at all: that is not a bad state but an unknown one. */
+/** If no node answers, the state is unknown rather than unhealthy. */
 export function isReachable({ groups }: ClusterStatus): boolean {
   return groups.some(({ nodes }) => nodes.some(({ report }) => report !== null));
 }
@@ -105,7 +105,7 @@ function groupLines(
   ];
 }
 
-/** The newest that a node knows. */
+/** The newest requirement that any node reports. */
 function requiredOf({ nodes }: GroupStatus): Requirement | null {
   const known = nodes.flatMap(({ report }) => report?.security?.required ?? []);
   return known.toSorted((a, b) => b.version - a.version)[0] ?? null;
@@ -118,7 +118,7 @@ function requiredLines(group: GroupStatus, columns: number): readonly string[] {
   return ['', ...labelled('  requires', text, REQUIRES_LABEL_AT, columns)];
 }
 
-/** How far each node is in reading its log again; nothing where that is switched off everywhere. */
+/** Scrub progress of each node; empty if scrubbing is off everywhere. */
 function scrubLines({ nodes }: GroupStatus, columns: number): readonly string[] {
   const parts = nodes.flatMap(({ nodeId, report }) =>
     report?.scrub == null ? [] : [`${nodeId} ${scrubText(report.scrub)}`],
@@ -148,7 +148,7 @@ function historyLines({ nodes }: GroupStatus, columns: number): readonly string[
   ];
 }
 
-/** Nodes that say the same are told together. */
+/** Nodes with the same warning share a line. */
 function exposureLines({ nodes }: GroupStatus): readonly string[] {
   const bySentence = new Map<string, string[]>();
   for (const { nodeId, report } of nodes) {
@@ -159,19 +159,19 @@ function exposureLines({ nodes }: GroupStatus): readonly string[] {
   return [...bySentence].map(([sentence, ids]) => `  ${ids.join(', ')}: ${sentence}`);
 }
 
-/** What a node has found out about itself, as long as it lasts. */
+/** Integrity problems that a node currently reports. */
 function integrityLines({ nodeId, report }: MemberStatus, paint: Paint): readonly string[] {
   if (report === null) return [];
   const { scrub, checkpoints, certificate } = report;
   const found = [scrub?.damage ?? null, checkpoints.divergence];
-  const late = 'reading the log again takes longer than the scrub period: raise scrub-rate-bytes';
+  const late = 'scrubbing the log takes longer than the scrub period: raise scrub-rate-bytes';
   const lines = [...found, scrub?.isLate === true ? late : null, endText(certificate ?? null)];
   return lines.flatMap((line) => (line === null ? [] : [paint(`  ${nodeId}: ${line}`, 'bad')]));
 }
 
 function endText(certificate: CertificateReport | null): string | null {
   if (certificate?.isEnding !== true) return null;
-  return `its TLS certificate ends on ${isoTime(certificate).slice(0, 10)}: renew the file of tls-cert`;
+  return `its TLS certificate expires on ${isoTime(certificate).slice(0, 10)}: renew the file of tls-cert`;
 }
 
 function isoTime({ expiresAtMs }: CertificateReport): string {

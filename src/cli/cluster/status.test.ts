@@ -78,7 +78,7 @@ test('what to do when nobody is there depends on where it was looked for', async
   );
   equal(
     await todo(() => {}, '--namesrv', 'there:9876'),
-    'see whether --namesrv is right and the cluster runs',
+    'check that --namesrv is right and the cluster runs',
   );
 });
 
@@ -208,7 +208,7 @@ test('what a node has found out about itself is said below the table', async () 
   match(text, /n3 .* diverged\n/);
   match(text, /^ {2}scrub +n2 pass 1 done$/m);
   match(text, /^ {2}n2: entry 7 is damaged$/m);
-  match(text, /^ {2}n2: reading the log again takes longer than the scrub period/m);
+  match(text, /^ {2}n2: scrubbing the log takes longer than the scrub period/m);
   match(text, /^ {2}n3: another digest$/m);
 });
 

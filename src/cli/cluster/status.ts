@@ -1,4 +1,4 @@
-/** `mq-raft status`: what every node says of itself. */
+/** `mq-raft status`: the state that each node reports. */
 import type { Command } from 'commander';
 import { type ClusterStatus, clusterStatus } from '../../client/cluster-status.ts';
 import { STATUS_TIMEOUT_MS } from '../../client/limits.ts';
@@ -37,7 +37,7 @@ async function showStatus(invocation: Invocation): Promise<CliExit> {
   return isHealthy(status) ? CLI_EXIT.ok : CLI_EXIT.unhealthy;
 }
 
-/** What only the leader knows: how many failures the group survives now. Of one group, when there is one. */
+/** Asks the leader how many failures the group survives. Only for a cluster with a single broker group. */
 async function membersOf(
   invocation: Invocation,
   { groups }: ClusterStatus,
@@ -50,7 +50,7 @@ async function membersOf(
     const answer = await invocation.admin().question({ kind: 'members' }, options);
     return answer.kind === 'members' ? answer.report : null;
   } catch (error) {
-    // Without administration, or in an election: the nodes have said what they know by themselves.
+    // Without admin rights or a leader, the nodes' own reports are all there is.
     if (!(error instanceof AdminError) && !(error instanceof NoNodesKnown)) throw error;
     return null;
   }

@@ -45,7 +45,7 @@ export function eventsText(events: readonly AdminEvent[], columns: number, paint
   return `${lines.join('\n')}\n`;
 }
 
-/** Where the table is too wide: who and when, and below it what. */
+/** Layout for narrow terminals: actor and time, with the action below. */
 function narrowEvent(event: AdminEvent, columns: number, paint: Paint): readonly string[] {
   const { sequence, atMs, actor, action, phase, configIndex, details } = event;
   const head = `${paint(String(sequence).padStart(4), 'dim')}  ${timeText(atMs)}  ${printable(actor)}`;
@@ -54,7 +54,7 @@ function narrowEvent(event: AdminEvent, columns: number, paint: Paint): readonly
   return [head, ...labelled('', what, DETAILS_AT, columns)];
 }
 
-/** One line for each: an audit trail is read as a stream. */
+/** One line per event, so that the trail can be streamed. */
 export function eventsJson({ events }: EventsReport): string {
   return events.map(eventJson).join('');
 }

@@ -1,4 +1,4 @@
-/** What came of verifying replicas, as text and as JSON; and whether they are equal. */
+/** Compares the results of verifying replicas, and prints them as text and as JSON. */
 import { unreachable } from '../../base/assert.ts';
 import type { LogIndex } from '../../base/units.ts';
 import type {
@@ -20,20 +20,20 @@ import {
   tableLines,
 } from '../output/text.ts';
 
-/** `outcome` as a text: why there is none. */
+/** A string `outcome` is the reason why the node gave no verdict. */
 export interface NodeVerification {
   readonly nodeId: string;
   readonly outcome: VerifyVerdict | string;
 }
 
 export interface Comparison {
-  /** The newest checkpoint that all who answered know; null: there is none. */
+  /** The newest checkpoint shared by all nodes that answered; null if there is none. */
   readonly index: LogIndex | null;
-  /** Nodes that are as each other, largest set first; one: all are equal. */
-  readonly camps: readonly Camp[];
+  /** Sets of nodes with equal checksums, largest first. A single set means that all are equal. */
+  readonly equalSets: readonly EqualNodes[];
 }
 
-export interface Camp {
+export interface EqualNodes {
   readonly headerCrc: number;
   readonly digest: string;
   readonly nodeIds: readonly string[];
@@ -48,25 +48,25 @@ export function comparisonOf(verifications: readonly NodeVerification[]): Compar
     answered.every(({ standings }) => standings.some((each) => each.index === index)),
   );
   const index = shared.at(-1)?.index ?? null;
-  const camps = new Map<string, { standing: NodeStanding; nodeIds: string[] }>();
+  const equalSets = new Map<string, { standing: NodeStanding; nodeIds: string[] }>();
   for (const { nodeId, standings } of answered) {
     const standing = standings.find((each) => each.index === index);
     if (standing === undefined) continue;
     const key = `${standing.headerCrc}/${standing.digest}`;
-    const camp = camps.get(key) ?? { standing, nodeIds: [] };
-    camp.nodeIds.push(nodeId);
-    camps.set(key, camp);
+    const equalSet = equalSets.get(key) ?? { standing, nodeIds: [] };
+    equalSet.nodeIds.push(nodeId);
+    equalSets.set(key, equalSet);
   }
-  const all = [...camps.values()].map(({ standing: { headerCrc, digest }, nodeIds }) => {
+  const all = [...equalSets.values()].map(({ standing: { headerCrc, digest }, nodeIds }) => {
     return { headerCrc, digest, nodeIds };
   });
-  return { index, camps: all.sort((a, b) => b.nodeIds.length - a.nodeIds.length) };
+  return { index, equalSets: all.sort((a, b) => b.nodeIds.length - a.nodeIds.length) };
 }
 
-/** Everything that was asked for was done, is good, and is equal. */
+/** Whether every requested check ran, found no damage, and the replicas are equal. */
 export function isSound(
   verifications: readonly NodeVerification[],
-  { camps }: Comparison,
+  { equalSets }: Comparison,
 ): boolean {
   const areGood = verifications.every(
     ({ outcome }) =>
@@ -74,7 +74,7 @@ export function isSound(
       outcome.log.damageCount === 0 &&
       outcome.state.outcome !== 'differs',
   );
-  return areGood && camps.length <= 1;
+  return areGood && equalSets.length <= 1;
 }
 
 const COLUMNS: readonly Column[] = [
@@ -84,7 +84,7 @@ const COLUMNS: readonly Column[] = [
   { title: 'read', align: 'right' },
   { title: 'chain', align: 'left' },
   { title: 'state', align: 'left' },
-  { title: 'derived again', align: 'left' },
+  { title: 'rebuilt', align: 'left' },
 ];
 const LABELS_AT = 10;
 
@@ -111,7 +111,7 @@ function rowOf({ nodeId, outcome }: NodeVerification, comparison: Comparison): r
   }
   const { log, state } = outcome;
   const standing = outcome.standings.find(({ index }) => index === comparison.index);
-  const right = comparison.camps[0];
+  const right = comparison.equalSets[0];
   const isSame = (same: boolean, text: string): Cell => cell(text, same ? 'good' : 'bad');
   const chain = standing?.headerCrc.toString(16).padStart(8, '0');
   return [
@@ -148,27 +148,27 @@ function notesOf(outcome: VerifyVerdict | string): readonly string[] {
   const untold = log.damageCount - log.damages.length;
   return [
     ...log.damages,
-    ...(untold > 0 ? [`${untold} more damaged places`] : []),
-    ...(log.isFromDevice ? [] : ['read through the page cache: this file system has no other way']),
-    ...(state.outcome === 'skipped'
-      ? [`state not derived again: ${state.details.join('; ')}`]
-      : []),
+    ...(untold > 0 ? [`${untold} more damaged ranges`] : []),
+    ...(log.isFromDevice
+      ? []
+      : ['read through the page cache: this file system has no direct I/O']),
+    ...(state.outcome === 'skipped' ? [`state not rebuilt: ${state.details.join('; ')}`] : []),
     ...(state.outcome === 'differs' ? state.details : []),
   ];
 }
 
 function verdictText(
   verifications: readonly NodeVerification[],
-  { index, camps }: Comparison,
+  { index, equalSets }: Comparison,
 ): string {
   const silent = verifications.filter(({ outcome }) => typeof outcome === 'string');
-  if (camps.length > 1) {
-    const sides = camps.map(({ nodeIds }) => nodeIds.join(', ')).join(' against ');
+  if (equalSets.length > 1) {
+    const sides = equalSets.map(({ nodeIds }) => nodeIds.join(', ')).join(' against ');
     return `DIVERGED at entry ${index}: ${sides}`;
   }
-  if (!isSound(verifications, { index, camps })) {
+  if (!isSound(verifications, { index, equalSets })) {
     if (silent.length === 0) return 'DAMAGED: see above';
-    return `INCOMPLETE: no answer of ${silent.map(({ nodeId }) => nodeId).join(', ')}`;
+    return `INCOMPLETE: no answer from ${silent.map(({ nodeId }) => nodeId).join(', ')}`;
   }
   const at = index === null ? 'no checkpoint to compare them at' : `equal at entry ${index}`;
   return verifications.length === 1 ? 'sound' : `sound, and ${at}`;
@@ -203,8 +203,8 @@ export function verifyJson(
     kind: 'verify',
     sound: isSound(verifications, comparison),
     comparedAtIndex: comparison.index === null ? null : String(comparison.index),
-    equal: comparison.camps.length <= 1,
-    camps: comparison.camps,
+    equal: comparison.equalSets.length <= 1,
+    camps: comparison.equalSets,
     nodes: verifications.map(({ nodeId, outcome }) =>
       typeof outcome === 'string' ? { id: nodeId, why: outcome } : nodeJson(outcome),
     ),

@@ -108,7 +108,7 @@ test('damage is listed, and so are rows that differ', async () => {
 test('a node that does not answer is no success; if none does, nothing is known', async () => {
   const { terminal } = terminalWith({ n1: SOUND.n1, n2: SOUND.n2 });
   equal(await terminal.run('verify'), 8);
-  match(terminal.stdout.text, /INCOMPLETE: no answer of n3\n$/);
+  match(terminal.stdout.text, /INCOMPLETE: no answer from n3\n$/);
   equal(await terminalWith({}).terminal.run('verify'), 6);
 });
 

@@ -34,8 +34,10 @@ export function addVerifyCommand(program: Command, run: Run): Command {
       'bytes read per second on each node: 20M, 1G (default: unlimited)',
       rateOf,
     )
-    .option('--node <ids>', 'only these: n1,n3', (text) => text.split(',').map((id) => id.trim()))
-    .option('--skip <part>', 'derived: do not derive the state again', skipOf)
+    .option('--node <ids>', 'only these nodes: n1,n3', (text) =>
+      text.split(',').map((id) => id.trim()),
+    )
+    .option('--skip <part>', 'derived: do not rebuild the state', skipOf)
     .addHelpText('after', HELP)
     .action((options: VerifyOptions, command: Command) =>
       run(command, (invocation) => verify(invocation, options)),
@@ -51,7 +53,7 @@ async function verify(invocation: Invocation, options: VerifyOptions): Promise<C
     const names = status.groups.map((each) => each.group).join(', ');
     throw usageError(
       `The cluster has several groups: ${names}`,
-      'name nodes of one by --endpoints',
+      'select the nodes of one with --endpoints',
     );
   }
   const nodes = wantedNodes(group.nodes, options.node);
@@ -104,7 +106,7 @@ async function verify(invocation: Invocation, options: VerifyOptions): Promise<C
 function forbidden(refusals: ReadonlyMap<string, string>): CliError {
   return new CliError({
     exit: CLI_EXIT.refused,
-    what: `verify: you may not do this on ${[...refusals.keys()].sort().join(', ')}`,
+    what: `verify: permission denied on ${[...refusals.keys()].sort().join(', ')}`,
     why: [...new Set(refusals.values())].join('\n'),
     todo: 'give the --credentials of a super user',
   });
@@ -138,7 +140,10 @@ function rateOf(text: string): number {
 
 function skipOf(text: string): 'derived' {
   if (text === 'derived') return text;
-  throw usageError(`--skip '${text}' is not a part that can be left out`, 'it can be: derived');
+  throw usageError(
+    `--skip '${text}' is not a check that can be skipped`,
+    'the only one is: derived',
+  );
 }
 
 const HELP = `

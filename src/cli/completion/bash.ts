@@ -49,7 +49,7 @@ complete -F _mq_raft mq-raft
 `;
 }
 
-/** Sets what the words so far leave to choose from. */
+/** The case branch that sets the candidates for one command. */
 function caseOf({ path, children, flags, argument, hasManyArguments }: CommandNode): string {
   const words = children.map(({ name }) => name).join(' ');
   const offered = children.length > 0 ? `words='${words}'` : offerText(argument);
@@ -74,7 +74,7 @@ function flagNames(flags: readonly Flag[]): string {
   return flags.flatMap(({ names }) => names).join(' ');
 }
 
-/** Of the root for every command. */
+/** Root flags match under every command. */
 function valueCase({ path, flag, offer }: ReturnType<typeof offeringFlags>[number]): string {
   const where = path.length === 0 ? '*' : `'${path.join(' ')}'`;
   const patterns = flag.names.map((name) => `${where}"|${name}"`).join('|');

@@ -1,30 +1,30 @@
-/** The tree of commands as shells complete it: what can stand behind which words. */
+/** The command tree as shell completion needs it: which words can follow which. */
 import type { Argument, Command, Option } from 'commander';
 
 /** What the hidden command can list. */
 export const LISTS = ['topics', 'nodes', 'contexts'] as const;
 export type ListName = (typeof LISTS)[number];
 export const LIST_COMMAND = '__list';
-/** Which cluster is meant: the hidden command is told as well. */
+/** Flags that select the cluster; they are passed on to the hidden command. */
 export const WHERE_FLAGS = ['--context', '--namesrv', '--endpoints'] as const;
 
-/** What is offered for a value that is typed next. */
+/** The completions offered for a value. */
 export type Offer =
-  /** The user knows better. */
+  /** Free text. */
   | { readonly kind: 'nothing' }
   | { readonly kind: 'files' }
   | { readonly kind: 'words'; readonly words: readonly string[] }
-  /** Asked for through the hidden command. */
+  /** Fetched through the hidden command. */
   | { readonly kind: 'list'; readonly list: ListName };
 
-/** One command, with the words that lead to it. */
+/** One command and its path from the root. */
 export interface CommandNode {
   readonly path: readonly string[];
   readonly description: string;
   readonly children: readonly { readonly name: string; readonly description: string }[];
-  /** Its own; those of the root are understood by all. */
+  /** The command's own flags; root flags apply to all commands. */
   readonly flags: readonly Flag[];
-  /** For its first argument, or for all of them. */
+  /** Completions for the first argument, or for all if it is variadic. */
   readonly argument: Offer;
   readonly hasManyArguments: boolean;
 }
@@ -36,7 +36,7 @@ export interface Flag {
   readonly value: Offer | null;
 }
 
-/** Every command that is typed, short forms included; the root first. */
+/** All commands, including short forms; the root comes first. */
 export function commandNodes(program: Command): readonly CommandNode[] {
   const nodes: CommandNode[] = [];
   const visit = (command: Command, path: readonly string[]): void => {
@@ -58,13 +58,13 @@ export function commandNodes(program: Command): readonly CommandNode[] {
   return nodes;
 }
 
-/** Of all commands: a name that takes a value somewhere takes one everywhere. */
+/** Flags that take a value in any command. Such a flag is assumed to take one in every command. */
 export function valuedNames(nodes: readonly CommandNode[]): readonly string[] {
   const valued = nodes.flatMap(({ flags }) => flags).filter(({ value }) => value !== null);
   return [...new Set(valued.flatMap(({ names }) => names))].sort();
 }
 
-/** Flags with a value for which something can be offered, each with its command: --to is many things. */
+/** Flags whose values can be completed, each with its command, because a flag such as --to differs between commands. */
 export function offeringFlags(
   nodes: readonly CommandNode[],
 ): readonly { readonly path: readonly string[]; readonly flag: Flag; readonly offer: Offer }[] {
@@ -91,7 +91,7 @@ function flagOf(option: Option): Flag {
   return { names, description, value: required ? valueOffer(option) : null };
 }
 
-/** By what stands for the value in the help. */
+/** Chosen by the value's placeholder in the help. */
 function valueOffer({ flags, long, argChoices }: Option): Offer {
   if (argChoices !== undefined) return { kind: 'words', words: argChoices };
   const placeholder = /<([^>]+)>/.exec(flags)?.[1] ?? '';
@@ -109,7 +109,7 @@ function argumentOf(command: Command): Offer {
   if (first.argChoices !== undefined) return { kind: 'words', words: first.argChoices };
   const name = first.name();
   if (FILE_WORDS.includes(name)) return FILES;
-  // Something new has a new name.
+  // These commands take a name that does not exist yet.
   if (['add', 'create'].includes(command.name())) return NOTHING;
   const parent = command.parent?.name();
   if (name === 'name' && parent === 'topic') return { kind: 'list', list: 'topics' };

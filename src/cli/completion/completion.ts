@@ -1,4 +1,7 @@
-/** `mq-raft completion <shell>`, and the hidden command that lists names for it. */
+/**
+ * `mq-raft completion <shell>`. Scripts are generated from the command tree; a hidden command lists the names of
+ * topics, nodes and contexts for them.
+ */
 import { Argument, type Command } from 'commander';
 import { clusterStatus } from '../../client/cluster-status.ts';
 import { NoNodesKnown } from '../../client/node-directory.ts';
@@ -21,7 +24,7 @@ export function addCompletionCommand(program: Command, run: Run): Command {
   const command = program
     .command('completion')
     .description('print a completion script for a shell')
-    .addArgument(new Argument('<shell>', 'which one').choices(SHELLS))
+    .addArgument(new Argument('<shell>', 'the shell').choices(SHELLS))
     .addHelpText('after', HELP)
     .action((shell: Shell, _options, self: Command) =>
       run(self, async ({ print }) => {
@@ -41,7 +44,7 @@ export function addCompletionCommand(program: Command, run: Run): Command {
   return command;
 }
 
-/** A shell asks while somebody types: who is away has no names, and that is no error. */
+/** An unreachable cluster yields no names rather than an error, because the user is typing. */
 async function namesOf(invocation: Invocation, what: ListName): Promise<readonly string[]> {
   const { environment, signal } = invocation;
   if (what === 'contexts') return readContexts(environment).contexts.map(({ name }) => name);
@@ -58,7 +61,7 @@ async function namesOf(invocation: Invocation, what: ListName): Promise<readonly
   }
 }
 
-/** Longer, and the user has typed the name. */
+/** A slower completion is of no use. */
 const LIST_TIMEOUT_MS = 1_000;
 
 export const SHELLS = ['bash', 'zsh', 'fish'] as const;

@@ -1,4 +1,4 @@
-/** Completion for fish 3, with what each word means beside it. */
+/** Completion for fish 3, with descriptions. */
 import {
   type CommandNode,
   type Flag,
@@ -102,7 +102,7 @@ function describedLines(pairs: readonly (readonly [string, string])[], indent: n
   return `${blanks}printf '%s\\t%s\\n' ${words.join(` \\\n${blanks}    `)}`;
 }
 
-/** Of the root for every command. */
+/** Root flags match under every command. */
 function valueCase({ path, flag, offer }: ReturnType<typeof offeringFlags>[number]): string {
   const where = path.length === 0 ? '*' : path.join(' ');
   const patterns = flag.names.map((name) => quoted(`${where}|${name}`)).join(' ');

@@ -1,4 +1,4 @@
-/** Completion for zsh, with what each word means beside it. */
+/** Completion for zsh, with descriptions. */
 import {
   type CommandNode,
   type Flag,
@@ -52,7 +52,7 @@ if [[ "\${funcstack[1]}" == _mq_raft ]]; then _mq_raft "$@"; else compdef _mq_ra
 `;
 }
 
-/** Sets what the words so far leave to choose from. */
+/** The case branch that sets the candidates for one command. */
 function caseOf({ path, children, flags, argument, hasManyArguments }: CommandNode): string {
   const offered =
     children.length > 0
@@ -81,13 +81,13 @@ function describedFlags(flags: readonly Flag[]): string {
     .join(' ');
 }
 
-/** `'name:what it means'`; a colon of the name or the meaning is none that parts them. */
+/** `'name:description'`, with colons inside either part escaped. */
 function described(name: string, meaning: string): string {
   const text = `${name.replaceAll(':', '\\:')}:${meaning}`;
   return `'${text.replaceAll("'", "'\\''")}'`;
 }
 
-/** Of the root for every command. */
+/** Root flags match under every command. */
 function valueCase({ path, flag, offer }: ReturnType<typeof offeringFlags>[number]): string {
   const where = path.length === 0 ? '*' : `'${path.join(' ')}'`;
   const patterns = flag.names.map((name) => `${where}"|${name}"`).join('|');

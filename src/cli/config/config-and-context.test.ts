@@ -32,7 +32,7 @@ test('config validate tells all problems with their lines, and ends with 4', asy
   terminal.files.set('b.yaml', `${FILE}gprc: x\nhttp: nowhere\n`);
   equal(await terminal.run('config', 'validate', 'b.yaml'), 4);
   match(terminal.stderr.text, /2 problems/);
-  match(terminal.stderr.text, /b\.yaml:6: gprc is no setting \(did you mean grpc\?\)/);
+  match(terminal.stderr.text, /b\.yaml:6: gprc is not a setting \(did you mean grpc\?\)/);
   match(terminal.stderr.text, /b\.yaml:7: http: must be host:port/);
   equal(await terminal.run('config', 'validate', 'b.yaml', '-o', 'json'), 4);
   equal(lastJson(terminal.stdout.text).problems.length, 2);

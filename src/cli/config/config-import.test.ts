@@ -18,7 +18,7 @@ test('config import writes the configuration of a node, and never over another f
   equal(await terminal.run('config', 'import', 'conf/broker.conf'), 0);
   match(terminal.files.get('n1.yaml') ?? '', /^# brokerName\ngroup-id: b$/m);
   equal(await terminal.run('config', 'import', 'conf/broker.conf'), 4);
-  match(terminal.stderr.text, /n1\.yaml is there already/);
+  match(terminal.stderr.text, /n1\.yaml already exists/);
   equal(await terminal.run('config', 'import', 'conf/broker.conf', '--overwrite'), 0);
   equal(await terminal.run('config', 'validate', 'n1.yaml'), 0);
 });
@@ -37,7 +37,7 @@ test('config import says what is wrong with a file that is none', async () => {
   equal(await terminal.run('config', 'import', 'log'), 4);
   equal(await terminal.run('config', 'import', 'empty'), 4);
   equal(await terminal.run('config', 'import', 'gone'), 1);
-  match(terminal.stderr.text, /larger than a configuration[\s\S]*says nothing[\s\S]*ENOENT/);
+  match(terminal.stderr.text, /too large for a configuration[\s\S]*has no settings[\s\S]*ENOENT/);
 });
 
 async function imported(contents: string | Buffer, ...flags: string[]) {
@@ -77,11 +77,7 @@ test('a value that is not taken as it stands is marked with the cause', async ()
     ['aclEnable=yes', /^(?![\s\S]*access-mode)/, /! aclEnable .*neither true nor false/],
     ['aclEnable=true # since May', /^access-mode: enforce$/m, /! aclEnable/],
     ['brokerId=0\nbrokerName＝b', /^group-id: broker-a$/m, /full-width equals sign/],
-    [
-      'dLegerSelfId=n9\ndLegerPeers=n0-10.0.0.1:40911',
-      /^node-id: n9$/m,
-      /to mend before the start/,
-    ],
+    ['dLegerSelfId=n9\ndLegerPeers=n0-10.0.0.1:40911', /^node-id: n9$/m, /fix before starting/],
     [Buffer.from('\ufeffbrokerName=b\r\n', 'utf16le'), /^group-id: b$/m, /taken over/],
   ] as const) {
     const { exit, told, text } = await imported(file);

@@ -1,4 +1,4 @@
-/** `mq-raft config import`: a configuration file of RocketMQ becomes one of ours. */
+/** `mq-raft config import`: converts a RocketMQ configuration, or the accounts of a plain_acl.yml. */
 import type { Command } from 'commander';
 import { stringify } from 'yaml';
 import { encodingOf } from '../../base/text-encoding.ts';
@@ -66,7 +66,7 @@ Examples:
       .option('--cluster-id <id>', 'instead of brokerClusterName', parseName('--cluster-id'))
       .option('--group-id <id>', 'instead of brokerName', parseName('--group-id'))
       .option('--data-dir <path>', 'where nodes keep their data', '/var/lib/mq-raft')
-      .option('--out <file>', 'what is written (default: NODE.yaml, namesrv.yaml or users.yaml)')
+      .option('--out <file>', 'output file (default: NODE.yaml, namesrv.yaml or users.yaml)')
       .option('--dry-run', 'print it instead')
       .option('--overwrite', 'replace an existing file')
       .action((path: string, options: ImportOptions, self: Command) =>
@@ -93,9 +93,7 @@ async function importFile(
   const text = configText(path, server, imported.settings);
   const notes = [
     ...imported.notes,
-    ...startProblems(server, to, text).map(
-      (each) => `to mend before the start: ${problemText(each)}`,
-    ),
+    ...startProblems(server, to, text).map((each) => `fix before starting: ${problemText(each)}`),
   ];
   const isWritten = writeImported(environment, [{ path: to, text, isSecret: false }], options);
   if (output === 'json') {
@@ -105,11 +103,11 @@ async function importFile(
   print(`${wordLines(imported.words, paint, environment.stdout.columns).join('\n')}\n`);
   if (!isWritten) print(`\n${text}`);
   const warnings = imported.words.filter(({ isWarning }) => isWarning).length;
-  if (warnings > 0) note(`${plural(warnings, 'word')} marked with ! will not do what it did`);
+  if (warnings > 0) note(`${plural(warnings, 'key')} marked with ! will behave differently`);
   for (const each of notes) note(each);
   if (isWritten) {
     print(`\n${to} is written\n`);
-    note(`look at it, then: mq-raft-${server} --config ${to}`);
+    note(`review it, then: mq-raft-${server} --config ${to}`);
   }
   return CLI_EXIT.ok;
 }
@@ -121,7 +119,7 @@ async function bytesOf({ input }: CliEnvironment, path: string): Promise<Uint8Ar
     parts.push(part);
     sizeBytes += part.length;
     if (sizeBytes <= FILE_SIZE_BYTES_MAX) continue;
-    const what = `${path} is larger than a configuration: ${FILE_SIZE_BYTES_MAX} bytes at most`;
+    const what = `${path} is too large for a configuration: ${FILE_SIZE_BYTES_MAX} bytes at most`;
     throw new CliError({ exit: CLI_EXIT.refused, what, why: null, todo: null });
   }
   return Buffer.concat(parts);
@@ -142,7 +140,7 @@ function requireKnownWord(path: string, { words }: Imported): void {
   const [first] = words;
   throw new CliError({
     exit: CLI_EXIT.refused,
-    what: first === undefined ? `${path} says nothing` : `${path} has no setting of RocketMQ`,
+    what: first === undefined ? `${path} has no settings` : `${path} has no setting of RocketMQ`,
     why:
       first === undefined
         ? null
@@ -185,7 +183,9 @@ function parseName(option: string): (text: string) => string {
   };
 }
 
-/** What would keep the server from starting: words can be right one by one and wrong together. */
+/**
+ * Problems that would keep the server from starting: settings can be valid individually and conflict with each other.
+ */
 function startProblems(server: 'broker' | 'namesrv', to: string, text: string): readonly Problem[] {
   const sources = { flags: {}, variables: {}, file: parseConfigFile(to, text) };
   if (server === 'namesrv') {
@@ -207,9 +207,9 @@ ${lines.join('')}`;
 
 const HEADINGS: Readonly<Record<ImportedWord['verdict'], string>> = {
   taken: 'taken over',
-  elsewhere: 'has its equal elsewhere',
-  pointless: 'has no meaning here',
-  invalid: 'means nothing',
+  elsewhere: 'set elsewhere',
+  pointless: 'not applicable',
+  invalid: 'invalid value',
   unknown: 'not known',
 };
 
@@ -220,7 +220,7 @@ function wordLines(words: readonly ImportedWord[], paint: Paint, columns: number
     if (those.length === 0) return [];
     const lines = those.flatMap(({ word, says, isWarning }) => {
       const label = `${isWarning ? '!' : ' '} ${word}  `;
-      // A longer word stands on a line of its own.
+      // A long key gets a line of its own.
       if (label.length > at) return [label.trimEnd(), ...labelled('', says, at, columns)];
       return labelled(label, says, at, columns);
     });

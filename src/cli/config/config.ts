@@ -1,4 +1,4 @@
-/** `mq-raft config explain|validate|show|import`: configuration of the servers, without a server. */
+/** `mq-raft config explain|validate|show|import`: works on server configurations, offline. */
 import { type Command, Option } from 'commander';
 import { BROKER_SETTINGS, brokerProblems } from '../../config/broker-settings.ts';
 import { tlsProblems } from '../../config/common-settings.ts';
@@ -84,7 +84,7 @@ export function addConfigCommand(program: Command, run: Run): readonly Command[]
 }
 
 function serverOption(): Option {
-  return new Option('--server <which>', 'whose configuration')
+  return new Option('--server <which>', 'which server')
     .choices(['broker', 'namesrv'])
     .default('broker');
 }

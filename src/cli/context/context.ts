@@ -142,7 +142,8 @@ function addContext(
   options: AddOptions,
   command: Command,
 ): CliExit {
-  if (!NAME.test(name)) throw usageError(`'${name}' is no name of a context`, 'for example prod');
+  if (!NAME.test(name))
+    throw usageError(`'${name}' is not a valid context name`, 'for example prod');
   const context = { ...givenContext(name, command), isProtected: options.protected === true };
   const inUse = putContext(environment, context) ? ', in use' : '';
   const text = `context ${name}: ${context.addresses.join(',')}${inUse}\n`;
@@ -174,7 +175,7 @@ function removeContext({ environment, output, print }: Local, name: string): Cli
     current: current === name ? null : current,
     contexts: contexts.filter((each) => each.name !== name),
   });
-  const text = `context ${name} is forgotten\n`;
+  const text = `context ${name} is removed\n`;
   print(output === 'json' ? jsonLine({ kind: 'contextRemoved', name }) : text);
   return CLI_EXIT.ok;
 }

@@ -146,7 +146,7 @@ test('an unknown action is refused, also beside all', async () => {
   const { terminal } = await defined();
   const rule = ['--user', 'shop', '--topic', 'orders', '--action', 'all,-delete'];
   equal(await terminal.run('acl', 'allow', ...rule), 2);
-  match(terminal.stderr.text, /'-delete' is no action/);
+  match(terminal.stderr.text, /'-delete' is not an action/);
 });
 
 test('--prune asks first, and spares dead-letter topics and absent sections', async () => {

@@ -204,7 +204,9 @@ function lockOutProblems({ steps }: Plan, self: string | undefined): readonly st
       (step.after === null || step.after.enabled === false || step.after.super === false),
   );
   return isLockedOut
-    ? [`user ${self} runs this command and would lose the right to: apply the file as another user`]
+    ? [
+        `user ${self} runs this command and would lose the permission for it: apply the file as another user`,
+      ]
     : [];
 }
 

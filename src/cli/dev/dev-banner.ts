@@ -1,4 +1,4 @@
-/** What `mq-raft dev` shows: the cluster at a glance, what it promises, what to try next. */
+/** The output of `mq-raft dev`: an overview of the cluster, its guarantees, and commands to try. */
 import type { ClusterStatus, GroupStatus, MemberStatus } from '../../client/cluster-status.ts';
 import { lagOf, stateOf } from '../../client/node-state.ts';
 import type { DevNodeRecord } from '../invocation/dev-record.ts';
@@ -15,7 +15,7 @@ import {
 
 export interface DevNode extends DevNodeRecord {
   readonly pid: number;
-  /** Measured by the node when it started; null if it did not say. */
+  /** Measured by the node at startup; null if not reported. */
   readonly syncMsP99: number | null;
 }
 
@@ -33,7 +33,7 @@ export interface DevView {
   readonly status: ClusterStatus;
 }
 
-/** From here on there is room for hosts beside the ports. */
+/** Minimum width at which hosts are shown beside the ports. */
 const WIDE_COLUMNS = 100;
 const LABEL_WIDTH = 12;
 const DOT = '  ·  ';
@@ -62,7 +62,7 @@ export function devBanner(view: DevView, columns: number, paint: Paint): string 
     ),
   ];
   if (nodes.length === 1)
-    lines.push(`One node: no fail-over. \`${program} dev --dir ./other\` makes a group of three.`);
+    lines.push(`One node: no fail-over. \`${program} dev --dir ./other\` starts a group of three.`);
   return `${lines.join('\n')}\n`;
 }
 
@@ -171,7 +171,7 @@ export function devJson(view: DevView): string {
   });
 }
 
-/** One line for each thing that is different now; none when nothing is. */
+/** One line per change between the two states. */
 export function statusChanges(before: ClusterStatus, after: ClusterStatus): readonly string[] {
   return after.groups.flatMap((group, at) => {
     const old = before.groups[at];
@@ -208,7 +208,7 @@ function behindText({ report }: MemberStatus, group: GroupStatus): string {
   return lag > 0 ? `, ${lag} entries behind` : '';
 }
 
-/** Nodes of a local cluster have names of their own, in whichever group they are. */
+/** Node ids of a local cluster are unique across its broker groups. */
 function groupOf({ groups }: ClusterStatus, nodeId: string): GroupStatus | null {
   return groups.find((group) => memberOf(group, nodeId) !== null) ?? null;
 }

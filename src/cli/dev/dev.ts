@@ -1,4 +1,4 @@
-/** `mq-raft dev`: its options. What it does is in node/dev, which may start processes. */
+/** The options of `mq-raft dev`. The implementation is in node/dev, which may start processes. */
 import { type Command, Option } from 'commander';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT } from '../invocation/exit-codes.ts';
@@ -76,7 +76,7 @@ function parseNodeCount(text: string): 1 | 3 | 5 {
   throw new CliError({
     exit: CLI_EXIT.usage,
     what: `--nodes '${text}' is not 1, 3 or 5`,
-    why: 'an even number of nodes survives no more failures than one node less',
+    why: 'an even number of nodes survives no more failures than one node fewer',
     todo: null,
   });
 }

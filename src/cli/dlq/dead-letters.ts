@@ -1,4 +1,4 @@
-/** Which dead letters a user means, and how they are fetched: page by page. */
+/** Parses a selection of dead letters, and fetches them page by page. */
 import { QueueOffset } from '../../base/units.ts';
 import type { DeadLetter } from '../../protocol/broker-api.ts';
 import { usageError } from '../invocation/cli-error.ts';
@@ -6,7 +6,7 @@ import type { Invocation } from '../invocation/invocation.ts';
 
 const PER_PAGE = 64;
 
-/** Numbers of letters; `to` is not included. */
+/** Dead-letter numbers; `to` is exclusive. */
 export interface LetterRange {
   readonly from: QueueOffset;
   readonly to: QueueOffset;
@@ -41,7 +41,7 @@ export function parseLetters(texts: readonly string[]): LetterChoice {
   return { ranges: merged(ranges), ids, names, isEmpty: ranges.length === 0 && ids.size === 0 };
 }
 
-/** In order, and no letter twice. */
+/** Sorts the ranges and merges overlaps. */
 function merged(ranges: readonly LetterRange[]): readonly LetterRange[] {
   const kept: LetterRange[] = [];
   for (const { from, to } of [...ranges].sort((a, b) => a.from - b.from)) {
@@ -52,7 +52,7 @@ function merged(ranges: readonly LetterRange[]): readonly LetterRange[] {
   return kept;
 }
 
-/** Those that died last, in the order of their death. Between them may lie many of other groups. */
+/** The group's latest dead letters, oldest first. A shared topic may hold many of other groups between them. */
 export async function latestLetters(
   invocation: Invocation,
   group: string,
@@ -73,10 +73,10 @@ export async function latestLetters(
 }
 
 /**
- * Ids are looked for among all letters. What dies meanwhile is not among them: a replayed message that dies again
- * would be replayed for ever.
+ * Ids are searched among all dead letters. Those added after the start are skipped; otherwise a replayed message that
+ * fails again would be replayed forever.
  *
- * @param ranges left out: all letters
+ * @param ranges default: all dead letters
  */
 export async function* lettersOf(
   invocation: Invocation,

@@ -1,4 +1,4 @@
-/** Dead letters, and what a replay of them came to, as text and as JSON. */
+/** Dead letters and replay results, as text and as JSON. */
 import type { DeadLetter, DeathReason, ReplayOutcome } from '../../protocol/broker-api.ts';
 import { expandedBody } from '../message/body.ts';
 import { bodyFields, bodyText, cut } from '../message/message-output.ts';
@@ -17,7 +17,7 @@ const REASONS: Readonly<Record<DeathReason, string>> = {
   failed: 'consumer failed',
   expired: 'no answer',
   givenUp: 'given up',
-  unwanted: 'nobody wants it',
+  unwanted: 'not requested',
 };
 
 const COLUMNS: readonly Column[] = [
@@ -31,7 +31,9 @@ const COLUMNS: readonly Column[] = [
 
 export function lettersText(letters: readonly DeadLetter[], width: number, paint: Paint): string {
   const rows = letters.map((letter) => [
-    ...[cell(letter.letterOffset), cell(timeText(letter.diedAtMs)), cell(placeText(letter))],
+    cell(letter.letterOffset),
+    cell(timeText(letter.diedAtMs)),
+    cell(placeText(letter)),
     cell(letter.death?.attempts ?? '-'),
     cell(letter.death === null ? '-' : REASONS[letter.death.reason]),
     cell(letter.replayedAtMs === null ? '-' : 'yes'),
@@ -39,7 +41,7 @@ export function lettersText(letters: readonly DeadLetter[], width: number, paint
   return `${fittingTable(COLUMNS, rows, { dispensable: ['attempts', 'died'] }, width, paint).join('\n')}\n`;
 }
 
-/** Everything about one. @param columns null: the body is shown whole */
+/** All details of one dead letter. @param columns null: the body is not truncated */
 export function letterText(letter: DeadLetter, paint: Paint, columns: number | null): string {
   const { death, tag, keys, userProperties, replayedAtMs } = letter;
   const body = expandedBody(letter);
@@ -68,7 +70,7 @@ export function letterText(letter: DeadLetter, paint: Paint, columns: number | n
 const LABEL_LENGTH = 'last held by'.length;
 const BODY_AT = LABEL_LENGTH + 4;
 
-/** `orders/3@15`, as everywhere; only the topic where the letter does not know it, or of a copy that was retried. */
+/** `orders/3@15`; only the topic if the position is unknown or is that of a retry copy. */
 function placeText({ topic, death }: DeadLetter): string {
   return death?.topic !== topic ? topic : `${death.topic}/${death.queueId}@${death.queueOffset}`;
 }
@@ -77,7 +79,7 @@ export function letterJson(group: string, letter: DeadLetter): string {
   return jsonLine(letterObject(group, letter));
 }
 
-/** One member of a document of all. */
+/** One element of the single JSON document of `dlq export`. */
 export function letterMember(group: string, letter: DeadLetter): string {
   return JSON.stringify({ apiVersion: API_VERSION, ...letterObject(group, letter) });
 }
@@ -119,16 +121,16 @@ export interface ReplaySummary {
 
 export function replayText({ group, copyTo, isDryRun, tally }: ReplaySummary): string {
   const to = copyTo === null ? `to group ${group}` : `to topic ${copyTo}`;
-  const verb = isDryRun ? 'would go' : tally.replayed === 1 ? 'has gone' : 'have gone';
+  const verb = isDryRun ? 'would be sent' : tally.replayed === 1 ? 'was sent' : 'were sent';
   const again = copyTo === null ? 'again ' : '';
   const notes: readonly (readonly [number, string])[] = [
-    [tally.before, 'replayed before; --again does it once more'],
-    [tally.held, 'with the group already, or on the way to it'],
+    [tally.before, 'replayed before; --again repeats it'],
+    [tally.held, 'already delivered to the group, or waiting for delivery'],
     [
       tally.originalGone,
-      'no longer in the log; --copy-to TOPIC sends what the letter has kept, to every group',
+      'no longer in the log; --copy-to TOPIC sends the stored copy to every group',
     ],
-    [tally.gone, 'no dead letter of the group, or gone meanwhile'],
+    [tally.gone, 'not a dead letter of this group, or deleted meanwhile'],
   ];
   const lines = notes.flatMap(([count, why]) => (count === 0 ? [] : [`  ${count} ${why}`]));
   return `${[`${plural(tally.replayed, 'message')} ${verb} ${again}${to}`, ...lines].join('\n')}\n`;

@@ -145,7 +145,7 @@ test('a replay keeps its pace, and leaves alone what dies meanwhile', async () =
   const { terminal, asked } = group;
   const startedAtMs = terminal.clock.monotonicMs();
   equal(await terminal.run('dlq', 'replay', 'billing', '--all', '--rate', '50'), 0);
-  equal(terminal.stdout.text, '130 messages have gone again to group billing\n');
+  equal(terminal.stdout.text, '130 messages were sent again to group billing\n');
   deepEqual(
     asked.flatMap(({ offsets }) => offsets),
     Array.from({ length: 130 }, (_, at) => at),
@@ -162,7 +162,7 @@ test('Ctrl-C ends a replay, and the same command goes on with the rest', async (
     if (asked.length === 2) terminal.interruptNow();
   };
   equal(await terminal.run('dlq', 'replay', 'billing', '0-9', '--rate', '10'), 130);
-  match(terminal.stderr.text, /the same command goes on with the rest/);
+  match(terminal.stderr.text, /rerun the command to replay the rest/);
   const first = asked.splice(0).flatMap(({ offsets }) => offsets);
   const next = new MemoryTerminal((request) => group.answer(request));
   equal(await next.run('dlq', 'replay', 'billing', '0-9'), 0);
@@ -187,13 +187,16 @@ test('a letter that is named twice is replayed once', async () => {
 test('a letter that is named and not there is told, and is a failure', async () => {
   const { terminal } = new Letters(3);
   equal(await terminal.run('dlq', 'replay', 'billing', '1', '7', 'frog', '2-9'), 1);
-  match(terminal.stdout.text, /^2 messages[\s\S]*^ {2}2 no dead letter of the group/m);
+  match(terminal.stdout.text, /^2 messages[\s\S]*^ {2}2 not a dead letter of this group/m);
 });
 
 test('a dry run shows the letters and asks for nothing', async () => {
   const { terminal, asked } = new Letters(2);
   equal(await terminal.run('dlq', 'replay', 'billing', '--all', '--dry-run'), 0);
-  match(terminal.stdout.text, /orders\/3@11[\s\S]*^2 messages would go again to group billing$/m);
+  match(
+    terminal.stdout.text,
+    /orders\/3@11[\s\S]*^2 messages would be sent again to group billing$/m,
+  );
   deepEqual(asked, []);
 });
 

@@ -55,7 +55,7 @@ export function addDlqCommand(program: Command, run: Run): Command {
 function addReplay(dlq: Command, run: Run): void {
   dlq
     .command('replay')
-    .description('give dead letters to their consumer group again')
+    .description('redeliver dead letters to their consumer group')
     .argument('<group>', 'consumer group')
     .argument('[letter...]', LETTERS)
     .option('--all', 'all that were not replayed yet')
@@ -100,7 +100,7 @@ interface ExportOptions {
 const LETTERS = 'numbers as in the list, 3-7 for several, or message ids';
 
 const LIST_HELP = `
-A letter has a number in its group. The message is named by its place:
+Dead letters are numbered within their group. A message is shown by position:
 orders/2@7 is topic orders, queue 2, offset 7.
 
 Examples:
@@ -113,9 +113,9 @@ Examples:
   mq-raft dlq show billing 01AB23CD45EF`;
 
 const REPLAY_HELP = `
-The group gets the message itself again, with its id and place, as if for the
-first time; other groups do not see it. What was replayed is remembered: after
-Ctrl-C the same command goes on with the rest, and a second run says so.
+The group gets the original message again, with its id and position, as a first
+attempt; other groups do not see it. Replays are recorded: after Ctrl-C, rerun
+the command to replay the rest.
 
 Examples:
   mq-raft dlq replay billing --all --dry-run
@@ -143,7 +143,6 @@ async function listGroups(invocation: Invocation): Promise<CliExit> {
 
 async function list(invocation: Invocation, group: string, limit: number): Promise<CliExit> {
   const { output, paint, environment } = invocation;
-  // The latest ones are what somebody looks for.
   const letters = await latestLetters(invocation, group, limit);
   if (output === 'json') {
     for (const letter of letters) invocation.print(letterJson(group, letter));
@@ -178,8 +177,8 @@ async function show(invocation: Invocation, group: string, choice: LetterChoice)
   throw new CliError({
     exit: CLI_EXIT.notFound,
     what: `Group ${group} has no such dead letter`,
-    why: 'retention has taken it, or it never was there',
-    todo: `${environment.program} dlq list ${group} shows what there is`,
+    why: 'retention has deleted it, or it never existed',
+    todo: `${environment.program} dlq list ${group} lists them`,
   });
 }
 

@@ -1,6 +1,6 @@
 /**
- * `mq-raft dlq replay`: letter by letter in the order of their death, no faster than asked for. The group remembers
- * what was replayed, so whatever ends a run, the next one goes on with the rest.
+ * `mq-raft dlq replay`: replays dead letters oldest first, at a limited rate. The broker records what was replayed, so
+ * an interrupted run can be repeated.
  */
 import type { DeadLetter, ReplayOutcome } from '../../protocol/broker-api.ts';
 import { usageError } from '../invocation/cli-error.ts';
@@ -20,7 +20,7 @@ export interface ReplayOptions {
   readonly dryRun?: true;
 }
 
-/** As many as go in one request, a few times a second. */
+/** The rate limit is spread over this many requests per second. */
 const BATCHES_PER_SECOND = 5;
 const BATCH_MAX = 64;
 
@@ -32,7 +32,7 @@ export async function replay(
 ): Promise<CliExit> {
   const choice = parseLetters(words);
   if (choice.isEmpty === (options.all !== true)) {
-    throw usageError('Which dead letters?', 'name some, or give --all, and not both');
+    throw usageError('Which dead letters?', 'give either numbers or ids, or --all');
   }
   const run = new ReplayRun(invocation, group, options);
   const progress = run.showProgress();
@@ -48,7 +48,7 @@ export async function replay(
   const summary = run.summary();
   invocation.print(invocation.output === 'json' ? replayJson(summary) : replayText(summary));
   if (isInterrupted) {
-    invocation.note('interrupted: the same command goes on with the rest');
+    invocation.note('interrupted: rerun the command to replay the rest');
     return CLI_EXIT.interrupted;
   }
   return summary.tally.originalGone + summary.tally.gone > 0 ? CLI_EXIT.failure : CLI_EXIT.ok;

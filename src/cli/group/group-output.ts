@@ -1,4 +1,4 @@
-/** Where a consumer group goes on, as text and as JSON. */
+/** The result of an offset reset, as text and as JSON. */
 import type { Located } from '../../client/every-group.ts';
 import type { QueueReset } from '../../protocol/broker-api.ts';
 import { jsonLine } from '../output/json.ts';
@@ -19,10 +19,12 @@ const COLUMNS: readonly Column[] = [
 ];
 
 export function resetText({ group, topic, queues, isDryRun }: OffsetReset, paint: Paint): string {
-  const verb = isDryRun ? 'would go on' : 'goes on';
+  const verb = isDryRun ? 'would resume' : 'resumes';
   const rows = queues.map((queue) => [
     ...groupCell(queue),
-    ...[cell(queue.queueId), cell(queue.from), cell(queue.to)],
+    cell(queue.queueId),
+    cell(queue.from),
+    cell(queue.to),
   ]);
   const lines = [
     `group ${group} ${verb} in topic ${topic}`,

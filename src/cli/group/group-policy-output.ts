@@ -1,4 +1,4 @@
-/** Consumer groups: how they retry and how far they are, as text and as JSON. */
+/** Retry policy and progress of consumer groups, as text and as JSON. */
 
 import type { Located } from '../../client/every-group.ts';
 import type { GroupDescription } from '../../protocol/broker-api.ts';
@@ -46,7 +46,7 @@ export function policyLines(group: GroupDescription, paint: Paint): readonly str
   ];
 }
 
-/** What goes with a group: dead letters in a topic of another name stay. */
+/** What is deleted with a group. Dead letters in a custom topic are kept. */
 export function ownText(group: GroupDescription): string {
   const topicCount = new Set(group.queues.map(({ topic }) => topic)).size;
   const letters = hasOwnLetters(group) ? (group.deadLetters?.messageCount ?? 0) : 0;
@@ -57,7 +57,7 @@ function hasOwnLetters({ group, deadLetterTopic }: GroupDescription): boolean {
   return deadLetterTopic === null || deadLetterTopic === `%DLQ%${group}`;
 }
 
-/** With the topic where it is not the group's own: then others may have some of them. */
+/** Names a custom dead-letter topic, because other groups may share it. */
 export function letterCount(group: GroupDescription): string {
   const { deadLetterTopic, deadLetters } = group;
   const count = String(deadLetters?.messageCount ?? 0);
@@ -73,7 +73,7 @@ export function backoffText({ retry }: GroupDescription): string {
 
 const MS_PER_UNIT = { h: 3_600_000, m: 60_000, s: 1_000 } as const;
 
-/** As it is typed: `90s`, `2h`. */
+/** In the form that options accept: `90s`, `2h`. */
 function delayText(ms: number): string {
   for (const [unit, each] of Object.entries(MS_PER_UNIT)) {
     if (ms % each === 0) return `${ms / each}${unit}`;

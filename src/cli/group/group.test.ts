@@ -30,7 +30,7 @@ test('a dry run says where each queue would go on, and asks for nothing', async 
   deepEqual(asked, [{ ...request, to, dryRun: true }]);
   equal(
     terminal.stdout.text,
-    `group billing would go on in topic orders
+    `group billing would resume in topic orders
 
   queue  from  to
       0     9   5

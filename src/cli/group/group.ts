@@ -1,4 +1,4 @@
-/** `mq-raft group create|set|list|describe|delete|reset-offset`: how consumer groups retry, and where they go on. */
+/** `mq-raft group create|set|list|describe|delete|reset-offset`: retry policy and offsets of consumer groups. */
 import { type Command, Option } from 'commander';
 import { ambiguityOf, parseDuration, parseTime } from '../../base/quantities.ts';
 import { groupActivities, groupDetails } from '../../client/activity.ts';
@@ -129,7 +129,7 @@ function withPolicy(command: Command): Command {
     )
     .option(
       '--backoff <delay>',
-      'wait of push consumers between attempts: 10s, 5s..2h, or default',
+      'retry delay of push consumers: 10s, 5s..2h, or default',
       parseDelays,
     )
     .option('--dead-letter-topic <topic>', 'where its dead letters go (default: %DLQ%<group>)')
@@ -150,7 +150,10 @@ export function parseDelays(text: string): Delays {
   if (more.length > 0) throw usageError(`--backoff '${text}' has too many parts`, BACKOFF_FORMS);
   const [firstDelayMs, lastDelayMs] = [parseDurationMs(first), parseDurationMs(last)];
   if (firstDelayMs <= lastDelayMs) return { firstDelayMs, lastDelayMs };
-  throw usageError(`--backoff '${text}' becomes shorter`, BACKOFF_FORMS);
+  throw usageError(
+    `--backoff '${text}' ends with a shorter delay than it starts with`,
+    BACKOFF_FORMS,
+  );
 }
 
 const BACKOFF_FORMS = '10s for the same wait each time, 5s..2h to double it, or default';
@@ -167,11 +170,11 @@ Examples:
   mq-raft group create billing --attempts 5 --backoff 10s..10m`;
 
 const SET_HELP = `${POLICY_HELP}
-Running consumers hear of a change within seconds.
+Running consumers pick up a change within seconds.
 
 Examples:
   mq-raft group set billing --attempts 5
-  mq-raft group set billing --backoff 30s --dead-letter-topic graves
+  mq-raft group set billing --backoff 30s --dead-letter-topic failed
   mq-raft group set billing --backoff default`;
 
 async function change(
@@ -315,7 +318,7 @@ function parseTarget(text: string): Place {
   const atMs = parseTime(text);
   if (atMs !== null) return { kind: 'time', atMs };
   throw usageError(
-    `--to '${text}' is no place`,
+    `--to '${text}' is not a position`,
     ambiguityOf(text, 'duration') ??
       "earliest, latest, an offset, '2h ago', or a time as 2026-11-20T10:03:00Z",
   );
@@ -333,7 +336,7 @@ async function reset(
     wanted.kind === 'ago' ? { kind: 'time', atMs: Math.max(0, nowMs - wanted.agoMs) } : wanted;
   const request = { group, topic, queueId: queue, to, dryRun: true };
   const queues = await client.resetOffset(request, { signal });
-  // Each queue by its offset: when an answer is lost and the client asks again, it asks for the same place.
+  // Reset each queue to an explicit offset, so that a retry after a lost answer is idempotent.
   const done: Located<QueueReset>[] = [];
   for (const { queueId, to: offset, brokerGroup } of dryRun ? [] : queues) {
     const place = { kind: 'offset', offset } as const;

@@ -1,30 +1,30 @@
-/** How far a migration is, and what the operator does next. */
+/** The state of a migration, and the operator's next step. */
 
 export interface GroupState {
   readonly group: string;
   /** Running consumers at RocketMQ. */
   readonly memberCount: number;
-  /** Consumed there, and not taken over yet. */
+  /** Messages consumed at RocketMQ and not yet imported. */
   readonly missingCount: number;
-  /** Consumed there, and delivered here once more. */
+  /** Messages consumed at RocketMQ that will be delivered again here. */
   readonly repeatedCount: number;
-  /** It is further here than there. */
+  /** The group's offsets here are ahead of those at RocketMQ. */
   readonly isAhead: boolean;
 }
 
 export interface MigrationState {
-  /** Messages there that are not here yet. */
+  /** Messages not yet imported. */
   readonly behindCount: number;
-  /** Since the last look. */
+  /** Messages that arrived at RocketMQ since the last poll. */
   readonly arrivedCount: number;
-  /** They wait there for their time; RocketMQ delivers them, then they come here. */
+  /** Delayed messages at RocketMQ; they are imported once they are due. */
   readonly delayedCount: number;
   readonly groups: readonly GroupState[];
 }
 
 /**
- * there: consumes at RocketMQ. both: here too, so it gets messages twice. following: has stopped there, its last messages
- * are on their way. ready: may start here. here: has begun here.
+ * there: consumes at RocketMQ. both: consumes here too, and gets messages twice. following: stopped at RocketMQ, its
+ * last messages are being imported. ready: may start here. here: has started here.
  */
 export type GroupPhase = 'there' | 'both' | 'following' | 'ready' | 'here';
 
@@ -40,14 +40,14 @@ export function phaseText(state: GroupState): string {
   const again =
     repeatedCount === 0
       ? ''
-      : `; it gets ${repeatedCount} messages again, because producers were here before it`;
+      : `; it gets ${repeatedCount} messages again, because producers moved here before it`;
   switch (phaseOf(state)) {
     case 'there':
       return `${members} at RocketMQ`;
     case 'both':
       return `${members} at RocketMQ, and some here: it gets messages twice`;
     case 'following':
-      return `has stopped there; wait for ${missingCount} messages`;
+      return `has stopped at RocketMQ; wait for ${missingCount} messages`;
     case 'ready':
       return `may start here${again}`;
     case 'here':
@@ -70,7 +70,7 @@ export function nextStep({ groups, ...state }: MigrationState): string {
   const starts = ready.length === 0 ? '' : `start the consumers of ${ready.join(', ')} here; `;
   if (state.arrivedCount > 0) return `${starts}move the producers here, one by one`;
   if (state.delayedCount > 0) {
-    return `${starts}leave RocketMQ running: ${state.delayedCount} messages wait there for their time`;
+    return `${starts}leave RocketMQ running: ${state.delayedCount} delayed messages are waiting there`;
   }
   return `${starts}nothing is left at RocketMQ. When its producers have stopped, switch it off`;
 }

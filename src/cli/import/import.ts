@@ -1,4 +1,4 @@
-/** `mq-raft import`: a running RocketMQ cluster moves here, while its applications go on. */
+/** `mq-raft import`: migrates a running RocketMQ cluster without stopping its applications. */
 import { type Command, Option } from 'commander';
 import { delay } from '../../client/delay.ts';
 import { type AccessKeys, SourceTrouble } from '../../client/rocketmq/classic-connection.ts';
@@ -21,10 +21,10 @@ import { BEGINNINGS, type Beginning, type ImportPlan, planImport } from './plan.
 import { importUsers } from './users.ts';
 import { writeUsers } from './users-file.ts';
 
-/** How often groups are moved, and the operator hears what has changed. */
+/** How often consumer offsets are imported and changes are reported. */
 const LOOK_PERIOD_MS = 5_000;
 const RATE_MAX = 1_000_000;
-/** Options that mean nothing with --users. */
+/** Options that do not apply to --users. */
 const OF_MESSAGES = ['topic', 'from', 'rate', 'once', 'leaveOutLarge', 'group'];
 
 interface ImportOptions extends ImportTarget {
@@ -59,9 +59,9 @@ Examples:
 export function addImportCommand(program: Command, run: Run): Command {
   return program
     .command('import')
-    .description('take over topics, groups, messages and offsets of a running RocketMQ cluster')
+    .description('import topics, groups, messages and offsets of a running RocketMQ cluster')
     .argument('<namesrv>', 'its name servers, host:port,...')
-    .option('--topic <name>', 'only this one; may be given several times', collected, [])
+    .option('--topic <name>', 'only this topic; repeatable', collected, [])
     .addOption(
       new Option(
         '--from <which>',
@@ -77,7 +77,7 @@ export function addImportCommand(program: Command, run: Run): Command {
     .addOption(
       new Option('--users', 'write its users and rules to a file instead').conflicts(OF_MESSAGES),
     )
-    .option('--out <file>', 'with --users: what is written (default: users.yaml)')
+    .option('--out <file>', 'with --users: output file (default: users.yaml)')
     .option('--overwrite', 'with --users: replace existing files')
     .option('--dry-run', 'show what would be imported, and change nothing')
     .addHelpText('after', `\n${HELP}`)
@@ -125,7 +125,7 @@ function keysIn(variables: Readonly<Record<string, string | undefined>>): Access
   const secretKey = variables['ROCKETMQ_SECRET_KEY'] ?? '';
   if (accessKey === '' && secretKey === '') return null;
   if (accessKey !== '' && secretKey !== '') return { accessKey, secretKey };
-  throw usageError('ROCKETMQ_ACCESS_KEY and ROCKETMQ_SECRET_KEY belong together', 'set both');
+  throw usageError('ROCKETMQ_ACCESS_KEY and ROCKETMQ_SECRET_KEY must be set together', 'set both');
 }
 
 async function usersFrom(
@@ -147,7 +147,7 @@ async function usersFrom(
   const imported = importUsers(brokers, source.clusterNames);
   if (imported.users.length > 0) return writeUsers(invocation, addresses, imported, target);
   if (imported.notes.length > 0)
-    throw problemsError(CLI_EXIT.refused, 'import: no user can be taken over', imported.notes);
+    throw problemsError(CLI_EXIT.refused, 'import: no user can be imported', imported.notes);
   const what = 'import: RocketMQ has no users of ACL 2.0';
   throw new CliError({ exit: CLI_EXIT.notFound, what, why: null, todo });
 }
@@ -173,18 +173,18 @@ async function importFrom(
     throw new CliError({ exit: CLI_EXIT.notFound, what, why: null, todo: null });
   }
   if (plan.topics.length === 0) {
-    const what = 'RocketMQ has no topics but its own';
+    const what = 'RocketMQ has only system topics';
     throw new CliError({ exit: CLI_EXIT.notFound, what, why: null, todo: null });
   }
   if (keysIn(invocation.environment.variables) !== null)
-    invocation.note('users and rules are a step of their own: mq-raft import --users');
+    invocation.note('users and rules are imported separately: mq-raft import --users');
   if (options.dryRun === true) return showPlan(invocation, source, plan);
   const { environment, note, signal } = invocation;
   const { clock, stderr } = environment;
   const brokerGroup = await brokerGroupOf(invocation, options);
   const limit = options.rate === undefined ? null : new Pace(invocation, options.rate);
   const progress = new Progress(stderr, clock, () => {
-    return `${importer.copiedCount} messages taken over, ${importer.behindCount} to come`;
+    return `${importer.copiedCount} messages imported, ${importer.behindCount} to come`;
   });
   const importer = new Importer({
     source,
@@ -204,19 +204,19 @@ async function importFrom(
       showState(invocation, importer.copiedCount, await importer.look());
       return CLI_EXIT.ok;
     }
-    // Ends by its first error, or with the command.
+    // Ends at the first error, or when the command is interrupted.
     await Promise.race([importer.follow(), showChanges(invocation, importer)]);
     signal.throwIfAborted();
     return CLI_EXIT.ok;
   } catch (error) {
-    if (error instanceof Interrupted) note('the same command goes on where this one has stopped');
+    if (error instanceof Interrupted) note('rerun the command to resume');
     throw error;
   } finally {
     progress.stop();
   }
 }
 
-/** Says how far it is whenever somebody has something to do. */
+/** Prints the state of the migration whenever the next step changes. */
 async function showChanges(invocation: Invocation, importer: Importer): Promise<void> {
   const { environment, note, signal } = invocation;
   let before = '';
@@ -312,7 +312,7 @@ function showState(
   }
   const { columns } = environment.stdout;
   const lines = [
-    `${plural(copiedCount, 'message')} taken over, ${state.behindCount} to come`,
+    `${plural(copiedCount, 'message')} imported, ${state.behindCount} to come`,
     ...state.groups.flatMap((each) =>
       labelled(
         `  ${each.group}  `,

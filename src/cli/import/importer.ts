@@ -1,10 +1,10 @@
 /**
- * Follows the queues of a RocketMQ cluster. How far each is lives in the log here, in the same entry as its messages, so
- * this process may die at any moment, and a second one beside it does no harm.
+ * Copies the queues of a RocketMQ cluster continuously. The position in each queue is stored in the same log entry as
+ * its messages, so this process may die at any moment, and a second importer does no harm.
  *
- * Retries come last. RocketMQ keeps a copy of what a group could not consume; here the group gets the message itself again,
- * which must be here, and behind which the group must be for good. So the retries of a group follow when it has stopped
- * there.
+ * Retries are imported last. RocketMQ stores a copy of a failed message, whereas mq-raft redelivers the original, which
+ * must already be imported and below the group's offset. A group's retries are therefore imported once its consumers at
+ * RocketMQ have stopped.
  */
 
 import { delay } from '../../client/delay.ts';
@@ -26,27 +26,27 @@ import { ANY_TYPE } from '../../protocol/message/message-types.ts';
 import type { GroupState, MigrationState } from './advice.ts';
 import type { ImportPlan, PlannedQueue, PlannedTopic } from './plan.ts';
 
-/** Between two tries when one of the clusters is away, and between two looks at what has to come first. */
+/** Pause before a retry when either cluster is unavailable, and between polls of a precondition. */
 const PAUSE_MS = 1_000;
 /** Timeout of one request to mq-raft; long enough for an election. */
 const TIMEOUT_MS = 20_000;
-/** Answers of RocketMQ that are stored together: as many messages as one request here may have. */
+/** RocketMQ pulls that are combined into one request to mq-raft, up to its message limit. */
 const GATHERED_PULLS_MAX = 16;
 const GATHERED_BYTES_MAX = 512 * 1024;
-/** The 16 retries of RocketMQ take 4 h 46 min: their messages are younger, unless the group was behind. */
+/** RocketMQ's 16 retries take 4 h 46 min, so a retried message is younger than this unless the group was lagging. */
 const RETRIES_MS = 5 * 3_600_000;
 
 export interface ImporterOptions {
   readonly source: SourceCluster;
   readonly client: Pick<MqClient, 'askGroup' | 'groupChange' | 'topicList'>;
-  /** That takes the messages. */
+  /** The broker group that receives the messages. */
   readonly brokerGroup: string;
   readonly plan: ImportPlan;
   readonly clock: Clock;
   readonly signal: AbortSignal;
-  /** Messages that are too large here stay there; otherwise the import ends at the first one. */
+  /** Skip messages that are too large; otherwise the first one ends the import. */
   readonly leavesOutLarge: boolean;
-  /** Resolves when so many more messages may be taken over. */
+  /** Resolves when the rate limit allows `count` more messages. */
   readonly pace: (count: number) => Promise<void>;
   readonly note: (text: string) => void;
 }
@@ -55,7 +55,7 @@ interface Follower {
   readonly topic: string;
   readonly retriesOf: string | null;
   readonly queue: PlannedQueue;
-  /** Offsets there. */
+  /** Offsets at RocketMQ. */
   next: number;
   end: number;
 }
@@ -67,21 +67,21 @@ export class Importer {
   readonly #options: ImporterOptions;
   #followers: readonly Follower[] = [];
   #endsBefore = 0;
-  /** Groups without consumers there, whose offsets are here. */
+  /** Groups that have no consumers at RocketMQ and whose offsets are imported. */
   #stopped: ReadonlySet<string> = new Set();
-  /** What was said of each trouble last, so that it is said once. */
+  /** The last report of each problem, to avoid repeating it. */
   readonly #troubles = new Map<string, string>();
 
   constructor(options: ImporterOptions) {
     this.#options = options;
   }
 
-  /** Without retries, which their groups still get there. */
+  /** Excludes retries, which their groups still consume at RocketMQ. */
   get behindCount(): number {
     return behind(this.#followers.filter(({ retriesOf }) => retriesOf === null));
   }
 
-  /** Makes topics and groups, and finds out where an earlier run has stopped. */
+  /** Creates topics and consumer groups, and finds where an earlier run stopped. */
   async prepare(): Promise<void> {
     const { client, plan } = this.#options;
     for (const { group, maxAttempts } of plan.groups) {
@@ -104,7 +104,7 @@ export class Importer {
     this.#endsBefore = sumOfEnds(followers);
   }
 
-  /** What is there now. */
+  /** Copies the messages that exist now. */
   async copyOnce(): Promise<void> {
     const [retries, others] = [this.#followers.filter(isRetry), this.#followers.filter(isNoRetry)];
     await Promise.all(others.map((each) => this.#follow(each, true)));
@@ -113,17 +113,17 @@ export class Importer {
     await Promise.all(due.map((each) => this.#follow(each, true)));
   }
 
-  /** Until it is interrupted. */
+  /** Copies until interrupted. */
   async follow(): Promise<void> {
     await Promise.all(this.#followers.map((each) => this.#follow(each, false)));
   }
 
-  /** Moves groups to where they are there, and says how far everything is. @throws SourceTrouble */
+  /** Imports the consumer offsets, and returns the state of the migration. @throws SourceTrouble */
   async look(): Promise<MigrationState> {
     const { source, plan } = this.#options;
     const brokers = await source.findBrokers();
     const members = new Map<string, number>();
-    // First the members: the offsets of a group that has stopped are its last ones.
+    // Read the members before the offsets: if a group has stopped, the offsets read afterwards are final.
     for (const { group } of plan.groups) {
       const counts = await Promise.all(brokers.map((each) => source.memberCount(each, group)));
       members.set(group, Math.max(0, ...counts));
@@ -173,7 +173,7 @@ export class Importer {
     return moved;
   }
 
-  /** Those that the group has got there do not come here. */
+  /** Skips the retries that the group has already consumed at RocketMQ. */
   async #passRetries(group: string, offsets: Offsets): Promise<void> {
     if (this.#stopped.has(group)) return;
     for (const follower of this.#followers) {
@@ -183,7 +183,7 @@ export class Importer {
     }
   }
 
-  /** @param before its queues here; 0: it is new */
+  /** @param before the topic's queue count in mq-raft; 0 if it does not exist */
   async #makeTopic(
     { topic, queueCount, messageTypes }: PlannedTopic,
     before: number,
@@ -191,7 +191,8 @@ export class Importer {
     if (before >= queueCount) return;
     const chosen = before === 0 ? messageTypes : [];
     const change = { topic, queueCount, mayCreate: true, messageTypes: chosen };
-    // RocketMQ's broker does not hold classic producers to the type. Below feature level 3 this cannot be stored.
+    // RocketMQ does not enforce the topic type for classic producers. Below feature level 3 that exemption cannot be
+    // stored.
     const isTyped = chosen.some((type) => type !== ANY_TYPE);
     try {
       await this.#ask({
@@ -205,7 +206,10 @@ export class Importer {
     }
   }
 
-  /** Notes where the import of the queue begins, before any message comes: groups are counted from there. */
+  /**
+   * Records the starting offset of the queue before any message is copied; consumer offsets are translated relative to
+   * it.
+   */
   async #beginning(
     { topic, retriesOf }: PlannedTopic,
     queue: PlannedQueue,
@@ -266,17 +270,20 @@ export class Importer {
     }
     const place = `${queue.topic}/${queue.queueId} of ${queue.broker}`;
     if (end < before) {
-      note(`${place}: RocketMQ has lost messages that are here already; goes on at ${end}`);
+      note(`${place}: RocketMQ has lost messages that were already imported; continuing at ${end}`);
       follower.next = await this.#store(follower, end, NOTHING);
     } else if (next > before) {
       const what = min > before ? 'has deleted' : 'cannot read';
-      note(`${place}: RocketMQ ${what} messages before they came here; goes on at ${next}`);
+      note(`${place}: RocketMQ ${what} messages before they were imported; continuing at ${next}`);
       follower.next = await this.#store(follower, next, NOTHING);
     }
     return follower.next >= end;
   }
 
-  /** A broker gives few messages at a time, and each request here waits for the disks of a majority. */
+  /**
+   * Combines several pulls: RocketMQ returns few messages at a time, and each request to mq-raft waits for a majority
+   * sync.
+   */
   async #withMore(queue: PlannedQueue, first: Pulled): Promise<Pulled> {
     const parts = [first.records];
     let [last, sizeBytes] = [first, first.records.length];
@@ -304,7 +311,7 @@ export class Importer {
         follower.next = await this.#store(follower, next, NOTHING);
         return;
       }
-      // The others come, whatever becomes of that one.
+      // Store the messages one by one, so that an oversized one does not block the others.
       for (const [i, part] of parts.entries()) {
         await this.#storeAll(follower, next - parts.length + i + 1, part);
       }
@@ -320,7 +327,7 @@ export class Importer {
     }
   }
 
-  /** @returns the next offset there: another one than `sourceNext` when somebody else has gone on */
+  /** @returns the next RocketMQ offset; it differs from `sourceNext` if another importer has advanced it */
   async #store(
     { topic, queue, next: expected }: Follower,
     sourceNext: number,
@@ -364,7 +371,7 @@ const sumOfEnds = (followers: readonly Follower[]): number =>
 const behind = (followers: readonly Follower[]): number =>
   followers.reduce((sum, { next, end }) => sum + Math.max(0, end - next), 0);
 
-/** Where a group goes on there; null: it does not consume the topic. */
+/** The group's offset at RocketMQ; null if it does not consume the topic. */
 function offsetOf(
   offsets: Offsets,
   { broker, topic, queueId }: PlannedQueue,
@@ -381,7 +388,7 @@ function progressOf(
   return progress.find((each) => each.source === source && each.sourceQueueId === queueId) ?? null;
 }
 
-/** One for each message: it begins with its size. */
+/** Splits the bytes into records, each of which begins with its size. */
 function partsOf(records: Uint8Array): readonly Uint8Array[] {
   const view = new DataView(records.buffer, records.byteOffset, records.length);
   const parts: Uint8Array[] = [];
@@ -397,7 +404,7 @@ function isTooLarge(error: unknown): error is BrokerError {
   return error instanceof BrokerError && error.code === 'bodyTooLarge';
 }
 
-/** RocketMQ is away, or the cluster here has no leader or no room, at the moment. */
+/** Transient errors: RocketMQ is unreachable, or mq-raft has no leader or no space. */
 export function isPassing(error: unknown): error is BrokerError | SourceTrouble {
   if (error instanceof SourceTrouble) return true;
   return error instanceof BrokerError && ['busy', 'timeout', 'diskFull'].includes(error.code);

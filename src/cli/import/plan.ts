@@ -1,4 +1,4 @@
-/** What of a RocketMQ cluster comes here, and where to: decided from its topics, groups and offsets alone. */
+/** Decides what is imported from a RocketMQ cluster and where it goes, from its topics, groups and offsets alone. */
 import type {
   SourceGroup,
   SourceQueue,
@@ -6,7 +6,7 @@ import type {
 } from '../../client/rocketmq/source-cluster.ts';
 import { ANY_TYPE, MESSAGE_TYPES } from '../../protocol/message/message-types.ts';
 
-/** One broker of RocketMQ as it is found. */
+/** The observed state of one RocketMQ broker. */
 export interface SourceBroker {
   readonly broker: string;
   readonly topics: readonly SourceTopic[];
@@ -15,17 +15,17 @@ export interface SourceBroker {
   readonly offsets: ReadonlyMap<string, ReadonlyMap<number, number>>;
 }
 
-/** `unconsumed`: what some group has still to consume, or everything where no group consumes. */
+/** `unconsumed`: messages that some group has not consumed; all messages of a topic without groups. */
 export const BEGINNINGS = ['unconsumed', 'earliest', 'latest'] as const;
 export type Beginning = (typeof BEGINNINGS)[number];
 
 export interface PlannedQueue extends SourceQueue {
-  /** Names the queue there, together with its id, within a topic here. */
+  /** Together with the queue id, identifies the RocketMQ queue within the destination topic. */
   readonly source: string;
-  /** Here. */
+  /** The destination queue in mq-raft. */
   readonly toQueueId: number;
   readonly begins: Beginning;
-  /** The lowest offset there that a group has. */
+  /** The lowest consumer offset at RocketMQ. */
   readonly unconsumed: number;
 }
 
@@ -34,7 +34,7 @@ export interface PlannedTopic {
   readonly queueCount: number;
   readonly messageTypes: readonly number[];
   readonly queues: readonly PlannedQueue[];
-  /** Its messages are retries of this group; null: they are what producers sent, or dead letters. */
+  /** The group whose retries the queue holds; null for ordinary messages and dead letters. */
   readonly retriesOf: string | null;
 }
 
@@ -60,8 +60,8 @@ const ATTEMPTS_DEFAULT = 17;
 const ATTEMPTS_MAX = 1_000;
 
 /**
- * @param clusterNames each has a topic, as brokers have, that nobody uses
- * @param only topics that are wanted; empty: all
+ * @param clusterNames RocketMQ keeps an unused topic for each cluster and broker name
+ * @param only the topics to import; empty: all
  */
 export function planImport(
   brokers: readonly SourceBroker[],
@@ -88,7 +88,7 @@ export function planImport(
           topic,
           queueId,
           source: to === topic ? broker : `${broker} ${topic}`,
-          // Dead letters lie in the first queue of their topic.
+          // Dead letters go to the first queue of their topic.
           toQueueId: to.startsWith(DEAD_LETTERS) ? 0 : planned.queues.length,
           begins,
           unconsumed: left(offsets, topic, queueId),
@@ -107,8 +107,9 @@ export function planImport(
 }
 
 /**
- * Messages that come again lie in a topic of their group there, or in one for group and topic where the group received
- * message by message. Here there is one. null: the group is gone, and nobody waits for them.
+ * RocketMQ has a retry topic per group, and per group and topic for pop consumers; mq-raft has a single one.
+ *
+ * @returns null for the retries of a group that no longer exists
  */
 function destinationOf(topic: string, groups: readonly string[]): string | null {
   if (!topic.startsWith(RETRY)) return topic;
@@ -120,7 +121,7 @@ function destinationOf(topic: string, groups: readonly string[]): string | null 
   return owner === undefined ? null : RETRY + owner;
 }
 
-/** Topics of retries and dead letters come with the topics that their group consumes. */
+/** Retry and dead-letter topics are imported along with the topics that their group consumes. */
 function isWanted(
   to: string,
   topic: string,
@@ -134,7 +135,7 @@ function isWanted(
   return group !== undefined && only.some((name) => offsets.has(`${name}@${group}`));
 }
 
-/** The lowest offset that a group has. */
+/** The lowest consumer offset of the queue. */
 function left(offsets: SourceBroker['offsets'], topic: string, queueId: number): number {
   const ofGroups = [...offsets].flatMap(([name, queues]) => {
     const cut = name.lastIndexOf('@');

@@ -1,7 +1,8 @@
 /**
- * The policies of a user of RocketMQ 5 as rules that allow no more than they do. RocketMQ (AclAuthorizationHandler) asks
- * `Custom` entries before `Default` ones, and within each the resource `*` last. Here only the closest name counts, so a
- * rule gives up what an earlier and wider one decides there.
+ * Converts the policies of a RocketMQ 5 user into rules that allow no more than they do.
+ *
+ * RocketMQ (AclAuthorizationHandler) evaluates `Custom` entries before `Default` ones, and within each the resource `*`
+ * last. mq-raft uses the most specific name, so a rule is narrowed where an earlier, wider one decides in RocketMQ.
  */
 import { isMap, type Json } from '../../client/rocketmq/java-json.ts';
 import { ACTIONS, RESOURCE_KINDS } from '../../protocol/security/access.ts';
@@ -12,7 +13,7 @@ const POLICY_TYPES = ['custom', 'default'] as const;
 const MEMBERS = ['resource', 'actions', 'sourceIps', 'decision'];
 
 interface RankedRule extends Rule {
-  /** RocketMQ asks a higher one only where no lower one fits. */
+  /** RocketMQ considers a higher rank only if no lower one matches. */
   readonly rank: number;
 }
 
@@ -21,7 +22,7 @@ interface ImportedRules {
   readonly notes: readonly string[];
 }
 
-/** In any case of letters, as in RocketMQ. null: it is none of them. */
+/** Case-insensitive, as in RocketMQ; null if nothing matches. */
 export function wordOf<Word extends string>(value: unknown, words: readonly Word[]): Word | null {
   return words.find((word) => typeof value === 'string' && word === value.toLowerCase()) ?? null;
 }
@@ -58,7 +59,7 @@ function isListOfMaps(value: unknown): value is readonly Json[] {
   return Array.isArray(value) && value.every(isMap);
 }
 
-/** @returns a text if it cannot be said here: why */
+/** @returns the rules, or the reason why the entry cannot be converted */
 function rulesOf(entry: Json, clusterNames: readonly string[]): readonly Rule[] | string {
   const odd = Object.keys(entry).find((name) => !MEMBERS.includes(name));
   if (odd !== undefined) return `the member ${odd} is unknown`;
@@ -75,16 +76,16 @@ function rulesOf(entry: Json, clusterNames: readonly string[]): readonly Rule[] 
   if (named === '*') return RESOURCE_KINDS.map((resource) => ({ ...rule, resource, pattern: '*' }));
   const [, kind, pattern = ''] = /^(\w+):(.+)$/.exec(typeof named === 'string' ? named : '') ?? [];
   const resource = wordOf(kind, RESOURCE_KINDS);
-  if (resource === null) return 'the resource is no topic, group or cluster';
+  if (resource === null) return 'the resource is not a topic, group or cluster';
   if (resource === 'cluster') {
-    // All clusters of the name servers become one.
+    // All clusters known to the name servers are merged into one.
     const fits = (name: string): boolean => covers(pattern, name);
     const holds = effect === 'allow' ? clusterNames.every(fits) : clusterNames.some(fits);
     return holds ? [{ ...rule, resource, pattern: '*' }] : [];
   }
   if (!/^[%|\w-]{1,127}\*?$|^\*$/.test(pattern)) return `no ${resource} can have this name`;
   if (resource === 'topic' && /^%(DLQ|RETRY|LITE|LMQ)%/.test(pattern))
-    return 'such a topic goes by the rules of its group or parent topic';
+    return 'such a topic follows the rules of its group or parent topic';
   return [{ ...rule, resource, pattern }];
 }
 

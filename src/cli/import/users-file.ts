@@ -63,6 +63,6 @@ export function writeUsers(
   print(isWritten ? `\n${to} is written, and the secrets to ${join(dirname(to), folder)}\n` : text);
   for (const each of notes) note(printable(each));
   if (isWritten)
-    note(`look at it, then: mq-raft definitions apply ${to} --credentials CLUSTER_KEY_FILE`);
+    note(`review it, then: mq-raft definitions apply ${to} --credentials CLUSTER_KEY_FILE`);
   return CLI_EXIT.ok;
 }

@@ -1,4 +1,4 @@
-/** The users of RocketMQ 5 (ACL 2.0) as users here. Each of its brokers stores them by itself. */
+/** Converts the users of RocketMQ 5 (ACL 2.0), which each of its brokers stores separately. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Json } from '../../client/rocketmq/java-json.ts';
 import type { SourceAccess } from '../../client/rocketmq/source-cluster.ts';
@@ -31,7 +31,7 @@ export function importUsers(
   const names = [...new Set(byBroker.flatMap((users) => [...users.keys()]))].sort();
   const outcomes = names.map((name): Outcome => {
     const all = byBroker.map((users) => users.get(name));
-    // Here a user has one secret and one list of rules: any merger would give it more than some broker does.
+    // A user has one secret and one rule list here, so merging different ones would grant more than some broker does.
     const at = all.findIndex((each) => !isDeepStrictEqual(each?.user, all[0]?.user));
     const { user, notes } =
       at < 0
@@ -57,11 +57,11 @@ function userOf(
 ): Outcome {
   if (!/^[\w.@-]{1,64}$/.test(name))
     return leftOut('a name must be 1 to 64 letters, digits or _ - . @');
-  if (typeof secret !== 'string') return leftOut('the broker does not tell its secret');
+  if (typeof secret !== 'string') return leftOut('the broker does not reveal its secret');
   const { min, max } = SECRET_LENGTH;
   if (secret.length < min || secret.length > max)
     return leftOut(`its secret must have ${min} to ${max} characters`);
-  // A file of a secret is read without the white space around it.
+  // Secret files are trimmed when they are read.
   const problem = secret === secret.trim() ? secretProblem(secret) : 'has white space at an end';
   if (problem !== null) return leftOut(`its secret ${problem}`);
   const type = wordOf(userType ?? 'normal', ['normal', 'super']);

@@ -1,6 +1,6 @@
 /**
- * How trouble reaches the user: what happened, why (with the numbers that were seen), what to do.
- * Every error of the client is turned into one here; what is not known here is a bug of ours.
+ * Errors as the user sees them: what happened, why, and what to do. Every expected client error is translated here; any
+ * other error is a bug.
  */
 
 import { GroupUnclear } from '../../client/admin-client.ts';
@@ -14,7 +14,7 @@ import { CLI_EXIT, type CliExit } from './exit-codes.ts';
 export interface Trouble {
   readonly exit: CliExit;
   readonly what: string;
-  /** null: `what` says it all. */
+  /** null if `what` is enough. */
   readonly why: string | null;
   readonly todo: string | null;
 }
@@ -39,7 +39,7 @@ export function usageError(what: string, todo: string | null = null): CliError {
   return new CliError({ exit: CLI_EXIT.usage, what, why: null, todo });
 }
 
-/** What the user was doing, for the sentence. */
+/** What the user was doing, for the error message. */
 export interface Doing {
   /** `send orders`: the command as it was typed. */
   readonly what: string;
@@ -47,7 +47,7 @@ export interface Doing {
   readonly topic?: string;
   /** What the user types to start this program. */
   readonly program: string;
-  /** What to do when no node is found there; where it was looked for decides. */
+  /** Advice if no node is found; it depends on how the cluster was selected. */
   readonly findTodo: string;
 }
 
@@ -56,7 +56,7 @@ export function troubleOf(error: unknown, doing: Doing): Trouble | null {
   if (error instanceof CliError) return error;
   if (error instanceof NoNodesKnown) {
     return {
-      // Nothing can have been written where nobody was asked.
+      // No request was sent, so nothing can have been written.
       exit: doing.isWrite ? CLI_EXIT.unavailable : CLI_EXIT.unknown,
       what: `${doing.what}: no node was found`,
       why: error.message,
@@ -92,7 +92,7 @@ const EXIT_OF: Readonly<Partial<Record<BrokerErrorCode, CliExit>>> = {
 function brokerTrouble(error: BrokerError, doing: Doing): Trouble {
   const { code, message } = error;
   const { program } = doing;
-  // The rest are values that the broker does not take: the same as a wrong argument.
+  // The remaining codes mean an invalid value, which is a usage error.
   const exit = EXIT_OF[code] ?? CLI_EXIT.usage;
   if (code === 'topicNotFound' && doing.topic !== undefined) {
     return {
@@ -127,10 +127,10 @@ function brokerTrouble(error: BrokerError, doing: Doing): Trouble {
     const todo = `free space on the disk of the leader: see \`${program} status\``;
     return { exit, what: `${doing.what}: refused, the disk is full`, why: message, todo };
   }
-  return { exit, what: `${doing.what}: the broker said no`, why: message, todo: null };
+  return { exit, what: `${doing.what}: refused by the broker`, why: message, todo: null };
 }
 
-/** @param columns where lines are broken; null: nowhere, it is read by a program */
+/** @param columns width to wrap at; null: no wrapping, for programs */
 export function troubleText({ what, why, todo }: Trouble, columns: number | null): string {
   const parts = [
     ['error: ', what],
@@ -147,7 +147,7 @@ export function troubleText({ what, why, todo }: Trouble, columns: number | null
   return `${lines.join('\n')}\n`;
 }
 
-/** @returns null when the error is none of administration. */
+/** @returns null if it is not an admin error */
 function adminTroubleOf(error: unknown, doing: Doing): Trouble | null {
   if (error instanceof GroupUnclear) {
     const names = error.groups.join(', ');
@@ -175,14 +175,14 @@ function timeoutTrouble(message: string, doing: Doing): Trouble {
       exit: CLI_EXIT.unknown,
       what: `${doing.what}: no answer in time`,
       why: message,
-      todo: 'without a leader, --stale asks a node for what it knows by itself',
+      todo: 'without a leader, --stale shows the local view of one node',
     };
   }
   return {
     exit: CLI_EXIT.unknown,
     what: `${doing.what}: outcome unknown, no answer in time`,
     why: message,
-    todo: 'the same command again says how it went, and goes on; `mq-raft member list` shows who belongs to the group',
+    todo: 'rerun the command to see the outcome and resume; `mq-raft member list` shows the members',
   };
 }
 
@@ -198,23 +198,23 @@ const ADMIN_EXIT_OF: Readonly<Record<AdminFailureCode, CliExit>> = {
 };
 
 const ADMIN_WHAT_OF: Readonly<Record<AdminFailureCode, string>> = {
-  badRequest: 'the group did not understand it',
-  forbidden: 'you may not do this',
-  unsupported: 'the group cannot do that',
-  underRepair: 'the node repairs its log first',
+  badRequest: 'invalid request',
+  forbidden: 'permission denied',
+  unsupported: 'not supported by the group',
+  underRepair: 'the node is repairing its log',
   busy: 'refused for now',
   timeout: 'no answer in time',
-  joinRefused: 'the group does not take the node in',
-  internal: 'the node failed at it',
+  joinRefused: 'the group refuses to admit the node',
+  internal: 'internal error on the node',
 };
 
 const ADMIN_TODO_OF: Readonly<Record<AdminFailureCode, string | null>> = {
   badRequest: null,
   forbidden: null,
-  unsupported: 'nodes of an older version are brought up to date first',
-  underRepair: '`mq-raft node status` shows how far it is',
+  unsupported: 'upgrade the nodes that run an older version',
+  underRepair: '`mq-raft node status` shows the progress',
   busy: 'try again',
   timeout: null,
   joinRefused: null,
-  internal: 'its log says more',
+  internal: 'see the log of the node',
 };

@@ -1,13 +1,13 @@
 /**
- * What `--command` of a rolling restart is made into: words that are run as they are, without a shell. Nothing
- * in them has a meaning but blanks, which divide, and the names in braces.
+ * Splits the `--command` of a rolling restart into arguments, which are run without a shell. Only white space and the
+ * placeholders in braces are special.
  */
 import { usageError } from './cli-error.ts';
 
-/** What stands for the node. */
+/** Values of the placeholders. */
 export interface NodeWords {
   readonly node: string;
-  /** Of the address that its peers use. */
+  /** Host of the node's raft address. */
   readonly host: string;
 }
 
@@ -26,11 +26,11 @@ export function parseCommand(text: string): NodeCommand {
   const places = [...text.matchAll(PLACE)].map(([, name = '']) => name);
   const strange = places.find((name) => !isKnown(name));
   if (strange !== undefined) {
-    throw usageError(`--command: {${strange}} stands for nothing`, 'there are {node} and {host}');
+    throw usageError(`--command: {${strange}} is not a placeholder`, 'there are {node} and {host}');
   }
   if (places.length === 0) {
     throw usageError(
-      '--command names no node, and would do the same for each',
+      '--command has no placeholder, so it would be the same for every node',
       "for example --command 'ssh {host} systemctl restart mq-raft'",
     );
   }
@@ -41,7 +41,7 @@ export function parseCommand(text: string): NodeCommand {
   };
 }
 
-/** So that a shell takes it for one word. */
+/** Quotes the text as one shell word. */
 export function quoted(text: string): string {
   return `'${text.replaceAll("'", "'\\''")}'`;
 }

@@ -1,6 +1,6 @@
 /**
- * Clusters by name, in a file of the user: `~/.config/mq-raft/contexts.json`. Written whole; unknown fields
- * of a later version are refused rather than lost.
+ * Named clusters, stored in `~/.config/mq-raft/contexts.json`. The file is rewritten whole, so unknown fields from a
+ * later version are refused rather than dropped.
  */
 
 import { API_VERSION } from '../output/json.ts';
@@ -10,21 +10,20 @@ import { CLI_EXIT } from './exit-codes.ts';
 
 export interface Context {
   readonly name: string;
-  /** Exactly one of the two is given. */
   readonly kind: 'nameServers' | 'endpoints';
   readonly addresses: readonly string[];
-  /** Changes of the group ask for confirmation that --yes does not give. */
+  /** Destructive commands ask for confirmation even with --yes. */
   readonly isProtected: boolean;
   /** null: plain text. */
   readonly tls: TlsChoice | null;
-  /** Path of a file that says as whom to ask; null: nobody. */
+  /** Path of a credentials file; null: anonymous. */
   readonly credentials: string | null;
 }
 
 export interface Contexts {
   /** null: none is in use. */
   readonly current: string | null;
-  /** By name. */
+  /** Sorted by name. */
   readonly contexts: readonly Context[];
 }
 
@@ -45,9 +44,9 @@ export function readContexts(world: World): Contexts {
   if (typeof contexts !== 'string') return contexts;
   throw new CliError({
     exit: CLI_EXIT.failure,
-    what: `${path} is no list of contexts`,
+    what: `${path} is not a valid contexts file`,
     why: contexts,
-    todo: 'mend it, or remove it and add the contexts again',
+    todo: 'fix it, or remove it and add the contexts again',
   });
 }
 
@@ -59,7 +58,7 @@ export function writeContexts(world: World, { current, contexts }: Contexts): vo
   world.files.write(contextsPath(world), `${JSON.stringify(value, null, 2)}\n`, FILE_MODE);
 }
 
-/** Replaces one of the same name. The first context is put in use. @returns whether it is in use */
+/** Adds or replaces a context. The first one becomes the current context. @returns whether it is the current one */
 export function putContext(world: World, context: Context): boolean {
   const { current, contexts } = readContexts(world);
   const others = contexts.filter(({ name }) => name !== context.name);
@@ -80,7 +79,7 @@ export function contextNamed(world: World, name: string): Context {
   });
 }
 
-/** As in the file. TLS and credentials are left out where they are not used: an earlier version refuses what it does not know. */
+/** The stored form. Unused TLS and credentials fields are omitted, because earlier versions refuse unknown fields. */
 export function contextFields(context: Context): object {
   const { kind, addresses, isProtected, tls, credentials } = context;
   const secured = tls === null ? {} : { tls: true, ca: tls.caPath };
@@ -88,7 +87,7 @@ export function contextFields(context: Context): object {
   return { [kind]: addresses, protected: isProtected, ...secured, ...signed };
 }
 
-/** @returns what is wrong with the text, if it cannot be read */
+/** @returns the contexts, or a description of the syntax error */
 function parseContexts(text: string): Contexts | string {
   const value = parsedJson(text);
   if (!isRecord(value)) return 'it is not a valid JSON object';

@@ -24,7 +24,7 @@ export type Identity =
   | (Credentials & { readonly clusterKey: string })
   | { readonly certificatePath: string };
 
-/** null: the command does not say who asks. */
+/** @returns null if no credentials are given */
 export function chosenCredentials(
   { credentials: path }: CredentialFlags,
   { files, variables }: Pick<CliEnvironment, 'files' | 'variables'>,

@@ -1,6 +1,6 @@
 /**
- * `dev.json`, what a local cluster leaves in its directory: where it listens (or listened), so that
- * commands find it without options, and that a restart keeps its ports.
+ * `dev.json` in the directory of a local cluster. It records the addresses, so that commands find the cluster without
+ * options and a restart keeps its ports.
  */
 import { API_VERSION } from '../output/json.ts';
 
@@ -9,10 +9,10 @@ export interface DevNodeRecord {
   readonly grpc: string;
   readonly raft: string;
   readonly http: string;
-  /** Left out by the first release. */
+  /** Absent in files written by 0.1.0. */
   readonly remoting?: string;
   readonly dir: string;
-  /** Left out: the cluster has one broker group. */
+  /** Absent if the cluster has one broker group. */
   readonly group?: string;
 }
 

@@ -1,6 +1,6 @@
 /**
- * The world of a command, as ports: bin/ gives the real one, tests one in memory. Data goes to
- * stdout, everything else to stderr.
+ * Everything a command uses from outside: node/terminal has the real implementation, and tests have one in memory. Data
+ * goes to stdout, everything else to stderr.
  */
 import type { Duplex } from 'node:stream';
 import type { AdminClient } from '../../client/admin-client.ts';
@@ -18,7 +18,7 @@ export interface Output {
   write(text: string): void;
   readonly isTty: boolean;
   readonly columns: number;
-  /** Resolves when what was written has left, so that a slow reader holds up who writes a lot. */
+  /** Resolves when the output has been flushed, so that a slow reader applies backpressure. */
   drained(): Promise<void>;
 }
 
@@ -32,18 +32,18 @@ export interface Keyboard {
 
 /** A process that has a directory open. */
 export interface LockHolder {
-  /** null: it has left no process id. */
+  /** null if the lock records no process id. */
   readonly pid: number | null;
 }
 
 /** Directories of nodes on this machine. */
 export interface StoreAccess {
   readonly disk: ReadDisk;
-  /** The same, for the few commands that change a directory: offline, and under its lock. */
+  /** For the few commands that change a directory, offline and under its lock. */
   readonly writable: Disk;
-  /** A database that is thrown away, among the temporary files of this machine. Empty; `work` does not close it. */
+  /** Runs `work` with an empty temporary database, then closes and deletes it. */
   scratch<T>(work: (store: KvStore) => Promise<T>): Promise<T>;
-  /** Who has the directory open; null: nobody. */
+  /** @returns null if the directory is not locked */
   lockHolder(directory: string): Promise<LockHolder | null>;
 }
 
@@ -51,17 +51,17 @@ export interface StoreAccess {
 export interface UserFiles {
   /** null: no such file. @throws UserFileError */
   read(path: string): string | null;
-  /** Whole or not at all; makes the directories above. @throws UserFileError */
+  /** Writes atomically, and creates parent directories. @throws UserFileError */
   write(path: string, contents: string | Uint8Array, mode: number): void;
 }
 
-/** What the user gives to be read once, from its beginning to its end. */
+/** Input that is read once, as a stream. */
 export interface UserInput {
   /** @param path null: standard input. Iterating throws UserFileError. */
   open(path: string | null): AsyncIterable<Uint8Array>;
 }
 
-/** `message` is a clause with the path and the code of the system. */
+/** `message` is a clause with the path and the system error code. */
 export class UserFileError extends Error {
   override readonly name = 'UserFileError';
 }
@@ -79,30 +79,30 @@ export interface CliEnvironment {
   readonly version: { readonly mqRaft: string; readonly node: string };
   /** What the user types to start this program: for hints that can be copied. */
   readonly program: string;
-  /** Names this process towards brokers. */
+  /** Identifies this process to brokers. */
   readonly clientId: string;
   newId(): string;
-  /** From now on. @throws CliError when the file cannot be used */
+  /** Applies to all later connections. @throws CliError if the file cannot be used */
   connectWithTls(choice: TlsChoice): void;
-  /** From now on. */
+  /** Applies to all later requests. */
   signAs(credentials: CallCredentials): void;
   openClient(target: Target, timeoutMs: number): MqClient;
   openAdmin(target: Target, timeoutMs: number, group: string | null): AdminClient;
   /** @param raftAddress of a node; the caller closes it */
   openBackupNode(raftAddress: string, name: string): BackupNodeClient;
-  /** A connection to a server of RocketMQ; its errors come as events. */
+  /** Connects to a RocketMQ server; errors are emitted as events. */
   openStream(address: string): Duplex;
-  /** Who gives the orders, for locks and audit trails: `alice@bastion`. */
+  /** The operator's name in locks and audit trails: `alice@bastion`. */
   readonly actor: string;
   readonly files: UserFiles;
   readonly input: UserInput;
   /** `~/.config/mq-raft` */
   readonly configDirectory: string;
-  /** What the user types; null: there is nobody to ask. */
+  /** Prompts the user; null if there is no terminal. */
   ask(question: string): Promise<string | null>;
   /**
-   * Runs a program of the user, its output beside ours.
-   * @returns how it failed, in a clause; null: it did not
+   * Runs a user-supplied program, which shares our output.
+   * @returns a clause describing its failure; null on success
    */
   runCommand(words: readonly string[], signal: AbortSignal): Promise<string | null>;
   openVerifier(): VerifyClient;
@@ -117,7 +117,7 @@ export class Interrupted extends Error {
   override readonly name = 'Interrupted';
 }
 
-/** What `mq-raft dev` can be told. Values are checked; defaults are filled in. */
+/** The validated options of `mq-raft dev`, with defaults filled in. */
 export interface DevOptions {
   readonly directory: string;
   /** In each group. */
@@ -140,7 +140,7 @@ export type Target =
   | { readonly kind: 'endpoints'; readonly addresses: readonly string[] };
 
 export interface TlsChoice {
-  /** Whose certificates are trusted; null: those of public authorities. */
+  /** The trusted authorities; null: the public ones. */
   readonly caPath: string | null;
   /** PEM file with a client certificate and its key. */
   readonly certificatePath?: string;

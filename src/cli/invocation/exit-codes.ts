@@ -1,6 +1,6 @@
 import { EXIT_CODE } from '../../base/errors.ts';
 
-/** What the exit code of a command says; scripts rely on it. */
+/** Exit codes of commands; scripts rely on them. */
 export const CLI_EXIT = {
   ok: 0,
   failure: 1,
@@ -10,13 +10,13 @@ export const CLI_EXIT = {
   refused: 4,
   /** Unreachable or out of time. Whether a write took effect is unknown. */
   unknown: 6,
-  /** Begun, and not finished within --wait: the same command goes on. */
+  /** Started, but not finished within --wait; the same command resumes it. */
   pending: 7,
   unhealthy: 8,
   /** The membership or the plan is not the one that was named; nothing was changed. */
   conflict: 9,
   declined: 10,
-  /** No leader, or nobody there: nothing was changed. */
+  /** No leader, or no node reachable; nothing was changed. */
   unavailable: 11,
   interrupted: 130,
 } as const;
@@ -47,10 +47,11 @@ const MEANINGS: Readonly<Record<keyof typeof EXIT_CODE, string>> = {
   identityRefused: 'the directory belongs to another node, group or cluster',
   refusedByGroup: 'its group refuses it: wiped, an older image of its directory, or removed',
   removedFromGroup: 'it was removed from its group: the id is never used again',
-  joinRefused: 'the group did not take it in: the token, the address or the directory is wrong',
+  joinRefused: 'the group refused its join: the token, the address or the directory is wrong',
   addressInUse: 'an address cannot be listened on',
   programTooOld: 'a newer mq-raft wrote its log or state: start that one, nothing is damaged',
-  diskDistrusted: 'its disk failed three times within an hour; it stays down until you have looked',
+  diskDistrusted:
+    'its disk failed three times within an hour; it stays down until an operator has checked it',
 };
 
 export function exitCodeMeaning(code: number): string {
@@ -58,5 +59,5 @@ export function exitCodeMeaning(code: number): string {
   for (const [reason, meaning] of Object.entries(MEANINGS)) {
     if (EXIT_CODE[reason as keyof typeof EXIT_CODE] === code) return meaning;
   }
-  return 'an unexpected end';
+  return 'an unexpected exit';
 }

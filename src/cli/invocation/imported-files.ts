@@ -18,7 +18,7 @@ interface ImportedFile {
   readonly isSecret: boolean;
 }
 
-/** Writes none of them if one is in the way. @returns false for a dry run */
+/** Writes nothing if any of the files exists. @returns false for a dry run */
 export function writeImported(
   { files }: CliEnvironment,
   imported: readonly ImportedFile[],
@@ -32,7 +32,7 @@ export function writeImported(
     throw new CliError({
       exit: CLI_EXIT.refused,
       what,
-      why: `${taken.path} is there already`,
+      why: `${taken.path} already exists`,
       todo,
     });
   }

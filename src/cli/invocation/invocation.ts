@@ -1,4 +1,4 @@
-/** One run of one command: its global options, made into what a command needs. */
+/** One run of a command: turns the global options into clients, output and settings. */
 import type { Command } from 'commander';
 import {
   ambiguityOf,
@@ -19,7 +19,7 @@ import { type ChosenTarget, chosenTarget } from './target.ts';
 import { chosenTls, type TlsFlags } from './tls-choice.ts';
 
 export const DEFAULT_TIMEOUT_MS = 5_000;
-/** A change of the group is several entries, and an election may come between them. */
+/** A change of the group takes several entries, and may span an election. */
 const ADMIN_TIMEOUT_MS = 15_000;
 
 export interface Invocation {
@@ -31,20 +31,20 @@ export interface Invocation {
   /** Whether the user gave --timeout. */
   readonly hasTimeout: boolean;
   readonly signal: AbortSignal;
-  /** The context that the command goes to; null: it goes elsewhere. */
+  /** The selected context; null if the cluster was chosen another way. */
   readonly context: Context | null;
   /** null: requests are not signed. */
   readonly credentials: Identity | null;
   /** The authority that the command trusts; null: it uses plain text, or public authorities. */
   readonly caPath: string | null;
   /**
-   * For a command that we suggest: the flags by which this one reached a secured cluster, each after a blank. Without
-   * them the suggestion would be refused, or go to another cluster.
+   * The flags by which this command reached a secured cluster, each with a leading space. Appended to suggested
+   * commands, which would otherwise be refused or go to another cluster.
    */
   readonly targetFlags: string;
   /** Which cluster, in words: `context prod`. */
   readonly where: string;
-  /** Those of the cluster; empty when it was named by its nodes. */
+  /** Empty if the cluster was selected by node addresses. */
   readonly nameServers: readonly string[];
   /** Broker group of commands that work on one group of several. */
   readonly brokerGroup: { readonly brokerGroup?: string };
@@ -56,12 +56,12 @@ export interface Invocation {
 }
 
 /**
- * What is left behind by a command that ends before its answer. `change`: of the group, which may be asked for
- * again as it is.
+ * What a command may have done if it ends before its answer. `change` is a change of the group, which is safe to
+ * repeat.
  */
 export type Effect = 'none' | 'write' | 'change';
 
-/** How a command hands its work over: its options, and what to do with them. */
+/** Runs a command's action with an invocation built from its options. */
 export type Run = (
   command: Command,
   work: (invocation: Invocation) => Promise<number>,
@@ -74,11 +74,11 @@ interface GlobalOptions extends TlsFlags, CredentialFlags {
   readonly endpoints?: string;
   readonly timeout?: number;
   readonly context?: string;
-  /** Broker group, of commands that are about one. */
+  /** The broker group, for commands that address one. */
   readonly group?: string;
 }
 
-/** @returns the invocation and what closes it. */
+/** @returns the invocation and the function that closes it */
 export function openInvocation(
   command: Command,
   environment: CliEnvironment,
@@ -88,7 +88,7 @@ export function openInvocation(
   let client: MqClient | null = null;
   let admin: AdminClient | null = null;
   let reach: Reach | null = null;
-  // Only when it is needed: a command that goes to no cluster must not fail on a wrong address.
+  // Resolved lazily, so that an offline command does not fail on an invalid address.
   const target = (): Reach => {
     reach ??= reachOf(options, environment, invocation.note);
     return reach;
@@ -147,7 +147,7 @@ interface Reach extends ChosenTarget {
   readonly credentials: Identity | null;
 }
 
-/** Also makes the environment connect and sign that way. */
+/** Also configures TLS and request signing in the environment. */
 function reachOf(
   options: GlobalOptions,
   environment: CliEnvironment,
@@ -174,7 +174,7 @@ function targetFlagsOf(options: GlobalOptions): string {
   return given.join('') + (options.tls === true ? ' --tls' : '');
 }
 
-/** Between words on a terminal; elsewhere a program may read it line by line. */
+/** Wraps text on a terminal only; elsewhere a program may read it line by line. */
 export function brokenFor({ isTty, columns }: Output, text: string): string {
   if (!isTty) return text;
   return text
@@ -227,8 +227,8 @@ export function parseSizeBytes(option: string, min: number, max: number): (text:
     const bytes = parseSize(text);
     if (bytes !== null && bytes >= min && bytes <= max) return bytes;
     throw usageError(
-      `${option} '${text}' is no size from ${min} to ${max} bytes`,
-      ambiguityOf(text, 'amount') ?? 'as 512, 1k, 2MiB',
+      `${option} '${text}' is not a size from ${min} to ${max} bytes`,
+      ambiguityOf(text, 'amount') ?? 'for example 512, 1k or 2MiB',
     );
   };
 }

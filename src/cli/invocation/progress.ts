@@ -1,6 +1,6 @@
 /**
- * Signs of life on stderr for what takes longer than a second: a line that rewrites itself on a
- * terminal, a plain line every few seconds elsewhere.
+ * Progress on stderr for operations that take over a second: a self-updating line on a terminal, otherwise a plain line
+ * every few seconds.
  */
 import type { Clock, Timer } from '../../io/clock.ts';
 import type { Output } from './environment.ts';
@@ -31,7 +31,7 @@ export class Progress {
     this.#isShown = false;
   }
 
-  /** A line that stays, above the sign of life. */
+  /** Prints a permanent line above the progress line. */
   say(text: string): void {
     if (this.#isShown && this.#output.isTty) this.#output.write(ERASE_LINE);
     this.#output.write(`${text}\n`);

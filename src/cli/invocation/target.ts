@@ -1,10 +1,8 @@
 /**
- * Which cluster a command talks to. The first of these that is given counts: --endpoints, --namesrv,
- * --context, MQ_RAFT_ENDPOINTS, MQ_RAFT_NAMESRV, MQ_RAFT_CONTEXT, the local cluster of this directory, the
- * context in use, the defaults.
+ * Selects the cluster for a command. In order of precedence: --endpoints, --namesrv, --context, MQ_RAFT_ENDPOINTS,
+ * MQ_RAFT_NAMESRV, MQ_RAFT_CONTEXT, the local cluster of this directory, the current context, the defaults.
  *
- * The directory goes before the context in use: who stands in the directory of a trial cluster means that one,
- * and has chosen the context on another day.
+ * The local cluster precedes the current context, because the working directory is the more recent choice.
  */
 import { oddCharacterIn } from '../../base/odd-characters.ts';
 import { usageError } from './cli-error.ts';
@@ -23,7 +21,7 @@ type World = Pick<CliEnvironment, 'variables' | 'devRecord' | 'files' | 'configD
 
 export interface ChosenTarget {
   readonly target: Target;
-  /** Who says so: `--namesrv`, `context prod`, `the cluster in ./.mq-raft`. */
+  /** Where the choice came from: `--namesrv`, `context prod`, `the cluster in ./.mq-raft`. */
   readonly source: string;
   readonly context: Context | null;
 }
@@ -52,20 +50,20 @@ function ofContext(context: Context): ChosenTarget {
   return { target: { kind, addresses }, source: `context ${name}`, context };
 }
 
-/** What helps when nobody is there. */
+/** Advice for when no node is found. */
 export function findTodoOf(
   options: TargetOptions,
   world: World & { readonly program: string },
 ): string {
   const given = givenOf(options, world.variables);
-  if (given !== null) return `see whether ${given.name} is right and the cluster runs`;
+  if (given !== null) return `check that ${given.name} is right and the cluster runs`;
   const dev = world.devRecord();
   if (dev !== null) {
     const state = dev.pid === null ? 'is stopped' : 'does not answer';
     return `the cluster in ./.mq-raft ${state}: start it with \`${world.program} dev\``;
   }
   const { current } = readContexts(world);
-  if (current !== null) return `see whether context ${current} is right and the cluster runs`;
+  if (current !== null) return `check that context ${current} is right and the cluster runs`;
   return `start a cluster here with \`${world.program} dev\`, or name one with --namesrv host:port`;
 }
 

@@ -1,4 +1,4 @@
-/** Reads a text file or standard input whole, in UTF-8 or UTF-16. */
+/** Reads a text file or standard input whole, in UTF-8 or UTF-16, and validates secrets read that way. */
 import { MIB } from '../../base/sizes.ts';
 import { encodingOf } from '../../base/text-encoding.ts';
 import { usageError } from './cli-error.ts';

@@ -1,4 +1,4 @@
-/** Whether a command connects with TLS: a flag says so, or a variable, or the context. */
+/** Decides whether a command uses TLS, from flags, variables and the context. */
 import { resolve } from 'node:path';
 import { usageError } from './cli-error.ts';
 import type { CliEnvironment, TlsChoice } from './environment.ts';
@@ -8,7 +8,7 @@ export interface TlsFlags {
   readonly ca?: string;
 }
 
-/** null: no flag says so. */
+/** null if no TLS flag is given. */
 export function tlsOfFlags({ tls, ca }: TlsFlags): TlsChoice | null {
   if (ca !== undefined) return { caPath: resolve(ca) };
   return tls === true ? { caPath: null } : null;

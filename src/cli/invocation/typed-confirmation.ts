@@ -14,19 +14,19 @@ export interface Destruction {
   readonly details: () => string;
 }
 
-/** @throws CliError unless it is agreed to */
+/** @throws CliError unless the user confirms */
 export async function typedConfirmation(
   { environment, context, where }: Invocation,
-  { what, word, isAgreed, details, risk = 'it destroys something' }: Destruction,
+  { what, word, isAgreed, details, risk = 'it is destructive' }: Destruction,
 ): Promise<void> {
   const isProtected = context?.isProtected === true;
   if (isAgreed && !isProtected) return;
   environment.stderr.write(details());
-  const answer = await environment.ask(`${where}: type ${word} to go on: `);
+  const answer = await environment.ask(`${where}: type ${word} to continue: `);
   if (answer === word) return;
   const why = isProtected
     ? `context ${context.name} is protected, and --yes is not enough`
-    : `${risk}, and nobody is there to be asked`;
+    : `${risk}, and there is no terminal to ask on`;
   if (answer === null) throw usageError(`${what} needs confirmation: ${why}`, 'give --yes');
   throw new CliError({
     exit: CLI_EXIT.declined,

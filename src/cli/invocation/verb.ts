@@ -1,17 +1,14 @@
-/**
- * Nouns and verbs: `mq-raft member add`. A verb may have a short form at the top, `mq-raft add`: the same
- * command, not shown in the list.
- */
+/** Nouns and verbs: `mq-raft member add`. A verb may have a hidden top-level alias, such as `mq-raft add`. */
 import { Command } from 'commander';
 import type { Run } from './invocation.ts';
 
 export interface Verb {
   readonly name: string;
-  /** null: none. */
+  /** The top-level alias; null if there is none. */
   readonly short: string | null;
   readonly description: string;
   readonly help: string;
-  /** Arguments, options, and what it does. */
+  /** Adds the arguments, options and action. */
   readonly build: (command: Command, run: Run) => void;
 }
 

@@ -1,4 +1,4 @@
-/** Which store a log command reads, and that nobody writes to it meanwhile. */
+/** Opens the store that an offline command reads, and checks that no process writes to it meanwhile. */
 import { DiskError } from '../../io/disk.ts';
 import { generationOf } from '../../store/log/segments/log-paths.ts';
 import { CliError } from '../invocation/cli-error.ts';
@@ -7,13 +7,13 @@ import { CLI_EXIT } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 
 export interface StoreDirectory {
-  /** Without a slash at its end. */
+  /** Without a trailing slash. */
   readonly directory: string;
-  /** @throws CliError when somebody has opened it since: what was read may be of two times. */
+  /** @throws CliError if a process has opened the store since, so that what was read may be inconsistent */
   readonly stillUnused: () => Promise<void>;
 }
 
-/** Without a slash at its end. */
+/** Strips trailing slashes. */
 export function directoryOf(name: string): string {
   return name.replace(/(?<=.)\/+$/, '');
 }
@@ -56,7 +56,7 @@ async function isStore(disk: StoreDisk, directory: string): Promise<boolean> {
 
 const HINTS_MAX = 5;
 
-/** The directory of a cluster is an easy mistake for that of a node. */
+/** Lists the stores in subdirectories, because users often give a cluster's directory instead of a node's. */
 async function noStore(disk: StoreDisk, directory: string): Promise<CliError> {
   const names = await disk.list(directory);
   const stores: string[] = [];
@@ -72,11 +72,11 @@ async function noStore(disk: StoreDisk, directory: string): Promise<CliError> {
     todo:
       stores.length > 0
         ? `give the directory of one node: ${stores.join(', ')}`
-        : 'give what the broker was given as --dir',
+        : 'give the --dir of the broker',
   });
 }
 
-/** Of anything that lies in a directory: files too, and what may not be read. */
+/** Accepts any directory entry, including files and unreadable paths. */
 async function isStoreBelow(disk: StoreDisk, path: string): Promise<boolean> {
   try {
     return await isStore(disk, path);
@@ -91,7 +91,7 @@ function inUse(directory: string, holder: LockHolder, what: string): CliError {
     exit: CLI_EXIT.refused,
     what: `${directory} ${what}`,
     why: `${whoText(holder)} holds its lock`,
-    todo: 'stop the broker, or read beside it with --live',
+    todo: 'stop the broker, or read while it runs with --live',
   });
 }
 
@@ -99,7 +99,7 @@ function whoText({ pid }: LockHolder): string {
   return pid === null ? 'a process' : `process ${pid}`;
 }
 
-/** A disk that cannot be read, as a sentence; everything else as it is. */
+/** Turns a read failure into a CliError; returns other errors unchanged. */
 export function readingTrouble(error: unknown, directory: string): unknown {
   if (!(error instanceof DiskError)) return error;
   const isDenied = error.code === 'EACCES' || error.code === 'EPERM';

@@ -22,7 +22,7 @@ interface DumpColumn {
   readonly of: (entry: WalkedEntry) => string;
 }
 
-/** Entries come one at a time, so widths are fixed; a longer number moves the rest of its line. */
+/** Entries are streamed, so widths are fixed; a longer number shifts the rest of its line. */
 const COLUMNS: readonly DumpColumn[] = [
   { title: 'index', width: 10, of: ({ header }) => String(header.desc.index) },
   { title: 'type', width: -6, of: ({ header }) => header.desc.type },
@@ -32,7 +32,7 @@ const COLUMNS: readonly DumpColumn[] = [
   { title: 'commit', width: 10, of: ({ header }) => String(header.leaderCommit) },
   { title: 'payload', width: 8, of: ({ header }) => hex32(header.desc.payloadCrc) },
 ];
-/** Where there is room. */
+/** Added on wide terminals. */
 const MORE_COLUMNS: readonly DumpColumn[] = [
   { title: 'chain', width: 8, of: ({ header }) => hex32(header.chainCrc) },
   { title: 'header', width: 8, of: ({ header }) => hex32(header.headerCrc) },

@@ -87,7 +87,7 @@ async function dump(invocation: Invocation, name: string, options: DumpOptions):
   }
 }
 
-/** `none`: the entry is not asked for. null: its records are not. */
+/** `none`: the entry is filtered out. null: its records are not needed. */
 function chosenRecords(
   { header, body }: WalkedEntry,
   { type, topic, records, bodies }: DumpOptions,
@@ -105,8 +105,8 @@ function chosenRecords(
 function noteNothing(invocation: Invocation, { from }: DumpOptions, last: LogIndex | null): void {
   if (last === null) invocation.note('the log holds no entry');
   else if (last < from) {
-    invocation.note(`--from ${from} is behind the end: the last entry is ${last}`);
-  } else invocation.note('no entry is of that kind');
+    invocation.note(`--from ${from} is past the end: the last entry is ${last}`);
+  } else invocation.note('no entry matches');
 }
 
 const DUMP_HELP = `

@@ -1,4 +1,4 @@
-/** What a store is and holds, as text and as JSON. */
+/** The identity and contents of a store, as text and as JSON. */
 
 import type { Superblock } from '../../store/log/segments/superblock.ts';
 import type { BaseView } from '../../store/offline/inspect/base-view.ts';
@@ -47,7 +47,7 @@ export function infoText(
   if (damageCount > 0) {
     facts.push([
       'damage',
-      `${plural(damageCount, 'finding')} so far; \`mq-raft log verify\` looks everywhere`,
+      `${plural(damageCount, 'finding')} so far; \`mq-raft log verify\` checks everything`,
     ]);
   }
   if (startup !== null) facts.push(['start-up', startupText(startup)]);
@@ -63,7 +63,7 @@ export function infoText(
 function identityFacts(view: SuperblockView): readonly (readonly [string, string])[] {
   const { newest } = view;
   const slots = ['superblock', slotsText(view)] as const;
-  if (newest === null) return [['store', 'whose it is cannot be said: no valid superblock'], slots];
+  if (newest === null) return [['store', 'owner unknown: no valid superblock'], slots];
   const { identity, hardState, bootCount, cleanEnd } = newest;
   const { clusterId, groupId, nodeId, storeUuid, segmentSizeBytes } = identity;
   const vote = hardState.votedFor === null ? 'no vote' : `voted for ${hardState.votedFor}`;
@@ -97,7 +97,8 @@ function slotText(slot: Superblock | null): string {
 }
 
 function baseText({ found, copies, sizeBytes }: BaseView): string {
-  if (found.kind === 'refuse') return `UNKNOWN: base is ${sizeBytes === null ? 'gone' : 'no use'}`;
+  if (found.kind === 'refuse')
+    return `UNKNOWN: base is ${sizeBytes === null ? 'gone' : 'unusable'}`;
   const { base, generation } = found.record;
   const damaged = copies.filter((copy) => copy === null).length;
   const bad = sizeBytes === null ? '; base is gone' : damaged > 0 ? '; a copy of base DAMAGED' : '';
@@ -105,7 +106,7 @@ function baseText({ found, copies, sizeBytes }: BaseView): string {
   const { last, endOffset } = base.desc;
   const installed = generation === 0 ? '' : `, ${plural(generation, 'snapshot')} installed`;
   const before = `${last.index} in term ${last.term}`;
-  return `behind entry ${before}, at physical offset ${endOffset}${installed}${bad}`;
+  return `after entry ${before}, at physical offset ${endOffset}${installed}${bad}`;
 }
 
 function ringText({ ring: { sizeBytes, slots }, note: newest }: StoreView): string {
@@ -134,7 +135,7 @@ function logFacts(inspection: Inspection): readonly (readonly [string, string])[
 }
 
 function committedText(index: number): string {
-  if (index === 0) return 'nothing that headers or superblock prove';
+  if (index === 0) return 'none proven by headers or superblock';
   return `entry ${index} and all before, as headers and superblock prove`;
 }
 
@@ -165,7 +166,7 @@ function derivedText(
   if (path === null) return 'none yet: the next start builds it from the log';
   const name = `${relativePath(path, directory)}, ${sizeText(sizeBytes)}`;
   const attempts =
-    openAttempts === 0 ? '' : `; ${plural(openAttempts, 'attempt')} to open it did not end`;
+    openAttempts === 0 ? '' : `; ${plural(openAttempts, 'attempt')} to open it did not finish`;
   if (applied.kind === 'fresh') return `${name}, nothing applied yet${attempts}`;
   if (applied.kind === 'unreadable') return `${name}: cannot be read, ${applied.why}${attempts}`;
   const behind = (last?.index ?? 0) - applied.index;
@@ -181,10 +182,10 @@ function leftoverFacts({ view }: Inspection): readonly (readonly [string, string
   }
   if (leftovers.length > 0) {
     const names = leftovers.map((path) => path.slice(path.lastIndexOf('/') + 1)).join(', ');
-    facts.push(['left over', `${names}: of the log before, removed by the next start`]);
+    facts.push(['left over', `${names}: from the previous log, removed by the next start`]);
   }
   if (strays.length > 0) {
-    facts.push(['strays', `${strays.map(printable).join(', ')} in data/ are no segments`]);
+    facts.push(['strays', `${strays.map(printable).join(', ')} in data/ are not segments`]);
   }
   if (derived.setAside.length > 0) {
     const count = plural(derived.setAside.length, 'older database');
@@ -202,7 +203,7 @@ const COLUMNS: readonly Column[] = [
   { title: 'used', align: 'right' },
   { title: 'state', align: 'left' },
 ];
-/** Goes where a line is too short for all: first and last say it too. */
+/** Dropped on narrow terminals; the first and last index imply it. */
 const ENTRIES_COLUMN = 1;
 
 function segmentLines(
@@ -277,7 +278,7 @@ export function infoJson(inspection: Inspection, directory: string): string {
   });
 }
 
-/** null: it cannot be said where the log begins. */
+/** null if the start of the log is unknown. */
 function baseJson({ found }: BaseView): object | null {
   if (found.kind === 'refuse') return null;
   const { generation, base } = found.record;

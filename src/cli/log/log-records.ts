@@ -19,10 +19,10 @@ import { type Paint, plural, printable } from '../output/text.ts';
 
 export type BodyForm = 'none' | 'text' | 'hex';
 
-/** As far as the payload can be read. */
+/** The records up to the first one that cannot be decoded. */
 export interface DecodedRecords {
   readonly records: readonly LogRecord[];
-  /** null: all of it. */
+  /** null if the whole payload was decoded. */
   readonly problem: string | null;
 }
 
@@ -101,7 +101,7 @@ function bodyLines(message: StoredMessage, form: BodyForm, columns: number): rea
   return lines;
 }
 
-/** Place, 16 bytes, and those of them that are printable: 75 columns. */
+/** Hex dump: offset, 16 bytes and their printable characters, in 75 columns. */
 function hexLines(body: Uint8Array): readonly string[] {
   const lines: string[] = [];
   for (let at = 0; at < body.length; at += HEX_ROW_BYTES) {
@@ -147,7 +147,7 @@ function itemLines(name: string, item: object, indent: number, columns: number):
   return [...own, ...lists.flatMap(([inner, each]) => itemLines(inner, each, indent + 2, columns))];
 }
 
-/** Fields with one value as `name=value`, and the members of lists of objects, each with its list's name. */
+/** Splits fields into scalars, as `name=value`, and list items, each with the name of its list. */
 function partsOf(fields: object): {
   readonly scalars: string;
   readonly lists: readonly (readonly [string, object])[];
@@ -169,12 +169,12 @@ function scalarText(name: string, value: unknown): string {
   return isTime(name) && typeof value === 'number' ? timeText(value) : String(value);
 }
 
-/** In commands a wall-clock time is named so; durations are not stored. */
+/** Recognises wall-clock fields by name; commands store no durations. */
 function isTime(name: string): boolean {
   return name === 'atMs' || name.endsWith('AtMs') || name.endsWith('UntilMs');
 }
 
-/** A time may be any number that a client or a clock made up. */
+/** The limit of Date. A stored time can be any number. */
 const TIME_MS_MAX = 8.64e15;
 
 function timeText(ms: number): string {
@@ -226,7 +226,7 @@ function bodyJson(message: StoredMessage, form: BodyForm): object {
   return { bodyBase64: Buffer.from(message.body).toString('base64') };
 }
 
-/** Offsets and times have 64 bits, everything else less. */
+/** Only offsets and times have 64 bits. */
 function jsonValue(name: string, value: unknown): unknown {
   if (Array.isArray(value)) return value.map((item) => jsonValue(name, item));
   if (typeof value === 'object' && value !== null) {

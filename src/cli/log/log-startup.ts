@@ -23,7 +23,7 @@ export function startupText(verdict: StartupVerdict): string {
     steps.push(`write ${plural(end - rewriteFrom, 'byte')} again that may not be on the disk yet`);
   }
   const after = lastIndex === 0 ? 'an empty log' : `a log that ends with entry ${lastIndex}`;
-  if (steps.length === 0) return `would open ${after}; nothing to mend`;
+  if (steps.length === 0) return `would open ${after}; nothing to repair`;
   return `would open ${after}, and first ${steps.join(', ')}`;
 }
 

@@ -8,7 +8,7 @@ import { startupJson, startupText } from './log-startup.ts';
 
 const LABELS_AT = 10;
 
-/** `torn`: nothing that was durable is damaged, and the next start cuts the rest off. */
+/** `torn`: no durable data is damaged, and the next start truncates the incomplete tail. */
 export type Verdict = 'intact' | 'torn' | 'damaged';
 
 export function verdictOf({ damageCount, rotCount, startup }: Inspection): Verdict {
@@ -35,7 +35,7 @@ export function verifyText(
   ];
   const facts: (readonly [string, string])[] = [['checked', checked.join(', ')]];
   if (endedAt !== null) {
-    const why = 'the log is being written, so nothing behind it was looked at';
+    const why = 'the log is being written, so nothing after this point was checked';
     facts.push(['end', `physical offset ${endedAt}: ${why}`]);
   }
   if (newer !== null) facts.push(['newer', `from entry ${newer.index} on: ${newer.sentence}`]);
@@ -64,8 +64,8 @@ function verdictText(
 }
 
 function adviceOf(startup: Inspection['startup']): string {
-  if (startup?.kind === 'opens') return 'nothing that keeps a start from opening it';
-  return 'keep the directory as it is, and see that the other replicas are healthy';
+  if (startup?.kind === 'opens') return 'a broker can still start with it';
+  return 'keep the directory as it is, and check that the other replicas are healthy';
 }
 
 export function rateText(bytes: number, tookMs: number): string {

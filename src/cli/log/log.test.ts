@@ -56,7 +56,7 @@ log           10 entries, the last is 10 in term 1; ends at physical offset
 committed     entry 7 and all before, as headers and superblock prove
 members       entry 2: voters n1, n2, n3
 derived       none yet: the next start builds it from the log
-start-up      would open a log that ends with entry 10; nothing to mend
+start-up      would open a log that ends with entry 10; nothing to repair
 
   segment                   entries  first  last  terms      used  state
   00000000000000000000.seg        8      1     8      1  7.40 KiB  full
@@ -76,8 +76,8 @@ test('log info, dump and verify of a log that begins behind a base', async () =>
     match(
       terminal.stdout.text,
       form === 'compacted'
-        ? /^begins {8}behind entry 8 in term 1, at physical offset 8192$/m
-        : /^begins {8}behind entry 8 in term 1, at physical offset 8192, 1 snapshot\n {14}installed$/m,
+        ? /^begins {8}after entry 8 in term 1, at physical offset 8192$/m
+        : /^begins {8}after entry 8 in term 1, at physical offset 8192, 1 snapshot\n {14}installed$/m,
     );
     match(terminal.stdout.text, /log {11}7 entries, the last is 15 in term 2/);
     match(terminal.stdout.text, /^members {7}before the log, the founding: voter n1$/m);
@@ -94,7 +94,7 @@ test('log info, dump and verify of a log that begins behind a base', async () =>
     equal(await terminal.run('log', 'verify', STORE), 8);
     match(terminal.stdout.text, /base.*\n/);
     equal(await terminal.run('log', 'info', STORE), 8);
-    match(terminal.stdout.text, /^begins {8}UNKNOWN: base is no use$/m);
+    match(terminal.stdout.text, /^begins {8}UNKNOWN: base is unusable$/m);
     match(terminal.stdout.text, /base is (damaged|\n\s+damaged)\s+in\s+both\s+copies/);
   }
 });
@@ -108,7 +108,7 @@ test('log info of a damaged log: a start would refuse it, and the exit code is 8
   match(terminal.stdout.text, /^superblock {4}slot 0 valid, sequence 4; slot 1 DAMAGED$/m);
   match(
     terminal.stdout.text,
-    /^damage {8}2 findings so far; `mq-raft log verify` looks everywhere$/m,
+    /^damage {8}2 findings so far; `mq-raft log verify` checks everything$/m,
   );
   match(terminal.stdout.text, /^start-up {6}would refuse with exit code 76 \(logDamaged\):$/m);
   match(terminal.stdout.text, /^ {2}0{20}\.seg .* damaged$/m);
@@ -143,7 +143,7 @@ test('log verify of an intact log', async () => {
   equal(await terminal.run('log', 'verify', STORE), 0);
   match(
     terminal.stdout.text,
-    /^checked {3}24\.0 KiB in 3 segments, 10 entries, 6 messages, 1 command, .*\nstart-up {2}would open a log that ends with entry 10; nothing to mend\nverdict {3}intact\n$/s,
+    /^checked {3}24\.0 KiB in 3 segments, 10 entries, 6 messages, 1 command, .*\nstart-up {2}would open a log that ends with entry 10; nothing to repair\nverdict {3}intact\n$/s,
   );
 });
 
@@ -277,7 +277,7 @@ test('a directory in use is refused with 4, and read with --live', async () => {
     equal(terminal.stdout.text, '');
   }
   match(terminal.stderr.text, /^error: \/store is in use\n {2}why: {3}process 4711 holds its lock/);
-  match(terminal.stderr.text, /to do: stop the broker, or read beside it with --live/);
+  match(terminal.stderr.text, /to do: stop the broker, or read while it runs with --live/);
   equal(await terminal.run('log', 'verify', `${STORE}/`, '--live'), 0);
   match(terminal.stderr.text, /process 4711 uses \/store: its newest entries may be half written/);
   match(terminal.stdout.text, /verdict {3}intact as far as it was read/);
@@ -354,7 +354,7 @@ const VERIFIED = `damage 1: durable.ring
   where     durable.ring at byte 0, 64 bytes
   expected  a good note or zeros in slot 0 of 64
   found     a damaged note
-  so        beside the log: what this node has noted, not its entries
+  so        outside the log: in the metadata of this node, not its entries
 
 damage 2: payload, entry 4
   where     data/00000000000000000000.seg at byte 4464, 632 bytes, physical
@@ -385,7 +385,7 @@ start-up  would refuse with exit code 76 (logDamaged):
           (badPayloadCrc); this concerns entries 4 to 5, although the log was
           closed after entry 10
 verdict   DAMAGED: 4 findings, 3 below the watermark; keep the directory as it
-          is, and see that the other replicas are healthy
+          is, and check that the other replicas are healthy
 `;
 
 const DUMPED = `     index  type      term         offset      bytes      commit   payload

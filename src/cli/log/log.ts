@@ -1,4 +1,4 @@
-/** `mq-raft log info|dump|verify`: reads the directory of a node, without a node. */
+/** `mq-raft log info|dump|verify`: reads a node's directory offline. */
 import type { Command } from 'commander';
 import type { Damage } from '../../store/offline/inspect/damage.ts';
 import {
@@ -44,7 +44,7 @@ function addReading(log: Command, name: string, description: string): Command {
   return log
     .command(name)
     .description(description)
-    .argument('<directory>', 'of one node, as ./.mq-raft/n1')
+    .argument('<directory>', 'data directory of a node, such as ./.mq-raft/n1')
     .option('--live', 'also while a broker uses it; its newest entries may be half written');
 }
 

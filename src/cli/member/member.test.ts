@@ -217,7 +217,7 @@ test('several are promoted or removed in one change, and all their names are typ
   deepEqual(group.changes[0]?.request, { kind: 'promote', nodeIds: ['n4', 'n5'] });
   group.terminal.answers = ['n4'];
   equal(await group.run('member', 'remove', 'n4', 'n5'), 10);
-  match(group.terminal.stderr.text, /type n4 n5 to go on/);
+  match(group.terminal.stderr.text, /type n4 n5 to continue/);
   group.terminal.answers = ['n4 n5'];
   equal(await group.run('member', 'remove', 'n4', 'n5', '-o', 'json'), 0);
   deepEqual(group.changes[1]?.request, { kind: 'remove', nodeIds: ['n4', 'n5'] });
@@ -279,7 +279,7 @@ test('--wait that runs out ends with 7 and says how to go on', async () => {
   const group = new MemoryGroup({ changes: [pending] });
   equal(await group.run(...REPLACE, '--yes', '--wait', '3s'), 7);
   match(group.terminal.stdout.text, /^under way: n4 copies/);
-  match(group.terminal.stderr.text, /the same command goes on where it is/);
+  match(group.terminal.stderr.text, /rerun the command to resume/);
 });
 
 test('--no-wait returns at once', async () => {
@@ -326,7 +326,7 @@ test('Ctrl-C says what stays and how to go on', async () => {
   const running = group.run(...REPLACE, '--yes');
   group.terminal.clock.setTimer(2_500, () => group.terminal.interruptNow());
   equal(await running, 130);
-  match(group.terminal.stderr.text, /The same command goes on/);
+  match(group.terminal.stderr.text, /Rerun the command to resume/);
 });
 
 test('without a leader a change ends with 11: nothing can have changed', async () => {
@@ -341,7 +341,7 @@ test('a change whose answer is lost ends with 6: its outcome is unknown', async 
   const group = new MemoryGroup({ changes: ['timeout'] });
   equal(await group.run('promote', 'n4', '--timeout', '1s'), 6);
   match(group.terminal.stderr.text, /outcome unknown/);
-  match(group.terminal.stderr.text, /the same command again says how it went/);
+  match(group.terminal.stderr.text, /rerun the command to see the outcome/);
 });
 
 test('one lost answer makes the outcome unknown, however busy the other nodes are', async () => {
@@ -361,7 +361,7 @@ test('what is already so ends with 0', async () => {
   const already = aChanged({ state: 'alreadySo', sentence: 'n4 votes already' });
   const group = new MemoryGroup({ changes: [already] });
   equal(await group.run('promote', 'n4'), 0);
-  equal(group.terminal.stdout.text, 'already so: n4 votes already (config #121)\n');
+  equal(group.terminal.stdout.text, 'nothing to do: n4 votes already (config #121)\n');
 });
 
 test('add prints the ticket, as text and as JSON', async () => {

@@ -1,4 +1,4 @@
-/** `mq-raft member`: who belongs to the group, and changes of it. */
+/** `mq-raft member`: lists and changes the members of a broker group. */
 import type { Command } from 'commander';
 import { NodeId } from '../../base/units.ts';
 import { ALLOWANCES, type Allowance } from '../../protocol/admin/admin-plan.ts';
@@ -176,7 +176,7 @@ Examples:
     void addJoinOptions(
       nodeArgument(command, 'the member to replace')
         .argument('<new>', 'name of the new node, never used before')
-        .option('--addr <host:port>', 'where the others will reach NEW, unless it was added before')
+        .option('--addr <host:port>', 'raft address of NEW, unless it was added before')
         .option('--planned', 'allow replacing a healthy member')
         .option('--allow-slow-disk', SLOW_DISK),
     ).action((old: string, name: string, options: ReplaceOptions, self: Command) =>
@@ -220,7 +220,9 @@ const transfer: Verb = {
   mq-raft member transfer n2`,
   build: (command, run) =>
     void addChangeOptions(
-      command.argument('[node]', 'the new leader').option('--to <node>', 'the same'),
+      command
+        .argument('[node]', 'the new leader')
+        .option('--to <node>', 'the same as the argument'),
     ).action((node: string | undefined, options: TransferOptions, self: Command) =>
       run(
         self,
@@ -301,7 +303,7 @@ const NODE_ID = /^[A-Za-z0-9_-]{1,64}$/;
 
 export function nodeIdOf(name: string): NodeId {
   if (!NODE_ID.test(name)) {
-    throw usageError(`'${name}' is no name of a node`, '1 to 64 of A-Z a-z 0-9 _ -');
+    throw usageError(`'${name}' is not a valid node id`, '1 to 64 of A-Z a-z 0-9 _ -');
   }
   return NodeId(name);
 }
@@ -312,7 +314,7 @@ function addressOf(text: string): string {
   return address;
 }
 
-/** Those whose flag was given. */
+/** The risks whose flags were given. */
 function allowances(flags: Readonly<Partial<Record<Allowance, true | undefined>>>): Allowance[] {
   return ALLOWANCES.filter((allowance) => flags[allowance] === true);
 }

@@ -1,4 +1,4 @@
-/** Who belongs to the group, as a table and as JSON. */
+/** The members of a broker group, as a table and as JSON. */
 
 import { decidingSets, failuresSurvived, majority } from '../../client/failures-survived.ts';
 import type { MemberReport, MembersReport } from '../../protocol/admin/admin-report.ts';
@@ -40,14 +40,14 @@ export function membersText(report: MembersReport, columns: number, paint: Paint
   ];
   const { removed, lock } = report;
   if (removed.length > 0) {
-    lines.push('', ...wrap(`removed for ever: ${removed.join(', ')}`, columns));
+    lines.push('', ...wrap(`removed permanently: ${removed.join(', ')}`, columns));
   }
   if (lock !== null) {
     const { action, owner, takenAtMs } = lock;
     const since = timeText(takenAtMs);
     const underWay = wrap(`under way: ${action}, by ${owner}, since ${since}`, columns);
     lines.push('', ...underWay.map((line) => paint(line, 'accent')));
-    lines.push(`  the same command goes on with it; \`mq-raft unlock\` gives it up`);
+    lines.push(`  rerun the command to resume; \`mq-raft unlock\` abandons it`);
   }
   return `${lines.join('\n')}\n`;
 }
@@ -70,7 +70,7 @@ export function membersHeadline(
   return wrappedFacts(facts, columns).map((line) => paint(line, style));
 }
 
-/** A line never ends within a fact, unless it alone is too long. */
+/** Wraps between facts; a fact is split only if it is longer than a line. */
 function wrappedFacts(facts: readonly string[], columns: number): readonly string[] {
   const lines: string[] = [];
   for (const [i, fact] of facts.entries()) {
@@ -90,7 +90,7 @@ export function configState({ outgoing, isCommitted }: MembersReport): string {
   return outgoing.length > 0 ? 'joint' : isCommitted ? 'stable' : 'not committed';
 }
 
-/** Majorities of the sets that decide now. */
+/** The majorities of the current voter sets. */
 export function quorumText(report: MembersReport): string {
   const quorums = decidingSets(report).map(({ length }) => `${majority(length)} of ${length}`);
   const tolerates = failuresSurvived(report);
@@ -115,12 +115,12 @@ function rowOf(member: MemberReport, { leader }: MembersReport): readonly Cell[]
   ];
 }
 
-/** Shown where any is set. */
+/** The zone column appears if any member has a zone. */
 export function zoneText(zone: string | null): string {
   return zone === null ? '?' : zone === '' ? '-' : zone;
 }
 
-/** The leader is what it is; of the others, the first thing that is amiss. */
+/** The leader is shown as such; any other member by its first problem. */
 function memberState(member: MemberReport, isLeader: boolean): string {
   if (member.isJoining) return 'joining';
   if (!isLeader && member.isLive === false) return member.isConnected ? 'silent' : 'away';

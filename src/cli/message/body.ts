@@ -1,11 +1,11 @@
-/** Bodies as their producers wrote them, before a client library compressed them. */
+/** Decompresses message bodies for display. */
 import type { MessageContents } from '../../protocol/broker-api.ts';
 import { expandBody } from '../../protocol/compression/compressed-body.ts';
 
 /** A compressed body that grows beyond this is not expanded. */
 const BODY_SIZE_BYTES_MAX = 32 * 1024 * 1024;
 
-/** One that is not what its producer said it is, or too large, is shown as the bytes it has. */
+/** A body that cannot be decompressed, or is too large, is returned unchanged. */
 export function expandedBody({
   body,
   bodyEncoding,

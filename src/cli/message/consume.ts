@@ -1,6 +1,6 @@
 /**
- * `mq-raft consume`: prints messages and acknowledges each after it is printed, so that what was
- * not printed comes again. Other consumers of the same group share the messages.
+ * `mq-raft consume`: acknowledges each message after printing it, so that unprinted messages are redelivered. Messages
+ * are shared with the group's other consumers.
  */
 import { type Command, Option } from 'commander';
 import {
@@ -23,7 +23,7 @@ import { messageJson, messageText } from './message-output.ts';
 
 const BATCH_SIZE_MAX = 16;
 const LONG_POLL_MS = 10_000;
-/** Nothing for so long: the topic is taken for empty. */
+/** The topic counts as empty after this long without a message. */
 const EMPTY_AFTER_MS = 1_000;
 const INVISIBLE_DEFAULT_MS = 30_000;
 /** RocketMQ's default; then a message goes to the dead-letter topic. */
@@ -42,7 +42,7 @@ export function addConsumeCommand(program: Command, run: Run): Command {
   return program
     .command('consume')
     .description('receive messages, print and acknowledge them')
-    .argument('<topic>', 'topic that exists')
+    .argument('<topic>', 'an existing topic')
     .requiredOption('--group <group>', 'consumer group; one that does not exist is created')
     .option(
       '--max <n>',
@@ -57,7 +57,10 @@ export function addConsumeCommand(program: Command, run: Run): Command {
     )
     .option('--until-empty', 'stop when there is nothing more')
     .addOption(
-      new Option('--invisible <duration>', 'an unacknowledged message comes again after this')
+      new Option(
+        '--invisible <duration>',
+        'an unacknowledged message is redelivered after this time',
+      )
         .argParser(parseDurationMs)
         .default(INVISIBLE_DEFAULT_MS, '30s'),
     )
@@ -67,7 +70,7 @@ export function addConsumeCommand(program: Command, run: Run): Command {
     );
 }
 
-/** `'*'` and nothing are all messages. */
+/** `'*'` or no expression selects all messages. */
 export function parseTags(expression: string | undefined): readonly string[] {
   if (expression === undefined || expression.trim() === '*') return [];
   const tags = expression.split('||').map((tag) => tag.trim());
@@ -158,7 +161,7 @@ async function printAndAck(
   const text = isTable ? messageText(message, body, paint, columns) : messageJson(message, body);
   invocation.print(text);
   const { topic, handle } = message;
-  let verdict = 'not acknowledged: it will come again';
+  let verdict = 'not acknowledged: it will be redelivered';
   try {
     const [outcome] = await invocation
       .client()

@@ -1,4 +1,4 @@
-/** One message and where each group stands with it, as text and as JSON. */
+/** One message and its state in each consumer group, as text and as JSON. */
 import type { Located } from '../../client/every-group.ts';
 import type { FoundMessage, MessageInGroup } from '../../protocol/broker-api.ts';
 import { jsonLine } from '../output/json.ts';
@@ -52,7 +52,7 @@ export function groupText({ attempt, clientId, state, visibleAtMs }: MessageInGr
     case 'waiting':
       return 'not delivered yet';
     case 'inFlight':
-      return `attempt ${attempt} by ${clientId || '?'}, comes again at ${timeText(visibleAtMs)}`;
+      return `attempt ${attempt} by ${clientId || '?'}, redelivery at ${timeText(visibleAtMs)}`;
     case 'passed':
       return 'done: acknowledged, filtered out or a dead letter';
   }

@@ -5,7 +5,7 @@ import { durationText, type Paint, plural, printable } from '../output/text.ts';
 import { displayWidth, prefixWithin } from '../output/width.ts';
 
 export const ACKED = '(acked)';
-/** A body is cut to no less, also where the line then wraps. */
+/** A body is never truncated below this length, even if the line wraps. */
 const BODY_LENGTH_MIN = 32;
 
 export function receiptText(
@@ -17,12 +17,12 @@ export function receiptText(
   const { recallHandle } = receipt;
   const parts = [
     paint('SEND_OK', 'good'),
-    // Until its time comes it has no place.
+    // A delayed message has no queue position until it is due.
     paint(recallHandle === undefined ? placeText(topic, receipt) : `${topic} later`, 'accent'),
     `msgId=${receipt.messageId}`,
     durationText(tookMs),
   ];
-  if (receipt.duplicate) parts.push('(seen before: this is the first outcome)');
+  if (receipt.duplicate) parts.push('(duplicate: this is the original receipt)');
   const recall = recallHandle === undefined ? '' : `recall handle  ${recallHandle}\n`;
   return `${parts.join('  ')}\n${recall}`;
 }
@@ -45,9 +45,9 @@ export interface SendSummary {
   readonly topic: string;
   readonly sentCount: number;
   readonly duplicateCount: number;
-  /** Refused: surely not stored. */
+  /** Definitely not stored. */
   readonly refusedCount: number;
-  /** No answer in time: stored or not. */
+  /** Timed out; may or may not be stored. */
   readonly unknownCount: number;
   readonly tookMs: number;
   /** null: nothing was sent. */
@@ -86,9 +86,9 @@ export function sendSummaryJson(summary: SendSummary): string {
 }
 
 /**
- * Without the end of the line: whether it was acknowledged follows.
+ * Has no line break, because the acknowledgement status follows.
  *
- * @param columns width of the line; null: bodies are shown whole, however long they are
+ * @param columns width of the line; null: bodies are not truncated
  */
 export function messageText(
   message: DeliveredMessage,
@@ -111,7 +111,7 @@ export function messageText(
   return [paint(place, 'accent'), rest, shown].join('  ');
 }
 
-/** Where a message lies: `topic/queue@offset`. */
+/** A message's position: `topic/queue@offset`. */
 function placeText(
   topic: string,
   { queueId, queueOffset }: { readonly queueId: number; readonly queueOffset: number },
@@ -119,7 +119,7 @@ function placeText(
   return `${topic}/${queueId}@${queueOffset}`;
 }
 
-/** The beginning of a body, and how long it is. */
+/** The start of a body, followed by its length. */
 export function cut(text: string, room: number, { length }: Uint8Array): string {
   const width = Math.max(room, BODY_LENGTH_MIN);
   if (prefixWithin(text, width) === text) return text;
@@ -144,7 +144,7 @@ export function messageJson(message: DeliveredMessage, body: Uint8Array): string
   });
 }
 
-/** Exact in either case. */
+/** Lossless: text if the body is UTF-8, otherwise base64. */
 export function bodyFields(body: Uint8Array): { body: string } | { bodyBase64: string } {
   const text = decodedUtf8(body);
   return text === null ? { bodyBase64: Buffer.from(body).toString('base64') } : { body: text };

@@ -53,7 +53,7 @@ Examples:
 
 export function addMessageSearch(message: Command, run: Run): void {
   searching(message.command('find'), FOUND_DEFAULT)
-    .description('show messages by id, key or time, and where each group stands with them')
+    .description('show messages by id, key or time, and their state in each consumer group')
     .addHelpText('after', FIND_HELP)
     .action((word: string | undefined, options: SearchOptions, command: Command) =>
       run(command, (invocation) => find(invocation, word, options)),

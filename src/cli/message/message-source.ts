@@ -17,7 +17,7 @@ import { JsonObjects, type Piece } from './json-objects.ts';
 /** The most that `body-size-bytes-max` of a broker can be. */
 export const BODY_SIZE_BYTES_MAX = 6 * 1024 * 1024;
 
-/** What one message has of its own; the options of the command say the rest. */
+/** The fields that one input message sets; the command's options supply the rest. */
 export type SourceMessage = Pick<OutgoingMessage, 'body'> &
   Partial<
     Pick<
@@ -28,14 +28,14 @@ export type SourceMessage = Pick<OutgoingMessage, 'body'> &
 
 export interface Reading {
   readonly input: UserInput;
-  /** Told about members that are left out. */
+  /** Reports ignored JSON members. */
   readonly note: (text: string) => void;
 }
 
-/** What becomes a message: each line as it is, or the object in it. */
+/** Whether each line or each JSON object becomes a message. */
 export type Each = 'line' | 'json';
 
-/** @returns null: the words are the message */
+/** @returns null if the argument is the body itself */
 export function inputNamed(text: string): { readonly path: string | null } | null {
   if (text === '-') return { path: null };
   return text.startsWith('@') && text.length > 1 ? { path: text.slice(1) } : null;
@@ -87,7 +87,7 @@ function decoderFor(start: Uint8Array, name: string): TextDecoder {
   throw usageError(`${name} looks like UTF-16 without a byte order mark`, 'save it as UTF-8');
 }
 
-/** As one message. @throws CliError, UserFileError */
+/** Reads the whole input as one body. @throws CliError, UserFileError */
 export async function wholeOf(input: UserInput, path: string | null): Promise<Uint8Array> {
   const parts: Uint8Array[] = [];
   let sizeBytes = 0;
@@ -146,9 +146,28 @@ const JSON_FORM =
 const MEMBERS: Members = { ...MESSAGE_MEMBERS, bodyBase64: [] };
 /** What `consume`, `message` and `dlq` print about the earlier life of a message. */
 const HISTORY: ReadonlySet<string> = new Set([
-  ...['apiVersion', 'kind', 'topic', 'brokerGroup', 'queueId', 'queueOffset', 'messageId'],
-  ...['attempt', 'bornAt', 'bornHost', 'storedAt', 'waitsFor', 'waitsUntil', 'deadLetterOf'],
-  ...['groups', 'group', 'letter', 'attempts', 'reason', 'lastClientId', 'diedAt', 'replayedAt'],
+  'apiVersion',
+  'kind',
+  'topic',
+  'brokerGroup',
+  'queueId',
+  'queueOffset',
+  'messageId',
+  'attempt',
+  'bornAt',
+  'bornHost',
+  'storedAt',
+  'waitsFor',
+  'waitsUntil',
+  'deadLetterOf',
+  'groups',
+  'group',
+  'letter',
+  'attempts',
+  'reason',
+  'lastClientId',
+  'diedAt',
+  'replayedAt',
 ]);
 
 /** Refuses a misspelled member, which would change the message, and reports the unrelated ones. */
@@ -166,17 +185,17 @@ function deliveryOf(deliverAt: unknown, where: string): Pick<SourceMessage, 'del
   if (isAbsent(deliverAt)) return {};
   const deliverAtMs = typeof deliverAt === 'string' ? parseTime(deliverAt) : null;
   if (deliverAtMs !== null) return { deliverAtMs };
-  throw usageError(`${where}: "deliverAt" is no time`, 'for example "2026-11-20T10:03:00Z"');
+  throw usageError(`${where}: "deliverAt" is not a time`, 'for example "2026-11-20T10:03:00Z"');
 }
 
-/** As `consume -o json` and `dlq export` print it; places and times of what was sent before are left out. */
+/** Accepts the output of `consume -o json` and `dlq export`, and ignores its positions and times. */
 function fromJson(line: string, where: string, note: Reading['note']): SourceMessage {
   const value = objectOf(line, where);
   const { body, bodyBase64, tag, keys, properties, messageGroup, priority } = value;
   const wrong = (name: string, what: string) =>
     usageError(`${where}: ${name} is ${what}`, JSON_FORM);
   if (typeof body !== 'string' && typeof bodyBase64 !== 'string') {
-    throw wrong('"body"', body === undefined ? 'not there' : 'no text');
+    throw wrong('"body"', body === undefined ? 'missing' : 'not a string');
   }
   checkMembers(value, where, note);
   if (typeof body === 'string' && /\p{Surrogate}/u.test(body))
@@ -185,17 +204,17 @@ function fromJson(line: string, where: string, note: Reading['note']): SourceMes
     if (!Buffer.from(body).equals(fromBase64(bodyBase64, where)))
       throw wrong('"body"', 'not the same as "bodyBase64"');
   }
-  if (!isAbsent(tag) && typeof tag !== 'string') throw wrong('"tag"', 'no text');
+  if (!isAbsent(tag) && typeof tag !== 'string') throw wrong('"tag"', 'not a string');
   if (!isAbsent(messageGroup) && typeof messageGroup !== 'string') {
-    throw wrong('"messageGroup"', 'no text');
+    throw wrong('"messageGroup"', 'not a string');
   }
   if (!isAbsent(priority) && !isPriority(priority)) {
-    throw wrong('"priority"', 'no whole number from 0 on');
+    throw wrong('"priority"', 'not a non-negative integer');
   }
   const keyList = typeof keys === 'string' ? [keys] : (keys ?? []);
-  if (!isTexts(keyList)) throw wrong('"keys"', 'no list of texts');
+  if (!isTexts(keyList)) throw wrong('"keys"', 'not a list of strings');
   if (!isAbsent(properties) && !(isObject(properties) && isTexts(Object.values(properties)))) {
-    throw wrong('"properties"', 'no object of texts');
+    throw wrong('"properties"', 'not an object of strings');
   }
   return {
     body: typeof body === 'string' ? Buffer.from(body) : fromBase64(String(bodyBase64), where),
@@ -213,7 +232,7 @@ const isPriority = (value: unknown): value is number =>
 
 function objectOf(line: string, where: string): Record<string, unknown> {
   if (line.endsWith(']') && !line.startsWith('{')) {
-    throw usageError(`${where} is no JSON object`, JSON_FORM);
+    throw usageError(`${where} is not a JSON object`, JSON_FORM);
   }
   let value: unknown;
   try {
@@ -222,14 +241,14 @@ function objectOf(line: string, where: string): Record<string, unknown> {
     if (!(error instanceof SyntaxError)) throw error;
     const odd = oddCharacterIn(line.replace(/"[^"]*"/g, ''));
     throw usageError(
-      `${where} is no JSON: ${odd === null ? error.message : `it has ${odd}`}`,
+      `${where} is not valid JSON: ${odd === null ? error.message : `it has ${odd}`}`,
       JSON_FORM,
     );
   }
   const twice = duplicateMemberIn(line);
   if (twice !== null) throw usageError(`${where} has ${JSON.stringify(twice)} twice`, JSON_FORM);
   if (isObject(value)) return value;
-  throw usageError(`${where} is no JSON object`, JSON_FORM);
+  throw usageError(`${where} is not a JSON object`, JSON_FORM);
 }
 
 const isAbsent = (value: unknown): value is null | undefined =>

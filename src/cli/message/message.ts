@@ -1,4 +1,4 @@
-/** `mq-raft message peek|tail|recall`: messages as they lie in the store. Nothing is consumed by looking. */
+/** `mq-raft message peek|tail|recall`. Reading a message does not consume it. */
 import type { Command } from 'commander';
 import { parseTime } from '../../base/quantities.ts';
 import { QueueOffset } from '../../base/units.ts';
@@ -15,7 +15,7 @@ import { expandedBody } from './body.ts';
 import { messageJson, messageText } from './message-output.ts';
 import { addMessageSearch } from './message-search.ts';
 
-/** FOUND.countMax of the broker: also so many at once of a queue. */
+/** FOUND.countMax of the broker, which also limits a page of a queue. */
 const PAGE_MAX = 64;
 const PEEKED_DEFAULT = 10;
 const PEEKED_MAX = 1_000_000;
@@ -42,14 +42,14 @@ export function addMessageCommand(program: Command, run: Run): Command {
   message
     .command('peek')
     .description('print messages of a topic')
-    .argument('<topic>', 'topic that exists')
+    .argument('<topic>', 'an existing topic')
     .option(
       '--from <place>',
       'latest, earliest, a time, or an offset of --queue',
       parseStart,
       'latest',
     )
-    .option('--queue <n>', 'only of this queue', parseCount('--queue', 0, QUEUE_ID_MAX))
+    .option('--queue <n>', 'only this queue', parseCount('--queue', 0, QUEUE_ID_MAX))
     .option(
       '--limit <n>',
       'maximum number of results',
@@ -62,8 +62,8 @@ export function addMessageCommand(program: Command, run: Run): Command {
     );
   message
     .command('tail')
-    .description('print the latest messages of a topic, and then all that come, until Ctrl-C')
-    .argument('<topic>', 'topic that exists')
+    .description('print the latest messages of a topic, then follow new ones until Ctrl-C')
+    .argument('<topic>', 'an existing topic')
     .option(
       '--max <n>',
       'stop after this many messages',
@@ -75,7 +75,7 @@ export function addMessageCommand(program: Command, run: Run): Command {
     );
   message
     .command('recall')
-    .description('take back a message that waits for its delivery time')
+    .description('cancel a delayed message before it is due')
     .argument('<topic>', 'its topic')
     .argument('<handle>', 'recall handle, from the receipt of the send')
     .option(...DRY_RUN_OPTION)
@@ -106,7 +106,7 @@ async function recall(
   print(
     output === 'json'
       ? jsonLine({ kind: 'recalled', topic, messageId })
-      : `message ${messageId} of topic ${topic} is taken back: nobody gets it\n`,
+      : `message ${messageId} of topic ${topic} is recalled and will not be delivered\n`,
   );
   return CLI_EXIT.ok;
 }
@@ -117,7 +117,7 @@ function parseStart(text: string): Start {
   const atMs = parseTime(text);
   if (atMs !== null) return { atMs };
   throw usageError(
-    `--from '${text}' is no place`,
+    `--from '${text}' is not a position`,
     'latest, earliest, a time as 2026-11-20T10:03:00Z, or an offset',
   );
 }
@@ -142,13 +142,16 @@ async function peek(
   { from, limit, queue }: PeekOptions,
 ): Promise<CliExit> {
   if (typeof from === 'object' && 'offset' in from && queue === undefined) {
-    throw usageError(`--from ${from.offset} is an offset of which queue?`, 'give --queue too');
+    throw usageError(`--from ${from.offset} is an offset and needs a queue`, 'give --queue too');
   }
   const { signal } = invocation;
   const { queues } = await invocation.client().topicDescribe(topic, { signal });
   const wanted = queues.filter(({ queueId }) => queue === undefined || queueId === queue);
   if (wanted.length === 0) {
-    throw usageError(`Topic ${topic} has no queue ${queue}`, `they are 0 to ${queues.length - 1}`);
+    throw usageError(
+      `Topic ${topic} has no queue ${queue}`,
+      `its queues are 0 to ${queues.length - 1}`,
+    );
   }
   const cursors = await Promise.all(
     wanted.map(async (each) => {
@@ -168,7 +171,7 @@ async function peek(
     await invocation.environment.stdout.drained();
     if (++count >= limit) break;
   }
-  if (count === 0) invocation.note('no message from there on');
+  if (count === 0) invocation.note('no message at or after that position');
   return CLI_EXIT.ok;
 }
 

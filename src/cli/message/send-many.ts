@@ -1,4 +1,4 @@
-/** Many messages in one command, with a summary: copies of one, or those that are read from a file. */
+/** Sends many messages, generated or read from a file, and prints a summary. */
 import { createHistogram } from 'node:perf_hooks';
 import { sizeText } from '../../base/size-text.ts';
 import { delay } from '../../client/delay.ts';
@@ -14,19 +14,19 @@ import { plural } from '../output/text.ts';
 import { type SendSummary, sendSummaryJson, sendSummaryText } from './message-output.ts';
 import type { SourceMessage } from './message-source.ts';
 
-/** Reasons that are told one by one; the rest is in the counts. */
+/** Further failures are only counted. */
 const REASONS_TOLD_MAX = 5;
-/** All lanes are told the same time, and must not all return at once. */
+/** All lanes get the same retry delay, so their retries are spread out. */
 const QUOTA_RETRIES_PER_SECOND = 100;
 
 export interface ManySends {
   readonly topic: string;
   readonly messages: Iterable<SourceMessage> | AsyncIterable<SourceMessage>;
   readonly complete: (own: SourceMessage) => OutgoingMessage;
-  /** null: as many as there are. */
+  /** null: unknown until the input ends. */
   readonly count: number | null;
   readonly inFlight: number;
-  /** null: as fast as they go. */
+  /** null: unlimited. */
   readonly perSecond: number | null;
 }
 
@@ -63,7 +63,7 @@ export async function sendMany(invocation: Invocation, sends: ManySends): Promis
     }
   };
   const laneCount = Math.min(sends.inFlight, sends.count ?? sends.inFlight);
-  // All lanes end before an error is told: nothing goes on behind the user's back.
+  // Wait for all lanes, so that nothing is sent after the error is reported.
   const ends = await Promise.allSettled(Array.from({ length: laneCount }, sendInTurn));
   progress.stop();
   const failed = ends.find((end) => end.status === 'rejected');
@@ -123,12 +123,12 @@ function quotaWaiter(invocation: Invocation): NonNullable<CallOptions['waitOut']
   };
 }
 
-/** Several lanes take from it: calls of `next` are answered in turn. */
+/** Shared by the lanes; an async generator serialises concurrent calls of `next`. */
 async function* asyncOf<T>(items: Iterable<T> | AsyncIterable<T>): AsyncGenerator<T, void> {
   yield* items;
 }
 
-/** Rejects with what stops the whole command: the next message would meet it too. */
+/** Rejects on errors that every later message would hit too. */
 async function sendAndTally(
   invocation: Invocation,
   message: OutgoingMessage,
@@ -154,7 +154,7 @@ function progressText(
   count: number | null,
   reasons: ReadonlyMap<string, number>,
 ): string {
-  const troubles = reasons.size > 0 ? `, ${refusedCount + unknownCount} without success` : '';
+  const troubles = reasons.size > 0 ? `, ${refusedCount + unknownCount} failed` : '';
   if (count === null) return `sent ${sentCount}${troubles}`;
   const percent = Math.floor((100 * (sentCount + refusedCount + unknownCount)) / count);
   return `sent ${sentCount} of ${count} (${percent}%)${troubles}`;

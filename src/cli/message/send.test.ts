@@ -205,7 +205,11 @@ test('what consume and dlq export print can be sent again', async () => {
   equal(exit, 0);
   deepEqual(
     messages.map(({ body, tag, keys, userProperties, messageGroup, priority }) => [
-      ...[Buffer.from(body).toString('hex'), tag, keys, userProperties, messageGroup ?? priority],
+      Buffer.from(body).toString('hex'),
+      tag,
+      keys,
+      userProperties,
+      messageGroup ?? priority,
     ]),
     [
       ['61', 'paid', ['A-1'], { shop: 'x' }, undefined],
@@ -217,12 +221,12 @@ test('what consume and dlq export print can be sent again', async () => {
 
 test('a line that cannot be sent is named, and so is what went before', async () => {
   for (const [line, why] of [
-    ['{"body": {"a": 1}}', /line 2 of standard input: "body" is no text/],
-    ['{"text": "a"}', /line 2 of standard input: "body" is not there/],
-    ['{"body": "a", "keys": [1]}', /"keys" is no list of texts/],
-    ['{"body": "a", "priority": -1}', /"priority" is no whole number from 0 on/],
-    ['[1]', /line 2 of standard input is no JSON object/],
-    ['hello', /line 2 of standard input is no JSON/],
+    ['{"body": {"a": 1}}', /line 2 of standard input: "body" is not a string/],
+    ['{"text": "a"}', /line 2 of standard input: "body" is missing/],
+    ['{"body": "a", "keys": [1]}', /"keys" is not a list of strings/],
+    ['{"body": "a", "priority": -1}', /"priority" is not a non-negative integer/],
+    ['[1]', /line 2 of standard input is not a JSON object/],
+    ['hello', /line 2 of standard input is not valid JSON/],
   ] as const) {
     const input = Buffer.from(`{"body": "first"}\n${line}\n{"body": "third"}`);
     const { exit, bodies, terminal } = await sentFrom([[null, [input]]], '-', '--each', 'json');
@@ -299,7 +303,7 @@ test('input that cannot be decoded is refused instead of being sent changed', as
     [Buffer.from('d6d0cec40a', 'hex'), 'line', /line 1 of a is not valid UTF-8/],
     [Buffer.from('61e8ae', 'hex'), 'line', /not valid UTF-8/],
     [Buffer.from('{"bodyBase64":"a!b"}'), 'json', /not base64/],
-    [Buffer.from('\n[{"body":"a"'), 'json', /line 2 of a is no JSON/],
+    [Buffer.from('\n[{"body":"a"'), 'json', /line 2 of a is not valid JSON/],
   ] as const;
   for (const [a, each, want] of cases) {
     const { exit, bodies, told } = await sentBytewise({ a }, '@a', '--each', each);
@@ -331,7 +335,7 @@ test('--each json refuses what would be sent as another message', async () => {
     ['"message_group": "alice"', /write "messageGroup"/],
     ['"userProperties": {}', /write "properties"/],
     ['"delayLevel": 3', /write "deliverAt"/],
-    ['"deliverAt": 1795000000', /"deliverAt" is no time/],
+    ['"deliverAt": 1795000000', /"deliverAt" is not a time/],
     ['"tag": "a", "tag": "b"', /has "tag" twice/],
     ['"bodyBase64": "Yg=="', /not the same as "bodyBase64"/],
     ['"tag"：1', /it has a full-width colon/],

@@ -1,6 +1,6 @@
 /**
- * `mq-raft send`: one message, or many of a kind with a summary. Each message has an id of its own;
- * retries keep it, so that a message is stored once however often it is sent.
+ * `mq-raft send`: sends one message, or many with a summary. Retries keep the message id, so each message is stored
+ * once.
  */
 import { type Command, Option } from 'commander';
 import { onceEach } from '../../base/once-each.ts';
@@ -54,7 +54,7 @@ export function addSendCommand(program: Command, run: Run): Command {
   return program
     .command('send')
     .description('send a message, or many')
-    .argument('<topic>', 'topic that exists')
+    .argument('<topic>', 'an existing topic')
     .argument('[body]', 'text, @FILE, or - for standard input; may be left out with --size')
     .option(
       '--files <files...>',
@@ -63,7 +63,7 @@ export function addSendCommand(program: Command, run: Run): Command {
     .option('--key <key>', 'index key, may be repeated; a space separates two keys', collected, [])
     .option('--tag <tag>', 'tag that consumers can filter by')
     .option('--property <name=value>', 'property, may be repeated', collected, [])
-    .option('--message-group <name>', 'consumed in order with the others of this name')
+    .option('--message-group <name>', 'messages of one message group are consumed in order')
     .option(
       '--priority <n>',
       'consumers get the highest first',
@@ -107,7 +107,7 @@ function parseDelivery(text: string): DeliveryTime {
   const atMs = parseTime(text);
   if (atMs !== null) return { atMs };
   throw usageError(
-    `--deliver '${text}' is no time`,
+    `--deliver '${text}' is not a time`,
     ambiguityOf(text, 'duration') ?? 'for example 10m, or 2026-11-20T10:03:00Z',
   );
 }
@@ -170,7 +170,7 @@ function padded(given: Uint8Array, sizeBytes = given.length): Uint8Array {
   return Buffer.concat([given, Buffer.alloc(sizeBytes - given.length, '.')]);
 }
 
-/** What the line of a file says counts more than the options. */
+/** Fields from the input override the options. */
 function messageOf(
   { environment }: Invocation,
   topic: string,

@@ -129,7 +129,7 @@ async function showNodes(
 async function showRepairs(invocation: Invocation, name: string | null): Promise<CliExit> {
   const { output, print } = invocation;
   const nodes = await healthOf(invocation, name);
-  // A node whose log is not open yet says so instead of its health.
+  // A node whose log is not open yet reports that instead of its health.
   const isWhole = nodes.every(({ health, silence }) =>
     health === null ? !silence.includes(UNDER_REPAIR) : health.repair === '',
   );
@@ -147,7 +147,7 @@ async function showRepairs(invocation: Invocation, name: string | null): Promise
   return isWhole ? CLI_EXIT.ok : CLI_EXIT.unhealthy;
 }
 
-/** Each node in its own words, for that needs no leader. */
+/** Asks each node directly, which needs no leader. */
 async function healthOf(
   invocation: Invocation,
   name: string | null,

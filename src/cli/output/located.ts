@@ -1,4 +1,4 @@
-/** In which broker group a queue is: a column where the cluster has several. */
+/** The broker-group column of queue tables, shown if the cluster has several broker groups. */
 import type { Located } from '../../client/every-group.ts';
 import { type Cell, type Column, cell } from './text.ts';
 

@@ -9,27 +9,27 @@ export function entryCountText(count: number): string {
   return `${count} ${count === 1 ? 'entry' : 'entries'}`;
 }
 
-/** As seen from the store's directory. */
+/** Relative to the store's directory. */
 export function relativePath(path: string, directory: string): string {
   const prefix = `${directory}/`;
   return path.startsWith(prefix) ? path.slice(prefix.length) : path;
 }
 
-/** `label  text`, broken into lines that stand below the text's beginning. */
+/** `label  text`, wrapped with a hanging indent. */
 export function labelled(label: string, text: string, at: number, columns: number): string[] {
   return wrap(text, Math.max(columns - at, 20)).map(
     (line, i) => `${(i === 0 ? label : '').padEnd(at)}${line}`,
   );
 }
 
-/** `text` behind a head that is wider than what the following lines are indented by. */
+/** Wraps `text` after a head that is wider than the indent of the following lines. */
 export function continued(
   head: { readonly text: string; readonly width: number },
   text: string,
   at: number,
   columns: number,
 ): string[] {
-  // The head counts as a word of its width that stands at the indent of the others.
+  // Treat the overhang of the head as a first word.
   const room = Math.max(columns - at, 20);
   const stand = '\u0000'.repeat(Math.max(0, head.width - at));
   const [first = '', ...rest] = wrap(`${stand} ${text}`.trim(), room);
@@ -46,10 +46,10 @@ const WHAT: Readonly<Record<DamageKind, string>> = {
   segmentSize: 'size of a segment',
   segmentHeader: 'segment header',
   segmentHeaderCopy: 'one copy of a segment header',
-  unreadable: 'what the disk cannot read',
-  entryHeader: 'no entry where one must be',
+  unreadable: 'unreadable on disk',
+  entryHeader: 'entry missing',
   missingEntries: 'a hole in the log',
-  tailBytes: 'bytes behind the log',
+  tailBytes: 'bytes after the log',
   order: 'entries out of order',
   chain: 'broken chain of entries',
   payload: 'payload',
@@ -62,9 +62,9 @@ const WHAT: Readonly<Record<DamageKind, string>> = {
   term: 'term',
 };
 
-/** Written as it is: the checksums agree with the content. */
+/** Damage with valid checksums: the data was written this way. */
 const WRITTEN_SO: readonly DamageKind[] = ['record', 'membership', 'queueOffset', 'topic'];
-/** Their place says it better. */
+/** Damage that is located by file position rather than by entry. */
 const NOT_OF_AN_ENTRY: readonly DamageKind[] = [
   'entryHeader',
   'missingEntries',
@@ -106,8 +106,9 @@ function placeText({ path, position, sizeBytes, physicalOffset }: Damage, direct
 export function meaningOf({ kind, belowWatermark }: Damage): string {
   if (kind === 'segmentHeaderCopy')
     return 'the other copy is good: the next start replaces this one';
-  if (WRITTEN_SO.includes(kind)) return 'its checksums are right: it was written so';
-  if (belowWatermark === null) return 'beside the log: what this node has noted, not its entries';
+  if (WRITTEN_SO.includes(kind)) return 'its checksums are valid: it was written this way';
+  if (belowWatermark === null)
+    return 'outside the log: in the metadata of this node, not its entries';
   if (belowWatermark) return 'below the watermark: was durable here, so this is rot';
   return 'above the watermark: may be the torn end of a last write';
 }

@@ -1,4 +1,4 @@
-/** Words into columns. Widths count terminal columns; colour is added after padding. */
+/** Tables and text formatting. Widths count terminal columns; colour is added after padding. */
 import { displayWidth } from './width.ts';
 
 export type Style = 'plain' | 'bold' | 'dim' | 'good' | 'bad' | 'accent';
@@ -24,7 +24,7 @@ const CODES: Readonly<Record<Style, string>> = {
 const RESET = '\u001b[0m';
 const GAP = '  ';
 
-/** Whether styles show. */
+/** Applies a style, if colour is enabled. */
 export type Paint = (text: string, style: Style) => string;
 
 export const plainPaint: Paint = (text) => text;
@@ -63,15 +63,15 @@ export function tableLines(
   });
 }
 
-/** What of a table is left out. */
+/** Columns that a table may omit. */
 export interface Omissions {
-  /** Titles of columns that say nothing here. */
+  /** Titles of columns that are always omitted. */
   readonly useless?: readonly string[];
-  /** Titles of columns that go, one after the other, where a line is too short for all. */
+  /** Titles of columns to drop, in this order, until the table fits. */
   readonly dispensable: readonly string[];
 }
 
-/** As `tableLines`, within `width` as far as columns can be spared. */
+/** Like `tableLines`, but drops columns to fit `width`. */
 export function fittingTable(
   columns: readonly Column[],
   rows: readonly (readonly Cell[])[],
@@ -89,7 +89,7 @@ export function fittingTable(
   }
 }
 
-/** Of the longest line of a table. */
+/** Width of the table's longest line. */
 export function widthOf(columns: readonly Column[], rows: readonly (readonly Cell[])[]): number {
   return columnWidths(columns, rows).reduce((sum, width) => sum + GAP.length + width, 0);
 }
@@ -122,7 +122,7 @@ export function plural(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
 
-/** Three digits that matter: `0.19 ms`, `12.4 ms`, `1.20 s`. */
+/** Three significant digits: `0.19 ms`, `12.4 ms`, `1.20 s`. */
 export function durationText(ms: number): string {
   if (ms >= 1000) return `${(ms / 1000).toFixed(ms >= 10_000 ? 1 : 2)} s`;
   return `${ms.toFixed(ms >= 100 ? 0 : ms >= 10 ? 1 : 2)} ms`;
@@ -144,7 +144,7 @@ export function rateText(perSecond: number): string {
   return perSecond.toFixed(perSecond > 0 && perSecond < 10 ? 1 : 0);
 }
 
-/** What a terminal must not interpret is shown as an escape. */
+/** Escapes control characters, so that a terminal does not interpret them. */
 export function printable(text: string): string {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is being replaced
   return text.replace(/[\u0000-\u001f\u007f-\u009f]/g, (character) => {
@@ -155,7 +155,7 @@ export function printable(text: string): string {
   });
 }
 
-/** Into lines of at most `width`, between words; a longer word has a line of its own. */
+/** Wraps between words; a word longer than `width` gets its own line. */
 export function wrap(text: string, width: number): readonly string[] {
   const lines: string[] = [];
   let line = '';

@@ -11,7 +11,7 @@ export interface Member {
 export interface NewBroker extends Member {
   readonly clusterId: string;
   readonly groupId: string;
-  /** Its directory has its name in here. */
+  /** Parent of the node's data directory. */
   readonly dataDir: string;
   readonly namesrv: readonly string[];
   readonly origin:
@@ -19,7 +19,7 @@ export interface NewBroker extends Member {
     | { readonly join: readonly string[]; readonly token: string };
 }
 
-/** @param accessText the settings about who may do what, with their comments */
+/** @param accessText the access control settings, with their comments */
 export function brokerConfigText(broker: NewBroker, path: string, accessText: string): string {
   const { nodeId, raftAddress, clusterId, groupId, dataDir, namesrv, origin } = broker;
   return `# mq-raft-broker --config ${path}

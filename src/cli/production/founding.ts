@@ -1,4 +1,4 @@
-/** The folders of a whole new group: of `init --production`, and of `restore --cluster-dir`. */
+/** Writes the machine folders of a new group, for `init --production` and `restore --cluster-dir`. */
 import { join } from 'node:path';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { shellWord } from '../invocation/command-words.ts';
@@ -19,7 +19,7 @@ export interface NewGroup {
   readonly machines: readonly Machine[];
 }
 
-/** Writes nothing. @throws CliError for all that would stop {@link writeGroup} half way */
+/** Writes nothing. @throws CliError for anything that would make {@link writeGroup} fail halfway */
 export function planGroup(
   directory: ProductionDirectory,
   brokers: readonly MachineBroker[],
@@ -38,7 +38,7 @@ export function planGroup(
   return { clusterId, nameServers, machines };
 }
 
-/** It is written into a unit and a script as it is. */
+/** The path is inserted unquoted into a unit and a script. */
 export function checkDataDir(dataDir: string): void {
   if (/^(\/[\w.-]+)+$/.test(dataDir) && !/^\/(home|root|tmp|var\/tmp)(\/|$)/.test(dataDir)) return;
   throw usageError(
@@ -77,7 +77,7 @@ export function founded(invocation: Invocation, founding: Founding): CliExit {
     throw new CliError({
       exit: CLI_EXIT.refused,
       what: 'init: refused, nothing was written',
-      why: `${taken.path} is there already`,
+      why: `${taken.path} already exists`,
       todo: 'give another --out, or --overwrite, which keeps the authority and the cluster key',
     });
   }
@@ -86,7 +86,7 @@ export function founded(invocation: Invocation, founding: Founding): CliExit {
     ? group.machines.map((machine) => directory.describe(machine))
     : writeGroup(directory, group);
   const context = group.clusterId;
-  // By its nodes, so that it also works for a group that is added to a cluster.
+  // Addresses the nodes directly, so that it also works for a group that is added to a cluster.
   const addAdministrator = [
     `mq-raft user add ${ADMINISTRATOR} --super --timeout 2m`,
     `--endpoints ${shellWord(brokers.map(({ raftAddress }) => raftAddress).join(','))}`,

@@ -31,9 +31,10 @@ export function dataDirOf({ dataDir }: ProductionFlags, isProduction: boolean): 
 }
 
 /**
- * Checks before the group is changed, because a token is shown only once.
- * @param raftAddress empty: the node was added before
- * @returns what writes the folder; null: it is no production cluster, or its directory is not at hand
+ * Validates before the group is changed, because a token is shown only once.
+ *
+ * @param raftAddress empty if the node was added before
+ * @returns the function that writes the folder; null without a production directory
  */
 export function joinerFolder(
   invocation: Invocation,
@@ -48,7 +49,7 @@ export function joinerFolder(
     const namesrv = nameServersOf(invocation, ticket.clusterId);
     const origin = { join: ticket.joinAddresses, token: ticket.token };
     const host = machineHostOf(ticket.raftAddress);
-    // A machine that is set up anew needs its name server again.
+    // A reinstalled machine needs its name server again.
     const beside = namesrv.filter((address) => machineHostOf(address) === host).slice(0, 1);
     const [machine] = machinesOf([{ ...ticket, dataDir, namesrv, origin }], beside);
     return directory.write(machine!); // one host
@@ -63,7 +64,7 @@ function directoryOf(
   return caPath === null ? null : ProductionDirectory.around(caPath, environment);
 }
 
-/** A command that names the nodes themselves leaves them to the cluster's context. */
+/** If the command used --endpoints, takes the name servers from the cluster's context. */
 function nameServersOf(invocation: Invocation, clusterId: string): readonly string[] {
   if (invocation.nameServers.length > 0) return invocation.nameServers;
   const context = readContexts(invocation.environment).contexts.find((c) => c.name === clusterId);

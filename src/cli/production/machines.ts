@@ -7,7 +7,7 @@ import { brokerConfigText, type NewBroker } from './broker-config.ts';
 import { brokerUnit, CONFIG_DIRECTORY, nameServerUnit } from './units.ts';
 
 export interface Machine {
-  /** Of its broker, or else of its name server. */
+  /** The name of its broker, or else of its name server. */
   readonly name: string;
   readonly host: string;
   readonly broker: MachineBroker | null;

@@ -58,7 +58,7 @@ export class ProductionDirectory {
     );
   }
 
-  /** The one that this `ca.crt` lies in; null: it is a copy, or of another authority. */
+  /** The production directory that contains this `ca.crt`; null for a copy, or for another authority. */
   static around(trustPath: string, world: World): ProductionDirectory | null {
     const directory = new ProductionDirectory(dirname(dirname(trustPath)), world);
     const isIt = directory.authority.trustPath === trustPath && directory.#missing().length === 0;

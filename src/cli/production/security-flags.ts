@@ -1,4 +1,4 @@
-/** The part of a printed start line that makes a node as strict as its cluster, and the files that this takes. */
+/** The security flags of a printed start command, and the files that they need. */
 import { ACCESS_KEY_FILE } from '../../config/access-settings.ts';
 import {
   inForce,
@@ -42,7 +42,7 @@ export function protectionOfBackup({
   };
 }
 
-/** In groups that fit a line. */
+/** Grouped into lines. */
 export function securityFlags(protection: Protection | null, nodeId: string): readonly string[] {
   if (protection === null) return [];
   const { accessMode, tlsMode, tlsClientAuth, hasKey, hasCertificate } = protection;
@@ -57,7 +57,7 @@ export function securityFlags(protection: Protection | null, nodeId: string): re
   ];
 }
 
-/** Lines; none without protection. */
+/** Lines that list the files; empty without protection. */
 export function neededFiles(
   protection: Protection | null,
   nodes: readonly Member[],

@@ -1,6 +1,6 @@
 /**
- * How a broker that is about to start for the first time listens, and where it registers. Without these flags it would
- * tell clients its loopback address, and no name server would know it.
+ * The listen and name server flags of a broker's first start. Without them it would advertise its loopback address and
+ * register nowhere.
  */
 import { hostOf, portOf } from '../../config/broker-settings.ts';
 
@@ -13,16 +13,18 @@ export const ADD_NAME_SERVERS =
 
 export interface ServingFlags {
   readonly listen: string;
-  /** A node that joins has no list of members to take its host from. null: it listens where it is reached. */
+  /**
+   * Needed by a joining node, which has no member list to take its host from. null: the listen addresses are reachable.
+   */
   readonly advertise: string | null;
-  /** null: none is known that the node could reach. */
+  /** null if no name server is known that the node could reach. */
   readonly nameServers: string | null;
 }
 
 /**
- * @param raftAddress as others reach it
+ * @param raftAddress as other nodes reach it
  * @param nameServers as this machine reaches them
- * @param place among the nodes that start on one machine; null: others run there already
+ * @param place index among the nodes that start on one machine; null if others already run there
  */
 export function servingFlags(
   raftAddress: string,

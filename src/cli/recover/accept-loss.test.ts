@@ -54,18 +54,18 @@ test('a dry run says what is lost, given up and kept, and changes nothing', asyn
   const before = terminal.writable.paths.map((path) => [path, terminal.writable.contentOf(path)]);
   equal(await terminal.run(...RANGE, ...DIRECTORIES), 0);
   const { text } = terminal.stdout;
-  match(text, /^goes on +n1, alone, from \/n1$/m);
+  match(text, /^continues +n1, alone, from \/n1$/m);
   match(
     text,
-    /^lost +2 entries, 9-10, in them \d+ messages? that nobody can read; the\s+group had\s+committed all of it/m,
+    /^lost +2 entries, 9-10, with \d+ messages? that cannot be read; the\s+group\s+had\s+committed all of it/m,
   );
   match(text, /^given up +\d+ messages that can be read, of entries 1 to \d+/m);
   match(text, /^kept +messages from entry \d+ to \d+; topics,/m);
   match(text, /^cluster +test-cluster-r1 instead of test-cluster, from term \d+ on$/m);
-  match(text, /^for ever out +n2, n3: never started again/m);
+  match(text, /^excluded +n2, n3: never start them again/m);
   match(text, /^ {2}topic +queue +lost +at offsets +given up +of offsets$/m);
-  match(text, /^not consumed of it, by group$/m);
-  match(terminal.stderr.text, /Nothing was changed. With --execute it is done/);
+  match(text, /^unconsumed, by group$/m);
+  match(terminal.stderr.text, /Nothing was changed. Add --execute to carry out the plan/);
   const after = terminal.writable.paths.map((path) => [path, terminal.writable.contentOf(path)]);
   deepEqual(after, before);
 });
@@ -111,7 +111,7 @@ test('--execute wants the group and the number, and leaves report, messages and 
 
   equal(await terminal.run('log', 'verify', '/n1'), 0, terminal.stdout.text);
   equal(await terminal.run(...RANGE, ...DIRECTORIES), 4);
-  match(terminal.stderr.text, /directories are of several groups/);
+  match(terminal.stderr.text, /directories belong to several groups/);
 });
 
 test('interrupted behind the decision, it is finished by the same command, and nothing else is begun', async () => {
@@ -124,7 +124,7 @@ test('interrupted behind the decision, it is finished by the same command, and n
   equal(await terminal.run(...RANGE, ...DIRECTORIES), 7);
   match(
     terminal.stderr.text,
-    /was begun and not finished[\s\S]*Until then the directory does not start/,
+    /was interrupted[\s\S]*Until then no broker starts with the directory/,
   );
   equal(await terminal.run('unsafe-recover', '/n1'), 1);
   match(terminal.stderr.text, /finish it with mq-raft recover --accept-loss --execute/);
@@ -137,7 +137,7 @@ test('without a snapshot behind the loss --execute is refused, with the way on',
   equal(await terminal.run(...RANGE, ...DIRECTORIES), 0);
   match(
     terminal.stderr.text,
-    /no directory holds a whole snapshot at or behind entry 10[\s\S]*mq-raft restore/,
+    /no directory holds an intact snapshot at or after entry 10[\s\S]*mq-raft restore/,
   );
   equal(await terminal.run(...RANGE, ...DIRECTORIES, '--execute'), 4);
 });
@@ -176,7 +176,7 @@ test('a directory in use is refused, before anything is read and while it is', a
   match(terminal.stderr.text, /process 7 holds its lock/);
 });
 
-test('whoever starts a broker while the words are typed is not overrun', async () => {
+test('a broker that starts during the confirmation prevents the recovery', async () => {
   const terminal = await aTerminal();
   const words = await wordsFor(terminal);
   const environment = terminal.environment();

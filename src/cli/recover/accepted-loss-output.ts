@@ -1,4 +1,4 @@
-/** What a group that goes on behind a loss keeps, gives up and loses, as text and as JSON. */
+/** What a recovery from lost entries keeps, drops and loses, as text and as JSON. */
 
 import type { EntryRange } from '../../store/offline/disaster-recovery/entry-marks.ts';
 import type {
@@ -32,10 +32,10 @@ const GROUP_COLUMNS: readonly Column[] = [
   { title: 'lost', align: 'right' },
   { title: 'given up', align: 'right' },
 ];
-/** Of ranges in a cell; JSON has all. */
+/** Limit for a table cell; JSON lists all ranges. */
 const RANGES_SHOWN_MAX = 3;
 
-/** Messages that no consumer gets from the group any more. */
+/** Messages that can no longer be delivered. */
 export function goneCountOf({ lostCount, givenUpCount }: LossAccount): number {
   return lostCount + givenUpCount;
 }
@@ -58,7 +58,7 @@ export function lossPlanText(
     parts.push(...tableLines(QUEUE_COLUMNS, account.queues.map(queueRow), paint), '');
   }
   if (account.groups.length === 0) {
-    parts.push('not consumed of it: nothing, by groups that have received from these topics', '');
+    parts.push('unconsumed: none, in groups that have received from these topics', '');
   } else {
     const rows = account.groups.map((each) => [
       cell(printable(each.group)),
@@ -66,7 +66,7 @@ export function lossPlanText(
       cell(each.unconsumedLostCount, each.unconsumedLostCount > 0 ? 'bad' : 'plain'),
       cell(each.unconsumedGivenUpCount),
     ]);
-    parts.push('not consumed of it, by group', ...tableLines(GROUP_COLUMNS, rows, paint), '');
+    parts.push('unconsumed, by group', ...tableLines(GROUP_COLUMNS, rows, paint), '');
   }
   return parts.join('\n');
 }
@@ -80,35 +80,35 @@ function factsOf(plan: LossPlan, account: LossAccount): readonly Fact[] {
   const entries = count === 1 ? 'entry' : `${count} entries,`;
   const committed = lost.every(({ to }) => to <= provenIndex)
     ? 'the group had committed all of it'
-    : `the group had committed what is up to ${provenIndex}`;
+    : `the group had committed entries up to ${provenIndex}`;
   const kept =
     keptFrom === null
-      ? 'no message: the log begins anew'
+      ? 'no message: the log starts empty'
       : `messages from entry ${keptFrom} to ${lastIndex}`;
   const { from, to } = givenUpRange(plan);
   const facts: Fact[] = [
-    ['goes on', `${survivor.nodeId}, alone, from ${survivor.directory}`, false],
+    ['continues', `${survivor.nodeId}, alone, from ${survivor.directory}`, false],
     [
       'lost',
       count === 0
-        ? 'nothing that still counts: the group has removed what was before'
-        : `${entries} ${rangesText(lost)}, in ${count === 1 ? 'it' : 'them'} ${plural(account.lostCount, 'message')} that nobody can read; ${committed}`,
+        ? 'nothing relevant: the group had already deleted these entries'
+        : `${entries} ${rangesText(lost)}, with ${plural(account.lostCount, 'message')} that cannot be read; ${committed}`,
       count > 0,
     ],
     [
       'given up',
-      `${plural(account.givenUpCount, 'message')} that can be read, of entries ${from} to ${to}: they go with the beginning of the log, and are written to ${givenUpFileOf(plan)} first`,
+      `${plural(account.givenUpCount, 'message')} that can be read, of entries ${from} to ${to}: they are dropped with the start of the log, and are written to ${givenUpFileOf(plan)} first`,
       account.givenUpCount > 0,
     ],
     [
       'kept',
-      `${kept}; topics, groups, offsets, deliveries and the window of duplicates as they are after entry ${lastIndex}, from the snapshot at ${snapshot.info.appliedIndex}`,
+      `${kept}; topics, groups, offsets, deliveries and the de-duplication window as they are after entry ${lastIndex}, from the snapshot at ${snapshot.info.appliedIndex}`,
       false,
     ],
   ];
   if (lost.length > 0) {
     const text =
-      'the ids of lost messages: whoever sends one again has it stored as a new one, also where it had been consumed';
+      'the ids of lost messages: if one is sent again it is stored as new, even if it had been consumed';
     facts.push(['not known', text, true]);
   }
   if (bound !== null) facts.push(['may be lost', boundText(bound), true]);
@@ -120,8 +120,8 @@ function factsOf(plan: LossPlan, account: LossAccount): readonly Fact[] {
       false,
     ],
     [
-      'for ever out',
-      `${out.join(', ')}: never started again, their directories wiped, their names not used`,
+      'excluded',
+      `${out.join(', ')}: never start them again; wipe their directories, and do not reuse their ids`,
       false,
     ],
   ];
@@ -210,7 +210,7 @@ export function givenUpLine(entry: WalkedEntry, directory: string): string | nul
   return entryJson(entry, { ...decoded, records }, form);
 }
 
-/** In the place of what nobody can read. */
+/** The placeholder line for unreadable entries. */
 export function lostEntriesLine({ from, to }: EntryRange): string {
   return jsonLine({ kind: 'lostEntries', from: String(from), to: String(to) });
 }

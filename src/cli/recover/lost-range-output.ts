@@ -1,4 +1,4 @@
-/** What is left of a range of entries, and what giving it up would mean. */
+/** What survives of a range of entries, and the consequences of giving it up. */
 import type { EntryRange } from '../../store/offline/disaster-recovery/entry-marks.ts';
 import type { Holding, LossVerdict } from '../../store/offline/disaster-recovery/lost-range.ts';
 import { jsonLine } from '../output/json.ts';
@@ -31,7 +31,7 @@ export function lossText(verdict: Extract<LossVerdict, { kind: 'lost' }>, column
   const entries = plural(count, 'entry').replace('entrys', 'entries');
   const sure = ranges.every(({ to }) => to <= provenIndex)
     ? 'the group had committed all of it: it was acknowledged'
-    : `the group had committed what is up to ${provenIndex}; of the rest nobody knows`;
+    : `the group had committed entries up to ${provenIndex}; the rest is unknown`;
   return [
     '',
     ...labelled('lost', `${rangesText(ranges)}, ${entries}; ${sure}`, LABEL_AT, columns),

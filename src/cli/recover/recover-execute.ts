@@ -1,4 +1,4 @@
-/** The part of `mq-raft recover` that changes a directory: asked for, typed, and then finished whatever happens. */
+/** The `--execute` part of `mq-raft recover`. Once confirmed, an interrupted recovery can always be completed. */
 import { CorruptionError, FatalError } from '../../base/errors.ts';
 import { type DirectoryLock, DiskError } from '../../io/disk.ts';
 import { newestSuperblock } from '../../store/log/segments/superblock.ts';
@@ -39,7 +39,7 @@ export async function confirmLoss(
   const answer = given ?? (await environment.ask(`Type ${words} to give them up: `));
   if (answer === words) return;
   if (answer === null) {
-    throw usageError('Nobody is there to be asked', `give --confirm '${words}'`);
+    throw usageError('There is no terminal to confirm on', `give --confirm '${words}'`);
   }
   throw new CliError({
     exit: CLI_EXIT.declined,
@@ -49,7 +49,7 @@ export async function confirmLoss(
   });
 }
 
-/** Nobody else has any of the directories meanwhile. */
+/** Holds the locks of all directories while it runs. */
 export async function acceptLoss(
   invocation: Invocation,
   plan: LossPlan,
@@ -67,7 +67,7 @@ export async function acceptLoss(
       await requireUnchanged(invocation, survivor.directory, view.superblock.newest?.sequence);
     }
     await writeFiles(invocation, plan, derived, task);
-    // The steps take it themselves.
+    // The recovery steps take this lock themselves.
     await locks.get(winner.survivor.directory)?.release();
     return await carryOut(invocation, task);
   } catch (error) {
@@ -77,7 +77,7 @@ export async function acceptLoss(
   }
 }
 
-/** Somebody may have started a broker between what was shown and what was typed. */
+/** A broker may have been started between printing the plan and confirming it. */
 async function requireUnchanged(
   { environment }: Invocation,
   directory: string,
@@ -89,7 +89,7 @@ async function requireUnchanged(
     exit: CLI_EXIT.conflict,
     what: 'recover: refused, nothing was changed',
     why: `${directory} was opened since it was read`,
-    todo: 'stop the broker, and begin again',
+    todo: 'stop the broker, and rerun the command',
   });
 }
 
@@ -117,16 +117,16 @@ async function writeFiles(
   }
 }
 
-/** The decision was made and typed already. */
+/** Completes an interrupted recovery, which was already confirmed. */
 export async function finishAcceptance(
   invocation: Invocation,
   task: AcceptTask,
   isExecuted: boolean,
 ): Promise<CliExit> {
   const { directory, newClusterId } = task;
-  invocation.note(`A recovery of ${directory} as ${newClusterId} was begun and not finished.`);
+  invocation.note(`A recovery of ${directory} as ${newClusterId} was interrupted.`);
   if (!isExecuted) {
-    invocation.note('With --execute it is finished. Until then the directory does not start.');
+    invocation.note('Add --execute to finish it. Until then no broker starts with the directory.');
     return CLI_EXIT.pending;
   }
   try {
@@ -161,7 +161,7 @@ export function recoverTrouble(error: unknown, directory: string): unknown {
         exit: CLI_EXIT.refused,
         what: 'recover: refused, nothing was changed',
         why: error.message,
-        todo: 'stop the broker, and begin again',
+        todo: 'stop the broker, and rerun the command',
       },
       { cause: error },
     );
@@ -171,7 +171,7 @@ export function recoverTrouble(error: unknown, directory: string): unknown {
       exit: CLI_EXIT.failure,
       what: `recover: ${directory}`,
       why: error.message,
-      todo: 'the same command goes on where it was; *.before-recovery is what was',
+      todo: 'rerun the command to resume; *.before-recovery holds the previous state',
     },
     { cause: error },
   );

@@ -34,7 +34,7 @@ test('what nobody can read is told to the entry; --execute is refused with the w
   match(terminal.stdout.text, /^lost +10, 1 entry; the group had committed all of it/m);
   match(terminal.stderr.text, /Nothing was changed[\s\S]*mq-raft restore/);
   equal(await terminal.run(...LOST, '/n1', '/n2', '/n3', '--execute'), 4);
-  match(terminal.stderr.text, /no directory holds a whole snapshot at or behind entry 11/);
+  match(terminal.stderr.text, /no directory holds an intact snapshot at or after entry 11/);
   deepEqual(await terminal.writable.list('/n1'), files);
 });
 
@@ -44,7 +44,7 @@ test('what one of them can read is not lost', async () => {
   match(terminal.stderr.text, /entries 10-11 are not lost[\s\S]*start n1, n2/);
 });
 
-test('whoever was not asked may have it, unless it is named as lost', async () => {
+test('a member that was not examined may hold the range, unless it is named as lost', async () => {
   const terminal = await aTerminal({ n1: [10, 11] });
   equal(await terminal.run(...LOST, '/n1'), 4);
   match(terminal.stderr.text, /n2, n3 may still hold/);

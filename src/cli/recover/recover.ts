@@ -1,6 +1,6 @@
 /**
- * `mq-raft recover --accept-loss A-B`: says, offline, whether entries that no start can read are lost for good, and
- * goes on without them, with a log that begins behind the loss (ADR-9). A dry run unless told otherwise.
+ * `mq-raft recover --accept-loss A-B`: checks offline whether unreadable entries are permanently lost, and continues
+ * with a log that starts after them (ADR-9). A dry run by default.
  */
 import { type Command, Option } from 'commander';
 import { CorruptionError, FatalError } from '../../base/errors.ts';
@@ -54,8 +54,8 @@ its log starts after the loss. This needs an intact snapshot at or after the
 last lost entry. Readable dropped messages are first exported as JSON lines.
 Never start the other members again; add new ones under new ids.
 
-A database that does not fit into the directory for temporary files needs
-TMPDIR to name another one.
+The state is rebuilt in the directory for temporary files. If that is too small,
+set TMPDIR to another one.
 
 Examples:
   mq-raft recover --accept-loss 1200-1203 /data/n1 /data/n2 /data/n3
@@ -72,14 +72,14 @@ export function addRecoverCommand(program: Command, run: Run): Command {
     .requiredOption('--accept-loss <range>', 'first and last entry, as 1200-1203', parseRange)
     .option('--lost <nodes>', 'members that never come back: n2,n3', (text) => text.split(','))
     .option('--lost-at <time>', 'when they were lost, as 2026-11-20T10:03:00Z', parseLostAt)
-    .option('--new-cluster-id <id>', 'instead of the old one with -r1')
+    .option('--new-cluster-id <id>', 'id of the recovered cluster (default: the old one with -r1)')
     .option(
       '--addr <host:port>',
       'address of the surviving node, if the log does not contain it',
       parseAddress,
     )
     .addOption(new Option('--dry-run', 'print the plan only (the default)').conflicts('execute'))
-    .option('--execute', 'do it')
+    .option('--execute', 'carry out the plan')
     .option('--confirm <words>', 'confirmation text: the group id and the message count')
     .addHelpText('after', HELP)
     .action((names: readonly string[], options: RecoverOptions, self: Command) => {
@@ -92,13 +92,13 @@ function parseRange(text: string): EntryRange {
   const [, first = '', last = first] = /^(\d{1,15})(?:-(\d{1,15}))?$/.exec(text) ?? [];
   const [from, to] = [Number(first), Number(last)];
   if (first !== '' && from >= 1 && to >= from) return { from: LogIndex(from), to: LogIndex(to) };
-  throw usageError(`--accept-loss '${text}' is no range of entries`, 'for example 1200-1203');
+  throw usageError(`--accept-loss '${text}' is not a range of entries`, 'for example 1200-1203');
 }
 
 function parseAddress(text: string): string {
   const [address, ...others] = parseAddresses('--addr', text);
   if (address !== undefined && others.length === 0) return address;
-  throw usageError(`--addr '${text}' is more than one address`, 'give that of one node');
+  throw usageError(`--addr '${text}' is more than one address`, 'give the address of one node');
 }
 
 async function recover(
@@ -169,14 +169,14 @@ function requireOneGroup(logs: readonly DirectoryLog[]): void {
   const nodes = logs.map(({ survivor }) => survivor.nodeId);
   if (new Set(groups).size > 1) {
     const names = [...new Set(groups)].join(', ');
-    throw refused(`The directories are of several groups: ${names}`, null);
+    throw refused(`The directories belong to several groups: ${names}`, null);
   }
   if (new Set(nodes).size < nodes.length) {
     throw refused(`A node was given twice: ${nodes.join(', ')}`, 'give each directory once');
   }
 }
 
-/** @returns why there is none */
+/** @returns the plan, or the reason why there is none */
 async function planFor(
   { environment }: Invocation,
   logs: readonly DirectoryLog[],
@@ -187,7 +187,7 @@ async function planFor(
   const directories = logs.map(({ survivor }) => survivor.directory);
   const snapshot = await newestSnapshotFrom(stores.disk, directories, accepted.to);
   if (snapshot === null) {
-    return `no directory holds a whole snapshot at or behind entry ${accepted.to}, and without one ${WHY}`;
+    return `no directory holds an intact snapshot at or after entry ${accepted.to}, and without one ${WHY}`;
   }
   const lostAtMs = lostAt ?? clock.wallMs();
   const wish = { lostAtMs, newClusterId: newClusterId ?? null, raftAddress: addr ?? null };
@@ -195,7 +195,7 @@ async function planFor(
   return verdict.kind === 'plan' ? verdict.plan : verdict.problems.join('\n');
 }
 
-/** The state is made in a dry run as well: what it says of the loss is exact, and it proves that it can be made. */
+/** A dry run also rebuilds the state: that makes the loss report exact, and proves that the rebuild works. */
 async function goOn(
   invocation: Invocation,
   plan: LossPlan,
@@ -209,7 +209,7 @@ async function goOn(
   const { stores, clock, stderr, stdout } = environment;
   return stores.scratch(async (store) => {
     let at: number = plan.snapshot.info.logStart.index;
-    const text = (): string => `making the state, entry ${at} of ${plan.lastIndex} ...`;
+    const text = (): string => `rebuilding the state, entry ${at} of ${plan.lastIndex} ...`;
     const progress = new Progress(stderr, clock, text);
     const onEntry = (index: LogIndex): void => {
       at = index;
@@ -226,7 +226,7 @@ async function goOn(
       if (output === 'table') print(lossPlanText(plan, account, stdout.columns, invocation.paint));
       else print(lossJsonLine(seen.holdings, seen.verdict, lossPlanJson(plan, account)));
       if (options.execute !== true) {
-        note('Nothing was changed. With --execute it is done.');
+        note('Nothing was changed. Add --execute to carry out the plan.');
         return CLI_EXIT.ok;
       }
       await confirmLoss(invocation, plan, account, options.confirm);
@@ -242,15 +242,18 @@ function derivationTrouble(error: unknown, plan: LossPlan): unknown {
     return new CliError(
       {
         exit: CLI_EXIT.failure,
-        what: 'recover: the state cannot be made, nothing was changed',
+        what: 'recover: the state cannot be rebuilt, nothing was changed',
         why: error.message,
-        todo: 'let TMPDIR name a directory with room for a database of this log',
+        todo: 'set TMPDIR to a directory with room for a database of this log',
       },
       { cause: error },
     );
   }
   if (!(error instanceof CorruptionError)) return readingTrouble(error, plan.snapshot.path);
-  return refused(`the state cannot be made from ${plan.snapshot.path}: ${error.message}`, WAY_ON);
+  return refused(
+    `the state cannot be rebuilt from ${plan.snapshot.path}: ${error.message}`,
+    WAY_ON,
+  );
 }
 
 function notLost(verdict: Exclude<LossVerdict, { kind: 'lost' }>, range: EntryRange): CliError {
@@ -258,22 +261,22 @@ function notLost(verdict: Exclude<LossVerdict, { kind: 'lost' }>, range: EntryRa
     const by = verdict.by.join(', ');
     return refused(
       `entries ${rangesText([range])} are not lost: ${by} can read all of them`,
-      `start ${by}: what one of them lacks it gets from the others`,
+      `start ${by}: each fetches what it lacks from the others`,
     );
   }
   const members = verdict.members.join(', ');
   return refused(
     `${members} may still hold what the others cannot read`,
-    `give the directory of each as well, or start them all; who never comes back is named with --lost ${verdict.members.join(',')}`,
+    `give the directory of each as well, or start them all; if they are permanently gone, give --lost ${verdict.members.join(',')}`,
   );
 }
 
 const WHY =
-  'nobody could tell what the lost entries did: queues, duplicates, offsets and deliveries ' +
-  'would be wrong without a sign of it';
+  'the effects of the lost entries are unknown: queues, duplicates, offsets and deliveries ' +
+  'would be silently wrong';
 const WAY_ON =
-  'The way on: `mq-raft restore` from a backup that holds the entries; or `mq-raft log dump` of what ' +
-  'can be read, sent again into a new group';
+  'Use `mq-raft restore` from a backup that holds the entries, or `mq-raft log dump` to export what ' +
+  'can be read and send it to a new group';
 
 function notExecuted(why: string): CliError {
   return refused(why, WAY_ON);

@@ -1,4 +1,4 @@
-/** Survivors, what would be done, and what may be lost. */
+/** The survivors, plan and possible loss of `unsafe-recover`. */
 import type {
   LossBound,
   RecoveryPlan,
@@ -39,13 +39,13 @@ export function survivorsText(ranking: readonly Survivor[], paint: Paint): strin
 export function recoveryText(plan: RecoveryPlan, columns: number, paint: Paint): string {
   const { winner, loss, newClusterId, newTerm, lost } = plan;
   const facts: (readonly [string, string])[] = [
-    ['goes on', `${winner.nodeId}, alone, from ${winner.directory}`],
+    ['continues', `${winner.nodeId}, alone, from ${winner.directory}`],
     ['kept', keptText(loss)],
     ['may be lost', lossText(loss)],
     ['cluster', `${newClusterId} instead of ${winner.clusterId}, from term ${newTerm} on`],
     [
-      'for ever out',
-      `${lost.join(', ')}: never started again, their directories wiped, their names not used`,
+      'excluded',
+      `${lost.join(', ')}: never start them again; wipe their directories, and do not reuse their ids`,
     ],
   ];
   const lines = facts.flatMap(([label, text]) =>
@@ -60,7 +60,7 @@ function keptText({ provenIndex, keptIndex }: LossBound): string {
   const unsure = keptIndex - provenIndex;
   const proven = `entries up to ${provenIndex} are proven committed and present`;
   if (unsure === 0) return proven;
-  return `${proven}; ${plural(unsure, 'entry').replace('entrys', 'entries')} after it, up to ${keptIndex}, are kept, whether anybody was told of them or not`;
+  return `${proven}; ${plural(unsure, 'entry').replace('entrys', 'entries')} after it, up to ${keptIndex}, are kept, acknowledged or not`;
 }
 
 export function lossText({
@@ -69,8 +69,8 @@ export function lossText({
   unseenMs,
   messagesMax,
 }: LossBound): string {
-  const what = `entries after ${keptIndex} may have been acknowledged by the lost majority: nobody who is left knows how many`;
-  if (unseenMs === null) return `${what}, and no message here tells a rate`;
+  const what = `entries after ${keptIndex} may have been acknowledged by the lost majority: no survivor knows how many`;
+  if (unseenMs === null) return `${what}, and the log has no messages to estimate a rate from`;
   const rate = messagesPerSecond.toFixed(messagesPerSecond < 10 ? 2 : 0);
   return `${what}. At the last rate, ${rate} messages a second, for ${remainingText(unseenMs)}: at most ${messagesMax}`;
 }

@@ -32,7 +32,7 @@ test('a dry run ranks, bounds the loss, and changes nothing', async () => {
     /At the\s+last\s+rate,\s+20\s+messages\s+a\s+second,\s+for\s+10\s+s:\s+at\s+most\s+200/,
   );
   match(text, /test-cluster-r1 instead of test-cluster, from term 2 on/);
-  match(text, /n2, n3: never started again/);
+  match(text, /n2, n3: never start them again/);
   match(terminal.stderr.text, /Nothing was changed/);
   deepEqual(await filesOf(terminal.writable), before);
 });

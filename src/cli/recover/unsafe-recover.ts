@@ -1,6 +1,6 @@
 /**
- * `mq-raft unsafe-recover`: a group that has lost its majority goes on with what one directory holds. Offline, a
- * dry run unless told otherwise, and only after the user has typed the group and the number of what may be lost.
+ * `mq-raft unsafe-recover`: continues a group that has lost its majority from one directory, offline. A dry run by
+ * default; to execute it, the user types the group id and the number of messages at risk.
  */
 import { type Command, Option } from 'commander';
 import { FatalError } from '../../base/errors.ts';
@@ -54,9 +54,9 @@ export function addUnsafeRecoverCommand(program: Command, run: Run): Command {
     .description('recover from a lost majority and estimate the loss, offline')
     .argument('<dir...>', 'directories of the surviving nodes, which must be stopped')
     .option('--lost-at <time>', 'when the others were lost, as 2026-11-20T10:03:00Z', parseLostAt)
-    .option('--new-cluster-id <id>', 'instead of the old one with -r1')
+    .option('--new-cluster-id <id>', 'id of the recovered cluster (default: the old one with -r1)')
     .addOption(new Option('--dry-run', 'print the plan only (the default)').conflicts('execute'))
-    .option('--execute', 'do it')
+    .option('--execute', 'carry out the plan')
     .option('--confirm <words>', 'confirmation text: the group id and the message count')
     .addHelpText('after', HELP)
     .action((names: readonly string[], options: RecoverOptions, self: Command) => {
@@ -89,7 +89,7 @@ async function recover(
   if (verdict.kind === 'refused') throw refusal(invocation, verdict.ranking, verdict.problems);
   show(invocation, verdict.plan, options);
   if (options.execute !== true) {
-    invocation.note('Nothing was changed. With --execute it is done.');
+    invocation.note('Nothing was changed. Add --execute to carry out the plan.');
     return CLI_EXIT.ok;
   }
   await confirm(invocation, verdict.plan, options);
@@ -164,7 +164,7 @@ async function confirm(
   const answer = options.confirm ?? (await environment.ask(`Type ${words} to give them up: `));
   if (answer === words) return;
   if (answer === null) {
-    throw usageError('Nobody is there to be asked', `give --confirm '${words}'`);
+    throw usageError('There is no terminal to confirm on', `give --confirm '${words}'`);
   }
   throw new CliError({
     exit: CLI_EXIT.declined,
@@ -186,16 +186,16 @@ async function unfinishedIn(
   }
 }
 
-/** The decision was made and typed already. */
+/** Completes an interrupted recovery, which was already confirmed. */
 function resume(
   invocation: Invocation,
   task: RecoveryTask,
   { execute: isExecuted }: RecoverOptions,
 ): Promise<CliExit> | CliExit {
   const { directory, newClusterId } = task;
-  invocation.note(`A recovery of ${directory} as ${newClusterId} was begun and not finished.`);
+  invocation.note(`A recovery of ${directory} as ${newClusterId} was interrupted.`);
   if (isExecuted === true) return execute(invocation, task);
-  invocation.note('With --execute it is finished. Until then the directory does not start.');
+  invocation.note('Add --execute to finish it. Until then no broker starts with the directory.');
   return CLI_EXIT.pending;
 }
 
@@ -227,7 +227,7 @@ function asTrouble(error: unknown, directory: string): unknown {
       exit: CLI_EXIT.failure,
       what: `unsafe-recover: ${directory}`,
       why: error.message,
-      todo: 'the same command goes on where it was; superblock.before-recovery is what was',
+      todo: 'rerun the command to resume; superblock.before-recovery holds the previous state',
     },
     { cause: error },
   );

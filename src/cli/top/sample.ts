@@ -10,7 +10,7 @@ const MS_PER_SECOND = 1_000;
 
 interface BrokerGroupSample {
   readonly status: GroupStatus;
-  /** A string says why there is none. */
+  /** A string is the reason why the sample failed. */
   readonly activity: AnswerTo<typeof REQUEST> | string;
 }
 export type Sample = readonly BrokerGroupSample[];

@@ -122,9 +122,9 @@ function ageText(ageMs: number): string {
 }
 
 export function liteExpiryText({ liteExpiryMs }: TopicDescription): string {
-  if (liteExpiryMs === undefined) return 'gives up no lite topic that is subscribed to';
+  if (liteExpiryMs === undefined) return 'expires no lite topic that has a subscriber';
   const minutes = Math.round(liteExpiryMs / (MS_PER_HOUR / 60));
-  return `gives up a lite topic after ${plural(minutes, 'minute')} without a message`;
+  return `expires a lite topic after ${plural(minutes, 'minute')} without a message`;
 }
 
 export function topicListJson(topics: readonly TopicDescription[]): string {
@@ -136,7 +136,7 @@ export function topicJson(topic: TopicDescription, created?: boolean): string {
   return jsonLine({ kind: 'topic', ...fact, topic: topicObject(topic) });
 }
 
-/** What goes with a topic. */
+/** What is deleted with a topic. */
 export function contentText(topic: TopicDescription): string {
   const { delayedCount = 0 } = topic;
   const waiting = delayedCount === 0 ? '' : `, and ${delayedCount} that wait for their time`;

@@ -119,7 +119,7 @@ test('types are taken as people write them, and what is no type is named', async
   }
   const terminal = new MemoryTerminal(() => answered({ kind: 'topic', topic: orders }));
   equal(await terminal.run('topic', 'create', 'orders', '--type', 'fifo,lifo'), 2);
-  match(terminal.stderr.text, /--type 'lifo' is no type[\s\S]*normal, fifo/);
+  match(terminal.stderr.text, /--type 'lifo' is not a message type[\s\S]*normal, fifo/);
   equal(await terminal.run('topic', 'set', 'orders'), 2);
 });
 

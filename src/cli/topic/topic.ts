@@ -162,7 +162,7 @@ async function createTopic(
   const { created, topic } =
     messageTypes === undefined
       ? {
-          // In this order: as the first release understands it.
+          // The sequence of requests that 0.1.0 understands.
           created: await client.topicPut(name, queueCount, { signal }),
           topic: await client.topicDescribe(name, { signal }),
         }
@@ -257,7 +257,7 @@ function typeOption(): Option {
   return new Option('--type <types>', description).argParser(parseTypes);
 }
 
-/** Given several times, they add up. */
+/** Repeated options accumulate. */
 function parseTypes(text: string, before: readonly number[] = []): readonly number[] {
   const words = text.toLowerCase().split(/[\s,+]+/);
   const types = words
@@ -266,7 +266,10 @@ function parseTypes(text: string, before: readonly number[] = []): readonly numb
       if (ANY_WORDS.includes(word)) return ANY_TYPE;
       const found = TYPE_WORDS.find((known) => known === word);
       if (found !== undefined) return MESSAGE_TYPES[found];
-      throw usageError(`--type '${word}' is no type`, `${TYPE_WORDS.join(', ')}, or mixed`);
+      throw usageError(
+        `--type '${word}' is not a message type`,
+        `${TYPE_WORDS.join(', ')}, or mixed`,
+      );
     });
   if (types.length > 0) return [...before, ...types];
   throw usageError('--type is empty', `${TYPE_WORDS.join(', ')}, or mixed`);
@@ -296,12 +299,12 @@ const RETENTION_MS_MAX = 36_525 * DAY_MS;
 
 function parseKeptMs(option: string): (text: string) => number {
   return (text) => {
-    // A number without a unit could be anything, but for 0.
+    // A number without a unit is ambiguous, except for 0.
     const ms = parseDuration(text, Number.NaN);
     if (text.trim() === '0') return 0;
     if (ms !== null && ms <= RETENTION_MS_MAX) return ms;
     throw usageError(
-      `${option} '${text}' is no such time`,
+      `${option} '${text}' is not a valid duration`,
       ambiguityOf(text, 'duration') ?? 'for example 12h or 30d, or 0',
     );
   };
@@ -338,7 +341,7 @@ async function setTopic(
   if (options.dryRun === true) return previewSettings(invocation, name, settings);
   const client = invocation.client();
   const change = { topic: name, mayCreate: false, messageTypes: [], ...settings };
-  // The minimum retention alone is what the first release understands.
+  // 0.1.0 understands only a request that sets the minimum retention alone.
   const topic =
     givenCount === 1 && settings.minRetentionMs !== undefined
       ? await client.topicSet(name, settings.minRetentionMs, { signal })
@@ -382,7 +385,7 @@ async function previewSettings(
 /** The topic's values of the given settings. */
 function settingsText(topic: TopicDescription, given: Settings): string {
   const hasRetention = 'minRetentionMs' in given || 'maxRetentionMs' in given;
-  const kept = retentionText(topic) ?? 'as long as the group says';
+  const kept = retentionText(topic) ?? 'for the retention time of the broker';
   return [
     ...('permission' in given ? [`has permission ${permissionText(topic.permission)}`] : []),
     ...('queueCount' in given ? [`has ${plural(topic.queueCount, 'queue')}`] : []),
@@ -398,7 +401,7 @@ async function listTopics(invocation: Invocation): Promise<CliExit> {
   if (output === 'json') invocation.print(topicListJson(topics));
   else if (topics.length > 0)
     invocation.print(topicListText(topics, environment.stdout.columns, paint));
-  else invocation.note(`no topic yet; make one with: ${environment.program} topic create orders`);
+  else invocation.note(`no topic yet; create one with: ${environment.program} topic create orders`);
   return CLI_EXIT.ok;
 }
 

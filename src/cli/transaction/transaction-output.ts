@@ -1,4 +1,4 @@
-/** Transactions without a decision, as text and as JSON. */
+/** Undecided transactions, as text and as JSON. */
 import type { Decision, OpenTransaction } from '../../protocol/broker-api.ts';
 import { expandedBody } from '../message/body.ts';
 import { bodyText, decodedUtf8 } from '../message/message-output.ts';
@@ -68,7 +68,7 @@ export function transactionText(found: OpenTransaction, paint: Paint): string {
 }
 
 function nextText(nextCheckMs: number | null): string {
-  if (nextCheckMs === null) return 'and no more: an operator decides';
+  if (nextCheckMs === null) return 'no more checks: an operator must decide';
   return `next at ${timeText(nextCheckMs)}`;
 }
 

@@ -37,8 +37,8 @@ export function addTransactionCommand(program: Command, run: Run): Command {
   transaction
     .command('list')
     .description('list undecided transactions, parked ones first')
-    .option('--topic <topic>', 'only of this topic')
-    .option('--parked', 'only those whose producers are not asked any more')
+    .option('--topic <topic>', 'only this topic')
+    .option('--parked', 'only parked ones, whose producers are no longer asked')
     .option(
       '--max <n>',
       'maximum number of results',
@@ -51,7 +51,7 @@ export function addTransactionCommand(program: Command, run: Run): Command {
     );
   transaction
     .command('show')
-    .description('show one with its message')
+    .description('show a transaction and its message')
     .argument('<id>', ID)
     .option('--topic <topic>', 'look in this topic only')
     .addHelpText('after', '\nExamples:\n  mq-raft transaction show order-7')
@@ -88,8 +88,8 @@ const DECISIONS: readonly (readonly [Decision, string])[] = [
 ];
 
 const LIST_HELP = `
-A producer is asked again and again how its transaction ended. When that brings
-no decision, the message is parked: it stays until you or its producer decide.
+The broker repeatedly asks the producer how its transaction ended. Without a
+decision, the message is parked: it stays until you or its producer decide.
 
 Examples:
   mq-raft transaction list --parked
@@ -97,7 +97,7 @@ Examples:
 
 function decideHelp(decision: Decision): string {
   return `
-The first decision stands: a producer that says something else later is told so.
+The first decision is final: a later, different one by the producer is refused.
 Check the outcome in the database of the application first.
 
 Examples:
@@ -115,7 +115,7 @@ async function list(
   if (output === 'json') invocation.print(transactionListJson(found));
   else if (found.transactions.length > 0)
     invocation.print(transactionListText(found, invocation.environment.stdout.columns, paint));
-  else invocation.note(parked ? 'no transaction is parked' : 'every transaction has its decision');
+  else invocation.note(parked ? 'no transaction is parked' : 'no transaction is undecided');
   return CLI_EXIT.ok;
 }
 
@@ -137,7 +137,7 @@ async function decide(
 
 async function find(invocation: Invocation, id: string, topic = ''): Promise<OpenTransaction> {
   const { signal, environment } = invocation;
-  if (id.trim() === '') throw usageError('the id is empty', 'give one of `transaction list`');
+  if (id.trim() === '') throw usageError('the id is empty', 'give an id from `transaction list`');
   const request = { topic, id: id.trim(), onlyParked: false, countMax: LISTED_DEFAULT };
   const { transactions } = await invocation.client().transactionList(request, { signal });
   const [found, ...others] = transactions;
@@ -146,7 +146,7 @@ async function find(invocation: Invocation, id: string, topic = ''): Promise<Ope
     throw new CliError({
       exit: CLI_EXIT.notFound,
       what: `No transaction ${id} waits for a decision${where}`,
-      why: 'It was decided, or there never was one',
+      why: 'It was decided, or it never existed',
       todo: `${environment.program} transaction list`,
     });
   }

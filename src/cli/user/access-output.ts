@@ -28,7 +28,7 @@ export function ruleText(rule: AccessRuleDescription): string {
 export function userLines({ user, isSuper, isEnabled, rules }: UserDescription): readonly string[] {
   const state = isEnabled ? '' : ', disabled';
   if (isSuper) return [`user ${user}${state}: a super user, who may do everything`];
-  const none = rules.length === 0 ? ' may do nothing yet' : '';
+  const none = rules.length === 0 ? ' has no permissions yet' : '';
   return [`user ${user}${state}${none}`, ...rules.map((rule) => `  ${ruleText(rule)}`)];
 }
 
@@ -74,8 +74,8 @@ export function explainedText(
   const reasons = {
     rule: rule === null ? '' : `the rule is: ${ruleText(rule)}`,
     superUser: 'a super user may do everything',
-    noRule: 'no rule is about it',
-    noUser: 'there is no such user, or he is disabled',
+    noRule: 'no rule matches',
+    noUser: 'there is no such user, or it is disabled',
   };
   return `${action.padEnd(LONGEST_ACTION)}  ${isAllowed ? 'allowed' : 'refused'}: ${reasons[why]}\n`;
 }

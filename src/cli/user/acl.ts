@@ -70,11 +70,11 @@ function ruleVerb(name: string, isDenied: boolean, examples: string): Verb {
 const remove: Verb = {
   name: 'delete',
   short: null,
-  description: 'take actions out of the rules of a user',
+  description: 'remove actions from the rules of a user',
   help: 'Examples:\n  mq-raft acl delete --user billing --topic orders',
   build: (command, run) =>
     void onResource(command)
-      .option('--action <actions>', 'only these (default: all)', parseActions)
+      .option('--action <actions>', 'only these actions (default: all)', parseActions)
       .option(...DRY_RUN_OPTION)
       .action((options: RuleOptions, self: Command) =>
         run(self, (invocation) => takeRule(invocation, options), 'write'),
@@ -88,7 +88,7 @@ const list: Verb = {
   help: 'Examples:\n  mq-raft acl list\n  mq-raft acl list --user billing',
   build: (command, run) =>
     void command
-      .option('--user <user>', 'only this one')
+      .option('--user <user>', 'only this user')
       .action((options: { readonly user?: string }, self: Command) =>
         run(self, (invocation) => showRules(invocation, options.user)),
       ),
@@ -97,7 +97,7 @@ const list: Verb = {
 const explain: Verb = {
   name: 'explain',
   short: null,
-  description: 'say what a user may do with something, and by which rule',
+  description: 'show what a user may do with a resource, and by which rule',
   help: `Exit code 4 if any of the actions is refused.
 
 Examples:
@@ -106,7 +106,7 @@ Examples:
   mq-raft acl explain --user web --topic web-1 --action pub --from 10.0.0.7`,
   build: (command, run) =>
     void onResource(command)
-      .option('--action <actions>', 'only these (default: all)', parseActions)
+      .option('--action <actions>', 'only these actions (default: all)', parseActions)
       .option('--from <address>', 'client address to evaluate', parseFrom)
       .action((options: RuleOptions, self: Command) =>
         run(self, (invocation) => explainRule(invocation, options)),
@@ -146,7 +146,7 @@ function parseActions(text: string): readonly Action[] {
     .map((word) => word.trim());
   const odd = words.find((word) => ![...ACTIONS, 'all'].includes(word));
   if (odd !== undefined) {
-    throw usageError(`'${odd}' is no action`, `there are ${ACTIONS.join(', ')} and all`);
+    throw usageError(`'${odd}' is not an action`, `there are ${ACTIONS.join(', ')} and all`);
   }
   return ACTIONS.filter((action) => words.includes(action) || words.includes('all'));
 }
@@ -164,7 +164,7 @@ function resourceOf({ topic, group, cluster }: ResourceOptions): Resource {
   ];
   const [found, ...others] = named.filter((each) => each !== null);
   if (found !== undefined && others.length === 0) return found;
-  throw usageError('A rule is about one thing', 'give --topic, --group or --cluster');
+  throw usageError('A rule applies to exactly one resource', 'give --topic, --group or --cluster');
 }
 
 /** A shell variable that is not set leaves an empty value, and the rule would hold from anywhere. */

@@ -4,6 +4,7 @@ import type { Command } from 'commander';
 import { encodingOf } from '../../base/text-encoding.ts';
 import { accessReports } from '../../client/access-reports.ts';
 import { delay } from '../../client/delay.ts';
+import { isLevelTooLow } from '../../protocol/broker-error.ts';
 import { TOKEN_VALIDITY_MS_MAX } from '../../protocol/security/access-token.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../invocation/dry-run.ts';
@@ -40,7 +41,7 @@ const SECRET_FILE = [
 const add: Verb = {
   name: 'add',
   short: null,
-  description: 'add a user; without --secret-file a secret is made and shown once',
+  description: 'add a user; without --secret-file a secret is generated and shown once',
   help: `A user is an access key for clients. A normal one may do nothing until
 \`mq-raft acl allow\` grants it a permission.
 
@@ -71,7 +72,7 @@ const set: Verb = {
       .option('--normal', 'may do what rules allow')
       .option('--enable', 'enable the user')
       .option('--disable', 'disable the user and keep its rules')
-      .option('--revoke-old', 'end the secrets that a rotation has kept')
+      .option('--revoke-old', 'revoke the old secrets that a rotation has kept')
       .option(...DRY_RUN_OPTION)
       .action((user: string, options: UserOptions, self: Command) =>
         run(self, (invocation) => change(invocation, user, options), 'write'),
@@ -81,7 +82,7 @@ const set: Verb = {
 const rotate: Verb = {
   name: 'rotate',
   short: null,
-  description: 'give a user another secret; without --secret-file one is made and shown once',
+  description: 'give a user another secret; without --secret-file one is generated and shown once',
   help: `Clients with the old secret or its tokens are refused at once, unless --keep-old
 gives them time. \`mq-raft user list\` shows who still uses it.
 
@@ -94,7 +95,7 @@ Examples:
       .option(...SECRET_FILE)
       .option(
         '--keep-old <duration>',
-        'the old secret stays valid so long',
+        'keep the old secret valid for this long',
         parseValidityMs(TOKEN_VALIDITY_MS_MAX, '--keep-old'),
       )
       .option(...DRY_RUN_OPTION)
@@ -206,8 +207,7 @@ async function onceSupported<T>(invocation: Invocation, ask: () => Promise<T>): 
     try {
       return await ask();
     } catch (error) {
-      const isEarly = error instanceof Error && error.message.includes('raised its feature level');
-      if (!isEarly || clock.monotonicMs() >= deadlineAtMs) throw error;
+      if (!isLevelTooLow(error) || clock.monotonicMs() >= deadlineAtMs) throw error;
     }
     await delay(clock, LEVEL_POLL_INTERVAL_MS, signal);
   }
@@ -295,11 +295,11 @@ async function showList(invocation: Invocation): Promise<CliExit> {
   } else if (users.length > 0) {
     print(userListText(users, paint));
     for (const line of users.flatMap((user) => oldSecretLines(user, uses))) print(`${line}\n`);
-  } else note('no user yet; make one with: mq-raft user add NAME');
+  } else note('no user yet; create one with: mq-raft user add NAME');
   return CLI_EXIT.ok;
 }
 
-/** The last ones first. */
+/** Most recent first. */
 async function oldSecretUses({
   client,
   note,

@@ -72,15 +72,25 @@ test('a name server keeps its port and its certificate', () => {
   const imported = importNamesrv(parseProperties(text));
   const want = { listen: '0.0.0.0:9877', 'tls-mode': 'required', 'tls-cert': '/c' };
   deepEqual(settingsOf(imported), want);
-  match(wordOf(imported, 'brokerName')?.says ?? '', /mq-raft-namesrv has no use for it/);
+  match(wordOf(imported, 'brokerName')?.says ?? '', /mq-raft-namesrv does not use it/);
 });
 
 /** Words that become settings, with what people write there, and what they should not. */
 const anyProperty = fc.tuple(
   fc.constantFrom(
-    ...['brokerClusterName', 'brokerName', 'brokerId', 'listenPort', 'haListenPort'],
-    ...['mappedFileSizeCommitLog', 'fileReservedTime', 'timerMaxDelaySec', 'transactionTimeOut'],
-    ...['transactionCheckMax', 'autoCreateTopicEnable', 'namesrvAddr', 'tls.server.mode'],
+    'brokerClusterName',
+    'brokerName',
+    'brokerId',
+    'listenPort',
+    'haListenPort',
+    'mappedFileSizeCommitLog',
+    'fileReservedTime',
+    'timerMaxDelaySec',
+    'transactionTimeOut',
+    'transactionCheckMax',
+    'autoCreateTopicEnable',
+    'namesrvAddr',
+    'tls.server.mode',
     ...Object.keys(JUDGED_WORDS),
     ...ROCKETMQ_WORDS.keys(),
   ),

@@ -1,4 +1,4 @@
-/** From a configuration file of RocketMQ to ours: the settings, and for each word what it means here. */
+/** Converts a RocketMQ configuration file: the resulting settings, and a verdict for each key. */
 
 import { nonAsciiIn, oddCharacterIn } from '../../base/odd-characters.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../raft/entry.ts';
@@ -15,40 +15,40 @@ import { ROCKETMQ_WORDS, type WordVerdict } from './words.ts';
 export interface ImportedWord {
   readonly word: string;
   readonly line: number;
-  /** invalid: its value means nothing; RocketMQ passes over such a line in silence. */
+  /** invalid: the value cannot be parsed; RocketMQ silently ignores such a line. */
   readonly verdict: 'taken' | WordVerdict | 'unknown' | 'invalid';
-  /** What it has become. */
+  /** The setting that it was converted to. */
   readonly setting: string | null;
   readonly says: string;
-  /** The servers will do something else than they did. */
+  /** Behaviour will differ from RocketMQ's. */
   readonly isWarning: boolean;
 }
 
 export interface ImportedSetting {
   readonly key: string;
-  /** As YAML has it. */
+  /** As it is written to YAML. */
   readonly value: unknown;
-  /** The words that it comes from, or why it is there. */
+  /** The RocketMQ keys that it comes from, or the reason for it. */
   readonly from: string;
 }
 
 export interface Imported {
   readonly settings: readonly ImportedSetting[];
   readonly words: readonly ImportedWord[];
-  /** What the file did not say and the operator has to know. */
+  /** Further notes for the operator. */
   readonly notes: readonly string[];
 }
 
 export interface ImportChoice {
-  /** null: as the file says. */
+  /** null: taken from the file. */
   readonly nodeId: string | null;
   readonly clusterId?: string;
   readonly groupId?: string;
-  /** Each node has a directory of its own name in it. */
+  /** Parent of the nodes' data directories. */
   readonly dataDirectory: string;
 }
 
-/** A name has no equal here, and the operator has to choose one. `message` names the line and the cause. */
+/** A name cannot be converted, so the operator must choose one. `message` gives the line and the cause. */
 export class NameNeeded extends Error {
   override readonly name = 'NameNeeded';
   readonly key: string;
@@ -102,10 +102,10 @@ export function importBroker(properties: readonly Property[], choice: ImportChoi
     ...(nameServers.length === 0
       ? []
       : [
-          'namesrv: mq-raft-namesrv must run there; the name servers of RocketMQ take no nodes of mq-raft',
+          'namesrv: mq-raft-namesrv must run there; the name servers of RocketMQ do not accept mq-raft nodes',
         ]),
     ...(host === LOOPBACK
-      ? ['brokerIP1 is not given, or is this machine alone: nobody else reaches this broker']
+      ? ['brokerIP1 is missing or a loopback address: other machines cannot reach this broker']
       : []),
     ...(peers.length > 0
       ? []
@@ -132,7 +132,7 @@ function setAccess(file: GivenFile): readonly string[] {
   ];
 }
 
-/** What the broker does with messages. */
+/** Converts the settings for messages. */
 function setRules(file: GivenFile): void {
   const sizeBytes = file.number('mappedFileSizeCommitLog') ?? file.number('mapedFileSizeCommitLog');
   const wholeBytes =
@@ -142,7 +142,7 @@ function setRules(file: GivenFile): void {
     'mapedFileSizeCommitLog',
   ]);
   const hours = file.number('fileReservedTime');
-  // 0 is for ever here, and at once there.
+  // 0 means forever here, but immediately in RocketMQ.
   file.setIf('retention-hours', hours === null ? null : Math.max(1, hours), ['fileReservedTime']);
   file.set('auto-create-topics', file.flag('autoCreateTopicEnable') ?? true, [
     'autoCreateTopicEnable',
@@ -171,14 +171,14 @@ export function importNamesrv(properties: readonly Property[]): Imported {
 
 const PORT_MAX = 65_535;
 
-/** As RocketMQ has it: the one behind. */
+/** The next port, as in RocketMQ. */
 function besides(port: number): number {
   return port < PORT_MAX ? port + 1 : port - 1;
 }
 
 const LOOPBACK = '127.0.0.1';
 
-/** Java reads it as a part of the value, which its author did not mean. */
+/** Java reads a trailing comment as part of the value, which is rarely intended. */
 const TRAILING_COMMENT = /\s+(#|\/\/).*$|^#.*$/s;
 
 const TLS_MODES: Readonly<Record<string, string>> = {
@@ -191,10 +191,10 @@ class GivenFile {
   readonly #server: ServerSettings;
   readonly #properties: ReadonlyMap<string, Property>;
   readonly #settings: ImportedSetting[] = [];
-  /** Word -> its setting. */
+  /** The resulting setting, by RocketMQ key. */
   readonly #taken = new Map<string, ImportedSetting>();
   readonly #invalid = new Map<string, string>();
-  /** Word -> how its value was read, where that could surprise. */
+  /** Warnings about how a value was read, by RocketMQ key. */
   readonly #warnings = new Map<string, readonly string[]>();
 
   constructor(server: ServerSettings, properties: readonly Property[]) {
@@ -227,7 +227,7 @@ class GivenFile {
     return this.#properties.get(word)?.value.trim() ?? '';
   }
 
-  /** As in Java, every other word than `true` is false. */
+  /** As in Java, anything other than `true` is false. */
   flag(word: string): boolean | null {
     const text = this.text(word)?.toLowerCase() ?? null;
     if (text === null) return null;
@@ -236,7 +236,9 @@ class GivenFile {
     return text === 'true';
   }
 
-  /** With a comment behind it, RocketMQ has used its default: taking the number could shorten a retention. */
+  /**
+   * RocketMQ uses its default for a number with a trailing comment, so importing the number could shorten a retention.
+   */
   number(word: string): number | null {
     const text = this.#whole(word);
     if (text === '') return null;
@@ -245,7 +247,9 @@ class GivenFile {
     const hasComment = TRAILING_COMMENT.test(text);
     this.#invalid.set(
       word,
-      hasComment ? 'with a comment in its line, RocketMQ ignores it too' : 'it is no whole number',
+      hasComment
+        ? 'with a comment in its line, RocketMQ ignores it too'
+        : 'it is not a whole number',
     );
     return null;
   }
@@ -253,7 +257,7 @@ class GivenFile {
   port(word: string): number | null {
     const value = this.number(word);
     if (value === null || (value > 0 && value <= PORT_MAX)) return value;
-    this.#invalid.set(word, 'it is no port');
+    this.#invalid.set(word, 'it is not a port');
     return null;
   }
 
@@ -262,13 +266,13 @@ class GivenFile {
     return parts.filter((part) => part !== '');
   }
 
-  /** @param words that it comes from; those that the file has */
+  /** @param words the RocketMQ keys that it may come from */
   set(key: string, value: unknown, words: readonly string[]): void {
     const given = words.filter((word) => !this.#invalid.has(word) && this.text(word) !== null);
     const from = given.length > 0 ? given.join(', ') : 'not in the file';
     const setting = { key, value, from };
     const schema = this.#server.table[key]?.schema;
-    // Members are a map in YAML and a list behind it; the whole file is looked at in the end.
+    // Members are a map in YAML but a list in the schema; they are validated later, with the whole file.
     const judged = key === 'members' ? undefined : schema?.safeParse(value);
     if (judged?.success === false && given.length > 0) {
       for (const word of given) {
@@ -283,7 +287,9 @@ class GivenFile {
     for (const word of given) this.#taken.set(word, setting);
   }
 
-  /** Names have fewer letters here. Punctuation becomes a dash; other letters would leave nothing to tell names apart. */
+  /**
+   * Names allow fewer characters here. Punctuation becomes a dash; replacing other letters could make names collide.
+   */
   setName(
     key: string,
     word: string,
@@ -298,7 +304,7 @@ class GivenFile {
     this.set(key, name, [word]);
   }
 
-  /** Nothing where the file says nothing: then the defaults are the same. */
+  /** Sets nothing if the file lacks the key; the defaults are the same. */
   setIf(key: string, value: unknown, words: readonly string[]): void {
     const isEmpty = value === null || (Array.isArray(value) && value.length === 0);
     if (!isEmpty) this.set(key, value, words);
@@ -347,22 +353,38 @@ class GivenFile {
     const meaning = ROCKETMQ_WORDS.get(word);
     if (meaning !== undefined) return { ...at, ...meaning };
     if (SETTING_WORDS.includes(word)) {
-      const says = `${this.#server.program} has no use for it`;
+      const says = `${this.#server.program} does not use it`;
       return { ...at, verdict: 'pointless', says };
     }
     const known = [...ROCKETMQ_WORDS.keys(), ...Object.keys(JUDGED_WORDS), ...SETTING_WORDS];
     const near = nearestWord(word, known);
-    const says = near === null ? 'RocketMQ has no such word' : `did you mean ${near}?`;
+    const says = near === null ? 'RocketMQ has no such key' : `did you mean ${near}?`;
     return { ...at, verdict: 'unknown', says, isWarning: true };
   }
 }
 
-/** Words that become settings, of the one server or the other; also those that an earlier one decides about. */
+/** RocketMQ keys that become settings of either server, including those that another key overrides. */
 const SETTING_WORDS: readonly string[] = [
-  ...['brokerClusterName', 'brokerName', 'brokerId', 'dLegerSelfId', 'dLegerPeers', 'brokerIP1'],
-  ...['listenPort', 'bindAddress', 'haListenPort', 'namesrvAddr'],
-  ...['mappedFileSizeCommitLog', 'mapedFileSizeCommitLog', 'fileReservedTime', 'timerMaxDelaySec'],
-  ...['autoCreateTopicEnable', 'transactionTimeOut', 'transactionCheckInterval'],
-  ...['transactionCheckMax', 'tls.server.mode', 'tls.server.certPath', 'tls.server.keyPath'],
+  'brokerClusterName',
+  'brokerName',
+  'brokerId',
+  'dLegerSelfId',
+  'dLegerPeers',
+  'brokerIP1',
+  'listenPort',
+  'bindAddress',
+  'haListenPort',
+  'namesrvAddr',
+  'mappedFileSizeCommitLog',
+  'mapedFileSizeCommitLog',
+  'fileReservedTime',
+  'timerMaxDelaySec',
+  'autoCreateTopicEnable',
+  'transactionTimeOut',
+  'transactionCheckInterval',
+  'transactionCheckMax',
+  'tls.server.mode',
+  'tls.server.certPath',
+  'tls.server.keyPath',
   'tls.server.trustCertPath',
 ];

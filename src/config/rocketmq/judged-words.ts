@@ -1,4 +1,4 @@
-/** Words whose value decides whether something changes for clients: what is fixed here, and was chosen there. */
+/** RocketMQ keys whose behaviour is fixed in mq-raft. Their value decides whether clients see a difference. */
 
 export interface Judged {
   readonly says: string;
@@ -29,13 +29,13 @@ export const JUDGED_WORDS: Readonly<Record<string, (value: string) => Judged>> =
       ? warnedIf(false, 'the levels are the same')
       : warnedIf(
           true,
-          `the levels are ${DELAY_LEVELS}: producers that count on others say the time itself (setDelayTimeMs)`,
+          `the levels are ${DELAY_LEVELS}: producers that rely on other levels must set the delay directly (setDelayTimeMs)`,
         ),
   aclEnable: accessOf,
   authenticationEnabled: accessOf,
   authorizationEnabled: accessOf,
   autoCreateSubscriptionGroup: (value) =>
-    warnedIf(!isTrue(value), 'a consumer group comes into being when it is first used'),
+    warnedIf(!isTrue(value), 'a consumer group is created when it is first used'),
   rejectTransactionMessage: (value) => warnedIf(isTrue(value), 'transactions are accepted'),
   rejectPullConsumerEnable: (value) => warnedIf(isTrue(value), 'consumers that pull are served'),
   priorityOrderAsc: (value) =>

@@ -155,7 +155,7 @@ function userOf(account: Account, note: (text: string) => void): ImportedUser {
   if (admin && topicPerms.length + groupPerms.length === 0)
     return { name, secret, isSuper: true, rules: [] };
   if (admin)
-    note('it has lists of permissions, so it may manage topics and groups but is no super user');
+    note('it has lists of permissions, so it may manage topics and groups but is not a super user');
   const rules = [
     ...rulesOf('topic', account.defaultTopicPerm ?? [], topicPerms, note),
     ...rulesOf('group', account.defaultGroupPerm ?? [], groupPerms, note),
@@ -170,7 +170,10 @@ const ADMINISTRATOR_RULES: readonly ImportedRule[] = [
   { effect: 'allow', resource: 'cluster', pattern: '*', actions: ['get', 'list'] },
 ];
 
-/** An entry there replaces the default, while a rule here decides only its own actions: the others must be denied. */
+/**
+ * A RocketMQ entry replaces the default permission, while a rule here covers only its own actions, so the others must
+ * be denied.
+ */
 function rulesOf(
   resource: 'topic' | 'group',
   standard: readonly Action[],

@@ -1,7 +1,4 @@
-/**
- * A file of Java properties, as java.util.Properties reads it: three ways to separate a word from its value, escapes,
- * comments, and lines that go on in the next one.
- */
+/** Parses Java properties as java.util.Properties does: three separators, escapes, comments and continuation lines. */
 
 import { encodingOf } from '../../base/text-encoding.ts';
 
@@ -12,7 +9,7 @@ export interface Property {
   readonly line: number;
 }
 
-/** UTF-16 by its mark, UTF-8 if it is valid as that, else Latin-1, which every byte is. A byte order mark is no part of the text. */
+/** UTF-16 if there is a byte order mark, else UTF-8 if valid, else Latin-1. The mark is removed. */
 export function decodeProperties(bytes: Uint8Array): string {
   try {
     return new TextDecoder(encodingOf(bytes), { fatal: true }).decode(bytes);
@@ -22,7 +19,7 @@ export function decodeProperties(bytes: Uint8Array): string {
   }
 }
 
-/** In the order of the file; of a word that is there twice Java takes the last. */
+/** In file order, with duplicates; Java uses the last one. */
 export function parseProperties(text: string): readonly Property[] {
   return logicalLines(text).map(({ text: line, at }) => {
     const wordEnd = /(?<!\\)(?:\\\\)*[=: \t\f]/.exec(line);
@@ -43,7 +40,7 @@ function logicalLines(text: string): readonly { readonly text: string; readonly 
     const goesOn = backslashes % 2 === 1;
     const part = goesOn ? line.slice(0, -1) : line;
     open = open === null ? { text: part, at: i + 1 } : { text: open.text + part, at: open.at };
-    // What goes on from nothing begins anew, and may be a comment.
+    // After an empty continued line a new logical line starts, which may be a comment.
     if (goesOn && open.text !== '') continue;
     if (open.text !== '') lines.push(open);
     open = null;

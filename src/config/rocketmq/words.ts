@@ -1,12 +1,12 @@
 /**
- * Every word that a `broker.conf` or `namesrv.conf` of RocketMQ 4.9 and 5.5 may have, and what it means here. The lists
- * are those of the setters of its classes BrokerConfig, MessageStoreConfig, NettyServerConfig, NettyClientConfig,
- * AuthConfig, NamesrvConfig and ControllerConfig, and what example files of older versions have.
+ * Every key of a `broker.conf` or `namesrv.conf` of RocketMQ 4.9 and 5.5, and what it means in mq-raft. The lists come
+ * from the setters of BrokerConfig, MessageStoreConfig, NettyServerConfig, NettyClientConfig, AuthConfig, NamesrvConfig
+ * and ControllerConfig, and from the example files of older versions.
  *
- * Not here: words that become a setting (broker-words.ts).
+ * Keys that become settings are in import.ts.
  */
 
-/** elsewhere: it has its equal, but not in this file. pointless: there is nothing to be set. */
+/** elsewhere: there is an equivalent outside this file. pointless: there is nothing to configure. */
 export type WordVerdict = 'elsewhere' | 'pointless';
 
 export interface WordMeaning {
@@ -16,11 +16,11 @@ export interface WordMeaning {
 
 const ELSEWHERE: readonly (readonly [says: string, words: string])[] = [
   [
-    'set `disk-reserve-bytes`: messages are refused when less is free; nothing is deleted before its time',
+    'set `disk-reserve-bytes`: messages are refused when less is free; nothing is deleted before its retention ends',
     'diskMaxUsedSpaceRatio diskSpaceCleanForciblyRatio diskSpaceWarningLevelRatio logicalDiskSpaceCleanForciblyThreshold',
   ],
   ['set `dir`, to a new directory: that of RocketMQ is left alone', 'storePathRootDir'],
-  ['say it for each topic: `mq-raft topic create TOPIC --queues 8`', 'defaultTopicQueueNums'],
+  ['set it for each topic: `mq-raft topic create TOPIC --queues 8`', 'defaultTopicQueueNums'],
   [
     'set `stop-grace-seconds`: a node that stops waits for its clients to go elsewhere',
     'enableShutdownGracefully shutdownWaitTimeSeconds',
@@ -58,7 +58,7 @@ const ELSEWHERE: readonly (readonly [says: string, words: string])[] = [
 
 const POINTLESS: readonly (readonly [says: string, words: string])[] = [
   [
-    'always so: an acknowledged message is on the disks of a majority of the group',
+    'fixed: an acknowledged message is on the disks of a majority of the group',
     `brokerRole flushDiskType syncFlushTimeout slaveTimeout haSlaveFallbehindMax haMaxGapNotInSync
     haMaxTimeSlaveNotCatchup enableDLegerCommitLog duplicationEnable asyncLearner`,
   ],
@@ -76,11 +76,11 @@ const POINTLESS: readonly (readonly [says: string, words: string])[] = [
     syncMasterFlushOffsetWhenStartup inBrokerContainer`,
   ],
   [
-    'every node serves every request, and none is read from that lags behind',
+    'every node serves every request, and reads never come from a lagging node',
     `slaveReadEnable forwardTimeout accessMessageInMemoryMaxRatio accessMessageInMemoryHotRatio`,
   ],
   [
-    'old messages go by the hour, whenever a whole file of the log is past its time',
+    'a log file is deleted whenever all its messages are past their retention',
     `deleteWhen cleanFileForciblyEnable cleanResourceInterval deleteCommitLogFilesInterval
     deleteConsumeQueueFilesInterval deleteFileBatchMax maxBatchDeleteFilesNum destroyMapedFileIntervalForcibly
     redeleteHangedFileInterval`,
@@ -91,7 +91,7 @@ const POINTLESS: readonly (readonly [says: string, words: string])[] = [
     rocketmqHome brokerConfigPath configStorePath kvConfigPath configName configManagerVersion replicasPerDiskPartition`,
   ],
   [
-    'there are no mapped files and no threads that flush them: one write and one sync cover what has come in',
+    'there are no mapped files and no threads that flush them: one write and one sync cover each batch',
     `flushIntervalCommitLog flushCommitLogTimed flushCommitLogLeastPages flushCommitLogThoroughInterval
     flushIntervalConsumeQueue flushConsumeQueueLeastPages flushConsumeQueueThoroughInterval commitIntervalCommitLog
     commitCommitLogLeastPages commitCommitLogThoroughInterval wakeCommitWhenPutMessage wakeFlushWhenPutMessage
@@ -126,7 +126,7 @@ const POINTLESS: readonly (readonly [says: string, words: string])[] = [
     checkCommitLogOffsetOnRecover enableLogConsumeQueueRepeatedlyBuildWhenRecover`,
   ],
   [
-    'there are no pools of threads to be sized',
+    'there are no thread pools to size',
     `ackMessageThreadPoolNums ackThreadPoolQueueCapacity adminBrokerThreadPoolNums adminBrokerThreadPoolQueueCapacity
     clientAsyncSemaphoreValue clientCallbackExecutorThreads clientManageThreadPoolNums
     clientManagerThreadPoolQueueCapacity clientOnewaySemaphoreValue clientRequestThreadPoolNums
@@ -173,7 +173,7 @@ const POINTLESS: readonly (readonly [says: string, words: string])[] = [
     enableTopicList loadBalancePollNameServerInterval updateNameServerAddrPeriod`,
   ],
   [
-    'name servers are named one by one: `namesrv`',
+    'name servers are listed explicitly: `namesrv`',
     `fetchNamesrvAddrByAddressServer fetchNameSrvAddrByDnsLookup fetchNamesrvAddrInterval rmqAddressServerDomain
     rmqAddressServerSubGroup`,
   ],
@@ -190,7 +190,7 @@ const POINTLESS: readonly (readonly [says: string, words: string])[] = [
     timerRocksDBStopScan timerRocksDBTimeExpiredMaxTps`,
   ],
   [
-    'taking a delayed message back always works',
+    'recalling a delayed message always works',
     'recallMessageEnable allowRecallWhenBrokerNotWriteable',
   ],
   [
@@ -251,7 +251,7 @@ const POINTLESS: readonly (readonly [says: string, words: string])[] = [
     sampleSteps`,
   ],
   [
-    'nobody uses it here',
+    'mq-raft does not use it',
     `configBlackList clusterName debugLockEnable disappearTimeAfterStart highSpeedMode regionId
     startAcceptSendRequestTimeStamp`,
   ],

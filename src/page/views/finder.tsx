@@ -1,4 +1,4 @@
-/** Part of a name, and an order: above each long list. */
+/** The name filter and sort order above a long list. */
 import type { ComponentChildren, VNode } from 'preact';
 import { useWords } from '../language.ts';
 import { type Place, stayWith } from '../place.ts';

@@ -128,7 +128,7 @@ function Page({ group, page, place }: PageProps): VNode {
   );
 }
 
-/** A run keeps its id until it has its answer: asked again, it replays nothing twice. */
+/** Keeps the run id until an answer arrives, so that a retry replays nothing twice. */
 function Replay({
   chosen,
   group,
@@ -189,7 +189,7 @@ function Replay({
   );
 }
 
-/** A letter has its number in one of them. */
+/** Chooses the broker group; dead letters are numbered within each. */
 function GroupChoice({
   chosen,
   groups,
@@ -240,7 +240,7 @@ function Letter({
 }: {
   readonly isChosen: boolean;
   readonly letter: LetterView;
-  /** null: this browser may look only. */
+  /** null for a read-only session. */
   readonly onToggle: (() => void) | null;
 }): VNode {
   const words = useWords();

@@ -1,4 +1,4 @@
-/** One message: what it says, and what became of it. */
+/** One message: its contents and its delivery state. */
 
 import type { VNode } from 'preact';
 import type { BodyView, FoundView } from '../api.ts';
@@ -15,7 +15,7 @@ export function Body({ body }: { readonly body: BodyView }): VNode {
   const note = text === null ? messages.noText(size) : isCut ? messages.cut(size) : '';
   if (sizeBytes === 0) return <p class="quiet">{messages.empty}</p>;
   return (
-    // biome-ignore lint/a11y/noNoninteractiveTabindex: whoever has no pointer scrolls a long body by keys
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll a long body
     <section class="body" tabIndex={0} aria-label={messages.body}>
       <pre>
         <Foreign text={text ?? (hex ?? '').replace(/(..)/g, '$1 ')} />

@@ -1,4 +1,4 @@
-/** Messages by id, key or time. Nothing is consumed by looking. */
+/** Messages by id, key or time. Viewing a message does not consume it. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { FoundView, MessagePage } from '../api.ts';
@@ -8,7 +8,7 @@ import { Answered, Empty, Foreign, Time } from '../parts.tsx';
 import { linkTo, type Place } from '../place.ts';
 import { Body, MessageCard } from './message-card.tsx';
 
-/** What was found hardly changes; where it is with its groups does. */
+/** The messages rarely change, but their delivery state does. */
 const PERIOD_MS = 5_000;
 
 export function Messages({ place }: { readonly place: Place }): VNode {
@@ -153,7 +153,7 @@ function Cards({
   );
 }
 
-/** Of many: its name leads to the rest. */
+/** One row of a result list; it links to the message's details. */
 function Entry({ found }: { readonly found: FoundView }): VNode {
   const { body, keys, messageId, queueId, queueOffset, storeTimestampMs, tag } = found.message;
   const { messages } = useWords();

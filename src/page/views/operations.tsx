@@ -1,4 +1,4 @@
-/** The state of a broker group in checks, changes with their plans, and who changed what. */
+/** The checks of a broker group, its changes with their plans, and its change history. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { NodeId } from '../../base/units.ts';
@@ -110,7 +110,7 @@ function ChangeForm({
   onChanged,
 }: {
   readonly answer: Answer;
-  /** Of the same command. */
+  /** Flags of the equivalent CLI command. */
   readonly flags: string;
   readonly onChanged: () => void;
 }) {

@@ -1,4 +1,4 @@
-/** A change of a broker group: its plan and checks first, then, once agreed to, what comes of it. */
+/** A change of a broker group: its plan and checks, then its outcome after confirmation. */
 import type { VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { AdminChange, AdminResponse } from '../../protocol/admin/admin.ts';
@@ -8,7 +8,7 @@ import { useWords } from '../language.ts';
 import { Command, Foreign, Mark } from '../parts.tsx';
 import { CheckList } from './check-list.tsx';
 
-/** Something takes its time: the same is asked again, and goes on where it is. */
+/** A pending change is resumed by repeating the request. */
 const POLL_MS = 1_500;
 
 /** Which risk waives which check, as on the command line. */
@@ -24,11 +24,11 @@ type Changed = Extract<AdminResponse, { kind: 'changed' }>;
 interface Asked {
   /** The last answer; null: there was none yet. */
   readonly answer: AdminResponse | null;
-  /** What has come of it; null: nothing was changed. */
+  /** null if nothing was changed. */
   readonly outcome: Changed | null;
 }
 
-/** The plan, again with each risk that is taken; what was begun is asked for until it is done. */
+/** Fetches the plan again whenever a risk is accepted, and polls a started change until it is complete. */
 function usePlanned(group: string, change: AdminChange, allow: readonly Allowance[]) {
   const act = useAct();
   const [{ answer, outcome }, setAsked] = useState<Asked>({ answer: null, outcome: null });
@@ -49,7 +49,7 @@ function usePlanned(group: string, change: AdminChange, allow: readonly Allowanc
 }
 
 function following({ outcome }: Asked, answer: AdminResponse): Asked {
-  // What was begun may be refused in between, for example during an election: it is not over.
+  // A started change may be refused temporarily, for example during an election.
   if (answer.kind !== 'changed') return { answer, outcome };
   const wasBegun = outcome?.state === 'pending' && answer.state === 'alreadySo';
   return { answer, outcome: wasBegun ? { ...answer, state: 'done' } : answer };
@@ -63,7 +63,7 @@ export function PlannedChange({
 }: {
   readonly group: string;
   readonly change: AdminChange;
-  /** Of the same command. */
+  /** Flags of the equivalent CLI command. */
   readonly flags: string;
   readonly onClose: () => void;
 }): VNode {
@@ -130,7 +130,7 @@ function Steps({ plan }: { readonly plan: Plan }): VNode {
   );
 }
 
-/** Those that the failed checks name; nothing else is ever waived. */
+/** Offers only the risks that the failed checks name. */
 function Risks({
   checks,
   chosen,

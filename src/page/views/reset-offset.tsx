@@ -1,8 +1,8 @@
-/** Where a consumer group goes on in a topic: shown for each queue before it is done. */
+/** Resets a consumer group's offsets in a topic, after a preview for each queue. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import { Confirmation, useAct } from '../act.tsx';
-import type { Changes, ResetWish } from '../api.ts';
+import type { Changes, ResetRequest } from '../api.ts';
 import { countText } from '../format.ts';
 import { useWords } from '../language.ts';
 import { Foreign, Table } from '../parts.tsx';
@@ -29,14 +29,14 @@ export function ResetOffset({
   const atMs = Date.parse(time);
   const isComplete = kind !== 'time' || !Number.isNaN(atMs);
   const ask = async (): Promise<void> => {
-    const to: ResetWish['to'] = kind === 'time' ? { atMs } : kind;
+    const to: ResetRequest['to'] = kind === 'time' ? { atMs } : kind;
     setPlan((await act.make('planReset', { group, topic, to }))?.queues ?? null);
   };
   const run = async (queues: Plan): Promise<void> => {
     const done = await act.make('reset', { group, topic, queues });
     if (done !== null) setDone(true);
   };
-  /** Another choice wants another plan. */
+  /** Changing a choice discards the plan. */
   const choose = <Value,>(set: (value: Value) => void, value: Value): void => {
     set(value);
     setPlan(null);

@@ -1,4 +1,4 @@
-/** Home: what an operator wants to know first, in one sentence for each broker group. */
+/** The home view: one sentence on the safety of each broker group. */
 import type { VNode } from 'preact';
 import type { BrokerGroupView, NodeRow, Overview } from '../api.ts';
 import { useAnswer } from '../ask.ts';
@@ -99,7 +99,7 @@ function SecurityWarnings({ nodes }: { readonly nodes: readonly NodeRow[] }): VN
   );
 }
 
-/** An hour, at a look every two seconds. */
+/** One hour of samples, taken every two seconds. */
 const RATES_MAX = 1_800;
 let lastSeen: { readonly atMs: number; readonly storedCount: number } | null = null;
 let seenRates: readonly Point[] = [];
@@ -109,7 +109,7 @@ function ratesWith({ atMs, messaging }: Overview): readonly Point[] {
   if (messaging === null || atMs === lastSeen?.atMs) return seenRates;
   const { storedCount } = messaging;
   if (lastSeen !== null && atMs > lastSeen.atMs) {
-    // A topic was deleted: fewer than before.
+    // The count drops when a topic is deleted.
     const more = Math.max(0, storedCount - lastSeen.storedCount);
     const value = (more * 1_000) / (atMs - lastSeen.atMs);
     seenRates = [...seenRates, { atMs, value }].slice(-RATES_MAX);

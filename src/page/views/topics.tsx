@@ -74,7 +74,7 @@ export function Topics({ place }: { readonly place: Place }): VNode {
 
 type Rates = ReadonlyMap<string, number>;
 
-/** Per second, between the last two looks. */
+/** Messages per second between the last two samples. */
 function useRates(page: TopicPage | null): Rates {
   const before = useRef<TopicPage | null>(null);
   const rates = useRef<Rates>(new Map());

@@ -1,4 +1,4 @@
-/** Messages that nobody may receive yet: for a time, or for the decision of their producer. */
+/** Delayed messages and open transactions. */
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { Decision } from '../../protocol/broker-api.ts';

@@ -114,7 +114,7 @@ test(
       for (const ms of LIFETIMES_MS) await killedAfter(ms);
       const last = await run(...words);
       ends(last, 0);
-      match(last.stdout, /^(done|already so): /);
+      match(last.stdout, /^(done|nothing to do): /);
       cluster.dropNode(dead);
       await sentMore(load, 50);
       const { voters, removed, lock } = await membersOf(run);

@@ -114,7 +114,7 @@ test('what the report does not name as lost is there', { timeout: 290_000 }, () 
     ends(await offline(directories[0]!, directories[1]!), 4);
     const screen = await offline(...directories);
     ends(screen, 0);
-    match(screen.stdout, new RegExp(`^lost +entry ${range}, in it \\d+ message`, 'm'));
+    match(screen.stdout, new RegExp(`^lost +entry ${range}, with \\d+ message`, 'm'));
     const shown = await offline(...directories, '-o', 'json');
     ends(shown, 0);
     const [plan] = jsonLines<{ plan: Counted }>(shown.stdout).map((line) => line.plan);

@@ -107,7 +107,7 @@ suite('backup and restore', { timeout: 170_000 }, () => {
       const address = /reading from ([\d.:]+)(?![\s\S]*reading from)/.exec(taking.stderr)?.[1];
       const source = old.nodes.find(({ raft }) => raft === address)!;
       await old.kill(source.nodeId);
-      await taking.written('stderr', /cannot go on: [\s\S]*going on with entry/);
+      await taking.written('stderr', /cannot continue: [\s\S]*resuming at entry/);
       await old.startNode(source.nodeId);
       const taken = await taking.end();
       equal(taken.code, 0, taken.stderr);

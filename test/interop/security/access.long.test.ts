@@ -138,7 +138,7 @@ suite('official clients of a cluster that enforces', { timeout: 500_000 }, () =>
     match(await ask('deleteAcl -c test -s User:web'), /success/);
     match(
       await scene.mqRaft('acl', 'list', '--user', 'web'),
-      /^user web, disabled may do nothing yet$/m,
+      /^user web, disabled has no permissions yet$/m,
     );
     match(await ask('deleteUser -c test -u web'), /success/);
   });

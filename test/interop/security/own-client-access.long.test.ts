@@ -88,7 +88,7 @@ test('a cluster that enforces access control', { timeout: 400_000 }, (t) =>
       for (const words of ['backup refused', 'verify']) {
         const { code, stderr } = await run(words, 'alice.yml');
         equal(code, 4, stderr);
-        match(stderr, /you may not do this/);
+        match(stderr, /permission denied/);
       }
     });
 

@@ -85,7 +85,7 @@ describe('a group on its way to TLS', () => {
       return true;
     });
     const { stdout } = await mqRaft('status', '--ca', caPath);
-    match(stdout, /its TLS certificate ends on \d{4}-\d\d-\d\d/);
+    match(stdout, /its TLS certificate expires on \d{4}-\d\d-\d\d/);
     for (const { nodeId } of cluster.nodes) equal(await daysLeft(nodeId), 10);
   });
 
@@ -95,6 +95,6 @@ describe('a group on its way to TLS', () => {
       while ((await daysLeft(nodeId)) !== 400) await mqRaft('send', 'orders', 'x', '--ca', caPath);
     }
     const { stdout } = await mqRaft('status', '--ca', caPath);
-    doesNotMatch(stdout, /certificate ends/);
+    doesNotMatch(stdout, /certificate expires/);
   });
 });
