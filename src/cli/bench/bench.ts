@@ -113,16 +113,16 @@ async function planOf(
   } = invocation;
   const client = invocation.client();
   if (topic !== undefined) await client.topicDescribe(topic, { signal });
-  const { group } = await (brokerGroup === undefined
+  const chosen = await (brokerGroup === undefined
     ? client.directory.groupOf(topic ?? null)
     : client.directory.groupNamed(brokerGroup));
   const name = `mq-raft-bench-${environment.newId().slice(-NAME_SUFFIX_LENGTH).toLowerCase()}`;
   return {
     mode,
-    brokerGroup: group,
+    brokerGroup: chosen.group,
     topic: topic ?? name,
     isTopicTemporary: topic === undefined,
-    group: name,
+    consumerGroup: name,
     count: options.count ?? Infinity,
     durationMs: options.duration ?? (options.count === undefined ? DURATION_MS_DEFAULT : Infinity),
     sizeBytes: options.size,
@@ -173,18 +173,22 @@ async function bench(
 }
 
 async function measure(invocation: Invocation, plan: BenchPlan): Promise<LoadResult> {
-  const { brokerGroup, group, isTopicTemporary, mode, topic } = plan;
+  const { brokerGroup, consumerGroup, isTopicTemporary, mode, topic } = plan;
   const { clock, stderr } = invocation.environment;
   const client = invocation.client();
   const load = new Load(invocation, plan);
   const progress = new Progress(stderr, clock, () => load.progressText());
   try {
     if (mode === 'produce') return await load.produce();
-    await client.askGroup(brokerGroup, { kind: 'groupPut', group, maxAttempts: ATTEMPTS });
+    await client.askGroup(brokerGroup, {
+      kind: 'groupPut',
+      group: consumerGroup,
+      maxAttempts: ATTEMPTS,
+    });
     if (mode === 'end-to-end') {
       await client.resetOffset({
         brokerGroup,
-        group,
+        group: consumerGroup,
         topic,
         queueId: null,
         to: { kind: 'latest' },
@@ -202,7 +206,7 @@ async function measure(invocation: Invocation, plan: BenchPlan): Promise<LoadRes
 /** A failure here is reported, and does not hide the result or the error of the run. */
 async function cleanUp(
   invocation: Invocation,
-  { group, isTopicTemporary, mode, topic }: BenchPlan,
+  { consumerGroup, isTopicTemporary, mode, topic }: BenchPlan,
 ): Promise<void> {
   const client = invocation.client();
   const leftBehind =
@@ -214,7 +218,7 @@ async function cleanUp(
       );
     };
   if (mode !== 'produce')
-    await client.groupDelete(group).catch(leftBehind(`group delete ${group}`));
+    await client.groupDelete(consumerGroup).catch(leftBehind(`group delete ${consumerGroup}`));
   if (isTopicTemporary) await client.topicDelete(topic).catch(leftBehind(`topic delete ${topic}`));
 }
 

@@ -29,7 +29,7 @@ const MS_PER_SECOND = 1_000;
 export interface LoadPlan {
   readonly brokerGroup: string;
   readonly topic: string;
-  readonly group: string;
+  readonly consumerGroup: string;
   /** The run ends at the first of these two limits; either may be infinite. */
   readonly count: number;
   readonly durationMs: number;
@@ -195,10 +195,10 @@ export class Load {
 
   async #receive(batchSize: number): Promise<readonly DeliveredMessage[]> {
     const { environment } = this.#invocation;
-    const { group, topic } = this.#plan;
+    const { consumerGroup, topic } = this.#plan;
     const answer = await this.#ask({
       kind: 'receive',
-      group,
+      group: consumerGroup,
       topic,
       batchSize,
       filter: { tags: [] },
@@ -213,8 +213,13 @@ export class Load {
 
   async #acknowledge(messages: readonly DeliveredMessage[]): Promise<void> {
     if (messages.length === 0) return;
-    const { group, topic } = this.#plan;
-    await this.#ask({ kind: 'ack', group, topic, handles: messages.map(({ handle }) => handle) });
+    const { consumerGroup, topic } = this.#plan;
+    await this.#ask({
+      kind: 'ack',
+      group: consumerGroup,
+      topic,
+      handles: messages.map(({ handle }) => handle),
+    });
   }
 
   #ask<R extends BrokerRequest>(request: R): Promise<AnswerTo<R>> {

@@ -40,7 +40,9 @@ export async function readCurrent(
   };
   const brokerGroups = await client.directory.groups();
   return new Map(
-    await Promise.all(brokerGroups.map(async ({ group }) => [group, await read(group)] as const)),
+    await Promise.all(
+      brokerGroups.map(async ({ group: name }) => [name, await read(name)] as const),
+    ),
   );
 }
 

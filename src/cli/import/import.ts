@@ -25,7 +25,7 @@ import { writeUsers } from './users-file.ts';
 const LOOK_PERIOD_MS = 5_000;
 const RATE_MAX = 1_000_000;
 /** Options that do not apply to --users. */
-const OF_MESSAGES = ['topic', 'from', 'rate', 'once', 'leaveOutLarge', 'group'];
+const MESSAGE_OPTIONS = ['topic', 'from', 'rate', 'once', 'leaveOutLarge', 'group'];
 
 interface ImportOptions extends ImportTarget {
   readonly users?: true;
@@ -75,7 +75,9 @@ export function addImportCommand(program: Command, run: Run): Command {
     .option('--leave-out-large', 'skip messages that are too large for this cluster')
     .option('--group <name>', 'broker group that gets the messages, where there are several')
     .addOption(
-      new Option('--users', 'write its users and rules to a file instead').conflicts(OF_MESSAGES),
+      new Option('--users', 'write its users and rules to a file instead').conflicts(
+        MESSAGE_OPTIONS,
+      ),
     )
     .option('--out <file>', 'with --users: output file (default: users.yaml)')
     .option('--overwrite', 'with --users: replace existing files')
@@ -238,9 +240,9 @@ async function showChanges(invocation: Invocation, importer: Importer): Promise<
   }
 }
 
-async function brokerGroupOf(invocation: Invocation, { group }: ImportOptions): Promise<string> {
+async function brokerGroupOf(invocation: Invocation, options: ImportOptions): Promise<string> {
   const names = (await invocation.client().directory.groups()).map((each) => each.group);
-  if (group !== undefined) return group;
+  if (options.group !== undefined) return options.group;
   if (names.length === 1) return names[0] ?? '';
   throw usageError(`there are broker groups ${names.join(', ')}`, 'name one with --group');
 }

@@ -84,8 +84,8 @@ async function recover(
     signal: invocation.signal,
   }));
   const lostAtMs = options.lostAt ?? invocation.environment.clock.wallMs();
-  const wish = { lostAtMs, newClusterId: options.newClusterId ?? null };
-  const verdict = planRecovery(survivors, disagreements, wish);
+  const choices = { lostAtMs, newClusterId: options.newClusterId ?? null };
+  const verdict = planRecovery(survivors, disagreements, choices);
   if (verdict.kind === 'refused') throw refusal(invocation, verdict.ranking, verdict.problems);
   show(invocation, verdict.plan, options);
   if (options.execute !== true) {

@@ -77,9 +77,12 @@ export function frameOf(before: Sample, now: Sample): Frame {
       topics.set(topic, rates);
     }
     const oldGroups = new Map(old.groups.map((each) => [each.group, each.deliveredCount]));
-    for (const { group, deliveredCount } of activity.groups) {
-      const was = oldGroups.get(group);
-      groupRates.set(group, (groupRates.get(group) ?? 0) + rate(deliveredCount, was));
+    for (const { group: consumerGroup, deliveredCount } of activity.groups) {
+      const was = oldGroups.get(consumerGroup);
+      groupRates.set(
+        consumerGroup,
+        (groupRates.get(consumerGroup) ?? 0) + rate(deliveredCount, was),
+      );
     }
   }
   const groups = joinActivities(answered.flatMap(({ activity }) => activity.groups));
