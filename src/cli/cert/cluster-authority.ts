@@ -234,6 +234,6 @@ function parsed<T>(path: string, parse: () => T): T {
   }
 }
 
-function refusal(what: string, todo: string): CliError {
+export function refusal(what: string, todo: string): CliError {
   return new CliError({ exit: CLI_EXIT.refused, what, why: null, todo });
 }

@@ -5,6 +5,7 @@
 
 import { API_VERSION } from '../output/json.ts';
 import { CliError } from './cli-error.ts';
+import { parsedJson } from './dev-record.ts';
 import type { CliEnvironment, TlsChoice } from './environment.ts';
 import { CLI_EXIT } from './exit-codes.ts';
 
@@ -127,15 +128,6 @@ function parseContext(name: string, value: unknown): Context | null {
   const isList = Array.isArray(addresses) && addresses.every((each) => typeof each === 'string');
   if (!isList) return null;
   return { name, kind, addresses, isProtected, tls: tls ? { caPath: ca } : null, credentials };
-}
-
-function parsedJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch (error) {
-    if (!(error instanceof SyntaxError)) throw error;
-    return null;
-  }
 }
 
 function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {

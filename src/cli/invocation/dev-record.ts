@@ -41,7 +41,7 @@ export function parseDevRecord(text: string): DevRecord | null {
   return { clusterId, pid, nodes, nameServers };
 }
 
-function parsedJson(text: string): unknown {
+export function parsedJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch (error) {

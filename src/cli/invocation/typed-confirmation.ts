@@ -35,3 +35,23 @@ export async function typedConfirmation(
     todo: null,
   });
 }
+
+/** Confirms a loss of messages; --yes is never enough. @param given the value of --confirm */
+export async function confirmLoss(
+  { environment }: Invocation,
+  what: string,
+  words: string,
+  given: string | undefined,
+): Promise<void> {
+  const answer = given ?? (await environment.ask(`Type ${words} to give them up: `));
+  if (answer === words) return;
+  if (answer === null) {
+    throw usageError('There is no terminal to confirm on', `give --confirm '${words}'`);
+  }
+  throw new CliError({
+    exit: CLI_EXIT.declined,
+    what: `${what}: declined, nothing was changed`,
+    why: `'${answer}' is not '${words}'`,
+    todo: null,
+  });
+}

@@ -3,7 +3,7 @@
 import { decidingSets, failuresSurvived, majority } from '../../client/failures-survived.ts';
 import type { MemberReport, MembersReport } from '../../protocol/admin/admin-report.ts';
 import { jsonLine } from '../output/json.ts';
-import { sizeText } from '../output/log-words.ts';
+import { sizeText, textOrNull } from '../output/log-words.ts';
 import {
   type Cell,
   type Column,
@@ -150,8 +150,4 @@ export function membersJson(report: MembersReport): string {
             takenAt: new Date(lock.takenAtMs).toISOString(),
           },
   });
-}
-
-function textOrNull(value: number | null): string | null {
-  return value === null ? null : String(value);
 }

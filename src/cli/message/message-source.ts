@@ -145,30 +145,11 @@ const JSON_FORM =
 
 const MEMBERS: Members = { ...MESSAGE_MEMBERS, bodyBase64: [] };
 /** What `consume`, `message` and `dlq` print about the earlier life of a message. */
-const HISTORY: ReadonlySet<string> = new Set([
-  'apiVersion',
-  'kind',
-  'topic',
-  'brokerGroup',
-  'queueId',
-  'queueOffset',
-  'messageId',
-  'attempt',
-  'bornAt',
-  'bornHost',
-  'storedAt',
-  'waitsFor',
-  'waitsUntil',
-  'deadLetterOf',
-  'groups',
-  'group',
-  'letter',
-  'attempts',
-  'reason',
-  'lastClientId',
-  'diedAt',
-  'replayedAt',
-]);
+const HISTORY: ReadonlySet<string> = new Set(
+  `apiVersion kind topic brokerGroup queueId queueOffset messageId attempt bornAt
+  bornHost storedAt waitsFor waitsUntil deadLetterOf groups group letter attempts
+  reason lastClientId diedAt replayedAt`.split(/\s+/),
+);
 
 /** Refuses a misspelled member, which would change the message, and reports the unrelated ones. */
 function checkMembers(value: object, where: string, note: Reading['note']): void {

@@ -10,14 +10,14 @@ import {
   ClusterAuthority,
   PUBLIC_MODE,
   readCertificates,
+  refusal,
   SECRET_MODE,
   VALIDITY_MS_DEFAULT,
 } from '../cert/cluster-authority.ts';
-import { CliError, usageError } from '../invocation/cli-error.ts';
+import { usageError } from '../invocation/cli-error.ts';
 import { shellWord } from '../invocation/command-words.ts';
 import { type Context, putContext, readContexts } from '../invocation/contexts.ts';
 import type { CliEnvironment } from '../invocation/environment.ts';
-import { CLI_EXIT } from '../invocation/exit-codes.ts';
 import { type Machine, machineFiles, machineHostOf } from './machines.ts';
 
 export const ADMINISTRATOR = 'admin';
@@ -185,8 +185,4 @@ export class ProductionDirectory {
 
 export function installText(machines: readonly WrittenMachine[]): string {
   return machines.map(({ install }) => `  ${install}\n`).join('');
-}
-
-function refusal(what: string, todo: string): CliError {
-  return new CliError({ exit: CLI_EXIT.refused, what, why: null, todo });
 }

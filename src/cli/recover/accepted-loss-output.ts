@@ -14,7 +14,7 @@ import { decodedRecords } from '../log/log-records.ts';
 import { jsonLine } from '../output/json.ts';
 import { labelled } from '../output/log-words.ts';
 import { type Column, cell, type Paint, plural, printable, tableLines } from '../output/text.ts';
-import { rangesText } from './lost-range-output.ts';
+import { rangeJson, rangesText } from './lost-range-output.ts';
 import { lossText as boundText } from './recovery-output.ts';
 
 const LABEL_AT = 14;
@@ -159,11 +159,11 @@ export function lossPlanJson(plan: LossPlan, account: LossAccount): object {
     newTerm: String(plan.newTerm),
     out,
     snapshot: { path: snapshot.path, index: String(snapshot.info.appliedIndex) },
-    lostEntries: lost.map(entryRangeJson),
+    lostEntries: lost.map(rangeJson),
     provenIndex: String(provenIndex),
     lastIndex: String(lastIndex),
     keptFrom: keptFrom === null ? null : String(keptFrom),
-    givenUpEntries: entryRangeJson(givenUpRange(plan)),
+    givenUpEntries: rangeJson(givenUpRange(plan)),
     givenUpFile: givenUpFileOf(plan),
     lostMessages: String(account.lostCount),
     givenUpMessages: String(account.givenUpCount),
@@ -190,10 +190,6 @@ export function lossPlanJson(plan: LossPlan, account: LossAccount): object {
             messagesMax: String(bound.messagesMax),
           },
   };
-}
-
-function entryRangeJson({ from, to }: EntryRange): object {
-  return { from: String(from), to: String(to) };
 }
 
 function offsetRangeJson({ from, to }: OffsetRange): object {

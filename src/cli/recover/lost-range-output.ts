@@ -61,7 +61,7 @@ export function lossJsonLine(
   });
 }
 
-function rangeJson({ from, to }: EntryRange): object {
+export function rangeJson({ from, to }: EntryRange): object {
   return { from: String(from), to: String(to) };
 }
 

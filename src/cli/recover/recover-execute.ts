@@ -9,7 +9,6 @@ import {
   executeAcceptance,
   stagedSnapshotOf,
 } from '../../store/offline/disaster-recovery/accept-loss.ts';
-import type { LossAccount } from '../../store/offline/disaster-recovery/loss-account.ts';
 import type { DerivedLoss } from '../../store/offline/disaster-recovery/loss-derivation.ts';
 import {
   writeGivenUp,
@@ -17,37 +16,16 @@ import {
 } from '../../store/offline/disaster-recovery/loss-files.ts';
 import type { LossPlan } from '../../store/offline/disaster-recovery/loss-plan.ts';
 import { RECOVERY_REPORT_FILE } from '../../store/offline/disaster-recovery/recovery-report.ts';
-import { CliError, usageError } from '../invocation/cli-error.ts';
+import { CliError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import { jsonLine } from '../output/json.ts';
 import {
   givenUpFileOf,
   givenUpLine,
-  goneCountOf,
   lossPlanJson,
   lostEntriesLine,
 } from './accepted-loss-output.ts';
-
-export async function confirmLoss(
-  { environment }: Invocation,
-  { winner }: LossPlan,
-  account: LossAccount,
-  given: string | undefined,
-): Promise<void> {
-  const words = `${winner.survivor.groupId} ${goneCountOf(account)}`;
-  const answer = given ?? (await environment.ask(`Type ${words} to give them up: `));
-  if (answer === words) return;
-  if (answer === null) {
-    throw usageError('There is no terminal to confirm on', `give --confirm '${words}'`);
-  }
-  throw new CliError({
-    exit: CLI_EXIT.declined,
-    what: 'recover: declined, nothing was changed',
-    why: `'${answer}' is not '${words}'`,
-    todo: null,
-  });
-}
 
 /** Holds the locks of all directories while it runs. */
 export async function acceptLoss(

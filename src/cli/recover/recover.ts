@@ -26,11 +26,12 @@ import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseTimeMs, type Run } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
 import { parseAddresses } from '../invocation/target.ts';
+import { confirmLoss } from '../invocation/typed-confirmation.ts';
 import { directoryOf, openStoreDirectory, readingTrouble } from '../log/log-directory.ts';
 import { nodeIdOf } from '../member/member.ts';
-import { lossPlanJson, lossPlanText } from './accepted-loss-output.ts';
+import { goneCountOf, lossPlanJson, lossPlanText } from './accepted-loss-output.ts';
 import { holdingsText, lossJsonLine, lossText, rangesText } from './lost-range-output.ts';
-import { acceptLoss, confirmLoss, finishAcceptance, recoverTrouble } from './recover-execute.ts';
+import { acceptLoss, finishAcceptance, recoverTrouble } from './recover-execute.ts';
 
 interface RecoverOptions {
   readonly acceptLoss: EntryRange;
@@ -229,7 +230,8 @@ async function goOn(
         note('Nothing was changed. Add --execute to carry out the plan.');
         return CLI_EXIT.ok;
       }
-      await confirmLoss(invocation, plan, account, options.confirm);
+      const words = `${plan.winner.survivor.groupId} ${goneCountOf(account)}`;
+      await confirmLoss(invocation, 'recover', words, options.confirm);
       return await acceptLoss(invocation, plan, derived);
     } finally {
       await derived.state.close();

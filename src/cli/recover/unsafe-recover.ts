@@ -18,10 +18,11 @@ import {
   taskOf,
   unfinishedTask,
 } from '../../store/offline/disaster-recovery/unsafe-recovery.ts';
-import { CliError, usageError } from '../invocation/cli-error.ts';
+import { CliError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseTimeMs, type Run } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
+import { confirmLoss } from '../invocation/typed-confirmation.ts';
 import { openStoreDirectory, readingTrouble } from '../log/log-directory.ts';
 import { jsonLine } from '../output/json.ts';
 import { recoveryJson, recoveryText, survivorJson, survivorsText } from './recovery-output.ts';
@@ -92,7 +93,13 @@ async function recover(
     invocation.note('Nothing was changed. Add --execute to carry out the plan.');
     return CLI_EXIT.ok;
   }
-  await confirm(invocation, verdict.plan, options);
+  const { winner, loss } = verdict.plan;
+  await confirmLoss(
+    invocation,
+    'unsafe-recover',
+    `${winner.groupId} ${loss.messagesMax}`,
+    options.confirm,
+  );
   const findings = { ...recoveryJson(verdict.plan), decidedBy: invocation.environment.actor };
   return execute(invocation, taskOf(verdict.plan, findings));
 }
@@ -153,25 +160,6 @@ function show(
   }
   const { columns } = environment.stdout;
   print(`${survivorsText(plan.ranking, paint)}\n${recoveryText(plan, columns, paint)}`);
-}
-
-async function confirm(
-  { environment }: Invocation,
-  { winner, loss }: RecoveryPlan,
-  options: RecoverOptions,
-): Promise<void> {
-  const words = `${winner.groupId} ${loss.messagesMax}`;
-  const answer = options.confirm ?? (await environment.ask(`Type ${words} to give them up: `));
-  if (answer === words) return;
-  if (answer === null) {
-    throw usageError('There is no terminal to confirm on', `give --confirm '${words}'`);
-  }
-  throw new CliError({
-    exit: CLI_EXIT.declined,
-    what: 'unsafe-recover: declined, nothing was changed',
-    why: `'${answer}' is not '${words}'`,
-    todo: null,
-  });
 }
 
 async function unfinishedIn(

@@ -364,27 +364,9 @@ class GivenFile {
 }
 
 /** RocketMQ keys that become settings of either server, including those that another key overrides. */
-const SETTING_WORDS: readonly string[] = [
-  'brokerClusterName',
-  'brokerName',
-  'brokerId',
-  'dLegerSelfId',
-  'dLegerPeers',
-  'brokerIP1',
-  'listenPort',
-  'bindAddress',
-  'haListenPort',
-  'namesrvAddr',
-  'mappedFileSizeCommitLog',
-  'mapedFileSizeCommitLog',
-  'fileReservedTime',
-  'timerMaxDelaySec',
-  'autoCreateTopicEnable',
-  'transactionTimeOut',
-  'transactionCheckInterval',
-  'transactionCheckMax',
-  'tls.server.mode',
-  'tls.server.certPath',
-  'tls.server.keyPath',
-  'tls.server.trustCertPath',
-];
+const SETTING_WORDS: readonly string[] =
+  `brokerClusterName brokerName brokerId dLegerSelfId dLegerPeers brokerIP1
+  listenPort bindAddress haListenPort namesrvAddr mappedFileSizeCommitLog
+  mapedFileSizeCommitLog fileReservedTime timerMaxDelaySec autoCreateTopicEnable
+  transactionTimeOut transactionCheckInterval transactionCheckMax tls.server.mode
+  tls.server.certPath tls.server.keyPath tls.server.trustCertPath`.split(/\s+/);
