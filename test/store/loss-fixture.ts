@@ -233,8 +233,8 @@ export async function verdictOn(
   }
   const snapshot = await newestSnapshotFrom(disk, directories, accepted.to);
   if (snapshot === null) return 'no snapshot';
-  const wish = { lostAtMs: START_MS + 60_000, newClusterId: null, raftAddress };
-  return planLoss({ logs, snapshot, accepted, declaredLost: [], wish });
+  const choices = { lostAtMs: START_MS + 60_000, newClusterId: null, raftAddress };
+  return planLoss({ logs, snapshot, accepted, declaredLost: [], choices });
 }
 
 export function planIn(verdict: LossPlanVerdict | 'no snapshot'): LossPlan {

@@ -4,7 +4,7 @@ import type { EntryDesc, EntryId } from '../../src/raft/entry.ts';
 import type { CommitLog, LogBase, StoredEntry } from '../../src/store/log/commit-log.ts';
 import { LogNeedsRepair } from '../../src/store/log/repair/log-needs-repair.ts';
 import type { LogRepairer } from '../../src/store/log/repair/log-repairer.ts';
-import type { OfferOutcome } from '../../src/store/log/repair/offer-outcome.ts';
+import type { OfferOutcome } from '../../src/store/log/repair/offered-entries.ts';
 import {
   NOTHING_COMMITTED,
   type RepairAnswer,

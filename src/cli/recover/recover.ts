@@ -191,8 +191,8 @@ async function planFor(
     return `no directory holds an intact snapshot at or after entry ${accepted.to}, and without one ${WHY}`;
   }
   const lostAtMs = lostAt ?? clock.wallMs();
-  const wish = { lostAtMs, newClusterId: newClusterId ?? null, raftAddress: addr ?? null };
-  const verdict = planLoss({ logs, snapshot, accepted, declaredLost, wish });
+  const choices = { lostAtMs, newClusterId: newClusterId ?? null, raftAddress: addr ?? null };
+  const verdict = planLoss({ logs, snapshot, accepted, declaredLost, choices });
   return verdict.kind === 'plan' ? verdict.plan : verdict.problems.join('\n');
 }
 

@@ -11,7 +11,7 @@ import type { RepairRead } from '../../protocol/nodes/repair.ts';
 import type { CommitLog } from '../../store/log/commit-log.ts';
 import { LogNeedsRepair } from '../../store/log/repair/log-needs-repair.ts';
 import type { LogRepairer } from '../../store/log/repair/log-repairer.ts';
-import type { OfferOutcome } from '../../store/log/repair/offer-outcome.ts';
+import type { OfferOutcome } from '../../store/log/repair/offered-entries.ts';
 import type { RepairRange } from '../../store/log/repair/repair-source.ts';
 import type { GroupMember } from '../replica.ts';
 import type { SnapshotPort } from '../snapshot/snapshot-port.ts';

@@ -11,7 +11,7 @@
  * - A failed write or sync is reported once through `onFatal` and nothing is durable after it (H2).
  * - The log begins where a segment begins. What is removed in front of it is named by the base first.
  *
- * Not here: which entries to write (raft/), what they mean (derived/).
+ * Not here: which entries to write (raft/), what they mean (store/state/).
  */
 import type { LogIndex, NodeId, PhysicalOffset, Term } from '../../base/units.ts';
 import type { HardState } from '../../raft/effects.ts';
@@ -20,7 +20,7 @@ import type { LoggedMembership } from '../../raft/membership.ts';
 import type { LogOnDisk } from './log-on-disk.ts';
 import type { RememberedPeer } from './remembered-peer.ts';
 
-/** Who owns a directory; minted once, checked in every handshake (H21, H22). */
+/** The owner of a directory; created once, checked in every handshake (H21, H22). */
 export interface StoreIdentity {
   readonly clusterId: string;
   readonly groupId: string;
@@ -37,7 +37,7 @@ export interface StoredEntry {
   readonly bytes: Uint8Array;
 }
 
-/** The last entry of something, as far as its successor must agree with it. Index 0: of nothing. */
+/** What a successor must know about the entry before it. Index 0 means that there is no such entry. */
 export interface Tip {
   readonly index: LogIndex;
   /** One past its last byte. */
@@ -46,28 +46,25 @@ export interface Tip {
   readonly headerCrc: number;
 }
 
-/** What a log stands on: entries up to `desc.last` are not here any more, or never were. */
+/** The point after which a log starts. Entries up to `desc.last` were removed, or were never stored here. */
 export interface LogBase {
   /**
-   * null: the origin, nothing was ever removed (membership = the founding, which the replica knows).
-   * Else `endOffset` is the start of a segment.
+   * null if nothing was ever removed; the membership is then the founding one. Otherwise `endOffset` is the start
+   * of a segment.
    */
   readonly desc: SnapshotDesc | null;
-  /** Of the entry `last`: seed of the chain. CHAIN_SEED at the origin. */
+  /** Header CRC of the entry `last`, which seeds the chain; CHAIN_SEED if `desc` is null. */
   readonly headerCrc: number;
 }
 
-/** Where the log may be cut in front. */
+/** A point up to which the log can be compacted. */
 export interface SegmentStart {
   readonly firstIndex: LogIndex;
-  /** Of the segment, whose header lies there. */
+  /** Offset of the segment header. */
   readonly physicalOffset: PhysicalOffset;
 }
 
-/**
- * What was asked for lies below the base: it has been removed, or never was here. An expected outcome
- * for whoever reads beside a compaction, and no damage.
- */
+/** The requested data lies below the base. This is not damage: a read may race with a compaction. */
 export class EntriesGone extends Error {
   override readonly name = 'EntriesGone';
   /** The first entry that could be read when this was answered. */
@@ -81,8 +78,8 @@ export class EntriesGone extends Error {
 export interface LogWrite {
   readonly hardState: HardState | null;
   /**
-   * Not null: the whole log is void and this takes its place, `entries` follow it (H18). What
-   * `truncateFrom` says is moot then. Requires that nothing above `last` is known as committed.
+   * If set, the whole log is replaced by this base followed by `entries` (H18), and `truncateFrom` is ignored. No
+   * entry above `last` may be known as committed.
    */
   readonly base: LogBase | null;
   /** Entries from here on are void. Never at or below a committed index: the core asserts it. */
@@ -100,21 +97,21 @@ export interface RecoveredLog {
   readonly base: LogBase;
   /** All entries behind the base, in order. */
   readonly entries: readonly EntryDesc[];
-  /** What the config entries among them say. */
+  /** The memberships in the config entries among them. */
   readonly memberships: readonly LoggedMembership[];
   /** Highest index that some valid header, the base or the superblock proves committed. */
   readonly provenCommitIndex: LogIndex;
   /** How many times this directory has been opened, this time included. */
   readonly bootCount: number;
-  /** What each start was called, this one first; the oldest are forgotten. */
+  /** The ids of recent starts, this one first. */
   readonly bootIds: readonly string[];
   /** Bytes of torn tail that were cut and copied to quarantine/; 0 when none. */
   readonly tornBytes: number;
-  /** Such bytes were cut: entries of unknown fate (log-extent poll). */
+  /** A torn tail was cut, so entries of unknown fate may be missing (log-extent poll). */
   readonly hasTornTail: boolean;
 }
 
-/** Never lower than what was promised to others: it may be told to them. */
+/** A durable term and last entry. Safe to tell to peers: never lower than what was promised to them. */
 export interface DurableClaim {
   readonly term: Term;
   readonly last: EntryId;
@@ -123,14 +120,14 @@ export interface DurableClaim {
 export interface CommitLog {
   readonly identity: StoreIdentity;
   readonly recovered: RecoveredLog;
-  /** The lists in `recovered`, as long as the log, have served: nobody asks for them again. Idempotent. */
+  /** Frees the lists in `recovered`, which are as long as the log. They must not be read afterwards. Idempotent. */
   releaseRecovered(): void;
 
   persist(write: LogWrite): void;
   /** Number of writes handed over whose `onDurable` has not run yet. */
   readonly pendingWrites: number;
 
-  /** As handed over last: what reads go by. */
+  /** The base handed over last, durable or not. Reads use this one. */
   readonly base: LogBase;
   /** Every segment that holds entries, ascending; those of the last write included. */
   segmentStarts(): readonly SegmentStart[];
@@ -158,7 +155,7 @@ export interface CommitLog {
    * @throws CorruptionError when bytes on disk do not match; EntriesGone.
    */
   readEntries(from: LogIndex, to: LogIndex, sizeBytesMax: number): Promise<readonly StoredEntry[]>;
-  /** The entry that holds the byte; null: none that is here. For places that come from outside. */
+  /** The entry that contains the byte; null if none does. For offsets that come from outside. */
   entryAt(physicalOffset: PhysicalOffset): LogIndex | null;
   /**
    * Raw bytes of a record inside a payload, not to be modified; from memory where possible.
@@ -167,22 +164,22 @@ export interface CommitLog {
    */
   readRecord(physicalOffset: PhysicalOffset, sizeBytes: number): Promise<Uint8Array>;
 
-  /** The same, as it lies on the device: for scrubbing and verifying. */
+  /** Access past all caches, for scrubbing and verifying. */
   readonly onDisk: LogOnDisk;
 
-  /** What no crash takes any more: a term of the hard state, and the last entry under it. */
+  /** The durable term, and the last durable entry under it. */
   readonly durable: DurableClaim;
 
-  /** What is remembered of the members (H21 to H23), as handed over below. */
+  /** What this node remembers about the other members (H21 to H23), durable or not. */
   readonly peers: ReadonlyMap<NodeId, RememberedPeer>;
   /** Durable when it resolves; rejects only when the disk has failed. */
   rememberPeer(nodeId: NodeId, peer: RememberedPeer): Promise<void>;
-  /** Rides on the next write of the superblock, at the latest on that of an orderly close. */
+  /** Stored with the next write of the superblock, at the latest at an orderly close. */
   notePeer(nodeId: NodeId, peer: RememberedPeer): void;
-  /** Rides likewise. For a node that was removed for good: there is not room for everybody. */
+  /** For a node that was removed for good; the superblock has limited room. Stored like `notePeer`. */
   forgetPeer(nodeId: NodeId): void;
 
-  /** Worth remembering, not worth an fsync of its own: rides on the next superblock write. */
+  /** Stored with the next write of the superblock; not worth an fsync of its own. */
   noteCommitIndex(index: LogIndex): void;
   /** Observed disk times, for metrics and the banner. */
   readonly diskStats: DiskStats;
@@ -195,7 +192,7 @@ export interface DiskStats {
   readonly writtenBytes: number;
   /** Age of the oldest unfinished write, 0 when idle (H11). */
   oldestPendingMs(): number;
-  /** It is unfinished for lack of room, not of a disk that answers: it ends when room returns (H10). */
+  /** Whether that write waits for free space rather than for a slow disk (H10). */
   waitsForRoom(): boolean;
   /** Sync durations in ms at a quantile in [0, 1]; null before the first sync. */
   syncMsAt(quantile: number): number | null;

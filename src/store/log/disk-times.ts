@@ -5,8 +5,8 @@ import type { DiskStats } from './commit-log.ts';
 const MICROS_PER_MS = 1000;
 const MICROS_PER_SECOND = 1e6;
 /**
- * Upper bounds: from a fast NVMe sync to the point where a leader gives up (H11). In whole
- * microseconds, so that a bound in seconds prints without the dust of a binary fraction.
+ * Upper bounds, from a fast NVMe sync to the point where a leader gives up (H11). In whole microseconds, so that
+ * they print as seconds without rounding noise.
  */
 const BOUNDS_MICROS = [
   50, 70, 100, 140, 200, 300, 400, 500, 700, 1000, 1400, 2000, 3000, 5000, 7000, 10_000, 14_000,
@@ -60,7 +60,7 @@ export class DiskTimes {
   }
 }
 
-/** What the log says of its disk: the times, and what only the log knows. */
+/** Combines the observed sync times with the log's own counters. */
 export function diskStatsOf(
   times: DiskTimes,
   log: {

@@ -56,7 +56,7 @@ export class EntryReader {
   /**
    * One read per segment. Entries cut while the read was under way are left out, so the answer
    * can be shorter than asked, even empty.
-   * @throws EntriesGone when they were removed in front meanwhile.
+   * @throws EntriesGone if a compaction removed them meanwhile.
    */
   async readEntries(from: LogIndex, to: LogIndex): Promise<readonly StoredEntry[]> {
     const entries: StoredEntry[] = [];
@@ -89,7 +89,7 @@ export class EntryReader {
     return this.#unlessGone(index, () => this.#ahead.read(offset, sizeBytes, limit));
   }
 
-  /** A file that goes away under a read gives any error, or other bytes; what counts is the base. */
+  /** Reading a file while it is removed can give any error or wrong bytes, so the base is checked afterwards. */
   async #unlessGone<T>(index: LogIndex, read: () => Promise<T>): Promise<T> {
     try {
       const result = await read();
@@ -110,7 +110,7 @@ export class EntryReader {
     );
   }
 
-  /** A sector that cannot be read is as good as rotten: the bytes are elsewhere (like a damaged one). */
+  /** An unreadable sector is treated as rot: the other replicas have the bytes. */
   async #read(path: string, position: number, sizeBytes: number): Promise<Uint8Array> {
     try {
       return await this.#disk.read(path, position, sizeBytes);
@@ -143,7 +143,7 @@ export class EntryReader {
     const entries: StoredEntry[] = [];
     for (const entry of wanted) {
       const { index, offset, sizeBytes, headerCrc } = entry;
-      // The log may have changed while we waited: what is no longer this entry is not damaged.
+      // The entry may have been cut during the read, which is not damage.
       const isCurrent = this.#table.has(index) && this.#table.headerCrcOf(index) === headerCrc;
       if (!isCurrent) break;
       entries.push(this.#check(bytes.subarray(offset - start, offset - start + sizeBytes), entry));

@@ -37,7 +37,7 @@ export const SCAN_WINDOW_SIZE_BYTES = 4 * MIB;
  */
 export const UNSYNCED_SPAN_SIZE_BYTES_MAX = 64 * MIB;
 
-/** Of a torn tail more than this is not evidence worth keeping. */
+/** The most of a torn tail that is kept as evidence. */
 export const QUARANTINE_SIZE_BYTES_MAX = 64 * MIB;
 
 /** A segment that could not be prepared for lack of space is tried again after this time. */
@@ -46,28 +46,28 @@ export const PREPARE_RETRY_MS = 1000;
 /** Segments kept open for writing: the current one, its neighbours, and one spare. */
 export const OPEN_WRITER_SEGMENTS_MAX = 4;
 
-/** Starts whose ids are kept: a peer that was away for more of them cannot tell whose they are. */
+/** Boot ids that are kept. A peer that missed more starts than this cannot recognise the store by them. */
 export const BOOT_IDS_KEPT_MAX = 16;
 
-/** Runs of good entries behind damage that are told apart: more is a disk to replace, not to repair. */
+/** Runs of good entries after damage that are tracked separately. A disk with more should be replaced. */
 export const REGION_COUNT_MAX = 1024;
 
-/** In such a run every so many bytes a place is remembered from which an entry is looked for. */
+/** Distance between the remembered entry positions within such a run. */
 export const MARK_STEP_SIZE_BYTES = 4 * MIB;
 
-/** Places that the disk cannot read (EIO): so few are rot, more are a broken disk. */
+/** Up to this many unreadable places (EIO) count as rot; more mean a broken disk. */
 export const UNREADABLE_PLACES_MAX = 2;
 /** The unit in which a disk loses data. After a failed read, the range is read page by page. */
 export const DISK_PAGE_SIZE_BYTES = 4 * KIB;
 
-/** One answer to a replica that repairs itself; a larger entry is sent all the same, alone. */
+/** Size of one answer to a replica under repair. A larger entry is sent alone. */
 export const REPAIR_READ_SIZE_BYTES_MAX = MIB;
 /** Entries looked at for one such answer. */
 export const REPAIR_READ_ENTRIES_MAX = 4096;
-/** Entries put back with one sync: so large that its cost vanishes, and one batch of the log writer. */
+/** Repaired entries written with one sync: one batch of the log writer. */
 export const REPAIR_BATCH_SIZE_BYTES_MAX = BATCH_SIZE_BYTES_MAX;
-/** And not more than these: a cut may leave every other one, and each is a run of its own then. */
+/** Entries in such a batch. A power cut may keep every other one, and each then becomes a run of its own. */
 export const REPAIR_BATCH_ENTRIES_MAX = 8192;
 
-/** A name further away than this from the others is no segment of this log. */
+/** A segment file this many segments away from the others does not belong to this log. */
 export const MISSING_SEGMENTS_MAX = 65_536;

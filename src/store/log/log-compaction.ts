@@ -1,15 +1,14 @@
 /**
- * The beginning of the log: what it stands on, how it is cut in front, and how another log takes its place.
+ * Changes the start of the log: by compaction, or by installing a snapshot in its place.
  *
  * Compaction: the base is swapped first, then segments go, front to back (H8). A crash in between leaves
  * segments that the base does not name, and the next start removes them. Writes go on meanwhile.
  *
- * Installation (H18): the new log gets a directory of its own, which is empty; the base is swapped and names
- * it; then the old directory goes. Everything handed over before is durable before the swap, nothing
- * handed over after it is written before it. So segments of the old log can never be taken for new ones
- * (C25), and a crash leaves one log or the other.
+ * Installation (H18): the new log gets an empty directory of its own, the base is swapped to name it, and then the
+ * old directory is removed. Earlier writes are durable before the swap; later writes start after it. So old
+ * segments can never be taken for new ones (C25), and a crash leaves one log or the other.
  *
- * Without room for the base, which is two pages, both wait and try again: compaction is how room returns.
+ * If the disk has no room for the base (two pages), both wait and retry: compaction is what frees space.
  */
 import { assert } from '../../base/assert.ts';
 import type { FatalError } from '../../base/errors.ts';
@@ -34,10 +33,10 @@ export interface LogCompactionParts {
   readonly table: EntryTable;
   readonly cache: TailCache;
   readonly segmentSizeBytes: number;
-  /** The one that is durable, and the segments of its log. */
+  /** The durable base. */
   readonly base: BaseRecord;
   readonly segments: SegmentSet;
-  /** None yet, in a directory that does not exist yet. */
+  /** Creates the empty segment set for a directory that does not exist yet. */
   readonly newSegments: (paths: LogPaths, start: PhysicalOffset) => SegmentSet;
   readonly rules: StoreRules;
   readonly onFail: (error: DiskError) => void;
@@ -53,13 +52,13 @@ type FrontStep = () => Promise<boolean>;
 
 export class LogCompaction {
   readonly #parts: LogCompactionParts;
-  /** As the disk has it. */
+  /** The base on the disk. */
   #durable: BaseRecord;
-  /** As handed over last. */
+  /** The base handed over last. */
   #base: LogBase;
   #generation: number;
   #segments: SegmentSet;
-  /** Those of logs that are being replaced included. */
+  /** Includes the sets of logs that are being replaced. */
   readonly #liveSets: Set<SegmentSet>;
   /** Compactions and installations, one after the other. */
   #work: Promise<void> = Promise.resolve();
@@ -83,12 +82,12 @@ export class LogCompaction {
     return this.#base;
   }
 
-  /** Where what is handed over now goes. */
+  /** The segments that receive new writes. */
   get segments(): SegmentSet {
     return this.#segments;
   }
 
-  /** Something is tried again until there is room. */
+  /** Whether an operation is waiting for free space. */
   get isOutOfSpace(): boolean {
     return this.#isOutOfSpace || [...this.#liveSets].some((set) => set.isOutOfSpace);
   }
@@ -114,13 +113,13 @@ export class LogCompaction {
       const settle = (): void => {
         if (this.#waiting.delete(waiting)) resolve();
       };
-      // In its turn: what it removes is durable, and an installation before it is over.
+      // Queued behind earlier writes, so that the removed entries are durable and an earlier installation is over.
       const onDone = (): void => this.#begin(() => this.#compactNow(desc).then(settle));
       this.#parts.lane.submit({ writes: [], sync: 'group', note: null, onDone });
     });
   }
 
-  /** @param firstNote notes with a lower sequence do not speak of the new log */
+  /** @param firstNote notes with a lower sequence belong to the old log */
   install(base: LogBase, firstNote: number): void {
     const { table, cache, lane, rules, newSegments, segmentSizeBytes } = this.#parts;
     const tip = tipOfBase(base);
@@ -140,7 +139,7 @@ export class LogCompaction {
     lane.submitWork((over) => this.#begin(() => this.#installNow({ record, old, next, over })));
   }
 
-  /** Who waits for a compaction will not see it. */
+  /** Rejects the pending compactions. */
   fail(error: FatalError): void {
     this.#failure = error;
     this.#stopWaiting();
@@ -148,7 +147,7 @@ export class LogCompaction {
     this.#waiting.clear();
   }
 
-  /** Finishes what has begun, unless it waits for room; resolves when nothing is left to happen. */
+  /** Finishes running work, unless it waits for free space. */
   async stop(): Promise<void> {
     this.#stopWaiting();
     await Promise.all([...this.#liveSets].map((set) => set.stop()));
@@ -223,7 +222,7 @@ export class LogCompaction {
     await this.#attempt(() => disk.removeDirectory(old.paths.data));
   }
 
-  /** Makes it durable, as soon as there is room for it. @returns false when that will not be */
+  /** Makes the base durable once there is room. @returns false if the log stopped or failed first */
   async #keep(record: BaseRecord, paths: LogPaths): Promise<boolean> {
     const { disk, onFail } = this.#parts;
     const bytes = encodeBaseFile(record);

@@ -1,22 +1,22 @@
 /** The interface through which the scrubber and `verify` check the log as it is stored on the device. */
 import type { LogIndex, PhysicalOffset } from '../../base/units.ts';
 
-/** What there is of a segment that is durable. */
+/** The durable part of a segment. */
 export interface SegmentExtent {
   readonly startOffset: PhysicalOffset;
   readonly firstIndex: LogIndex;
   readonly lastIndex: LogIndex;
-  /** From its first byte to the end of that entry. */
+  /** From the start of the segment to the end of entry `lastIndex`. */
   readonly sizeBytes: number;
 }
 
 export interface LogDamage {
-  /** `device`: the system still remembers good bytes, so readers get those. */
+  /** `device`: the page cache still holds good bytes, so readers get those. */
   readonly extent: 'device' | 'everywhere';
   readonly path: string;
   /** In the file. */
   readonly position: number;
-  /** The entry, or the first one behind a segment header. */
+  /** The damaged entry; for a segment header, the first entry of the segment. */
   readonly index: LogIndex;
   readonly found: string;
 }
@@ -27,30 +27,29 @@ export type CheckOutcome =
       readonly lastIndex: LogIndex;
       readonly sizeBytes: number;
       readonly isFromDevice: boolean;
-      /** The first read was bad and the second was not: the way from the device, not what is on it. */
+      /** The first read was bad and the second good: the fault is on the path from the device. */
       readonly wasFlaky: boolean;
-      /** The entries as they are on every disk, fillers by their headers. */
+      /** The stored entries; only the header of a filler. */
       readonly entries: readonly Uint8Array[];
     }
   | {
       readonly kind: 'damaged';
       readonly lastIndex: LogIndex;
       readonly sizeBytes: number;
-      /** At least one, in the order of their places. */
+      /** At least one, ordered by position. */
       readonly damages: readonly LogDamage[];
     }
   /** Cut or removed meanwhile. */
   | { readonly kind: 'gone' };
 
-/** The port of scrubbing and verifying to the log. */
 export interface LogOnDisk {
   /** Ascending. */
   segments(): readonly SegmentExtent[];
   /**
    * Reads and checks entries from `from` on, at least one, at most to `to`, to the end of the segment, and
    * about `sizeBytesMax`; with the first entry of a segment also its header.
-   * @param reused memory of the caller that the entries may be views of
-   * @throws DiskError when the disk says something else than that it cannot read these bytes
+   * @param reused the caller's buffer; the returned entries may be views of it
+   * @throws DiskError for any failure other than unreadable bytes or a missing file
    */
   check(
     from: LogIndex,

@@ -3,12 +3,12 @@
  *
  *     LOCK  superblock  base  durable.ring  data[-<generation>]/<20 digits>.seg  quarantine/
  *
- * A directory is new as long as it has no superblock and no segment; the superblock appears whole, and is
- * what makes it a store. Whoever has segments but no valid superblock has forgotten its vote and must
- * not come back under its old name (H7, H22).
+ * A directory is new as long as it has no superblock and no segment. The superblock is written atomically and makes
+ * it a store. A node with segments but no valid superblock has forgotten its vote, and must not come back under its
+ * old name (H7, H22).
  *
- * Entries that were durable here and are not good any more are no reason to open a shorter log (H4): a
- * repairer puts them back from the other replicas, and the log is opened anew (repair/).
+ * If entries that were durable here are damaged, the log is not opened shorter (H4): a repairer fetches them from
+ * the other replicas and then opens the log again (repair/).
  *
  * When this resolves, everything recovered is on the disk itself: bytes that may only have been in the page
  * cache, after a kill or a failed sync, have been written and synced again (H2).
@@ -47,16 +47,16 @@ import { UnreadablePlaces } from './walk/segment-source.ts';
 
 export interface OpenLogOptions {
   readonly directory: string;
-  /** Minted into a new directory; an existing one must have the same. */
+  /** Written into a new directory; an existing one must match it. */
   readonly identity: LogIdentity;
   readonly mintUuid: () => string;
-  /** Sixteen random hex digits, other ones at each start (remembered-peer.ts). */
+  /** Returns sixteen random hex digits, different at each start (remembered-peer.ts). */
   readonly mintBootId: () => string;
   readonly clock: Clock;
   readonly tailCacheSizeBytes?: number;
   /**
-   * Whoever opens the log can fetch what is missing of it from other replicas. Without this a log that
-   * lacks something cannot be opened, and an end that is torn or rotten counts as torn.
+   * Whether the caller can fetch missing entries from other replicas. If not, a log with missing entries cannot be
+   * opened, and a tail that may be torn or rotten counts as torn.
    */
   readonly mayAskPeers?: boolean;
   /** For the simulator: production leaves it out. */
@@ -66,8 +66,8 @@ export interface OpenLogOptions {
 }
 
 /**
- * @throws FatalError with a sentence for the operator; LogNeedsRepair, which is one, when peers may be asked
- * and have to be.
+ * @throws FatalError with a message for the operator; its subclass LogNeedsRepair if entries must and may be
+ * fetched from peers
  */
 export async function openCommitLog(disk: Disk, options: OpenLogOptions): Promise<CommitLog> {
   checkLogIdentity(options.identity);
@@ -90,7 +90,7 @@ async function openOwned(owned: Owned, tornBytes: number): Promise<CommitLog> {
   try {
     return await openLocked(owned, tornBytes);
   } catch (error) {
-    // With a repairer the directory stays ours.
+    // The repairer keeps the lock.
     if (!(error instanceof LogNeedsRepair)) await owned.lock.release();
     throw error;
   }
@@ -153,7 +153,7 @@ async function openLocked(owned: Owned, tornBytesBefore: number): Promise<Commit
     if (rewriteFrom !== null) await startup.rewrite(rewriteFrom, end);
     if (cleanEnd === null) await startup.syncFromEnd(end, segments);
     const durable = noteOf((note?.sequence ?? 0) + 1, findings.table);
-    // The note first: it may say less than the clean end, but it must not be missing after it.
+    // The note is written first, so that it exists once the clean end is erased.
     await startup.writeNote(durable);
     await startup.writeSuperblock(booted);
     if (isDoubted) await unmark(disk, paths);
@@ -198,7 +198,7 @@ function damageOf(owned: Owned, damage: Damage, tornBytes: number): FatalError {
   return new LogNeedsRepair(what, new LogRepairer(parts));
 }
 
-/** The superblock of a store that is in use: what it says of an orderly end holds no longer. */
+/** The superblock for a new start: the clean end no longer applies. */
 function bootedAfter(superblock: Superblock, bootId: string): Superblock {
   return {
     ...superblock,

@@ -1,6 +1,6 @@
 /**
- * What is remembered of the peers, on its way into the superblock: some of it is durable before anybody is
- * told, the rest rides on the next update (H21 to H23).
+ * Stores what is known about peers in the superblock (H21 to H23). Some changes must be durable before the node
+ * replies; the others are stored with the next update.
  */
 import type { FatalError } from '../../base/errors.ts';
 import type { LogIndex, NodeId } from '../../base/units.ts';
@@ -11,10 +11,10 @@ export class PeerLedger {
   readonly #superblocks: SuperblockWriter;
   readonly #commitHint: () => LogIndex;
   readonly #peers: Map<NodeId, RememberedPeer>;
-  /** Rejects the memories that will never be durable. */
+  /** Rejects the pending `remember` calls after a failure. */
   readonly #open = new Set<(error: FatalError) => void>();
 
-  /** @param commitHint what an update may say of the log now */
+  /** @param commitHint the commit index that an update may record now */
   constructor(superblocks: SuperblockWriter, commitHint: () => LogIndex) {
     this.#superblocks = superblocks;
     this.#commitHint = commitHint;
@@ -44,7 +44,7 @@ export class PeerLedger {
     this.#peers.delete(nodeId);
   }
 
-  /** What is only noted rides along. */
+  /** Also stores the changes that were only noted. */
   updateSuperblock(change: SuperblockChange, onDurable: () => void = () => {}): void {
     const peers = new Map(this.#peers);
     const commitHint = this.#commitHint();

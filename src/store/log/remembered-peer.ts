@@ -1,17 +1,17 @@
 /**
- * What a node remembers of another member: which store it has, which start of it was the latest, and
- * what it has promised (hazards H21 to H23). How it is judged is in replica/peer-history.ts.
+ * What a node remembers about another member: its store, its latest start, and what it has promised (H21 to H23).
+ * replica/peer-history.ts judges it.
  */
 import { LogIndex, Term } from '../../base/units.ts';
 import type { EntryId } from '../../raft/entry.ts';
 
-/** What a directory that is not older than it should be cannot lack. */
+/** What the peer's directory must contain unless it was rolled back. */
 export interface PeerPromise {
-  /** Was durable there when we heard of it. */
+  /** A term that was durable on the peer. */
   readonly term: Term;
-  /** Acknowledged to the leader of that very term: later leaders may cut it again. */
+  /** Acknowledged to the leader of that term; later leaders may truncate it. */
   readonly last: EntryId;
-  /** Acknowledged, and committed since: nobody cuts it. */
+  /** Acknowledged and since committed, so never truncated. */
   readonly committed: EntryId;
 }
 
@@ -20,7 +20,7 @@ export interface RememberedPeer {
   /** The latest start that was seen, and its id. */
   readonly bootCount: number;
   readonly bootId: string;
-  /** A start of an older image that was refused last: it and what comes from it stay refused. */
+  /** The last refused start of an outdated image. That start and its successors stay refused. */
   readonly refusedBootId: string | null;
   readonly promise: PeerPromise;
 }
@@ -30,7 +30,7 @@ export const NO_PROMISE: PeerPromise = { term: Term(0), last: NO_ENTRY, committe
 
 export const BOOT_ID_SIZE_BYTES = 8;
 
-/** Each start of a store draws one: eight random bytes, in hex. */
+/** A boot id is eight random bytes in hex, drawn at each start. */
 export function isBootId(text: string): boolean {
   return /^[0-9a-f]{16}$/.test(text);
 }

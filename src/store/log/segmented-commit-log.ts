@@ -9,12 +9,12 @@
  * old entries behind new ones: those are zeroed and synced before, and even if they were not they would
  * not chain, as the chain CRC of an old successor covers the header of its old predecessor.
  *
- * Not here: start-up (open-commit-log.ts), what a crash leaves (recovery.ts), what happens in front
+ * Not here: start-up (open-commit-log.ts), what a crash leaves (startup/recovery.ts), compaction and snapshots
  * (log-compaction.ts).
  */
 import { assert, fail } from '../../base/assert.ts';
 import { FatalError } from '../../base/errors.ts';
-import type { LogIndex, NodeId, PhysicalOffset, Term } from '../../base/units.ts';
+import { LogIndex, type NodeId, type PhysicalOffset, type Term } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
 import type {
   DirectoryLock,
@@ -55,7 +55,7 @@ import { type BaseRecord, tipOfBase } from './segments/log-base.ts';
 import { rangesOfCut } from './segments/log-cut.ts';
 import type { LogLane } from './segments/log-lane.ts';
 import { type LogPaths, segmentStartOf } from './segments/log-paths.ts';
-import { encodeSegmentHeader } from './segments/segment.ts';
+import { encodeSegmentHeader, segmentHeaderAfter } from './segments/segment.ts';
 import type { SegmentSet } from './segments/segment-set.ts';
 import type { SuperblockWriter } from './segments/superblock-writer.ts';
 import { type DurableNote, encodeNote, noteOf, notePosition } from './segments/sync-watermark.ts';
@@ -79,7 +79,7 @@ export interface SegmentedLogParts {
   readonly superblocks: SuperblockWriter;
   readonly table: EntryTable;
   readonly ringFile: WriterFile;
-  /** The one that is durable. */
+  /** The newest durable note. */
   readonly note: DurableNote;
   readonly tailCacheSizeBytes: number;
   readonly rules: StoreRules;
@@ -92,7 +92,7 @@ interface PendingWrite {
   readonly sinceMs: number;
   /** Last entry of the log that will be durable with it; lower after a cut. */
   lastIndex: LogIndex;
-  /** The same, as it was handed over. */
+  /** The last entry at the time of the write; not lowered by a later cut. */
   last: EntryId;
 }
 
@@ -112,7 +112,7 @@ export class SegmentedCommitLog implements CommitLog {
   #commitIndex: LogIndex;
   #durableIndex: LogIndex;
   #durableTerm: Term;
-  /** As the disk has it while a cut is under way: what is told does not run ahead of the disk. */
+  /** Lags while a cut is under way, so that peers are never told more than the disk holds. */
   #durableLast: EntryId;
   #writtenBytes = 0;
   #failure: FatalError | null = null;
@@ -124,7 +124,7 @@ export class SegmentedCommitLog implements CommitLog {
     this.identity = parts.identity;
     this.recovered = parts.recovered;
     this.#table = parts.table;
-    this.#cache = new TailCache(parts.tailCacheSizeBytes, (parts.table.lastIndex + 1) as LogIndex);
+    this.#cache = new TailCache(parts.tailCacheSizeBytes, LogIndex(parts.table.lastIndex + 1));
     this.#reader = new EntryReader(parts);
     const { segmentSizeBytes } = parts.identity;
     const [cache, onFail] = [this.#cache, (error: DiskError) => this.fail(error)];
@@ -213,7 +213,7 @@ export class SegmentedCommitLog implements CommitLog {
     const cached = this.#cache.range(from, last);
     if (cached !== null) return cached;
     // What is not durable may not even be written yet, but it is in the cache for the next call.
-    const lastOnDisk = Math.min(last, this.#durableIndex) as LogIndex;
+    const lastOnDisk = LogIndex(Math.min(last, this.#durableIndex));
     return this.#reader.readEntries(from, lastOnDisk);
   }
 
@@ -234,7 +234,7 @@ export class SegmentedCommitLog implements CommitLog {
     const cached = this.#cache.at(index);
     if (cached !== null) return cached.bytes.subarray(at, at + sizeBytes);
     const fixed = Math.min(this.#commitIndex, this.#durableIndex);
-    const lastFixed = Math.max(fixed, this.#table.base.index) as LogIndex;
+    const lastFixed = LogIndex(Math.max(fixed, this.#table.base.index));
     return this.#reader.readPart(index, physicalOffset, sizeBytes, lastFixed);
   }
 
@@ -248,7 +248,7 @@ export class SegmentedCommitLog implements CommitLog {
 
   rememberPeer(nodeId: NodeId, peer: RememberedPeer): Promise<void> {
     if (this.#failure !== null) return Promise.reject(this.#failure);
-    // A handshake that began before the end: nobody waits for its outcome any more.
+    // A handshake that began before the close; its result is no longer awaited.
     if (this.#closing !== null) return new Promise(() => {});
     return this.#ledger.remember(nodeId, peer);
   }
@@ -270,7 +270,7 @@ export class SegmentedCommitLog implements CommitLog {
     return this.#closing;
   }
 
-  /** Whoever owns the log writer reports its failure here. */
+  /** The owner of the log writer reports its failure here. */
   fail(error: DiskError): void {
     if (this.#failure !== null) return;
     const sentence = `${error.message}; what was written last may not be on the disk`;
@@ -284,7 +284,7 @@ export class SegmentedCommitLog implements CommitLog {
 
   async #close(): Promise<void> {
     const { writer, lane, lock } = this.#parts;
-    // Without space for the next segment the end of it cannot be waited for.
+    // Writes that wait for disk space may never finish, so they are not awaited.
     if (this.#failure === null && this.pendingWrites > 0 && !this.#front.isOutOfSpace) {
       await new Promise<void>((resolve) => {
         this.#onIdle = resolve;
@@ -312,11 +312,11 @@ export class SegmentedCommitLog implements CommitLog {
   }
 
   /**
-   * An entry that was handed over before the superblock is durable before it, so the hint never
-   * speaks of an entry that a crash may take.
+   * Entries handed over before a superblock update are durable before it, so the hint never names an entry that a
+   * crash could lose.
    */
   #commitHint(): LogIndex {
-    return Math.min(this.#commitIndex, this.#table.lastIndex) as LogIndex;
+    return LogIndex(Math.min(this.#commitIndex, this.#table.lastIndex));
   }
 
   #write({ entries, isUncached }: LogWrite, onDone: () => void): void {
@@ -343,7 +343,7 @@ export class SegmentedCommitLog implements CommitLog {
     }
   }
 
-  /** The last look at an entry before it is written: it is what it says, and it belongs here. */
+  /** The last check before an entry is written: its bytes match its description, and it continues the log. */
   #accept(entry: StoredEntry): void {
     const { desc, bytes } = entry;
     const decoded = decodeEntryHeader(bytes);
@@ -385,7 +385,7 @@ export class SegmentedCommitLog implements CommitLog {
     onDurable();
   }
 
-  /** Another log takes the place of this one; from now on reads go by it. */
+  /** Replaces the log. Reads use the new one from now on. */
   #install(base: LogBase): void {
     const last = tipOfBase(base);
     assert(last.index > this.#commitIndex, 'a snapshot is newer than what is committed', () => ({
@@ -436,21 +436,13 @@ export class SegmentedCommitLog implements CommitLog {
   }
 
   #segmentHeader(startOffset: PhysicalOffset, startIndex: LogIndex): Uint8Array {
-    const { clusterId, groupId, segmentSizeBytes } = this.identity;
+    const { segmentSizeBytes } = this.identity;
     assert(startOffset === segmentStartOf(startOffset, segmentSizeBytes), 'a segment starts here');
     assert(
       this.#table.offsetOf(startIndex) === startOffset + SEGMENT_HEADER_SIZE_BYTES,
       'the entry is the first of its segment',
     );
-    const prev = (startIndex - 1) as LogIndex;
-    return encodeSegmentHeader({
-      clusterId,
-      groupId,
-      startOffset,
-      segmentSizeBytes,
-      startIndex,
-      prevTerm: this.#table.termOf(prev),
-      prevHeaderCrc: this.#table.headerCrcOf(prev),
-    });
+    const before = this.#table.tipAt(LogIndex(startIndex - 1));
+    return encodeSegmentHeader(segmentHeaderAfter(before, this.identity, startOffset));
   }
 }

@@ -1,7 +1,6 @@
 /**
- * The decisions of the store on which safety hangs, each as one small function, so that the simulator
- * can replace one by a classic bug and prove that it finds it. Production never passes anything but
- * `standardStoreRules`; there is no flag and no environment variable.
+ * The store's safety-critical decisions, each as a small function, so that the simulator can replace one with a
+ * classic bug and prove that it finds it. Production always uses `standardStoreRules`.
  */
 import type { PhysicalOffset } from '../../base/units.ts';
 import type { EntryProblem } from '../../protocol/log/entry-codec.ts';
@@ -21,7 +20,7 @@ export interface StoreRules {
     findings: RecoveryFindings,
     evidence: RecoveryEvidence,
   ) => RecoveryVerdict;
-  /** From where on accepted bytes must be written again; null: from nowhere (H2). */
+  /** The offset from which accepted bytes must be rewritten; null if none must be (H2). */
   readonly rewriteStart: (
     log: { readonly base: PhysicalOffset; readonly end: PhysicalOffset },
     evidence: RecoveryEvidence,
@@ -33,7 +32,7 @@ export interface StoreRules {
   readonly orderOfCut: <Step>(lowersWatermark: Step, zeros: readonly Step[]) => readonly Step[];
   /** The order in which a compaction becomes durable (H8). `unlinks` are given front to back. */
   readonly orderOfCompaction: <Step>(swapsBase: Step, unlinks: readonly Step[]) => readonly Step[];
-  /** Where the log goes that takes the place of this one (H8, H18). */
+  /** The generation of the log that replaces this one (H8, H18). */
   readonly generationAfter: (generation: number) => number;
 }
 
@@ -41,9 +40,9 @@ export const standardStoreRules: StoreRules = {
   forgives: () => false,
   decideRecovery,
   rewriteStart,
-  // Before the first byte goes, the watermark says that it may.
+  // The watermark is lowered before the first byte is zeroed.
   orderOfCut: (lowersWatermark, zeros) => [lowersWatermark, ...zeros],
-  // Before the first file goes, the base says that it may.
+  // The base is swapped before the first file is removed.
   orderOfCompaction: (swapsBase, unlinks) => [swapsBase, ...unlinks],
   generationAfter: (generation) => generation + 1,
 };

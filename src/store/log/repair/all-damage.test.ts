@@ -103,7 +103,7 @@ for (const form of LOG_FORMS) {
     }
   });
 
-  test(`${form}: several holes heal, each from whoever has what is missing`, async () => {
+  test(`${form}: several holes heal, each from a peer that has what is missing`, async () => {
     const story = await subject.store();
     const disk = story.powerCutKeeping(everything);
     for (const index of [1, 4, 6, 9]) subject.spoil(disk, index);

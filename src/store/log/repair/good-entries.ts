@@ -1,6 +1,6 @@
 /**
- * Reads entries of a damaged log where they are good: in its beginning, of which every entry is known, and
- * in the runs behind its holes, of which places are known here and there.
+ * Reads the good entries of a damaged log: from its intact prefix, where every position is known, and from the runs
+ * after its holes, where only some are.
  */
 import { CorruptionError } from '../../../base/errors.ts';
 import { advance, LogIndex, type PhysicalOffset } from '../../../base/units.ts';
@@ -34,7 +34,7 @@ export class GoodEntries {
     this.#parts = parts;
   }
 
-  /** What a peer gets. A run behind a hole may be stale: only by its chain can it be of use. */
+  /** Answers a peer. A run after a hole may be stale, so the peer must check it by its chain. */
   async answer(
     { table, provenCommitIndex }: Pick<ScanFindings, 'table' | 'provenCommitIndex'>,
     regions: readonly Region[],
@@ -56,9 +56,9 @@ export class GoodEntries {
   }
 
   async #ofPrefix(table: EntryTable, range: RepairRange): Promise<readonly StoredEntry[]> {
-    let from = Math.max(range.from, table.firstIndex) as LogIndex;
+    let from = LogIndex(Math.max(range.from, table.firstIndex));
     if (range.anchor === 'first' && from !== range.from) return [];
-    const to = Math.min(range.to, table.lastIndex) as LogIndex;
+    const to = LogIndex(Math.min(range.to, table.lastIndex));
     if (range.anchor === 'last') {
       if (to !== range.to || to < from) return [];
       from = firstWithin(table, from, to, range.sizeBytesMax);
@@ -73,12 +73,12 @@ export class GoodEntries {
     if (anchor < region.firstIndex || anchor > region.tip.index) return [];
     const mark = region.marks.findLast(({ index }) => index <= anchor);
     if (mark === undefined) return [];
-    const to = Math.min(range.to, region.tip.index) as LogIndex;
-    const from = Math.max(range.from, mark.index) as LogIndex;
+    const to = LogIndex(Math.min(range.to, region.tip.index));
+    const from = LogIndex(Math.max(range.from, mark.index));
     return this.#walk(mark, { ...range, from, to });
   }
 
-  /** From entry to entry, each checked; of more than fit those next to the anchor. */
+  /** Reads and checks entries from a mark on. If not all fit, keeps those next to the anchor. */
   async #walk(mark: Mark, range: RepairRange): Promise<readonly StoredEntry[]> {
     const { segmentSizeBytes } = this.#parts;
     const entries: StoredEntry[] = [];

@@ -1,10 +1,10 @@
-/** What repair makes of the runs of good entries behind a hole, as entries are put in front of them. */
+/** Updates the runs of good entries after a hole as repair writes entries in front of them. */
 import { assert } from '../../../base/assert.ts';
 import type { RightSide } from '../startup/hole.ts';
 import { type Region, regionOf } from '../startup/region.ts';
 import type { CheckedEntry } from './offered-entries.ts';
 
-/** The entries are there; what named them names now what is before them. */
+/** The regions after the entries were written: the right side of the hole moves to the first of them. */
 export function grownRegions(
   regions: readonly Region[],
   right: RightSide,
@@ -17,7 +17,7 @@ export function grownRegions(
   const named = right.kind === 'region' ? right.region : null;
   const tip = named?.tip ?? last.tip;
   const grown: Region = { ...start, tip, marks: [...start.marks, ...(named?.marks ?? [])] };
-  // What the new entries lie over was not good, or does not belong here.
+  // Regions that the new entries overwrite were damaged or stale.
   const others = regions.filter(
     (region) =>
       region !== named && !(region.tip.index >= first.desc.index && region.from < tip.end),

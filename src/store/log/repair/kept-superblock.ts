@@ -1,4 +1,4 @@
-/** The superblock of a log under repair: what has to change in it, durable before whatever relies on it. */
+/** The superblock of a log under repair. Each change is durable before anything relies on it. */
 import type { Term } from '../../../base/units.ts';
 import type { Superblock } from '../segments/superblock.ts';
 
@@ -16,13 +16,13 @@ export class KeptSuperblock {
     return this.#current;
   }
 
-  /** The term of an entry is durable before it, as with every other write (H7). */
+  /** A term must be durable before its first entry (H7). */
   async learnTerm(term: Term): Promise<void> {
     if (term <= this.#current.hardState.term) return;
     await this.#replace({ hardState: { term, votedFor: null } });
   }
 
-  /** It spoke of entries that were never committed, or that are not here any more. */
+  /** For a clean end that refers to entries which were never committed, or have been removed. */
   async forgetCleanEnd(): Promise<void> {
     if (this.#current.cleanEnd === null) return;
     await this.#replace({ cleanEnd: null });

@@ -1,10 +1,10 @@
-/** A log that was durable here and is no longer whole: the node must not take part before it is. */
+/** Entries that were durable here are damaged: the node must not take part until they are repaired. */
 import { FatalError } from '../../../base/errors.ts';
 import type { LogRepairer } from './log-repairer.ts';
 
-/** To whoever cannot repair, a log that cannot be opened. */
+/** For a caller that cannot repair, this is an ordinary failure to open the log. */
 export class LogNeedsRepair extends FatalError {
-  /** Owns the directory, lock included; whoever catches this closes it or reopens the log with it. */
+  /** Holds the directory's lock. The code that catches this error must close it or reopen the log with it. */
   readonly repairer: LogRepairer;
 
   constructor(message: string, repairer: LogRepairer) {

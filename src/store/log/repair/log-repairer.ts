@@ -1,17 +1,15 @@
 /**
- * Puts lost entries back into a log that is not open: says which one is wanted next, checks what is
- * offered, writes it, and in the end opens the log anew. Owns the directory meanwhile, and gives what is
- * good of it to others.
+ * Restores lost entries of a closed log: says which entries are wanted next, checks what peers offer, writes it,
+ * and finally reopens the log. Meanwhile it holds the directory and serves its good entries to peers.
  *
- * A hole with a right side is filled from the right: the right side names the last missing entry, and each
- * entry names the one before. So every entry is proven the moment it comes, and is written in its place in
- * batches, each durable before the next. A crash leaves a smaller hole, or several where the last batch was,
- * between entries that are the right ones. A hole without a right side is filled from the left, with what a
- * peer knows as committed.
+ * A hole with a right side is filled from the right: the right side identifies the last missing entry, and each
+ * entry identifies the one before it. So every entry is proven on arrival. Entries are written in batches, each
+ * durable before the next. A crash leaves a smaller hole, or several within the last batch, always between correct
+ * entries. A hole without a right side is filled from the left, with entries that a peer knows as committed.
  *
- * A peer that has committed another entry where one is named settles it: what named it was never
- * committed, or is no entry of this log at all (a stale block, bytes inside a damaged message), and counts
- * no longer. The watermark stays: the log is whole only when committed entries reach it.
+ * If a peer has committed a different entry than the right side identifies, the right side is dropped: it was never
+ * committed, or is not part of this log (a stale block, bytes inside a damaged message). The watermark stays: the
+ * log is whole only when committed entries reach it.
  *
  * Invariants: nothing is overwritten before a copy of it is in quarantine (as far as there is room);
  * nothing counts as filled before it is durable; the log never ends below the watermark.
@@ -41,8 +39,13 @@ import type { ScanFindings } from '../startup/scan.ts';
 import { GoodEntries } from './good-entries.ts';
 import { grownRegions } from './grown-regions.ts';
 import { KeptSuperblock } from './kept-superblock.ts';
-import { accepted, type OfferOutcome } from './offer-outcome.ts';
-import { type CheckedEntries, type CheckedEntry, checkOffered } from './offered-entries.ts';
+import {
+  accepted,
+  type CheckedEntries,
+  type CheckedEntry,
+  checkOffered,
+  type OfferOutcome,
+} from './offered-entries.ts';
 import type { RepairAnswer, RepairRange, RepairSource } from './repair-source.ts';
 import { RepairWriter } from './repair-writer.ts';
 
@@ -50,13 +53,12 @@ export interface RepairerParts {
   readonly disk: Disk;
   readonly paths: LogPaths;
   readonly lock: DirectoryLock;
-  /** What the log stands on now. */
   readonly base: BaseRecord;
   readonly superblock: Superblock;
   readonly note: DurableNote | null;
   readonly findings: ScanFindings;
   readonly verdict: HolesFound<'repair'> | HolesFound<'ambiguous'>;
-  /** Cut by repairs before. */
+  /** Bytes cut by earlier repairs. */
   readonly tornBytes: number;
   /** Opens the log with the lock that is held. */
   readonly reopen: (tornBytes: number) => Promise<CommitLog>;
@@ -64,22 +66,22 @@ export interface RepairerParts {
 
 export class LogRepairer implements RepairSource {
   readonly identity: StoreIdentity;
-  /** Whether it is open if the missing entries ever were here. */
+  /** Whether it is unknown if the missing entries were ever durable here. */
   readonly isAmbiguous: boolean;
-  /** A sentence without its end. */
+  /** A description without a final full stop. */
   readonly problem: string;
   readonly #parts: RepairerParts;
   readonly #good: GoodEntries;
   readonly #writer: RepairWriter;
   readonly #superblock: KeptSuperblock;
   #regions: readonly Region[];
-  /** null: there is none, or it does not count any longer. */
+  /** null if there is none, or it was dropped. */
   #note: DurableNote | null;
   #watermark: LogIndex;
   #holes: readonly Hole[];
   #tornBytes: number;
   #isNoteVoid = false;
-  /** The log begins later from the next start on: what is missing then is found then. */
+  /** The base has moved; the next start finds out what is still missing. */
   #hasNewBase = false;
   #isClosed = false;
 
@@ -110,12 +112,12 @@ export class LogRepairer implements RepairSource {
     return countOfMissing(this.#holes);
   }
 
-  /** About, headers of segments included; null: nobody says where what is missing ends. */
+  /** Approximate, including segment headers; null if the end of a hole is unknown. */
   get missingBytes(): number | null {
     return sizeOfMissing(this.#holes);
   }
 
-  /** The newest that can be read here: who else belongs to the group. */
+  /** The newest readable membership, which names the peers to ask. */
   get membership(): LoggedMembership | null {
     const { memberships, remains } = this.#parts.findings;
     return remains?.membership ?? memberships.at(-1) ?? null;
@@ -125,7 +127,7 @@ export class LogRepairer implements RepairSource {
   wanted(): RepairRange | null {
     const hole = this.#holes[0];
     if (hole === undefined || this.#hasNewBase) return null;
-    // The entries before it were put back a moment ago: the next start reads them as the beginning.
+    // The entries before this hole were just restored; the next start reads them as part of the prefix.
     if (hole.right === null && hole.left.index > this.#prefix.index) return null;
     const sizeBytesMax = REPAIR_READ_SIZE_BYTES_MAX;
     const from = this.#firstWanted(hole);
@@ -134,7 +136,7 @@ export class LogRepairer implements RepairSource {
     return { from: next, to: hole.lastIndex, anchor: 'first', sizeBytesMax };
   }
 
-  /** What a peer gave as an answer to `wanted()`; of what is bad in it the rest is used. */
+  /** Takes a peer's answer to `wanted()`. If part of it is bad, the good part is used. */
   async offer({ entries, committed }: RepairAnswer): Promise<OfferOutcome> {
     const hole = this.#holes[0];
     assert(hole !== undefined, 'something is wanted');
@@ -147,8 +149,8 @@ export class LogRepairer implements RepairSource {
   }
 
   /**
-   * What a peer knows as committed can already settle a hole, whatever else it has: behind a committed
-   * entry no log has an entry of an earlier term, so what named one is void.
+   * A peer's committed entry alone can settle a hole: no log has an entry of an earlier term after a committed one,
+   * so a right side that implies such an entry is void.
    *
    * @returns whether something else is wanted now
    */
@@ -171,10 +173,10 @@ export class LogRepairer implements RepairSource {
   }
 
   /**
-   * Only for what is ambiguous: all other members have said that they do not have what is wanted. So
-   * nobody will ever have it again, and what follows it here is the rest of torn writes.
+   * For an ambiguous hole, after all other members have said that they lack the wanted entries. These are then lost
+   * for good, and what follows them here is left over from torn writes.
    *
-   * @param commitIndex up to here some of them know the group's log as committed
+   * @param commitIndex the highest commit index that any of them knows
    */
   async nobodyHasIt(commitIndex: LogIndex): Promise<void> {
     assert(this.isAmbiguous, 'what was surely durable is never given up');
@@ -185,11 +187,10 @@ export class LogRepairer implements RepairSource {
   }
 
   /**
-   * The group has committed, and removed since, what is missing here: nobody has it, and nobody needs it.
-   * The log begins where that of the peer does; what is good of it behind that stays. Derived state will
-   * need a snapshot, unless it is further already.
+   * Adopts a peer's base, when the missing entries were committed and have since been compacted everywhere. Good
+   * entries after the base stay. Derived state then needs a snapshot, unless it is already further.
    *
-   * @returns false when something would be missing all the same
+   * @returns false if entries would still be missing
    */
   async standOn(base: LogBase): Promise<boolean> {
     const hole = this.#holes[0];
@@ -199,7 +200,7 @@ export class LogRepairer implements RepairSource {
       desc.last.index > Math.max(hole.left.index, tipOfBase(this.#parts.base.base).index);
     if (!isBehind || desc.endOffset % this.identity.segmentSizeBytes !== 0) return false;
     await this.#superblock.learnTerm(desc.last.term);
-    // It may lie before the beginning now.
+    // The clean end may now lie before the base.
     await this.#superblock.forgetCleanEnd();
     const { disk, paths } = this.#parts;
     await disk.writeFile(paths.base, encodeBaseFile({ ...this.#parts.base, base }));
@@ -225,7 +226,7 @@ export class LogRepairer implements RepairSource {
     return this.#parts.reopen(this.#tornBytes);
   }
 
-  /** Gives the directory free. Idempotent; does nothing after `reopen`. */
+  /** Releases the directory. Idempotent; does nothing after `reopen`. */
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -234,9 +235,9 @@ export class LogRepairer implements RepairSource {
   }
 
   /**
-   * Of a hole with a right side. Where it reaches over what passes for good one entry at a time is wanted, and
-   * written: of several a power cut could leave an old one behind a new one, and that names something that
-   * never was, which only a peer that knows better as committed could contradict.
+   * The first index to ask for in a hole with a right side. Where the hole overlaps entries that look good, they
+   * are replaced one at a time. With several, a power cut could leave an old entry after a new one; it would
+   * identify a predecessor that never existed, and only a peer's committed entry could refute that.
    */
   #firstWanted({ left, lastIndex }: Hole): LogIndex {
     const { firstIndex } = this.#parts.findings.table;
@@ -264,7 +265,7 @@ export class LogRepairer implements RepairSource {
       return this.#contradicted(hole.right, last.index, other);
     }
     const used = this.#upToJoin(entries, this.#firstWanted(hole));
-    // So what a crash leaves goes on from the right side.
+    // Right to left, so that what survives a crash connects to the right side.
     await this.#writer.put(used, 'right');
     this.#regions = grownRegions(this.#regions, hole.right, used);
     this.#forgetUnder(used[0]!.desc); // at least one
@@ -272,7 +273,7 @@ export class LogRepairer implements RepairSource {
     return accepted(used);
   }
 
-  /** What passed for good where this one lies now is written over. */
+  /** Forgets the entries that looked good but are overwritten by this one. */
   #forgetUnder({ index, physicalOffset }: EntryDesc): void {
     const { table } = this.#parts.findings;
     while (table.has(table.lastIndex) && (table.lastIndex >= index || table.end > physicalOffset)) {
@@ -280,7 +281,7 @@ export class LogRepairer implements RepairSource {
     }
   }
 
-  /** Further to the left than the hole reaches nothing is wanted. */
+  /** Drops the entries to the left of the hole. */
   #upToJoin(entries: readonly CheckedEntry[], firstIndex: LogIndex): readonly CheckedEntry[] {
     const ends = new Map(this.#regions.toReversed().map(({ tip }) => [tip.index, tip]));
     let first = entries.length;
@@ -293,7 +294,7 @@ export class LogRepairer implements RepairSource {
     return entries.slice(first);
   }
 
-  /** Whether the entry goes on from what is good before it. */
+  /** Whether the entry follows the good entry before it. */
   #isJoined({ header, bytes }: CheckedEntry, ends: ReadonlyMap<LogIndex, Tip>): boolean {
     const { table } = this.#parts.findings;
     const before = LogIndex(header.desc.index - 1);
@@ -309,13 +310,16 @@ export class LogRepairer implements RepairSource {
     return { kind: 'contradicted' };
   }
 
-  /** It is no part of the log. What is committed before it may have been here, so it must be here. */
+  /**
+   * Drops a region that is not part of the log. Committed entries before it may have been here, so they stay
+   * required.
+   */
   #dropRegion(region: Region, committedIndex: LogIndex): void {
     this.#regions = this.#regions.filter((each) => each !== region);
     this.#raise(LogIndex(Math.min(committedIndex, region.firstIndex - 1)));
   }
 
-  /** Behind this committed entry nothing that was here can be committed: the log may end there. */
+  /** Nothing stored here after this committed entry can be committed, so the log may end there. */
   #voidEnd(committedIndex: LogIndex): void {
     this.#isNoteVoid = true;
     this.#note = null;
@@ -339,7 +343,7 @@ export class LogRepairer implements RepairSource {
       return { kind: 'unusable', problem: `it does not know entry ${next} as committed yet` };
     }
     if (!this.#isJoined(first, new Map())) {
-      // What is committed there does not go on from our last entry, so that one is not committed.
+      // The committed entry does not follow our last entry, so ours is not committed.
       if (table.lastIndex <= provenCommitIndex) {
         return { kind: 'unusable', problem: `its entry ${next} does not follow what is here` };
       }
@@ -347,7 +351,7 @@ export class LogRepairer implements RepairSource {
       this.#holes = this.#findHoles();
       return { kind: 'contradicted' };
     }
-    // Nothing that follows is named by anything: what lies there is no part of the log.
+    // The regions that follow are unproven, so they are not part of the log.
     this.#regions = [];
     const used = entries.filter(
       ({ desc }) => desc.index <= commitIndex && desc.index <= hole.lastIndex,
@@ -367,14 +371,14 @@ export class LogRepairer implements RepairSource {
     const { table } = this.#parts.findings;
     const evidence = { superblock: this.#superblock.current, note: this.#note };
     const holes = holesOf({ table, regions: this.#regions }, evidence, this.#watermark);
-    // Above the watermark the next start decides, on what it finds then.
+    // Above the watermark, the next start decides from what it finds.
     if (this.isAmbiguous && this.#watermark <= table.lastIndex) return holes.slice(0, 1);
     return holes.filter(
       ({ left, lastIndex }) => Math.min(left.index + 1, lastIndex) <= this.#watermark,
     );
   }
 
-  /** After each change of what is known to be there. */
+  /** Called after each change to the set of good entries. */
   async #settle(): Promise<void> {
     this.#holes = this.#findHoles();
     if (this.#holes.length > 0) return;

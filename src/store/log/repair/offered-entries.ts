@@ -1,4 +1,4 @@
-/** Checks entries that a peer offers, as far as that can be done without knowing the log they are for. */
+/** Checks entries that a peer offers, as far as possible without the local log. */
 
 import { type EntryHeader, verifyEntry } from '../../../protocol/log/entry-codec.ts';
 import type { StoredEntry, Tip } from '../commit-log.ts';
@@ -6,18 +6,17 @@ import { follows, tipOf } from '../startup/region.ts';
 
 export interface CheckedEntry extends StoredEntry {
   readonly header: EntryHeader;
-  /** What it is to its successor. */
   readonly tip: Tip;
 }
 
 export interface CheckedEntries {
-  /** Good in themselves, each following from the one before; none when not even the anchor is good. */
+  /** Valid entries that chain to each other; empty if the anchor is bad. */
   readonly entries: readonly CheckedEntry[];
-  /** Why there are not more of them, in words; null when all are good. */
+  /** Why the others were rejected; null if all are good. */
   readonly problem: string | null;
 }
 
-/** From the anchor on as far as they are good: what is bad behind that does not spoil them. */
+/** Accepts entries from the anchor up to the first bad one. */
 export function checkOffered(
   offered: readonly StoredEntry[],
   anchor: 'first' | 'last',
@@ -43,7 +42,7 @@ export function checkOffered(
   return end(null);
 }
 
-/** @returns the problem in words when it is not good */
+/** @returns a description of the problem if the entry is bad */
 function checkedAlone({ bytes }: StoredEntry, segmentSizeBytes: number): CheckedEntry | string {
   const verified = verifyEntry(bytes);
   if (verified.kind !== 'entry') return `a bad entry came: ${verified.kind}`;
@@ -54,4 +53,19 @@ function checkedAlone({ bytes }: StoredEntry, segmentSizeBytes: number): Checked
     return `entry ${desc.index} does not fit into segments of ${segmentSizeBytes} bytes`;
   }
   return { desc, bytes, header, tip: tipOf(desc, headerCrc) };
+}
+
+/**
+ * `accepted`: something was written. `contradicted`: what was wanted is another entry now.
+ * `unusable`: it fits nothing here; `problem` says why.
+ */
+export type OfferOutcome =
+  | { readonly kind: 'accepted'; readonly entryCount: number; readonly sizeBytes: number }
+  | { readonly kind: 'contradicted' }
+  | { readonly kind: 'unusable'; readonly problem: string };
+
+export function accepted(entries: readonly StoredEntry[]): OfferOutcome {
+  let sizeBytes = 0;
+  for (const { desc } of entries) sizeBytes += desc.sizeBytes;
+  return { kind: 'accepted', entryCount: entries.length, sizeBytes };
 }

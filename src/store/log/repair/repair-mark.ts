@@ -1,13 +1,13 @@
 /**
- * That a repair writes into this log, durable before its first write. A repair puts back what lies before the
- * durable note, which a start does not write again. If one of its syncs fails, the process ends, and the system may
- * remember as written what never reached the device (H2). So a start that finds the mark believes what the device
- * holds, and takes the mark away once the log is whole.
+ * A marker file that is durable before a repair's first write. A repair writes below the durable note, where a
+ * start does not rewrite anything. If one of its syncs fails, the process ends, and the page cache may hold bytes
+ * that never reached the device (H2). So a start that finds the marker reads past the page cache, and removes the
+ * marker once the log is whole.
  */
 import type { Disk } from '../../../io/disk.ts';
 import type { LogPaths } from '../segments/log-paths.ts';
 
-/** For whoever looks into the directory. */
+/** The file's content, for an operator who finds it. */
 const WORDS = 'A repair writes into this log. The next start reads it past the page cache.\n';
 
 export async function isMarked(disk: Pick<Disk, 'sizeOf'>, paths: LogPaths): Promise<boolean> {
@@ -18,12 +18,12 @@ export function mark(disk: Pick<Disk, 'writeFile'>, paths: LogPaths): Promise<vo
   return disk.writeFile(paths.repairing, new TextEncoder().encode(WORDS));
 }
 
-/** It may come back after a power cut: then a start takes longer, and nothing else. */
+/** Not synced: if the marker reappears after a power cut, one start merely takes longer. */
 export function unmark(disk: Pick<Disk, 'remove'>, paths: LogPaths): Promise<void> {
   return disk.remove(paths.repairing);
 }
 
-/** Reads of what the device holds, as far as the platform can. */
+/** Reads past the page cache, where the platform allows it. */
 export function fromDevice(disk: Pick<Disk, 'readPastCache'>): Pick<Disk, 'read'> {
   return {
     read: async (path, position, sizeBytes) =>

@@ -1,7 +1,6 @@
 /**
- * Where a replica takes the entries from that it gives to one that repairs itself: an open log, or, while
- * it is under repair itself, what is good of it. So three replicas heal each other without any leader, as
- * long as every entry is good on one of them.
+ * Serves entries to a replica under repair: from an open log, or from the good parts of a log that is under repair
+ * itself. So replicas heal each other without a leader, as long as every entry is good on one of them.
  */
 import { assert } from '../../../base/assert.ts';
 import { CorruptionError } from '../../../base/errors.ts';
@@ -27,12 +26,9 @@ export interface RepairRange {
 export interface RepairAnswer {
   /** Contiguous, with the anchor, within the range; empty: the anchor is not here. */
   readonly entries: readonly StoredEntry[];
-  /**
-   * The last entry that is known as committed; index 0 when none is. Of `entries` those up to it are
-   * committed exactly as they are.
-   */
+  /** The last entry known as committed; index 0 if none is. The `entries` up to it are committed. */
   readonly committed: EntryId;
-  /** The first entry that is kept. What is before it was committed, and is gone. */
+  /** The first retained entry. Earlier ones were committed and have been compacted. */
   readonly firstIndex: LogIndex;
 }
 
@@ -50,7 +46,7 @@ export function sourceOf(log: Readable, commitIndex: () => LogIndex): RepairSour
   return {
     identity: log.identity,
     read: async (range) => {
-      // Before the read: what was committed then is not cut while it runs.
+      // Taken before the read: committed entries cannot be truncated while it runs.
       const committed = await committedIn(log, commitIndex());
       const entries = await entriesIn(log, range);
       return { entries, committed, firstIndex: firstIndexOf(log) };
@@ -67,7 +63,7 @@ async function committedIn(log: Readable, index: LogIndex): Promise<EntryId> {
   const base = tipOfBase(log.base);
   if (index <= base.index) return { index: base.index, term: base.term };
   const [last] = await unlessGone(() => log.readEntries(index, index, 1));
-  // Gone meanwhile, so the base is committed and further than it.
+  // If it was compacted meanwhile, the base is a later committed entry.
   return last?.desc ?? tipOfBase(log.base);
 }
 
@@ -82,7 +78,7 @@ function entriesIn(log: Readable, range: RepairRange): Promise<readonly StoredEn
 
 const NOTHING: Promise<readonly StoredEntry[]> = Promise.resolve([]);
 
-/** The log is compacted beside the read: then it is not here, as if it had been asked for later. */
+/** Entries that are compacted during the read count as absent. */
 async function unlessGone(
   read: () => Promise<readonly StoredEntry[]>,
 ): Promise<readonly StoredEntry[]> {
@@ -102,7 +98,7 @@ async function readForth(log: Readable, range: RepairRange): Promise<readonly St
   return log.readEntries(from, LogIndex(to), sizeBytesMax);
 }
 
-/** A log is read forth: with fewer entries, until the last one is within the bound. */
+/** The log only reads forwards, so this retries with fewer entries until the last one fits the size bound. */
 async function readBack(log: Readable, range: RepairRange): Promise<readonly StoredEntry[]> {
   const { to, sizeBytesMax } = range;
   let count = Math.min(to - range.from + 1, REPAIR_READ_ENTRIES_MAX);
@@ -120,7 +116,7 @@ async function readBack(log: Readable, range: RepairRange): Promise<readonly Sto
   return [];
 }
 
-/** Not the caller's fault: the entry is not good here, and so it is not here. */
+/** A damaged entry counts as absent. */
 export async function unlessRotten(
   read: () => Promise<readonly StoredEntry[]>,
 ): Promise<readonly StoredEntry[]> {

@@ -1,6 +1,6 @@
-/** What a repair writes: entries in their places, zeros behind the end, and copies of what was there. */
+/** The writes of a repair: restored entries, zeros after the end, and quarantine copies of what they replace. */
 import { assert } from '../../../base/assert.ts';
-import { advance, type PhysicalOffset } from '../../../base/units.ts';
+import { advance, PhysicalOffset } from '../../../base/units.ts';
 import type { Disk } from '../../../io/disk.ts';
 import type { StoredEntry } from '../commit-log.ts';
 import { REPAIR_BATCH_ENTRIES_MAX, REPAIR_BATCH_SIZE_BYTES_MAX } from '../limits.ts';
@@ -16,19 +16,19 @@ export interface RepairWriterParts {
   readonly disk: Disk;
   readonly paths: LogPaths;
   readonly segmentSizeBytes: number;
-  /** Begins the names of the copies. */
+  /** Prefix for the names of quarantine files. */
   readonly label: string;
 }
 
 const BOUNDS = { sizeBytesMax: REPAIR_BATCH_SIZE_BYTES_MAX, entriesMax: REPAIR_BATCH_ENTRIES_MAX };
 
-/** What it is told is durable when a call resolves. */
+/** Every write is durable when its call resolves. */
 export class RepairWriter {
   readonly #parts: RepairWriterParts;
   readonly #writer: StartupWriter;
   readonly #fullSegments = new Set<PhysicalOffset>();
   #isMarked = false;
-  /** Of these there was nothing: no evidence to keep. */
+  /** Segments that were missing, so there is nothing to quarantine. */
   readonly #newSegments = new Set<PhysicalOffset>();
 
   constructor(parts: RepairWriterParts) {
@@ -40,7 +40,7 @@ export class RepairWriter {
   /**
    * One sync per batch, one batch after the other from the given side on.
    *
-   * @param entries one behind the other in the log
+   * @param entries consecutive in the log
    */
   async put(entries: readonly StoredEntry[], side: 'left' | 'right'): Promise<void> {
     const batches = writeBatches(entries, this.#parts.segmentSizeBytes, BOUNDS);
@@ -66,7 +66,7 @@ export class RepairWriter {
   /** @returns how many of the bytes were cut */
   async cutBehind(end: PhysicalOffset, ranges: readonly ByteRange[]): Promise<number> {
     const cut = ranges
-      .map(({ from, to }) => ({ from: Math.max(from, end) as PhysicalOffset, to }))
+      .map(({ from, to }) => ({ from: PhysicalOffset(Math.max(from, end)), to }))
       .filter(({ from, to }) => from < to);
     await this.#writer.quarantineAndZero(cut, this.#parts.label);
     return cut.reduce((sum, { from, to }) => sum + to - from, 0);

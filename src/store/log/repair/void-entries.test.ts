@@ -111,7 +111,7 @@ test('a torn end with entries behind it: without peers to ask it is cut', async 
   await log.close();
 });
 
-test('a torn end with entries behind it is made whole by whoever has it', async () => {
+test('a torn end with entries behind it is made whole by a peer that has it', async () => {
   const disk = await tornTail();
   const { log } = await heal(disk, (range) => answerOf(chain.entries.slice(0, 6), range));
   assert.equal(log.recovered.entries.length, 6);

@@ -1,6 +1,6 @@
 /**
- * Cuts entries that are put back into what is written with one sync. In such a batch a power cut may leave
- * any part; batches become durable one after the other.
+ * Splits restored entries into batches of one sync each. A power cut may keep any part of one batch; batches become
+ * durable in order.
  */
 import type { StoredEntry } from '../commit-log.ts';
 import { segmentStartOf } from '../segments/log-paths.ts';
@@ -11,8 +11,8 @@ export interface BatchBounds {
 }
 
 /**
- * @param entries one behind the other in the log
- * @returns in their order, each within one segment and the bounds; a larger entry is one by itself
+ * @param entries consecutive in the log
+ * @returns batches in order, each within one segment and the size bounds; a larger entry is a batch of its own
  */
 export function writeBatches(
   entries: readonly StoredEntry[],

@@ -1,6 +1,6 @@
 /** SHA-256 over entries as they lie on the device, read and checked at a bounded pace. */
 import { createHash } from 'node:crypto';
-import type { LogIndex } from '../../../base/units.ts';
+import { LogIndex } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { pause } from '../../../io/pause.ts';
 import type { LogDamage, LogOnDisk } from '../log-on-disk.ts';
@@ -33,7 +33,7 @@ export async function rangeDigest(
     if (outcome.kind === 'damaged') return { kind: 'damaged', damages: outcome.damages };
     if (outcome.kind === 'gone') return outcome;
     for (const entry of outcome.entries) hash.update(entry);
-    next = (outcome.lastIndex + 1) as LogIndex;
+    next = LogIndex(outcome.lastIndex + 1);
     const waitMs = (outcome.sizeBytes * 1_000) / bytesPerSecondMax;
     if (next <= to && !(await pause(clock, waitMs, signal))) return { kind: 'gone' };
   }

@@ -1,13 +1,12 @@
 /**
- * Reads the whole log again and again, slowly, so that rot is found while the other replicas still have
- * good copies (H4), and not when they have died.
+ * Rereads the whole log slowly and repeatedly, so that rot is found while the other replicas still have good copies
+ * (H4).
  *
- * A pass goes from the newest segment to the oldest: after a start nobody knows how far the last pass came, and
- * what is newest has been read least often. It ends within the period, if the rate allows; where the
- * log has grown so large that it does not, `isLate` says so. Between reads it waits for as long as its pace
- * demands, and longer while log writes wait for the disk.
+ * A pass goes from the newest segment to the oldest: progress is not kept across starts, and the newest data has
+ * been read least often. A pass ends within the period if the rate allows; otherwise `isLate` is set. The scrubber
+ * paces its reads, and pauses while log writes wait for the disk.
  *
- * Not here: what follows from a finding (replica/damage-response.ts).
+ * Not here: the response to damage (replica/damage-response.ts).
  */
 import type { PhysicalOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
@@ -24,13 +23,13 @@ import {
 
 export interface ScrubLimits {
   readonly bytesPerSecondMax: number;
-  /** Every byte is read at least so often, rate permitting. */
+  /** Every byte is read at least once per period, rate permitting. */
   readonly periodMs: number;
 }
 
 export type ScrubEvent =
   | { readonly kind: 'scrubFound'; readonly damage: LogDamage }
-  /** A first read was bad, and the same again was good: cable, memory or controller. */
+  /** A read was bad and its repetition good: a fault of cable, memory or controller. */
   | { readonly kind: 'scrubReadFlaky'; readonly segment: PhysicalOffset }
   | {
       readonly kind: 'scrubPassed';
@@ -46,7 +45,7 @@ export interface ScrubberOptions {
   /** Age of the oldest log write that waits for the disk. */
   readonly oldestPendingMs: () => number;
   readonly onEvent: (event: ScrubEvent) => void;
-  /** The disk failed in another way than by losing bytes, or a bug. */
+  /** A bug, or a disk failure other than lost bytes. */
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -54,18 +53,18 @@ export interface ScrubProgress {
   readonly state: 'reading' | 'yielding' | 'waiting';
   /** Finished since the start of the process. */
   readonly passCount: number;
-  /** Places that were damaged; in each pass again. */
+  /** Damaged places; counted again in each pass. */
   readonly findingCount: number;
   readonly flakyReadCount: number;
   /** In all passes. */
   readonly readBytes: number;
-  /** Of the pass under way, or of the last one. */
+  /** Progress of the current pass, or of the last one. */
   readonly passDoneBytes: number;
   readonly passTotalBytes: number;
   readonly bytesPerSecond: number;
   /** Wall clock; null: no pass is finished. */
   readonly lastFinishedAtMs: number | null;
-  /** The last pass took longer than it may: the rate is too low for this log. */
+  /** The last pass took too long: the rate is too low for this log. */
   readonly isLate: boolean;
   /** Whether the last read went past the page cache; null before the first. */
   readonly isFromDevice: boolean | null;
@@ -103,10 +102,7 @@ export class Scrubber {
     this.#running ??= this.#run().catch(this.#options.onFatal);
   }
 
-  /**
-   * The next pass begins now. @returns whether it does; false: one is under way already, and what was
-   * written since it began is read by the next one.
-   */
+  /** Starts the next pass now. @returns false if one is already running; it does not cover later writes */
   passNow(): boolean {
     if (this.#resting === null) return false;
     this.#resting.abort();
@@ -141,7 +137,7 @@ export class Scrubber {
         findingCount: this.#progress.findingCount - findingCount,
         tookMs,
       });
-      // Of an empty log a pass takes no time, and the next one must not begin in the same turn.
+      // A pass over an empty log takes no time, so always pause before the next one.
       const restMs = Math.max(passMs - tookMs, SCRUB_YIELD_PAUSE_MS);
       await this.#rest(clock, restMs);
     }
@@ -173,7 +169,7 @@ export class Scrubber {
       if (!(await this.#waitForWrites())) return false;
       this.#note({ state: 'reading' });
       const outcome = await log.check(next, extent.lastIndex, SCRUB_READ_SIZE_BYTES);
-      // The log was cut here or lost its front: what is there now is read in the next pass.
+      // The log was truncated or compacted here; the next pass reads what is there now.
       if (outcome.kind === 'gone') return !signal.aborted;
       this.#noteRead(outcome.sizeBytes);
       if (outcome.kind === 'damaged') for (const damage of outcome.damages) this.#report(damage);

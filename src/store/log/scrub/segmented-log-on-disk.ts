@@ -1,13 +1,12 @@
 /**
- * The log as it lies on the device, against what is known of it: every byte of every durable entry, its
- * segment's header, and the zeros of fillers. What is known is the table of entries in memory, whose header
- * CRCs were checked when the entries came; so an old entry with good checksums of its own is found as
- * well (H5). Reads go past the tail cache and, where the platform can, past the page cache.
+ * Compares the log on the device with the entry table in memory: every byte of every durable entry, segment
+ * headers, and the zeros of fillers. The table holds the header CRCs, so a stale entry with valid checksums is
+ * found too (H5). Reads bypass the tail cache and, where the platform allows it, the page cache.
  *
- * The log changes meanwhile: entries are cut, and what was cut is no damage. So a stretch is judged only
- * when the table still says after the read what it said before.
+ * Entries may be truncated meanwhile, which is not damage. So a stretch is judged only if the table is the same
+ * after the read as before.
  */
-import { advance, type LogIndex, type PhysicalOffset } from '../../../base/units.ts';
+import { advance, LogIndex, type PhysicalOffset } from '../../../base/units.ts';
 import { type Disk, DiskError } from '../../../io/disk.ts';
 import { verifyEntry } from '../../../protocol/log/entry-codec.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
@@ -21,7 +20,7 @@ import { SCRUB_READ_ENTRIES_MAX } from './limits.ts';
 
 export interface LogOnDiskParts {
   readonly disk: Pick<Disk, 'read' | 'readPastCache'>;
-  /** Of the log of now: another one may take its place (H18). */
+  /** A function, because an installed snapshot changes the paths (H18). */
   readonly paths: () => LogPaths;
   readonly identity: StoreIdentity;
   readonly table: EntryTable;
@@ -34,7 +33,7 @@ interface Stretch {
   readonly segment: PhysicalOffset;
   readonly position: number;
   readonly sizeBytes: number;
-  /** What its first bytes must be; empty but at the start of a segment. */
+  /** The expected segment header; empty unless the stretch starts a segment. */
   readonly head: Uint8Array;
   readonly before: Tip;
   readonly entries: readonly KnownEntry[];
@@ -55,7 +54,7 @@ interface Problem {
 }
 
 interface Look {
-  /** In the order of their places; none: all is good. */
+  /** Ordered by position; empty if all is good. */
   readonly problems: readonly Problem[];
   readonly entries: readonly Uint8Array[];
   readonly isFromDevice: boolean;
@@ -77,7 +76,7 @@ export class SegmentedLogOnDisk implements LogOnDisk {
     while (firstIndex <= durable) {
       const startOffset = segmentStartOf(table.offsetOf(firstIndex), segmentSizeBytes);
       const next = table.indexAt(advance(startOffset, segmentSizeBytes - 1));
-      const lastIndex = Math.min(next ?? durable, durable) as LogIndex;
+      const lastIndex = LogIndex(Math.min(next ?? durable, durable));
       const sizeBytes = table.endOf(lastIndex) - startOffset;
       extents.push({ startOffset, firstIndex, lastIndex, sizeBytes });
       firstIndex = advance(lastIndex, 1);
@@ -176,7 +175,7 @@ export class SegmentedLogOnDisk implements LogOnDisk {
   }
 }
 
-/** What a disk says of bytes that are lost: a sector, or the file. */
+/** The error codes for a lost sector and a lost file. */
 const READ_TROUBLE: ReadonlySet<string> = new Set(['EIO', 'ENOENT']);
 
 async function judge(

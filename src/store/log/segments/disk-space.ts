@@ -1,10 +1,8 @@
 /**
- * Room on the disk as a matter of policy: from when on clients may not make the log grow, so that what
- * remains lasts for everything else (H10): entries of Raft itself, deliveries and acknowledgements, the
- * next segment, derived state.
+ * Decides when clients may no longer grow the log, so that the remaining space suffices for everything else (H10):
+ * Raft's own entries, deliveries, acknowledgements, the next segment and derived state.
  *
- * The guard looks at the file system every now and then, never in the write path. Who fills it does not
- * matter: another program counts as much as the log.
+ * The guard samples the file system periodically, never in the write path. Space used by other programs counts too.
  */
 import { GIB, MIB } from '../../../base/sizes.ts';
 import type { Clock, Timer } from '../../../io/clock.ts';
@@ -12,31 +10,31 @@ import { type Disk, DiskError } from '../../../io/disk.ts';
 import type { RoomLevel, RoomReport } from '../../../protocol/broker-api.ts';
 
 /**
- * A new segment leaves so much to derived state, and to the small files that a start writes. A commit
- * of derived state takes a few MiB at most.
+ * Space that a new segment must leave for derived state and the small files of a start. A commit of derived state
+ * takes a few MiB at most.
  */
 export const KEEP_FREE_SIZE_BYTES = 16 * MIB;
-/** How old the figure may be on which a send is refused or not. */
+/** Interval between samples of the free space. */
 export const ROOM_SAMPLE_MS = 500;
 
-/** Of the whole disk: what other brokers keep, and enough for hours of acknowledgements... */
+/** The reserved share of the disk: as in other brokers, and enough for hours of acknowledgements. */
 const RESERVE_SHARE = 0.05;
-/** ...but on a large disk no more than this... */
+/** Caps the reserve on a large disk. */
 const RESERVE_SHARE_SIZE_BYTES_MAX = 5 * GIB;
-/** ...and never so much that a disk counts as full although this share of it is free. */
+/** Caps the reserve on a small disk, as a share of it. */
 const RESERVE_SHARE_MAX = 0.15;
 /** The next segment, and one that is being prepared when the figure is taken. */
 const RESERVE_SEGMENT_COUNT = 2;
-/** There is a warning when less than so many reserves are free. */
+/** A warning is given when the free space is below this multiple of the reserve. */
 const LOW_RESERVE_COUNT = 2;
-/** A level is left only when there is so much more than what led to it: segments come in steps. */
+/** Hysteresis: a level is left only at this multiple of its threshold, because space is used in whole segments. */
 const LEAVE_FACTOR = 1.1;
 
 export function defaultReserveBytes(totalBytes: number, segmentSizeBytes: number): number {
   const needBytes = RESERVE_SEGMENT_COUNT * segmentSizeBytes + KEEP_FREE_SIZE_BYTES;
   const shareBytes = Math.min(totalBytes * RESERVE_SHARE, RESERVE_SHARE_SIZE_BYTES_MAX);
   const wantedBytes = Math.min(Math.max(needBytes, shareBytes), totalBytes * RESERVE_SHARE_MAX);
-  // Without room for one more segment the reserve would be none.
+  // The reserve must hold at least one more segment.
   return Math.ceil(Math.max(wantedBytes, segmentSizeBytes + KEEP_FREE_SIZE_BYTES));
 }
 
@@ -49,16 +47,16 @@ export function nextLevel(level: RoomLevel, freeBytes: number, reserveBytes: num
 
 export type RoomEvent =
   | { readonly kind: 'roomChanged'; readonly from: RoomLevel; readonly room: RoomReport }
-  /** What was known last holds on. Said once until it can be asked again. */
+  /** Sampling failed, and the last value stays in force. Reported once until a sample succeeds. */
   | { readonly kind: 'roomUnknown'; readonly error: DiskError };
 
 export interface DiskSpaceOptions {
   readonly disk: Disk;
-  /** Exists. */
+  /** Must exist. */
   readonly directory: string;
   readonly clock: Clock;
   readonly segmentSizeBytes: number;
-  /** null: by the size of the disk. */
+  /** null derives it from the size of the disk. */
   readonly reserveBytes: number | null;
   readonly onEvent: (event: RoomEvent) => void;
 }
@@ -75,7 +73,7 @@ export class DiskSpaceGuard {
     this.#room = room;
   }
 
-  /** With a first look, so that there is a figure from the beginning. @throws DiskError */
+  /** Takes the first sample before it resolves. @throws DiskError */
   static async start(options: DiskSpaceOptions): Promise<DiskSpaceGuard> {
     const { totalBytes, freeBytes } = await options.disk.room(options.directory);
     const reserveBytes =
@@ -104,7 +102,7 @@ export class DiskSpaceGuard {
     });
   }
 
-  /** Owned by the timer; the next look comes after this one, however long it takes. */
+  /** Called by the timer. The next sample is scheduled only after this one. */
   async #look(): Promise<void> {
     const { disk, directory, onEvent } = this.#options;
     try {

@@ -3,8 +3,8 @@
  * header, which identifies its content and all before it. 25 bytes per entry, so that finding and checking
  * an entry needs no second file (H6).
  *
- * Grows by chunks and is forgotten by chunks, so that nothing is ever copied. Of the base, the entry before
- * the first one, is known what a successor must agree with.
+ * It grows and shrinks by chunks, so nothing is ever copied. For the base, the entry before the first one, it keeps
+ * only the `Tip`.
  */
 import { assert } from '../../../base/assert.ts';
 import { advance, LogIndex, PhysicalOffset, Term } from '../../../base/units.ts';
@@ -36,17 +36,17 @@ export class EntryTable {
     this.#firstChunk = chunkNumberOf(base.index);
   }
 
-  /** What the first entry goes on from; index 0 when it is the first of all. */
+  /** The entry before the first one; index 0 if the log starts at its origin. */
   get base(): Tip {
     return this.#base;
   }
 
-  /** Of the first entry, there or to come. */
+  /** Index of the first entry, even if the table is empty. */
   get firstIndex(): LogIndex {
     return advance(this.#base.index, 1);
   }
 
-  /** That of the base when there is none. */
+  /** The base's index if the table is empty. */
   get lastIndex(): LogIndex {
     return this.#lastIndex;
   }
@@ -56,7 +56,7 @@ export class EntryTable {
     return this.endOf(this.lastIndex);
   }
 
-  /** What is allocated: the memory of this object in units of CHUNK_ENTRY_COUNT. */
+  /** Allocated chunks, of CHUNK_ENTRY_COUNT rows each. */
   get chunkCount(): number {
     return this.#chunks.length;
   }
@@ -96,7 +96,7 @@ export class EntryTable {
     this.#base = base;
   }
 
-  /** Nothing of the log is left; another one begins behind `base`. */
+  /** Empties the table; the new log starts after `base`. */
   resetTo(base: Tip): void {
     this.#chunks = [];
     this.#firstChunk = chunkNumberOf(base.index);
@@ -108,7 +108,7 @@ export class EntryTable {
     return index > this.#base.index && index <= this.#lastIndex;
   }
 
-  /** Whether the table knows what a successor of the entry must agree with. */
+  /** Whether the index is the base or an entry of the table. */
   knows(index: LogIndex): boolean {
     return index >= this.#base.index && index <= this.#lastIndex;
   }
@@ -130,13 +130,13 @@ export class EntryTable {
     return chunk.sizes[slot]!; // row checked
   }
 
-  /** Bytes that are written: of a filler the header only. */
+  /** Bytes that are written; only the header for a filler. */
   storedSizeOf(index: LogIndex): number {
     const [chunk, slot] = this.#rowOf(index);
     return chunk.fillers[slot] === 1 ? ENTRY_HEADER_SIZE_BYTES : chunk.sizes[slot]!; // row checked
   }
 
-  /** Of the base as well, as all that follow. */
+  /** Like `termOf` and `headerCrcOf`, this also accepts the base. */
   endOf(index: LogIndex): PhysicalOffset {
     if (index === this.#base.index) return this.#base.end;
     return advance(this.offsetOf(index), this.sizeOf(index));
@@ -215,5 +215,5 @@ function emptyChunk(entryCount = CHUNK_ENTRY_COUNT): Chunk {
   };
 }
 
-/** Of a table without entries. */
+/** Stands in for a chunk when the table is empty. */
 const NO_CHUNK = emptyChunk(0);

@@ -1,13 +1,12 @@
 /**
- * The base: what the log of this replica stands on, and which generation of the data directory holds it.
+ * The base file: where this replica's log starts, and which generation of the data directory holds it.
  * docs/format/base.md.
  *
  *     | copy | zeros to 4 KiB | the same again |
  *
- * The file is written anew as a whole, so it says one thing or the other, never half (H8). It is there
- * twice so that one rotten sector costs nothing. Everything that is removed of a log is removed because
- * this file says that it does not belong to it any more: it names the store, and a file of another store
- * is refused.
+ * The file is replaced atomically (H8). It holds two copies, so that one rotten sector loses nothing. Log files are
+ * only ever deleted because this file excludes them. It therefore names its store, and the file of another store is
+ * refused.
  */
 import { assert } from '../../../base/assert.ts';
 import { tryReadU64, viewOf, writeU64 } from '../../../base/bytes.ts';
@@ -37,7 +36,7 @@ const HEADER_CRC_AT = END_OFFSET_AT + 8;
 const MEMBERSHIP_INDEX_AT = HEADER_CRC_AT + 4;
 const BODY_AT = MEMBERSHIP_INDEX_AT + 8;
 const CHECKED_FROM = CRC_AT + 4;
-/** Copies start on pages: what one page loses the other one has. */
+/** Each copy starts on a page, so one lost page damages only one. */
 const COPY_STEP_SIZE_BYTES = 4 * KIB;
 export const BASE_COPY_COUNT = 2;
 
@@ -57,12 +56,12 @@ export const BASE_LAYOUT = [
   { name: 'membershipIndex', at: MEMBERSHIP_INDEX_AT, sizeBytes: 8 },
 ] as const;
 
-/** What the file says. */
+/** The content of the file. */
 export interface BaseRecord {
   readonly storeUuid: string;
   /** How many snapshots were installed: each log has a directory of its own. */
   readonly generation: number;
-  /** Notes of the durable ring with a lower sequence speak of the log before the last installation. */
+  /** Notes of the durable ring with a lower sequence belong to the log before the last installation. */
   readonly firstNote: number;
   readonly base: LogBase;
 }
@@ -117,7 +116,7 @@ export function decodeBaseFile(file: Uint8Array): DecodedBase {
 
 /** Both copies, null where it is damaged. */
 export function baseCopies(file: Uint8Array): readonly (BaseRecord | null)[] {
-  // A file of another length was cut or grew: its first copy is where it was.
+  // If the file was shortened or grew, its first copy is still at the start.
   const middle = Math.floor(file.length / BASE_COPY_COUNT);
   return [decodeCopy(file.subarray(0, middle)), decodeCopy(file.subarray(middle))];
 }

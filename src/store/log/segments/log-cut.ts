@@ -1,4 +1,4 @@
-/** Which bytes a cut must make zero: what was written, not the zeros of a filler, per segment. */
+/** The ranges that a cut must zero, per segment: all written bytes, but not the zeros of fillers. */
 import type { LogIndex, PhysicalOffset } from '../../../base/units.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { EntryTable } from './entry-table.ts';
@@ -11,7 +11,7 @@ export interface CutRange {
   readonly zeroSizeBytes: number;
 }
 
-/** From the last segment to the first, so that what a crash leaves is rather a prefix. */
+/** From the last segment to the first, so that a crash tends to leave a prefix of the log. */
 export function rangesOfCut(
   table: EntryTable,
   from: LogIndex,
@@ -24,7 +24,7 @@ export function rangesOfCut(
     const position = offset - segment;
     const end = position + table.storedSizeOf(index);
     const known = ends.get(segment);
-    // The first entry of its segment takes the header along: without it the segment is unused.
+    // Cutting the first entry of a segment also zeroes the header, which marks the segment unused.
     const first = position === SEGMENT_HEADER_SIZE_BYTES ? 0 : position;
     ends.set(segment, { position: known?.position ?? first, end });
   }

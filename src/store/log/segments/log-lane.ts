@@ -1,14 +1,14 @@
 /**
- * The order of everything a store writes. Segments are prepared in the background; a batch for one
- * that is not ready yet holds back all after it, so that nothing overtakes. So does work that is no write
- * of the log writer's: it begins when everything before it is durable.
+ * Keeps all writes of a store in order. Segments are prepared in the background, and a batch whose segment is not
+ * ready holds back all later ones. Other work, such as swapping the base, is queued the same way and starts when
+ * everything before it is durable.
  */
 import { assert } from '../../../base/assert.ts';
 import type { PhysicalOffset } from '../../../base/units.ts';
 import type { LogWriter, WriteBatch, WriterFile } from '../../../io/disk.ts';
 import type { SegmentSet } from './segment-set.ts';
 
-/** One thing in the lane. */
+/** A queued batch or piece of work. */
 interface Held {
   readonly isReady: () => boolean;
   readonly pass: () => void;
@@ -23,7 +23,7 @@ export class LogLane {
     this.#writer = writer;
   }
 
-  /** What waits for a segment of the set goes on when it is ready. */
+  /** Resumes the queue whenever a segment of this set becomes ready. */
   attach(segments: SegmentSet): void {
     segments.onReady(() => this.#release());
   }
@@ -64,7 +64,7 @@ export class LogLane {
     return this.#held.length > 0;
   }
 
-  /** After a failure: what is held back will never be written. */
+  /** After a failure: discards everything that is held back. */
   stop(): void {
     this.#isStopped = true;
     this.#held = [];

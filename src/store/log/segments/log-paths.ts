@@ -6,14 +6,14 @@ const DATA_NAME = /^data(?:-([1-9]\d{0,14}))?$/;
 
 export class LogPaths {
   readonly directory: string;
-  /** Of the log: each installed snapshot begins another one, in a directory of its own (H8). */
+  /** Each installed snapshot starts a new generation of the log, in a directory of its own (H8). */
   readonly generation: number;
   constructor(directory: string, generation = 0) {
     this.directory = directory;
     this.generation = generation;
   }
 
-  /** The same store with another log. */
+  /** The paths of the same store for another generation. */
   at(generation: number): LogPaths {
     return new LogPaths(this.directory, generation);
   }
@@ -27,7 +27,7 @@ export class LogPaths {
   get base(): string {
     return `${this.directory}/base`;
   }
-  /** There while a repair has written, and no start has found the log whole since: repair/repair-mark.ts. */
+  /** Exists from a repair's first write until a start finds the log whole (repair/repair-mark.ts). */
   get repairing(): string {
     return `${this.directory}/repairing`;
   }
@@ -47,7 +47,7 @@ export function segmentStartOf(offset: PhysicalOffset, segmentSizeBytes: number)
   return (offset - (offset % segmentSizeBytes)) as PhysicalOffset;
 }
 
-/** @returns which log a directory with this name in a store's directory holds; null: none */
+/** @returns the generation that a data directory with this name holds; null for any other name */
 export function generationOf(name: string): number | null {
   const match = DATA_NAME.exec(name);
   return match === null ? null : Number(match[1] ?? 0);

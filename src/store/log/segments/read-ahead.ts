@@ -24,7 +24,7 @@ export type ReadBytes = (offset: PhysicalOffset, sizeBytes: number) => Promise<U
 
 export class ReadAhead {
   readonly #read: ReadBytes;
-  /** The one used last is last. */
+  /** The most recently used is last. */
   #windows: Window[] = [];
 
   constructor(read: ReadBytes) {
@@ -38,7 +38,7 @@ export class ReadAhead {
     return window.loaded.subarray(offset - window.start, offset - window.start + sizeBytes);
   }
 
-  /** @param limit end of what may be read; not before the end of what is asked for */
+  /** @param limit end of the readable range; at least the end of the requested bytes */
   async read(offset: PhysicalOffset, sizeBytes: number, limit: number): Promise<Uint8Array> {
     // A large record fills the window alone; keeping it would only use memory.
     if (sizeBytes > READ_AHEAD_SIZE_BYTES) return this.#read(offset, sizeBytes);
@@ -52,7 +52,7 @@ export class ReadAhead {
       this.#windows = this.#windows.filter((each) => each !== window);
       const isExact = window.start === offset && window.end === end;
       if (!(error instanceof CorruptionError) || isExact) throw error;
-      // What cannot be read may be another place of the window.
+      // The unreadable part may lie elsewhere in the window.
       return this.#read(offset, sizeBytes);
     }
   }

@@ -28,7 +28,7 @@ export interface SegmentSetOptions {
   readonly clock: Clock;
   readonly paths: LogPaths;
   readonly segmentSizeBytes: number;
-  /** Those that exist: from the first one to the one that ends here. */
+  /** The existing segments span from `firstStart` to `readyEnd`. */
   readonly firstStart: PhysicalOffset;
   readonly readyEnd: PhysicalOffset;
   readonly onFail: (error: DiskError) => void;
@@ -43,7 +43,7 @@ export class SegmentSet {
   #usedLast: PhysicalOffset | null = null;
   #firstStart: PhysicalOffset;
   #readyEnd: PhysicalOffset;
-  /** How far there should be some: the one the log ends in and the next. */
+  /** The end of the segments that should exist: the current one and the next. */
   #wantedEnd: PhysicalOffset;
   #hasBegun = false;
   #preparing: Promise<void> | null = null;
@@ -65,7 +65,7 @@ export class SegmentSet {
     return this.#options.paths;
   }
 
-  /** From now on what is wanted is prepared; the directory exists. */
+  /** Starts preparing segments. The directory must exist. */
   begin(): void {
     this.#hasBegun = true;
     this.#prepareNext();
@@ -100,10 +100,10 @@ export class SegmentSet {
     this.#prepareNext();
   }
 
-  /** Those before `start` are going to be removed. @returns where they start, ascending */
+  /** Forgets the segments before `start`, which the caller removes. @returns their start offsets, ascending */
   forgetBefore(start: PhysicalOffset): readonly PhysicalOffset[] {
     const forgotten: PhysicalOffset[] = [];
-    // What the log has not reached yet is prepared and stays.
+    // Prepared segments that the log has not reached yet stay.
     while (this.#firstStart < start && this.#firstStart < this.#readyEnd) {
       this.#closeFile(this.#firstStart);
       forgotten.push(this.#firstStart);
@@ -118,16 +118,14 @@ export class SegmentSet {
   }
 
   /**
-   * Since when a write that was handed over then waits for what it waits for now. One that waited for
-   * room is as old as the room, once there is some: the wait said nothing of the disk, which is given its
-   * time from there on as for any other write. Otherwise a node that had waited for long would end itself
-   * as one with a hung disk (H11) in the very moment in which it is cured (H10).
+   * When the current wait of a write began. Time spent waiting for free space says nothing about the disk, so it is
+   * not counted. Otherwise a node would exit for a hung disk (H11) just when space returns (H10).
    */
   waitingSinceMs(handedOverAtMs: number): number {
     return this.#isOutOfSpace ? handedOverAtMs : Math.max(handedOverAtMs, this.#roomSinceMs);
   }
 
-  /** Gives up preparing; resolves when nothing of it is left to happen. */
+  /** Stops preparing; resolves when the running preparation has ended. */
   async stop(): Promise<void> {
     this.#abort.abort();
     this.#pace.resume();
@@ -135,7 +133,6 @@ export class SegmentSet {
     await this.#preparing;
   }
 
-  /** Nothing is written to it any more. */
   closeFiles(): void {
     for (const start of [...this.#open.keys()]) this.#closeFile(start);
   }

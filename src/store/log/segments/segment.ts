@@ -70,13 +70,13 @@ export interface SegmentHeader extends LogNames {
   readonly startOffset: PhysicalOffset;
   /** The first entry of the segment. */
   readonly startIndex: LogIndex;
-  /** Of the entry before it; 0 and the chain seed for the first segment. */
+  /** Term of the entry before it; 0 for the first segment, whose `prevHeaderCrc` is the chain seed. */
   readonly prevTerm: Term;
   readonly prevHeaderCrc: number;
 }
 
 export type SegmentHeaderResult =
-  /** `damagedCopies`: 1 when one of the two is not what the other one says. */
+  /** `damagedCopies` is 1 if only one of the two copies is valid. */
   | { readonly kind: 'header'; readonly header: SegmentHeader; readonly damagedCopies: 0 | 1 }
   /** Prepared, not used. */
   | { readonly kind: 'zero' }

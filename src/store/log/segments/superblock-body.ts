@@ -2,9 +2,9 @@
  * The part of a superblock slot that has no fixed size: docs/format/superblock.md, schema in
  * protocol/proto/mqraft/superblock.proto.
  *
- * What must survive is the identity, the vote, the starts, and of each peer its store and its latest
- * start: with 31 peers of the longest names this fits in a slot. What peers have promised is left out
- * when it does not fit beside: less is noticed then, and nothing wrong is believed.
+ * The identity, the vote, the boot ids, and each peer's store and latest start must always be stored; they fit in a
+ * slot with 31 peers of the longest names. The peers' promises are left out if they do not fit. Fewer rollbacks are
+ * then detected, but nothing false is believed.
  */
 import { assert } from '../../../base/assert.ts';
 import { LogIndex, NodeId, Term } from '../../../base/units.ts';
@@ -57,7 +57,7 @@ export function encodeSuperblockBody(body: SuperblockBody, sizeBytesMax: number)
   return bytes;
 }
 
-/** @param bytes of a slot whose CRC is right: that they are no body would be a bug of ours */
+/** @param bytes from a slot with a valid CRC, so a malformed body is a bug */
 export function decodeSuperblockBody(bytes: Uint8Array): SuperblockBody {
   const wire = codec.decode(bytes);
   const bootIds = Object.hasOwn(wire, 'bootIds') ? hexOf(wire.bootIds) : '';

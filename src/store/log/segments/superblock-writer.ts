@@ -1,6 +1,6 @@
 /**
- * Keeps the superblock that was handed over last, and writes each update to both slots, one after the
- * other, each alone in its sync (superblock.ts says why). Order with entries is the order of the lane.
+ * Holds the current superblock and writes each update to both slots, with one sync each (superblock.ts says why).
+ * The log lane orders these writes with the entries.
  */
 import type { WriteBatch, WriterFile } from '../../../io/disk.ts';
 import { encodeSuperblock, SLOT_COUNT, SLOT_SIZE_BYTES, type Superblock } from './superblock.ts';

@@ -1,7 +1,6 @@
 /**
- * The durable ring: node-local notes of how far the log is known to be durable here, the better part
- * of recovery's watermark W, and which entry stood there (the file durable.ring).
- * docs/format/commit-log.md.
+ * The durable ring (the file durable.ring): local notes of how far the log is durable, and which entry ends there.
+ * They are the main evidence for recovery's watermark W. docs/format/commit-log.md.
  *
  * A note is written after the fdatasync it speaks of, without a sync of its own, so the newest notes
  * may be lost, but none is premature. A cut is different: it makes earlier notes untrue, so a note
@@ -52,11 +51,11 @@ export interface DurableNote {
   readonly index: LogIndex;
   readonly end: PhysicalOffset;
   readonly term: Term;
-  /** Of that entry; it identifies the entry and, by the chain, all before it (adr/0006). */
+  /** Header CRC of that entry; through the chain it identifies all entries before it too (adr/0006). */
   readonly headerCrc: number;
 }
 
-/** What a store is made with: nothing is durable yet. */
+/** The note of a new store: nothing is durable yet. */
 export const FIRST_NOTE: DurableNote = {
   sequence: 0,
   index: LogIndex(0),
@@ -66,8 +65,8 @@ export const FIRST_NOTE: DurableNote = {
 };
 
 /**
- * What is known of a log on this base by the newest note of its ring. Notes of an earlier log say nothing
- * about it; one that was left behind by a compaction says less than the base itself.
+ * The newest note, as far as it applies to a log on this base. Notes of an earlier generation do not apply, and a
+ * note that a compaction has passed says less than the base.
  */
 export function noteOnBase(
   note: DurableNote | null,
@@ -78,7 +77,7 @@ export function noteOnBase(
   return { sequence: Math.max(note.sequence, firstNote), ...base };
 }
 
-/** For a log of which everything is durable. */
+/** The note for a log that is entirely durable. */
 export function noteOf(
   sequence: number,
   table: Pick<EntryTable, 'lastIndex' | 'end' | 'termOf' | 'headerCrcOf'>,

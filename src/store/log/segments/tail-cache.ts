@@ -1,7 +1,7 @@
 /**
  * The newest entries with their bytes, bounded in bytes: what live followers and consumers ask for.
  * It keeps the caller's arrays, no copies. An entry that is not durable yet is never dropped, because
- * it cannot be read back; those are bounded by whoever appends.
+ * it cannot be read back; the caller bounds how many of those there are.
  */
 
 import { assert } from '../../../base/assert.ts';
@@ -9,13 +9,13 @@ import { LogIndex } from '../../../base/units.ts';
 import type { StoredEntry } from '../commit-log.ts';
 import { COMMITTED_CACHE_SIZE_BYTES_MAX } from '../limits.ts';
 
-/** Dropped places at the front are given back once they are this many and most of the array. */
+/** Empty slots at the front are released once there are this many and they are most of the array. */
 const DROPPED_MIN = 1024;
 
 export class TailCache {
   readonly #sizeBytesMax: number;
   #entries: (StoredEntry | null)[] = [];
-  /** Places at the front of the array that are dropped. */
+  /** Empty slots at the front of the array. */
   #dropped = 0;
   #firstIndex = 1;
   #sizeBytes = 0;
@@ -51,7 +51,7 @@ export class TailCache {
     this.#giveBack();
   }
 
-  /** Nothing of the log is left; another one goes on with `nextIndex`. */
+  /** Empties the cache; the new log continues with `nextIndex`. */
   resetTo(nextIndex: LogIndex): void {
     this.#entries = [];
     this.#dropped = 0;

@@ -1,6 +1,6 @@
 /**
- * Cuts the entries of one write into batches a log writer takes: bounded in bytes and in number, each for one
- * segment, a segment's header in front of its first entry.
+ * Splits the entries of one write into batches for the log writer: bounded in bytes and count, each within one
+ * segment. A segment's header goes in front of its first entry.
  */
 import type { LogIndex, PhysicalOffset } from '../../../base/units.ts';
 import { BATCH_SIZE_BYTES_MAX, BATCH_WRITES_MAX } from '../../../io/disk.ts';
@@ -36,7 +36,7 @@ export function planBatches(
 
 class Plan {
   readonly batches: { segment: PhysicalOffset; writes: PlannedWrite[] }[] = [];
-  /** Of the last batch. */
+  /** Size of the last batch. */
   #sizeBytes = 0;
 
   add(segment: PhysicalOffset, position: number, bytes: Uint8Array): void {

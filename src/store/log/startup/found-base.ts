@@ -1,6 +1,6 @@
 /**
- * Which log a store's directory holds, from its base file and what else is there. Changes nothing: start-up
- * acts on it (store-directory.ts), an inspection shows it.
+ * Determines which log a directory holds, from its base file and its other files. Changes nothing: start-up acts on
+ * the result (store-directory.ts), and inspection shows it.
  */
 import { PhysicalOffset } from '../../../base/units.ts';
 import type { Disk } from '../../../io/disk.ts';
@@ -12,24 +12,24 @@ export type FoundBase =
   | {
       readonly kind: 'base';
       readonly record: BaseRecord;
-      /** One copy, or a file that is not needed to know where the log begins, is not what it should be. */
+      /** One copy is damaged, or the whole file is but the log is complete without it. */
       readonly isDamaged: boolean;
     }
-  /** `problem` is the middle of a sentence for the operator. */
+  /** `problem` is a clause for a message to the operator. */
   | { readonly kind: 'refuse'; readonly problem: string };
 
 export interface BaseEvidence {
   /** Empty when there is none. */
   readonly file: Uint8Array;
-  /** Of the superblock; null: not known, whatever the file says. */
+  /** From the superblock; null accepts the base of any store. */
   readonly storeUuid: string | null;
-  /** Which there are. */
+  /** The generations whose data directories exist. */
   readonly generations: readonly number[];
-  /** The segment is there with which the log of the origin begins. */
+  /** Whether the segment at offset 0 exists. */
   readonly hasFirstSegment: boolean;
 }
 
-/** @param path for the sentence */
+/** @param path only used in messages */
 export function judgeBase(evidence: BaseEvidence, path: string): FoundBase {
   const { file, storeUuid, generations, hasFirstSegment } = evidence;
   const decoded = decodeBaseFile(file);
@@ -41,7 +41,7 @@ export function judgeBase(evidence: BaseEvidence, path: string): FoundBase {
     }
     return { kind: 'base', record, isDamaged: damagedCopies > 0 };
   }
-  // Segments go front to back: with the first one all are there.
+  // Segments are removed oldest first, so if the first exists, none was removed.
   if (hasFirstSegment && generations.every((generation) => generation === 0)) {
     return { kind: 'base', record: originRecord(storeUuid ?? ''), isDamaged: true };
   }
@@ -49,7 +49,7 @@ export function judgeBase(evidence: BaseEvidence, path: string): FoundBase {
   return { kind: 'refuse', problem: `${path} is ${state}, so nobody knows where the log begins` };
 }
 
-/** What a base is judged by, beside its bytes. */
+/** Collects the evidence other than the file's bytes. */
 export async function baseEvidence(
   disk: Pick<Disk, 'list' | 'sizeOf'>,
   paths: LogPaths,

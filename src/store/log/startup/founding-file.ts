@@ -1,12 +1,12 @@
 /**
- * The file `founding` of a node that joined its group later: the store uuid that its token was used for,
- * and, once the group has taken it in, with whom the group was founded - what its log stands on until a
- * config entry says otherwise. A founder has no such file: its operator says the same at each start.
+ * The file `founding` of a node that joined its group later. It holds the store uuid for which the join token was
+ * used and, once the node is admitted, the group's founding membership, which applies until the first config entry.
+ * A founder has no such file: it gets the membership from its settings at each start.
  *
  *     magic u32 | version u32 | body size u32 | CRC-32 of the body u32 | protobuf
  *
- * It is written twice, whole each time: with the uuid before the token is used, so that a crash between
- * does not burn the token; with the group before the first byte of the log. It never changes afterwards.
+ * It is written twice, atomically: with the uuid before the token is used, so that a crash does not waste the
+ * token, and with the group before the first byte of the log. It never changes afterwards.
  */
 import { viewOf } from '../../../base/bytes.ts';
 import { crc32 } from '../../../base/crc32.ts';
@@ -35,7 +35,7 @@ const founding = {
   nodeId: field(1, nodeId),
   /** Minted before the token was used. */
   storeUuid: field(2, text),
-  /** null: not taken in yet. */
+  /** null until the node is admitted. */
   group: field(3, orNull(message(group))),
 };
 
@@ -108,7 +108,6 @@ export function decodeBootstrapRecord(bytes: Uint8Array): BootstrapRecord | null
   if (!isWhole) return null;
   try {
     const reader = new ByteReader(Buffer.from(body), 0, body.length, 'call');
-    // The shape makes values of its fields.
     return shape.readFields(reader, body.length) as BootstrapRecord;
   } catch (error) {
     if (!(error instanceof CorruptionError)) throw error;

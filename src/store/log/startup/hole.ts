@@ -1,12 +1,13 @@
 /**
  * The holes of a log: what is missing between its good entries, and what proves it (adr/0006).
  *
- * What must stand in a hole is known from its right side. A chain CRC determines the header CRC of the
- * entry before, so the first good entry behind a hole names the last missing one, that names the one
- * before it, and so on down to the left side. The durable note names an entry in the same way. Only
- * behind the last of these nothing is named: what was committed there by the word of a peer is right,
- * because two different entries are never committed in one place (Raft 5.4.3).
+ * The content of a hole is known from its right side. A chain CRC determines the header CRC of the entry before, so
+ * the first good entry after a hole names (identifies) the last missing one, which names the one before it, and so
+ * on. The durable note names an entry in the same way. Beyond the last of these nothing is named. There, any entry
+ * that a peer knows as committed is right, because two different entries are never committed at one index (Raft
+ * 5.4.3).
  */
+import { unreachable } from '../../../base/assert.ts';
 import { advance, LogIndex } from '../../../base/units.ts';
 import { chainCrcOf, decodeEntryHeader } from '../../../protocol/log/entry-codec.ts';
 import { ENTRY_HEADER_SIZE_BYTES, skipSegmentHeader } from '../../../raft/entry.ts';
@@ -20,11 +21,11 @@ export type RightSide =
   | { readonly kind: 'note'; readonly note: DurableNote };
 
 export interface Hole {
-  /** What precedes it. */
+  /** The entry before the hole. */
   readonly left: Tip;
   /**
-   * Of the last missing entry. It can be that of the left side or below: then the two sides do not
-   * follow from each other, and the left one may be stale.
+   * Index of the last missing entry. If it is at or below that of `left`, the two sides contradict each other, and
+   * the left one may be stale.
    */
   readonly lastIndex: LogIndex;
   /** null: nothing names what is missing. Such a hole is the last one. */
@@ -32,9 +33,9 @@ export interface Hole {
 }
 
 export interface HoleEvidence {
-  /** What the log stands on: committed, so whatever does not go on from it is no part of the log. */
+  /** The base is committed, so entries that do not follow it are not part of the log. */
   readonly base: Tip;
-  /** The good entries from the beginning on. */
+  /** The last entry of the intact prefix. */
   readonly prefix: Tip;
   /** The entry before the noted one, when the prefix reaches it. */
   readonly beforeNote: Tip | null;
@@ -97,6 +98,8 @@ export function fitsRight(right: RightSide, entry: Tip, segmentSizeBytes: number
         entry.headerCrc === headerCrc
       );
     }
+    default:
+      return unreachable(right);
   }
 }
 
@@ -105,14 +108,14 @@ export function textOfHoles(holes: readonly Hole[]): string {
   return holes.map(textOfHole).join(', ');
 }
 
-/** At least this many: of a hole whose sides contradict each other one is known to be missing. */
+/** A lower bound: a hole whose sides contradict each other counts as one entry. */
 export function countOfMissing(holes: readonly Hole[]): number {
   let count = 0;
   for (const { left, lastIndex } of holes) count += Math.max(1, lastIndex - left.index);
   return count;
 }
 
-/** null: of one of them nobody says where it ends. */
+/** null if the end of a hole is unknown. */
 export function sizeOfMissing(holes: readonly Hole[]): number | null {
   let sizeBytes = 0;
   for (const { left, right } of holes) {
@@ -129,7 +132,7 @@ export function textOfHole({ left, lastIndex }: Hole): string {
   return first < lastIndex ? `entries ${first} to ${lastIndex}` : `entry ${lastIndex}`;
 }
 
-/** Whether the region goes on exactly behind this entry: its chain CRC names it. */
+/** Whether the region directly follows this entry, as its chain CRC proves. */
 export function names(region: Region, entry: Tip, segmentSizeBytes: number): boolean {
   const { firstHeader } = region;
   const decoded = decodeEntryHeader(firstHeader);
@@ -143,8 +146,8 @@ export function names(region: Region, entry: Tip, segmentSizeBytes: number): boo
 }
 
 /**
- * Old entries can lie where a newer one should, and a damaged message may contain anything: what cannot
- * lie between its neighbours is no part of the log.
+ * Rejects a region that cannot follow its left neighbour. Stale entries can lie where newer ones should, and a
+ * damaged message may contain bytes that look like entries.
  */
 function isPlausible(region: Region, left: Tip, segmentSizeBytes: number): boolean {
   const missing = region.firstIndex - left.index - 1;

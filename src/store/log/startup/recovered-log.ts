@@ -1,7 +1,6 @@
 /**
- * What start-up found. Its lists are as long as the log and are needed once, by whoever builds the core:
- * then they are let go, so that what a process holds in memory follows the log that it keeps, and not the
- * one that it once read.
+ * What start-up found. Its lists are as long as the log and are needed only to build the Raft core. They are
+ * released afterwards, so that memory follows the retained log and not the one read at the start.
  */
 import { assert } from '../../../base/assert.ts';
 import type { LogIndex } from '../../../base/units.ts';

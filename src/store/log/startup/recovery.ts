@@ -2,13 +2,13 @@
  * Decides what start-up may make of a log whose end is not plain zeros: a pure function of what the scan
  * found and what this replica had noted about its own durability.
  *
- * The question behind it: were the bad bytes ever durable here? If not, nobody was promised anything about
- * them, and they are the torn end of the last writes: cut. If they were, a reply may have left on
- * their strength, and a shorter log could lose a committed entry for the whole group (H4): the entries
- * are fetched again from the other replicas before this one takes part.
+ * The question is whether the bad bytes were ever durable here. If not, nothing was promised about them: they are
+ * the torn end of the last writes, and are cut. If they were, a reply may have depended on them, and a shorter log
+ * could lose a committed entry for the whole group (H4). The entries are then fetched from the other replicas
+ * before this one takes part.
  *
- * A log does not have to begin with entry 1. What is before its base is not missing: the base names it
- * (log-base.ts), and whoever said something about it is answered by the base.
+ * A log need not begin with entry 1. Entries before its base are not missing: the base stands for them
+ * (log-base.ts) and satisfies any evidence about them.
  *
  * Evidence that entries were durable here, together the watermark W:
  * - the newest note of the durable ring, the clean end, the commit hint of the superblock;
@@ -53,11 +53,11 @@ export interface RecoveryEvidence {
   readonly superblock: Superblock;
   /** null: no valid note in the ring, or no ring. */
   readonly note: DurableNote | null;
-  /** Whether there is anybody to ask about an end that may be torn or rotten. */
+  /** Whether peers can be asked about a tail that may be torn or rotten. */
   readonly mayAskPeers?: boolean;
 }
 
-/** What the decision looks at: an inspection that keeps no table of all entries knows as much. */
+/** The input of the decision. Inspection can supply it without a table of all entries. */
 export interface RecoveryFindings
   extends Pick<ScanFindings, 'stop' | 'remains' | 'provenCommitIndex'> {
   /** Asked about the last entry, the noted one, and the one before that. */
@@ -68,14 +68,14 @@ export type RecoveryVerdict =
   | { readonly kind: 'intact' }
   /** Copy the ranges to quarantine, then zero them. */
   | { readonly kind: 'cut'; readonly ranges: readonly ByteRange[]; readonly tornBytes: number }
-  /** Entries that were durable here are missing; `problem` is a sentence without its end. */
+  /** Entries that were durable here are missing. `problem` has no final full stop. */
   | HolesFound<'repair'>
   /**
-   * Above W, with good entries behind: torn, or rotten before a note of it was durable. Whoever has the
-   * entries is asked; if nobody can have promised them, they are cut.
+   * Damage above W with good entries after it: torn, or rotten before a note of it was durable. Peers are asked for
+   * the entries; if none can have been promised, they are cut.
    */
   | HolesFound<'ambiguous'>
-  /** `problem` is the middle of a sentence for the operator. */
+  /** `problem` is a clause for a message to the operator. */
   | { readonly kind: 'refuse'; readonly problem: string };
 
 export interface HolesFound<Kind extends string> {
@@ -106,15 +106,14 @@ export function decideRecovery(
   }
   if (stop === null) return { kind: 'intact' };
   if (remains === null) {
-    // Not zeros at the stop, and yet zeros from there on: the scanner contradicts itself only if
-    // the file changed under it.
+    // The scan stopped at bytes that were not zero, but then found only zeros: the file has changed.
     return refuse(`${placeOf(stop)} changed while it was read`);
   }
   const later = regions[0];
   const { segmentSizeBytes } = evidence.superblock.identity;
   const last = findings.table.tipAt(findings.table.lastIndex);
   if (later !== undefined && names(later, last, segmentSizeBytes)) {
-    // The scan would have gone on with it.
+    // The scan would have accepted this entry.
     return refuse(`${placeOf(stop)} changed while it was read`);
   }
   const [first] = holes;
@@ -142,7 +141,7 @@ export function rewriteStart(
   return start < end ? start : null;
 }
 
-/** What is missing of a log with these entries at its beginning and these regions behind. */
+/** The holes of a log with this intact prefix and these regions after it. */
 export function holesOf(
   { table, regions }: Pick<RecoveryFindings, 'table'> & { readonly regions: readonly Region[] },
   { superblock, note }: RecoveryEvidence,
@@ -217,7 +216,7 @@ function termBehind({ table, remains }: RecoveryFindings, superblock: Superblock
   return `the superblock remembers term ${term}, but entry ${index} has term ${later.tip.term}`;
 }
 
-/** Both are checked and both speak of one entry: then one of the two files is not of this log. */
+/** If the base and the note, both valid, disagree about one entry, one of the files belongs to another log. */
 function otherBase({ table }: RecoveryFindings, note: DurableNote | null): string | null {
   const { base } = table;
   if (note === null || note.index !== base.index || fitsNote(base, note)) return null;

@@ -1,6 +1,6 @@
 /**
- * Runs of good entries behind damage. Bounded in memory, whatever the disk looks like: of more runs than
- * are kept, the later ones are forgotten but for the last, and the holes between them become one.
+ * Runs of good entries after damage. Memory is bounded: beyond REGION_COUNT_MAX runs, each new one replaces the
+ * last, which merges the holes between them.
  */
 import { advance, type LogIndex, type PhysicalOffset, type Term } from '../../../base/units.ts';
 import { chainCrcOf, type EntryHeader } from '../../../protocol/log/entry-codec.ts';
@@ -8,13 +8,13 @@ import { ENTRY_HEADER_SIZE_BYTES, type EntryDesc, skipSegmentHeader } from '../.
 import type { Tip } from '../commit-log.ts';
 import { MARK_STEP_SIZE_BYTES, REGION_COUNT_MAX } from '../limits.ts';
 
-/** Where an entry starts, so that those after it are found without reading all before. */
+/** The position of an entry, from which later ones can be found without reading the whole run. */
 export interface Mark {
   readonly index: LogIndex;
   readonly physicalOffset: PhysicalOffset;
 }
 
-/** Entries that are good in themselves, in their place, and follow from each other. */
+/** Valid entries in their places that chain to each other. */
 export interface Region {
   readonly firstIndex: LogIndex;
   readonly from: PhysicalOffset;

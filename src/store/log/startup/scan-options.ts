@@ -1,4 +1,4 @@
-/** What a scan of a log works on. */
+/** The input of the start-up scan. */
 import type { PhysicalOffset } from '../../../base/units.ts';
 import type { Disk } from '../../../io/disk.ts';
 import type { EntryProblem } from '../../../protocol/log/entry-codec.ts';
@@ -10,13 +10,13 @@ export interface ScanOptions {
   readonly disk: Pick<Disk, 'read'>;
   readonly paths: LogPaths;
   readonly identity: StoreIdentity;
-  /** What the first entry must go on from. */
+  /** The entry that the first scanned one must follow. */
   readonly base: Tip;
   /** Start offsets, contiguous from the end of the base. */
   readonly segments: readonly PhysicalOffset[];
-  /** Of those among them that are missing or too short: how much there is. */
+  /** Actual sizes of the segments that are missing or too short. */
   readonly shortages?: ReadonlyMap<PhysicalOffset, number>;
-  /** Counts what the disk cannot read, and gives up when it is too much; without it any is. */
+  /** Tolerates and counts a few unreadable places. Without it, any read error ends the scan. */
   readonly unreadable?: UnreadablePlaces;
   /** Where an orderly close left the log: its zeros need not be read again. */
   readonly cleanEnd: PhysicalOffset | null;

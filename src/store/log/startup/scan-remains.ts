@@ -1,8 +1,7 @@
 /**
- * What lies behind the place where a log's good entries end: nothing but zeros in the normal case, the
- * rest of an unfinished write after a crash, or good entries that damage has cut off. The extent of what is
- * not zero, every good header in it, and every run of good entries are the evidence recovery.ts decides on,
- * and what repair joins on to.
+ * Examines what lies after the last good entry of a log: normally zeros, after a crash an unfinished write, or good
+ * entries cut off by damage. The ranges that are not zero, the valid headers and the runs of good entries are the
+ * evidence for recovery.ts and for repair.
  */
 import { advance, LogIndex, type PhysicalOffset } from '../../../base/units.ts';
 import { type EntryHeader, storedSizeBytes } from '../../../protocol/log/entry-codec.ts';
@@ -23,9 +22,9 @@ export interface Remains {
   readonly lastHeader: { readonly index: LogIndex; readonly physicalOffset: PhysicalOffset } | null;
   /** Highest leader commit that those headers state; 0 when there is none. */
   readonly provenCommitIndex: LogIndex;
-  /** Good entries, in order. What they mean for the log before them is not looked at. */
+  /** Runs of good entries, in order. Their relation to the log before them is not checked. */
   readonly regions: readonly Region[];
-  /** What the last good config entry among them says. */
+  /** The membership in the last good config entry among them. */
   readonly membership: LoggedMembership | null;
 }
 
@@ -66,7 +65,7 @@ class Search {
     return this.#list.regions;
   }
 
-  /** In order of the log: a run of entries goes on in the next segment. */
+  /** Must be called in the order of the log: a run may continue in the next segment. */
   async examine(reader: SegmentReader, from: number): Promise<void> {
     const start = reader.startOffset;
     let firstAt: number | null = null;
@@ -83,7 +82,7 @@ class Search {
       }
       const windowAt = position;
       position += sizeBytes;
-      // Inside a good entry there is none, whatever a message contains.
+      // Skip what looks like a header inside a good entry: a message may contain anything.
       let passedAt = windowAt;
       for (const place of first === null ? [] : placesOfMagic(bytes)) {
         const at = windowAt + place;
@@ -114,7 +113,7 @@ class Search {
     return header;
   }
 
-  /** For the addresses of peers: one that makes no sense is met again when the log is read in order. */
+  /** Only used to find peers. An invalid membership is reported later, when the log is read in order. */
   #rememberMembership({ desc }: EntryHeader, bytes: Uint8Array): void {
     const decoded = membershipsIn([{ desc, bytes }]);
     if (decoded.kind === 'problem') return;

@@ -31,7 +31,7 @@ export interface ScanStop {
 export interface ScanFindings {
   readonly table: EntryTable;
   readonly entries: readonly EntryDesc[];
-  /** What the config entries among them say. */
+  /** The memberships in the config entries among them. */
   readonly memberships: readonly LoggedMembership[];
   /** Highest leader commit in the headers of `entries`; at least the base. */
   readonly provenCommitIndex: LogIndex;
@@ -39,11 +39,11 @@ export interface ScanFindings {
   readonly stop: ScanStop | null;
   /** What is not zero behind the stop; null when nothing is. */
   readonly remains: Remains | null;
-  /** Segments of which a copy of the header is damaged, or both are, with what it should be. */
+  /** The correct headers of the segments in which one or both copies are damaged. */
   readonly damagedHeaders: readonly SegmentHeader[];
 }
 
-/** @throws CorruptionError when a good config entry holds no membership that makes sense. */
+/** @throws CorruptionError if a config entry with valid checksums holds an invalid membership */
 export async function scanLog(options: ScanOptions): Promise<ScanFindings> {
   const scan = new Scan(options);
   const stop = await scan.run();

@@ -1,10 +1,10 @@
 /**
- * A log writer while a store starts: one batch at a time, awaited. Then the log takes the writer over, and
- * with it the failures.
+ * The log writer during start-up: one batch at a time, awaited. Afterwards the log takes over the writer and its
+ * failures.
  *
- * Also what start-up writes: the torn end of a log is copied to quarantine and made zero; bytes that may
- * not have reached the disk are written again; a damaged segment header is replaced; entries that were
- * lost are put back (repair/). Each may be interrupted and is then simply done again by the next start.
+ * Start-up copies a torn tail to quarantine and zeroes it, rewrites bytes that may not have reached the disk,
+ * replaces damaged segment headers and restores lost entries (repair/). The next start repeats any step that is
+ * interrupted.
  */
 import { assert } from '../../../base/assert.ts';
 import { adjacentRuns, concatBytes } from '../../../base/bytes.ts';
@@ -76,7 +76,7 @@ export class StartupWriter {
     });
   }
 
-  /** From now on failures are `onFail`'s, one that has happened already included. */
+  /** Reports failures to `onFail` from now on, including one that has already happened. */
   handOver(onFail: (error: DiskError) => void): void {
     for (const file of this.#segmentFiles.values()) this.writer.closeFile(file);
     this.#segmentFiles.clear();
@@ -84,7 +84,7 @@ export class StartupWriter {
     if (this.#failure !== null) onFail(this.#failure);
   }
 
-  /** `label` makes the names of two starts differ. */
+  /** `label` keeps the quarantine files of different starts apart. */
   async quarantineAndZero(ranges: readonly ByteRange[], label: string): Promise<void> {
     for (const range of ranges) await this.keep(range, label);
     for (const { from, to } of ranges) {
@@ -94,9 +94,8 @@ export class StartupWriter {
   }
 
   /**
-   * Copies bytes to quarantine, as much as there is room for, unless they are zeros. The range lies in one
-   * segment. What was kept under this name before is not replaced: it is nearer to how the damage was
-   * found. What the disk cannot read is no reason not to write there.
+   * Copies a range within one segment to quarantine, as far as there is room, unless it is all zeros. An existing
+   * copy with this name is kept, because it shows the original damage. Unreadable bytes do not prevent the copy.
    */
   async keep({ from, to }: ByteRange, label: string): Promise<void> {
     const sizeBytes = Math.min(to - from, this.#quarantineRoom);
@@ -118,8 +117,8 @@ export class StartupWriter {
   }
 
   /**
-   * Writes entries that lie one behind the other in one segment where they say that they belong; of a
-   * filler also the zeros. One sync, unless they are larger than a batch.
+   * Writes consecutive entries of one segment at their offsets, including a filler's zeros. One sync, unless they
+   * are larger than a batch.
    */
   async writeEntries(entries: readonly StoredEntry[]): Promise<void> {
     const [first, last] = [entries[0], entries.at(-1)];
@@ -149,7 +148,7 @@ export class StartupWriter {
   async complete(segment: PhysicalOffset, existingSizeBytes: number): Promise<void> {
     const path = this.#paths.segment(segment);
     if (existingSizeBytes === 0) {
-      // A file of no bytes would be in the way of the new one.
+      // An empty file would prevent creating the new one.
       await this.#disk.remove(path);
       await this.#disk.preallocate(path, this.#segmentSizeBytes, new AbortController().signal);
       return;
@@ -179,12 +178,12 @@ export class StartupWriter {
   async syncFromEnd(end: PhysicalOffset, segments: readonly PhysicalOffset[]): Promise<void> {
     for (const segment of segments) {
       if (segment + this.#segmentSizeBytes <= end) continue;
-      // A sync takes the whole file along, whatever was written to it.
+      // A sync covers the whole file, so any write will do.
       await this.rewrite(segment, advance(segment, SEGMENT_HEADER_SIZE_BYTES));
     }
   }
 
-  /** Durable: also when the file was gone. */
+  /** Durable when it resolves. Recreates the file if it is missing. */
   async writeNote(note: DurableNote): Promise<void> {
     const path = this.#paths.durableRing;
     if ((await this.#disk.sizeOf(path)) === null) {

@@ -1,12 +1,10 @@
 /**
- * Whose directory it is, and which log is in it: reads its superblock and its base, or makes a new store of
- * an empty one.
+ * Reads the superblock and the base of a directory, or creates a store in an empty one.
  *
- * What the base does not name is no part of the log: segments before it, which a compaction had no time to
- * remove, and directories of another generation, which an installed snapshot left or had no time to make.
- * They go when the log that it does name has been found whole, so that a base which a disk brought back
- * from before removes nothing (H5). Without a base that can be read only a log that is there from its very
- * beginning is opened (H6).
+ * Files that the base excludes are leftovers: segments of an interrupted compaction, and directories of other
+ * generations from an interrupted snapshot installation. They are removed only after the log that the base names
+ * has been found whole, so that a stale base removes nothing (H5). Without a readable base, only a log that is
+ * complete from its origin is opened (H6).
  */
 import { FatalError } from '../../../base/errors.ts';
 import { KIB } from '../../../base/sizes.ts';
@@ -38,18 +36,18 @@ export interface LogIdentity {
 export interface StoreDirectory {
   readonly superblock: Superblock;
   readonly base: BaseRecord;
-  /** One copy of it, or the whole file, is not what it should be. */
+  /** One copy of the base, or the whole file, is damaged. */
   readonly isBaseDamaged: boolean;
-  /** Of the generation that the base names. */
+  /** Paths of the generation that the base names. */
   readonly paths: LogPaths;
   readonly leftovers: Leftovers;
   /** Start offsets, contiguous from the end of the base to the last segment that exists. */
   readonly segments: readonly PhysicalOffset[];
-  /** Those that are missing or too short, with how much of them there is. */
+  /** Actual sizes of the segments that are missing or too short. */
   readonly shortages: ReadonlyMap<PhysicalOffset, number>;
 }
 
-/** What is there of other logs. */
+/** Files and directories that the base excludes. */
 export interface Leftovers {
   readonly generations: readonly number[];
   readonly segments: readonly PhysicalOffset[];
@@ -91,7 +89,7 @@ export async function openStore(
   paths: LogPaths,
   request: StoreRequest,
 ): Promise<StoreDirectory> {
-  // A process that was killed between a rename and its sync has left names that only we can see.
+  // A process killed between a rename and its sync leaves names that are not durable yet.
   await disk.syncDirectory(paths.directory);
   const file = await readOrEmpty(disk, paths.superblock);
   const superblock = newestSuperblock(file);
@@ -205,13 +203,13 @@ function checkSameIdentity(request: StoreRequest, stored: StoreIdentity): void {
 }
 
 interface SegmentsFound {
-  /** Of the first segment that there should be. */
+  /** Offset of the first expected segment. */
   readonly start: PhysicalOffset;
   readonly found: readonly PhysicalOffset[];
   readonly segmentSizeBytes: number;
 }
 
-/** What there is, next to what there should be from the base to the last segment that exists. */
+/** Compares the existing segments with those expected between the base and the last existing one. */
 async function surveySegments(
   disk: Disk,
   paths: LogPaths,

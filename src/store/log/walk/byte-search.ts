@@ -38,7 +38,7 @@ export function placesOfMagic(bytes: Uint8Array): readonly number[] {
   return places;
 }
 
-/** A view where the platform allows one; what does not fill a word at the end is left out. */
+/** A view if the bytes are aligned, otherwise a copy. A partial word at the end is left out. */
 function wordsOf(bytes: Uint8Array): Int32Array {
   const wordCount = Math.floor(bytes.length / WORD_SIZE_BYTES);
   const isAligned = bytes.byteOffset % WORD_SIZE_BYTES === 0;

@@ -1,6 +1,6 @@
 /**
- * Where the log goes on behind bytes that are no entry: the next header that is good in itself and names
- * the place where it lies. Also the extent of what is not zero on the way: at the end of a log nothing is.
+ * Finds where the log continues after bytes that are no entry: at the next valid header that names its own offset.
+ * Also reports the extent of the bytes on the way that are not zero.
  */
 import type { LogIndex, Term } from '../../../base/units.ts';
 import { decodeEntryHeader } from '../../../protocol/log/entry-codec.ts';
@@ -13,7 +13,7 @@ export interface SearchRequest {
   readonly reader: SegmentReader;
   /** Position, a multiple of 8. */
   readonly from: number;
-  /** What the entry found has to come after. */
+  /** The entry found must have a higher index and no lower term. */
   readonly after: { readonly index: LogIndex; readonly term: Term };
   /** Called now and then with the position reached. */
   readonly onAdvance: (position: number) => void;
@@ -59,7 +59,7 @@ export async function searchEntry(request: SearchRequest): Promise<SearchResult>
 
 interface Window {
   readonly bytes: Uint8Array;
-  /** Headers that start in so much of it lie in it whole, unless the segment ends. */
+  /** A header that starts in the first `stepSizeBytes` lies wholly in the window, unless the segment ends. */
   readonly stepSizeBytes: number;
 }
 
@@ -75,7 +75,7 @@ async function loadWindow(
       return { bytes: reader.bytes(position, sizeBytes), stepSizeBytes: Math.min(rest, inPage) };
     }
   }
-  // The page after this one may be what cannot be read.
+  // Perhaps only the next page is unreadable.
   const inPage = Math.min(rest, DISK_PAGE_SIZE_BYTES - (position % DISK_PAGE_SIZE_BYTES));
   if (!(await reader.load(position, inPage))) return null;
   return { bytes: reader.bytes(position, inPage), stepSizeBytes: inPage };

@@ -1,4 +1,4 @@
-/** What a backup is of, as JSON: the part that its manifest and the note of an unfinished one share. */
+/** The JSON fields that a manifest shares with the note of an unfinished backup. */
 import { LogIndex, PhysicalOffset, Term } from '../../../base/units.ts';
 import { CHAIN_SEED } from '../../../protocol/log/entry-codec.ts';
 import { decodeMembership, encodeMembership } from '../../../protocol/log/membership-codec.ts';
@@ -7,7 +7,7 @@ import type { OfferedSnapshot } from '../../../protocol/nodes/snapshots.ts';
 import type { LoggedMembership } from '../../../raft/membership.ts';
 import { count, digest, list, object, refuse, text } from './json-reader.ts';
 
-/** Of which group, with segments of which size. */
+/** The backed-up group and its segment size. */
 export interface BackupIdentity {
   readonly clusterId: string;
   readonly groupId: string;
@@ -37,7 +37,7 @@ export interface MembershipJson {
   readonly index: number;
   /** In the encoding of a config entry, in hex digits. */
   readonly record: string;
-  /** For people. */
+  /** For human readers only. */
   readonly members: readonly string[];
 }
 

@@ -13,11 +13,11 @@ export class BackupPaths {
     this.directory = directory;
   }
 
-  /** Last of all: what has none is no backup. */
+  /** Written last: a directory without it is not a backup. */
   get manifest(): string {
     return `${this.directory}/${MANIFEST_NAME}`;
   }
-  /** What was begun; gone when it is finished. */
+  /** Describes the backup in progress; removed when it is finished. */
   get unfinished(): string {
     return `${this.directory}/${UNFINISHED_NAME}`;
   }

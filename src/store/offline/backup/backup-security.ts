@@ -1,4 +1,4 @@
-/** What the snapshot and the log of a backup say about the security of their cluster, gathered while they are read. */
+/** Collects the cluster's security settings from a backup's snapshot and log while they are read. */
 import type { Requirement } from '../../../protocol/requests/security.ts';
 import { COMMANDS } from '../../state/features/commands.ts';
 import type { KvRow } from '../../state/kv/kv-store.ts';
@@ -6,7 +6,7 @@ import { users } from '../../state/tables/access/access-forms.ts';
 import { requirementIn } from '../../state/tables/admin/admin-table.ts';
 
 export class BackupSecurity {
-  /** null: never given. */
+  /** null if never set. */
   required: Requirement | null = null;
   /** Also if they were deleted later. */
   hasUsers = false;

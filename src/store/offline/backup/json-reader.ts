@@ -1,4 +1,4 @@
-/** Values out of JSON that somebody else may have written: each one checked, or a CorruptionError. */
+/** Reads values from untrusted JSON. Each function checks its value or throws a CorruptionError. */
 import { CorruptionError } from '../../../base/errors.ts';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
@@ -12,7 +12,7 @@ export function parsed(bytes: Uint8Array): unknown {
   try {
     return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(bytes));
   } catch (error) {
-    // Of JSON.parse, and of bytes that are no text.
+    // SyntaxError comes from JSON.parse, TypeError from invalid UTF-8.
     if (!(error instanceof SyntaxError) && !(error instanceof TypeError)) throw error;
     return refuse(`it is no JSON (${error.message})`);
   }

@@ -1,7 +1,6 @@
 /**
- * Writes the log of a backup: entries as they come from a node, into segment files of the store's format. Nothing
- * is written that does not follow from what was written before; a segment gets its name when it is whole and
- * durable.
+ * Writes the entries from a node into the segment files of a backup, in the store's format. Each entry must follow
+ * the one before. A segment gets its final name when it is complete and durable.
  */
 import { assert } from '../../../base/assert.ts';
 import { CorruptionError } from '../../../base/errors.ts';
@@ -24,11 +23,11 @@ export interface LogWriterOptions {
   readonly disk: Pick<Disk, 'writeAt' | 'publish'>;
   readonly paths: BackupPaths;
   readonly identity: BackupIdentity;
-  /** What is there already. */
+  /** The last entry already written. */
   readonly tip: Tip;
 }
 
-/** Bytes that lie one behind the other in one segment. */
+/** Consecutive bytes of one segment. */
 interface Run {
   readonly start: PhysicalOffset;
   readonly position: number;
@@ -53,8 +52,8 @@ export class BackupLogWriter {
   }
 
   /**
-   * @param bytes whole stored entries, one behind the other
-   * @throws CorruptionError when they are not the ones that come next; what came before them is written
+   * @param bytes consecutive stored entries
+   * @throws CorruptionError at the first entry that does not follow; those before it are written
    */
   async append(bytes: Uint8Array): Promise<void> {
     const { identity } = this.#options;
@@ -84,7 +83,7 @@ export class BackupLogWriter {
     await this.#flush(bytes);
   }
 
-  /** No entry comes any more: what there is of the last segment is the segment. */
+  /** Finishes the last segment at its current length. */
   async end(): Promise<void> {
     const { segmentSizeBytes } = this.#options.identity;
     if (this.#tip.end % segmentSizeBytes === 0) return;
@@ -97,7 +96,7 @@ export class BackupLogWriter {
     assert(run !== null, 'a segment ends with an entry');
     const writtenTo = run.position + run.to - run.from;
     await this.#flush(bytes);
-    // A filler is a header and zeros up to the end: the last one makes the file as long as it is.
+    // A filler's zeros reach to the end of the segment; writing the last one gives the file its length.
     if (writtenTo < segmentSizeBytes) await this.#write(start, segmentSizeBytes - 1, ZERO);
     await this.#publish(start);
   }

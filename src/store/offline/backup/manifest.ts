@@ -1,6 +1,6 @@
 /**
- * The manifest of a backup: `MANIFEST.json`, written last (docs/format/backup.md). A directory without one is no
- * backup; one whose manifest differs from what its content encodes to, in any byte, is a damaged one.
+ * The manifest of a backup: `MANIFEST.json`, written last (docs/format/backup.md). A directory without one is not a
+ * backup. A manifest that differs in any byte from the encoding of its content is damaged.
  */
 import { createHash } from 'node:crypto';
 import { LogIndex, PhysicalOffset, Term } from '../../../base/units.ts';
@@ -37,7 +37,7 @@ export interface Manifest {
   /** The last entry: `headerCrc` chains to all before it. */
   readonly last: Tip;
   readonly snapshot: OfferedSnapshot;
-  /** Of derived state at the snapshot. */
+  /** Digest of the derived state in the snapshot. */
   readonly stateDigest: string;
   /** In force at the last entry. */
   readonly membership: LoggedMembership;
@@ -62,7 +62,7 @@ export function encodeManifest(manifest: Manifest): Uint8Array {
   );
 }
 
-/** @throws CorruptionError unless it is exactly what the encoding of its content is */
+/** @throws CorruptionError unless encoding the result gives exactly these bytes */
 export function decodeManifest(bytes: Uint8Array): Manifest {
   const it = object(parsed(bytes), 'the manifest');
   const version = count(it['formatVersion'], 'formatVersion');

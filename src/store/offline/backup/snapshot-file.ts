@@ -44,7 +44,7 @@ export async function checkSnapshot(
   let sizeBytes = 0;
   const chunks = async function* () {
     for (let number = 0; number < snapshot.chunkCount; number++) {
-      // Chunks lie at multiples of their largest size: what is between them is zeros, and part of the file.
+      // Chunks start at multiples of the largest chunk size. The zeros between them are part of the file.
       const position = number * SNAPSHOT_CHUNK_SIZE_BYTES;
       const gap = await disk.read(path, sizeBytes, position - sizeBytes);
       if (!isZero(gap)) throw new CorruptionError(`${path}: no zeros at ${sizeBytes}`);
@@ -85,12 +85,12 @@ export class SnapshotWriter {
     this.#snapshot = snapshot;
   }
 
-  /** Whether it is here, whole. */
+  /** Whether the complete file exists. */
   async isDone(): Promise<boolean> {
     return (await this.#disk.sizeOf(this.#path)) !== null;
   }
 
-  /** How many of its first chunks are here, each checked. */
+  /** The number of leading chunks that exist and pass their checks. */
   async chunksHere(): Promise<number> {
     const part = partOf(this.#path);
     if ((await this.#disk.sizeOf(part)) === null) return 0;
@@ -111,7 +111,7 @@ export class SnapshotWriter {
     await this.#disk.writeAt(partOf(this.#path), number * SNAPSHOT_CHUNK_SIZE_BYTES, chunk);
   }
 
-  /** @throws CorruptionError when the chunks are not the snapshot; nothing of them is left then */
+  /** @throws CorruptionError if the chunks do not form the snapshot; they are then removed */
   async finish(): Promise<void> {
     const part = partOf(this.#path);
     try {

@@ -2,16 +2,15 @@
  * Takes a backup: a metadata snapshot and the committed log it goes with, from any node that serves, into a
  * directory (docs/format/backup.md).
  *
- * In this order, each step harmless when it is done again:
- * 1. `UNFINISHED.json` says what is being copied.
- * 2. The snapshot, chunk by chunk, then the entries up to the last one, segment by segment. What is whole and
- *    durable gets its name.
- * 3. Everything is read again and verified, from the first byte to the last.
- * 4. `MANIFEST.json` appears, whole; the note of step 1 goes.
+ * The steps, each safe to repeat:
+ * 1. `UNFINISHED.json` records what is being copied.
+ * 2. The snapshot is copied by chunks, then the log by segments. A complete, durable file gets its final name.
+ * 3. Everything is read again and verified.
+ * 4. `MANIFEST.json` is written atomically, and `UNFINISHED.json` is removed.
  *
- * When a node is lost, another one goes on: entries are the same bytes everywhere, and each is chained to what is
- * here. When the group has given up entries that were not copied yet, the copy is begun anew from where the log
- * begins now.
+ * If a node is lost, the copy continues from another: entries are the same bytes everywhere, and each must chain to
+ * the one before. If retention has removed entries that were not copied yet, the copy restarts from the new log
+ * start.
  */
 import { assert } from '../../../base/assert.ts';
 import { CorruptionError } from '../../../base/errors.ts';
@@ -41,13 +40,13 @@ export interface TakeBackupOptions {
   readonly directory: string;
   /** Preferred ones first; asked for again in each round. */
   readonly nodes: () => Promise<readonly BackupNode[]>;
-  /** Up to here everything was acknowledged when the backup began. */
+  /** Everything acknowledged before the backup began lies at or below this index. */
   readonly markedIndex: LogIndex;
-  /** Names this backup towards the nodes. */
+  /** Identifies this backup to the nodes. */
   readonly holder: string;
-  /** 0: as fast as the nodes give. */
+  /** 0 means no limit. */
   readonly bytesPerSecond: number;
-  /** Without a single byte from any node for so long it is given up. */
+  /** The backup stops after this long without progress. */
   readonly standstillMsMax: number;
   readonly version: string;
   readonly clock: Clock;
@@ -58,7 +57,7 @@ export interface TakeBackupOptions {
 export type BackupEvent =
   | { readonly kind: 'begun'; readonly node: string; readonly firstIndex: LogIndex }
   | { readonly kind: 'resumed'; readonly node: string; readonly nextIndex: LogIndex }
-  /** Entries that were not copied yet are gone everywhere, or the note of what was begun is damaged. */
+  /** Entries that were not copied yet are gone everywhere, or `UNFINISHED.json` is damaged. */
   | { readonly kind: 'begunAnew'; readonly why: string }
   | { readonly kind: 'nodeFailed'; readonly node: string; readonly why: string }
   | {
@@ -70,7 +69,7 @@ export type BackupEvent =
   | { readonly kind: 'verifying' }
   | { readonly kind: 'verified'; readonly sizeBytes: number };
 
-/** It cannot go on now. What was copied is kept: the next attempt goes on with it. */
+/** The backup cannot continue now. The next attempt resumes from what was copied. */
 export class BackupStopped extends Error {
   override readonly name = 'BackupStopped';
 }
@@ -93,7 +92,7 @@ export async function backupStateOf(
 }
 
 interface Copy extends UnfinishedBackup {
-  /** What is here of the log. */
+  /** The last copied entry. */
   readonly tip: Tip;
   readonly hasSnapshot: boolean;
 }
@@ -103,7 +102,7 @@ class Taking {
   readonly #paths: BackupPaths;
   #copy: Copy | null = null;
   #startCount = 0;
-  /** What the nodes said last. */
+  /** The last reason that a node gave for not serving. */
   #whyNot = 'no node is known';
   #movedAtMs: number;
 
@@ -118,7 +117,7 @@ class Taking {
     await disk.makeDirectory(this.#paths.data);
     await disk.makeDirectory(this.#paths.snapshots);
     this.#copy = await this.#found();
-    // Ends when all is here, or when nothing has come for too long.
+    // Ends when the copy is complete, or after too long without progress.
     while (!(await this.#round())) await this.#pause();
     onEvent({ kind: 'verifying' });
     const copy = this.#copy;
@@ -133,7 +132,7 @@ class Taking {
     return manifest;
   }
 
-  /** @returns whether all of it is here */
+  /** @returns whether the copy is complete */
   async #round(): Promise<boolean> {
     const { signal, onEvent, nodes } = this.#options;
     let whyGone: string | null = null;
@@ -198,7 +197,7 @@ class Taking {
           `not of ${offer.clusterId}/${offer.groupId}`,
       );
     }
-    // Nothing but the note is here: whatever is newest will do.
+    // If nothing has been copied yet, the backup can switch to the newest snapshot.
     const isUntouched = !known.hasSnapshot && known.tip.index === tipOfBase(known.base).index;
     if (isUntouched && !isSameSnapshot(offer.snapshot, known.snapshot)) return this.#begin(offer);
     const lastIndex = LogIndex(Math.max(known.lastIndex, this.#options.markedIndex));
@@ -302,7 +301,7 @@ class Taking {
     }
   }
 
-  /** What an earlier attempt has left: only what is read again and verified counts. */
+  /** Finds what an earlier attempt copied. Only what passes verification counts. */
   async #found(): Promise<Copy | null> {
     const { disk, signal, onEvent } = this.#options;
     const what = await this.#noted();
@@ -326,7 +325,7 @@ class Taking {
     return { ...what, tip, hasSnapshot };
   }
 
-  /** null: nothing was begun, or nobody can say any more what it was. */
+  /** null if no backup was begun, or its note is damaged. */
   async #noted(): Promise<UnfinishedBackup | null> {
     const bytes = await readOrEmpty(this.#options.disk, this.#paths.unfinished);
     if (bytes.length === 0) return null;
@@ -339,7 +338,7 @@ class Taking {
     }
   }
 
-  /** One that is damaged is fetched again. */
+  /** A damaged snapshot is fetched again. */
   async #hasSnapshot({ snapshot }: UnfinishedBackup): Promise<boolean> {
     const { disk } = this.#options;
     const path = this.#paths.snapshot(snapshot.appliedIndex);
@@ -355,8 +354,8 @@ class Taking {
   }
 
   /**
-   * Names say what was read: a segment that is whole has its own, that of the tip goes on, and what lies behind
-   * it is not there.
+   * Makes the file names match what was verified: complete segments get their final names, the segment of the tip
+   * becomes partial, and later ones are removed.
    */
   async #setNames({ end }: Tip, { identity }: UnfinishedBackup): Promise<void> {
     const { disk } = this.#options;

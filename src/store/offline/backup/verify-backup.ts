@@ -1,6 +1,6 @@
 /**
- * Reads every byte of a backup and says whether it is one: the manifest in itself, each file against its size and
- * SHA-256, the snapshot against its digest, the log against its chain, and all of them against each other.
+ * Verifies every byte of a backup: the manifest, each file against its size and SHA-256, the snapshot against its
+ * digest, the log against its chain, and all of them against each other.
  */
 import { CorruptionError } from '../../../base/errors.ts';
 import type { LogIndex } from '../../../base/units.ts';
@@ -18,7 +18,7 @@ import { verifyLog, type WalkedLog, type WalkedPiece } from './verify-log.ts';
 
 export type BackupDisk = Pick<Disk, 'read' | 'sizeOf' | 'list'>;
 
-/** Reads what the device holds: the memory of the system has no backup. */
+/** Reads past the page cache, so that the bytes on the device are verified. */
 export function pastCache(disk: Pick<Disk, 'readPastCache' | 'sizeOf' | 'list'>): BackupDisk {
   return {
     list: (path) => disk.list(path),
@@ -40,11 +40,11 @@ export interface SurveyOptions {
   readonly directory: string;
   readonly subject: BackupSubject;
   readonly signal: AbortSignal;
-  /** So many more were read. */
+  /** Progress: the bytes read since the last call. */
   readonly onBytes: (sizeBytes: number) => void;
-  /** Of the log, as it is read. */
+  /** Receives the bytes of the log as they are read. */
   readonly onPiece?: (piece: WalkedPiece) => Promise<void>;
-  /** Is told what is read. */
+  /** Collects the security settings on the way. */
   readonly security?: BackupSecurity | undefined;
 }
 
@@ -53,7 +53,7 @@ export interface VerifiedBackup {
   readonly state: CheckedSnapshot;
 }
 
-/** @throws CorruptionError unless all of it is what it should be */
+/** @throws CorruptionError if anything is damaged */
 export async function surveyBackup(options: SurveyOptions): Promise<VerifiedBackup> {
   const { disk, directory, subject, signal, onBytes, onPiece, security } = options;
   const paths = new BackupPaths(directory);
@@ -107,7 +107,7 @@ export async function readManifest(disk: BackupDisk, directory: string): Promise
 
 export type VerifyOptions = Omit<SurveyOptions, 'subject'> & { readonly manifest: Manifest };
 
-/** @throws CorruptionError for the first byte that is not what it should be */
+/** @throws CorruptionError at the first damage */
 export async function verifyBackup(options: VerifyOptions): Promise<VerifiedBackup> {
   const { disk, directory, manifest } = options;
   const { identity, base, snapshot, last } = manifest;
@@ -139,7 +139,7 @@ export async function verifyBackup(options: VerifyOptions): Promise<VerifiedBack
   return verified;
 }
 
-/** A file more is no part of the backup; nobody knows what it would be taken for. */
+/** Refuses files that the manifest does not name. */
 async function checkNames(disk: BackupDisk, directory: string, { files }: Manifest): Promise<void> {
   const named = new Set(files.map(({ path }) => path));
   for (const folder of ['data', 'snapshot']) {

@@ -40,7 +40,7 @@ export interface VerifyLogOptions {
 }
 
 export interface WalkedPiece {
-  /** Of the segment. */
+  /** Start offset of the segment. */
   readonly start: PhysicalOffset;
   readonly position: number;
   readonly bytes: Uint8Array;
@@ -48,10 +48,10 @@ export interface WalkedPiece {
 
 export interface WalkedLog {
   readonly tip: Tip;
-  /** Why it does not go on behind the tip; null: it reached the end. */
+  /** Why the log is not valid beyond the tip; null if it reached the end. */
   readonly problem: string | null;
   readonly files: readonly BackupFile[];
-  /** What the config entries say. */
+  /** The memberships in the config entries. */
   readonly memberships: readonly LoggedMembership[];
   readonly entryCount: number;
   readonly messageCount: number;
@@ -208,7 +208,7 @@ class LogVerifier {
   }
 }
 
-/** The 4 KiB with which the segment begins that follows the tip. */
+/** The encoded header of the segment that follows the tip. */
 export function headerAfter(tip: Tip, identity: BackupIdentity, start: PhysicalOffset): Uint8Array {
   return encodeSegmentHeader(segmentHeaderAfter(tip, identity, start));
 }

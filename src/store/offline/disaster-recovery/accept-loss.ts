@@ -1,21 +1,20 @@
 /**
- * Makes a group of one out of a directory whose log lacks entries that nobody has, under another cluster id, with a
- * log that begins behind the loss (ADR-9).
+ * Turns a directory whose log lacks entries that no node has into a group of one, under another cluster id, with a
+ * log that starts after the loss (ADR-9).
  *
- * What is written before the decision changes nothing of the store: the messages that are given up, as text, and the
- * new snapshot under a name that no start reads. Then in this order, each step durable before the next one, each
- * harmless when it is done again:
- * 1. `recovery-report.json` says what is about to happen, and what it needs from then on is in the directory.
- * 2. The superblock is kept under another name and removed. From here on the directory starts as nobody: a
- *    store with segments and without a superblock is refused (H22). A new log may have no segment: so the database
- *    and the segments of the old one are set aside only behind this, and the superblock comes last.
- * 3. Segments before the new base get another name. They are kept, and no start looks at them.
- * 4. The base says where the log begins; the one before is kept under another name.
- * 5. The segments that stay, and the file `founding` if there is one, get the new cluster id.
- * 6. The database of before is condemned, and the snapshot gets its name: a start makes the state from it.
- * 7. The new superblock appears whole: the new cluster id, a new term, no vote, no peers.
- * 8. The log is opened as a start would open it, and the entries are appended that the snapshot stands on.
- * 9. The report says that it is done.
+ * Before the decision, only files that a start ignores are written: the given-up messages as text, and the new
+ * snapshot under a staging name. Then these steps follow, each durable before the next and safe to repeat:
+ * 1. `recovery-report.json` records the decision; everything needed from then on is in the directory.
+ * 2. The superblock is set aside. A store with segments and no superblock refuses to start (H22). The new log may
+ *    have no segment, so the old database and segments are set aside only after this step, and the new superblock
+ *    comes last.
+ * 3. Segments before the new base are renamed. They are kept, but no start reads them.
+ * 4. The new base is written; the old one is kept under another name.
+ * 5. The remaining segments, and the file `founding` if there is one, get the new cluster id.
+ * 6. The old database is condemned, and the snapshot gets its final name: a start builds the state from it.
+ * 7. The new superblock is written atomically: the new cluster id, a new term, no vote, no peers.
+ * 8. The log is opened as at a start, and the last entries that the snapshot covers are appended.
+ * 9. The report is marked as done.
  */
 import { assert } from '../../../base/assert.ts';
 import { FatalError } from '../../../base/errors.ts';
@@ -34,23 +33,23 @@ import { type AppendedPayload, entriesBehind } from './membership-entries.ts';
 import {
   appendAlone,
   BEFORE_RECOVERY,
-  executeRebirth,
-  type RebirthTask,
+  convertStore,
+  type NewClusterTask,
   type RecoveryWorld,
 } from './recovered-store.ts';
 import { unfinishedOf } from './recovery-report.ts';
 
-/** What is kept of a plan to carry it out, also by another process. */
-export interface AcceptTask extends RebirthTask {
+/** The part of a plan that is stored, so that another process can finish it. */
+export interface AcceptTask extends NewClusterTask {
   readonly segmentSizeBytes: number;
   readonly base: NewBase;
   readonly tip: Tip;
-  /** Behind the tip; payloads in hex digits. */
+  /** The entries to append after the tip; payloads in hex. */
   readonly appended: readonly {
     readonly type: AppendedPayload['type'];
     readonly payload: string;
   }[];
-  /** Index of the last one: that of the snapshot. */
+  /** Index of the last appended entry, which is also that of the snapshot. */
   readonly snapshotIndex: LogIndex;
   /** For the report: what was lost, what was given up, who decided. */
   readonly findings: object;
@@ -82,7 +81,7 @@ export function acceptTaskOf(
   };
 }
 
-/** Where the snapshot waits until the directory belongs to nobody. */
+/** The staging path of the snapshot, used until the superblock is set aside. */
 export function stagedSnapshotOf({
   directory,
   snapshotIndex,
@@ -90,7 +89,7 @@ export function stagedSnapshotOf({
   return `${snapshotPath(directory, snapshotIndex)}.recovery`;
 }
 
-/** Of one that was begun here and not finished; null: there is none. */
+/** The task of an interrupted acceptance; null if there is none. */
 export function unfinishedAcceptance(
   disk: Pick<Disk, 'sizeOf' | 'read'>,
   directory: string,
@@ -104,7 +103,7 @@ export function unfinishedAcceptance(
  */
 export function executeAcceptance(task: AcceptTask, world: RecoveryWorld): Promise<LogIndex> {
   const { disk } = world;
-  return executeRebirth(
+  return convertStore(
     {
       kind: 'acceptLoss',
       task,
@@ -148,7 +147,7 @@ async function moveBase(
   await disk.writeFile(paths.base, encodeBaseFile({ storeUuid, generation, firstNote, base }));
 }
 
-/** It knows entries that nobody else will: the state is that of the snapshot, here as everywhere. */
+/** The old database reflects entries that no other member will get. All members must start from the snapshot. */
 async function condemnDatabase(disk: Disk, { directory, newClusterId }: AcceptTask): Promise<void> {
   const databases = new DerivedDirectory(disk, directory);
   await databases.create();
@@ -168,7 +167,7 @@ function snapshotPath(directory: string, appliedIndex: LogIndex): string {
   return `${directory}/snapshots/${String(appliedIndex).padStart(20, '0')}.snap`;
 }
 
-/** Of what is to be appended; a crash may have left the first part of it. */
+/** The entries still to append; an interrupted attempt may have appended the first ones. */
 function missingOf(
   task: AcceptTask,
   log: {

@@ -1,6 +1,6 @@
 /**
- * What one directory has of the log of its group, entry by entry, and with which part of it a start would go on
- * that begins behind all of its damage. Reads, and changes nothing.
+ * Finds out which entries of its group's log one directory holds, and which part after all its damage a start could
+ * use. Changes nothing.
  */
 import { CorruptionError } from '../../../base/errors.ts';
 import { advance, LogIndex, PhysicalOffset, type Term } from '../../../base/units.ts';
@@ -22,13 +22,13 @@ export interface DirectoryLog {
   readonly survivor: Survivor;
   readonly view: StoreView;
   readonly marks: EntryMarks;
-  /** Of its entries that can be read and of its base, ascending. */
+  /** From its base and its readable entries, ascending. */
   readonly memberships: readonly LoggedMembership[];
-  /** Of the entries that can be read, where a term begins. */
+  /** Where each term begins among the readable entries. */
   readonly terms: readonly { readonly from: LogIndex; readonly term: Term }[];
   /** Entries up to here were durable in it, whether they can be read or not. */
   readonly durableIndex: LogIndex;
-  /** null: no segment begins behind all damage, with entries that a start would take as they are. */
+  /** null if no segment after all damage holds entries that a start would accept. */
   readonly kept: KeptLog | null;
 }
 
@@ -40,7 +40,7 @@ export interface KeptLog {
   readonly tip: Tip;
 }
 
-/** @param acceptedTo what is before it may be given up */
+/** @param acceptedTo the last entry that may be given up */
 export async function readDirectoryLog(
   options: SurveyOptions,
   survivor: Survivor,
@@ -74,12 +74,12 @@ export async function readDirectoryLog(
   return { survivor, view, marks, memberships, terms, durableIndex, kept };
 }
 
-/** As long as it can be told: of an entry that the directory has. */
+/** Reliable only for an entry that the directory holds. */
 export function termAt({ terms }: Pick<DirectoryLog, 'terms'>, index: LogIndex): Term | null {
   return terms.findLast(({ from }) => from <= index)?.term ?? null;
 }
 
-/** Segment headers are written again from what the entries say. */
+/** Damaged segment headers do not count: they are rebuilt from the entries. */
 function isOfEntry({ kind }: Damage): boolean {
   return kind !== 'segmentHeader' && kind !== 'segmentHeaderCopy';
 }
@@ -100,7 +100,7 @@ function durableIndexOf({ note, superblock, begin }: StoreView): LogIndex {
   return LogIndex(Math.max(begin.index, note?.index ?? 0, commitHint, cleanEnd?.index ?? 0));
 }
 
-/** The last entry that is to be given up, or was durable and is not there. What was not may be a torn end. */
+/** The last entry that is to be given up, or was durable and is missing. Later damage may be a torn tail. */
 function lastLackOf(marks: EntryMarks, acceptedTo: LogIndex, durableIndex: LogIndex): LogIndex {
   for (let at: number = durableIndex; at > acceptedTo && at > marks.base; at--) {
     if (!marks.isGood(LogIndex(at))) return LogIndex(at);
@@ -132,7 +132,7 @@ async function keptBehind(
   return null;
 }
 
-/** What a start would make of the log if it stood on the base. */
+/** What a start would accept of the log after this base. */
 async function keptOn(
   disk: SurveyOptions['disk'],
   view: StoreView,
@@ -170,13 +170,13 @@ async function keptOn(
     const headerCrc = findings.table.headerCrcOf(lastIndex);
     return { base, tip: { index: lastIndex, end, term, headerCrc } };
   } catch (error) {
-    // A config entry that makes no sense: nothing could be started with it.
+    // A config entry holds an invalid membership, so a start would fail.
     if (!(error instanceof CorruptionError)) throw error;
     return null;
   }
 }
 
-/** One past the last byte of the last file: whatever was in it, a log that begins here meets nothing of it. */
+/** The end of the last segment file. A log that starts here overlaps no old bytes. */
 export function endOfFiles({ segments, begin, names }: StoreView): PhysicalOffset {
   const last = segments.at(-1);
   if (last === undefined || names === null) return begin.end;

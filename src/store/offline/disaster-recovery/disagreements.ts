@@ -3,8 +3,8 @@ import { comparedIndex, type Disagreement, ranked } from './recovery-plan.ts';
 import { chainAt, type SurveyOptions, type Survivor } from './survivor.ts';
 
 /**
- * Every pair of whole ones. Where the place to compare is in one of the logs no more, since it lost its beginning,
- * there is nothing to compare: what is removed was committed.
+ * Compares every pair of undamaged survivors. A pair is skipped if one log has compacted the index to compare,
+ * because compacted entries were committed.
  * @param placeOf where to read the directory of a survivor
  */
 export async function disagreementsAmong(

@@ -4,7 +4,7 @@
  */
 import { LogIndex } from '../../../base/units.ts';
 
-/** First and last entry, both of it. */
+/** Both ends are inclusive. */
 export interface EntryRange {
   readonly from: LogIndex;
   readonly to: LogIndex;
@@ -12,11 +12,11 @@ export interface EntryRange {
 
 const ROOM_FIRST = 1024;
 const GOOD = 2;
-/** The header is good and in its place, and something else of the entry is not. */
+/** The header is valid and in its place, but the rest of the entry is damaged. */
 const BAD = 1;
 
 export class EntryMarks {
-  /** The log begins behind it. */
+  /** The log starts after this index. */
   readonly base: LogIndex;
   #states = new Uint8Array(ROOM_FIRST);
   #headerCrcs = new Uint32Array(ROOM_FIRST);
@@ -34,7 +34,7 @@ export class EntryMarks {
 
   set(index: LogIndex, headerCrc: number, isGood: boolean): void {
     const at = index - this.base - 1;
-    // A header in its place with an index of the past: no walk yields one, and no entry is lost by it.
+    // An entry at or below the base. No walk yields one, and ignoring it loses nothing.
     if (at < 0) return;
     if (at >= this.#states.length) this.#grow(at);
     this.#states[at] = isGood ? GOOD : BAD;
@@ -53,7 +53,7 @@ export class EntryMarks {
     return state === 0 ? null : (this.#headerCrcs[at] ?? null);
   }
 
-  /** Of the range, in order, apart from each other. */
+  /** The parts of the range without good entries; ascending and disjoint. */
   missing({ from, to }: EntryRange): readonly EntryRange[] {
     return rangesWhere(from, to, (index) => !this.isGood(index));
   }
@@ -69,7 +69,7 @@ export class EntryMarks {
   }
 }
 
-/** In order, apart from each other. */
+/** The ranges are ascending and disjoint. */
 export function rangesWhere(
   from: LogIndex,
   to: LogIndex,
@@ -89,7 +89,7 @@ export function rangesWhere(
   return ranges;
 }
 
-/** Of ranges in order, how many entries. */
+/** The number of entries in the ranges. */
 export function countIn(ranges: readonly EntryRange[]): number {
   return ranges.reduce((sum, { from, to }) => sum + (to - from + 1), 0);
 }

@@ -1,4 +1,4 @@
-/** Snapshots as files of a directory that nobody has open: read and verified, never touched. */
+/** Reads and verifies the snapshot files of a closed directory, without changing them. */
 import { CorruptionError } from '../../../base/errors.ts';
 import type { LogIndex } from '../../../base/units.ts';
 import { verifySnapshot } from '../../state/snapshot/read-snapshot.ts';
@@ -60,7 +60,7 @@ async function isWhole(disk: ReadDisk, found: FoundSnapshot): Promise<boolean> {
   return isVerified ?? false;
 }
 
-/** A damaged one is none. */
+/** Treats a damaged snapshot as absent. */
 async function orNull<T>(work: () => Promise<T>): Promise<T | null> {
   try {
     return await work();

@@ -1,7 +1,7 @@
 /**
- * The log of the directory that goes on, with what others have of the entries that it cannot read. Another one's
- * entry is taken only below an entry that both have and that is the same: by the chain everything before it
- * is the same, too (ADR-6).
+ * The log of the surviving directory, with its unreadable entries filled in from other directories. An entry is
+ * taken from another log only below an entry that is the same in both; the chain then proves that all earlier ones
+ * are the same too (ADR-6).
  */
 import { advance, LogIndex, type NodeId } from '../../../base/units.ts';
 import { dumpLog } from '../inspect/dump-log.ts';
@@ -19,7 +19,7 @@ interface Helper {
 export interface UnionSink {
   /** In order. */
   readonly onEntry: (entry: WalkedEntry, directory: string) => Promise<void>;
-  /** Nobody can read these. */
+  /** Called for entries that no directory can read. */
   readonly onLost: (range: EntryRange) => Promise<void>;
 }
 
@@ -57,7 +57,7 @@ export class LogUnion {
         onEntry: async (entry) => {
           const { index } = entry.header.desc;
           if (index > range.to) return 'stop';
-          // What it lacks has been filled in before, or is the next one's affair.
+          // Its damaged entries were filled in earlier, or are left to the next directory.
           if (!log.marks.isGood(index)) return 'goOn';
           if (index > next) await fill(LogIndex(index - 1));
           await onEntry(entry, directory);
@@ -99,7 +99,7 @@ export function agreedIndex(a: EntryMarks, b: EntryMarks): LogIndex {
   return LogIndex(0);
 }
 
-/** The first entry up to `to` at which each has another one; null: there is none. */
+/** The first index up to `to` at which the two logs hold different entries; null if there is none. */
 export function conflictIn(a: EntryMarks, b: EntryMarks, to: LogIndex): LogIndex | null {
   for (let at = Math.max(a.base, b.base) + 1; at <= to; at++) {
     const index = LogIndex(at);

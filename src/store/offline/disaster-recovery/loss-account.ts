@@ -1,6 +1,6 @@
 /**
- * What goes with the beginning of a log: by queue what nobody can read and what is given up with it, and by
- * consumer group how much of that it has not consumed.
+ * What is lost with the start of a log: per queue, the unreadable and the given-up messages; per consumer group,
+ * how many of them it has not consumed.
  */
 import { QueueOffset } from '../../../base/units.ts';
 import type { DerivedState, QueueProgress } from '../../state/derived-state.ts';
@@ -8,11 +8,11 @@ import type { LostOffsets } from '../../state/tables/messages/message-indexer.ts
 
 export interface LostOffsetsOfTopic extends LostOffsets {
   readonly topic: string;
-  /** A topic that was deleted and made again is another one. */
+  /** Tells a recreated topic from its deleted namesake. */
   readonly createdAtMs: number;
 }
 
-/** First and last offset, both of it. */
+/** Both ends are inclusive. */
 export interface OffsetRange {
   readonly from: QueueOffset;
   readonly to: QueueOffset;
@@ -21,19 +21,19 @@ export interface OffsetRange {
 export interface QueueLoss {
   readonly topic: string;
   readonly queueId: number;
-  /** Of messages that nobody can read, in order. */
+  /** Offsets of the unreadable messages, ascending. */
   readonly lost: readonly OffsetRange[];
   readonly lostCount: number;
-  /** From the first offset of before to the last one that goes. */
+  /** All offsets that are removed. */
   readonly gone: OffsetRange;
-  /** Of these, messages that can be read. */
+  /** How many of the removed messages are readable. */
   readonly givenUpCount: number;
 }
 
 export interface GroupLoss {
   readonly group: string;
   readonly topic: string;
-  /** Not acknowledged by the group, with what it had received and not acknowledged. */
+  /** Lost messages that the consumer group has not acknowledged, including those in flight. */
   readonly unconsumedLostCount: number;
   readonly unconsumedGivenUpCount: number;
 }
@@ -41,7 +41,7 @@ export interface GroupLoss {
 export interface LossAccount {
   /** Only queues that lose something. */
   readonly queues: readonly QueueLoss[];
-  /** Only groups that have not consumed all of what goes, of the topics that they have received from. */
+  /** Only consumer groups with unconsumed removed messages, in topics that they have received from. */
   readonly groups: readonly GroupLoss[];
   readonly lostCount: number;
   readonly givenUpCount: number;
@@ -92,7 +92,7 @@ export function accountOf(
   };
 }
 
-/** Ends of what the cut removes are known only afterwards, and progress only before. */
+/** Reads the consumer offsets, which are known only before the cut; what the cut removes is known only after it. */
 function queuesOf(state: StateView): readonly QueueBefore[] {
   const readers = new Map<string, string[]>();
   for (const { group } of state.groups()) {
@@ -140,7 +140,7 @@ function addGroup(
   });
 }
 
-/** Of offsets without `to`, those in a stretch without `end`. */
+/** The intersection of [from, to) and [min, end), as zero or one range. */
 function within(from: number, to: number, min: number, end: number): readonly OffsetRange[] {
   const [first, last] = [Math.max(from, min), Math.min(to, end) - 1];
   return first <= last ? [{ from: QueueOffset(first), to: QueueOffset(last) }] : [];

@@ -3,16 +3,16 @@ import type { SnapshotDesc } from '../../../raft/entry.ts';
 import type { LogBase } from '../../log/commit-log.ts';
 import { decodeBaseFile, ORIGIN } from '../../log/segments/log-base.ts';
 
-/** As it stands in a task: plain values. */
+/** Plain values, as stored in a task. */
 export interface NewBase {
   readonly desc: SnapshotDesc;
   readonly headerCrc: number;
   readonly generation: number;
-  /** Notes of the ring before it speak of another log. */
+  /** Notes with a lower sequence belong to the old log. */
   readonly firstNote: number;
 }
 
-/** @param file the origin when it says nothing: then the log is there from its beginning */
+/** @param file if it holds no valid base, the log is taken to start at its origin */
 export function oldBaseOf(file: Uint8Array): LogBase {
   const decoded = decodeBaseFile(file);
   return decoded.kind === 'base' ? decoded.record.base : ORIGIN;

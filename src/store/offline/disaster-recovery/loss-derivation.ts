@@ -1,11 +1,11 @@
 /**
- * What the group knows when it goes on: the state of a snapshot, of everything behind it that counts, and of the
- * entries with which the new log goes on. Made in a database that is thrown away; of it a snapshot is taken, or
- * only what it says of the loss.
+ * Derives the state with which the group continues: a snapshot, the entries after it that are kept, and the entries
+ * appended to the new log. It is built in a scratch database, from which a new snapshot or only the account of the
+ * loss is taken.
  *
- * The new log goes on with the membership, and with the command that removes its beginning for everybody, as
- * retention does: queues begin at their first message that is kept, deliveries of what is gone end, and who sends
- * again what is in the window of duplicates gets its first outcome.
+ * The appended entries hold the membership and the command that moves the log start, as retention does: queues
+ * begin at their first retained message, deliveries of removed messages end, and a retry within the de-duplication
+ * window still gets its first outcome.
  */
 import { assert } from '../../../base/assert.ts';
 import { viewOf } from '../../../base/bytes.ts';
@@ -38,7 +38,7 @@ export interface DerivationOptions {
   readonly disk: ReadDisk;
   /** Empty; the caller closes and removes it. */
   readonly store: KvStore;
-  /** Of the decision: it stands in the log. */
+  /** Time of the decision; it is written to the log. */
   readonly atMs: number;
   readonly signal: AbortSignal;
   readonly onEntry: (index: LogIndex) => void;
@@ -51,7 +51,7 @@ export interface DerivedLoss {
   readonly appended: readonly AppendedPayload[];
 }
 
-/** Entries between two looks at whether the database keeps up: what it has not taken is in memory. */
+/** Entries applied between two waits for the database, which bounds the uncommitted rows in memory. */
 const ENTRIES_PER_TURN = 1_024;
 
 /**
@@ -96,7 +96,7 @@ export async function deriveAcceptedLoss(options: DerivationOptions): Promise<De
     made.behind ??= await behindSnapshot(endOf(plan));
     return goOn(options, made.behind);
   } catch (error) {
-    // The database is thrown away: that it cannot be closed in order says less than what came first.
+    // The database is discarded, and the first error matters more than a failure to close it.
     await made.behind?.state.close().catch((later: unknown) => {
       if (!(later instanceof FatalError)) throw later;
     });
@@ -114,7 +114,7 @@ function openedOn(store: KvStore, appliedIndex: LogIndex): Promise<DerivedState>
   return openDerivedState({
     kv: store,
     durableIndexMax: appliedIndex,
-    // What fails to be committed is thrown by the next flush.
+    // The next flush throws the error of a failed commit.
     onEvent: ({ kind }) => assert(kind === 'commitFailed', 'a database just made is usable'),
   });
 }
@@ -127,7 +127,7 @@ function named(offsets: readonly LostOffsets[], store: KvStore): readonly LostOf
   });
 }
 
-/** Applies what the new log goes on with. */
+/** Applies the entries that are appended to the new log. */
 function goOn(
   { plan, atMs }: DerivationOptions,
   { state, lostOffsets }: BehindSnapshot,
@@ -149,14 +149,14 @@ function goOn(
   return { state, account, appended };
 }
 
-/** Where the payload of the first entry lies that is appended. */
+/** Offset of the payload of the first appended entry. */
 function endOf({ tip, winner }: LossPlan): PhysicalOffset {
   const { names } = winner.view;
   assert(names !== null, 'a directory with a log has a name');
   return advance(skipSegmentHeader(tip.end, names.segmentSizeBytes), ENTRY_HEADER_SIZE_BYTES);
 }
 
-/** The first entry of the new log: of the old one, or the first of those that are appended. */
+/** The first entry of the new log: the first kept one, or else the first appended one. */
 function firstKept({ keptFrom, base, tip, winner }: LossPlan): {
   readonly index: LogIndex;
   readonly physicalOffset: PhysicalOffset;
@@ -168,7 +168,7 @@ function firstKept({ keptFrom, base, tip, winner }: LossPlan): {
   return { index, physicalOffset: skipSegmentHeader(start, names.segmentSizeBytes) };
 }
 
-/** @returns the same entries for the same plan and payloads, whoever asks */
+/** @returns the same entries for the same plan and payloads */
 export function appendedEntries(
   { tip, newTerm: term, winner }: Pick<LossPlan, 'tip' | 'newTerm' | 'winner'>,
   payloads: readonly AppendedPayload[],
@@ -178,7 +178,7 @@ export function appendedEntries(
   return entriesBehind({ tip, term, segmentSizeBytes: names.segmentSizeBytes }, payloads);
 }
 
-/** How many there were beside those that can be read, as the snapshot counts. */
+/** The number of unreadable messages: the snapshot's count less the readable ones. */
 async function lostMessagesOf({
   plan,
   disk,
@@ -245,7 +245,7 @@ function topicsIn(
   return topics;
 }
 
-/** A copy of the payload: what was walked is valid for a moment, and state keeps slices. */
+/** Copies the payload: a walked entry is valid only briefly, and the state keeps slices of it. */
 function committedEntryOf({ header: { desc }, body }: WalkedEntry): CommittedEntry {
   assert(body.kind === 'good', 'only entries that can be read are told');
   return committedFrom(desc, body.payload.slice());

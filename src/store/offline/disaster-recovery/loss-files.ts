@@ -1,6 +1,6 @@
 /**
- * What is written before a log is cut: the messages that go with its beginning, for whoever sends them again, and
- * the snapshot on which the new log stands. Neither is looked at by a start.
+ * The files written before a log is cut: the given-up messages, so that an operator can resend them, and the
+ * snapshot for the new log. A start reads neither.
  */
 import { MIB } from '../../../base/sizes.ts';
 import { LogIndex } from '../../../base/units.ts';
@@ -20,7 +20,7 @@ export interface GivenUpOptions {
   readonly disk: Disk;
   readonly plan: LossPlan;
   readonly path: string;
-  /** With a line end; null: nothing of the entry is a message. */
+  /** Ends with a newline; null if the entry holds no message. */
   readonly lineOf: (entry: WalkedEntry, directory: string) => string | null;
   readonly lostLineOf: (range: EntryRange) => string;
   readonly signal: AbortSignal;
@@ -32,7 +32,7 @@ export function givenUpRange({ snapshot, keptFrom, lastIndex }: LossPlan): Entry
   return { from: snapshot.info.logStart.index, to };
 }
 
-/** Whole and durable when it resolves; until then the name is not there, or names what was. */
+/** Replaces the file atomically; durable when it resolves. */
 export async function writeGivenUp(options: GivenUpOptions): Promise<void> {
   const { disk, plan, path, lineOf, lostLineOf, signal } = options;
   const part = `${path}.part`;

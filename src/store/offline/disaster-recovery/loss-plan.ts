@@ -1,10 +1,10 @@
 /**
- * How a group goes on whose members all lack the same entries (ADR-9): one directory, alone, under another cluster
- * id, with a log that begins behind the loss. Pure: what is true of the disks has been found out before.
+ * Plans how a group continues when all its members lack the same entries (ADR-9): one directory goes on alone,
+ * under another cluster id, with a log that starts after the loss. Pure: the disks were read before.
  *
- * Where a segment of the directory begins behind all its damage, the log begins with it, and the messages in it
- * stay. Where none does, the log begins anew behind the last file, and all messages go. Either way the state is
- * that of a snapshot at or behind the loss, so whatever the lost entries did beside bringing messages is kept.
+ * If a segment of the directory starts after all its damage, the log starts there and keeps those messages.
+ * Otherwise it starts after the last file, and all messages are given up. Either way the state comes from a
+ * snapshot at or after the loss, so all effects of the lost entries other than their messages are kept.
  */
 import { LogIndex, type NodeId, Term } from '../../../base/units.ts';
 import { CHAIN_SEED } from '../../../protocol/log/entry-codec.ts';
@@ -23,7 +23,7 @@ import {
   lossOf,
   membershipBefore,
   nextClusterId,
-  type RecoveryWish,
+  type RecoveryChoices,
   UNKNOWN_ADDRESS,
 } from './recovery-plan.ts';
 
@@ -35,20 +35,20 @@ export interface LossEvidence {
   readonly accepted: EntryRange;
   /** Members that never come back, as the operator says. */
   readonly declaredLost: readonly NodeId[];
-  readonly wish: LossWish;
+  readonly choices: LossChoices;
 }
 
-export interface LossWish extends RecoveryWish {
-  /** Of the node that goes on, where no entry that is left says it. */
+export interface LossChoices extends RecoveryChoices {
+  /** Address of the surviving node, needed if no remaining entry names it. */
   readonly raftAddress: string | null;
 }
 
 export interface LossPlan {
-  /** With its directory the group goes on. */
+  /** The directory with which the group continues. */
   readonly winner: DirectoryLog;
   readonly union: LogUnion;
   readonly snapshot: FoundSnapshot;
-  /** What nobody can read of the entries that the snapshot stands on. */
+  /** The unreadable entries among those that the snapshot covers. */
   readonly lost: readonly EntryRange[];
   /** Up to here the group is known to have committed. */
   readonly provenIndex: LogIndex;
@@ -56,16 +56,16 @@ export interface LossPlan {
   readonly keptFrom: LogIndex | null;
   /** Last entry of the old log whose effect is kept. */
   readonly lastIndex: LogIndex;
-  /** What the new log stands on. */
+  /** The base of the new log. */
   readonly base: NewBase;
-  /** Behind it the entries come with which the new log goes on. */
+  /** The new entries are appended after this one. */
   readonly tip: Tip;
   readonly newClusterId: string;
   readonly newTerm: Term;
   readonly membership: Membership;
-  /** Never members again. */
+  /** The removed members; their ids are never used again. */
   readonly out: readonly NodeId[];
-  /** What members that are gone may have acknowledged besides; null: a majority was given. */
+  /** What the lost members may have acknowledged in addition; null if a majority of directories was given. */
   readonly bound: LossBound | null;
 }
 
@@ -74,7 +74,7 @@ export type LossPlanVerdict =
   | { readonly kind: 'refused'; readonly problems: readonly string[] };
 
 export function planLoss(evidence: LossEvidence): LossPlanVerdict {
-  const { logs, snapshot, accepted, wish } = evidence;
+  const { logs, snapshot, accepted, choices } = evidence;
   const ranking = logs.toSorted(byWorth);
   const winner = ranking[0];
   if (winner === undefined) return { kind: 'refused', problems: ['no directory is given'] };
@@ -86,7 +86,7 @@ export function planLoss(evidence: LossEvidence): LossPlanVerdict {
     Math.max(appliedIndex, ...logs.map((log) => log.survivor.provenCommitIndex)),
   );
   const lost = union.lostIn({ from: logStart.index, to: lastIndex });
-  const newClusterId = wish.newClusterId ?? nextClusterId(survivor.clusterId);
+  const newClusterId = choices.newClusterId ?? nextClusterId(survivor.clusterId);
   const problems = [
     ...conflictsAmong(ranking, provenIndex),
     ...outsideOf(accepted, lost),
@@ -127,13 +127,13 @@ export function planLoss(evidence: LossEvidence): LossPlanVerdict {
         : lossOf(
             survivor,
             ranking.map((log) => log.survivor),
-            wish,
+            choices,
           ),
     },
   };
 }
 
-/** As restore-plan.ts has it. */
+/** The same pattern as in restore-plan.ts. */
 const CLUSTER_ID = /^[A-Za-z0-9_-]{1,64}$/;
 
 function nameProblems(newClusterId: string, oldClusterId: string): string[] {
@@ -144,7 +144,7 @@ function nameProblems(newClusterId: string, oldClusterId: string): string[] {
   return ['the new cluster id is the old one: the others could join again'];
 }
 
-/** As a vote would have it (Raft 5.4.1); of equal ones that which gives up least. */
+/** Orders logs as an election would (Raft 5.4.1); among equal ones, the one that gives up least comes first. */
 function byWorth(a: DirectoryLog, b: DirectoryLog): number {
   const lastTerm = ({ terms }: DirectoryLog): number => terms.at(-1)?.term ?? 0;
   const givesUp = ({ kept }: DirectoryLog): number => kept?.base.index ?? Number.MAX_SAFE_INTEGER;
@@ -155,7 +155,7 @@ function lastOf({ kept, marks }: DirectoryLog): LogIndex {
   return kept?.tip.index ?? marks.lastGood;
 }
 
-/** Behind the snapshot entries count as far as they follow from each other; behind that may be a torn end. */
+/** After the snapshot, entries count as long as they follow each other; the rest may be a torn tail. */
 function lastIndexOf(
   { kept, marks }: DirectoryLog,
   union: LogUnion,
@@ -200,7 +200,7 @@ function orderly(from: number, to: number): readonly EntryRange[] {
   return from <= to ? [{ from: LogIndex(from), to: LogIndex(to) }] : [];
 }
 
-/** What was committed, or durable where it cannot be read now, is given up by name or not at all. */
+/** Entries that were committed or durable may be given up only if the operator names them. */
 function endProblems(
   winner: DirectoryLog,
   logs: readonly DirectoryLog[],
@@ -243,18 +243,18 @@ function newestMembership(
 }
 
 /**
- * A lost entry may have brought a member that only those remember who have met it.
- * @returns null when nobody knows where the one that goes on is reached
+ * A lost entry may have added a member, so the peers that the directories remember count as members too.
+ * @returns null if the address of the surviving node is unknown
  */
 function aloneAmong(
   before: Membership,
-  { logs, declaredLost, wish }: LossEvidence,
+  { logs, declaredLost, choices }: LossEvidence,
   { survivor }: DirectoryLog,
 ): Membership | null {
   const { nodeId, storeUuid } = survivor;
   const own = before.members.find((member) => member.nodeId === nodeId);
   const isKnown = own !== undefined && own.raftAddress !== UNKNOWN_ADDRESS;
-  const raftAddress = isKnown ? own.raftAddress : wish.raftAddress;
+  const raftAddress = isKnown ? own.raftAddress : choices.raftAddress;
   if (raftAddress === null) return null;
   const priority = own?.priority ?? 0;
   const alone: Membership = {
@@ -286,8 +286,8 @@ function baseOfKept(
 }
 
 /**
- * The log goes on in a file of its own, as if a filler had brought it there. The last entry that counts may be
- * one that nobody can read; then nothing chains to it.
+ * The log continues in a new segment, as if after a filler. The last kept entry may be unreadable; then nothing
+ * chains to it.
  */
 function newBase(
   { marks, view, terms, survivor }: DirectoryLog,
@@ -306,7 +306,7 @@ function newBase(
     },
     headerCrc: (isRead ? marks.headerCrcAt(lastIndex) : null) ?? CHAIN_SEED,
     ...placeOf(view),
-    // What the notes say of the last entry is not where the new log begins.
+    // The existing notes describe the old log.
     firstNote: (view.ring.newest?.sequence ?? 0) + 1,
   };
 }
@@ -324,7 +324,7 @@ function hasMajority(membership: Membership, logs: readonly DirectoryLog[]): boo
   return sets.every((set) => 2 * set.filter((id) => ids.includes(id)).length > set.length);
 }
 
-/** Entries of which nothing can be read. */
+/** The number of unreadable entries. */
 export function lostCountOf({ lost }: Pick<LossPlan, 'lost'>): number {
   return countIn(lost);
 }

@@ -1,7 +1,7 @@
 /**
- * Which entries of a range nobody who was asked can read any more, and whether somebody else still may. Pure.
+ * Decides which entries of a range no given directory can read, and whether another member still might. Pure.
  *
- * An entry counts as held only with a good header in its place and a good body: what a start would serve.
+ * An entry counts as held only with a valid header in its place and a good body.
  */
 import { LogIndex, type NodeId } from '../../../base/units.ts';
 import type { DirectoryLog } from './directory-log.ts';
@@ -11,7 +11,7 @@ import type { Survivor } from './survivor.ts';
 /** What one directory has of the range. */
 export interface Holding {
   readonly survivor: Survivor;
-  /** In order, apart from each other. Empty: it has all. */
+  /** Ascending and disjoint; empty if it has all. */
   readonly missing: readonly EntryRange[];
 }
 
@@ -23,7 +23,7 @@ export type LossVerdict =
   | {
       readonly kind: 'lost';
       readonly ranges: readonly EntryRange[];
-      /** Of them, up to where a directory proves that the group had committed them. */
+      /** The highest commit index that any of the directories proves. */
       readonly provenIndex: LogIndex;
     };
 
@@ -31,7 +31,7 @@ export function holdingOf({ survivor, marks }: DirectoryLog, range: EntryRange):
   return { survivor, missing: marks.missing(range) };
 }
 
-/** @param declaredLost members that its operator knows will never come back */
+/** @param declaredLost members that the operator knows will never come back */
 export function judgeLoss(
   holdings: readonly Holding[],
   declaredLost: readonly NodeId[],
@@ -45,10 +45,10 @@ export function judgeLoss(
   return { kind: 'lost', ranges, provenIndex: LogIndex(Math.max(0, ...proven)) };
 }
 
-/** Whoever belongs to the newest membership that is known, or was met and not removed. */
+/** Members are those of the newest known membership, and all remembered peers that were not removed. */
 function unaskedOf(holdings: readonly Holding[], known: readonly NodeId[]): readonly NodeId[] {
   const others = holdings.flatMap(({ survivor: { membership, peersMet } }) =>
-    // A lost entry may have brought a member that only those remember who have met it.
+    // A lost entry may have added a member that only the remembered peers reveal.
     [...peersMet, ...(membership?.members ?? []).map(({ nodeId }) => nodeId)].filter(
       (nodeId) => membership?.removed.includes(nodeId) !== true,
     ),

@@ -1,7 +1,7 @@
 /**
- * The entries with which a log goes on when nobody leads, a config entry in the first place: offline, in a term that no
- * survivor has seen. Those who are lost may have used it; they are of another cluster from here on. A filler comes first
- * where the segment has no room.
+ * Builds the entries, a config entry above all, that are appended offline in a term that no survivor has seen. Lost
+ * members may have used that term, but they now belong to another cluster. A filler comes first if the segment has
+ * no room.
  */
 import { crc32 } from '../../../base/crc32.ts';
 import { advance, LogIndex, type Term } from '../../../base/units.ts';
@@ -63,7 +63,7 @@ export function entriesBehind(
   return entries;
 }
 
-/** @param last of the log behind the base; null: there is none */
+/** @param last the last entry after the base; null if there is none */
 export function tipAfter(base: Tip, last: EntryDesc | null, headerCrc: number): Tip {
   if (last === null) return base;
   const { index, term, physicalOffset, sizeBytes } = last;

@@ -1,6 +1,6 @@
 /**
- * The steps by which a directory becomes that of another cluster with this node alone. Each is durable when it
- * resolves, and harmless when it is done again: whoever is interrupted begins anew.
+ * The steps that turn a directory into the store of a new cluster with this node as its only member. Each is
+ * durable when it resolves and safe to repeat, so an interrupted recovery starts again from the first.
  */
 import { FatalError } from '../../../base/errors.ts';
 import { LogIndex, Term } from '../../../base/units.ts';
@@ -23,7 +23,7 @@ import { readOrEmpty } from '../../log/startup/store-directory.ts';
 import { segmentHeaderIn, viewStore } from '../inspect/store-view.ts';
 import { type RecoveryKind, writeReport } from './recovery-report.ts';
 
-/** What a file is called that was replaced. */
+/** Suffix of the files that were replaced. */
 export const BEFORE_RECOVERY = '.before-recovery';
 
 export interface RecoveryWorld {
@@ -33,21 +33,21 @@ export interface RecoveryWorld {
   readonly mintBootId: () => string;
 }
 
-export interface RebirthTask {
+export interface NewClusterTask {
   readonly directory: string;
   readonly newClusterId: string;
-  /** No leader ever had it. */
+  /** A term that no survivor has seen. */
   readonly newTerm: Term;
 }
 
-export interface Rebirth<Task extends RebirthTask> {
+export interface ConversionSteps<Task extends NewClusterTask> {
   readonly kind: RecoveryKind;
   readonly task: Task;
-  /** While the directory starts as nobody, before its segments get the new name. */
+  /** Runs after the superblock is set aside, before the segments get the new cluster id. */
   readonly prepare?: (paths: LogPaths, old: Superblock) => Promise<void>;
   /** Before the new superblock makes it a store again. */
   readonly complete?: () => Promise<void>;
-  /** What the new log goes on with. @returns its last entry */
+  /** Appends the new entries. @returns the last index */
   readonly append: () => Promise<LogIndex>;
 }
 
@@ -57,8 +57,8 @@ export interface Rebirth<Task extends RebirthTask> {
  *
  * @returns the last entry of the new log
  */
-export async function executeRebirth<Task extends RebirthTask>(
-  { kind, task, prepare, complete, append }: Rebirth<Task>,
+export async function convertStore<Task extends NewClusterTask>(
+  { kind, task, prepare, complete, append }: ConversionSteps<Task>,
   { disk }: RecoveryWorld,
 ): Promise<LogIndex> {
   const paths = new LogPaths(task.directory);
@@ -71,7 +71,7 @@ export async function executeRebirth<Task extends RebirthTask>(
       await renameSegments(disk, task, old.identity.clusterId);
       await renameBootstrapRecord(disk, task);
       await complete?.();
-      await writeReborn(disk, old, task);
+      await writeNewSuperblock(disk, old, task);
     }
   } finally {
     await lock.release();
@@ -81,7 +81,7 @@ export async function executeRebirth<Task extends RebirthTask>(
   return lastIndex;
 }
 
-/** @returns the superblock of before, or the new one when that was reached already. */
+/** @returns the old superblock, or the new one if an earlier attempt has already written it */
 async function setSuperblockAside(
   disk: Disk,
   paths: LogPaths,
@@ -102,10 +102,10 @@ async function setSuperblockAside(
   return current;
 }
 
-/** Only what it is named by: places, terms and chain stay, and so does every entry. */
+/** Changes only the cluster id in the segment headers; offsets, terms, chain and entries stay. */
 async function renameSegments(
   disk: Disk,
-  { directory, newClusterId }: RebirthTask,
+  { directory, newClusterId }: NewClusterTask,
   oldClusterId: string,
 ): Promise<void> {
   const { segments } = await viewStore(disk, directory);
@@ -123,10 +123,10 @@ async function renameSegments(
   await writeAll(disk, writes);
 }
 
-/** Of a node that joined its group later: by this file it knows its own cluster at a start. */
+/** A node that joined later reads its cluster id from this file at each start. */
 async function renameBootstrapRecord(
   disk: Disk,
-  { directory, newClusterId }: RebirthTask,
+  { directory, newClusterId }: NewClusterTask,
 ): Promise<void> {
   const founding = await readBootstrapRecord(disk, directory);
   if (founding === null || founding.group === null) return;
@@ -156,18 +156,21 @@ async function writeAll(
 }
 
 /** From here on it is a store of the new cluster. */
-function writeReborn(disk: Disk, old: Superblock, task: RebirthTask): Promise<void> {
-  return disk.writeFile(new LogPaths(task.directory).superblock, superblockFile(reborn(old, task)));
+function writeNewSuperblock(disk: Disk, old: Superblock, task: NewClusterTask): Promise<void> {
+  return disk.writeFile(
+    new LogPaths(task.directory).superblock,
+    superblockFile(newSuperblock(old, task)),
+  );
 }
 
-function reborn(old: Superblock, { newClusterId, newTerm }: RebirthTask): Superblock {
+function newSuperblock(old: Superblock, { newClusterId, newTerm }: NewClusterTask): Superblock {
   return {
     ...old,
     identity: { ...old.identity, clusterId: newClusterId },
-    // Of the old group nobody is remembered; the vote of its last term binds nobody here.
+    // The old group's peers and the vote of its last term no longer apply.
     hardState: { term: Term(newTerm - 1), votedFor: null },
     peers: new Map(),
-    // Of the log as it was: it may end elsewhere now.
+    // The log may now end elsewhere.
     cleanEnd: null,
     sequence: old.sequence + 1,
   };
@@ -182,14 +185,14 @@ function superblockFile(superblock: Superblock): Uint8Array {
 }
 
 /**
- * Opens the log as a start would, and appends to it as a leader of the new term would: it is alone, so what is durable
- * here is committed.
+ * Opens the log as at a start and appends as the leader of the new term. The node is alone, so a durable entry is
+ * committed.
  *
- * @param entriesFor what is not there yet; none: it is done
- * @returns the last entry
+ * @param entriesFor returns the entries that are still missing
+ * @returns the last index
  */
 export async function appendAlone(
-  { directory, newTerm }: RebirthTask,
+  { directory, newTerm }: NewClusterTask,
   { disk, clock, mintBootId }: RecoveryWorld,
   entriesFor: (log: CommitLog) => readonly StoredEntry[],
 ): Promise<LogIndex> {

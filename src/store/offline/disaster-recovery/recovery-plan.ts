@@ -1,24 +1,23 @@
 /**
- * Whether, and from which directory, a group that has lost its majority can go on, and what that may cost. Pure:
- * what is true of the disks has been found out before (survivor.ts).
+ * Decides whether a group that has lost its majority can continue, from which directory, and what may be lost.
+ * Pure: survivor.ts has read the disks.
  *
- * What is certain: entries that a survivor proves committed are kept. What is not: the lost majority may have
- * committed more than any survivor ever saw, and nobody who is left can know. All of that was stored after the last
- * message that is proven committed, and before the moment of the loss, as far as the clocks agree. So the bound is
- * what the group would have taken in at its last rate in that time. It is no promise for a group that was busier
- * then: at k times the rate it is k times as much.
+ * Entries that a survivor proves committed are kept. The lost majority may have committed more than any survivor
+ * saw. All of that was stored between the last message proven committed and the moment of the loss, as far as the
+ * clocks agree. The bound is therefore what the group would have accepted in that time at its last rate. It is an
+ * estimate: at k times the rate, the loss is k times as large.
  */
-import { LogIndex, type NodeId, type Term } from '../../../base/units.ts';
+import { LogIndex, type NodeId, Term } from '../../../base/units.ts';
 import { isJoint, type Membership } from '../../../raft/membership.ts';
 import type { Survivor } from './survivor.ts';
 
 export interface LossBound {
   /** Up to here everything is committed, and kept. */
   readonly provenIndex: LogIndex;
-  /** Up to here everything is kept, whether anybody was told of it or not. */
+  /** Up to here everything is kept, acknowledged or not. */
   readonly keptIndex: LogIndex;
   readonly messagesPerSecond: number;
-  /** From the last message that is proven committed to the loss: then the lost may have gone on without this survivor. null: no message says when. */
+  /** Time from the last message proven committed to the loss; null if no message gives a time. */
   readonly unseenMs: number | null;
   /** Messages at most, at that rate for that time. */
   readonly messagesMax: number;
@@ -32,7 +31,7 @@ export interface RecoveryPlan {
   readonly newClusterId: string;
   readonly newTerm: Term;
   readonly membership: Membership;
-  /** Never members again. */
+  /** The removed members; their ids are never used again. */
   readonly lost: readonly NodeId[];
 }
 
@@ -44,10 +43,10 @@ export type RecoveryVerdict =
       readonly problems: readonly string[];
     };
 
-export interface RecoveryWish {
+export interface RecoveryChoices {
   /** When the others were lost, as the operator knows it. */
   readonly lostAtMs: number;
-  /** null: the old one with another ending. */
+  /** null derives it from the old id (`nextClusterId`). */
   readonly newClusterId: string | null;
 }
 
@@ -58,7 +57,7 @@ export interface Disagreement {
   readonly index: LogIndex;
 }
 
-/** Best first: by the last term, then by the length, as a vote would have it (Raft 5.4.1); whole ones only. */
+/** The undamaged survivors, best first: by last term, then by length, as in an election (Raft 5.4.1). */
 export function ranked(survivors: readonly Survivor[]): readonly Survivor[] {
   const rank = ({ problem }: Survivor): number => (problem === null ? 0 : 1);
   return survivors.toSorted(
@@ -67,9 +66,9 @@ export function ranked(survivors: readonly Survivor[]): readonly Survivor[] {
 }
 
 /**
- * Where two logs must be the same: what the worse one proves committed the better one holds, as a leader would
- * (Raft 5.4). The tail of the worse one may be another one: of a leader that nobody followed. null: nothing is
- * proven, or the better one does not go so far, which is no matter of comparing.
+ * The index up to which two logs must agree: the better one must hold what the worse one proves committed (Raft
+ * 5.4). Beyond it, the worse one may hold the tail of a deposed leader. null if nothing is proven, or the better
+ * log is too short to compare.
  */
 export function comparedIndex(better: Survivor, worse: Survivor): LogIndex | null {
   const index = worse.provenCommitIndex;
@@ -79,14 +78,14 @@ export function comparedIndex(better: Survivor, worse: Survivor): LogIndex | nul
 export function planRecovery(
   survivors: readonly Survivor[],
   disagreements: readonly Disagreement[],
-  wish: RecoveryWish,
+  choices: RecoveryChoices,
 ): RecoveryVerdict {
   const ranking = ranked(survivors);
   const winner = ranking[0];
   if (winner === undefined)
     return { kind: 'refused', ranking, problems: ['no directory is given'] };
   const members = membershipBefore(winner);
-  const newClusterId = wish.newClusterId ?? nextClusterId(winner.clusterId);
+  const newClusterId = choices.newClusterId ?? nextClusterId(winner.clusterId);
   const problems = [
     ...strangersAmong(ranking),
     ...unusable(winner),
@@ -104,19 +103,19 @@ export function planRecovery(
     plan: {
       winner,
       ranking,
-      loss: lossOf(winner, ranking, wish),
+      loss: lossOf(winner, ranking, choices),
       newClusterId,
-      newTerm: (Math.max(...ranking.map(({ term }) => term)) + 1) as Term,
+      newTerm: Term(Math.max(...ranking.map(({ term }) => term)) + 1),
       membership: aloneIn(members, winner),
       lost,
     },
   };
 }
 
-/** Of a member that no entry of the log names. */
+/** Placeholder address for a member that no log entry names. */
 export const UNKNOWN_ADDRESS = 'unknown:1';
 
-/** As the log says, or, where it was never changed, all that the survivor has met. */
+/** The membership in the log; if it never changed, the survivor and all peers that it has met. */
 export function membershipBefore(survivor: Survivor): Membership {
   if (survivor.membership !== null) return survivor.membership;
   const { nodeId, storeUuid, peersMet } = survivor;
@@ -185,7 +184,7 @@ function disagreementTexts(disagreements: readonly Disagreement[]): string[] {
   );
 }
 
-/** Committed entries that another survivor proves are not given up: they exist. */
+/** Refuses a winner that lacks entries which another survivor proves committed. */
 function behindProof({ nodeId, lastIndex }: Survivor, ranking: readonly Survivor[]): string[] {
   return ranking
     .filter(({ provenCommitIndex }) => provenCommitIndex > lastIndex)
@@ -212,7 +211,7 @@ function needless(membership: Membership, ranking: readonly Survivor[]): string[
 export function lossOf(
   winner: Survivor,
   ranking: readonly Survivor[],
-  { lostAtMs }: RecoveryWish,
+  { lostAtMs }: RecoveryChoices,
 ): LossBound {
   const { traffic, lastIndex } = winner;
   const proven = Math.max(...ranking.map(({ provenCommitIndex }) => provenCommitIndex));
@@ -229,7 +228,7 @@ export function lossOf(
 
 const NAME_LENGTH_MAX = 64;
 
-/** `payments`, `payments-r1`, `payments-r2`: whoever reads it sees that something happened. */
+/** `payments`, `payments-r1`, `payments-r2`: the id shows that a recovery took place. */
 export function nextClusterId(clusterId: string): string {
   const [, stem = clusterId, number = '0'] = /^(.*)-r(\d{1,6})$/.exec(clusterId) ?? [];
   const ending = `-r${Number(number) + 1}`;

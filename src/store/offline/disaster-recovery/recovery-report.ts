@@ -1,6 +1,6 @@
 /**
- * `recovery-report.json`: what was decided about a directory, and whether it is done. It is written before anything
- * is changed, so that whoever was interrupted, or another process, goes on with the same decision.
+ * `recovery-report.json`: the decision about a directory, and whether it has been carried out. It is written before
+ * anything changes, so that an interrupted recovery resumes with the same decision.
  */
 import { FatalError } from '../../../base/errors.ts';
 import type { Disk } from '../../../io/disk.ts';
@@ -8,7 +8,7 @@ import type { Disk } from '../../../io/disk.ts';
 export const RECOVERY_REPORT_FILE = 'recovery-report.json';
 const REPORT_VERSION = 'mq-raft/v1';
 
-/** Which command. */
+/** The command that wrote the report. */
 export type RecoveryKind = 'unsafeRecover' | 'acceptLoss';
 
 const COMMANDS: Readonly<Record<RecoveryKind, string>> = {
@@ -24,7 +24,7 @@ interface Report {
 }
 
 /**
- * Of a recovery that was begun here and not finished; null: there is none.
+ * The task of an interrupted recovery; null if there is none.
  * @throws FatalError when another command began it, or the file is no report
  */
 export async function unfinishedOf<Task extends { readonly directory: string }>(
@@ -40,11 +40,11 @@ export async function unfinishedOf<Task extends { readonly directory: string }>(
       `${directory} is in the middle of another recovery: finish it with ${COMMANDS[report.kind]} --execute`,
     );
   }
-  // Our own file, written whole; its version and its kind say that the fields are these.
+  // The file is written atomically by this program, and its version and kind were checked.
   return { ...(report.task as Task), directory };
 }
 
-/** A directory in the middle of a recovery is nobody's: what a start makes of it would not be what was decided. */
+/** A directory in the middle of a recovery must not be started: it is neither the old store nor the new one. */
 export async function refuseUnfinishedRecovery(
   disk: Pick<Disk, 'sizeOf' | 'read'>,
   directory: string,
@@ -81,7 +81,7 @@ function parsedReport(text: string): Report | null {
       value.apiVersion === REPORT_VERSION &&
       'task' in value;
     if (!isReport) return null;
-    // Before there were two commands the file did not say which.
+    // Older reports have no `kind`.
     return { kind: 'unsafeRecover', ...(value as Omit<Report, 'kind'>) };
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;

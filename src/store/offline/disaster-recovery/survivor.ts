@@ -1,6 +1,6 @@
 /**
- * What is left of a group: one directory, read without changing it. What counts is how far its log goes, what
- * it proves, and how busy the group was when it ended.
+ * Reads one surviving directory of a group without changing it: how far its log goes, what it proves committed, and
+ * how busy the group was at the end.
  */
 
 import { CorruptionError } from '../../../base/errors.ts';
@@ -13,15 +13,15 @@ import { type Inspection, inspectStore } from '../inspect/inspect-store.ts';
 import type { ReadDisk } from '../inspect/read-disk.ts';
 import type { WalkedEntry } from '../inspect/walk-options.ts';
 
-/** Enough of the end to see a rate, and little enough to be read at once. */
+/** The number of final entries from which the message rate is estimated. */
 export const RATE_ENTRY_COUNT = 1_000;
 
 export interface Traffic {
-  /** Of the messages among the last entries; null: there are none. */
+  /** Store time of the newest message in those entries; null if there is none. */
   readonly lastAtMs: number | null;
   /**
-   * Of the last one that is proven committed, or of the first one when none is. What comes behind it may be the tail
-   * of a leader that nobody followed any more, written while others went on without it.
+   * Store time of the last message proven committed, or of the first message if none is. Later ones may be the tail
+   * of a deposed leader, written while the others continued without it.
    */
   readonly provenAtMs: number | null;
   readonly messagesPerSecond: number;
@@ -33,14 +33,14 @@ export interface Survivor {
   readonly groupId: string;
   readonly nodeId: NodeId;
   readonly storeUuid: string;
-  /** Highest it has seen. */
+  /** The highest term that it has seen. */
   readonly term: Term;
   readonly lastIndex: LogIndex;
   readonly lastTerm: Term;
   readonly provenCommitIndex: LogIndex;
-  /** Newest in the log; null: the founding, which is not in it. */
+  /** The newest in the log; null if the founding membership still applies. */
   readonly membership: Membership | null;
-  /** Members it has met, itself left out. */
+  /** The other members that it has met. */
   readonly peersMet: readonly NodeId[];
   readonly traffic: Traffic;
   /** Why it cannot be started as it is; null: it can. */
@@ -53,7 +53,7 @@ export interface SurveyOptions {
   readonly signal: AbortSignal;
 }
 
-/** @returns a clause when the directory is nobody's. */
+/** @returns a description of the problem if the directory has no valid superblock */
 export async function surveySurvivor(options: SurveyOptions): Promise<Survivor | string> {
   const { directory } = options;
   const inspection = await inspectStore({
@@ -85,7 +85,7 @@ export async function surveySurvivor(options: SurveyOptions): Promise<Survivor |
   };
 }
 
-/** The entry that brought it may have been removed since. */
+/** The base holds the membership whose config entry was compacted. */
 function membershipOfBase({ view }: Inspection): Membership | null {
   const { found } = view.base;
   return found.kind === 'base' ? (found.record.base.desc?.membership.membership ?? null) : null;
@@ -124,7 +124,7 @@ async function trafficOf(
   if (first === undefined || last === undefined) {
     return { lastAtMs: null, provenAtMs: null, messagesPerSecond: 0 };
   }
-  // Of the spaces between messages; at least a second, or two messages would be a flood.
+  // At least a second, or two messages close together would give an enormous rate.
   const spanMs = Math.max(1_000, last - first);
   const spaces = Math.max(1, times.length - 1);
   const provenAtMs = times[Math.max(0, provenCount - 1)] ?? null;
@@ -138,13 +138,13 @@ function storeTimesIn({ header, body }: WalkedEntry): readonly number[] {
       record.kind === 'message' ? [record.message.storeTimestampMs] : [],
     );
   } catch (error) {
-    // A record of a later version: it has no time that we can read.
+    // A record of a newer version has no readable time.
     if (!(error instanceof CorruptionError || error instanceof NewerRecord)) throw error;
     return [];
   }
 }
 
-/** Header CRC at each of the indices: with it the whole log up to there is compared. */
+/** The header CRC at each index. Equal CRCs mean equal logs up to there. */
 export async function chainAt(
   options: SurveyOptions,
   indices: readonly LogIndex[],

@@ -42,7 +42,7 @@ function aWorld(disk: MemoryDisk): RecoveryWorld {
   return { disk, clock: new ManualClock(), mintBootId };
 }
 
-const WISH = { lostAtMs: 1_700_000_010_200, newClusterId: null };
+const CHOICES = { lostAtMs: 1_700_000_010_200, newClusterId: null };
 
 function planned(verdict: RecoveryVerdict) {
   if (verdict.kind === 'refused') throw new Error(verdict.problems.join('\n'));
@@ -56,7 +56,7 @@ test('one of three goes on alone, under another cluster id, with all it had', as
   const disk = new MemoryDisk();
   await aGroupStore(disk, '/a', n1, aGroupLog(30));
   const before = await survey(disk, '/a');
-  const plan = planned(planRecovery([before], [], WISH));
+  const plan = planned(planRecovery([before], [], CHOICES));
   equal(plan.newClusterId, 'test-cluster-r1');
   deepEqual(plan.lost, [n2, n3]);
 
@@ -90,7 +90,7 @@ test('a log whose beginning was removed goes on in the same way, and begins wher
   const begun = await inspectAll(disk, '/a');
   ok(begun.messageCount > 0 && begun.messageCount < 40, `${begun.messageCount} messages are left`);
   deepEqual(before.membership, RECOVERED_GROUP, 'the base knows it');
-  const plan = planned(planRecovery([before], [], WISH));
+  const plan = planned(planRecovery([before], [], CHOICES));
   deepEqual(plan.lost, [n2, n3]);
 
   const lastIndex = await executeRecovery(taskOf(plan, {}), aWorld(disk));
@@ -112,7 +112,7 @@ test('a log whose beginning was removed goes on in the same way, and begins wher
 test('the old configuration does not start what has been recovered', async () => {
   const disk = new MemoryDisk();
   await aGroupStore(disk, '/a', n1, aGroupLog(3));
-  const plan = planned(planRecovery([await survey(disk, '/a')], [], WISH));
+  const plan = planned(planRecovery([await survey(disk, '/a')], [], CHOICES));
   await executeRecovery(taskOf(plan, {}), aWorld(disk));
   const old = openTestLog(disk, {
     directory: '/a',
@@ -152,7 +152,7 @@ async function begunRecovery(form: 'whole' | 'compacted' = 'whole'): Promise<{
   const disk = new MemoryDisk({ later: steps.later });
   await steps.until(aGroupStore(disk, '/a', n1, aGroupLog(MESSAGE_COUNTS[form]), form));
   const survivor = await steps.until(survey(disk, '/a'));
-  const task = taskOf(planned(planRecovery([survivor], [], WISH)), { why: 'test' });
+  const task = taskOf(planned(planRecovery([survivor], [], CHOICES)), { why: 'test' });
   return { steps, disk, task, running: executeRecovery(task, aWorld(disk)) };
 }
 
@@ -220,7 +220,7 @@ test('a node that had joined later knows its new cluster by its founding file, t
   const founders = [{ nodeId: n2, raftAddress: 'h:1' }];
   const group = { clusterId: 'test-cluster', groupId: 'g1', segmentSizeBytes: 8192, founders };
   await writeBootstrapRecord(disk, '/a', { nodeId: n1, storeUuid: 'uuid', group });
-  const plan = planned(planRecovery([await survey(disk, '/a')], [], WISH));
+  const plan = planned(planRecovery([await survey(disk, '/a')], [], CHOICES));
   await executeRecovery(taskOf(plan, {}), aWorld(disk));
   const founding = await readBootstrapRecord(disk, '/a');
   deepEqual(founding?.group, { ...group, clusterId: 'test-cluster-r1' });
@@ -232,11 +232,11 @@ test('a second recovery of the same directory counts on', async () => {
   equal(nextClusterId('x'.repeat(64)).length, 64);
   const disk = new MemoryDisk();
   await aGroupStore(disk, '/a', n1, aGroupLog(3));
-  const first = planned(planRecovery([await survey(disk, '/a')], [], WISH));
+  const first = planned(planRecovery([await survey(disk, '/a')], [], CHOICES));
   await executeRecovery(taskOf(first, {}), aWorld(disk));
   const again = await survey(disk, '/a');
   // Alone it is the majority.
-  match(problemsOf(planRecovery([again], [], WISH)), /are a majority of the voters/);
+  match(problemsOf(planRecovery([again], [], CHOICES)), /are a majority of the voters/);
 });
 
 test('the best log wins: by its last term, then by its length', async () => {
@@ -252,7 +252,7 @@ test('the best log wins: by its last term, then by its length', async () => {
   await aGroupStore(disk, '/a', n1, chain(20, Term(1)));
   await aGroupStore(disk, '/b', n2, chain(10, Term(2)));
   const plan = planned(
-    planRecovery([await survey(disk, '/a'), await survey(disk, '/b')].map(unproven), [], WISH),
+    planRecovery([await survey(disk, '/a'), await survey(disk, '/b')].map(unproven), [], CHOICES),
   );
   equal(plan.winner.nodeId, n2);
   equal(plan.newTerm, Term(3));
@@ -331,17 +331,17 @@ const refusals: readonly (readonly [
 ];
 for (const [what, survivors, disagreements, want] of refusals) {
   test(`a recovery refuses ${what}`, () => {
-    match(problemsOf(planRecovery(survivors, disagreements, WISH)), want);
+    match(problemsOf(planRecovery(survivors, disagreements, CHOICES)), want);
   });
 }
 
 test('the old cluster id is refused as the new one', () => {
-  const verdict = planRecovery([anySurvivor], [], { ...WISH, newClusterId: 'c' });
+  const verdict = planRecovery([anySurvivor], [], { ...CHOICES, newClusterId: 'c' });
   match(problemsOf(verdict), /the lost could join again/);
 });
 
 test('where the membership was never changed, those it has met are the lost ones', () => {
-  const plan = planned(planRecovery([{ ...anySurvivor, membership: null }], [], WISH));
+  const plan = planned(planRecovery([{ ...anySurvivor, membership: null }], [], CHOICES));
   deepEqual(plan.membership.removed, [n2, n3]);
 });
 
@@ -398,8 +398,8 @@ test('law: whatever is lost was stored in the time that is named, in bursts too;
       const spanMs = Math.max(1_000, provenAtMs - proven[0]!); // at least one
       const messagesPerSecond = (Math.max(1, proven.length - 1) * 1_000) / spanMs;
       const traffic = { lastAtMs, provenAtMs, messagesPerSecond };
-      const wish = { lostAtMs, newClusterId: null };
-      const { loss } = planned(planRecovery([{ ...anySurvivor, traffic }], [], wish));
+      const choices = { lostAtMs, newClusterId: null };
+      const { loss } = planned(planRecovery([{ ...anySurvivor, traffic }], [], choices));
       const fromMs = lostAtMs - (loss.unseenMs ?? 0);
       ok(lost.every((storedAtMs) => storedAtMs >= fromMs && storedAtMs <= lostAtMs));
       const actual = (lost.length * 1_000) / Math.max(1, loss.unseenMs ?? 0);
@@ -446,8 +446,8 @@ test('law: at a steady rate the bound is never below the true loss', () => {
         messagesPerSecond: ((seenCount - 1) * 1_000) / spanMs,
       };
       const lostAtMs = lastAtMs + lostCount * intervalMs + slackMs;
-      const wish = { lostAtMs, newClusterId: null };
-      const { loss } = planned(planRecovery([{ ...anySurvivor, traffic }], [], wish));
+      const choices = { lostAtMs, newClusterId: null };
+      const { loss } = planned(planRecovery([{ ...anySurvivor, traffic }], [], choices));
       ok(loss.messagesMax >= lostCount, `${loss.messagesMax} >= ${lostCount}`);
     }),
   );

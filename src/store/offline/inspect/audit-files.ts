@@ -29,7 +29,7 @@ export interface AuditDamage {
  * Calls back for each record in order, and for each place where the chain is broken. A line that is being written is left
  * out.
  *
- * @param directory of the node
+ * @param directory the node's data directory
  */
 export async function readAuditTrail(
   disk: ReadDisk,
@@ -40,21 +40,24 @@ export async function readAuditTrail(
   },
 ): Promise<void> {
   const names = auditFilesIn(await disk.list(`${directory}/${AUDIT_DIRECTORY}`));
-  // The oldest files are removed in time; the first one of all begins the chain.
+  // Old files are deleted over time, so the chain's start is known only if file 1 still exists.
   let before: AuditEnd | null = names[0] === auditFileName(1) ? AUDIT_START : null;
   for (const file of names) {
     for (const [at, text] of (await linesOf(disk, directory, file)).entries()) {
       const read = readRecord(text, before);
       if (typeof read !== 'string') await on.record(read);
       else on.damage({ file, line: at + 1, sentence: read });
-      // One break is told once: what follows is compared with the record that is there.
+      // Each break is reported once: the next record is compared with the record actually found.
       const found = typeof read === 'string' ? readRecord(text, null) : read;
       before = typeof found === 'string' ? null : found;
     }
   }
 }
 
-/** What the next record follows. A damaged end begins another chain, which `mq-raft audit verify` tells. */
+/**
+ * The end of the chain, for the next record. After a damaged end a new chain starts, which `mq-raft audit verify`
+ * reports.
+ */
 export async function auditEndOf(disk: ReadDisk, directory: string): Promise<AuditEnd> {
   for (const file of auditFilesIn(
     await disk.list(`${directory}/${AUDIT_DIRECTORY}`),

@@ -5,8 +5,8 @@ import type { Tip } from '../../log/commit-log.ts';
 import { type BaseRecord, baseCopies, tipOfBase } from '../../log/segments/log-base.ts';
 import type { LogPaths } from '../../log/segments/log-paths.ts';
 import { baseEvidence, type FoundBase, judgeBase } from '../../log/startup/found-base.ts';
-import { fileHead } from './file-head.ts';
 import type { ReadDisk } from './read-disk.ts';
+import { fileHead } from './read-disk.ts';
 
 /** More than two copies with the largest membership there can be. */
 const BASE_SIZE_BYTES_MAX = 4 * MEMBERSHIP_SIZE_BYTES_MAX;
@@ -31,12 +31,12 @@ export async function viewBase(
   return { sizeBytes, copies: baseCopies(file), found, generations: evidence.generations };
 }
 
-/** What the log stands on; null: nobody knows. */
+/** The base as a tip; null if it is unknown. */
 export function beginOf({ found }: BaseView): Tip | null {
   return found.kind === 'base' ? tipOfBase(found.record.base) : null;
 }
 
-/** Where the log is looked for; without a base that can be read in the newest directory. */
+/** The generation to inspect: the newest one if the base is unreadable. */
 export function generationIn({ found, generations }: BaseView): number {
   return found.kind === 'base' ? found.record.generation : Math.max(0, ...generations);
 }

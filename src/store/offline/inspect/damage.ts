@@ -1,17 +1,17 @@
-/** One thing that is not as it should be in a store, with its place. */
+/** One piece of damage in a store, with its location. */
 import type { LogIndex, PhysicalOffset } from '../../../base/units.ts';
 
 export type DamageKind =
-  /** Beside the log. */
+  /** Files other than the log. */
   | 'superblock'
   | 'base'
   | 'durableRing'
-  /** Segments as files, and their headers. `segmentHeaderCopy`: one of two, which costs nothing. */
+  /** Segment files and their headers. `segmentHeaderCopy`: only one of the two copies, so nothing is lost. */
   | 'segmentMissing'
   | 'segmentSize'
   | 'segmentHeader'
   | 'segmentHeaderCopy'
-  /** Bytes of the log. `missingEntries`: zeros, and entries behind. `tailBytes`: behind the last entry. */
+  /** Bytes of the log. `missingEntries`: zeros followed by entries. `tailBytes`: bytes after the last entry. */
   | 'unreadable'
   | 'entryHeader'
   | 'missingEntries'
@@ -20,28 +20,28 @@ export type DamageKind =
   | 'chain'
   | 'payload'
   | 'padding'
-  /** What was written so: the checksums are right and the content is not. */
+  /** Wrong content with valid checksums: it was written like this. */
   | 'record'
   | 'membership'
   | 'queueOffset'
   | 'topic'
-  /** The log and what the superblock and the ring say of it contradict each other. */
+  /** The log contradicts the superblock or the ring. */
   | 'logEnd'
   | 'term';
 
 export interface Damage {
   readonly kind: DamageKind;
   readonly path: string;
-  /** First byte in the file of the stretch that is wrong; null: the file as a whole. */
+  /** First damaged byte in the file; null for the file as a whole. */
   readonly position: number | null;
-  /** Of the stretch; null: up to where is not known. */
+  /** null if the extent is unknown. */
   readonly sizeBytes: number | null;
-  /** null beside the log. */
+  /** null for damage outside the log. */
   readonly physicalOffset: PhysicalOffset | null;
   /** The entry, or the first of those concerned. */
   readonly index: LogIndex | null;
   readonly expected: string;
   readonly found: string;
-  /** Was durable here once: rot. false: may be the torn end of a last write. null: beside the log. */
+  /** true: the bytes were durable, so this is rot. false: it may be a torn tail. null: outside the log. */
   readonly belowWatermark: boolean | null;
 }

@@ -14,13 +14,13 @@ export type AppliedView =
   | { readonly kind: 'unreadable'; readonly why: string };
 
 export interface DerivedView {
-  /** Of the current database; null: there is none yet. */
+  /** Path of the current database; null if there is none yet. */
   readonly path: string | null;
   readonly sizeBytes: number;
   readonly applied: AppliedView;
   /** Databases with lower numbers, which were set aside. */
   readonly setAside: readonly string[];
-  /** Attempts to open it that did not end: a start that was killed, or a damaged file. */
+  /** Unfinished attempts to open it, caused by a killed start or a damaged file. */
   readonly openAttempts: number;
 }
 

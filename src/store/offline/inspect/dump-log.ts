@@ -1,4 +1,4 @@
-/** The entries of a log one by one from an index on, in constant memory; what is damaged on the way is told. */
+/** Streams the entries of a log from an index on, in constant memory, and reports damage on the way. */
 
 import type { LogIndex } from '../../../base/units.ts';
 import type { LogNames } from '../../log/segments/segment.ts';
@@ -24,7 +24,7 @@ export interface DumpOptions {
   readonly directory: string;
   readonly from: LogIndex;
   readonly isLive: boolean;
-  /** Entries before `from` are not shown, those behind come in order. */
+  /** Called in order for the entries from `from` on. */
   readonly onEntry: (entry: WalkedEntry) => Step | Promise<Step>;
   readonly onDamage: (damage: Damage) => void | Promise<void>;
   readonly signal: AbortSignal;

@@ -18,7 +18,7 @@ export interface BodyProblem {
   readonly sizeBytes: number;
   readonly expected: string;
   readonly found: string;
-  /** As start-up calls it. */
+  /** The name of the problem in start-up's messages. */
   readonly word: string;
 }
 

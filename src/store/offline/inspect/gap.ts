@@ -28,7 +28,7 @@ export interface Stretch {
   readonly physicalOffset: PhysicalOffset;
 }
 
-/** Everything but where it lies to the watermark. */
+/** Damage without its relation to the watermark. */
 export type GapDamage = Omit<Damage, 'belowWatermark'>;
 
 export class Gap {
@@ -55,7 +55,7 @@ export class Gap {
     return { ...place, expected: lost, found: this.finding.found };
   }
 
-  /** Nothing good follows. Zeros alone are how a log ends. */
+  /** The damage if nothing good follows. Zeros alone are the normal end of a log. */
   atEnd(): readonly GapDamage[] {
     const { path, position, physicalOffset, index } = this.place;
     if (this.finding.kind === 'zeros') return this.#stretches.map((each) => this.#tailDamage(each));

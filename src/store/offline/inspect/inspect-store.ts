@@ -9,7 +9,6 @@ import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { LoggedMembership } from '../../../raft/membership.ts';
 import type { Damage } from './damage.ts';
 import { entriesText } from './gap.ts';
-import { MEMBERSHIPS_KEPT_MAX } from './limits.ts';
 import { LogInspector } from './log-inspector.ts';
 import type { ReadDisk } from './read-disk.ts';
 import { RecordAudit } from './record-audit.ts';
@@ -19,6 +18,9 @@ import { damageBesideLog } from './store-damage.ts';
 import { noteIn, type StoreView, viewRing, viewStore, viewSuperblock } from './store-view.ts';
 import { beforeFirst, type TailReading, type WalkedEntry } from './walk-options.ts';
 import { type Watermark, watermarkFrom } from './watermark.ts';
+
+/** Config entries are rare; if a log has more, the newest are shown. */
+const MEMBERSHIPS_KEPT_MAX = 64;
 
 export interface InspectOptions {
   readonly disk: ReadDisk;
@@ -54,12 +56,12 @@ export interface Inspection {
   readonly memberships: readonly LoggedMembership[];
   readonly membershipCount: number;
   readonly checkedBytes: number;
-  /** Where a log that is being written was left; null: everything was read. */
+  /** Where the walk ended early; null if everything was read. */
   readonly endedAt: PhysicalOffset | null;
   readonly damageCount: number;
-  /** Of the damage: below the watermark. */
+  /** How much of the damage lies below the watermark. */
   readonly rotCount: number;
-  /** From this entry on a newer program has written what this one does not know; null: it knows everything. */
+  /** The first entry written by a newer version in a form that this one cannot read; null if there is none. */
   readonly newer: { readonly index: LogIndex; readonly sentence: string } | null;
   /** null for a log in use. */
   readonly startup: StartupVerdict | null;
@@ -226,7 +228,7 @@ class StoreInspection {
     for (const damage of this.#contradictions(walk)) await this.#report(damage);
     const verdict = await startupVerdict(this.#options.disk, this.#view, this.#accepted);
     if (verdict.kind === 'refuses' && this.#damageCount === 0) {
-      // Good in all its parts, and yet not what was durable here.
+      // No single part is damaged, but the log is not the one that was durable here.
       const place = { path: this.#view.paths.data, position: null, sizeBytes: null };
       const words = { expected: 'a log that start-up accepts', found: verdict.problem };
       const beside = { physicalOffset: null, index: null, belowWatermark: null };
@@ -235,7 +237,7 @@ class StoreInspection {
     return verdict;
   }
 
-  /** Every byte may be good and the log still not be what was noted of it. */
+  /** A log with only good bytes can still contradict the superblock or the ring. */
   #contradictions(walk: LogInspector | null): readonly Damage[] {
     const { superblock, note, paths, begin } = this.#view;
     const lastIndex = this.#last?.index ?? begin.index;

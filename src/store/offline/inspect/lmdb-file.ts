@@ -15,8 +15,10 @@ import {
   PAGE_KIND,
   PAGE_SIZES_BYTES,
 } from '../../state/kv/lmdb-format.ts';
-import { DATABASE_DEPTH_MAX } from './limits.ts';
 import type { ReadDisk } from './read-disk.ts';
+
+/** An LMDB tree is never deeper: that would take 2^32 pages. */
+const DATABASE_DEPTH_MAX = 32;
 
 export type DatabaseRow =
   | { readonly kind: 'row'; readonly value: Uint8Array }

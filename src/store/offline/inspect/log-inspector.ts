@@ -27,11 +27,11 @@ const UNREADABLE: GapFinding = { kind: 'unreadable', found: UNREADABLE_TEXT };
 
 export class LogInspector {
   readonly segments: SegmentSummary[] = [];
-  /** For signs of life: bytes of segments that lie behind. */
+  /** Progress: bytes of the segments read so far. */
   doneBytes = 0;
   /** One past the last entry that was found. */
   end = PhysicalOffset(0);
-  /** Where the walk was ended before the segments were. */
+  /** Where the walk ended early; null if it read all segments. */
   endedAt: PhysicalOffset | null = null;
   readonly #options: WalkOptions;
   readonly #walker: LogWalker;
@@ -64,7 +64,7 @@ export class LogInspector {
     this.#markBroken();
   }
 
-  /** The log ends in one segment: others that end before their end have lost something. */
+  /** Only the last used segment may be partly filled; an earlier one has lost entries. */
   #markBroken(): void {
     const last = this.segments.findLastIndex(({ entryCount }) => entryCount > 0);
     for (const summary of this.segments.slice(0, Math.max(0, last))) {
@@ -245,7 +245,7 @@ export class LogInspector {
     return at !== null;
   }
 
-  /** Unless the walk ends here: then there is nothing to explain. */
+  /** Opens a gap, unless the walk ends here. */
   async #openGap({ file }: SegmentSummary, position: number, finding: GapFinding): Promise<void> {
     const { path, startOffset } = file;
     const physicalOffset = advance(startOffset, position);
@@ -281,7 +281,7 @@ export class LogInspector {
     return !isBelow(watermark, place, advance(this.#walker.before.index, 1));
   }
 
-  /** In a log that is being written everything odd behind its watermark may be a write under way. */
+  /** In a log that is being written, anything odd above the watermark may be a write in progress. */
   async #endsHere(place: PhysicalOffset): Promise<boolean> {
     const { tail, watermark, currentWatermark } = this.#options;
     if (tail !== 'moving') return false;

@@ -1,8 +1,8 @@
 /**
- * The records of the log as a replica would apply them: they fill their payload, messages say where they
- * lie, queue offsets are dense, topics exist. What is wrong here has good checksums: it was written so.
+ * Checks records as a replica would apply them: they fill their payload, messages state their own offset, queue
+ * offsets are dense, and topics exist. What fails here has valid checksums, so it was written wrongly.
  *
- * After a loss nothing is known of topics and queues; what comes next is believed, and checked from there.
+ * After lost entries, topics and queues are unknown: the next values are trusted, and checking resumes there.
  * Memory: one number for each queue that the log has written to.
  */
 import { tryReadU64, viewOf } from '../../../base/bytes.ts';
@@ -44,9 +44,9 @@ export class RecordAudit {
   messageCount = 0;
   commandCount = 0;
   readonly #topics = new Map<string, Topic>();
-  /** What the first record says that a newer program wrote: no damage, and nothing is checked from there on. */
+  /** The first record of a newer version. It is not damage, but checking stops there. */
   newer: NewerRecord | null = null;
-  /** Something before is not known. */
+  /** Whether earlier entries are unknown. */
   #hasLoss = false;
 
   /** Entries before the next one are lost. */
@@ -135,7 +135,7 @@ export class RecordAudit {
     return misfit === null ? findings : [...findings, { ...stretch, ...misfit }];
   }
 
-  /** @returns what does not fit; the queue goes on from what was found. */
+  /** @returns the problem, if any. Checking continues from the offset that was found. */
   #place(
     name: string,
     queueId: number,

@@ -26,7 +26,7 @@ export type StartupVerdict =
       readonly cut: readonly ByteRange[];
       /** Written and synced again first: they may be in the page cache only. null: nothing. */
       readonly rewriteFrom: PhysicalOffset | null;
-      /** Of which one copy is replaced. */
+      /** The number of segment headers of which one copy would be rewritten. */
       readonly damagedHeaders: number;
     }
   | { readonly kind: 'refuses'; readonly reason: FatalReason; readonly problem: string };
@@ -38,10 +38,10 @@ export class AcceptedLog {
   provenCommitIndex: LogIndex;
   lastTerm: Term;
   damagedHeaders = 0;
-  /** What ends it; null: nothing yet. */
+  /** Where the accepted part ends; null until the walk gets there. */
   stop: ScanStop | null = null;
   isStopAtZeros = false;
-  /** Something that start-up does not even weigh; null: nothing. */
+  /** A failure that ends start-up before the recovery decision; null if there is none. */
   refusal: StartupVerdict | null = null;
   readonly #note: DurableNote | null;
   readonly #base: Tip;

@@ -1,6 +1,6 @@
 /**
- * A store's directory as it is: the superblock's slots, the notes of the ring, which segments there are. Of
- * a directory in any state; what is wrong with it is store-damage.ts.
+ * Reads a store's directory in any state: the superblock's slots, the notes of the ring, and the list of segments.
+ * store-damage.ts says what is wrong with them.
  */
 import { InvariantError } from '../../../base/assert.ts';
 import { CodecError } from '../../../protocol/schema.ts';
@@ -35,10 +35,10 @@ import { isZero } from '../../log/walk/byte-search.ts';
 import type { SegmentFile } from '../../log/walk/segment-source.ts';
 import { type BaseView, beginOf, generationIn, viewBase } from './base-view.ts';
 import { type DerivedView, viewDerived } from './derived-view.ts';
-import { fileHead } from './file-head.ts';
 import type { ReadDisk } from './read-disk.ts';
+import { fileHead } from './read-disk.ts';
 
-/** What the checksum of a note covers, and the checksum. */
+/** Size of a note up to and including its checksum. */
 const DURABLE_NOTE_END = DURABLE_NOTE_LAYOUT.reduce(
   (end, { at, sizeBytes }) => Math.max(end, at + sizeBytes),
   0,
@@ -49,13 +49,13 @@ export interface SuperblockView {
   readonly sizeBytes: number | null;
   /** null: damaged. */
   readonly slots: readonly (Superblock | null)[];
-  /** What counts; null: nothing does. */
+  /** The newest valid slot; null if there is none. */
   readonly newest: Superblock | null;
 }
 
 export type RingSlot =
   | { readonly kind: 'unused' }
-  /** `restIsZero`: nothing behind the note, where no checksum reaches. */
+  /** `restIsZero`: the bytes after the note, which no checksum covers, are zeros. */
   | { readonly kind: 'note'; readonly note: DurableNote; readonly restIsZero: boolean }
   | { readonly kind: 'damaged' };
 
@@ -66,22 +66,22 @@ export interface RingView {
 }
 
 export interface StoreView {
-  /** Of the generation that is looked at. */
+  /** Paths of the inspected generation. */
   readonly paths: LogPaths;
   readonly superblock: SuperblockView;
   readonly base: BaseView;
-  /** What the log stands on; that of a log from its beginning when nobody knows. */
+  /** The base; the origin if the base is unknown. */
   readonly begin: Tip;
   readonly ring: RingView;
-  /** The newest note, as far as it speaks of this log. */
+  /** The newest note, if it applies to this log. */
   readonly note: DurableNote | null;
   /** In order, from the base on. */
   readonly segments: readonly SegmentFile[];
-  /** null: neither the superblock nor any segment says. */
+  /** null if neither the superblock nor any segment header can be read. */
   readonly names: LogNames | null;
-  /** Files in data/ that are no segments: left by a process that was killed, or by somebody. */
+  /** Files in data/ that are not segments. */
   readonly strays: readonly string[];
-  /** What the base does not name: the next start removes it. */
+  /** Files that the base excludes; the next start removes them. */
   readonly leftovers: readonly string[];
   /** Bytes that recovery has cut off, as files. */
   readonly quarantine: readonly string[];
@@ -126,7 +126,7 @@ function otherGenerations({ generations }: BaseView, paths: LogPaths): readonly 
   return others.map((generation) => paths.at(generation).data);
 }
 
-/** As start-up takes it. */
+/** The note that start-up would use. */
 export function noteIn({ newest }: RingView, { found }: BaseView): DurableNote | null {
   if (found.kind === 'refuse') return newest;
   return noteOnBase(newest, { ...found.record, base: tipOfBase(found.record.base) });
@@ -148,7 +148,7 @@ function slotIn(bytes: Uint8Array): Superblock | null {
   try {
     return decodeSuperblock(bytes);
   } catch (error) {
-    // A good checksum over fields that no version of ours writes.
+    // A valid checksum over fields that no version writes.
     const isForged =
       error instanceof SyntaxError ||
       error instanceof InvariantError ||
@@ -170,7 +170,7 @@ function ringSlotIn(file: Uint8Array, slot: number): RingSlot {
   const at = slot * DURABLE_NOTE_SIZE_BYTES;
   const bytes = file.subarray(at, at + DURABLE_NOTE_SIZE_BYTES);
   if (isZero(bytes)) return { kind: 'unused' };
-  // The one note of a file that has no other.
+  // Decoded as a ring that holds only this note.
   const alone = new Uint8Array(DURABLE_RING_SIZE_BYTES);
   alone.set(bytes, at);
   const note = newestNote(alone);

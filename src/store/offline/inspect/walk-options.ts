@@ -1,4 +1,4 @@
-/** What a walk through a log works on, and whom it tells what it finds. */
+/** The input of a `LogInspector`, and the callbacks that receive its findings. */
 import type { PhysicalOffset } from '../../../base/units.ts';
 import type { EntryHeader } from '../../../protocol/log/entry-codec.ts';
 import type { LogNames } from '../../log/segments/segment.ts';
@@ -53,7 +53,7 @@ export interface WalkOptions {
   readonly signal: AbortSignal;
 }
 
-/** What precedes the first segment that is there: the base, or something that is lost. */
+/** The predecessor of the first existing segment: the base, with an unknown CRC if segments are missing. */
 export function beforeFirst({ segments, begin, base }: StoreView): Predecessor {
   const { index, term, headerCrc } = begin;
   const first = segments[0]?.startOffset ?? begin.end;

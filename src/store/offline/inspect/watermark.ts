@@ -1,6 +1,6 @@
 /**
- * How far the log was durable here, as the store itself has noted: what is wrong below is rot, what is
- * wrong above may be the torn end of the last writes. The same evidence as in recovery.ts, as a place.
+ * How far the log was durable, according to the store's own notes. Damage below the watermark is rot; damage above
+ * it may be a torn tail. Uses the same evidence as recovery.ts, with an offset beside the index.
  */
 import { LogIndex, PhysicalOffset } from '../../../base/units.ts';
 import type { Superblock } from '../../log/segments/superblock.ts';
@@ -8,7 +8,7 @@ import type { DurableNote } from '../../log/segments/sync-watermark.ts';
 
 export interface Watermark {
   readonly index: LogIndex;
-  /** One past the last byte known durable. May say less than the index, never more. */
+  /** One past the last byte known to be durable. It may lag behind `index`, but is never ahead. */
   readonly end: PhysicalOffset;
 }
 

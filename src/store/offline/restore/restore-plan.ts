@@ -1,10 +1,10 @@
 /**
- * What a restored cluster will be: pure, from the manifest of a backup and what the operator wants (ADR-8).
+ * Plans a restored cluster from a backup's manifest and the operator's choices (ADR-8). Pure.
  *
- * It is another cluster: another id, other stores, other members. Its log is that of the backup, then its pauses and a
- * config entry, in a term that no leader ever had. All its members are made with it, so it is committed from the first
- * day on, whichever of them are started first. Node ids that the old cluster used are not used again: the old
- * config entries, which stay in the log, pin them to the stores they had.
+ * It is a new cluster, with its own id, stores and members. Its log is that of the backup, followed by its pauses
+ * and a config entry in a new term. Every member is created with this log, so it is committed whichever members
+ * start first. Node ids of the old cluster are not reused: the old config entries stay in the log and pin them to
+ * their old stores.
  */
 
 import { createHash } from 'node:crypto';
@@ -14,12 +14,12 @@ import { type Membership, NODE_IDS_REMOVED_MAX } from '../../../raft/membership.
 import { problemOf } from '../../../raft/membership-change.ts';
 import { encodeManifest, type Manifest } from '../backup/manifest.ts';
 
-export interface RestoreWish {
+export interface RestoreChoices {
   readonly clusterId: string;
   readonly members: readonly { readonly nodeId: string; readonly raftAddress: string }[];
-  /** Of which a directory is made; null: of all. */
+  /** The only member whose directory is created; null for all. */
   readonly only: string | null;
-  /** Each member's directory has its name in here. */
+  /** The parent of the members' directories. */
   readonly directory: string;
   /** Deletion is paused in any case. Default: false. */
   readonly pausesTimers?: boolean;
@@ -39,7 +39,7 @@ export interface RestorePlan {
   readonly membership: Membership;
   readonly paused: readonly Pause[];
   readonly members: readonly RestoredMember[];
-  /** Those whose directories are made here. */
+  /** The members whose directories this run creates. */
   readonly made: readonly RestoredMember[];
 }
 
@@ -48,15 +48,15 @@ export type RestoreVerdict =
   | { readonly kind: 'refused'; readonly problems: readonly string[] };
 
 const WORD = /^[A-Za-z0-9_-]{1,64}$/;
-/** As many as a group is founded with at most (config/broker-settings.ts). */
+/** The largest founding membership (config/broker-settings.ts). */
 const MEMBERS_MAX = 9;
 
-export function planRestore(manifest: Manifest, wish: RestoreWish): RestoreVerdict {
-  const problems = problemsOf(manifest, wish);
+export function planRestore(manifest: Manifest, choices: RestoreChoices): RestoreVerdict {
+  const problems = problemsOf(manifest, choices);
   if (problems.length > 0) return { kind: 'refused', problems };
-  const { clusterId, directory, only } = wish;
-  const paused = PAUSES.filter((pause) => pause === 'deletion' || wish.pausesTimers === true);
-  const members = wish.members
+  const { clusterId, directory, only } = choices;
+  const paused = PAUSES.filter((pause) => pause === 'deletion' || choices.pausesTimers === true);
+  const members = choices.members
     .map(({ nodeId, raftAddress }) => ({
       nodeId: NodeId(nodeId),
       raftAddress,
@@ -89,7 +89,7 @@ export function usedIds({ membership }: Pick<Manifest, 'membership'>): readonly 
   return [...removed, ...members.map(({ nodeId }) => nodeId)];
 }
 
-function problemsOf(manifest: Manifest, { clusterId, members, only }: RestoreWish): string[] {
+function problemsOf(manifest: Manifest, { clusterId, members, only }: RestoreChoices): string[] {
   const problems: string[] = [];
   const old = manifest.identity.clusterId;
   if (!WORD.test(clusterId))
@@ -123,14 +123,14 @@ function problemsOf(manifest: Manifest, { clusterId, members, only }: RestoreWis
 }
 
 /**
- * Minted by what it is made from: whoever restores the members one by one, on their machines, names the same
- * stores everywhere, and any other restore names others. The pauses are part of it, because logs that differ in them
- * must never meet.
+ * Derived from the inputs, so that members restored one by one on their own machines agree on all store uuids,
+ * while any other restore gets different ones. The pauses are an input, because logs that differ in them must never
+ * meet.
  */
 function storeUuidOf(manifest: Manifest, choices: readonly string[]): string {
   const hash = createHash('sha256').update(encodeManifest(manifest));
   const digits = hash.update(`\0${choices.join('\0')}`).digest('hex');
-  // RFC 9562, version 8: digits of our own making.
+  // An RFC 9562 UUID of version 8 (custom).
   const variant = ((Number.parseInt(digits.charAt(16), 16) % 4) + 8).toString(16);
   const parts = [
     digits.slice(0, 8),

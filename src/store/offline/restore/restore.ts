@@ -1,12 +1,11 @@
 /**
- * Makes the directories of a new cluster out of a backup, which is read once, verified on the way, and written to
- * all of them. A superblock comes last and appears whole: before it, a directory that has segments is refused by
- * every start (H22).
+ * Creates the directories of a new cluster from a backup, which is read once, verified on the way, and written to
+ * all of them. The superblock is written last, atomically; until then a start refuses the directory (H22).
  *
- * 1. `restore-unfinished` marks the directory as ours to throw away.
- * 2. The segments, with headers of the new cluster; every entry as it is. Behind them the pauses and the new membership.
- * 3. The snapshot, the base, the note of what is durable.
- * 4. Only if all of the backup was good: the superblock; then the mark goes.
+ * 1. `restore-unfinished` marks the directory as safe to discard.
+ * 2. The segments, with the new cluster's headers and unchanged entries, then the pauses and the new membership.
+ * 3. The snapshot, the base and the durable note.
+ * 4. Only if the whole backup was good: the superblock. Then the marker is removed.
  */
 
 import { FatalError } from '../../../base/errors.ts';
@@ -44,20 +43,20 @@ export interface RestoreOptions {
   readonly directory: string;
   readonly plan: RestorePlan;
   readonly signal: AbortSignal;
-  /** So many more of the backup were read and written. */
+  /** Progress: the bytes restored since the last call. */
   readonly onBytes: (sizeBytes: number) => void;
-  /** Is told what is read. */
+  /** Collects the security settings on the way. */
   readonly security?: BackupSecurity;
 }
 
-/** Why a directory cannot be made there; null: it can. */
+/** Why the target cannot be used; null if it can. */
 export async function targetProblem(
   disk: Pick<Disk, 'list'>,
   { directory }: Pick<RestoredMember, 'directory'>,
 ): Promise<string | null> {
   const names = await disk.list(directory);
   if (names.length === 0) return null;
-  // What a restore was cut off at is made again; with a superblock it is a store, whoever made it.
+  // An interrupted restore is redone. A directory with a superblock is a store, and is never overwritten.
   if (names.includes(RESTORE_MARK) && !names.includes('superblock')) return null;
   return `${directory} is not empty: it holds ${names.slice(0, 5).join(', ')}`;
 }
@@ -104,7 +103,10 @@ export async function restoreBackup(options: RestoreOptions): Promise<LogIndex> 
   return tip.index;
 }
 
-/** Every pause is set or lifted: the backup may be of a paused group. No clock is read, so separate restores agree. */
+/**
+ * Every pause is set or lifted, because the backed-up group may have been paused. No clock is read, so separate
+ * restores agree.
+ */
 function pauseRecords({ manifest, paused }: RestorePlan): Uint8Array {
   const records = PAUSES.map((pause) => {
     const isPaused = paused.includes(pause);

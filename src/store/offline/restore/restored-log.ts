@@ -49,7 +49,7 @@ export class RestoredLog {
     }
   }
 
-  /** The entries behind the backup; then all is durable and has its name. */
+  /** Appends the new entries, then makes the last segment durable under its final name. */
   async finish(appended: readonly StoredEntry[]): Promise<void> {
     const { identity, before } = this.#options;
     let tip = before;
@@ -59,7 +59,7 @@ export class RestoredLog {
         await this.#begin(start);
         await this.#write(0, headerAfter(tip, identity, start));
       }
-      // What a filler covers is zeros from the beginning.
+      // The rest of a filler is already zeros.
       await this.#write(desc.physicalOffset - start, bytes);
       tip = tipAfter(tip, desc, headerCrcOf(bytes));
     }
@@ -79,7 +79,7 @@ export class RestoredLog {
     this.#segment = start;
     const { disk, identity, before } = this.#options;
     const { segmentSizeBytes } = identity;
-    // Where the log goes on every block is there, as in a segment that a broker makes.
+    // Segments that will be appended to are fully allocated, like those that a broker creates.
     const goesOn = start + segmentSizeBytes > before.end;
     if (goesOn) {
       await disk.preallocate(this.#part(start), segmentSizeBytes, new AbortController().signal);
