@@ -31,7 +31,7 @@ import type { HardState } from '../../../raft/effects.ts';
 
 const VOTE = { term: Term(3), votedFor: NodeId('n2') };
 const OLD_VOTE = { term: Term(2), votedFor: NodeId('n1') };
-/** Of a flip behind the last byte that is something, all places up to here are tried. */
+/** Flips after the last written byte are tried at every position up to here. */
 const NEAR_BYTES = 64;
 const ZEROS_STEP_BYTES = 128;
 const FILES = [SUPERBLOCK, RING, segmentPath(0), segmentPath(1)] as const;

@@ -185,7 +185,7 @@ function sceneOf(drawn: Scene): { readonly scene: LossScene; readonly hole: Hole
   const single = drawn.single
     .map(([node, part]) => ({ node, index: at(part), part: 'header' as const }))
     .filter(({ index }) => !indices.includes(index));
-  // Of the other two one at least has each.
+  // At least one of the other two has each entry.
   const isKept = single.every(
     ({ index }) => single.filter((each) => each.index === index).length < 3,
   );

@@ -138,7 +138,7 @@ function inspectAll(disk: MemoryDisk, directory: string) {
   });
 }
 
-/** Of a compacted log some are in the segment that is gone. */
+/** In a compacted log, some are in the removed segment. */
 const MESSAGE_COUNTS = { whole: 12, compacted: 40 } as const;
 
 /** Steps of the disk that a whole recovery takes. */

@@ -29,7 +29,7 @@ const FORMS: readonly {
   readonly form: StoreForm;
   readonly make: () => Promise<MemoryDisk>;
   readonly entryCounts: readonly (readonly [number, number, number, number])[];
-  /** Of a log that differs from another one by its place only, a part is enough. */
+  /** A sample is enough for a log that differs from another only in its offsets. */
   readonly step: number;
 }[] = [
   {
@@ -93,7 +93,7 @@ for (const { form, make, entryCounts, step } of FORMS) {
 
     for (const [place, path] of segmentPaths.entries()) {
       test(`anywhere in ${nameOf(path)} is found, at its place`, async () => {
-        // Of unused space, which is all alike, a part is enough.
+        // Unused space is all alike, so a sample is enough.
         const wide = place === 2 ? 5 * step : step;
         await everyFlip(path, wide, async () => (await inspected(image)).damage);
       });
