@@ -42,3 +42,6 @@ export class FatalError extends Error {
 export class CorruptionError extends Error {
   override readonly name = 'CorruptionError';
 }
+
+/** A record has a number beyond the safe integers, or lacks a required field. */
+export class BadField extends CorruptionError {}

@@ -373,3 +373,16 @@ test('a value that is not allowed is told apart from malformed bytes', () => {
     (error) => error instanceof CodecError && !(error instanceof InvalidValue),
   );
 });
+
+test('a registration with a number above 2^53 or without a node id has a value that is not allowed', () => {
+  const { request } = NAME_SERVER_METHODS.register;
+  const { requestSerialize } = serviceDefinition('mqraft.NameServer')['register']!;
+  for (const change of [
+    { term: 2 ** 60 },
+    { sequence: 2 ** 53 },
+    { topicsVersion: 2 ** 63 },
+    { nodeId: undefined },
+  ]) {
+    throws(() => request.decode(requestSerialize({ ...registration, ...change })), InvalidValue);
+  }
+});

@@ -4,7 +4,7 @@
  *
  *     const read = unary('/mqraft.Snapshots/Read', wireMessage({ number: field(3, u32) }), chunk);
  */
-import { CorruptionError } from '../../base/errors.ts';
+import { BadField, CorruptionError } from '../../base/errors.ts';
 import { CodecError } from '../schema.ts';
 import { ByteReader, ByteWriter, SIZED } from '../wire/protobuf-bytes.ts';
 import {
@@ -93,6 +93,7 @@ function messageOf<T>(
       try {
         return fromWire(shape.readFields(reader, length));
       } catch (error) {
+        if (error instanceof BadField) throw new InvalidValue(error.message, { cause: error });
         if (!(error instanceof CorruptionError)) throw error;
         throw new CodecError(`Malformed message: ${error.message}`, { cause: error });
       }

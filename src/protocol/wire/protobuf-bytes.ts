@@ -8,7 +8,7 @@
  * unchanged, to be refused by the reader.
  */
 
-import { CorruptionError } from '../../base/errors.ts';
+import { BadField, CorruptionError } from '../../base/errors.ts';
 import { KIB, MIB } from '../../base/sizes.ts';
 
 const VARINT_SIZE_BYTES_MAX = 8; // enough for a safe integer
@@ -221,7 +221,7 @@ export class ByteReader {
       value += (byte & 0x7f) * scale;
       if (byte < 0x80 && value <= Number.MAX_SAFE_INTEGER) return value;
     }
-    throw new CorruptionError('Record: a number out of range');
+    throw new BadField('Record: a number out of range');
   }
 
   fixed32(): number {

@@ -8,7 +8,7 @@
  * default, and a record that has it needs the field's level (H31).
  */
 import { assert } from '../../base/assert.ts';
-import { CorruptionError } from '../../base/errors.ts';
+import { BadField, CorruptionError } from '../../base/errors.ts';
 import { LogIndex, NodeId, PhysicalOffset, QueueOffset } from '../../base/units.ts';
 import { NewerRecord } from './newer-record.ts';
 import {
@@ -406,7 +406,7 @@ export class MessageShape {
     if (reader.at !== end) throw new CorruptionError('Record: a message is longer than it says');
     for (let place = 0; place < found.length; place++) {
       if (found[place] !== undefined || this.#slots[place]?.type.isOptional) continue;
-      throw new CorruptionError(`Record: ${this.#slots[place]?.name} is missing`);
+      throw new BadField(`Record: ${this.#slots[place]?.name} is missing`);
     }
     this.#valueOf ??= literalOf(this.#constants, this.#slots);
     return this.#valueOf(found);
