@@ -4,7 +4,7 @@
  * effect.
  */
 import type { Clock } from '../io/clock.ts';
-import { delay } from './delay.ts';
+import { delay } from '../io/pause.ts';
 import { RETRY_DELAY_MS_MAX, RETRY_DELAY_MS_MIN } from './limits.ts';
 import {
   type KnownGroup,

@@ -15,3 +15,8 @@ export function pause(clock: Clock, delayMs: number, signal: AbortSignal): Promi
     if (signal.aborted) onAbort();
   });
 }
+
+/** The same, but an early end rejects with the reason of the signal. */
+export async function delay(clock: Clock, delayMs: number, signal: AbortSignal): Promise<void> {
+  if (!(await pause(clock, delayMs, signal))) throw signal.reason;
+}

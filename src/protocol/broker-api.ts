@@ -16,6 +16,7 @@ export type {
   UserChangeRequest,
   UserDescription,
 } from './requests/access.ts';
+export type { ReplyRequest } from './requests/broker-requests.ts';
 export {
   type AnswerTo,
   type BrokerCall,
@@ -92,7 +93,6 @@ export type {
   SendBackRequest,
 } from './requests/pull.ts';
 export type { QuotaDescription, QuotaPutRequest } from './requests/quotas.ts';
-export type { ReplyRequest } from './requests/replies.ts';
 export type { LiveNode, TopicRoute } from './requests/routing.ts';
 export {
   type CertificateReport,

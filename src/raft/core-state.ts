@@ -9,7 +9,7 @@
  */
 
 import { assert } from '../base/assert.ts';
-import { intBelow, type RandomSource } from '../base/prng.ts';
+import { intBelow, type RandomSource } from '../base/random-source.ts';
 import { advance, LogIndex, type NodeId, type Term } from '../base/units.ts';
 import type { CoreConfig, CoreStart } from './core-types.ts';
 import { Durability } from './durability.ts';

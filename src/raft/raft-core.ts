@@ -13,7 +13,7 @@
  * Sources: Raft (Ongaro, Ousterhout 2014) and Ongaro's thesis, cited where they are followed.
  */
 import { assert, unreachable } from '../base/assert.ts';
-import type { RandomSource } from '../base/prng.ts';
+import type { RandomSource } from '../base/random-source.ts';
 import { advance, type LogIndex, type NodeId, type Term } from '../base/units.ts';
 import {
   onAllConnected,

@@ -18,7 +18,7 @@ import type { CommitLog, LogBase, StoredEntry } from '../store/log/commit-log.ts
 export interface TurnBytes {
   /** Contiguous by index. */
   readonly received: readonly ReceivedEntry[];
-  /** The entry that this turn proposed, without its header (entry-packer.ts). */
+  /** The entry that this turn proposed, without its header (packer.ts). */
   readonly proposed: Uint8Array;
 }
 

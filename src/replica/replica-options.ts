@@ -1,5 +1,5 @@
 /** What a replica is started from, and what it offers beyond the contract in replica.ts. */
-import type { RandomSource } from '../base/prng.ts';
+import type { RandomSource } from '../base/random-source.ts';
 import type { LogIndex, NodeId } from '../base/units.ts';
 import type { Clock } from '../io/clock.ts';
 import type { AlarmId } from '../raft/effects.ts';

@@ -8,7 +8,7 @@ import type { Role, TransferRefusal } from '../raft/effects.ts';
 import type { ChangeProblem, LoggedMembership, MembershipStep } from '../raft/membership.ts';
 import type { CommitLog } from '../store/log/commit-log.ts';
 import type { CommittedEntry, DerivedState, RecordResult } from '../store/state/derived-state.ts';
-import type { LogStart } from '../store/state/log-start.ts';
+import type { LogStart } from '../store/state/meta-row.ts';
 
 /** Records that must be applied together: they travel in one entry. */
 export interface RecordsProposal {

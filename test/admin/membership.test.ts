@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { LogIndex, type NodeId } from '../../src/base/units.ts';
 import { TOKEN_LIFETIME_MS } from '../../src/broker/group/admin/limits.ts';
 import { FEATURE_LEVEL_MAX } from '../../src/store/state/features/feature-levels.ts';
-import { PAUSE_FLAGS } from '../../src/store/state/tables/admin/pause.ts';
+import { PAUSE_FLAGS } from '../../src/store/state/tables/admin/admin-table.ts';
 import { AdminGroup, addressOf, n } from './admin-group.ts';
 
 const add = (number: number) =>

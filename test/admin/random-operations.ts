@@ -6,7 +6,6 @@
 
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { FatalError } from '../../src/base/errors.ts';
-import { Prng } from '../../src/base/prng.ts';
 import type { NodeId } from '../../src/base/units.ts';
 import {
   type AdminChange,
@@ -17,6 +16,7 @@ import {
 } from '../../src/protocol/admin/admin.ts';
 import { ALLOWANCES } from '../../src/protocol/admin/admin-plan.ts';
 import { isJoint } from '../../src/raft/membership.ts';
+import { Prng } from '../prng.ts';
 import { assertSameLogs, nextOffset } from '../replica/group-views.ts';
 import { messageProposal } from '../replica/replica-group.ts';
 import { firstPlaceOf } from '../store/first-place.ts';

@@ -4,7 +4,7 @@
  */
 import { ByteBuilder } from '../../src/base/byte-builder.ts';
 import { viewOf } from '../../src/base/bytes.ts';
-import { intBelow, type RandomSource } from '../../src/base/prng.ts';
+import { intBelow, type RandomSource } from '../../src/base/random-source.ts';
 import type { BrokerRequest } from '../../src/broker/common/broker-api.ts';
 import { draftHeadOf, draftSizeOf, writeDraft } from '../../src/protocol/message-draft.ts';
 import type { AnyMessage, RequestForm } from '../../src/protocol/requests/define-request.ts';

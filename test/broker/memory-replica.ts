@@ -30,8 +30,8 @@ import type {
 import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
+import { pauseDeed } from '../../src/store/state/tables/admin/admin-table.ts';
 import type { AdminOperation } from '../../src/store/state/tables/admin/formats.ts';
-import { pauseDeed } from '../../src/store/state/tables/admin/pause.ts';
 import { DEDUP_WINDOW_BOUNDS } from '../../src/store/state/tables/messages/dedup-window.ts';
 
 interface OpenProposal {

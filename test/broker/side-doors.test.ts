@@ -5,7 +5,7 @@
 import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { viewOf } from '../../src/base/bytes.ts';
-import { intBelow, Prng } from '../../src/base/prng.ts';
+import { intBelow } from '../../src/base/random-source.ts';
 import { BrokerError, type BrokerGateway } from '../../src/broker/common/broker-api.ts';
 import { recordPlaceAt } from '../../src/protocol/log/records.ts';
 import { decodeMessageRecord } from '../../src/protocol/message/message-record.ts';
@@ -13,6 +13,7 @@ import { BROKER_CALLS } from '../../src/protocol/requests/broker-requests.ts';
 import { ACTIONS, type Action, type ResourceKind } from '../../src/protocol/security/access.ts';
 import { decodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { extent } from '../extent.ts';
+import { Prng } from '../prng.ts';
 import { type Form, RequestDrawer } from './drawn-requests.ts';
 import {
   ALICE,

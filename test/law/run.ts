@@ -1,6 +1,6 @@
 /** One run: features act at random, then faults stop and consumers work until nothing is owed, then the law is checked. */
 import { createHash } from 'node:crypto';
-import { Prng } from '../../src/base/prng.ts';
+import { Prng } from '../prng.ts';
 import { setRealTimeTrap } from '../stack/real-time-trap.ts';
 import { FEATURES, NAMES } from './features/all.ts';
 import type { Feature, Stage } from './features/feature.ts';

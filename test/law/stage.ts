@@ -1,6 +1,7 @@
 /** Builds the brokers, clients and groups of a run from its seed. */
-import { Prng } from '../../src/base/prng.ts';
+
 import { MemoryReplica } from '../broker/memory-replica.ts';
+import { Prng } from '../prng.ts';
 import { ClassicProducer } from './clients/classic-producer.ts';
 import { ClassicWire } from './clients/classic-wire.ts';
 import { ConsumerGroup, type ConsumerKind } from './clients/consumer-group.ts';

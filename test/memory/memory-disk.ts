@@ -8,7 +8,7 @@
  * gone, and they return the disk that the next process finds.
  */
 import { FatalError } from '../../src/base/errors.ts';
-import type { RandomSource } from '../../src/base/prng.ts';
+import type { RandomSource } from '../../src/base/random-source.ts';
 import {
   type DeviceRead,
   type DirectoryLock,

@@ -4,7 +4,6 @@
  * step (promises.ts).
  */
 import { equal, ok } from 'node:assert/strict';
-import { Prng } from '../../src/base/prng.ts';
 import { MIB } from '../../src/base/sizes.ts';
 import { LogIndex, NodeId, Term } from '../../src/base/units.ts';
 import type { CoreConfig, CoreStatus } from '../../src/raft/core-types.ts';
@@ -19,6 +18,7 @@ import {
 import type { Message } from '../../src/raft/messages.ts';
 import { RaftCore } from '../../src/raft/raft-core.ts';
 import { type SafetyRules, standardRules } from '../../src/raft/rules.ts';
+import { Prng } from '../prng.ts';
 import { type BenchDisk, type BenchNode, compact, snapshotOf, write } from './bench-node.ts';
 import { Promises } from './promises.ts';
 

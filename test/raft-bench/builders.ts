@@ -1,6 +1,5 @@
 /** Cores in a chosen state, and words to read their effects with. */
 import { equal, ok } from 'node:assert/strict';
-import { Prng } from '../../src/base/prng.ts';
 import { LogIndex, NodeId, PhysicalOffset, Term } from '../../src/base/units.ts';
 import type { CoreConfig } from '../../src/raft/core-types.ts';
 import type { Effect, PersistEffect } from '../../src/raft/effects.ts';
@@ -17,6 +16,7 @@ import type { LoggedMembership, Membership } from '../../src/raft/membership.ts'
 import type { Message } from '../../src/raft/messages.ts';
 import { RaftCore } from '../../src/raft/raft-core.ts';
 import { type SafetyRules, standardRules } from '../../src/raft/rules.ts';
+import { Prng } from '../prng.ts';
 import { benchConfig, benchMember, benchMembership } from './bench.ts';
 
 export const N1 = NodeId('n1');

@@ -2,7 +2,6 @@
 
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { Prng } from '../../src/base/prng.ts';
 import { LogIndex, NodeId } from '../../src/base/units.ts';
 import {
   acceptTaskOf,
@@ -14,6 +13,7 @@ import { writeStagedSnapshot } from '../../src/store/offline/disaster-recovery/l
 import type { RestorePlan } from '../../src/store/offline/restore/restore-plan.ts';
 import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import { MemoryDisk } from '../memory/memory-disk.ts';
+import { Prng } from '../prng.ts';
 import { firstPlaceOf } from '../store/first-place.ts';
 import {
   aBusyLog,

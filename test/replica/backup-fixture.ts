@@ -1,6 +1,5 @@
 /** Takes backups of a group in memory, and restores them. */
 import assert from 'node:assert/strict';
-import { Prng } from '../../src/base/prng.ts';
 import { LogIndex, type NodeId } from '../../src/base/units.ts';
 import type { Disk } from '../../src/io/disk.ts';
 import { type BackupNode, BackupNodeFailure } from '../../src/protocol/nodes/backup.ts';
@@ -15,6 +14,7 @@ import { encodeCommandRecord } from '../../src/store/state/features/commands.ts'
 import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
 import type { MemoryDisk } from '../memory/memory-disk.ts';
+import { Prng } from '../prng.ts';
 import { liveDumpOf } from '../store/rows.ts';
 import { nextOffset, storedOf } from './group-views.ts';
 import { messageProposal, ReplicaGroup, type RunningNode } from './replica-group.ts';

@@ -4,7 +4,6 @@ import { connect, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { crc32 } from '../../src/base/crc32.ts';
-import { Prng } from '../../src/base/prng.ts';
 import { MIB } from '../../src/base/sizes.ts';
 import { LogIndex, NodeId, PhysicalOffset, Term } from '../../src/base/units.ts';
 import { NodeClock } from '../../src/io/node/node-clock.ts';
@@ -24,6 +23,7 @@ import type { LocalRosterOptions } from '../../src/replica/peers/handshake.ts';
 import type { PeerEvent } from '../../src/replica/peers/peer-transport.ts';
 import type { GroupMember } from '../../src/replica/replica.ts';
 import { ORIGIN } from '../../src/store/log/segments/log-base.ts';
+import { Prng } from '../prng.ts';
 import { bootIdsTo, entryId, MemoryPeerMemory, remembered } from './handshake-fixture.ts';
 import { waitFor } from './wait-for.ts';
 

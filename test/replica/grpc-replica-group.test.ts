@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Server, ServerCredentials, type ServerDuplexStream } from '@grpc/grpc-js';
-import { Prng } from '../../src/base/prng.ts';
 import { KIB } from '../../src/base/sizes.ts';
 import { LogIndex, NodeId } from '../../src/base/units.ts';
 import { NodeClock } from '../../src/io/node/node-clock.ts';
@@ -25,6 +24,7 @@ import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
 import { SnapshotFiles } from '../../src/store/state/snapshot/snapshot-files.ts';
 import { MemoryDisk } from '../memory/memory-disk.ts';
+import { Prng } from '../prng.ts';
 import { messageProposal, topicProposal } from './replica-group.ts';
 import { waitFor } from './wait-for.ts';
 

@@ -1,7 +1,6 @@
 /** A group of replicas in one process: production code on stores, network and clock in memory. */
 import assert from 'node:assert/strict';
 import { concatBytes } from '../../src/base/bytes.ts';
-import { Prng } from '../../src/base/prng.ts';
 import { KIB } from '../../src/base/sizes.ts';
 import { LogIndex, NodeId } from '../../src/base/units.ts';
 import { isJoint, type Membership, type MembershipStep } from '../../src/raft/membership.ts';
@@ -28,6 +27,7 @@ import {
 import type { SwitchableState } from '../../src/store/state/switchable-state.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { MemoryDisk } from '../memory/memory-disk.ts';
+import { Prng } from '../prng.ts';
 import { messageRecord, type TestMessage } from '../store/command-log.ts';
 import { MemoryCommitLog, MemoryStore } from './memory-commit-log.ts';
 import { MemoryNetwork, MemoryPeers } from './memory-peer-transport.ts';

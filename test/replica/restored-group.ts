@@ -1,6 +1,5 @@
 /** Replicas on restored directories: production code from the store up, on the disk the backup was restored to. */
 import assert from 'node:assert/strict';
-import { Prng } from '../../src/base/prng.ts';
 import { LogIndex, type NodeId } from '../../src/base/units.ts';
 import type { PeerEvent } from '../../src/replica/peers/peer-transport.ts';
 import {
@@ -19,6 +18,7 @@ import {
 import { SnapshotFiles } from '../../src/store/state/snapshot/snapshot-files.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import type { MemoryDisk } from '../memory/memory-disk.ts';
+import { Prng } from '../prng.ts';
 import { MemoryNetwork, MemoryPeers } from './memory-peer-transport.ts';
 import { MemorySnapshots } from './memory-snapshots.ts';
 

@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Prng } from '../../src/base/prng.ts';
 import { KIB } from '../../src/base/sizes.ts';
 import { LogIndex, NodeId } from '../../src/base/units.ts';
 import type { ReplicaStatus } from '../../src/replica/replica.ts';
 import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { extent } from '../extent.ts';
+import { Prng } from '../prng.ts';
 import { liveDumpOf } from '../store/rows.ts';
 import { nextOffset, storedOf } from './group-views.ts';
 import { messageProposal, ReplicaGroup, type RunningNode } from './replica-group.ts';

@@ -3,7 +3,7 @@
  * twice in a committed log is a violation. Whom a command means is a number that is resolved against
  * the membership when the command is given (operator.ts).
  */
-import { Prng } from '../../src/base/prng.ts';
+import { Prng } from '../prng.ts';
 import type { OperatorRates, Profile } from './profiles.ts';
 
 export type ClientOp = ProposeOp | ReadOp | TransferOp | ChangeOp;

@@ -2,7 +2,7 @@
  * The faults of a run, drawn from the seed before it starts. Every fault carries all of its own
  * randomness, so that a shrinker may drop some without changing the others.
  */
-import { Prng } from '../../src/base/prng.ts';
+import { Prng } from '../prng.ts';
 import type { FaultRates, NetworkProfile, Profile } from './profiles.ts';
 
 /** A node by its place (0-based), or whoever leads in the highest term when the fault strikes. */

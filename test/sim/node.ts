@@ -3,7 +3,7 @@
  * (effects.ts). The driver owns the volatile log: the core's entries as its effects told them.
  */
 import { assert, unreachable } from '../../src/base/assert.ts';
-import { Prng, type RandomSource } from '../../src/base/prng.ts';
+import type { RandomSource } from '../../src/base/random-source.ts';
 import type { LogIndex, NodeId, Term } from '../../src/base/units.ts';
 import type { CoreStatus } from '../../src/raft/core-types.ts';
 import type { Effect, Input, PersistEffect } from '../../src/raft/effects.ts';
@@ -11,6 +11,7 @@ import type { EntryDesc, SnapshotDesc } from '../../src/raft/entry.ts';
 import type { LoggedMembership, MembershipStep } from '../../src/raft/membership.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import { RaftCore } from '../../src/raft/raft-core.ts';
+import { Prng } from '../prng.ts';
 import { copyImage, type DurableImage, emptyImage, SimDisk } from './disk.ts';
 import type { CrashDetails } from './fault-script.ts';
 import type { Host, NodeSetup } from './host.ts';

@@ -1,5 +1,5 @@
 /** How long things take on each node: ticks of its clock, flushes of its disk, its state machine. */
-import { Prng } from '../../src/base/prng.ts';
+import { Prng } from '../prng.ts';
 import { nodeIdAt } from './host.ts';
 import { keyedU32 } from './keyed-random.ts';
 import type { Profile } from './profile.ts';

@@ -2,8 +2,9 @@
  * What a profile says: a kind of weather, as data. The profiles themselves are in profiles.ts; the
  * seed chooses the concrete faults (fault-script.ts) and commands (client-script.ts).
  */
-import { Prng } from '../../src/base/prng.ts';
+
 import { KIB } from '../../src/base/sizes.ts';
+import { Prng } from '../prng.ts';
 
 export interface NetworkProfile {
   readonly delayMsMax: number;

@@ -2,13 +2,14 @@
  * Lite topics: some have one subscriber, one is shared, and one finds its subscriber only when the storm is over. Nobody
  * gets a message of one that it never asked for, each comes in its order, and none is missing.
  */
-import { Prng } from '../../src/base/prng.ts';
+
 import {
   BrokerError,
   type BrokerRequest,
   type DeliveredMessage,
   type OutgoingMessage,
 } from '../../src/broker/common/broker-api.ts';
+import { Prng } from '../prng.ts';
 import type { StackNode } from './stack-node.ts';
 import type { CallResult, StackWorld } from './stack-world.ts';
 

@@ -2,7 +2,7 @@
  * The database of one node on a machine that can fail: commits finish when the disk's turn comes, are
  * lost newest first in a power cut, and survive the end of the process once they have finished.
  */
-import type { Prng } from '../../src/base/prng.ts';
+
 import type {
   KvChanges,
   KvKey,
@@ -11,6 +11,7 @@ import type {
   KvView,
 } from '../../src/store/state/kv/kv-store.ts';
 import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
+import type { Prng } from '../prng.ts';
 
 /** Commits that the machine has not written back yet; beyond it the oldest are durable. */
 const UNSYNCED_COMMITS_MAX = 4;

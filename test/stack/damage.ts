@@ -1,6 +1,5 @@
 /** Damage to the directory of a node that is down. What is hit was durable, or must not matter. */
 import { assert } from '../../src/base/assert.ts';
-import type { Prng } from '../../src/base/prng.ts';
 import { type NodeId, PhysicalOffset } from '../../src/base/units.ts';
 import { SECTOR_SIZE_BYTES } from '../../src/io/disk.ts';
 import { decodeEntryHeader, storedSizeBytes } from '../../src/protocol/log/entry-codec.ts';
@@ -19,6 +18,7 @@ import {
 } from '../../src/store/log/segments/superblock.ts';
 import { newestNote } from '../../src/store/log/segments/sync-watermark.ts';
 import type { MemoryDisk } from '../memory/memory-disk.ts';
+import type { Prng } from '../prng.ts';
 import type { RotKind } from './fault-script.ts';
 import { STORE_DIRECTORY } from './incarnation.ts';
 

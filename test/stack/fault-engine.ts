@@ -3,7 +3,7 @@
  * directory is noted as its standing; whoever does otherwise is found there.
  */
 import { unreachable } from '../../src/base/assert.ts';
-import { Prng } from '../../src/base/prng.ts';
+import { Prng } from '../prng.ts';
 import type { StackFault, StackFaultKind, Target } from './fault-script.ts';
 import { EAGERNESS_DEFAULT, type Edge } from './faulty-network.ts';
 import { IdentityFaults } from './identity-faults.ts';

@@ -5,7 +5,7 @@
  * The budget: whatever takes away what a node has promised (rot, a wiped or older directory, a lost
  * superblock or base) strikes one node of a run, the weak one. All that was acknowledged must then survive.
  */
-import { Prng } from '../../src/base/prng.ts';
+import { Prng } from '../prng.ts';
 import type { StackProfile } from './profiles.ts';
 import { NODE_COUNT, ROUNDS_PER_STEP, STEP_MS } from './stack-world.ts';
 

@@ -2,7 +2,7 @@
  * Faults of directories: damaged, gone, older than they were, in the wrong place, twice there. Each
  * strikes a node that runs as a member, and says what must come of it.
  */
-import type { Prng } from '../../src/base/prng.ts';
+import type { Prng } from '../prng.ts';
 import { type DamageOutcome, damageBase, damageSuperblock, peerBootIn, rot } from './damage.ts';
 import type { StackFault } from './fault-script.ts';
 import { MEMBER, type NodeStore, StackNode } from './stack-node.ts';

@@ -3,7 +3,7 @@
  * operator would do it: survey, plan, carry out, interrupted as often as the seed says. What was truly committed,
  * and when, is known here; nobody who recovers knows it.
  */
-import { Prng } from '../../src/base/prng.ts';
+
 import { LogIndex } from '../../src/base/units.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../src/raft/entry.ts';
 import { disagreementsAmong } from '../../src/store/offline/disaster-recovery/disagreements.ts';
@@ -22,6 +22,7 @@ import {
   unfinishedTask,
 } from '../../src/store/offline/disaster-recovery/unsafe-recovery.ts';
 import { dumpLog } from '../../src/store/offline/inspect/dump-log.ts';
+import { Prng } from '../prng.ts';
 import { textOf } from './admin-link.ts';
 import { STORE_DIRECTORY } from './incarnation.ts';
 import { LossTruth } from './loss-truth.ts';

@@ -1,8 +1,9 @@
 /** What goes on after a recovery: one node alone, with all it kept, that nobody of the old group disturbs. */
-import type { Prng } from '../../src/base/prng.ts';
+
 import { LogIndex } from '../../src/base/units.ts';
 import type { OutgoingMessage } from '../../src/broker/common/broker-api.ts';
 import type { RecoveryPlan } from '../../src/store/offline/disaster-recovery/recovery-plan.ts';
+import type { Prng } from '../prng.ts';
 import type { CommittedMessage } from './observer.ts';
 import { DISK_SPEED_DEFAULT, type StackNode } from './stack-node.ts';
 import type { StackWorld } from './stack-world.ts';

@@ -3,7 +3,7 @@
  * for, and carries all of its chance; which nodes it is about is found when it is typed, because it depends on
  * who is there.
  */
-import { Prng } from '../../src/base/prng.ts';
+import { Prng } from '../prng.ts';
 import type { StackProfile } from './profiles.ts';
 
 export const OPERATION_KINDS = [

@@ -1,8 +1,8 @@
 /** What an operator means by a line of the script, given the group as it is. */
 import { unreachable } from '../../src/base/assert.ts';
-import type { Prng } from '../../src/base/prng.ts';
 import { LogIndex, NodeId } from '../../src/base/units.ts';
 import type { AdminChange } from '../../src/protocol/admin/admin.ts';
+import type { Prng } from '../prng.ts';
 import type { GroupWatch } from './group-watch.ts';
 import type { OperationKind } from './operation-script.ts';
 import { addressOf } from './stack-node.ts';

@@ -3,7 +3,7 @@
  * lose patience, type it again, type what the other one has typed; they walk to new machines and start them with
  * the line that they were given. What they are told is compared with what the log says.
  */
-import { Prng } from '../../src/base/prng.ts';
+
 import type { NodeId } from '../../src/base/units.ts';
 import { actionOf } from '../../src/broker/group/admin/plan/desired-membership.ts';
 import {
@@ -15,6 +15,7 @@ import {
   NO_OPTIONS,
 } from '../../src/protocol/admin/admin.ts';
 import { ALLOWANCES } from '../../src/protocol/admin/admin-plan.ts';
+import { Prng } from '../prng.ts';
 import { textOf } from './admin-link.ts';
 import { ClaimBook, type OpenCall } from './claim-book.ts';
 import type { GroupWatch } from './group-watch.ts';

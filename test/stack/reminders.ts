@@ -2,12 +2,13 @@
  * Messages for a time a little ahead, some of which are taken back. Nobody gets one early or at two places, nor after
  * its recall was answered with OK; all others come.
  */
-import { Prng } from '../../src/base/prng.ts';
+
 import {
   BrokerError,
   type BrokerRequest,
   type OutgoingMessage,
 } from '../../src/broker/common/broker-api.ts';
+import { Prng } from '../prng.ts';
 import { CLOCK_AHEAD_MS_MAX } from './stack-node.ts';
 import type { CallResult, StackWorld } from './stack-world.ts';
 

@@ -4,7 +4,7 @@
  *
  * The law: each letter is replayed once. So a message comes for the first time once, and once more for each of its deaths.
  */
-import type { Prng } from '../../src/base/prng.ts';
+
 import { QueueOffset } from '../../src/base/units.ts';
 import type {
   BrokerRequest,
@@ -12,6 +12,7 @@ import type {
   DeadLetter,
   DeliveredMessage,
 } from '../../src/broker/common/broker-api.ts';
+import type { Prng } from '../prng.ts';
 import type { StackWorld } from './stack-world.ts';
 
 const PAUSE_MS_MAX = 400;

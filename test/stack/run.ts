@@ -9,8 +9,9 @@
  * Everything is decided by the script. Nothing in it waits for real time, a socket or a file, so a
  * script is the same run on every machine: its digest says so.
  */
-import { Prng } from '../../src/base/prng.ts';
+
 import type { StoredEntry } from '../../src/store/log/commit-log.ts';
+import { Prng } from '../prng.ts';
 import { keyedU32 } from '../sim/keyed-random.ts';
 import { Chats } from './chats.ts';
 import type { CheckId, Violation } from './check-id.ts';

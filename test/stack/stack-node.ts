@@ -4,13 +4,13 @@
  * another directory than its own.
  */
 import { FatalError, type FatalReason } from '../../src/base/errors.ts';
-import { Prng } from '../../src/base/prng.ts';
 import { NodeId } from '../../src/base/units.ts';
 import { DiskError } from '../../src/io/disk.ts';
 import type { RefusalCode } from '../../src/replica/peers/handshake.ts';
 import type { CommitLog } from '../../src/store/log/commit-log.ts';
 import { type ApplyRules, standardApplyRules } from '../../src/store/state/apply-rules.ts';
 import { MemoryDisk } from '../memory/memory-disk.ts';
+import { Prng } from '../prng.ts';
 import { LATER_PROGRAM } from '../replica/later-program.ts';
 import { keyedU32 } from '../sim/keyed-random.ts';
 import { CrashKvStore } from './crash-kv-store.ts';

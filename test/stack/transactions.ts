@@ -2,7 +2,7 @@
  * Producers that send in transactions, and may forget to decide: then the broker asks, and any of them answers from
  * what stands for their database. A message whose transaction was committed is seen at one place, any other nowhere.
  */
-import { Prng } from '../../src/base/prng.ts';
+
 import {
   BrokerError,
   type BrokerRequest,
@@ -11,6 +11,7 @@ import {
   type TransactionCheckRequest,
 } from '../../src/broker/common/broker-api.ts';
 import type { TransactionSettings } from '../../src/broker/group/messages/transaction-limits.ts';
+import { Prng } from '../prng.ts';
 import type { CallResult, StackWorld } from './stack-world.ts';
 
 const TOPIC = 'transfers';

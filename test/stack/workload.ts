@@ -2,7 +2,7 @@
  * Producers and consumers with the habits of real clients: they repeat what was not answered, with the
  * same message id, at another node, and now and then something that was answered long ago.
  */
-import { Prng } from '../../src/base/prng.ts';
+
 import {
   BrokerError,
   type BrokerRequest,
@@ -10,6 +10,7 @@ import {
   type OutgoingMessage,
   type SendReceipt,
 } from '../../src/broker/common/broker-api.ts';
+import { Prng } from '../prng.ts';
 import { sendPlainly } from './classic-port.ts';
 import { OrderWatch } from './order-watch.ts';
 import { Replayer } from './replayer.ts';

@@ -1,5 +1,5 @@
 /** Groups in memory whose members have lost entries, and what one of them would be that has lost nothing. */
-import type { Prng } from '../../src/base/prng.ts';
+
 import {
   advance,
   LogIndex,
@@ -33,6 +33,7 @@ import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
 import { SnapshotFiles } from '../../src/store/state/snapshot/snapshot-files.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import type { MemoryDisk } from '../memory/memory-disk.ts';
+import type { Prng } from '../prng.ts';
 import { messageRecord } from './command-log.ts';
 import { appendRecords } from './inspect-fixture.ts';
 import { EntryChain } from './log-fixture.ts';

@@ -368,7 +368,6 @@ export const OTHER_GROUPS = {
 /** Limits of one import request. */
 export const IMPORT_LIMITS = {
   messagesMax: 1_024,
-  queuesMax: 1_024,
   /** The name of a source broker is part of a database key. */
   sourceLengthMax: 256,
 } as const;

@@ -3,6 +3,7 @@
  * property, under a reserved name that users cannot set.
  */
 import { PhysicalOffset, type QueueOffset } from '../../base/units.ts';
+import { compressionOf } from '../../protocol/compression/compressed-body.ts';
 import {
   FIFO_TYPE,
   joinKeys,
@@ -15,9 +16,9 @@ import {
   keysOf,
   messageIdOf,
   type StoredMessage,
+  SYS_FLAG,
   tagOf,
 } from '../../protocol/message/message-record.ts';
-import { compressionFlagsOf } from './body-compression.ts';
 import type { DeliveredMessage, MessageContents, OutgoingMessage } from './broker-api.ts';
 import { type DeathInGroup, formatDeath } from './death.ts';
 
@@ -282,4 +283,15 @@ function lengthOf(properties: Readonly<Record<string, string>>): number {
   let length = 0;
   for (const name in properties) length += name.length + (properties[name]?.length ?? 0) + 2;
   return length;
+}
+
+/**
+ * The flags by which a record marks the compression of its body.
+ * RocketMQ 4 consumers choose the decompressor by these flags.
+ */
+export function compressionFlagsOf(body: Uint8Array): number {
+  const { bodyCompressed, bodyIsLz4, bodyIsZstd } = SYS_FLAG;
+  const compression = compressionOf(body);
+  if (compression === 'lz4') return bodyCompressed | bodyIsLz4;
+  return compression === 'zstd' ? bodyCompressed | bodyIsZstd : bodyCompressed;
 }

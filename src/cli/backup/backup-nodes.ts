@@ -2,9 +2,9 @@
 import type { LogIndex } from '../../base/units.ts';
 import type { BackupNodeClient } from '../../client/backup-client.ts';
 import { clusterStatus } from '../../client/cluster-status.ts';
-import { delay } from '../../client/delay.ts';
 import type { MqClient } from '../../client/mq-client.ts';
 import { type KnownNode, NoNodesKnown } from '../../client/node-directory.ts';
+import { delay } from '../../io/pause.ts';
 import { BackupNodeFailure } from '../../protocol/nodes/backup.ts';
 import { BACKUP_RETRY_MS } from '../../store/offline/backup/limits.ts';
 import { CliError } from '../invocation/cli-error.ts';

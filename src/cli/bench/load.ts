@@ -4,8 +4,8 @@
  */
 import { randomBytes } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
-import { delay } from '../../client/delay.ts';
 import type { Clock } from '../../io/clock.ts';
+import { delay } from '../../io/pause.ts';
 import type {
   AnswerTo,
   BrokerRequest,

@@ -6,7 +6,7 @@
  */
 import { type Command, Option } from 'commander';
 import { LogIndex } from '../../base/units.ts';
-import { delay } from '../../client/delay.ts';
+import { delay } from '../../io/pause.ts';
 import type {
   AdminChange,
   AdminResponse,

@@ -6,7 +6,7 @@
  * therefore resumes from its start time alone.
  */
 import type { NodeId } from '../../base/units.ts';
-import { delay } from '../../client/delay.ts';
+import { delay } from '../../io/pause.ts';
 import {
   type AdminChange,
   AdminError,

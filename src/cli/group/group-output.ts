@@ -2,8 +2,14 @@
 import type { Located } from '../../client/every-group.ts';
 import type { QueueReset } from '../../protocol/broker-api.ts';
 import { jsonLine } from '../output/json.ts';
-import { groupCell, groupColumn } from '../output/located.ts';
-import { type Column, cell, type Paint, tableLines } from '../output/text.ts';
+import {
+  type Column,
+  cell,
+  groupCell,
+  groupColumn,
+  type Paint,
+  tableLines,
+} from '../output/text.ts';
 
 export interface OffsetReset {
   readonly group: string;

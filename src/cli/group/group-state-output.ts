@@ -9,11 +9,12 @@ import type { Located } from '../../client/every-group.ts';
 import type { GroupDescription } from '../../protocol/broker-api.ts';
 import type { GroupActivity, QueueHead } from '../../protocol/requests/activity.ts';
 import { jsonLine } from '../output/json.ts';
-import { groupCell, groupColumn } from '../output/located.ts';
 import {
   ageText,
   cell,
   fittingTable,
+  groupCell,
+  groupColumn,
   leftColumns,
   type Paint,
   plural,

@@ -1,8 +1,8 @@
 /** `mq-raft import`: migrates a running RocketMQ cluster without stopping its applications. */
 import { type Command, Option } from 'commander';
-import { delay } from '../../client/delay.ts';
 import { type AccessKeys, SourceTrouble } from '../../client/rocketmq/classic-connection.ts';
 import { SourceCluster } from '../../client/rocketmq/source-cluster.ts';
+import { delay } from '../../io/pause.ts';
 import { problemsError } from '../definitions/problems.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { Interrupted } from '../invocation/environment.ts';

@@ -7,7 +7,6 @@
  * RocketMQ have stopped.
  */
 
-import { delay } from '../../client/delay.ts';
 import type { MqClient } from '../../client/mq-client.ts';
 import { SourceTrouble } from '../../client/rocketmq/classic-connection.ts';
 import {
@@ -16,6 +15,7 @@ import {
   type SourceCluster,
 } from '../../client/rocketmq/source-cluster.ts';
 import type { Clock } from '../../io/clock.ts';
+import { delay } from '../../io/pause.ts';
 import {
   type AnswerTo,
   BrokerError,

@@ -1,5 +1,5 @@
 /** Limits operations per second, evenly spread. */
-import { delay } from '../../client/delay.ts';
+import { delay } from '../../io/pause.ts';
 import type { Invocation } from './invocation.ts';
 
 export class Pace {

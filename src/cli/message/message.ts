@@ -2,8 +2,8 @@
 import type { Command } from 'commander';
 import { parseTime } from '../../base/quantities.ts';
 import { QueueOffset } from '../../base/units.ts';
-import { delay } from '../../client/delay.ts';
 import type { Located } from '../../client/every-group.ts';
+import { delay } from '../../io/pause.ts';
 import type { DeliveredMessage, TopicDescription } from '../../protocol/broker-api.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../invocation/dry-run.ts';

@@ -1,8 +1,8 @@
 /** Sends many messages, generated or read from a file, and prints a summary. */
 import { createHistogram } from 'node:perf_hooks';
 import { sizeText } from '../../base/size-text.ts';
-import { delay } from '../../client/delay.ts';
 import type { CallOptions } from '../../client/mq-client.ts';
+import { delay } from '../../io/pause.ts';
 import { BrokerError, type OutgoingMessage } from '../../protocol/broker-api.ts';
 import { advisedWaitMs } from '../../protocol/quota.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';

@@ -1,5 +1,18 @@
 /** Tables and text formatting. Widths count terminal columns; colour is added after padding. */
+
+import type { Located } from '../../client/every-group.ts';
 import { displayWidth } from './width.ts';
+
+const GROUP_COLUMN: Column = { title: 'broker group', align: 'left' };
+
+/** The broker-group column of queue tables, shown if the cluster has several broker groups. */
+export function groupColumn(queues: readonly Located<object>[]): readonly Column[] {
+  return queues.some(({ brokerGroup }) => brokerGroup !== undefined) ? [GROUP_COLUMN] : [];
+}
+
+export function groupCell({ brokerGroup }: Located<object>): readonly Cell[] {
+  return brokerGroup === undefined ? [] : [cell(brokerGroup)];
+}
 
 export type Style = 'plain' | 'bold' | 'dim' | 'good' | 'bad' | 'accent';
 

@@ -4,8 +4,15 @@ import type { Located } from '../../client/every-group.ts';
 import type { QuotaDescription } from '../../protocol/broker-api.ts';
 import type { Quota, QuotaMeasure } from '../../protocol/quota.ts';
 import { jsonLine } from '../output/json.ts';
-import { groupCell, groupColumn } from '../output/located.ts';
-import { type Column, cell, fittingTable, type Paint, tableLines } from '../output/text.ts';
+import {
+  type Column,
+  cell,
+  fittingTable,
+  groupCell,
+  groupColumn,
+  type Paint,
+  tableLines,
+} from '../output/text.ts';
 
 export interface QuotaChange extends Pick<Quota, 'scope' | 'name'> {
   readonly isDryRun: boolean;

@@ -2,9 +2,9 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryTerminal, reportOf } from '../../../test/cli/memory-environment.ts';
 import type { MemoryDisk } from '../../../test/memory/memory-disk.ts';
+import { Prng } from '../../../test/prng.ts';
 import { aBusyLog, type LossScene, stage } from '../../../test/store/loss-fixture.ts';
 import { concatBytes } from '../../base/bytes.ts';
-import { Prng } from '../../base/prng.ts';
 import { encodeSuperblock, newestSuperblock } from '../../store/log/segments/superblock.ts';
 import { runCli } from '../main.ts';
 

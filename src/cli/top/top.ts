@@ -1,7 +1,7 @@
 /** `mq-raft top`: nodes, traffic and lag, live. */
 import { type Command, Option } from 'commander';
-import { delay } from '../../client/delay.ts';
 import { NoNodesKnown } from '../../client/node-directory.ts';
+import { delay } from '../../io/pause.ts';
 import { isReachable } from '../cluster/status-output.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import type { Keyboard } from '../invocation/environment.ts';

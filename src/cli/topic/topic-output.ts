@@ -4,8 +4,16 @@ import type { Located } from '../../client/every-group.ts';
 import type { TopicDescription } from '../../protocol/broker-api.ts';
 import { EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
 import { jsonLine } from '../output/json.ts';
-import { groupCell, groupColumn } from '../output/located.ts';
-import { type Column, cell, fittingTable, type Paint, plural, tableLines } from '../output/text.ts';
+import {
+  type Column,
+  cell,
+  fittingTable,
+  groupCell,
+  groupColumn,
+  type Paint,
+  plural,
+  tableLines,
+} from '../output/text.ts';
 
 const PERMISSION_READ = 4;
 const PERMISSION_WRITE = 2;

@@ -2,8 +2,15 @@
 import type { Located } from '../../client/every-group.ts';
 import type { PurgePlan } from '../../protocol/broker-api.ts';
 import { jsonLine } from '../output/json.ts';
-import { groupCell, groupColumn } from '../output/located.ts';
-import { type Column, cell, type Paint, plural, tableLines } from '../output/text.ts';
+import {
+  type Column,
+  cell,
+  groupCell,
+  groupColumn,
+  type Paint,
+  plural,
+  tableLines,
+} from '../output/text.ts';
 
 export interface Purge {
   readonly topic: string;

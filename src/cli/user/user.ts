@@ -3,7 +3,7 @@
 import type { Command } from 'commander';
 import { encodingOf } from '../../base/text-encoding.ts';
 import { accessReports } from '../../client/access-reports.ts';
-import { delay } from '../../client/delay.ts';
+import { delay } from '../../io/pause.ts';
 import { isLevelTooLow } from '../../protocol/broker-error.ts';
 import { TOKEN_VALIDITY_MS_MAX } from '../../protocol/security/access-token.ts';
 import { usageError } from '../invocation/cli-error.ts';

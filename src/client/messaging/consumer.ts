@@ -1,6 +1,6 @@
 /** Hands messages to an application, several at a time, and acknowledges those that it has processed. */
 import type { Clock } from '../../io/clock.ts';
-import { delay } from '../delay.ts';
+import { delay } from '../../io/pause.ts';
 import type { ReceivedMessage } from './messages.ts';
 import { isTransient, MessagingError } from './messaging-error.ts';
 

@@ -3,8 +3,8 @@
  * its deadline.
  */
 import type { Clock } from '../../io/clock.ts';
+import { delay } from '../../io/pause.ts';
 import type { MessageQueue } from '../../protocol/grpc-v2/types.ts';
-import { delay } from '../delay.ts';
 import { failureOf, isTransient, MessagingError, troubleOf } from './messaging-error.ts';
 import { type Answer, type CallLimits, type ChannelOptions, NodeChannel } from './node-channel.ts';
 

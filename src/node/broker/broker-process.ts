@@ -3,6 +3,8 @@
  * It prints one JSON line on standard output when all listeners are open, and logs JSON lines on standard error.
  */
 import { randomBytes, randomInt, randomUUID } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
+import { FatalError } from '../../base/errors.ts';
 import { LogIndex } from '../../base/units.ts';
 import { createAdminCallClient } from '../../client/admin-client.ts';
 import { BROKER_SETTINGS, brokerProblems } from '../../config/broker-settings.ts';
@@ -24,21 +26,22 @@ import { LogNeedsRepair } from '../../store/log/repair/log-needs-repair.ts';
 import { refuseUnfinishedRecovery } from '../../store/offline/disaster-recovery/recovery-report.ts';
 import { derivedHome } from '../../store/state/derived-home.ts';
 import {
+  type DerivedEvent,
   type OpenDerivedStateOptions,
   openDerivedState,
 } from '../../store/state/open-derived-state.ts';
 import { SnapshotFiles } from '../../store/state/snapshot/snapshot-files.ts';
 import { saveCodeCacheSoon } from '../process/code-cache.ts';
-import { endWith, exitOnUncaught, exitWith } from '../process/exit.ts';
+import { endWith, exitOnUncaught, exitWith, onStopSignal } from '../process/exit.ts';
 import { createLogger, type Logger } from '../process/logger.ts';
 import { openNodeTls } from '../process/node-tls.ts';
 import { settledOrEnd } from '../process/server-settings.ts';
-import { onStopSignal } from '../process/stop-signals.ts';
 import { VERSION } from '../process/version.ts';
 import { bootstrap } from './bootstrap.ts';
 import { type AskedOptions, type BrokerOptions, brokerOptionsOf } from './broker-options.ts';
 import { useFastCrc32WhenBusy } from './fast-crc32.ts';
 import {
+  logDerivedEvent,
   logPeerEvent,
   logReplicaEvent,
   logRoles,
@@ -48,7 +51,6 @@ import { checkAdvertised } from './ports/advertised.ts';
 import { exposureOf, logExposure, openNodeAccess } from './security/node-access.ts';
 import { keepRequirement, openSecurity } from './security/open-security.ts';
 import { startServing } from './serving.ts';
-import { onDerivedEvent } from './storage/database-failures.ts';
 import { type DiskCare, startDiskCare } from './storage/disk-care.ts';
 import { requireNoDivergence } from './storage/divergence-note.ts';
 import { repairFirst } from './storage/repair-stage.ts';
@@ -231,3 +233,30 @@ async function startReplicaOf(
 }
 
 const systemRandom = { nextU32: (): number => randomInt(2 ** 32) };
+
+/** A broker exits at once when its database is damaged or cannot commit, so that it does not stay ready. */
+function onDerivedEvent(logger: Logger, event: DerivedEvent): void {
+  logDerivedEvent(logger, event);
+  if (event.kind === 'databaseDamaged') exitWith(condemned(event.error, event.markPath));
+  if (event.kind !== 'commitFailed') return;
+  const sentence = 'The database of derived state cannot be written';
+  exitWith(new FatalError('diskFailed', sentence, { cause: event.error }));
+}
+
+/**
+ * Writes the damage mark synchronously, so that no other exit comes first. If a power cut loses it, the damage is found
+ * again.
+ */
+function condemned({ reason, message }: FatalError, markPath: string): FatalError {
+  try {
+    writeFileSync(markPath, message);
+    return new FatalError(
+      reason,
+      `${message}. This node ends, and rebuilds it when it starts again`,
+    );
+  } catch (cause) {
+    return new FatalError(reason, `${message}. Delete derived/ and start this node again`, {
+      cause,
+    });
+  }
+}

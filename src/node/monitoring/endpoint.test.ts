@@ -12,7 +12,7 @@ import { foundingMembership } from '../../raft/membership.ts';
 import type { Leadership, ReplicaStatus } from '../../replica/replica.ts';
 import type { SnapshotMetrics } from '../../replica/snapshot/snapshot-status.ts';
 import { type HttpEndpoint, startHttpEndpoint } from './endpoint.ts';
-import type { NodeView } from './node-view.ts';
+import type { NodeView } from './health.ts';
 
 const QUIET = { isActive: null, isDiskStalled: false } as const;
 const HEALTHY: ReplicaStatus = {

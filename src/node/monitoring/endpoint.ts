@@ -20,7 +20,7 @@ import {
 } from '../../broker/front/http/http-access.ts';
 import { type ConnectionDoor, putInFront } from '../../io/grpc-server.ts';
 import { isLoopback } from '../../protocol/security/address-range.ts';
-import { type Check, healthText, liveChecks, readyChecks } from './health.ts';
+import { type Check, healthText, liveChecks, type NodeView, readyChecks } from './health.ts';
 import {
   CONNECTION_CHECK_MS,
   CONNECTION_COUNT_MAX,
@@ -33,7 +33,6 @@ import {
 } from './limits.ts';
 import { METRICS_CONTENT_TYPE } from './metrics-text.ts';
 import { type MetricsSources, NodeMetrics } from './node-metrics.ts';
-import type { NodeView } from './node-view.ts';
 
 const TEXT_CONTENT_TYPE = 'text/plain; charset=utf-8';
 /** A base for parsing the path of a request; no host is looked at. */

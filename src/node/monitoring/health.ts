@@ -4,9 +4,12 @@
  */
 
 import { unreachable } from '../../base/assert.ts';
+import type { Replica, ReplicaStatus } from '../../replica/replica.ts';
 import type { InstallStatus } from '../../replica/snapshot/snapshot-status.ts';
+import type { DiskStats } from '../../store/log/commit-log.ts';
+import type { DerivedState } from '../../store/state/derived-state.ts';
+import type { HoldsView } from '../../store/state/features/holds/holds-view.ts';
 import { LIVE_DISK_STALL_MS_MAX, READY_APPLY_LAG_MAX, READY_DISK_STALL_MS_MAX } from './limits.ts';
-import type { NodeView } from './node-view.ts';
 
 export interface Check {
   readonly name: string;
@@ -93,4 +96,14 @@ export function healthText(checks: readonly Check[], verbose: boolean): string {
   const shown = verbose ? checks : failed;
   const lines = shown.map(({ name, ok, detail }) => `[${ok ? '+' : '-'}] ${name}: ${detail}`);
   return `${[...lines, failed.length === 0 ? 'ok' : 'failed'].join('\n')}\n`;
+}
+
+/** The part of a Replica that the HTTP endpoint reads. */
+export interface NodeView extends Pick<Replica, 'leadership' | 'onRoleChange'> {
+  readonly state: Pick<DerivedState, 'topics' | 'groups'> & {
+    readonly admin: Pick<DerivedState['admin'], 'paused'>;
+    readonly holds: Pick<HoldsView, 'total' | 'earliestMs'>;
+  };
+  readonly log: { readonly diskStats: DiskStats };
+  status(): ReplicaStatus;
 }

@@ -4,8 +4,8 @@ import type { EndpointCounts } from '../../broker/front/grpc/counters.ts';
 import { transactionCounts } from '../../broker/group/admin/view/node-report.ts';
 import { DEPARTURE_STATES, type Departure } from '../../protocol/admin/admin-report.ts';
 import { HOLD_KIND } from '../../store/state/tables/holds/hold-table.ts';
+import type { NodeView } from './health.ts';
 import type { MetricsText, Sample } from './metrics-text.ts';
-import type { NodeView } from './node-view.ts';
 
 export interface MessagingMetrics {
   readonly counts: EndpointCounts;

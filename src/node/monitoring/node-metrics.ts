@@ -16,6 +16,7 @@ import type { Role } from '../../raft/effects.ts';
 import type { ReplicaStatus } from '../../replica/replica.ts';
 import type { SnapshotMetrics } from '../../replica/snapshot/snapshot-status.ts';
 import { HOLD_KIND } from '../../store/state/tables/holds/hold-table.ts';
+import type { NodeView } from './health.ts';
 import { writeHistory } from './history-metrics.ts';
 import { EVENT_LOOP_RESOLUTION_MS } from './limits.ts';
 import {
@@ -26,7 +27,6 @@ import {
   writeTransactions,
 } from './message-metrics.ts';
 import { MetricsText, type Sample } from './metrics-text.ts';
-import type { NodeView } from './node-view.ts';
 import { writeQuotas } from './quota-metrics.ts';
 import { writeTraffic } from './traffic-metrics.ts';
 

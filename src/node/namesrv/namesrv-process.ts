@@ -10,13 +10,11 @@ import { LineOutput, STDOUT } from '../../io/node/process/line-output.ts';
 import type { MemberProofs } from '../../namesrv/member-check.ts';
 import { type NameServerEvent, startNameServer } from '../../namesrv/namesrv-server.ts';
 import { historyRefusalText } from '../../protocol/nodes/name-server.ts';
-import { readClusterKeys } from '../process/cluster-key.ts';
 import { saveCodeCacheSoon } from '../process/code-cache.ts';
-import { exitOnUncaught, exitWith } from '../process/exit.ts';
+import { exitOnUncaught, exitWith, onStopSignal } from '../process/exit.ts';
 import { createLogger, type Logger } from '../process/logger.ts';
 import { openNodeTls, tlsOptionsOf } from '../process/node-tls.ts';
-import { settledOrEnd } from '../process/server-settings.ts';
-import { onStopSignal } from '../process/stop-signals.ts';
+import { readClusterKeys, settledOrEnd } from '../process/server-settings.ts';
 
 function logEvent(logger: Logger, event: NameServerEvent): void {
   switch (event.kind) {

@@ -1,4 +1,4 @@
-/** How a server process ends: one sentence on standard error and a distinct exit code. */
+/** How a server process ends: on a stop signal, or with one sentence on standard error and a distinct exit code. */
 import { EXIT_CODE, FatalError } from '../../base/errors.ts';
 import { DiskError, STALLED } from '../../io/disk.ts';
 import { endProcess, killProcess } from '../../io/node/process/end-process.ts';
@@ -64,4 +64,29 @@ function isStall(error: unknown): boolean {
 export function exitOnUncaught(): void {
   process.on('uncaughtException', exitWith);
   process.on('unhandledRejection', exitWith);
+}
+
+/**
+ * When a server process should stop: SIGTERM, SIGINT, or its supervisor went away.
+ * Calls back once. A second signal ends the process at once.
+ *
+ * @param supervised standard input is a pipe from the supervisor, and its end means that the supervisor died
+ */
+export function onStopSignal(supervised: boolean, onStop: (why: string) => void): void {
+  let hasStopped = false;
+  const stop = (why: string): void => {
+    if (hasStopped) return;
+    hasStopped = true;
+    onStop(why);
+  };
+  const onSignal = (signal: NodeJS.Signals): void => {
+    if (hasStopped) process.exit(130);
+    stop(signal);
+  };
+  process.on('SIGTERM', onSignal);
+  process.on('SIGINT', onSignal);
+  if (!supervised) return;
+  process.stdin.resume();
+  process.stdin.on('end', () => stop('supervisor gone'));
+  process.stdin.on('error', () => stop('supervisor gone'));
 }

@@ -1,4 +1,6 @@
 /** The command line: the real terminal, clock, files and connections for src/cli. */
+
+import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -13,6 +15,7 @@ import { DEV_RECORD_FILE, parseDevRecord } from '../../cli/invocation/dev-record
 import {
   type CliEnvironment,
   Interrupted,
+  type Keyboard,
   type Output,
   type Target,
   type TlsChoice,
@@ -44,10 +47,32 @@ import { openDevClient } from '../dev/dev-client.ts';
 import type { DevWorld } from '../dev/run-dev.ts';
 import { saveCodeCache } from '../process/code-cache.ts';
 import { VERSION } from '../process/version.ts';
-import { terminalKeyboard } from './keyboard.ts';
-import { runCommand } from './run-command.ts';
 import { startedAs } from './started-as.ts';
 import { userFiles, userInput } from './user-files.ts';
+
+/** Single key presses from the terminal, for full-screen commands. */
+const CTRL_C = '\u0003';
+const DEFAULT_ROWS = 24;
+
+const terminalKeyboard: Keyboard = {
+  rows: () => process.stdout.rows || DEFAULT_ROWS,
+  listen: ({ onKey, onResize }) => {
+    const { stdin, stdout } = process;
+    const onData = (keys: Buffer): void => {
+      for (const key of keys.toString()) {
+        // In raw mode the terminal sends no signal.
+        if (key === CTRL_C) process.emit('SIGINT');
+        else onKey(key);
+      }
+    };
+    stdin.setRawMode(true).on('data', onData);
+    stdout.on('resize', onResize);
+    return () => {
+      stdout.off('resize', onResize);
+      stdin.setRawMode(false).off('data', onData).pause();
+    };
+  },
+};
 
 const DEFAULT_COLUMNS = 80;
 /** npm forwards the Ctrl-C that the terminal has already sent. Signals this close together count as one. */
@@ -293,5 +318,28 @@ function onOrphaned(listener: () => void): void {
 function drained(stream: NodeJS.WriteStream): Promise<void> {
   return new Promise((resolve) => {
     stream.write('', () => resolve());
+  });
+}
+
+/**
+ * Runs a program that the user named, without a shell in between.
+ * The program's output goes to standard error, because standard output carries data. A terminal's Ctrl-C reaches it
+ * directly, and `signal` covers other interrupts.
+ */
+function runCommand(words: readonly string[], signal: AbortSignal): Promise<string | null> {
+  const [program = '', ...args] = words;
+  return new Promise((resolve) => {
+    const child = spawn(program, args, { stdio: ['ignore', 2, 2] });
+    const end = () => void child.kill('SIGTERM');
+    signal.addEventListener('abort', end, { once: true });
+    const settle = (trouble: string | null): void => {
+      signal.removeEventListener('abort', end);
+      resolve(trouble);
+    };
+    child.once('error', ({ message }) => settle(message));
+    child.once('exit', (code, by) => {
+      if (code === 0) settle(null);
+      else settle(code === null ? `it was ended by ${by}` : `it ended with code ${code}`);
+    });
   });
 }

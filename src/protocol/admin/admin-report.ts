@@ -220,7 +220,6 @@ export const featuresReport = {
   ),
 };
 
-export type LockReport = ValueOf<typeof lock>;
 export type MemberReport = ValueOf<typeof member>;
 export type MembersReport = ValueOf<typeof membersReport>;
 export type Departure = ValueOf<typeof departure>;

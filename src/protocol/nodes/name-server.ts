@@ -29,7 +29,6 @@ export type RegisteredAddresses = ValueIn<typeof presentAddresses>;
 export type ClassicPort = ValueIn<typeof classicPort>;
 export type Registration = ValueIn<typeof registration>;
 export type Unregistration = ValueIn<typeof unregistration>;
-export type RegisteredNode = ValueIn<typeof registeredNode>;
 export type GroupRoute = ValueIn<typeof groupRoute>;
 
 /** What a name server last answered to a process. `new`: nothing yet. */

@@ -9,18 +9,21 @@ import { totalSizeBytes } from '../../base/bytes.ts';
 import { crc32OfRange, crc32OfU32 } from '../../base/crc32.ts';
 import { CorruptionError } from '../../base/errors.ts';
 import { LogIndex, Term } from '../../base/units.ts';
-import type { EntryId } from '../../raft/entry.ts';
+import type { EntryDesc, EntryId } from '../../raft/entry.ts';
 import type { Message } from '../../raft/messages.ts';
-import { crcOverEntry } from '../log/entry-codec.ts';
+import {
+  chainCrcOf,
+  crcOverEntry,
+  decodeEntryHeader,
+  payloadProblem,
+  storedSizeBytes,
+} from '../log/entry-codec.ts';
 import { membershipsIn } from '../log/membership-codec.ts';
 import { CodecError } from '../schema.ts';
 import { ByteReader, ByteWriter, FIXED_32, SIZED, VARINT } from '../wire/protobuf-bytes.ts';
 import { MessageShape, type ValueOf } from '../wire/record-fields.ts';
 import { NODE_ID, requireValid } from './define-method.ts';
-import { type ReceivedEntry, readEntries } from './peer-entries.ts';
 import { BODY_FIELDS, type IDENTITY_FIELDS } from './peer-messages.ts';
-
-export type { ReceivedEntry } from './peer-entries.ts';
 
 export const PEER_PROTOCOL_VERSION = 2;
 
@@ -259,4 +262,42 @@ function identityOf({ raft, grpc, http, ...wire }: WireIdentity): PeerIdentity {
   requireValid(wire.storeUuid.length <= STORE_UUID_LENGTH_MAX, "the peer's store uuid is too long");
   requireValid(wire.voters.length <= VOTER_COUNT_MAX, 'the peer names too many voters');
   return { ...wire, last, addresses: { raft, grpc, http } };
+}
+
+export interface ReceivedEntry {
+  readonly desc: EntryDesc;
+  /** Header, payload and padding; only the header for a filler. */
+  readonly bytes: Uint8Array;
+  readonly chainCrc: number;
+}
+
+/**
+ * Checks the entries that arrive from a peer: header CRC, payload CRC, contiguity, and the chain from each to the
+ * next. The receiver checks that the first one continues its own log.
+ * @returns a description of the problem if the bytes are not entries that follow `prev`
+ */
+function readEntries(bytes: Uint8Array, prev: EntryId): ReceivedEntry[] | string {
+  const entries: ReceivedEntry[] = [];
+  let before = prev;
+  let headerCrcBefore: number | null = null;
+  for (let at = 0; at < bytes.length; ) {
+    const decoded = decodeEntryHeader(bytes, at);
+    if (decoded.kind !== 'header') return `the entry after ${before.index} is bad: ${decoded.kind}`;
+    const { desc, chainCrc, headerCrc } = decoded.header;
+    if (desc.index !== before.index + 1) return `entry ${desc.index} follows ${before.index}`;
+    if (desc.term < before.term) return `the term goes back at entry ${desc.index}`;
+    const end = at + storedSizeBytes(desc);
+    if (end > bytes.length) return `entry ${desc.index} is cut off`;
+    const entryBytes = bytes.subarray(at, end);
+    const bad = payloadProblem(entryBytes, desc);
+    if (bad !== null) return `entry ${desc.index} is bad: ${bad}`;
+    if (headerCrcBefore !== null && chainCrcOf(entryBytes, headerCrcBefore) !== chainCrc) {
+      return `the chain breaks at entry ${desc.index}`;
+    }
+    entries.push({ desc, bytes: entryBytes, chainCrc });
+    before = desc;
+    headerCrcBefore = headerCrc;
+    at = end;
+  }
+  return entries;
 }

@@ -6,7 +6,8 @@
 
 import { BROKER_ERROR_CODES, BrokerError, type BrokerErrorCode } from '../broker-error.ts';
 import { nameHandle, readHandle } from '../message/named-handle.ts';
-import { field, flag, text, u32 } from '../wire/record-fields.ts';
+import { onTopic } from '../security/access.ts';
+import { field, flag, text, u32, u64 } from '../wire/record-fields.ts';
 import {
   accessExplain,
   accessPut,
@@ -20,7 +21,7 @@ import {
 import { activity, diagnostics, groupDetails, nodeConsumers } from './activity.ts';
 import { auditSearch } from './audit.ts';
 import { CallCodec, type CallOf, type ReplyOf } from './call-codec.ts';
-import { leftMs, optional, term } from './call-fields.ts';
+import { body, leftMs, optional, term } from './call-fields.ts';
 import {
   ack,
   changeInvisible,
@@ -31,7 +32,13 @@ import {
   resetOffset,
 } from './consume.ts';
 import { deadLetterList, deadLetterReplay } from './dead-letters.ts';
-import type { AnswerOf, RequestForm, RequestOf } from './define-request.ts';
+import {
+  type AnswerOf,
+  answer,
+  defineRequest,
+  type RequestForm,
+  type RequestOf,
+} from './define-request.ts';
 import { findByKey, findByPlace, groupsOfTopic, queueProgress } from './find.ts';
 import { importMessages, importOffsets, importProgress } from './imports.ts';
 import { groupLags, lagHistory } from './lag.ts';
@@ -66,7 +73,6 @@ import {
   subscribe,
 } from './pull.ts';
 import { quotaList, quotaPut } from './quotas.ts';
-import { reply } from './replies.ts';
 import type { Route } from './route-by.ts';
 import { topicRoute } from './routing.ts';
 import { status } from './status.ts';
@@ -76,6 +82,32 @@ import {
   transactionList,
   transactionProducers,
 } from './transactions.ts';
+
+/** A reply to a message whose producer waits for it. It is passed on to that client, and not stored. */
+const reply = defineRequest('reply', 70, {
+  needs: ({ topic }) => [onTopic(topic, 'pub')],
+  since: 2,
+  answeredBy: 'askedNode',
+  repeat: 'never',
+  fields: {
+    clientId: field(1, text),
+    producerGroup: field(2, text),
+    topic: field(3, text),
+    /** As its sender wrote them. */
+    properties: field(4, text),
+    body: field(5, body),
+    sysFlag: field(6, u32),
+    userFlag: field(7, u32),
+    bornTimestampMs: field(8, u64),
+    bornHost: field(9, text),
+    /** Forwarded by another node; it is not forwarded again. */
+    isLast: field(10, flag),
+  },
+  answer: answer('replied', 70, { isTaken: field(1, flag) }),
+  routeBy: 'askedGroup',
+});
+
+export type ReplyRequest = RequestOf<typeof reply>;
 
 const REQUESTS = [
   send,

@@ -3,8 +3,13 @@
  * needed, is unknown, and so is its negation.
  */
 import { unreachable } from '../../base/assert.ts';
-import type { OrderSign, SqlExpression, TextTest } from './expression.ts';
-import { parseSqlNumber, type SqlNumber } from './sql-number.ts';
+import {
+  type OrderSign,
+  parseSqlNumber,
+  type SqlExpression,
+  type SqlNumber,
+  type TextTest,
+} from './expression.ts';
 
 /** null: unknown. */
 export type Truth = boolean | null;

@@ -1,6 +1,24 @@
 /** The syntax tree of an SQL filter. `a <> b` is stored as NOT (a = b), and BETWEEN as two comparisons. */
 import { unreachable } from '../../base/assert.ts';
-import type { SqlNumber } from './sql-number.ts';
+import { SQL_FILTER_LIMITS } from './limits.ts';
+
+/** A bigint only where a number would not be exact. */
+export type SqlNumber = number | bigint;
+
+const WHOLE = /^[+-]?\d+$/;
+const DECIMAL = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?$/;
+
+/**
+ * Numbers in filters and in properties. Whole ones are exact at any size, as ids with 19 digits need.
+ * @returns null when the text is no number
+ */
+export function parseSqlNumber(text: string): SqlNumber | null {
+  if (text.length > SQL_FILTER_LIMITS.numberLengthMax) return null;
+  const trimmed = text.trim();
+  if (!DECIMAL.test(trimmed)) return null;
+  const value = Number(trimmed);
+  return Number.isSafeInteger(value) || !WHOLE.test(trimmed) ? value : BigInt(trimmed);
+}
 
 export type OrderSign = '<' | '<=' | '>' | '>=';
 export type TextTest = 'CONTAINS' | 'STARTSWITH' | 'ENDSWITH';

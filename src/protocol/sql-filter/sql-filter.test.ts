@@ -3,11 +3,10 @@ import { deepEqual, equal, ok, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { evaluate, type Truth } from './evaluate.ts';
-import { formatSqlExpression, type SqlExpression } from './expression.ts';
+import { formatSqlExpression, parseSqlNumber, type SqlExpression } from './expression.ts';
 import { SQL_FILTER_LIMITS as LIMITS } from './limits.ts';
 import { parseSqlExpression } from './parse.ts';
 import { SqlFilterError } from './sql-filter-error.ts';
-import { parseSqlNumber } from './sql-number.ts';
 
 const NAMES = ['a', 'b', '_c$1'] as const;
 const TEXTS = ['', '1', '2', '2.0', '-3', 'true', 'TRUE', 'x', 'xy', "it's", 'größe 😀'];

@@ -1,6 +1,7 @@
 /** Splits a filter in SQL into words, values and signs. */
+
+import { parseSqlNumber, type SqlNumber } from './expression.ts';
 import { type Place, SqlFilterError } from './sql-filter-error.ts';
-import { parseSqlNumber, type SqlNumber } from './sql-number.ts';
 
 export type Token = Place &
   (

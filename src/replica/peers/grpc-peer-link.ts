@@ -4,7 +4,7 @@
  * so that no back-off hidden in gRPC delays the next one.
  */
 import { totalSizeBytes } from '../../base/bytes.ts';
-import { intBelow, type RandomSource } from '../../base/prng.ts';
+import { intBelow, type RandomSource } from '../../base/random-source.ts';
 import type { NodeId } from '../../base/units.ts';
 import type { Clock, Timer } from '../../io/clock.ts';
 import type { Message } from '../../raft/messages.ts';
@@ -12,17 +12,62 @@ import { OutboundStream } from '../../rpc/framed/outbound-stream.ts';
 import {
   FRAME_OVERHEAD_SIZE_BYTES_MAX,
   HANDSHAKE_MS_MAX,
+  OUTBOUND_SIZE_BYTES_MAX,
   RECONNECT_MS_MAX,
   RECONNECT_MS_MIN,
   REFUSED_PAUSE_MS,
   STREAM_HEALTHY_MS,
 } from '../limits.ts';
-import { FramePipe } from './frame-pipe.ts';
 import { PEER_CHANNEL_OPTIONS, PEER_STREAM_PATH } from './grpc-peer-method.ts';
 import type { PeerRoster } from './handshake.ts';
 import type { ManagedLink } from './peer-links.ts';
 import { OutboundSession } from './peer-session.ts';
 import type { PeerCounts, PeerEvent, PeerRefusal } from './peer-transport.ts';
+
+type Pieces = readonly Uint8Array[];
+
+/**
+ * Queues the frames that a socket does not take at once, bounded in bytes. A queued frame is never dropped alone,
+ * because the gap in sequence numbers would break the stream.
+ */
+class FramePipe {
+  /** Hands a frame to the socket; false: it is full now. */
+  readonly #write: (frame: Pieces) => boolean;
+  #waiting: Pieces[] = [];
+  #waitingSizeBytes = 0;
+  #blocked = false;
+
+  constructor(write: (frame: Pieces) => boolean) {
+    this.#write = write;
+  }
+
+  /** Ask before encoding a frame: its sequence number commits us to sending it. */
+  hasRoomFor(sizeBytes: number): boolean {
+    return this.#waitingSizeBytes + sizeBytes <= OUTBOUND_SIZE_BYTES_MAX;
+  }
+
+  push(frame: Pieces): void {
+    if (!this.#blocked) {
+      this.#blocked = !this.#write(frame);
+      return;
+    }
+    this.#waiting.push(frame);
+    this.#waitingSizeBytes += totalSizeBytes(frame);
+  }
+
+  /** The socket takes frames again. */
+  drain(): void {
+    this.#blocked = false;
+    let written = 0;
+    while (written < this.#waiting.length && !this.#blocked) {
+      const frame = this.#waiting[written]!; // written < length
+      this.#blocked = !this.#write(frame);
+      this.#waitingSizeBytes -= totalSizeBytes(frame);
+      written++;
+    }
+    this.#waiting = this.#waiting.slice(written);
+  }
+}
 
 export interface GrpcPeerLinkOptions {
   readonly roster: PeerRoster;

@@ -5,7 +5,7 @@
 
 import type { ServiceDefinition } from '@grpc/grpc-js';
 import { assert } from '../../base/assert.ts';
-import type { RandomSource } from '../../base/prng.ts';
+import type { RandomSource } from '../../base/random-source.ts';
 import type { NodeId } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { LoggedMembership } from '../../raft/membership.ts';

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { ManualClock } from '../../../test/memory/manual-clock.ts';
 import { MemoryDisk } from '../../../test/memory/memory-disk.ts';
+import { Prng } from '../../../test/prng.ts';
 import {
   baseAt,
   chainOfSegments,
@@ -15,7 +16,6 @@ import {
   TEST_IDENTITY,
   term,
 } from '../../../test/store/log-fixture.ts';
-import { Prng } from '../../base/prng.ts';
 import { LogIndex, Term } from '../../base/units.ts';
 import type { CommitLog, LogBase, StoredEntry } from './commit-log.ts';
 import { sameBase, tipOfBase } from './segments/log-base.ts';

@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import { MemoryDisk } from '../../../test/memory/memory-disk.ts';
+import { Prng } from '../../../test/prng.ts';
 import {
   baseBehind,
   EntryChain,
@@ -15,7 +16,6 @@ import {
   Steps,
   TEST_IDENTITY,
 } from '../../../test/store/log-fixture.ts';
-import { Prng } from '../../base/prng.ts';
 import { LogIndex, Term } from '../../base/units.ts';
 import { type CommitLog, EntriesGone, type LogBase, type StoredEntry } from './commit-log.ts';
 import { sameBase, tipOfBase } from './segments/log-base.ts';

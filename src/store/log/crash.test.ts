@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import { MemoryDisk } from '../../../test/memory/memory-disk.ts';
+import { Prng } from '../../../test/prng.ts';
 import {
   EntryChain,
   openTestLog,
@@ -14,7 +15,6 @@ import {
   term,
 } from '../../../test/store/log-fixture.ts';
 import type { FatalError } from '../../base/errors.ts';
-import { Prng } from '../../base/prng.ts';
 import { LogIndex, NodeId, Term } from '../../base/units.ts';
 import { headerCrcOf } from '../../protocol/log/entry-codec.ts';
 import type { EntryDesc } from '../../raft/entry.ts';

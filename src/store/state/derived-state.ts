@@ -10,7 +10,7 @@ import type { LogIndex, Term } from '../../base/units.ts';
 import type { CommandResult } from './features/commands.ts';
 import type { MessageResult } from './features/messages/apply-message.ts';
 import type { KvView } from './kv/kv-store.ts';
-import type { LogStart } from './log-start.ts';
+import type { LogStart } from './meta-row.ts';
 import type { StateSnapshot } from './snapshot/state-snapshot.ts';
 import type { StateReader } from './state-reader.ts';
 import type { HandleOutcome } from './tables/consumers/formats.ts';

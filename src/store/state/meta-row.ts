@@ -5,7 +5,6 @@ import { TABLE } from './kv/key-codec.ts';
 import type { KvView } from './kv/kv-store.ts';
 import { RowReader, type RowWriter } from './kv/row-codec.ts';
 import { DERIVED_FORMAT_VERSION } from './limits.ts';
-import type { LogStart } from './log-start.ts';
 
 export interface Meta {
   readonly version: number;
@@ -71,4 +70,11 @@ export function appliedIndexOf(rows: Pick<KvView, 'get'>): LogIndex {
   const meta = decodeMeta(value);
   assert(!('foreignVersion' in meta), 'the rows are of our format');
   return meta.appliedIndex;
+}
+
+export interface LogStart {
+  /** First entry that is kept. */
+  readonly index: LogIndex;
+  /** Where its header lies; 0 as long as nothing was ever removed. */
+  readonly offset: PhysicalOffset;
 }

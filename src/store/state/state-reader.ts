@@ -5,7 +5,7 @@ import type { PullingView } from './features/consumers/pulling-view.ts';
 import type { HoldsView } from './features/holds/holds-view.ts';
 import { orderedTopics } from './features/topics/ordered-topics.ts';
 import { binaryOf, indexedKey } from './kv/key-codec.ts';
-import type { LogStart } from './log-start.ts';
+import type { LogStart } from './meta-row.ts';
 import type { AccessView } from './tables/access/access-table.ts';
 import type { AdminView } from './tables/admin/admin-view.ts';
 import type { Checkpoint } from './tables/checkpoints/checkpoint-table.ts';

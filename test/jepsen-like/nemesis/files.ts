@@ -1,7 +1,7 @@
 /** Damage to the files of a node while it is down: log, superblock, derived state. */
 import { closeSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import { Prng } from '../../../src/base/prng.ts';
+import { Prng } from '../../prng.ts';
 import type { BrokerNode } from '../harness/broker-node.ts';
 import { type FaultContext, FaultImpossible, untilWhole } from './fault.ts';
 import {

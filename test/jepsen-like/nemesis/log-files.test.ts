@@ -4,9 +4,9 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { Prng } from '../../../src/base/prng.ts';
 import { LogIndex } from '../../../src/base/units.ts';
 import { NodeDisk } from '../../../src/io/node/disk/node-disk.ts';
+import { Prng } from '../../prng.ts';
 import {
   baseAt,
   chainOfSegments,

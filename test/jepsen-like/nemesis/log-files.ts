@@ -1,9 +1,9 @@
 /** The log of one node as files: from where to where it reaches, and how it is hurt at a place. */
 import { closeSync, openSync, readFileSync, readSync, truncateSync, writeSync } from 'node:fs';
-import type { Prng } from '../../../src/base/prng.ts';
 import { NodeDisk } from '../../../src/io/node/disk/node-disk.ts';
 import type { SegmentFile } from '../../../src/store/log/walk/segment-source.ts';
 import { viewStore } from '../../../src/store/offline/inspect/store-view.ts';
+import type { Prng } from '../../prng.ts';
 import type { LogDamage } from './step.ts';
 
 export const SEGMENT_HEADER_SIZE_BYTES = 4096;

@@ -2,7 +2,7 @@
  * The rows of the table of faults, P1 to P20, each as a maker of steps from a random stream. A row is
  * what one asks for by name; a step is one fault of it.
  */
-import type { Prng } from '../../../src/base/prng.ts';
+import type { Prng } from '../../prng.ts';
 import { AWAY_MS_MAX } from '../limits.ts';
 import type { Step, Target } from './step.ts';
 

@@ -2,7 +2,7 @@
  * The schedule of a run: a pure function of its seed, rows, nodes and length. Each row of each period has a
  * random stream of its own, so that leaving one row out leaves the others as they were.
  */
-import { Prng } from '../../../src/base/prng.ts';
+import { Prng } from '../../prng.ts';
 import { PERIOD_MS, QUIET_PERIOD_IN, QUIET_TAIL_MS, ROWS_PER_PERIOD_MAX } from '../limits.ts';
 import { type RowMaker, rowNamed } from './rows.ts';
 import type { ScheduledStep, Step } from './step.ts';

@@ -6,7 +6,7 @@
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { Prng } from '../../../src/base/prng.ts';
+import { Prng } from '../../prng.ts';
 import type { Action, Outcome } from '../history/operation.ts';
 import { makeTopic, pauseFor, type Workload, type WorkloadContext } from './workload.ts';
 

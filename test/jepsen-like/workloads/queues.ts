@@ -1,5 +1,5 @@
 /** Sends and receives: over many queues; in the order of each producer; each message twice or more. */
-import type { Prng } from '../../../src/base/prng.ts';
+import type { Prng } from '../../prng.ts';
 import type { WorkloadName } from '../plan.ts';
 import { Bookkeeper, type Message } from './client.ts';
 import { lane, makeTopic, pauseFor, type Workload, type WorkloadContext } from './workload.ts';

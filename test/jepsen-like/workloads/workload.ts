@@ -1,5 +1,5 @@
 /** What a workload is: clients that work until they are told to stop, on topics that are read to the end. */
-import { Prng } from '../../../src/base/prng.ts';
+import { Prng } from '../../prng.ts';
 import type { Recorder } from '../history/recorder.ts';
 import type { WorkloadName } from '../plan.ts';
 import { Bookkeeper, type Endpoints } from './client.ts';

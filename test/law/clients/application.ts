@@ -1,5 +1,5 @@
 /** What a consumer's own code does with a message. */
-import { Prng } from '../../../src/base/prng.ts';
+import { Prng } from '../../prng.ts';
 import type { Place, Reader } from '../model/facts.ts';
 import type { Delivery, Stamp } from '../model/ledger.ts';
 import type { Program } from './program.ts';

@@ -2,13 +2,14 @@
  * Three brokers on one ideal log: consensus is the subject of test/sim/ and test/stack/. Entries commit after a moment, or
  * late, and those of a lost leader survive or vanish. All nodes read the same derived state.
  */
-import type { Prng } from '../../../src/base/prng.ts';
+
 import { KIB } from '../../../src/base/sizes.ts';
 import { advance, type NodeId, PhysicalOffset } from '../../../src/base/units.ts';
 import type { RetentionLimits } from '../../../src/broker/group/retention/retention-decision.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../src/raft/entry.ts';
 import type { LogExtent, Replica, SegmentExtent } from '../../../src/replica/replica.ts';
 import type { MemoryReplica } from '../../broker/memory-replica.ts';
+import type { Prng } from '../../prng.ts';
 import { BrokerNode, type Plant } from './broker-node.ts';
 import { compareClocks } from './clock-comparison.ts';
 import { NODE_IDS } from './replica-view.ts';

@@ -1,5 +1,5 @@
 /** A connection: what is written arrives in order, or the connection ends for both sides. */
-import type { Prng } from '../../../src/base/prng.ts';
+import type { Prng } from '../../prng.ts';
 import type { Timeline } from './timeline.ts';
 
 const LATENCY_MS_MAX = 3;

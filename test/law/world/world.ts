@@ -1,5 +1,5 @@
 /** What all parts of a run share. */
-import type { Prng } from '../../../src/base/prng.ts';
+import type { Prng } from '../../prng.ts';
 import type { Program } from '../clients/program.ts';
 import type { Ledger } from '../model/ledger.ts';
 import type { BrokerGroup } from './broker-group.ts';

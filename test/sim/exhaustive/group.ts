@@ -3,7 +3,7 @@
  * turn time into a number is made constant, so that no count of ticks is part of a state.
  */
 import { assert } from '../../../src/base/assert.ts';
-import type { RandomSource } from '../../../src/base/prng.ts';
+import type { RandomSource } from '../../../src/base/random-source.ts';
 import { KIB } from '../../../src/base/sizes.ts';
 import { NodeId } from '../../../src/base/units.ts';
 import type { CoreConfig } from '../../../src/raft/core-types.ts';

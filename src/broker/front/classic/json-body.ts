@@ -1,4 +1,4 @@
-/** Parsing of JSON request bodies. */
+/** Reads and writes JSON bodies. */
 import { CorruptionError } from '../../../base/errors.ts';
 
 export type Json = Readonly<Record<string, unknown>>;
@@ -41,4 +41,24 @@ export function numberIn(json: Json, name: string): number {
 
 function isObject(json: unknown): json is Json {
   return typeof json === 'object' && json !== null && !Array.isArray(json);
+}
+
+/** Java maps with object keys: RocketMQ's JSON writes such a key as the object itself, unquoted. */
+interface WireQueue {
+  readonly brokerName: string;
+  readonly queueId: number;
+  readonly topic: string;
+}
+
+export function queueKeyedJson(
+  name: string,
+  entries: readonly (readonly [WireQueue, unknown])[],
+  others: Readonly<Record<string, number>> = {},
+): Buffer {
+  const rows = entries.map(([{ brokerName, queueId, topic }, value]) => {
+    const key = JSON.stringify({ brokerName, queueId, topic });
+    return `${key}:${JSON.stringify(value)}`;
+  });
+  const before = Object.entries(others).map(([other, value]) => `"${other}":${value},`);
+  return Buffer.from(`{${before.join('')}${JSON.stringify(name)}:{${rows.join(',')}}}`);
 }

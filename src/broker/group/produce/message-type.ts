@@ -6,7 +6,7 @@ import {
   messageTypeName,
 } from '../../../protocol/message/message-types.ts';
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
-import { CLASSIC_EXEMPTION, topicTypes } from '../../../store/state/tables/topics/topic-types.ts';
+import { CLASSIC_EXEMPTION, topicTypes } from '../../../store/state/tables/topics/topic-table.ts';
 import { BrokerError, type OutgoingMessage } from '../../common/broker-api.ts';
 import { isDelayed } from '../messages/delivery-time.ts';
 

@@ -1,12 +1,14 @@
 /** The services for pull consumers, which divide their queues among themselves as in RocketMQ 4. */
 
-import { groupOfRetryTopic } from '../../common/names.ts';
+import { popModes } from '../../../store/state/features/consumers/pop-modes.ts';
+import type { PopModeRequest } from '../../common/broker-api.ts';
+import { checkGroupName, groupOfRetryTopic } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { decided, type Handlers, read } from '../leader/handlers.ts';
 import { firstStoredFrom, queueOf } from '../messages/queues.ts';
+import { topicNotFound } from '../metadata/metadata.ts';
 import { GroupMemberTable } from './group-members.ts';
 import { GroupOffsets } from './group-offsets.ts';
-import { popMode } from './pop-mode.ts';
 import { PullMessages } from './pull-messages.ts';
 import { PullTurns } from './pull-turns.ts';
 import { lockQueues } from './queue-locks.ts';
@@ -118,4 +120,22 @@ export class Pulling {
   failAll(error: Error): void {
     this.#pulls.failAll(error);
   }
+}
+
+/**
+ * Whether members that let the broker choose consume a topic by pop or by pull (tables/consumers/pop-modes.ts).
+ * @returns whether they use pop from now on
+ */
+async function popMode(
+  { group, topic, wanted }: PopModeRequest,
+  { proposer, state, time }: GroupContext,
+): Promise<boolean> {
+  checkGroupName(group);
+  if (state.topic(topic) === null) throw topicNotFound(topic);
+  const topicNumber = state.topicNumber(topic);
+  const isPop = state.rows(popModes).get({ topicNumber, group }) !== null;
+  if (wanted === null || wanted === isPop) return isPop;
+  const command = { kind: 'popModePut', group, topic, isPop: wanted, atMs: time.nowMs() } as const;
+  await proposer.proposeCommand(proposer.requireTerm(), command);
+  return wanted;
 }

@@ -15,9 +15,9 @@ import { parseAddressRange } from '../../../protocol/security/address-range.ts';
 import { signedHeaders } from '../../../protocol/security/signature.ts';
 import { searchAuditTrail } from '../../../store/offline/inspect/audit-search.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { readClusterKeys } from '../../process/cluster-key.ts';
 import { exitWith } from '../../process/exit.ts';
 import type { Logger } from '../../process/logger.ts';
+import { readClusterKeys } from '../../process/server-settings.ts';
 import type { BrokerOptions } from '../broker-options.ts';
 import { AuditTrail } from './audit-trail.ts';
 

@@ -4,10 +4,10 @@ import { NodeSecurity } from '../../../broker/front/access/node-security.ts';
 import type { Clock } from '../../../io/clock.ts';
 import { NodeDisk } from '../../../io/node/disk/node-disk.ts';
 import { type Requirement, securityText } from '../../../protocol/requests/security.ts';
-import { readClusterKeys } from '../../process/cluster-key.ts';
 import { exitWith } from '../../process/exit.ts';
 import type { Logger } from '../../process/logger.ts';
 import type { NodeTls } from '../../process/node-tls.ts';
+import { readClusterKeys } from '../../process/server-settings.ts';
 import type { AskedOptions } from '../broker-options.ts';
 import { notedRequirement, noteRequirement } from './requirement-note.ts';
 

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { extent } from '../../../../test/extent.ts';
 import { MemoryDisk } from '../../../../test/memory/memory-disk.ts';
+import { Prng } from '../../../../test/prng.ts';
 import { LOG_FORMS, Steps } from '../../../../test/store/log-fixture.ts';
 import {
   answerOf,
@@ -14,7 +15,6 @@ import {
   repairerOf,
   SMALL,
 } from '../../../../test/store/repair-fixture.ts';
-import { Prng } from '../../../base/prng.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { CommitLog } from '../commit-log.ts';
 import type { LogRepairer } from './log-repairer.ts';

@@ -34,10 +34,9 @@ import {
   textOfHoles,
 } from '../startup/hole.ts';
 import { type HolesFound, holesOf } from '../startup/recovery.ts';
-import { follows, type Region } from '../startup/region.ts';
+import { follows, type Region, regionOf } from '../startup/region.ts';
 import type { ScanFindings } from '../startup/scan.ts';
 import { GoodEntries } from './good-entries.ts';
-import { grownRegions } from './grown-regions.ts';
 import { KeptSuperblock } from './kept-superblock.ts';
 import {
   accepted,
@@ -392,4 +391,28 @@ export class LogRepairer implements RepairSource {
     // Nothing good follows the end any more.
     this.#tornBytes += await this.#writer.cutBehind(table.end, remains.ranges);
   }
+}
+
+/**
+ * Updates the runs of good entries after a hole as repair writes entries in front of them.
+ * The regions after the entries were written: the right side of the hole moves to the first of them.
+ */
+function grownRegions(
+  regions: readonly Region[],
+  right: RightSide,
+  entries: readonly CheckedEntry[],
+): readonly Region[] {
+  const first = entries[0];
+  const last = entries.at(-1);
+  assert(first !== undefined && last !== undefined, 'something is adopted');
+  const start = regionOf(first.header, first.bytes);
+  const named = right.kind === 'region' ? right.region : null;
+  const tip = named?.tip ?? last.tip;
+  const grown: Region = { ...start, tip, marks: [...start.marks, ...(named?.marks ?? [])] };
+  // Regions that the new entries overwrite were damaged or stale.
+  const others = regions.filter(
+    (region) =>
+      region !== named && !(region.tip.index >= first.desc.index && region.from < tip.end),
+  );
+  return [...others, grown].sort((a, b) => a.from - b.from);
 }

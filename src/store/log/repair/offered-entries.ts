@@ -1,5 +1,4 @@
 /** Checks entries that a peer offers, as far as possible without the local log. */
-
 import { type EntryHeader, verifyEntry } from '../../../protocol/log/entry-codec.ts';
 import type { StoredEntry, Tip } from '../commit-log.ts';
 import { follows, tipOf } from '../startup/region.ts';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryDisk } from '../../../../test/memory/memory-disk.ts';
+import { Prng } from '../../../../test/prng.ts';
 import {
   EntryChain,
   LOG_FORMS,
@@ -16,7 +17,6 @@ import {
   term,
 } from '../../../../test/store/log-fixture.ts';
 import { FatalError } from '../../../base/errors.ts';
-import { Prng } from '../../../base/prng.ts';
 import { Term } from '../../../base/units.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { CommitLog } from '../commit-log.ts';

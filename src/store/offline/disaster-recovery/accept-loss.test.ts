@@ -2,6 +2,7 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { MemoryDisk } from '../../../../test/memory/memory-disk.ts';
+import { Prng } from '../../../../test/prng.ts';
 import { firstPlaceOf } from '../../../../test/store/first-place.ts';
 import { openTestLog, Steps } from '../../../../test/store/log-fixture.ts';
 import {
@@ -19,7 +20,6 @@ import {
   verdictOn,
 } from '../../../../test/store/loss-fixture.ts';
 import { RECOVERED_IDENTITY } from '../../../../test/store/recovery-fixture.ts';
-import { Prng } from '../../../base/prng.ts';
 import { LogIndex, NodeId, QueueOffset } from '../../../base/units.ts';
 import type { StoredEntry } from '../../log/commit-log.ts';
 import type { DerivedState } from '../../state/derived-state.ts';

@@ -27,8 +27,7 @@ import type { LogPaths } from '../../log/segments/log-paths.ts';
 import { parseSegmentFileName } from '../../log/segments/segment.ts';
 import { readOrEmpty } from '../../log/startup/store-directory.ts';
 import { DerivedDirectory } from '../../state/derived-directory.ts';
-import { type NewBase, oldBaseOf } from './loss-base.ts';
-import type { LossPlan } from './loss-plan.ts';
+import { type LossPlan, type NewBase, oldBaseOf } from './loss-plan.ts';
 import { type AppendedPayload, entriesBehind } from './membership-entries.ts';
 import {
   appendAlone,

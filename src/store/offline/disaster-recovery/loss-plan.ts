@@ -8,15 +8,15 @@
  */
 import { LogIndex, type NodeId, Term } from '../../../base/units.ts';
 import { CHAIN_SEED } from '../../../protocol/log/entry-codec.ts';
+import type { SnapshotDesc } from '../../../raft/entry.ts';
 import { isJoint, type LoggedMembership, type Membership } from '../../../raft/membership.ts';
-import type { Tip } from '../../log/commit-log.ts';
-import { tipOfBase } from '../../log/segments/log-base.ts';
+import type { LogBase, Tip } from '../../log/commit-log.ts';
+import { decodeBaseFile, ORIGIN, tipOfBase } from '../../log/segments/log-base.ts';
 import type { StoreView } from '../inspect/store-view.ts';
 import { type DirectoryLog, endOfFiles, termAt } from './directory-log.ts';
 import { countIn, type EntryRange } from './entry-marks.ts';
 import type { FoundSnapshot } from './found-snapshot.ts';
 import { conflictIn, LogUnion, nodeOf } from './log-union.ts';
-import type { NewBase } from './loss-base.ts';
 import {
   aloneIn,
   type LossBound,
@@ -327,4 +327,22 @@ function hasMajority(membership: Membership, logs: readonly DirectoryLog[]): boo
 /** The number of unreadable entries. */
 export function lostCountOf({ lost }: Pick<LossPlan, 'lost'>): number {
   return countIn(lost);
+}
+
+/** Plain values, as stored in a task. */
+export interface NewBase {
+  readonly desc: SnapshotDesc;
+  readonly headerCrc: number;
+  readonly generation: number;
+  /** Notes with a lower sequence belong to the old log. */
+  readonly firstNote: number;
+}
+
+/**
+ * The base of a log that begins behind a loss, and the one before it.
+ * @param file if it holds no valid base, the log is taken to start at its origin
+ */
+export function oldBaseOf(file: Uint8Array): LogBase {
+  const decoded = decodeBaseFile(file);
+  return decoded.kind === 'base' ? decoded.record.base : ORIGIN;
 }

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { ManualClock } from '../../../../test/memory/manual-clock.ts';
 import { MemoryDisk } from '../../../../test/memory/memory-disk.ts';
+import { Prng } from '../../../../test/prng.ts';
 import { appendRecords, messageRecord } from '../../../../test/store/inspect-fixture.ts';
 import { type EntryChain, openTestLog, Steps } from '../../../../test/store/log-fixture.ts';
 import {
@@ -11,7 +12,6 @@ import {
   RECOVERED_GROUP,
   RECOVERED_IDENTITY,
 } from '../../../../test/store/recovery-fixture.ts';
-import { Prng } from '../../../base/prng.ts';
 import { LogIndex, NodeId, Term } from '../../../base/units.ts';
 import { encodeMembership } from '../../../protocol/log/membership-codec.ts';
 import { foundingMembership } from '../../../raft/membership.ts';

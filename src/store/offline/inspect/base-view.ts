@@ -1,12 +1,10 @@
 /** The base file of a store in any state, and which log it says is there. */
-
 import { MEMBERSHIP_SIZE_BYTES_MAX } from '../../../protocol/log/membership-codec.ts';
 import type { Tip } from '../../log/commit-log.ts';
 import { type BaseRecord, baseCopies, tipOfBase } from '../../log/segments/log-base.ts';
 import type { LogPaths } from '../../log/segments/log-paths.ts';
 import { baseEvidence, type FoundBase, judgeBase } from '../../log/startup/found-base.ts';
-import type { ReadDisk } from './read-disk.ts';
-import { fileHead } from './read-disk.ts';
+import { fileHead, type ReadDisk } from './read-disk.ts';
 
 /** More than two copies with the largest membership there can be. */
 const BASE_SIZE_BYTES_MAX = 4 * MEMBERSHIP_SIZE_BYTES_MAX;

@@ -9,9 +9,9 @@ import type { Tip } from '../../log/commit-log.ts';
 import { SEGMENT_SIZE_BYTES_MAX, SEGMENT_SIZE_BYTES_MIN } from '../../log/limits.ts';
 import { ORIGIN_TIP, tipOfBase } from '../../log/segments/log-base.ts';
 import { LogPaths } from '../../log/segments/log-paths.ts';
-import type { LogNames } from '../../log/segments/segment.ts';
 import {
   decodeSegmentHeader,
+  type LogNames,
   parseSegmentFileName,
   type SegmentHeader,
 } from '../../log/segments/segment.ts';
@@ -35,8 +35,7 @@ import { isZero } from '../../log/walk/byte-search.ts';
 import type { SegmentFile } from '../../log/walk/segment-source.ts';
 import { type BaseView, beginOf, generationIn, viewBase } from './base-view.ts';
 import { type DerivedView, viewDerived } from './derived-view.ts';
-import type { ReadDisk } from './read-disk.ts';
-import { fileHead } from './read-disk.ts';
+import { fileHead, type ReadDisk } from './read-disk.ts';
 
 /** Size of a note up to and including its checksum. */
 const DURABLE_NOTE_END = DURABLE_NOTE_LAYOUT.reduce(

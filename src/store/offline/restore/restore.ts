@@ -27,7 +27,7 @@ import { encodeRing } from '../../log/segments/sync-watermark.ts';
 import { encodeCommandRecord } from '../../state/features/commands.ts';
 import { SNAPSHOT_CHUNK_SIZE_BYTES } from '../../state/limits.ts';
 import { readChunkAt } from '../../state/snapshot/snapshot-info.ts';
-import { pauseDeed } from '../../state/tables/admin/pause.ts';
+import { pauseDeed } from '../../state/tables/admin/admin-table.ts';
 import { BackupPaths, partOf, snapshotName } from '../backup/backup-paths.ts';
 import type { BackupSecurity } from '../backup/backup-security.ts';
 import { verifyBackup } from '../backup/verify-backup.ts';

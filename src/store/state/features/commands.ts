@@ -27,9 +27,14 @@ import { liteBegin, liteForget, liteMove, liteSubscribe } from './lite/commands.
 import { groupExclusivePut, topicExpiryPut } from './lite/lite-choices.ts';
 import { advanceLogStart } from './log-start/commands.ts';
 import { quotaPut } from './quotas/commands.ts';
-import { topicDelete, topicPut, topicRetentionPut, topicTypesPut } from './topics/commands.ts';
+import {
+  priorityBegin,
+  topicDelete,
+  topicPut,
+  topicRetentionPut,
+  topicTypesPut,
+} from './topics/commands.ts';
 import { orderBegin } from './topics/ordered-topics.ts';
-import { priorityBegin } from './topics/priority-queues.ts';
 import { topicMaxRetentionPut, topicPurge } from './topics/topic-start.ts';
 
 const DECLARATIONS = [

@@ -8,7 +8,7 @@ import { accessRules, oldSecrets, users } from '../tables/access/access-forms.ts
 import { waitingMessages } from '../tables/consumers/waiting-messages.ts';
 import type { TableForm } from '../tables/define-table.ts';
 import { TableSet } from '../tables/define-table.ts';
-import { groupPolicies } from '../tables/groups/group-policies.ts';
+import { groupPolicies } from '../tables/groups/group-table.ts';
 import { heldMessages, holdCounts, holdsByTime, movedHolds } from '../tables/holds/hold-forms.ts';
 import {
   liteClients,
@@ -20,7 +20,7 @@ import {
 } from '../tables/lite/lite-topics.ts';
 import { hashedFrom, hashRuns } from '../tables/messages/hash-runs.ts';
 import { quotaRows } from '../tables/quotas/quota-table.ts';
-import { priorityQueues, topicTypes } from '../tables/topics/topic-types.ts';
+import { priorityQueues, topicTypes } from '../tables/topics/topic-table.ts';
 import { formerQueues } from './consumers/former-queues.ts';
 import { popModes } from './consumers/pop-modes.ts';
 import { pulledQueues } from './consumers/pulled-queues.ts';

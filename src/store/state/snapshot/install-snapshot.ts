@@ -14,7 +14,6 @@ import type { KvStore } from '../kv/kv-store.ts';
 import { Overlay } from '../kv/overlay.ts';
 import { INSTALL_COMMIT_ROWS } from '../limits.ts';
 import { decodeMeta } from '../meta-row.ts';
-import { refuseUnless } from '../refuse-snapshot.ts';
 import type { TableSet } from '../tables/define-table.ts';
 import {
   type LostMessages,
@@ -23,7 +22,7 @@ import {
 } from '../tables/messages/message-indexer.ts';
 import type { CommittedEntry } from '../tables/values.ts';
 import { readSnapshot } from './read-snapshot.ts';
-import type { SnapshotHeader } from './snapshot-format.ts';
+import { refuseUnless, type SnapshotHeader } from './snapshot-format.ts';
 
 export interface InstallSource {
   /** One chunk per item. */

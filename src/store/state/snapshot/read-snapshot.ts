@@ -2,8 +2,12 @@
 import { createHash } from 'node:crypto';
 import { concatBytes } from '../../../base/bytes.ts';
 import type { KvRow } from '../kv/kv-store.ts';
-import { refuseUnless } from '../refuse-snapshot.ts';
-import { checkedChunk, decodeSnapshotHeader, type SnapshotHeader } from './snapshot-format.ts';
+import {
+  checkedChunk,
+  decodeSnapshotHeader,
+  refuseUnless,
+  type SnapshotHeader,
+} from './snapshot-format.ts';
 import { RowParser } from './snapshot-rows.ts';
 
 export type SnapshotPart =

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryDisk } from '../../../../test/memory/memory-disk.ts';
+import { Prng } from '../../../../test/prng.ts';
 import { TestLog } from '../../../../test/store/command-log.ts';
 import { CorruptionError } from '../../../base/errors.ts';
-import { Prng } from '../../../base/prng.ts';
 import { LogIndex } from '../../../base/units.ts';
 import type { DerivedState } from '../derived-state.ts';
 import { MemoryKvStore } from '../kv/memory-kv-store.ts';

@@ -11,7 +11,6 @@ import { CorruptionError } from '../../../base/errors.ts';
 import type { LogIndex } from '../../../base/units.ts';
 import type { Disk } from '../../../io/disk.ts';
 import { SNAPSHOT_CHUNK_SIZE_BYTES } from '../limits.ts';
-import { SNAPSHOTS_KEPT } from './limits.ts';
 import { verifySnapshot } from './read-snapshot.ts';
 import { checkedChunk } from './snapshot-format.ts';
 import {
@@ -21,6 +20,9 @@ import {
   type SnapshotInfo,
 } from './snapshot-info.ts';
 import type { StateSnapshot } from './state-snapshot.ts';
+
+/** The newest, and the one before it in case the newest turns out to be damaged. */
+const SNAPSHOTS_KEPT = 2;
 
 export interface SnapshotFilesOptions {
   readonly disk: Disk;

@@ -10,6 +10,7 @@ import { createHash } from 'node:crypto';
 import { assert } from '../../../base/assert.ts';
 import { tryReadU64, viewOf, writeU64 } from '../../../base/bytes.ts';
 import { crc32 } from '../../../base/crc32.ts';
+import { CorruptionError } from '../../../base/errors.ts';
 import { LogIndex, PhysicalOffset, Term } from '../../../base/units.ts';
 import { NewerRecord } from '../../../protocol/wire/newer-record.ts';
 import {
@@ -17,8 +18,7 @@ import {
   SNAPSHOT_ATTACHMENT_SIZE_BYTES_MAX,
   SNAPSHOT_CHUNK_SIZE_BYTES,
 } from '../limits.ts';
-import type { LogStart } from '../log-start.ts';
-import { refuseUnless } from '../refuse-snapshot.ts';
+import type { LogStart } from '../meta-row.ts';
 
 export const SNAPSHOT_FORMAT_VERSION = 1;
 /** `MQS1`. */
@@ -208,4 +208,9 @@ function safeU64(view: DataView, at: number): number {
   const value = tryReadU64(view, at);
   refuseUnless(value !== null, 'a number out of range');
   return value;
+}
+
+/** A snapshot that contradicts its format, or the log behind it, is damaged. */
+export function refuseUnless(condition: boolean, what: string): asserts condition {
+  if (!condition) throw new CorruptionError(`Snapshot: ${what}`);
 }

@@ -3,7 +3,7 @@ import { CorruptionError } from '../../../base/errors.ts';
 import type { LogIndex, Term } from '../../../base/units.ts';
 import type { Disk } from '../../../io/disk.ts';
 import { SNAPSHOT_CHUNK_SIZE_BYTES } from '../limits.ts';
-import type { LogStart } from '../log-start.ts';
+import type { LogStart } from '../meta-row.ts';
 import {
   CHUNK_HEADER_SIZE_BYTES,
   checkedChunk,

@@ -5,7 +5,7 @@
 import { concatBytes, viewOf } from '../../../base/bytes.ts';
 import type { KvRow } from '../kv/kv-store.ts';
 import { SNAPSHOT_ROW_SIZE_BYTES_MAX } from '../limits.ts';
-import { refuseUnless } from '../refuse-snapshot.ts';
+import { refuseUnless } from './snapshot-format.ts';
 
 const VALUE_SIZE_AT = 2;
 const KEY_AT = VALUE_SIZE_AT + 4;

@@ -3,8 +3,7 @@
 import { assert } from '../../../base/assert.ts';
 import type { Overlay } from '../kv/overlay.ts';
 import type { RowWriter } from '../kv/row-codec.ts';
-import type { LogStart } from '../log-start.ts';
-import type { Meta } from '../meta-row.ts';
+import type { LogStart, Meta } from '../meta-row.ts';
 import { AccessTable } from './access/access-table.ts';
 import { AdminTable } from './admin/admin-table.ts';
 import { CheckpointTable } from './checkpoints/checkpoint-table.ts';

@@ -19,8 +19,8 @@ import {
 import { jsonAnswer, OK, Refusal } from '../answer.ts';
 import type { ConsumerGroup } from '../clients/heartbeat-body.ts';
 import { type Environment, type Handler, type Peer, within } from '../environment.ts';
+import { queueKeyedJson } from '../json-body.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
-import { queueKeyedJson } from './object-keys.ts';
 import { consumeRateOf } from './statistics.ts';
 
 /** Returns the offsets of a group for one topic, or for all topics that it has consumed from. */

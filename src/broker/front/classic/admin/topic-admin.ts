@@ -7,9 +7,9 @@ import { ask, type TopicDescription } from '../../../common/broker-api.ts';
 import { LMQ_PREFIX } from '../../../common/names.ts';
 import { jsonAnswer, OK, Refusal } from '../answer.ts';
 import { type Handler, within } from '../environment.ts';
+import { queueKeyedJson } from '../json-body.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
 import { topicChangeOf } from './attributes.ts';
-import { queueKeyedJson } from './object-keys.ts';
 
 /** RocketMQ 5.0 tools fail on any other type. */
 const SHOWN_TYPES = ['NORMAL', 'FIFO', 'DELAY', 'TRANSACTION'];

@@ -17,8 +17,8 @@ import type { Pause } from '../../../../protocol/admin/pause.ts';
 import { securityText } from '../../../../protocol/requests/security.ts';
 import { MEMBER_COUNT_MAX } from '../../../../raft/membership.ts';
 import type { Replica } from '../../../../replica/replica.ts';
+import { PAUSE_FLAGS, pauseDeed } from '../../../../store/state/tables/admin/admin-table.ts';
 import type { AdminOperation } from '../../../../store/state/tables/admin/formats.ts';
-import { PAUSE_FLAGS, pauseDeed } from '../../../../store/state/tables/admin/pause.ts';
 import { ACTOR_LENGTH_MAX } from '../limits.ts';
 import { checksOf, hasFailed } from '../plan/checks.ts';
 import {

@@ -2,7 +2,7 @@
 
 import { LogIndex } from '../../../../base/units.ts';
 import { field, u64 } from '../../../../protocol/wire/record-fields.ts';
-import { checkpointClaimFormat } from '../../tables/checkpoints/formats.ts';
+import { checkpointClaimFormat } from '../../tables/checkpoints/checkpoint-table.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineCommand } from '../define-command.ts';
 

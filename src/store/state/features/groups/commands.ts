@@ -2,7 +2,7 @@
 
 import { field, flag, text } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
-import { groupPolicyPutFormat, groupPutFormat } from '../../tables/groups/formats.ts';
+import { groupPolicyPutFormat, groupPutFormat } from '../../tables/groups/group-table.ts';
 import { formerQueues } from '../consumers/former-queues.ts';
 import { popModes } from '../consumers/pop-modes.ts';
 import { pulledQueues } from '../consumers/pulled-queues.ts';

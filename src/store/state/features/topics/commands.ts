@@ -1,7 +1,7 @@
 /** Commands that create, change and delete topics. */
 
 import { optional } from '../../../../protocol/requests/call-fields.ts';
-import { field, flag, text } from '../../../../protocol/wire/record-fields.ts';
+import { field, flag, text, u32 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import {
   topicPutFormat,
@@ -11,6 +11,34 @@ import {
 import { FORMER_QUEUES_LEVEL, keepFormerQueues } from '../consumers/former-queues.ts';
 import { forgetSubscribers } from '../consumers/subscribed-topics.ts';
 import { defineCommand } from '../define-command.ts';
+
+/**
+ * Queues that a topic has for priorities: one for each that was ever sent, added with its first message. So a priority is
+ * any number, and what has none stays in the queues that were there.
+ */
+const priorityBeginFormat = commandFormat(
+  'priorityBegin',
+  41,
+  { topic: field(1, text), priority: field(2, u32) },
+  { since: 2 },
+);
+
+interface PriorityBegunResult {
+  readonly kind: 'priorityBegun';
+  /** null: there is no such topic. */
+  readonly queueId: number | null;
+}
+
+export const priorityBegin = defineCommand(priorityBeginFormat, {
+  summary: 'the topic gets a queue for messages with this priority, unless it has one',
+  apply: (tables, { topic, priority }): PriorityBegunResult => {
+    return { kind: 'priorityBegun', queueId: tables.topics.queueOfPriority(topic, priority) };
+  },
+  digest: (words, { queueId }) => {
+    words.u32(41);
+    words.u32(queueId === null ? 0 : queueId + 1);
+  },
+});
 
 export interface TopicPutResult {
   readonly kind: 'topicPut';

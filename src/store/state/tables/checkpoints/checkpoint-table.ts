@@ -3,14 +3,33 @@
  * it (H19). They are compared in replica/consistency-check; `apply` only records both.
  * The rows of a diverged replica differ in its own digest.
  */
-import type { LogIndex } from '../../../../base/units.ts';
-import { LogIndex as Index } from '../../../../base/units.ts';
+import { LogIndex as Index, type LogIndex } from '../../../../base/units.ts';
+import { digest, field, fixed32, logIndex } from '../../../../protocol/wire/record-fields.ts';
 import { prefixEnd, TABLE, u64Key } from '../../kv/key-codec.ts';
 import type { KvKey } from '../../kv/kv-store.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
 import { CHECKPOINTS_KEPT_MAX } from '../../limits.ts';
-import type { CheckpointClaimCommand } from './formats.ts';
+import { type CommandOf, commandFormat } from '../command-format.ts';
+
+const DIGEST_SIZE_BYTES = 8;
+
+/** SHA-256. */
+const RANGE_DIGEST_SIZE_BYTES = 32;
+
+export const checkpointClaimFormat = commandFormat('checkpointClaim', 11, {
+  /** The entry before the checkpoint. */
+  index: field(1, logIndex),
+  /** Header CRC of that entry. Headers are chained, so it covers all earlier entries. */
+  headerCrc: field(2, fixed32),
+  /** Digest of derived state after that entry. */
+  stateDigest: field(3, digest(DIGEST_SIZE_BYTES)),
+  /** The range digest covers the entries from here to `index`, as the leader read them from its disk. */
+  firstIndex: field(4, logIndex),
+  rangeDigest: field(5, digest(RANGE_DIGEST_SIZE_BYTES)),
+});
+
+type CheckpointClaimCommand = CommandOf<typeof checkpointClaimFormat>;
 
 /** What the leader said. */
 export type CheckpointClaim = Omit<CheckpointClaimCommand, 'kind' | 'index'>;
@@ -24,8 +43,6 @@ export interface Checkpoint {
   readonly claim: CheckpointClaim | null;
 }
 
-const DIGEST_SIZE_BYTES = 8;
-const RANGE_DIGEST_SIZE_BYTES = 32;
 const ROW_SIZE_BYTES = DIGEST_SIZE_BYTES + 1;
 const CLAIM_SIZE_BYTES = 4 + DIGEST_SIZE_BYTES + 8 + RANGE_DIGEST_SIZE_BYTES;
 

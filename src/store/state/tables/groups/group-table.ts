@@ -1,12 +1,53 @@
 /** The consumer groups, all in memory. */
 
+import { field, flag, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { prefixEnd, TABLE, textKey } from '../../kv/key-codec.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
+import { type CommandOf, commandFormat } from '../command-format.ts';
+import { defineTable, textColumn, u64Column } from '../define-table.ts';
 import { RowTable } from '../row-table.ts';
 import type { GroupConfig } from '../values.ts';
-import type { GroupPolicyPutCommand, GroupPutCommand } from './formats.ts';
-import { groupPolicies } from './group-policies.ts';
+
+/** The retry policy of a consumer group. Without a row, RocketMQ's defaults apply. */
+export const groupPolicies = defineTable({
+  letter: 'g',
+  name: 'group policies',
+  since: 2,
+  topicAt: null,
+  keyColumns: { group: textColumn },
+  valueColumns: {
+    firstDelayMs: u64Column,
+    lastDelayMs: u64Column,
+    deadLetterTopic: textColumn,
+  },
+});
+
+export const groupPutFormat = commandFormat('groupPut', 3, {
+  group: field(1, text),
+  /** Deliveries before a message goes to the dead-letter topic. */
+  maxAttempts: field(2, u32),
+  fifo: field(3, flag),
+  atMs: field(4, u64),
+});
+
+type GroupPutCommand = CommandOf<typeof groupPutFormat>;
+
+export const groupPolicyPutFormat = commandFormat(
+  'groupPolicyPut',
+  31,
+  {
+    group: field(1, text),
+    /** Before the second delivery; doubled before each next one, up to the last. 0: RocketMQ's own delays. */
+    firstDelayMs: field(2, u64),
+    lastDelayMs: field(3, u64),
+    /** Empty: the group's own. */
+    deadLetterTopic: field(4, text),
+  },
+  { since: 2 },
+);
+
+type GroupPolicyPutCommand = CommandOf<typeof groupPolicyPutFormat>;
 
 const FIXED_SIZE_BYTES = 4 + 1 + 8;
 

@@ -18,7 +18,7 @@ import {
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../../raft/entry.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import { RowWriter } from '../../kv/row-codec.ts';
-import { refuseUnless } from '../../refuse-snapshot.ts';
+import { refuseUnless } from '../../snapshot/snapshot-format.ts';
 import { TopicPlaces } from '../topics/topic-places.ts';
 import type { CommittedEntry } from '../values.ts';
 import { ConsumeQueues, type QueueShortage } from './consume-queues.ts';

@@ -11,10 +11,35 @@ import type { PhysicalOffset } from '../../../../base/units.ts';
 import { prefixEnd, readU32Key, TABLE, textKey, u32Key } from '../../kv/key-codec.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
+import { defineTable, u32Column } from '../define-table.ts';
 import { RowTable } from '../row-table.ts';
 import type { PriorityQueue, TopicConfig } from '../values.ts';
 import type { TopicPutCommand, TopicRetentionPutCommand, TopicTypesPutCommand } from './formats.ts';
-import { CLASSIC_EXEMPTION, priorityQueues, topicTypes } from './topic-types.ts';
+
+/** The types of messages that a topic accepts, where somebody has chosen them; without a row it accepts every type. */
+export const topicTypes = defineTable({
+  letter: 'V',
+  name: 'topic types',
+  since: 2,
+  topicAt: 'first',
+  keyColumns: { topicNumber: u32Column, messageType: u32Column },
+  valueColumns: {},
+});
+
+/**
+ * No type, but a row beside them, from feature level 3 on: they do not bind classic producers. In RocketMQ only the proxy
+ * checks a type.
+ */
+export const CLASSIC_EXEMPTION = 0xffff_ffff;
+
+export const priorityQueues = defineTable({
+  letter: 'h',
+  name: 'priority queues',
+  since: 2,
+  topicAt: 'first',
+  keyColumns: { topicNumber: u32Column, queueId: u32Column },
+  valueColumns: { priority: u32Column },
+});
 
 export interface Topic {
   readonly number: number;

@@ -2,11 +2,7 @@
  * Seeded pseudo-random numbers on 32-bit integers only, so that a seed means the same run on every
  * engine: splitmix32 for seeding, xoshiro128** for drawing. Never for secrets.
  */
-
-/** Draws a 32-bit unsigned integer; the only randomness a pure layer ever sees. */
-export interface RandomSource {
-  nextU32(): number;
-}
+import { intBelow, type RandomSource } from '../src/base/random-source.ts';
 
 export class Prng implements RandomSource {
   readonly #state: Uint32Array;
@@ -55,11 +51,6 @@ export class Prng implements RandomSource {
   pick<T>(items: readonly T[]): T {
     return items[this.below(items.length)]!; // below the length
   }
-}
-
-/** @returns an integer in [0, bound), bound at most 2^32. The modulo bias is below bound / 2^32. */
-export function intBelow(source: RandomSource, bound: number): number {
-  return source.nextU32() % bound;
 }
 
 function rotateLeft(word: number, by: number): number {
