@@ -30,9 +30,9 @@ export async function groupActivities(
   const request = { kind: 'activity', withTopics: false } as const;
   const brokerGroups = await client.directory.groups();
   const parts = await Promise.all(
-    brokerGroups.map(({ group }) => client.askGroup(group, request, options)),
+    brokerGroups.map(({ group: brokerGroup }) => client.askGroup(brokerGroup, request, options)),
   );
-  return joinActivities(parts.flatMap(({ groups }) => groups));
+  return joinActivities(parts.flatMap(({ groups: consumerGroups }) => consumerGroups));
 }
 
 export function joinActivities(
@@ -60,13 +60,17 @@ function sumOf(a: GroupActivity, b: GroupActivity): GroupActivity {
 
 export async function groupDetails(
   client: MqClient,
-  group: string,
+  consumerGroup: string,
   options: CallOptions,
 ): Promise<GroupDetails> {
   const brokerGroups = await client.directory.groups();
   const parts = await Promise.all(
     brokerGroups.map(async ({ group: brokerGroup }): Promise<GroupDetails> => {
-      const part = await client.askGroup(brokerGroup, { kind: 'groupDetails', group }, options);
+      const part = await client.askGroup(
+        brokerGroup,
+        { kind: 'groupDetails', group: consumerGroup },
+        options,
+      );
       if (brokerGroups.length === 1) return part;
       const locate = <T>(queue: T): Located<T> => ({ ...queue, brokerGroup });
       const members = part.members.map((each) => ({ ...each, queues: each.queues.map(locate) }));

@@ -12,7 +12,7 @@ import {
   N5,
   sent,
 } from '../../test/raft-bench/builders.ts';
-import { aDesk, type Desk } from '../../test/raft-bench/desk.ts';
+import { aHarness, type Harness } from '../../test/raft-bench/harness.ts';
 import { MIB } from '../base/sizes.ts';
 import { type NodeId, Term } from '../base/units.ts';
 import type { EntryId } from './entry.ts';
@@ -21,10 +21,10 @@ import type { EntryId } from './entry.ts';
 const POLL_TICKS = 60;
 
 /** `n1` after a power cut of all, asking the others. */
-function anAsking(hasTornTail: boolean, voters: readonly NodeId[] = [N1, N2, N3]): Desk {
-  const desk = aDesk({ log: [1, 1, 1], hasTornTail, voters });
-  while (desk.status.role !== 'preCandidate') desk.tick();
-  return desk;
+function anAsking(hasTornTail: boolean, voters: readonly NodeId[] = [N1, N2, N3]): Harness {
+  const harness = aHarness({ log: [1, 1, 1], hasTornTail, voters });
+  while (harness.status.role !== 'preCandidate') harness.tick();
+  return harness;
 }
 
 interface Reply {
@@ -33,16 +33,16 @@ interface Reply {
   readonly hasTornTail?: boolean;
 }
 
-function reply(desk: Desk, from: NodeId, options: Reply = {}): void {
+function reply(harness: Harness, from: NodeId, options: Reply = {}): void {
   const { granted = true, last = anId(1, 3), hasTornTail = false } = options;
-  const term = Term(desk.status.term + (granted ? 1 : 0));
-  desk.receive(from, { kind: 'preVoteReply', term, granted, last, hasTornTail });
+  const term = Term(harness.status.term + (granted ? 1 : 0));
+  harness.receive(from, { kind: 'preVoteReply', term, granted, last, hasTornTail });
 }
 
 test('without a torn tail the first majority decides', () => {
-  const desk = anAsking(false);
-  reply(desk, N2);
-  equal(desk.status.role, 'candidate');
+  const harness = anAsking(false);
+  reply(harness, N2);
+  equal(harness.status.role, 'candidate');
 });
 
 for (const [whose, own] of [
@@ -50,64 +50,64 @@ for (const [whose, own] of [
   ["a peer's", false],
 ] as const) {
   test(`after a torn tail, ${whose}, a node waits for the answers of all voters`, () => {
-    const desk = anAsking(own);
-    reply(desk, N2, { hasTornTail: !own });
-    equal(desk.status.role, 'preCandidate', 'a majority is not enough');
-    equal(desk.status.term, 1);
-    reply(desk, N3);
-    equal(desk.status.role, 'candidate');
+    const harness = anAsking(own);
+    reply(harness, N2, { hasTornTail: !own });
+    equal(harness.status.role, 'preCandidate', 'a majority is not enough');
+    equal(harness.status.term, 1);
+    reply(harness, N3);
+    equal(harness.status.role, 'candidate');
   });
 }
 
 test('a refusal is an answer too', () => {
-  const desk = anAsking(true);
-  reply(desk, N2);
-  reply(desk, N3, { granted: false, last: anId(1, 2) });
-  equal(desk.status.role, 'candidate');
+  const harness = anAsking(true);
+  reply(harness, N2);
+  reply(harness, N3, { granted: false, last: anId(1, 2) });
+  equal(harness.status.role, 'candidate');
 });
 
 test('it gives way to a voter whose log is longer, as soon as it hears of it', () => {
-  const desk = anAsking(true, [N1, N2, N3, N4, N5]);
-  reply(desk, N2);
-  reply(desk, N3, { granted: false, last: anId(1, 4) });
-  equal(desk.status.role, 'preCandidate');
-  reply(desk, N4);
-  equal(desk.status.role, 'follower', 'a majority would have it, a longer log is there');
-  equal(desk.status.term, 1);
+  const harness = anAsking(true, [N1, N2, N3, N4, N5]);
+  reply(harness, N2);
+  reply(harness, N3, { granted: false, last: anId(1, 4) });
+  equal(harness.status.role, 'preCandidate');
+  reply(harness, N4);
+  equal(harness.status.role, 'follower', 'a majority would have it, a longer log is there');
+  equal(harness.status.term, 1);
 });
 
 test('a log of a later term is longer, however short', () => {
-  const desk = anAsking(true);
-  reply(desk, N3, { granted: false, last: anId(2, 1) });
-  reply(desk, N2);
-  equal(desk.status.role, 'follower');
+  const harness = anAsking(true);
+  reply(harness, N3, { granted: false, last: anId(2, 1) });
+  reply(harness, N2);
+  equal(harness.status.role, 'follower');
 });
 
 test('it waits for no longer than the window and one election timeout', () => {
-  const desk = aDesk({ log: [1], hasTornTail: true });
+  const harness = aHarness({ log: [1], hasTornTail: true });
   let waited = 0;
-  while (desk.status.role !== 'candidate') {
+  while (harness.status.role !== 'candidate') {
     waited += 1;
     ok(waited <= POLL_TICKS + 40, `${waited} ticks`);
-    const asked = sent(desk.tick(), 'preVoteRequest');
-    if (asked.length > 0) reply(desk, N2, { last: anId(1, 1) });
+    const asked = sent(harness.tick(), 'preVoteRequest');
+    if (asked.length > 0) reply(harness, N2, { last: anId(1, 1) });
   }
   ok(waited >= POLL_TICKS, 'and not for less, since one voter is silent');
 });
 
 test('once a leader was heard in this life, a torn tail is of no interest', () => {
-  const desk = aDesk({ log: [1, 1, 1], hasTornTail: true });
-  desk.receive(N2, heartbeat(1));
-  while (desk.status.role !== 'preCandidate') desk.tick();
-  ok(sent(desk.tick(), 'preVoteRequest').length === 0);
-  reply(desk, N3);
-  equal(desk.status.role, 'candidate');
+  const harness = aHarness({ log: [1, 1, 1], hasTornTail: true });
+  harness.receive(N2, heartbeat(1));
+  while (harness.status.role !== 'preCandidate') harness.tick();
+  ok(sent(harness.tick(), 'preVoteRequest').length === 0);
+  reply(harness, N3);
+  equal(harness.status.role, 'candidate');
 });
 
 test('a node says in its answer where its log ends and that its tail was torn', () => {
-  const desk = aDesk({ log: [1, 1, 1], hasTornTail: true });
+  const harness = aHarness({ log: [1, 1, 1], hasTornTail: true });
   const request = { kind: 'preVoteRequest', term: Term(2), last: anId(1, 2) } as const;
-  deepEqual(sent(desk.receive(N2, request), 'preVoteReply')[0]?.message, {
+  deepEqual(sent(harness.receive(N2, request), 'preVoteReply')[0]?.message, {
     kind: 'preVoteReply',
     term: 1,
     granted: false,
@@ -117,10 +117,10 @@ test('a node says in its answer where its log ends and that its tail was torn', 
 });
 
 test('a group of one with a torn tail has nobody to wait for', () => {
-  const desk = aDesk({ log: [1], hasTornTail: true, voters: [N1] });
-  desk.tick(2);
-  desk.persist();
-  equal(desk.status.role, 'leader');
+  const harness = aHarness({ log: [1], hasTornTail: true, voters: [N1] });
+  harness.tick(2);
+  harness.persist();
+  equal(harness.status.role, 'leader');
 });
 
 /** All lost power; the entry 3 that nobody acknowledged is on the disk of `n3` alone. */

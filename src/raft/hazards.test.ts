@@ -23,7 +23,12 @@ import {
   termsOf,
   voteRequest,
 } from '../../test/raft-bench/builders.ts';
-import { aDesk, aFreshLeader, aSettledLeader, type Desk } from '../../test/raft-bench/desk.ts';
+import {
+  aFreshLeader,
+  aHarness,
+  aSettledLeader,
+  type Harness,
+} from '../../test/raft-bench/harness.ts';
 import { LogIndex, Term } from '../base/units.ts';
 import type { Effect } from './effects.ts';
 import type { Message } from './messages.ts';
@@ -37,36 +42,39 @@ function tagsConfirmed(effects: readonly Effect[]): number[] {
 // H12: the commit rule.
 
 test('H12: a leader commits by counting only what is of its own term', () => {
-  const desk = aFreshLeader({ log: [1, 1] });
-  desk.persist();
-  desk.accept(N2, 2);
-  desk.accept(N3, 2);
-  equal(desk.status.commitIndex, 0, 'entry 2 is everywhere, and of an older term');
-  desk.accept(N2, 3);
-  equal(desk.status.commitIndex, 3);
+  const harness = aFreshLeader({ log: [1, 1] });
+  harness.persist();
+  harness.accept(N2, 2);
+  harness.accept(N3, 2);
+  equal(harness.status.commitIndex, 0, 'entry 2 is everywhere, and of an older term');
+  harness.accept(N2, 3);
+  equal(harness.status.commitIndex, 3);
 });
 
 test('H12: a message without entries commits no more than it has verified', () => {
-  const desk = aDesk({ log: [1, 1, 2, 2] });
+  const harness = aHarness({ log: [1, 1, 2, 2] });
   const empty = { ...anAppend({ term: 3, log: [1, 1], prevIndex: 2 }), commitIndex: LogIndex(4) };
-  desk.receive(N2, empty);
-  equal(desk.status.commitIndex, 2, 'entries 3 and 4 are of another leader');
+  harness.receive(N2, empty);
+  equal(harness.status.commitIndex, 2, 'entries 3 and 4 are of another leader');
 });
 
 test('H12: a message with entries commits no further than its last one', () => {
-  const desk = aDesk({ log: [1, 1, 1, 2] });
+  const harness = aHarness({ log: [1, 1, 1, 2] });
   const short = anAppend({ term: 3, log: [1, 1, 1], prevIndex: 1, commitIndex: 9 });
-  desk.receive(N2, short);
-  equal(desk.status.commitIndex, 3);
+  harness.receive(N2, short);
+  equal(harness.status.commitIndex, 3);
 });
 
 test('H12: a heartbeat names no more than the receiver has acknowledged', () => {
-  const desk = aSettledLeader();
-  desk.propose();
-  desk.persist();
-  desk.accept(N2);
-  equal(desk.status.commitIndex, 2);
-  const named = sent(desk.tick(3), 'heartbeat').map(({ to, message }) => [to, message.commitIndex]);
+  const harness = aSettledLeader();
+  harness.propose();
+  harness.persist();
+  harness.accept(N2);
+  equal(harness.status.commitIndex, 2);
+  const named = sent(harness.tick(3), 'heartbeat').map(({ to, message }) => [
+    to,
+    message.commitIndex,
+  ]);
   deepEqual(named, [
     [N2, 2],
     [N3, 1],
@@ -86,47 +94,47 @@ test('H13: old, short, repeated and reordered messages cut nothing', () => {
   );
   fc.assert(
     fc.property(fc.array(message, { maxLength: 30 }), (messages) => {
-      const desk = aDesk({ log, term: 2 });
-      for (const one of messages) deepEqual(sent(desk.receive(N2, one), 'appendRejected'), []);
-      deepEqual(termsOf(desk.core), log);
-      equal(desk.status.durableIndex, log.length);
+      const harness = aHarness({ log, term: 2 });
+      for (const one of messages) deepEqual(sent(harness.receive(N2, one), 'appendRejected'), []);
+      deepEqual(termsOf(harness.core), log);
+      equal(harness.status.durableIndex, log.length);
     }),
     { numRuns: 100 },
   );
 });
 
 test('H13: a leader that is deposed keeps its log until a conflict is proven', () => {
-  const desk = aSettledLeader();
-  for (let i = 0; i < 3; i++) desk.propose();
-  desk.receive(N2, heartbeat(9));
-  equal(desk.status.lastIndex, 4);
-  desk.receive(N2, anAppend({ term: 9, log: [2], prevIndex: 1 }));
-  equal(desk.status.lastIndex, 4, 'a shorter log proves nothing');
+  const harness = aSettledLeader();
+  for (let i = 0; i < 3; i++) harness.propose();
+  harness.receive(N2, heartbeat(9));
+  equal(harness.status.lastIndex, 4);
+  harness.receive(N2, anAppend({ term: 9, log: [2], prevIndex: 1 }));
+  equal(harness.status.lastIndex, 4, 'a shorter log proves nothing');
 });
 
 // H14: indices that are used again.
 
 test('H14: what is written, cut and written again is not durable by the end of its first write', () => {
-  const desk = aDesk({ log: [1], term: 2 });
-  desk.receive(N2, anAppend({ term: 2, log: [1, 2, 2], prevIndex: 1 }));
-  desk.receive(N3, anAppend({ term: 3, log: [1, 3], prevIndex: 1 }));
-  desk.receive(N2, anAppend({ term: 4, log: [1, 2, 2], prevIndex: 1 }));
-  deepEqual(termsOf(desk.core), [1, 2, 2]);
+  const harness = aHarness({ log: [1], term: 2 });
+  harness.receive(N2, anAppend({ term: 2, log: [1, 2, 2], prevIndex: 1 }));
+  harness.receive(N3, anAppend({ term: 3, log: [1, 3], prevIndex: 1 }));
+  harness.receive(N2, anAppend({ term: 4, log: [1, 2, 2], prevIndex: 1 }));
+  deepEqual(termsOf(harness.core), [1, 2, 2]);
   const told: number[] = [];
   for (const durable of [1, 1, 3]) {
-    for (const { message } of sent(desk.persistOne(), 'appendAccepted')) {
+    for (const { message } of sent(harness.persistOne(), 'appendAccepted')) {
       if (message.term === 4) told.push(message.matchIndex);
     }
-    equal(desk.status.durableIndex, durable);
+    equal(harness.status.durableIndex, durable);
     deepEqual(told, durable === 3 ? [3] : []);
   }
 });
 
 test('H14: an acknowledgement keeps the term it was made in', () => {
-  const desk = aDesk({ term: 2 });
-  desk.receive(N2, anAppend({ term: 2, log: [2], prevIndex: 0 }));
-  desk.receive(N3, heartbeat(3));
-  const terms = sent(desk.persist(), 'appendAccepted').map(({ message }) => message.term);
+  const harness = aHarness({ term: 2 });
+  harness.receive(N2, anAppend({ term: 2, log: [2], prevIndex: 0 }));
+  harness.receive(N3, heartbeat(3));
+  const terms = sent(harness.persist(), 'appendAccepted').map(({ message }) => message.term);
   deepEqual(terms, [2]);
 });
 
@@ -135,44 +143,44 @@ test('H14: an acknowledgement keeps the term it was made in', () => {
 // part is that a place is foretold exactly.
 
 test('H15: an entry is placed where it was foretold, also when a filler comes first', () => {
-  const desk = aSettledLeader({ config: { segmentSizeBytes: 8192 } });
+  const harness = aSettledLeader({ config: { segmentSizeBytes: 8192 } });
   for (let i = 0; i < 40; i++) {
-    const foretold = desk.core.placementFor(700 + i);
+    const foretold = harness.core.placementFor(700 + i);
     ok(foretold !== null);
-    desk.propose(700 + i);
+    harness.propose(700 + i);
     const { index, term, physicalOffset } = foretold;
-    const entry = desk.core.entryAt(index);
+    const entry = harness.core.entryAt(index);
     deepEqual([entry?.term, entry?.physicalOffset, entry?.type], [term, physicalOffset, 'data']);
-    equal(desk.status.lastIndex, index);
-    desk.persist();
-    desk.accept(N2);
-    desk.apply();
+    equal(harness.status.lastIndex, index);
+    harness.persist();
+    harness.accept(N2);
+    harness.apply();
   }
 });
 
 test('H15: nobody but a leader can foretell a place', () => {
-  const desk = aSettledLeader();
-  ok(desk.core.placementFor(8) !== null);
-  desk.receive(N2, heartbeat(9));
-  equal(desk.core.placementFor(8), null);
+  const harness = aSettledLeader();
+  ok(harness.core.placementFor(8) !== null);
+  harness.receive(N2, heartbeat(9));
+  equal(harness.core.placementFor(8), null);
 });
 
 test('H15: nothing above the commit index is applied', () => {
-  const desk = aSettledLeader();
-  const effects = [...desk.propose(), ...desk.persist()];
+  const harness = aSettledLeader();
+  const effects = [...harness.propose(), ...harness.persist()];
   deepEqual(effectsOf(effects, 'apply'), []);
-  deepEqual(effectsOf(desk.accept(N3), 'apply'), [{ kind: 'apply', from: 2, to: 2 }]);
+  deepEqual(effectsOf(harness.accept(N3), 'apply'), [{ kind: 'apply', from: 2, to: 2 }]);
 });
 
 // H16: what is forgotten is not a conflict, and not a match with nothing.
 
 test('H16: a message that begins below the base is a match, and cuts nothing', () => {
-  const desk = aDesk({ base: aSnapshot(2, 5), log: [2, 3], term: 3 });
+  const harness = aHarness({ base: aSnapshot(2, 5), log: [2, 3], term: 3 });
   const log = [1, 1, 2, 2, 2, 2, 3];
   for (let prevIndex = 0; prevIndex <= 5; prevIndex++) {
     for (let end = prevIndex; end <= 7; end++) {
       const message = anAppend({ term: 3, log: log.slice(0, end), prevIndex });
-      const effects = desk.receive(N2, message);
+      const effects = harness.receive(N2, message);
       deepEqual(
         sent(effects, 'appendAccepted').map(({ message: { matchIndex } }) => matchIndex),
         [end],
@@ -180,13 +188,13 @@ test('H16: a message that begins below the base is a match, and cuts nothing', (
       );
     }
   }
-  equal(desk.status.lastIndex, 7);
+  equal(harness.status.lastIndex, 7);
 });
 
 test('H16: a message that begins behind the log is no match', () => {
-  const desk = aDesk({ base: aSnapshot(2, 5), term: 3 });
+  const harness = aHarness({ base: aSnapshot(2, 5), term: 3 });
   const append = { ...anAppend({ term: 3, log: [], prevIndex: 0 }), prev: anId(2, 6) };
-  equal(sent(desk.receive(N2, append), 'appendRejected').length, 1);
+  equal(sent(harness.receive(N2, append), 'appendRejected').length, 1);
 });
 
 test('H16: a follower that forgot a committed prefix answers like one that kept it', () => {
@@ -202,16 +210,16 @@ test('H16: a follower that forgot a committed prefix answers like one that kept 
       const ours = [...prefix, ...Array.from({ length: ownTail }, () => 3)];
       const theirs = [...prefix, 4, 4, 4];
       const base = Math.min(forgotten, committed);
-      const whole = aDesk({ log: ours, term: 4, appliedIndex: committed });
-      const forgetful = aDesk({ log: ours, term: 4, appliedIndex: committed });
+      const whole = aHarness({ log: ours, term: 4, appliedIndex: committed });
+      const forgetful = aHarness({ log: ours, term: 4, appliedIndex: committed });
       forgetful.step({ kind: 'compacted', through: LogIndex(base) });
       for (const [a, b] of slices) {
         const prevIndex = Math.min(a, b, theirs.length);
         const end = Math.min(Math.max(a, b), theirs.length);
         const message = anAppend({ term: 4, log: theirs.slice(0, end), prevIndex });
-        const answers = [whole, forgetful].map((desk) => [
-          ...desk.receive(N2, message),
-          ...desk.persist(),
+        const answers = [whole, forgetful].map((harness) => [
+          ...harness.receive(N2, message),
+          ...harness.persist(),
         ]);
         deepEqual(answers[1], answers[0]);
         deepEqual(termsOf(forgetful.core).slice(base), termsOf(whole.core).slice(base));
@@ -224,10 +232,10 @@ test('H16: a follower that forgot a committed prefix answers like one that kept 
 // H20: changes of membership.
 
 test('H20: a leader changes nothing before it has committed in its own term', () => {
-  const desk = aFreshLeader({ log: [1, 1], appliedIndex: 2 });
-  for (const peer of [N2, N3]) desk.answer(peer);
+  const harness = aFreshLeader({ log: [1, 1], appliedIndex: 2 });
+  for (const peer of [N2, N3]) harness.answer(peer);
   const add = { kind: 'addLearner', member: benchMember(N4) } as const;
-  const [early] = effectsOf(desk.change(add), 'changeResult');
+  const [early] = effectsOf(harness.change(add), 'changeResult');
   ok(early?.result === 'refused');
   deepEqual(early.problems, [{ kind: 'ownTermNotCommitted' }]);
 });
@@ -258,15 +266,15 @@ test('H20: an inherited joint phase is left only when it is committed in a term 
 });
 
 test('H20: a joint phase is not left by the commit of what lies before it', () => {
-  const desk = aSettledLeader();
-  desk.propose();
-  desk.change({ kind: 'remove', nodeId: N3 });
-  desk.persist();
-  desk.accept(N2, 2);
-  equal(desk.status.commitIndex, 2);
-  equal(desk.status.membership.membership.outgoing.length, 3);
-  desk.accept(N2, 3);
-  equal(desk.status.membership.membership.outgoing.length, 0);
+  const harness = aSettledLeader();
+  harness.propose();
+  harness.change({ kind: 'remove', nodeId: N3 });
+  harness.persist();
+  harness.accept(N2, 2);
+  equal(harness.status.commitIndex, 2);
+  equal(harness.status.membership.membership.outgoing.length, 3);
+  harness.accept(N2, 3);
+  equal(harness.status.membership.membership.outgoing.length, 0);
 });
 
 test('H20: a node that is removed only by others still campaigns: its vote may be needed', () => {
@@ -293,7 +301,7 @@ test('H20: a change that another leader never had is rolled back to the one befo
 // the simulator; the core sees only nodes whose promises are known. Its part is below.
 
 test('H21: a stranger is heard, and counts for nothing', () => {
-  const asking = aDesk();
+  const asking = aHarness();
   while (asking.status.role !== 'preCandidate') asking.tick();
   const effects = asking.receive(N4, preVoteReply(2, true));
   equal(asking.status.role, 'preCandidate');
@@ -309,14 +317,14 @@ test('H21: a stranger is heard, and counts for nothing', () => {
 });
 
 test('H22: a node id is used once: who was removed never comes back under it', () => {
-  const desk = aSettledLeader();
-  desk.change({ kind: 'remove', nodeId: N3 });
+  const harness = aSettledLeader();
+  harness.change({ kind: 'remove', nodeId: N3 });
   for (let i = 0; i < 2; i++) {
-    desk.persist();
-    desk.accept(N2);
+    harness.persist();
+    harness.accept(N2);
   }
-  deepEqual(desk.status.membership.membership.removed, [N3]);
-  const back = desk.change({ kind: 'addLearner', member: benchMember(N3) });
+  deepEqual(harness.status.membership.membership.removed, [N3]);
+  const back = harness.change({ kind: 'addLearner', member: benchMember(N3) });
   const [result] = effectsOf(back, 'changeResult');
   ok(result?.result === 'refused');
   equal(result.problems[0]?.kind, 'invalidStep');
@@ -324,21 +332,21 @@ test('H22: a node id is used once: who was removed never comes back under it', (
 
 test('H22: another directory is another node: a store that is pinned stays so', () => {
   const members = [N1, N2, N3].map((id) => benchMember(id, { storeUuid: `store of ${id}` }));
-  const desk = aSettledLeader({
+  const harness = aSettledLeader({
     membership: { ...aMembership({ voters: [N1, N2, N3] }), members },
   });
   const wiped = benchMember(N2, { storeUuid: 'a new store' });
-  const [result] = effectsOf(desk.change({ kind: 'describe', member: wiped }), 'changeResult');
+  const [result] = effectsOf(harness.change({ kind: 'describe', member: wiped }), 'changeResult');
   ok(result?.result === 'refused');
   equal(result.problems[0]?.kind, 'invalidStep');
 });
 
 test('H23: a peer that reports less than it acknowledged trips the alarm, and is trusted no more', () => {
-  const desk = aSettledLeader({ log: [1, 1, 1, 1] });
-  equal(desk.peer(N3).matchIndex, 5);
+  const harness = aSettledLeader({ log: [1, 1, 1, 1] });
+  equal(harness.peer(N3).matchIndex, 5);
   const effects: Effect[] = [];
   for (let i = 0; i < 20; i++) {
-    effects.push(...desk.tick(3), ...desk.answer(N2), ...desk.answer(N3, { last: 2 }));
+    effects.push(...harness.tick(3), ...harness.answer(N2), ...harness.answer(N3, { last: 2 }));
   }
   deepEqual(effectsOf(effects, 'alarm'), [
     {
@@ -347,30 +355,31 @@ test('H23: a peer that reports less than it acknowledged trips the alarm, and is
       details: { peer: N3, matchIndex: 5, lastIndex: 2, durableIndex: 2 },
     },
   ]);
-  equal(desk.peer(N3).matchIndex, 0, 'what it has may be of another time');
-  const beats = sent(desk.tick(3), 'heartbeat').filter(({ to }) => to === N3);
+  equal(harness.peer(N3).matchIndex, 0, 'what it has may be of another time');
+  const beats = sent(harness.tick(3), 'heartbeat').filter(({ to }) => to === N3);
   equal(beats[0]?.message.commitIndex, 0, 'and so it is told to commit nothing of it');
 });
 
 test('H23: one short report is an old message, not a lost log', () => {
-  const desk = aSettledLeader({ log: [1, 1] });
-  const effects = [...desk.answer(N3, { last: 1 }), ...desk.tick(60), ...desk.answer(N3)];
+  const harness = aSettledLeader({ log: [1, 1] });
+  const effects = [...harness.answer(N3, { last: 1 }), ...harness.tick(60), ...harness.answer(N3)];
   deepEqual(effectsOf(effects, 'alarm'), []);
 });
 
 // H24, H25: reads.
 
 test('H24: no late or repeated answer is taken for the answer to a later question', () => {
-  const desk = aSettledLeader();
+  const harness = aSettledLeader();
   const asked: number[] = [];
   for (let tag = 1; tag <= 5; tag++) {
-    const [beat] = sent(desk.read(tag), 'heartbeat');
+    const [beat] = sent(harness.read(tag), 'heartbeat');
     ok(beat !== undefined);
     notEqual(asked.at(-1), beat.message.round);
     for (const old of asked) {
-      for (const peer of [N2, N3]) deepEqual(tagsConfirmed(desk.answer(peer, { round: old })), []);
+      for (const peer of [N2, N3])
+        deepEqual(tagsConfirmed(harness.answer(peer, { round: old })), []);
     }
-    deepEqual(tagsConfirmed(desk.answer(N2, { round: beat.message.round })), [tag]);
+    deepEqual(tagsConfirmed(harness.answer(N2, { round: beat.message.round })), [tag]);
     asked.push(beat.message.round);
   }
 });
@@ -401,31 +410,31 @@ test('H24: a leader that was stopped between question and answer does not serve 
 
 // That the core asks no clock at all is checked by tools/layers.test.ts.
 test('H25: a read is never confirmed by time alone, however well the leader is', () => {
-  const desk = aSettledLeader();
-  desk.read(1);
-  const effects = desk.pass(1000, [N2, N3], { round: 0 });
-  equal(desk.status.role, 'leader');
+  const harness = aSettledLeader();
+  harness.read(1);
+  const effects = harness.pass(1000, [N2, N3], { round: 0 });
+  equal(harness.status.role, 'leader');
   deepEqual(tagsConfirmed(effects), []);
-  equal(desk.peer(N2).isActive, true);
+  equal(harness.peer(N2).isActive, true);
 });
 
 // H26: a process that was stopped.
 
 test('H26: after a pause the election timer starts again, and nothing else happens', () => {
-  const desk = aDesk();
-  desk.receive(N2, heartbeat(1));
-  desk.tick(19);
-  deepEqual(desk.step({ kind: 'resumed' }), []);
-  deepEqual(desk.tick(19), [], 'what waits in the sockets is read first');
-  ok(sent(desk.tick(40), 'preVoteRequest').length > 0);
+  const harness = aHarness();
+  harness.receive(N2, heartbeat(1));
+  harness.tick(19);
+  deepEqual(harness.step({ kind: 'resumed' }), []);
+  deepEqual(harness.tick(19), [], 'what waits in the sockets is read first');
+  ok(sent(harness.tick(40), 'preVoteRequest').length > 0);
 });
 
 test('H26: a leader that was stopped still has to be heard by a majority', () => {
-  const desk = aSettledLeader();
-  desk.tick(20);
-  desk.step({ kind: 'resumed' });
-  desk.tick();
-  equal(desk.status.role, 'follower', 'its pause does not extend its time');
+  const harness = aSettledLeader();
+  harness.tick(20);
+  harness.step({ kind: 'resumed' });
+  harness.tick();
+  equal(harness.status.role, 'follower', 'its pause does not extend its time');
 });
 
 // H27: partial partitions.
@@ -488,16 +497,21 @@ function outcomes(effects: readonly Effect[]): string[] {
 }
 
 /** `n1` has led term 2 and proposed entry 2; another leader has its own entry there. */
-function aDeposedLeader(): Desk {
-  const desk = aSettledLeader();
-  deepEqual(outcomes(desk.propose()), ['accepted']);
-  desk.persist();
-  return desk;
+function aDeposedLeader(): Harness {
+  const harness = aSettledLeader();
+  deepEqual(outcomes(harness.propose()), ['accepted']);
+  harness.persist();
+  return harness;
 }
 
 /** An append of entry 2, in this term of its own, after the no-op of n1. */
-function anotherLog(desk: Desk, term: number, entryTerm: number, commitIndex: number): Message {
-  const first = desk.core.entryAt(LogIndex(1));
+function anotherLog(
+  harness: Harness,
+  term: number,
+  entryTerm: number,
+  commitIndex: number,
+): Message {
+  const first = harness.core.entryAt(LogIndex(1));
   ok(first !== null);
   const append = anAppend({ term, log: [2, entryTerm], prevIndex: 1 });
   const physicalOffset = first.physicalOffset + first.sizeBytes;
@@ -509,42 +523,42 @@ function anotherLog(desk: Desk, term: number, entryTerm: number, commitIndex: nu
 }
 
 test('H29: an entry that is cut may come back: its outcome stays open', () => {
-  const desk = aDeposedLeader();
+  const harness = aDeposedLeader();
   const effects = [
-    ...desk.receive(N2, anotherLog(desk, 3, 3, 1)),
-    ...desk.receive(N3, anotherLog(desk, 4, 2, 2)),
-    ...desk.persist(),
+    ...harness.receive(N2, anotherLog(harness, 3, 3, 1)),
+    ...harness.receive(N3, anotherLog(harness, 4, 2, 2)),
+    ...harness.persist(),
   ];
-  deepEqual(termsOf(desk.core), [2, 2]);
-  equal(desk.status.commitIndex, 2, 'the very entry of n1 is committed after all');
+  deepEqual(termsOf(harness.core), [2, 2]);
+  equal(harness.status.commitIndex, 2, 'the very entry of n1 is committed after all');
   deepEqual(outcomes(effects), []);
 });
 
 test('H29: surely never applied is only what a committed entry of another term displaced', () => {
-  const desk = aDeposedLeader();
-  deepEqual(outcomes(desk.receive(N2, anotherLog(desk, 3, 3, 1))), []);
-  deepEqual(outcomes(desk.receive(N2, anotherLog(desk, 3, 3, 2))), ['overwritten']);
+  const harness = aDeposedLeader();
+  deepEqual(outcomes(harness.receive(N2, anotherLog(harness, 3, 3, 1))), []);
+  deepEqual(outcomes(harness.receive(N2, anotherLog(harness, 3, 3, 2))), ['overwritten']);
 });
 
 test('H29: what is rejected was never in the log', () => {
-  const desk = aSettledLeader();
-  desk.receive(N2, heartbeat(9));
-  const { lastIndex } = desk.status;
-  deepEqual(outcomes(desk.propose()), ['rejected']);
-  equal(desk.status.lastIndex, lastIndex);
+  const harness = aSettledLeader();
+  harness.receive(N2, heartbeat(9));
+  const { lastIndex } = harness.status;
+  deepEqual(outcomes(harness.propose()), ['rejected']);
+  equal(harness.status.lastIndex, lastIndex);
 });
 
 test('H29: the end of a leadership says nothing about what was accepted', () => {
-  const ends: readonly ((desk: Desk) => readonly Effect[])[] = [
-    (desk) => desk.tick(30),
-    (desk) => desk.receive(N2, heartbeat(9)),
-    (desk) => desk.receive(N2, voteRequest(9, anId(8, 9), true)),
-    (desk) => desk.step({ kind: 'diskHealth', isStalled: true }),
+  const ends: readonly ((harness: Harness) => readonly Effect[])[] = [
+    (harness) => harness.tick(30),
+    (harness) => harness.receive(N2, heartbeat(9)),
+    (harness) => harness.receive(N2, voteRequest(9, anId(8, 9), true)),
+    (harness) => harness.step({ kind: 'diskHealth', isStalled: true }),
   ];
   for (const end of ends) {
-    const desk = aDeposedLeader();
-    deepEqual(outcomes(end(desk)), []);
-    equal(desk.status.role, 'follower');
-    equal(desk.core.termAt(LogIndex(2)), Term(2));
+    const harness = aDeposedLeader();
+    deepEqual(outcomes(end(harness)), []);
+    equal(harness.status.role, 'follower');
+    equal(harness.core.termAt(LogIndex(2)), Term(2));
   }
 });

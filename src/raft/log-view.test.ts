@@ -12,7 +12,7 @@ import {
   type SnapshotDesc,
 } from './entry.ts';
 import { carriedSizeBytes, LogView } from './log-view.ts';
-import { foundingMembership, type LoggedMembership } from './membership.ts';
+import { bootstrapMembership, type LoggedMembership } from './membership.ts';
 import { standardRules } from './rules.ts';
 
 const SEGMENT_SIZE_BYTES = 8 * KIB;
@@ -63,7 +63,7 @@ const command: fc.Arbitrary<Command> = fc.oneof(
 
 const MEMBERSHIP: LoggedMembership = {
   index: LogIndex(0),
-  membership: foundingMembership([{ nodeId: NodeId('n1'), raftAddress: 'h:1' }]),
+  membership: bootstrapMembership([{ nodeId: NodeId('n1'), raftAddress: 'h:1' }]),
 };
 const ORIGIN = logOrigin(MEMBERSHIP.membership);
 

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { InvariantError } from '../base/assert.ts';
 import { NodeId } from '../base/units.ts';
 import {
-  foundingMembership,
+  bootstrapMembership,
   isJoint,
   MEMBER_COUNT_MAX,
   type Member,
@@ -27,7 +27,7 @@ function member(nodeId: NodeId, changes: Partial<Member> = {}): Member {
 }
 
 function groupOf(...ids: readonly NodeId[]): Membership {
-  return foundingMembership(ids.map((id) => member(id)));
+  return bootstrapMembership(ids.map((id) => member(id)));
 }
 
 const add = (nodeId: NodeId, changes: Partial<Member> = {}): MembershipStep => ({

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import fc from 'fast-check';
 import { NodeId } from '../base/units.ts';
 import {
-  foundingMembership,
+  bootstrapMembership,
   isJoint,
   type Member,
   type Membership,
@@ -32,14 +32,14 @@ function settled(current: Membership, ...steps: readonly MembershipStep[]): Memb
 }
 
 /** A step before it is known whom it suits. Most pick a node that fits, the wild ones any node. */
-interface Wish {
+interface ChangeRequest {
   readonly kind: MembershipStep['kind'];
   readonly isWild: boolean;
   readonly pick: number;
   readonly details: Partial<Member>;
 }
 
-const wish: fc.Arbitrary<Wish> = fc.record({
+const request: fc.Arbitrary<ChangeRequest> = fc.record({
   kind: fc.constantFrom('addLearner', 'promote', 'remove', 'describe'),
   isWild: fc.constantFrom(false, false, false, false, false, false, true),
   pick: fc.nat(1000),
@@ -55,14 +55,17 @@ const wish: fc.Arbitrary<Wish> = fc.record({
   ),
 });
 
-function fitting(membership: Membership, kind: Wish['kind']): readonly NodeId[] {
+function fitting(membership: Membership, kind: ChangeRequest['kind']): readonly NodeId[] {
   const known = membership.members.map(({ nodeId }) => nodeId);
   if (kind === 'promote') return membership.learners;
   if (kind !== 'addLearner') return known;
   return NODES.filter((id) => !known.includes(id) && !membership.removed.includes(id));
 }
 
-function stepOf(membership: Membership, { kind, isWild, pick, details }: Wish): MembershipStep {
+function stepOf(
+  membership: Membership,
+  { kind, isWild, pick, details }: ChangeRequest,
+): MembershipStep {
   const fit = fitting(membership, kind);
   const candidates = isWild || fit.length === 0 ? NODES : fit;
   const nodeId = candidates[pick % candidates.length]!; // not empty
@@ -74,7 +77,10 @@ function stepOf(membership: Membership, { kind, isWild, pick, details }: Wish): 
 
 const history = fc.record({
   founders: fc.uniqueArray(fc.constantFrom(...NODES), { minLength: 1, maxLength: 4 }),
-  changes: fc.array(fc.array(wish, { minLength: 1, maxLength: 3 }), { maxLength: 25, size: 'max' }),
+  changes: fc.array(fc.array(request, { minLength: 1, maxLength: 3 }), {
+    maxLength: 25,
+    size: 'max',
+  }),
 });
 type History = typeof history extends fc.Arbitrary<infer T> ? T : never;
 
@@ -87,9 +93,9 @@ function live(
     after: Membership | null,
   ) => void,
 ): Membership {
-  let membership = foundingMembership(founders.map((id) => member(id)));
-  for (const wishes of changes) {
-    const steps = wishes.map((one) => stepOf(membership, one));
+  let membership = bootstrapMembership(founders.map((id) => member(id)));
+  for (const requests of changes) {
+    const steps = requests.map((one) => stepOf(membership, one));
     const outcome = applySteps(membership, steps);
     onChange(membership, steps, outcome.kind === 'ok' ? outcome.membership : null);
     if (outcome.kind === 'invalid') continue;

@@ -3,13 +3,13 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { InvariantError } from '../base/assert.ts';
 import { LogIndex, NodeId } from '../base/units.ts';
-import { foundingMembership, type LoggedMembership } from './membership.ts';
+import { bootstrapMembership, type LoggedMembership } from './membership.ts';
 import { MembershipLog } from './membership-log.ts';
 
 /** A different membership for each number. */
 function logged(index: number): LoggedMembership {
   const member = { nodeId: NodeId('n1'), raftAddress: `host:${index}` };
-  return { index: LogIndex(index), membership: foundingMembership([member]) };
+  return { index: LogIndex(index), membership: bootstrapMembership([member]) };
 }
 
 function logOf(base: number, ...indices: readonly number[]): MembershipLog {
@@ -104,7 +104,7 @@ test('a membership at or before the last one is a bug', () => {
 });
 
 test('a membership without voters gets in by no way', () => {
-  const empty = { index: LogIndex(9), membership: foundingMembership([]) };
+  const empty = { index: LogIndex(9), membership: bootstrapMembership([]) };
   const log = logOf(0);
   throws(() => log.append(empty), InvariantError);
   throws(() => log.resetTo(empty), InvariantError);

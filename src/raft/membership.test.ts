@@ -1,7 +1,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { NodeId } from '../base/units.ts';
-import { foundingMembership, isJoint, isMember, isVoter, type Membership } from './membership.ts';
+import { bootstrapMembership, isJoint, isMember, isVoter, type Membership } from './membership.ts';
 import { problemOf } from './membership-change.ts';
 
 const [n1, n2, n3, n4] = ['n1', 'n2', 'n3', 'n4'].map(NodeId) as [NodeId, NodeId, NodeId, NodeId];
@@ -11,7 +11,7 @@ const at = (nodeId: NodeId): { nodeId: NodeId; raftAddress: string } => ({
 });
 
 test('a group is founded by voters alone, in the order of their ids, with no store pinned', () => {
-  const membership = foundingMembership([at(n2), at(n1)]);
+  const membership = bootstrapMembership([at(n2), at(n1)]);
   deepEqual(membership, {
     members: [
       { nodeId: n1, raftAddress: 'n1:10912', storeUuid: null, priority: 0 },
@@ -27,17 +27,17 @@ test('a group is founded by voters alone, in the order of their ids, with no sto
 
 test('founders given in any order found the same group', () => {
   const founders = [at(n3), at(n1), at(n2)];
-  deepEqual(foundingMembership(founders), foundingMembership(founders.toReversed()));
+  deepEqual(bootstrapMembership(founders), bootstrapMembership(founders.toReversed()));
 });
 
 test('a group cannot be founded by nobody, or twice by the same node', () => {
-  equal(problemOf(foundingMembership([])), 'it has no voter');
-  equal(problemOf(foundingMembership([at(n1), at(n1)])), 'member n1 comes after n1, ids ascend');
+  equal(problemOf(bootstrapMembership([])), 'it has no voter');
+  equal(problemOf(bootstrapMembership([at(n1), at(n1)])), 'member n1 comes after n1, ids ascend');
 });
 
 test('while a change is joint the voters of both sets decide, learners and strangers do not', () => {
   const joint: Membership = {
-    ...foundingMembership([at(n1), at(n2), at(n3)]),
+    ...bootstrapMembership([at(n1), at(n2), at(n3)]),
     voters: [n2],
     outgoing: [n1],
     learners: [n3],

@@ -79,7 +79,7 @@ export function isMember(membership: Membership, nodeId: NodeId): boolean {
 }
 
 /** A group as it is founded: everybody votes, nobody is pinned. */
-export function foundingMembership(
+export function bootstrapMembership(
   members: readonly Pick<Member, 'nodeId' | 'raftAddress'>[],
 ): Membership {
   const described = members

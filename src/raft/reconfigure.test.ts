@@ -13,7 +13,12 @@ import {
   sent,
   thePersist,
 } from '../../test/raft-bench/builders.ts';
-import { aDesk, aFreshLeader, aSettledLeader, type Desk } from '../../test/raft-bench/desk.ts';
+import {
+  aFreshLeader,
+  aHarness,
+  aSettledLeader,
+  type Harness,
+} from '../../test/raft-bench/harness.ts';
 import { LogIndex, type NodeId, Term } from '../base/units.ts';
 import type { Effect } from './effects.ts';
 import { type ChangeProblem, isVoter, type Membership, type MembershipStep } from './membership.ts';
@@ -39,7 +44,7 @@ function acceptedAt(effects: readonly Effect[]): LogIndex {
   return result.index;
 }
 
-function membershipOf({ status }: Desk): Membership {
+function membershipOf({ status }: Harness): Membership {
   return status.membership.membership;
 }
 
@@ -50,53 +55,53 @@ function sets({ voters, outgoing, learners }: Membership): readonly (readonly No
 // Refusals.
 
 test('only a leader changes the membership', () => {
-  const desk = aDesk();
-  deepEqual(problemsOf(desk.change(addLearner(N4))), [{ kind: 'notLeader' }]);
+  const harness = aHarness();
+  deepEqual(problemsOf(harness.change(addLearner(N4))), [{ kind: 'notLeader' }]);
 });
 
 test('a change of nothing is refused', () => {
-  const desk = aSettledLeader();
-  deepEqual(problemsOf(desk.change()), [{ kind: 'noSteps' }]);
+  const harness = aSettledLeader();
+  deepEqual(problemsOf(harness.change()), [{ kind: 'noSteps' }]);
 });
 
 test('nothing is changed before the leader has committed in its own term', () => {
-  const desk = aFreshLeader();
-  desk.answer(N2);
-  desk.persist();
-  deepEqual(problemsOf(desk.change(addLearner(N4))), [{ kind: 'ownTermNotCommitted' }]);
-  desk.accept(N2);
-  equal(acceptedAt(desk.change(addLearner(N4))), 2);
+  const harness = aFreshLeader();
+  harness.answer(N2);
+  harness.persist();
+  deepEqual(problemsOf(harness.change(addLearner(N4))), [{ kind: 'ownTermNotCommitted' }]);
+  harness.accept(N2);
+  equal(acceptedAt(harness.change(addLearner(N4))), 2);
 });
 
 test('a second change waits until the first one is committed', () => {
-  const desk = aSettledLeader();
-  const index = acceptedAt(desk.change(addLearner(N4)));
-  deepEqual(problemsOf(desk.change(addLearner(N5))), [{ kind: 'changeInFlight', index }]);
-  desk.persist();
-  desk.accept(N2);
-  acceptedAt(desk.change(addLearner(N5)));
+  const harness = aSettledLeader();
+  const index = acceptedAt(harness.change(addLearner(N4)));
+  deepEqual(problemsOf(harness.change(addLearner(N5))), [{ kind: 'changeInFlight', index }]);
+  harness.persist();
+  harness.accept(N2);
+  acceptedAt(harness.change(addLearner(N5)));
 });
 
 test('a second change waits until the joint phase of the first one is over', () => {
-  const desk = aSettledLeader();
-  const joint = acceptedAt(desk.change(remove(N3)));
-  deepEqual(problemsOf(desk.change(addLearner(N4))), [{ kind: 'changeInFlight', index: joint }]);
-  desk.persist();
-  desk.accept(N2);
-  const leave = desk.status.membership.index;
+  const harness = aSettledLeader();
+  const joint = acceptedAt(harness.change(remove(N3)));
+  deepEqual(problemsOf(harness.change(addLearner(N4))), [{ kind: 'changeInFlight', index: joint }]);
+  harness.persist();
+  harness.accept(N2);
+  const leave = harness.status.membership.index;
   equal(leave, joint + 1);
-  deepEqual(problemsOf(desk.change(addLearner(N4))), [{ kind: 'changeInFlight', index: leave }]);
-  desk.persist();
-  desk.accept(N2);
-  acceptedAt(desk.change(addLearner(N4)));
+  deepEqual(problemsOf(harness.change(addLearner(N4))), [{ kind: 'changeInFlight', index: leave }]);
+  harness.persist();
+  harness.accept(N2);
+  acceptedAt(harness.change(addLearner(N4)));
 });
 
 test('a change that was meant for another membership is refused', () => {
-  const desk = aSettledLeader();
-  desk.change(addLearner(N4));
-  desk.persist();
-  desk.accept(N2);
-  const stale = desk.step({
+  const harness = aSettledLeader();
+  harness.change(addLearner(N4));
+  harness.persist();
+  harness.accept(N2);
+  const stale = harness.step({
     kind: 'changeMembership',
     tag: 4,
     steps: [remove(N4)],
@@ -106,8 +111,8 @@ test('a change that was meant for another membership is refused', () => {
 });
 
 test('steps that make no sense are refused with their reasons', () => {
-  const desk = aSettledLeader();
-  const problems = problemsOf(desk.change(promote(N4), addLearner(N2)));
+  const harness = aSettledLeader();
+  const problems = problemsOf(harness.change(promote(N4), addLearner(N2)));
   deepEqual(
     problems.map((problem) => problem.kind === 'invalidStep' && problem.reason),
     ['n4 is not a member', 'n2 is a member already'],
@@ -116,16 +121,16 @@ test('steps that make no sense are refused with their reasons', () => {
 
 test('a learner that lags is not promoted, and the lag is told', () => {
   const membership = aMembership({ voters: [N1, N2, N3], learners: [N4] });
-  const desk = aSettledLeader({ membership, config: { handoverLagBytesMax: 144 } });
-  for (let i = 0; i < 3; i++) desk.propose();
-  for (const peer of [N2, N3]) desk.accept(peer);
-  desk.persist();
-  desk.apply();
-  deepEqual(problemsOf(desk.change(promote(N4))), [
+  const harness = aSettledLeader({ membership, config: { handoverLagBytesMax: 144 } });
+  for (let i = 0; i < 3; i++) harness.propose();
+  for (const peer of [N2, N3]) harness.accept(peer);
+  harness.persist();
+  harness.apply();
+  deepEqual(problemsOf(harness.change(promote(N4))), [
     { kind: 'learnerBehind', nodeId: N4, lagBytes: 216 },
   ]);
-  desk.accept(N4, 2);
-  acceptedAt(desk.change(promote(N4)));
+  harness.accept(N4, 2);
+  acceptedAt(harness.change(promote(N4)));
 });
 
 test('a learner that is silent, or was never heard, is not promoted however small the log', () => {
@@ -144,30 +149,34 @@ test('a learner that is silent, or was never heard, is not promoted however smal
 });
 
 test('a change after which too few voters would be active is refused, with the numbers', () => {
-  const desk = aSettledLeader();
-  desk.pass(21, [N2]);
-  deepEqual(problemsOf(desk.change(remove(N2))), [{ kind: 'noQuorumAfter', active: 1, needed: 2 }]);
-  acceptedAt(desk.change(remove(N3)));
+  const harness = aSettledLeader();
+  harness.pass(21, [N2]);
+  deepEqual(problemsOf(harness.change(remove(N2))), [
+    { kind: 'noQuorumAfter', active: 1, needed: 2 },
+  ]);
+  acceptedAt(harness.change(remove(N3)));
 });
 
 test('a new leader does not take for active whom it has not heard', () => {
-  const desk = aFreshLeader();
-  desk.persist();
-  desk.accept(N2);
-  deepEqual(problemsOf(desk.change(remove(N2))), [{ kind: 'noQuorumAfter', active: 1, needed: 2 }]);
+  const harness = aFreshLeader();
+  harness.persist();
+  harness.accept(N2);
+  deepEqual(problemsOf(harness.change(remove(N2))), [
+    { kind: 'noQuorumAfter', active: 1, needed: 2 },
+  ]);
 });
 
 test('a change does not go over the bound of open bytes', () => {
-  const desk = aSettledLeader({ config: { uncommittedSizeBytesMax: 144 } });
-  desk.propose();
-  desk.propose();
-  deepEqual(problemsOf(desk.change(addLearner(N4))), [{ kind: 'noRoom' }]);
+  const harness = aSettledLeader({ config: { uncommittedSizeBytesMax: 144 } });
+  harness.propose();
+  harness.propose();
+  deepEqual(problemsOf(harness.change(addLearner(N4))), [{ kind: 'noRoom' }]);
 });
 
 test('all that speaks against a change is told at once', () => {
-  const desk = aFreshLeader({ config: { uncommittedSizeBytesMax: 64 } });
+  const harness = aFreshLeader({ config: { uncommittedSizeBytesMax: 64 } });
   const problems = problemsOf(
-    desk.step({
+    harness.step({
       kind: 'changeMembership',
       tag: 1,
       steps: [remove(N2)],
@@ -181,21 +190,21 @@ test('all that speaks against a change is told at once', () => {
 });
 
 test('a refused change leaves nothing behind', () => {
-  const desk = aSettledLeader();
-  const before = desk.status;
+  const harness = aSettledLeader();
+  const before = harness.status;
   deepEqual(
-    desk.change(promote(N5)).map(({ kind }) => kind),
+    harness.change(promote(N5)).map(({ kind }) => kind),
     ['changeResult'],
   );
-  deepEqual(desk.status, before);
+  deepEqual(harness.status, before);
 });
 
 // Effective on append.
 
 test('a change is in force, written and sent in the step that accepts it', () => {
-  const desk = aSettledLeader();
-  const effects = desk.change(addLearner(N4));
-  const { index, membership } = desk.status.membership;
+  const harness = aSettledLeader();
+  const effects = harness.change(addLearner(N4));
+  const { index, membership } = harness.status.membership;
   deepEqual(sets(membership), [[N1, N2, N3], [], [N4]]);
   deepEqual(effectsOf(effects, 'membership'), [
     { kind: 'membership', current: { index, membership } },
@@ -228,31 +237,31 @@ test('a follower goes by a membership as soon as it has appended it', () => {
 
 test('a learner gets the log, and its acknowledgements commit nothing', () => {
   const membership = aMembership({ voters: [N1, N2, N3], learners: [N4] });
-  const desk = aSettledLeader({ membership });
-  desk.propose();
-  desk.persist();
-  desk.accept(N4);
-  equal(desk.status.commitIndex, 1);
-  equal(desk.peer(N4).isLearner, true);
-  desk.accept(N2);
-  equal(desk.status.commitIndex, 2);
+  const harness = aSettledLeader({ membership });
+  harness.propose();
+  harness.persist();
+  harness.accept(N4);
+  equal(harness.status.commitIndex, 1);
+  equal(harness.peer(N4).isLearner, true);
+  harness.accept(N2);
+  equal(harness.status.commitIndex, 2);
 });
 
 test('a learner never campaigns', () => {
   const membership = aMembership({ voters: [N2, N3], learners: [N1] });
-  const desk = aDesk({ membership });
-  deepEqual(sent(desk.tick(500), 'preVoteRequest'), []);
-  equal(desk.status.role, 'follower');
+  const harness = aHarness({ membership });
+  deepEqual(sent(harness.tick(500), 'preVoteRequest'), []);
+  equal(harness.status.role, 'follower');
 });
 
 test('a learner grants votes: it may be a voter and not know it', () => {
   const membership = aMembership({ voters: [N2, N3], learners: [N1] });
-  const desk = aDesk({ membership });
+  const harness = aHarness({ membership });
   const request = { term: Term(2), last: { term: Term(0), index: LogIndex(0) } };
-  const [reply] = sent(desk.receive(N2, { kind: 'preVoteRequest', ...request }), 'preVoteReply');
+  const [reply] = sent(harness.receive(N2, { kind: 'preVoteRequest', ...request }), 'preVoteReply');
   equal(reply?.message.granted, true);
-  desk.receive(N2, { kind: 'voteRequest', ...request, isTransfer: false });
-  equal(desk.status.votedFor, N2);
+  harness.receive(N2, { kind: 'voteRequest', ...request, isTransfer: false });
+  equal(harness.status.votedFor, N2);
 });
 
 // Joint consensus.
@@ -260,14 +269,14 @@ test('a learner grants votes: it may be a voter and not know it', () => {
 const REPLACE = [promote(N4), promote(N5), remove(N2), remove(N3)];
 
 /** `n1` leads; of `n1 n2 n3` it makes `n1 n4 n5`. */
-function aJointLeader(): Desk {
-  const desk = aSettledLeader({
+function aJointLeader(): Harness {
+  const harness = aSettledLeader({
     membership: aMembership({ voters: [N1, N2, N3], learners: [N4, N5] }),
   });
-  acceptedAt(desk.change(...REPLACE));
-  deepEqual(sets(membershipOf(desk)), [[N1, N4, N5], [N1, N2, N3], []]);
-  desk.persist();
-  return desk;
+  acceptedAt(harness.change(...REPLACE));
+  deepEqual(sets(membershipOf(harness)), [[N1, N4, N5], [N1, N2, N3], []]);
+  harness.persist();
+  return harness;
 }
 
 test('a joint entry is committed by a majority of both sets, in whatever order they answer', () => {
@@ -275,24 +284,24 @@ test('a joint entry is committed by a majority of both sets, in whatever order t
     [[N2, N3], N4],
     [[N4, N5], N3],
   ] as const) {
-    const desk = aJointLeader();
-    for (const peer of first) desk.accept(peer, 2);
-    equal(desk.status.commitIndex, 1, `${first} are a majority of one set only`);
-    desk.accept(second, 2);
-    equal(desk.status.commitIndex, 2);
+    const harness = aJointLeader();
+    for (const peer of first) harness.accept(peer, 2);
+    equal(harness.status.commitIndex, 1, `${first} are a majority of one set only`);
+    harness.accept(second, 2);
+    equal(harness.status.commitIndex, 2);
   }
 });
 
 test('the leader leaves the joint phase by itself when its entry is committed', () => {
-  const desk = aJointLeader();
-  desk.accept(N2, 2);
-  const effects = desk.accept(N4, 2);
+  const harness = aJointLeader();
+  harness.accept(N2, 2);
+  const effects = harness.accept(N4, 2);
   const { entries, memberships } = thePersist(effects);
   deepEqual(
     entries.map(({ index, type }) => [index, type]),
     [[3, 'config']],
   );
-  deepEqual(sets(membershipOf(desk)), [[N1, N4, N5], [], []]);
+  deepEqual(sets(membershipOf(harness)), [[N1, N4, N5], [], []]);
   deepEqual(memberships[0]?.membership.removed, [N2, N3]);
   deepEqual(
     sent(effects, 'appendRequest').map(({ to }) => to),
@@ -300,43 +309,43 @@ test('the leader leaves the joint phase by itself when its entry is committed', 
     'who is gone is sent nothing',
   );
   deepEqual(
-    desk.status.peers.map(({ nodeId }) => nodeId),
+    harness.status.peers.map(({ nodeId }) => nodeId),
     [N4, N5],
   );
 });
 
 test('acknowledgements of a removed voter count no more', () => {
-  const desk = aJointLeader();
-  desk.accept(N2, 2);
-  desk.accept(N4, 2);
-  desk.propose();
-  for (const peer of [N2, N3]) desk.accept(peer, 4);
-  equal(desk.status.commitIndex, 2);
-  desk.accept(N5, 4);
-  equal(desk.status.commitIndex, 2, 'n5 alone, the own disk is not done');
-  desk.persist();
-  equal(desk.status.commitIndex, 4);
+  const harness = aJointLeader();
+  harness.accept(N2, 2);
+  harness.accept(N4, 2);
+  harness.propose();
+  for (const peer of [N2, N3]) harness.accept(peer, 4);
+  equal(harness.status.commitIndex, 2);
+  harness.accept(N5, 4);
+  equal(harness.status.commitIndex, 2, 'n5 alone, the own disk is not done');
+  harness.persist();
+  equal(harness.status.commitIndex, 4);
 });
 
 test('in a joint phase a candidate needs the votes of both sets', () => {
   const membership = aMembership({ voters: [N1, N4, N5], outgoing: [N1, N2, N3] });
-  const desk = aDesk({ membership });
-  while (desk.status.role !== 'preCandidate') desk.tick();
-  for (const peer of [N2, N3]) desk.receive(peer, preVoteReply(2, true));
-  equal(desk.status.role, 'preCandidate', 'pre-votes too');
-  desk.receive(N4, preVoteReply(2, true));
-  desk.persist();
+  const harness = aHarness({ membership });
+  while (harness.status.role !== 'preCandidate') harness.tick();
+  for (const peer of [N2, N3]) harness.receive(peer, preVoteReply(2, true));
+  equal(harness.status.role, 'preCandidate', 'pre-votes too');
+  harness.receive(N4, preVoteReply(2, true));
+  harness.persist();
   const vote = { kind: 'voteReply', term: Term(2), granted: true } as const;
-  for (const peer of [N4, N5]) desk.receive(peer, vote);
-  equal(desk.status.role, 'candidate');
-  desk.receive(N3, vote);
-  equal(desk.status.role, 'leader');
+  for (const peer of [N4, N5]) harness.receive(peer, vote);
+  equal(harness.status.role, 'candidate');
+  harness.receive(N3, vote);
+  equal(harness.status.role, 'leader');
 });
 
 test('a leader in a joint phase that does not hear one of the sets steps down', () => {
-  const desk = aJointLeader();
-  desk.pass(21, [N2, N3]);
-  equal(desk.status.role, 'follower');
+  const harness = aJointLeader();
+  harness.pass(21, [N2, N3]);
+  equal(harness.status.role, 'follower');
 });
 
 /** `n1` has put a joint entry on the disks of these, and is gone. */

@@ -5,7 +5,7 @@
 import { assert } from '../base/assert.ts';
 import type { SnapshotDesc } from '../raft/entry.ts';
 import { logOrigin } from '../raft/entry.ts';
-import { foundingMembership, type LoggedMembership } from '../raft/membership.ts';
+import { bootstrapMembership, type LoggedMembership } from '../raft/membership.ts';
 import { problemOf } from '../raft/membership-change.ts';
 import type { RecoveredLog } from '../store/log/commit-log.ts';
 import type { GroupMember } from './replica.ts';
@@ -16,7 +16,7 @@ export function foundationOf(
   members: readonly GroupMember[],
 ): SnapshotDesc {
   if (base.desc !== null) return base.desc;
-  const membership = foundingMembership(members);
+  const membership = bootstrapMembership(members);
   const problem = problemOf(membership);
   assert(problem === null, 'a group is founded by members that make sense', () => ({ problem }));
   return logOrigin(membership);

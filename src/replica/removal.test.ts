@@ -2,13 +2,13 @@ import { deepEqual, doesNotThrow, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { FatalError } from '../base/errors.ts';
 import { NodeId } from '../base/units.ts';
-import { foundingMembership, type Membership } from '../raft/membership.ts';
+import { bootstrapMembership, type Membership } from '../raft/membership.ts';
 import { REMOVED_BY_LOG_MS, REMOVED_BY_PEERS_MS } from './limits.ts';
 import { type Evidence, Removal } from './removal.ts';
 
 const n = (number: number) => NodeId(`n${number}`);
 const groupOf = (numbers: readonly number[], removed: readonly number[] = []): Membership => ({
-  ...foundingMembership(numbers.map((number) => ({ nodeId: n(number), raftAddress: 'a:1' }))),
+  ...bootstrapMembership(numbers.map((number) => ({ nodeId: n(number), raftAddress: 'a:1' }))),
   removed: removed.map(n),
 });
 const saying = (code: string, ...numbers: readonly number[]) =>

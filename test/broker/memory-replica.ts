@@ -2,14 +2,13 @@
  * A group of one in memory: the Replica port over the real derived state, with the test deciding when
  * proposals commit and who leads. Payloads are placed one after the other; nothing touches a disk.
  */
-
 import { assert } from '../../src/base/assert.ts';
 import { advance, LogIndex, NodeId, PhysicalOffset, Term } from '../../src/base/units.ts';
 import type { Pause } from '../../src/protocol/admin/pause.ts';
 import { levelOfRecords } from '../../src/protocol/log/records.ts';
 import { patchPhysicalOffset } from '../../src/protocol/message/message-record.ts';
 import { ENTRY_HEADER_SIZE_BYTES, entrySizeBytes, logOrigin } from '../../src/raft/entry.ts';
-import { foundingMembership } from '../../src/raft/membership.ts';
+import { bootstrapMembership } from '../../src/raft/membership.ts';
 import type {
   ChangeOutcome,
   Leadership,
@@ -30,7 +29,7 @@ import type {
 import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
-import { pauseDeed } from '../../src/store/state/tables/admin/admin-table.ts';
+import { pauseOperation } from '../../src/store/state/tables/admin/admin-table.ts';
 import type { AdminOperation } from '../../src/store/state/tables/admin/formats.ts';
 import { DEDUP_WINDOW_BOUNDS } from '../../src/store/state/tables/messages/dedup-window.ts';
 
@@ -108,7 +107,7 @@ export class MemoryReplica implements Replica {
 
   /** As a restore does, or `resume`. */
   setPaused(pause: Pause, isPaused: boolean): Promise<void> {
-    return this.#administer(pauseDeed(pause, isPaused));
+    return this.#administer(pauseOperation(pause, isPaused));
   }
 
   async #administer(deed: AdminOperation): Promise<void> {
@@ -207,7 +206,7 @@ export class MemoryReplica implements Replica {
       durableIndex: last,
       commitIndex: this.state.appliedIndex,
       appliedIndex: this.state.appliedIndex,
-      membership: logOrigin(foundingMembership([{ nodeId: this.nodeId, raftAddress: 'n1:1' }]))
+      membership: logOrigin(bootstrapMembership([{ nodeId: this.nodeId, raftAddress: 'n1:1' }]))
         .membership,
       isMembershipCommitted: true,
       endOffset: this.#end,

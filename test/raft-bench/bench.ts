@@ -10,7 +10,7 @@ import type { CoreConfig, CoreStatus } from '../../src/raft/core-types.ts';
 import type { Effect, Input } from '../../src/raft/effects.ts';
 import { type EntryDesc, logOrigin } from '../../src/raft/entry.ts';
 import {
-  foundingMembership,
+  bootstrapMembership,
   type Member,
   type Membership,
   type MembershipStep,
@@ -328,5 +328,5 @@ export function benchMember(nodeId: NodeId, changes: Partial<Member> = {}): Memb
 }
 
 export function benchMembership(voters: readonly NodeId[]): Membership {
-  return foundingMembership(voters.map((nodeId) => benchMember(nodeId)));
+  return bootstrapMembership(voters.map((nodeId) => benchMember(nodeId)));
 }

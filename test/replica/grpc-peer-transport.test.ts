@@ -10,7 +10,7 @@ import { NodeClock } from '../../src/io/node/node-clock.ts';
 import { encodeEntry } from '../../src/protocol/log/entry-codec.ts';
 import type { ReceivedEntry } from '../../src/protocol/nodes/peer-codec.ts';
 import { entrySizeBytes } from '../../src/raft/entry.ts';
-import { foundingMembership, type LoggedMembership } from '../../src/raft/membership.ts';
+import { bootstrapMembership, type LoggedMembership } from '../../src/raft/membership.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import { foundationOf } from '../../src/replica/membership-in-force.ts';
 import { peerServiceDefinition } from '../../src/replica/peers/grpc-peer-method.ts';
@@ -258,7 +258,7 @@ test('a new member is called, answers, and one that has moved is found again', a
   b.start(members);
   await waitFor('the founders are connected', () => isUp(a, n2) && isUp(b, n1));
   const all = [...members, { nodeId: n3, raftAddress: c.address }];
-  const grown = { index: LogIndex(5), membership: foundingMembership(all) };
+  const grown = { index: LogIndex(5), membership: bootstrapMembership(all) };
   ta.setMembership(grown);
   // It has heard of nobody but the founders, of whom it knows one at an address that is old.
   const tc = c.start([members[0]!, { nodeId: n2, raftAddress: '127.0.0.1:1' }]);
@@ -275,7 +275,7 @@ test('a stranger of a later membership is admitted, answered at the address it n
   const { a, b, members } = await openTwo();
   const c = new Node(n3);
   await c.listen();
-  const later = foundingMembership([members[0]!, { nodeId: n3, raftAddress: c.address }]);
+  const later = bootstrapMembership([members[0]!, { nodeId: n3, raftAddress: c.address }]);
   c.memberships = [{ index: LogIndex(7), membership: later }];
   const ta = a.start(members);
   c.start([]);

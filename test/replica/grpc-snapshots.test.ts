@@ -5,7 +5,7 @@ import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { MIB } from '../../src/base/sizes.ts';
 import { LogIndex, NodeId, PhysicalOffset, Term } from '../../src/base/units.ts';
 import type { SnapshotOffer } from '../../src/protocol/nodes/snapshots.ts';
-import { foundingMembership } from '../../src/raft/membership.ts';
+import { bootstrapMembership } from '../../src/raft/membership.ts';
 import { PEER_SERVER_OPTIONS } from '../../src/replica/peers/grpc-peer-transport.ts';
 import { createSnapshotClient } from '../../src/replica/snapshot/snapshot-client.ts';
 import type { SnapshotAnswers } from '../../src/replica/snapshot/snapshot-port.ts';
@@ -36,7 +36,7 @@ const offer: SnapshotOffer = {
       endOffset: PhysicalOffset(MIB),
       membership: {
         index: LogIndex(0),
-        membership: foundingMembership([{ nodeId: NodeId('n1'), raftAddress: 'a:1' }]),
+        membership: bootstrapMembership([{ nodeId: NodeId('n1'), raftAddress: 'a:1' }]),
       },
     },
     headerCrc: 77,

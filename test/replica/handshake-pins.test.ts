@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LogIndex, NodeId, Term } from '../../src/base/units.ts';
-import { foundingMembership } from '../../src/raft/membership.ts';
+import { bootstrapMembership } from '../../src/raft/membership.ts';
 import { PeerRoster } from '../../src/replica/peers/handshake.ts';
 import { entryId, identityOf, MemoryPeerMemory } from './handshake-fixture.ts';
 
@@ -10,7 +10,7 @@ const n2 = NodeId('n2');
 
 const membership = {
   index: LogIndex(0),
-  membership: foundingMembership([
+  membership: bootstrapMembership([
     { nodeId: n1, raftAddress: 'a:1' },
     { nodeId: n2, raftAddress: 'b:1' },
   ]),

@@ -3,7 +3,7 @@ import { crc32 } from '../../src/base/crc32.ts';
 import type { NodeId } from '../../src/base/units.ts';
 import type { CoreConfig, MembershipPayload } from '../../src/raft/core-types.ts';
 import { logOrigin, type SnapshotDesc } from '../../src/raft/entry.ts';
-import { foundingMembership, type Membership } from '../../src/raft/membership.ts';
+import { bootstrapMembership, type Membership } from '../../src/raft/membership.ts';
 import { nodeIdAt } from './host.ts';
 import { addressOf } from './operator.ts';
 import type { Profile } from './profiles.ts';
@@ -25,7 +25,7 @@ export function originOf({ nodeCount }: Pick<Profile, 'nodeCount'>): SnapshotDes
     const nodeId = nodeIdAt(place);
     return { nodeId, raftAddress: addressOf(nodeId) };
   });
-  return logOrigin(foundingMembership(founders));
+  return logOrigin(bootstrapMembership(founders));
 }
 
 export function coreConfigOf(profile: Profile, self: NodeId): CoreConfig {

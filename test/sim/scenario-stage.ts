@@ -10,7 +10,7 @@ import { describeMembership } from '../../src/protocol/log/membership-codec.ts';
 import type { CoreConfig } from '../../src/raft/core-types.ts';
 import type { Effect } from '../../src/raft/effects.ts';
 import { logOrigin, type SnapshotDesc } from '../../src/raft/entry.ts';
-import { foundingMembership, type Member } from '../../src/raft/membership.ts';
+import { bootstrapMembership, type Member } from '../../src/raft/membership.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import { type SafetyRules, standardRules } from '../../src/raft/rules.ts';
 import { addAllCheckers } from './checkers/all-checkers.ts';
@@ -84,7 +84,7 @@ export class ScenarioStage implements Host {
 
   begin(memberCount: number, spareCount: number, planted: string | undefined): void {
     const ids = Array.from({ length: memberCount }, (_, place) => nodeIdAt(place));
-    const origin = logOrigin(foundingMembership(ids.map((id) => memberOf(id, 0))));
+    const origin = logOrigin(bootstrapMembership(ids.map((id) => memberOf(id, 0))));
     const bug = planted === undefined ? undefined : PLANTED[planted];
     assert(bug !== undefined || planted === undefined, 'a planted bug is known');
     this.#isPlanted = bug !== undefined;

@@ -5,7 +5,7 @@
 import type { LogIndex, NodeId } from '../../src/base/units.ts';
 import { decodeMembership } from '../../src/protocol/log/membership-codec.ts';
 import {
-  foundingMembership,
+  bootstrapMembership,
   isJoint,
   type LoggedMembership,
   type Membership,
@@ -73,7 +73,7 @@ export class GroupLedger {
     accuse: Accuse,
   ) {
     this.#accuse = accuse;
-    const membership = foundingMembership(founders);
+    const membership = bootstrapMembership(founders);
     const index = 0 as LogIndex;
     this.configs = [{ index, membership, step: { kind: 'founding' }, operationId: null }];
   }

@@ -9,7 +9,7 @@ import {
   patchPhysicalOffset,
 } from '../../src/protocol/message/message-record.ts';
 import { ENTRY_HEADER_SIZE_BYTES, placeEntry } from '../../src/raft/entry.ts';
-import { foundingMembership } from '../../src/raft/membership.ts';
+import { bootstrapMembership } from '../../src/raft/membership.ts';
 import type { CommitLog } from '../../src/store/log/commit-log.ts';
 import type { Damage } from '../../src/store/offline/inspect/damage.ts';
 import {
@@ -100,7 +100,7 @@ export function appendRecords(
   chain.append({ payload, ...entry });
 }
 
-export const MEMBERSHIP = foundingMembership(
+export const MEMBERSHIP = bootstrapMembership(
   ['n1', 'n2', 'n3'].map((id, i) => ({ nodeId: NodeId(id), raftAddress: `127.0.0.1:${i + 1}` })),
 );
 

@@ -11,7 +11,7 @@ import {
   placeEntry,
   skipSegmentHeader,
 } from '../../src/raft/entry.ts';
-import { foundingMembership, type LoggedMembership } from '../../src/raft/membership.ts';
+import { bootstrapMembership, type LoggedMembership } from '../../src/raft/membership.ts';
 import type { CommitLog, LogBase, LogWrite, StoredEntry } from '../../src/store/log/commit-log.ts';
 import { openCommitLog } from '../../src/store/log/open-commit-log.ts';
 import { NO_PROMISE, type RememberedPeer } from '../../src/store/log/remembered-peer.ts';
@@ -206,7 +206,7 @@ export function chainOfSegments(segmentSizeBytes: number, count: number, inTerm 
 
 export const TEST_MEMBERSHIP: LoggedMembership = {
   index: LogIndex(0),
-  membership: foundingMembership([{ nodeId: NodeId('n1'), raftAddress: 'n1:1' }]),
+  membership: bootstrapMembership([{ nodeId: NodeId('n1'), raftAddress: 'n1:1' }]),
 };
 
 /** What a log stands on that begins with the segment at `start`. */

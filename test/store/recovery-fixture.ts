@@ -1,12 +1,12 @@
 /** Directories of a group of three in memory, as its end left them. */
 import { LogIndex, NodeId, Term } from '../../src/base/units.ts';
 import { encodeMembership } from '../../src/protocol/log/membership-codec.ts';
-import { foundingMembership } from '../../src/raft/membership.ts';
+import { bootstrapMembership } from '../../src/raft/membership.ts';
 import type { MemoryDisk } from '../memory/memory-disk.ts';
 import { appendRecords, messageRecord, TOPIC_PUT } from './inspect-fixture.ts';
 import { baseAt, EntryChain, openTestLog, persisted, TEST_IDENTITY } from './log-fixture.ts';
 
-export const RECOVERED_GROUP = foundingMembership(
+export const RECOVERED_GROUP = bootstrapMembership(
   ['n1', 'n2', 'n3'].map((id, i) => ({
     nodeId: NodeId(id),
     raftAddress: `10.0.0.${i + 1}:10912`,

@@ -94,14 +94,14 @@ export function orderHomeUnknown(topic: string, condition: string): BrokerError 
   );
 }
 
-async function holdingOf(group: string, topic: string, describe: Describe): Promise<Holding> {
+async function holdingOf(brokerGroup: string, topic: string, describe: Describe): Promise<Holding> {
   try {
-    return { group, topic: await describe(group) };
+    return { group: brokerGroup, topic: await describe(brokerGroup) };
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error;
-    if (error.code === 'topicNotFound') return { group, topic: null };
+    if (error.code === 'topicNotFound') return { group: brokerGroup, topic: null };
     if (error.code !== 'timeout') throw error;
-    throw orderHomeUnknown(topic, `broker group ${group} answers`);
+    throw orderHomeUnknown(topic, `broker group ${brokerGroup} answers`);
   }
 }
 
@@ -111,11 +111,11 @@ function chosenByHash(topic: string, brokerGroups: readonly string[]): string | 
 }
 
 function firstByName(holdings: readonly Holding[]): string | undefined {
-  return holdings.map(({ group }) => group).sort()[0];
+  return holdings.map(({ group: brokerGroup }) => brokerGroup).sort()[0];
 }
 
 function withLeader(routes: readonly TopicRoute[]): readonly string[] {
-  return routes.filter(({ hasLeader }) => hasLeader).map(({ group }) => group);
+  return routes.filter(({ hasLeader }) => hasLeader).map(({ group: brokerGroup }) => brokerGroup);
 }
 
 function hasTopic({ topic }: Holding): boolean {

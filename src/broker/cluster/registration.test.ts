@@ -9,7 +9,7 @@ import type {
   Unregistration,
 } from '../../protocol/nodes/name-server.ts';
 import { logOrigin } from '../../raft/entry.ts';
-import { foundingMembership } from '../../raft/membership.ts';
+import { bootstrapMembership } from '../../raft/membership.ts';
 import type { Leadership, ReplicaStatus } from '../../replica/replica.ts';
 import {
   REGISTER_INTERVAL_MS,
@@ -89,7 +89,7 @@ class MemoryReplica {
       durableIndex: LogIndex(5),
       commitIndex: LogIndex(5),
       appliedIndex: LogIndex(5),
-      membership: logOrigin(foundingMembership([{ nodeId: NodeId('n1'), raftAddress: 'a:1' }]))
+      membership: logOrigin(bootstrapMembership([{ nodeId: NodeId('n1'), raftAddress: 'a:1' }]))
         .membership,
       isMembershipCommitted: true,
       endOffset: PhysicalOffset(0),

@@ -145,8 +145,8 @@ export class Router {
     const read = request.handles.map((handle) => readHandle(handle, brokerGroups));
     const outcomes = new Map<NamedHandle, AckOutcome | undefined>();
     await Promise.all(
-      [...new Set(read.map(({ group }) => group))].map(async (issuer) => {
-        const issued = read.filter(({ group }) => group === issuer);
+      [...new Set(read.map(({ group: brokerGroup }) => brokerGroup))].map(async (issuer) => {
+        const issued = read.filter(({ group: brokerGroup }) => brokerGroup === issuer);
         const part = { ...request, handles: issued.map(({ handle }) => handle) };
         const answer = await this.#ask(issuer ?? this.#options.groupId, part, context);
         for (const [at, each] of issued.entries()) outcomes.set(each, answer.outcomes[at]);

@@ -47,21 +47,21 @@ export class WholeCluster {
 
   /** @throws BrokerError */
   async ask<R extends BrokerRequest>(
-    group: string,
+    brokerGroup: string,
     request: R,
     timeoutMs: number,
   ): Promise<AnswerTo<R>> {
     const { clock, gateway, groupId, others } = this.#options;
     const { signal } = new AbortController();
-    if (group !== groupId) {
-      if (!others.names.includes(group)) {
-        throw new BrokerError('badRequest', `There is no broker group ${group}.`);
+    if (brokerGroup !== groupId) {
+      if (!others.names.includes(brokerGroup)) {
+        throw new BrokerError('badRequest', `There is no broker group ${brokerGroup}.`);
       }
       const deadlineAtMonotonicMs = clock.monotonicMs() + timeoutMs;
-      return others.ask(group, request, { deadlineAtMonotonicMs, signal });
+      return others.ask(brokerGroup, request, { deadlineAtMonotonicMs, signal });
     }
     const call = { remainingMs: timeoutMs, hops: 0, leaderTerm: Term(0), retried: false };
-    const reply = await gateway.answer({ ...call, request, group }, signal);
+    const reply = await gateway.answer({ ...call, request, group: brokerGroup }, signal);
     if (reply.kind === 'failure') throw new BrokerError(reply.code, reply.message);
     if (reply.kind === 'notLeader') throw new BrokerError('timeout', 'The group has no leader.');
     return checkedAnswer(request, reply.response);
@@ -72,32 +72,38 @@ export class WholeCluster {
     request: R,
     timeoutMs: number,
   ): Promise<WholeAnswer<AnswerTo<R>>> {
-    const { groups } = this;
-    const [only, ...more] = groups;
+    const { groups: brokerGroups } = this;
+    const [only, ...more] = brokerGroups;
     if (only !== undefined && more.length === 0) {
       return { answer: await this.ask(only, request, timeoutMs), silent: [] };
     }
     const outcomes = new Map<string, BrokerResponse | BrokerError>();
-    const ask = async (group: string): Promise<void> => {
+    const ask = async (brokerGroup: string): Promise<void> => {
       try {
-        outcomes.set(group, await this.ask(group, request, timeoutMs));
+        outcomes.set(brokerGroup, await this.ask(brokerGroup, request, timeoutMs));
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error;
-        outcomes.set(group, error);
+        outcomes.set(brokerGroup, error);
       }
     };
-    await Promise.all(groups.map(ask));
-    const silent = [...outcomes].flatMap(([group, outcome]) =>
+    await Promise.all(brokerGroups.map(ask));
+    const silent = [...outcomes].flatMap(([brokerGroup, outcome]) =>
       outcome instanceof BrokerError && !isAbsence(outcome)
-        ? [{ group, why: outcome.message }]
+        ? [{ group: brokerGroup, why: outcome.message }]
         : [],
     );
-    const asked = groups.filter((group) => !silent.some((each) => each.group === group));
-    const answer = await askEvery(asked.length > 0 ? asked : groups, request, async (group) => {
-      const outcome = outcomes.get(group);
-      if (outcome === undefined || outcome instanceof BrokerError) throw outcome;
-      return outcome;
-    });
+    const asked = brokerGroups.filter(
+      (brokerGroup) => !silent.some((each) => each.group === brokerGroup),
+    );
+    const answer = await askEvery(
+      asked.length > 0 ? asked : brokerGroups,
+      request,
+      async (brokerGroup) => {
+        const outcome = outcomes.get(brokerGroup);
+        if (outcome === undefined || outcome instanceof BrokerError) throw outcome;
+        return outcome;
+      },
+    );
     return { answer, silent };
   }
 }

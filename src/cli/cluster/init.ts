@@ -11,8 +11,8 @@ import type { Verb } from '../invocation/verb.ts';
 import { nodeIdOf } from '../member/member.ts';
 import { jsonLine } from '../output/json.ts';
 import { ADMIN_FROM_OPTION, adminSourcesNote, adminSourcesOf } from '../production/admin-from.ts';
+import { bootstrapped } from '../production/bootstrap.ts';
 import { brokerConfigText, type Member, SEGMENT_SIZE_BYTES } from '../production/broker-config.ts';
-import { founded } from '../production/founding.ts';
 
 const VOTER_COUNT_MAX = 9;
 const FILE_MODE = 0o644;
@@ -88,7 +88,12 @@ function init(invocation: Invocation, options: InitOptions): CliExit {
       throw usageError('--admin-from has no effect with --production', 'leave it out');
     }
     const mayOverwrite = options.overwrite === true;
-    return founded(invocation, { directory: out ?? clusterId, brokers, isDryRun, mayOverwrite });
+    return bootstrapped(invocation, {
+      directory: out ?? clusterId,
+      brokers,
+      isDryRun,
+      mayOverwrite,
+    });
   }
   const pathOf = (nodeId: string): string => `${out ?? '.'}/${nodeId}.yaml`;
   const planned = voters.map(({ nodeId }) => ({ nodeId, path: pathOf(nodeId) }));

@@ -18,7 +18,7 @@ const UPTIME_MS = 86_400_000;
 class Restartable {
   readonly group = new MemoryGroup();
   readonly drained = new Set<NodeId>();
-  readonly deeds: string[] = [];
+  readonly operations: string[] = [];
   leader = NodeId('n1');
   /** Looks at a drained node until its clients have left. */
   looksUntilLeft = 2;
@@ -34,7 +34,7 @@ class Restartable {
   }
 
   restart(id: NodeId): void {
-    this.deeds.push(`restart ${id}`);
+    this.operations.push(`restart ${id}`);
     const count = (this.#boots.get(id)?.count ?? 0) + 1;
     this.#boots.set(id, { count, atMs: this.group.terminal.clock.wallMs() });
   }
@@ -65,7 +65,7 @@ class Restartable {
         return { kind: 'planned', plan: aPlan(), checks };
       }
       case 'drain':
-        if (!this.drained.has(request.nodeId)) this.deeds.push(`drain ${request.nodeId}`);
+        if (!this.drained.has(request.nodeId)) this.operations.push(`drain ${request.nodeId}`);
         this.drained.add(request.nodeId);
         if (this.#looks++ < this.looksUntilLeft) {
           return aChanged({ state: 'pending', phase: 'leave', sentence: '2 clients still use it' });
@@ -73,7 +73,7 @@ class Restartable {
         this.#looks = 0;
         return aChanged({ sentence: 'no client needs it' });
       case 'undrain':
-        this.deeds.push(`undrain ${request.nodeId}`);
+        this.operations.push(`undrain ${request.nodeId}`);
         this.drained.delete(request.nodeId);
         return aChanged();
       default:
@@ -105,7 +105,7 @@ test('with a command, each node is drained, restarted and undrained, the leader 
   };
   equal(await nodes.group.run('rolling-restart', ...COMMAND), 0);
   const round = (id: string) => [`drain ${id}`, `restart ${id}`, `undrain ${id}`];
-  deepEqual(nodes.deeds, [...round('n2'), ...round('n3'), ...round('n1')]);
+  deepEqual(nodes.operations, [...round('n2'), ...round('n3'), ...round('n1')]);
   match(terminal.stdout.text, /done: n2, n3, n1 restarted/);
   match(nodes.text, /drained: no client needs it\nn2: restart n2 at/);
 });
@@ -121,11 +121,11 @@ test('without one, it says which process, and notices its restart by itself', as
       at = said;
       nodes.restart(NodeId(nodes.text.slice(said - 4, said - 2)));
     }
-    if (nodes.deeds.length < 9) terminal.clock.setTimer(500, operator);
+    if (nodes.operations.length < 9) terminal.clock.setTimer(500, operator);
   };
   terminal.clock.setTimer(500, operator);
   equal(await running, 0);
-  equal(nodes.deeds.length, 9);
+  equal(nodes.operations.length, 9);
   const report = JSON.parse(terminal.stdout.text);
   deepEqual(
     report.restarted.map(({ nodeId }: { nodeId: string }) => nodeId),
@@ -149,20 +149,20 @@ test('interrupted, it says how to go on, and then does not begin anew', async ()
   again.drained.add(NodeId('n3'));
   again.restart(NodeId('n2'));
   again.restart(NodeId('n3'));
-  again.deeds.length = 0;
+  again.operations.length = 0;
   again.group.terminal.onCommand = ([, node = '']) => {
     again.restart(NodeId(node));
     return null;
   };
   equal(await again.group.run('rolling-restart', ...COMMAND, '--since', since), 0);
-  deepEqual(again.deeds, ['undrain n3', 'drain n1', 'restart n1', 'undrain n1']);
+  deepEqual(again.operations, ['undrain n3', 'drain n1', 'restart n1', 'undrain n1']);
 });
 
 test('a command that fails stops it, with the node drained and the way on', async () => {
   const nodes = new Restartable();
   nodes.group.terminal.onCommand = () => 'it ended with code 255';
   equal(await nodes.group.run('rolling-restart', ...COMMAND), 1);
-  deepEqual(nodes.deeds, ['drain n2']);
+  deepEqual(nodes.operations, ['drain n2']);
   match(nodes.text, /restart n2 at 10\.0\.0\.2: it ended with code 255/);
   match(
     nodes.text,
@@ -174,7 +174,7 @@ test('a group that could not do without a node is left alone', async () => {
   const nodes = new Restartable();
   nodes.isWhole = false;
   equal(await nodes.group.run('rolling-restart', ...COMMAND), 4);
-  deepEqual(nodes.deeds, []);
+  deepEqual(nodes.operations, []);
 });
 
 test('a node that went down meanwhile is waited for before another one goes', async () => {
@@ -183,7 +183,7 @@ test('a node that went down meanwhile is waited for before another one goes', as
   nodes.looksUntilLeft = 3;
   terminal.clock.setTimer(1_500, () => nodes.down.add(NodeId('n3')));
   terminal.clock.setTimer(12_000, () => {
-    deepEqual(nodes.deeds, ['drain n2']);
+    deepEqual(nodes.operations, ['drain n2']);
     nodes.down.clear();
   });
   terminal.onCommand = ([, node = '']) => {
@@ -192,14 +192,14 @@ test('a node that went down meanwhile is waited for before another one goes', as
   };
   equal(await nodes.group.run('rolling-restart', ...COMMAND), 0);
   match(nodes.text, /without n2, 2 of \{n1,n2,n3\} must be live, and only n1 live/);
-  equal(nodes.deeds.length, 9);
+  equal(nodes.operations.length, 9);
 });
 
 test('somebody who is drained already is a question to the operator', async () => {
   const nodes = new Restartable();
   nodes.drained.add(NodeId('n3'));
   equal(await nodes.group.run('rolling-restart', ...COMMAND), 4);
-  deepEqual(nodes.deeds, []);
+  deepEqual(nodes.operations, []);
   match(nodes.text, /mq-raft undrain n3; or resume with the --since/);
 });
 

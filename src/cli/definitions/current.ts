@@ -25,7 +25,7 @@ export async function readCurrent(
   const client = invocation.client();
   const options = { signal: invocation.signal };
   const read = async (name: string): Promise<Definitions> => {
-    const [topics, groups, users, quotas] = await Promise.all([
+    const [topics, consumerGroups, users, quotas] = await Promise.all([
       sections.includes('topics') && client.askGroup(name, { kind: 'topicList' }, options),
       sections.includes('groups') && client.askGroup(name, { kind: 'groupList' }, options),
       sections.includes('users') && client.askGroup(name, { kind: 'userList' }, options),
@@ -33,7 +33,7 @@ export async function readCurrent(
     ]);
     return {
       ...(topics && { topics: topics.topics.map(topicEntry) }),
-      ...(groups && { groups: groups.groups.map(groupEntry) }),
+      ...(consumerGroups && { groups: consumerGroups.groups.map(groupEntry) }),
       ...(users && { users: users.users.map(userEntry) }),
       ...(quotas && { quotas: quotaEntries(quotas.quotas) }),
     };

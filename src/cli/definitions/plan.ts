@@ -42,8 +42,8 @@ export function planOf(
   { prune }: { readonly prune?: true },
 ): Plan {
   const compared = [...current].flatMap(([brokerGroup, has]): readonly Step[] => {
-    const groups = [...(has.groups ?? []), ...(wanted.groups ?? [])];
-    const letterTopics = new Set(groups.map(({ deadLetterTopic }) => deadLetterTopic));
+    const consumerGroups = [...(has.groups ?? []), ...(wanted.groups ?? [])];
+    const letterTopics = new Set(consumerGroups.map(({ deadLetterTopic }) => deadLetterTopic));
     const isSpared = ({ action, name }: Step) =>
       action === 'delete' && (isBrokerTopic(name) || letterTopics.has(name));
     const sides = { brokerGroup, has, wanted };

@@ -55,17 +55,18 @@ function merged(ranges: readonly LetterRange[]): readonly LetterRange[] {
 /** The group's latest dead letters, oldest first. A shared topic may hold many of other groups between them. */
 export async function latestLetters(
   invocation: Invocation,
-  group: string,
+  consumerGroup: string,
   limit: number,
 ): Promise<readonly DeadLetter[]> {
   const { brokerGroup, signal } = invocation;
-  const first = { group, from: QueueOffset(0), countMax: 1, ...brokerGroup };
+  const first = { group: consumerGroup, from: QueueOffset(0), countMax: 1, ...brokerGroup };
   let to = (await invocation.client().deadLetters(first, { signal })).end;
   let letters: readonly DeadLetter[] = [];
   for (let size = limit; to > 0 && letters.length < limit; size *= 2) {
     const from = QueueOffset(Math.max(0, to - size));
     const earlier: DeadLetter[] = [];
-    for await (const page of lettersOf(invocation, group, [{ from, to }])) earlier.push(...page);
+    for await (const page of lettersOf(invocation, consumerGroup, [{ from, to }]))
+      earlier.push(...page);
     letters = [...earlier, ...letters];
     to = from;
   }
@@ -80,7 +81,7 @@ export async function latestLetters(
  */
 export async function* lettersOf(
   invocation: Invocation,
-  group: string,
+  consumerGroup: string,
   ranges?: readonly LetterRange[],
   ids: ReadonlySet<string> = new Set(),
 ): AsyncGenerator<readonly DeadLetter[]> {
@@ -95,7 +96,7 @@ export async function* lettersOf(
     let { from } = range;
     while (from < Math.min(range.to, end)) {
       const countMax = Math.min(PER_PAGE, range.to - from);
-      const asked = { group, from, countMax, ...invocation.brokerGroup };
+      const asked = { group: consumerGroup, from, countMax, ...invocation.brokerGroup };
       const page = await invocation.client().deadLetters(asked, { signal: invocation.signal });
       end = Math.min(end, page.end);
       const letters = page.letters.filter((letter) => letter.letterOffset < end);

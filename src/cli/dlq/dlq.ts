@@ -32,9 +32,11 @@ export function addDlqCommand(program: Command, run: Run): Command {
     )
     .addOption(brokerGroupOption())
     .addHelpText('after', LIST_HELP)
-    .action((group: string | undefined, { limit }: { limit: number }, command: Command) =>
+    .action((consumerGroup: string | undefined, { limit }: { limit: number }, command: Command) =>
       run(command, (invocation) =>
-        group === undefined ? listGroups(invocation) : list(invocation, group, limit),
+        consumerGroup === undefined
+          ? listGroups(invocation)
+          : list(invocation, consumerGroup, limit),
       ),
     );
   dlq
@@ -44,8 +46,8 @@ export function addDlqCommand(program: Command, run: Run): Command {
     .argument('<letter...>', LETTERS)
     .addOption(brokerGroupOption())
     .addHelpText('after', SHOW_HELP)
-    .action((group: string, letters: string[], _options, command: Command) =>
-      run(command, (invocation) => show(invocation, group, parseLetters(letters))),
+    .action((consumerGroup: string, letters: string[], _options, command: Command) =>
+      run(command, (invocation) => show(invocation, consumerGroup, parseLetters(letters))),
     );
   addReplay(dlq, run);
   addExport(dlq, run);
@@ -70,8 +72,8 @@ function addReplay(dlq: Command, run: Run): void {
     .option('--dry-run', 'print what would be replayed, and change nothing')
     .addOption(brokerGroupOption())
     .addHelpText('after', REPLAY_HELP)
-    .action((group: string, letters: string[], options: ReplayOptions, command: Command) =>
-      run(command, (invocation) => replay(invocation, group, letters, options), 'write'),
+    .action((consumerGroup: string, letters: string[], options: ReplayOptions, command: Command) =>
+      run(command, (invocation) => replay(invocation, consumerGroup, letters, options), 'write'),
     );
 }
 
@@ -88,8 +90,11 @@ function addExport(dlq: Command, run: Run): void {
     )
     .addOption(brokerGroupOption())
     .addHelpText('after', EXPORT_HELP)
-    .action((group: string, letters: string[], { format }: ExportOptions, command: Command) =>
-      run(command, (invocation) => exportAll(invocation, group, parseLetters(letters), format)),
+    .action(
+      (consumerGroup: string, letters: string[], { format }: ExportOptions, command: Command) =>
+        run(command, (invocation) =>
+          exportAll(invocation, consumerGroup, parseLetters(letters), format),
+        ),
     );
 }
 
@@ -133,42 +138,52 @@ Examples:
 async function listGroups(invocation: Invocation): Promise<CliExit> {
   const { signal, output, paint } = invocation;
   const all = await invocation.client().groupList({ signal });
-  const groups = all.filter(({ deadLetters }) => deadLetters !== null);
-  if (output === 'json') invocation.print(groupListJson(groups));
-  else if (groups.length > 0)
-    invocation.print(groupListText(groups, invocation.environment.stdout.columns, paint));
+  const consumerGroups = all.filter(({ deadLetters }) => deadLetters !== null);
+  if (output === 'json') invocation.print(groupListJson(consumerGroups));
+  else if (consumerGroups.length > 0)
+    invocation.print(groupListText(consumerGroups, invocation.environment.stdout.columns, paint));
   else invocation.note('no group has dead letters');
   return CLI_EXIT.ok;
 }
 
-async function list(invocation: Invocation, group: string, limit: number): Promise<CliExit> {
+async function list(
+  invocation: Invocation,
+  consumerGroup: string,
+  limit: number,
+): Promise<CliExit> {
   const { output, paint, environment } = invocation;
-  const letters = await latestLetters(invocation, group, limit);
+  const letters = await latestLetters(invocation, consumerGroup, limit);
   if (output === 'json') {
-    for (const letter of letters) invocation.print(letterJson(group, letter));
+    for (const letter of letters) invocation.print(letterJson(consumerGroup, letter));
     return CLI_EXIT.ok;
   }
   if (letters.length === 0) {
-    invocation.note(`group ${group} has no dead letters`);
+    invocation.note(`group ${consumerGroup} has no dead letters`);
     return CLI_EXIT.ok;
   }
   invocation.print(lettersText(letters, invocation.environment.stdout.columns, paint));
   const { program } = environment;
   const more = letters.length < limit ? '' : `the latest ${letters.length}; `;
-  invocation.note(`${more}details: ${program} dlq show ${group} ${letters.at(-1)?.letterOffset}`);
+  invocation.note(
+    `${more}details: ${program} dlq show ${consumerGroup} ${letters.at(-1)?.letterOffset}`,
+  );
   return CLI_EXIT.ok;
 }
 
-async function show(invocation: Invocation, group: string, choice: LetterChoice): Promise<CliExit> {
+async function show(
+  invocation: Invocation,
+  consumerGroup: string,
+  choice: LetterChoice,
+): Promise<CliExit> {
   const { output, paint, environment } = invocation;
   const columns = environment.stdout.isTty ? environment.stdout.columns : null;
   let count = 0;
-  for await (const page of lettersOf(invocation, group, choice.ranges, choice.ids)) {
+  for await (const page of lettersOf(invocation, consumerGroup, choice.ranges, choice.ids)) {
     for (const letter of page) {
       const between = count++ === 0 ? '' : '\n';
       invocation.print(
         output === 'json'
-          ? letterJson(group, letter)
+          ? letterJson(consumerGroup, letter)
           : `${between}${letterText(letter, paint, columns)}`,
       );
     }
@@ -176,15 +191,15 @@ async function show(invocation: Invocation, group: string, choice: LetterChoice)
   if (count > 0) return CLI_EXIT.ok;
   throw new CliError({
     exit: CLI_EXIT.notFound,
-    what: `Group ${group} has no such dead letter`,
+    what: `Group ${consumerGroup} has no such dead letter`,
     why: 'retention has deleted it, or it never existed',
-    todo: `${environment.program} dlq list ${group} lists them`,
+    todo: `${environment.program} dlq list ${consumerGroup} lists them`,
   });
 }
 
 async function exportAll(
   invocation: Invocation,
-  group: string,
+  consumerGroup: string,
   choice: LetterChoice,
   format: ExportOptions['format'],
 ): Promise<CliExit> {
@@ -194,11 +209,11 @@ async function exportAll(
   let next = 0;
   if (isDocument) invocation.print('[');
   try {
-    for await (const page of lettersOf(invocation, group, chosen?.ranges, chosen?.ids)) {
+    for await (const page of lettersOf(invocation, consumerGroup, chosen?.ranges, chosen?.ids)) {
       for (const letter of page) {
         const between = count++ === 0 ? '\n' : ',\n';
-        const member = isDocument ? `${between}${letterMember(group, letter)}` : null;
-        invocation.print(member ?? letterJson(group, letter));
+        const member = isDocument ? `${between}${letterMember(consumerGroup, letter)}` : null;
+        invocation.print(member ?? letterJson(consumerGroup, letter));
         next = letter.letterOffset + 1;
       }
       await invocation.environment.stdout.drained();
@@ -209,6 +224,6 @@ async function exportAll(
     return CLI_EXIT.interrupted;
   }
   if (isDocument) invocation.print('\n]\n');
-  invocation.note(`${plural(count, 'dead letter')} of group ${group}`);
+  invocation.note(`${plural(count, 'dead letter')} of group ${consumerGroup}`);
   return CLI_EXIT.ok;
 }

@@ -26,7 +26,7 @@ const BATCH_MAX = 64;
 
 export async function replay(
   invocation: Invocation,
-  group: string,
+  consumerGroup: string,
   words: readonly string[],
   options: ReplayOptions,
 ): Promise<CliExit> {
@@ -34,7 +34,7 @@ export async function replay(
   if (choice.isEmpty === (options.all !== true)) {
     throw usageError('Which dead letters?', 'give either numbers or ids, or --all');
   }
-  const run = new ReplayRun(invocation, group, options);
+  const run = new ReplayRun(invocation, consumerGroup, options);
   const progress = run.showProgress();
   let isInterrupted = false;
   try {
@@ -56,7 +56,7 @@ export async function replay(
 
 class ReplayRun {
   readonly #invocation: Invocation;
-  readonly #group: string;
+  readonly #consumerGroup: string;
   readonly #options: ReplayOptions;
   readonly #runId: string;
   readonly #tally: Record<ReplayOutcome, number> = {
@@ -68,9 +68,9 @@ class ReplayRun {
   };
   readonly #pace: Pace;
 
-  constructor(invocation: Invocation, group: string, options: ReplayOptions) {
+  constructor(invocation: Invocation, consumerGroup: string, options: ReplayOptions) {
     this.#invocation = invocation;
-    this.#group = group;
+    this.#consumerGroup = consumerGroup;
     this.#options = options;
     this.#runId = invocation.environment.newId();
     this.#pace = new Pace(invocation, options.rate);
@@ -83,7 +83,7 @@ class ReplayRun {
 
   summary(): ReplaySummary {
     const { copyTo = null, dryRun = false } = this.#options;
-    return { group: this.#group, copyTo, isDryRun: dryRun, tally: this.#tally };
+    return { group: this.#consumerGroup, copyTo, isDryRun: dryRun, tally: this.#tally };
   }
 
   async run(choice: LetterChoice): Promise<void> {
@@ -91,7 +91,7 @@ class ReplayRun {
     const batchSize = Math.max(1, Math.min(BATCH_MAX, Math.floor(rate / BATCHES_PER_SECOND)));
     const chosen = choice.isEmpty ? undefined : choice;
     const missing = new Set(choice.names);
-    const pages = lettersOf(this.#invocation, this.#group, chosen?.ranges, chosen?.ids);
+    const pages = lettersOf(this.#invocation, this.#consumerGroup, chosen?.ranges, chosen?.ids);
     for await (const page of pages) {
       for (const { letterOffset, messageId } of page) {
         missing.delete(String(letterOffset));
@@ -130,7 +130,7 @@ class ReplayRun {
     await this.#pace.take(letters.length);
     const { copyTo = null, again: isRepeated = false } = this.#options;
     const offsets = letters.map(({ letterOffset }) => letterOffset);
-    const order = { group: this.#group, offsets, copyTo, isRepeated, runId: this.#runId };
+    const order = { group: this.#consumerGroup, offsets, copyTo, isRepeated, runId: this.#runId };
     const asked = { ...order, ...brokerGroup };
     const outcomes = await this.#invocation.client().replay(asked, { signal });
     for (const outcome of outcomes) this.#tally[outcome]++;

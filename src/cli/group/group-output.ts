@@ -24,7 +24,10 @@ const COLUMNS: readonly Column[] = [
   { title: 'to', align: 'right' },
 ];
 
-export function resetText({ group, topic, queues, isDryRun }: OffsetReset, paint: Paint): string {
+export function resetText(
+  { group: consumerGroup, topic, queues, isDryRun }: OffsetReset,
+  paint: Paint,
+): string {
   const verb = isDryRun ? 'would resume' : 'resumes';
   const rows = queues.map((queue) => [
     ...groupCell(queue),
@@ -33,17 +36,17 @@ export function resetText({ group, topic, queues, isDryRun }: OffsetReset, paint
     cell(queue.to),
   ]);
   const lines = [
-    `group ${group} ${verb} in topic ${topic}`,
+    `group ${consumerGroup} ${verb} in topic ${topic}`,
     '',
     ...tableLines([...groupColumn(queues), ...COLUMNS], rows, paint),
   ];
   return `${lines.join('\n')}\n`;
 }
 
-export function resetJson({ group, topic, queues, isDryRun }: OffsetReset): string {
+export function resetJson({ group: consumerGroup, topic, queues, isDryRun }: OffsetReset): string {
   return jsonLine({
     kind: 'offsetReset',
-    group,
+    group: consumerGroup,
     topic,
     isDryRun,
     queues: queues.map(({ queueId, from, to, brokerGroup }) => {

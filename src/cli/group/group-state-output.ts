@@ -48,8 +48,12 @@ const QUEUE_COLUMNS = [
 ];
 const LABEL_WIDTH = 16;
 
-export function lagListText(groups: readonly ListedGroup[], columns: number, paint: Paint): string {
-  const rows = groups.map(
+export function lagListText(
+  consumerGroups: readonly ListedGroup[],
+  columns: number,
+  paint: Paint,
+): string {
+  const rows = consumerGroups.map(
     ({ description, activity: { inFlightCount, lag, lagMs, memberCount } }) => [
       cell(description.group),
       cell(memberCount, memberCount === 0 && lag > 0 ? 'bad' : 'plain'),
@@ -66,7 +70,7 @@ export function lagListText(groups: readonly ListedGroup[], columns: number, pai
 }
 
 export function lagListJson(listed: readonly ListedGroup[]): string {
-  const groups = listed.map(
+  const consumerGroups = listed.map(
     ({ description, activity: { inFlightCount, lag, lagMs, memberCount } }) =>
       Object.assign(groupObject(description), {
         memberCount,
@@ -75,12 +79,12 @@ export function lagListJson(listed: readonly ListedGroup[]): string {
         inFlightCount,
       }),
   );
-  return jsonLine({ kind: 'groupList', groups });
+  return jsonLine({ kind: 'groupList', groups: consumerGroups });
 }
 
 /** @param details null: the brokers are too old to give them */
 export function groupStateText(
-  group: GroupDescription,
+  consumerGroup: GroupDescription,
   details: GroupDetails | null,
   columns: number,
   paint: Paint,
@@ -92,14 +96,14 @@ export function groupStateText(
   const { heads: [oldest] = [], members = [] } = details ?? {};
   const sections = [
     [
-      `group ${paint(group.group, 'bold')}, ${plural(sum(group, 'lag'), 'message')} to consume`,
+      `group ${paint(consumerGroup.group, 'bold')}, ${plural(sum(consumerGroup, 'lag'), 'message')} to consume`,
       ...(oldest === undefined ? [] : field('oldest', headText(oldest))),
       ...(details === null
         ? []
         : field('members', `${connectedCount(members) || 'none'} connected`)),
-      ...policyLines(group, paint),
+      ...policyLines(consumerGroup, paint),
     ],
-    queueTable(group, details, columns, paint),
+    queueTable(consumerGroup, details, columns, paint),
     ...members.map((member) => [
       `member ${paint(printable(member.clientId), 'bold')}${member.isConnected ? '' : ', not connected'}`,
       ...memberFields(member).flatMap(([label, text]) => (text === '' ? [] : field(label, text))),
@@ -124,14 +128,14 @@ function headText(head: Located<QueueHead>): string {
 }
 
 function queueTable(
-  group: GroupDescription,
+  consumerGroup: GroupDescription,
   details: GroupDetails | null,
   columns: number,
   paint: Paint,
 ): readonly string[] {
-  if (group.queues.length === 0) return [];
+  if (consumerGroup.queues.length === 0) return [];
   const headOf = headFinder(details);
-  const rows = group.queues.map((queue) => {
+  const rows = consumerGroup.queues.map((queue) => {
     const head = headOf(queue);
     const facts = [queue.topic, queue.queueId, queue.nextOffset, queue.inFlightCount, queue.lag];
     return [
@@ -145,7 +149,7 @@ function queueTable(
     dispensable: ['next', 'in flight'],
   };
   return fittingTable(
-    [...groupColumn(group.queues), ...QUEUE_COLUMNS],
+    [...groupColumn(consumerGroup.queues), ...QUEUE_COLUMNS],
     rows,
     omissions,
     columns,
@@ -170,9 +174,12 @@ function memberFields(member: Member): readonly (readonly [string, string])[] {
   ];
 }
 
-export function groupStateJson(group: GroupDescription, details: GroupDetails | null): string {
+export function groupStateJson(
+  consumerGroup: GroupDescription,
+  details: GroupDetails | null,
+): string {
   const headOf = headFinder(details);
-  const queues = group.queues.map((queue) => ({
+  const queues = consumerGroup.queues.map((queue) => ({
     ...queueObject(queue),
     lagMs: details && (headOf(queue)?.ageMs ?? 0),
   }));
@@ -180,10 +187,10 @@ export function groupStateJson(group: GroupDescription, details: GroupDetails | 
   return jsonLine({
     kind: 'group',
     group: {
-      ...groupObject(group),
-      lag: String(sum(group, 'lag')),
+      ...groupObject(consumerGroup),
+      lag: String(sum(consumerGroup, 'lag')),
       lagMs: details && (oldest?.ageMs ?? 0),
-      inFlightCount: sum(group, 'inFlightCount'),
+      inFlightCount: sum(consumerGroup, 'inFlightCount'),
       oldest:
         oldest === undefined
           ? null

@@ -34,22 +34,22 @@ interface ResetOptions {
 }
 
 export function addGroupCommand(program: Command, run: Run): Command {
-  const group = program
+  const groupCommand = program
     .command('group')
     .description('consumer groups: lag, members, retries and offsets');
-  withPolicy(group.command('create'))
+  withPolicy(groupCommand.command('create'))
     .description('create a consumer group; the first poll of one creates it as well')
     .addHelpText('after', CREATE_HELP)
     .action((name: string, options: PolicyOptions, command: Command) =>
       run(command, (invocation) => change(invocation, name, options, true), 'write'),
     );
-  withPolicy(group.command('set'))
+  withPolicy(groupCommand.command('set'))
     .description('change how a consumer group retries; it may be running')
     .addHelpText('after', SET_HELP)
     .action((name: string, options: PolicyOptions, command: Command) =>
       run(command, (invocation) => change(invocation, name, options, false), 'write'),
     );
-  group
+  groupCommand
     .command('list')
     .description('list consumer groups with their members and lag')
     .option(...MATCH_OPTION)
@@ -65,7 +65,7 @@ export function addGroupCommand(program: Command, run: Run): Command {
     .action((options: ListOptions, command: Command) =>
       run(command, (invocation) => list(invocation, options)),
     );
-  group
+  groupCommand
     .command('describe')
     .description('show lag by queue, members and what they hold, and the retry policy')
     .argument('<group>', 'consumer group')
@@ -73,7 +73,7 @@ export function addGroupCommand(program: Command, run: Run): Command {
     .action((name: string, _options, command: Command) =>
       run(command, (invocation) => describe(invocation, name)),
     );
-  group
+  groupCommand
     .command('delete')
     .description('delete a consumer group with its offsets and its dead letters')
     .argument('<group>', 'consumer group')
@@ -83,7 +83,7 @@ export function addGroupCommand(program: Command, run: Run): Command {
     .action((name: string, options: DeleteOptions, command: Command) =>
       run(command, (invocation) => deleteGroup(invocation, name, options), 'write'),
     );
-  group
+  groupCommand
     .command('reset-offset')
     .description('move a consumer group to another position in a topic')
     .argument('<group>', 'consumer group')
@@ -99,7 +99,7 @@ export function addGroupCommand(program: Command, run: Run): Command {
     .action((name: string, options: ResetOptions, command: Command) =>
       run(command, (invocation) => reset(invocation, name, options), 'write'),
     );
-  return group;
+  return groupCommand;
 }
 
 interface PolicyOptions {
@@ -179,7 +179,7 @@ Examples:
 
 async function change(
   invocation: Invocation,
-  group: string,
+  consumerGroup: string,
   { attempts: maxAttempts, backoff, deadLetterTopic, liteModel, dryRun }: PolicyOptions,
   mayCreate: boolean,
 ): Promise<CliExit> {
@@ -196,12 +196,12 @@ async function change(
       'give --attempts, --backoff, --dead-letter-topic or --lite-model',
     );
   }
-  const request = { group, mayCreate, ...policy, ...(dryRun && { dryRun }) };
+  const request = { group: consumerGroup, mayCreate, ...policy, ...(dryRun && { dryRun }) };
   const { created, group: made } = await invocation.client().groupChange(request, { signal });
   const isDryRun = dryRun === true;
   const action = `${isDryRun ? 'would be ' : ''}${created ? 'created' : 'changed'}`;
   const verb = created || Object.keys(policy).length > 0 ? action : 'exists already';
-  const text = `group ${group} ${verb}\n${policyLines(made, paint).join('\n')}\n`;
+  const text = `group ${consumerGroup} ${verb}\n${policyLines(made, paint).join('\n')}\n`;
   invocation.print(
     output === 'json' ? groupJson(made, { isDryRun, ...(mayCreate && { created }) }) : text,
   );
@@ -228,15 +228,16 @@ async function list(invocation: Invocation, { match, sort }: ListOptions): Promi
   const all = await client.groupList({ signal });
   const activities = await groupActivities(client, { signal });
   const matches = nameMatcher(match);
-  const groups = all
-    .filter(({ group }) => matches(group))
+  const consumerGroups = all
+    .filter(({ group: consumerGroup }) => matches(consumerGroup))
     .map((description) => ({
       description,
       activity: activities.get(description.group) ?? NO_ACTIVITY,
     }))
     .sort(ORDERS[sort]);
-  if (output === 'json') print(lagListJson(groups));
-  else if (groups.length > 0) print(lagListText(groups, environment.stdout.columns, paint));
+  if (output === 'json') print(lagListJson(consumerGroups));
+  else if (consumerGroups.length > 0)
+    print(lagListText(consumerGroups, environment.stdout.columns, paint));
   else if (all.length > 0) note(`no consumer group matches '${match}'`);
   else note('no consumer group yet; the first poll of one creates it');
   return CLI_EXIT.ok;
@@ -245,7 +246,7 @@ async function list(invocation: Invocation, { match, sort }: ListOptions): Promi
 async function describe(invocation: Invocation, name: string): Promise<CliExit> {
   const { environment, note, output, paint, print, signal } = invocation;
   const client = invocation.client();
-  const group = await client.groupDescribe(name, { signal });
+  const consumerGroup = await client.groupDescribe(name, { signal });
   const details = await groupDetails(client, name, { signal }).catch((error: unknown) => {
     if (!(error instanceof BrokerError) || error.code !== 'unsupported') throw error;
     note(`members are not shown: ${error.message}`);
@@ -254,8 +255,8 @@ async function describe(invocation: Invocation, name: string): Promise<CliExit> 
   const { columns } = environment.stdout;
   print(
     output === 'json'
-      ? groupStateJson(group, details)
-      : groupStateText(group, details, columns, paint),
+      ? groupStateJson(consumerGroup, details)
+      : groupStateText(consumerGroup, details, columns, paint),
   );
   for (const node of details?.silentNodes ?? [])
     note(`${node} did not answer: members connected only to it may be missing`);
@@ -282,15 +283,15 @@ async function deleteGroup(
 ): Promise<CliExit> {
   const { signal, output } = invocation;
   const client = invocation.client();
-  const group = await client.groupDescribe(name, { signal });
-  const size = ownText(group);
+  const consumerGroup = await client.groupDescribe(name, { signal });
+  const size = ownText(consumerGroup);
   if (!isDryRun) {
     const details = (): string => `group ${name} has ${size}\n`;
     await typedConfirmation(invocation, { what: 'group delete', word: name, isAgreed, details });
     await client.groupDelete(name, { signal });
   }
   const text = `group ${name} ${isDryRun ? 'would be deleted' : 'deleted'}, with ${size}\n`;
-  invocation.print(output === 'json' ? groupDeletedJson(group, isDryRun) : text);
+  invocation.print(output === 'json' ? groupDeletedJson(consumerGroup, isDryRun) : text);
   return CLI_EXIT.ok;
 }
 
@@ -326,7 +327,7 @@ function parseTarget(text: string): Place {
 
 async function reset(
   invocation: Invocation,
-  group: string,
+  consumerGroup: string,
   { topic, to: wanted, queue = null, dryRun = false }: ResetOptions,
 ): Promise<CliExit> {
   const { signal, output, paint } = invocation;
@@ -334,18 +335,18 @@ async function reset(
   const nowMs = invocation.environment.clock.wallMs();
   const to: ResetTarget =
     wanted.kind === 'ago' ? { kind: 'time', atMs: Math.max(0, nowMs - wanted.agoMs) } : wanted;
-  const request = { group, topic, queueId: queue, to, dryRun: true };
+  const request = { group: consumerGroup, topic, queueId: queue, to, dryRun: true };
   const queues = await client.resetOffset(request, { signal });
   // Reset each queue to an explicit offset, so that a retry after a lost answer is idempotent.
   const done: Located<QueueReset>[] = [];
   for (const { queueId, to: offset, brokerGroup } of dryRun ? [] : queues) {
     const place = { kind: 'offset', offset } as const;
     const where = brokerGroup === undefined ? {} : { brokerGroup };
-    const one = { group, topic, queueId, to: place, dryRun: false, ...where };
+    const one = { group: consumerGroup, topic, queueId, to: place, dryRun: false, ...where };
     const reset = await client.resetOffset(one, { signal });
     done.push(...reset.map((each) => ({ ...each, ...where })));
   }
-  const result = { group, topic, queues: dryRun ? queues : done, isDryRun: dryRun };
+  const result = { group: consumerGroup, topic, queues: dryRun ? queues : done, isDryRun: dryRun };
   invocation.print(output === 'json' ? resetJson(result) : resetText(result, paint));
   return CLI_EXIT.ok;
 }

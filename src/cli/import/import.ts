@@ -161,12 +161,12 @@ async function importFrom(
 ): Promise<CliExit> {
   const brokers = [];
   for (const broker of await source.findBrokers()) {
-    const [topics, groups, offsets] = await Promise.all([
+    const [topics, consumerGroups, offsets] = await Promise.all([
       source.topics(broker),
       source.groups(broker),
       source.offsets(broker),
     ]);
-    brokers.push({ broker, topics, groups, offsets });
+    brokers.push({ broker, topics, groups: consumerGroups, offsets });
   }
   const plan = planImport(brokers, source.clusterNames, options.topic, options.from);
   const unknown = options.topic.filter((name) => plan.topics.every(({ topic }) => topic !== name));
@@ -250,7 +250,7 @@ async function brokerGroupOf(invocation: Invocation, options: ImportOptions): Pr
 async function showPlan(
   { output, paint, print }: Invocation,
   source: SourceCluster,
-  { topics, groups }: ImportPlan,
+  { topics, groups: consumerGroups }: ImportPlan,
 ): Promise<CliExit> {
   const rows = [];
   for (const { topic, queueCount, queues } of topics) {
@@ -269,7 +269,7 @@ async function showPlan(
   }
   if (output === 'json') {
     const counted = rows.map((row) => ({ ...row, messageCount: String(row.messageCount) }));
-    print(jsonLine({ kind: 'importPlan', topics: counted, groups }));
+    print(jsonLine({ kind: 'importPlan', topics: counted, groups: consumerGroups }));
     return CLI_EXIT.ok;
   }
   const columns = [
@@ -283,11 +283,11 @@ async function showPlan(
     cell(String(messageCount)),
   ]);
   print(`${tableLines(columns, cells, paint).join('\n')}\n`);
-  const names = groups.map(({ group }) => group).join(', ');
+  const names = consumerGroups.map(({ group: consumerGroup }) => consumerGroup).join(', ');
   print(
-    groups.length === 0
+    consumerGroups.length === 0
       ? 'no consumer groups\n'
-      : `${plural(groups.length, 'consumer group')}: ${names}\n`,
+      : `${plural(consumerGroups.length, 'consumer group')}: ${names}\n`,
   );
   return CLI_EXIT.ok;
 }
@@ -301,13 +301,18 @@ function showState(
 ): void {
   const next = nextStep(state);
   if (output === 'json') {
-    const { groups, behindCount, arrivedCount, delayedCount } = state;
+    const { groups: consumerGroups, behindCount, arrivedCount, delayedCount } = state;
     const counts = { copiedCount, behindCount, arrivedCount, delayedCount };
     const texts = Object.entries(counts).map(([name, count]) => [name, String(count)]);
-    const phases = groups.map(({ group, ...each }) => {
+    const phases = consumerGroups.map(({ group: consumerGroup, ...each }) => {
       const { memberCount, missingCount, repeatedCount } = each;
       const counted = { missingCount: String(missingCount), repeatedCount: String(repeatedCount) };
-      return { group, phase: phaseOf({ group, ...each }), memberCount, ...counted };
+      return {
+        group: consumerGroup,
+        phase: phaseOf({ group: consumerGroup, ...each }),
+        memberCount,
+        ...counted,
+      };
     });
     print(jsonLine({ kind: 'importState', ...Object.fromEntries(texts), groups: phases, next }));
     return;

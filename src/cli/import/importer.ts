@@ -84,8 +84,11 @@ export class Importer {
   /** Creates topics and consumer groups, and finds where an earlier run stopped. */
   async prepare(): Promise<void> {
     const { client, plan } = this.#options;
-    for (const { group, maxAttempts } of plan.groups) {
-      await client.groupChange({ group, maxAttempts, mayCreate: true }, { timeoutMs: TIMEOUT_MS });
+    for (const { group: consumerGroup, maxAttempts } of plan.groups) {
+      await client.groupChange(
+        { group: consumerGroup, maxAttempts, mayCreate: true },
+        { timeoutMs: TIMEOUT_MS },
+      );
     }
     const queueCounts = new Map(
       (await client.topicList({ timeoutMs: TIMEOUT_MS })).map((each) => [
@@ -124,46 +127,55 @@ export class Importer {
     const brokers = await source.findBrokers();
     const members = new Map<string, number>();
     // Read the members before the offsets: if a group has stopped, the offsets read afterwards are final.
-    for (const { group } of plan.groups) {
-      const counts = await Promise.all(brokers.map((each) => source.memberCount(each, group)));
-      members.set(group, Math.max(0, ...counts));
+    for (const { group: consumerGroup } of plan.groups) {
+      const counts = await Promise.all(
+        brokers.map((each) => source.memberCount(each, consumerGroup)),
+      );
+      members.set(consumerGroup, Math.max(0, ...counts));
     }
     const found = brokers.map(async (each) => [each, await source.offsets(each)] as const);
     const offsets = new Map(await Promise.all(found));
-    const groups: GroupState[] = [];
-    for (const { group } of plan.groups) {
-      const memberCount = members.get(group) ?? 0;
-      const moved = await this.#moveGroup(group, offsets);
-      if (memberCount === 0) await this.#passRetries(group, offsets);
-      const retries = this.#followers.filter(({ retriesOf }) => retriesOf === group);
+    const consumerGroups: GroupState[] = [];
+    for (const { group: consumerGroup } of plan.groups) {
+      const memberCount = members.get(consumerGroup) ?? 0;
+      const moved = await this.#moveGroup(consumerGroup, offsets);
+      if (memberCount === 0) await this.#passRetries(consumerGroup, offsets);
+      const retries = this.#followers.filter(({ retriesOf }) => retriesOf === consumerGroup);
       const missingCount = moved.missingCount + (memberCount === 0 ? behind(retries) : 0);
-      groups.push({ group, memberCount, ...moved, missingCount });
+      consumerGroups.push({ group: consumerGroup, memberCount, ...moved, missingCount });
     }
     this.#stopped = new Set(
-      groups.filter(({ memberCount }) => memberCount === 0).map(({ group }) => group),
+      consumerGroups
+        .filter(({ memberCount }) => memberCount === 0)
+        .map(({ group: consumerGroup }) => consumerGroup),
     );
     const delayed = await Promise.all(brokers.map((each) => source.delayedCount(each)));
     const ends = sumOfEnds(this.#followers);
     const arrivedCount = ends - this.#endsBefore;
     this.#endsBefore = ends;
     const delayedCount = delayed.reduce((sum, count) => sum + count, 0);
-    return { behindCount: this.behindCount, arrivedCount, delayedCount, groups };
+    return { behindCount: this.behindCount, arrivedCount, delayedCount, groups: consumerGroups };
   }
 
   async #moveGroup(
-    group: string,
+    consumerGroup: string,
     offsets: Offsets,
   ): Promise<Pick<GroupState, 'missingCount' | 'repeatedCount' | 'isAhead'>> {
     const moved = { missingCount: 0, repeatedCount: 0, isAhead: false };
     for (const { topic, queues: planned, retriesOf } of this.#options.plan.topics) {
       if (retriesOf !== null) continue;
       const queues = planned.flatMap((queue) => {
-        const sourceOffset = offsetOf(offsets, queue, group);
+        const sourceOffset = offsetOf(offsets, queue, consumerGroup);
         const { source, queueId: sourceQueueId } = queue;
         return sourceOffset === null ? [] : [{ source, sourceQueueId, sourceOffset }];
       });
       if (queues.length === 0) continue;
-      const answer = await this.#ask({ kind: 'importOffsets', group, topic, queues });
+      const answer = await this.#ask({
+        kind: 'importOffsets',
+        group: consumerGroup,
+        topic,
+        queues,
+      });
       for (const each of answer.queues) {
         moved.missingCount += each.missingCount;
         moved.repeatedCount += each.repeatedCount;
@@ -174,11 +186,11 @@ export class Importer {
   }
 
   /** Skips the retries that the group has already consumed at RocketMQ. */
-  async #passRetries(group: string, offsets: Offsets): Promise<void> {
-    if (this.#stopped.has(group)) return;
+  async #passRetries(consumerGroup: string, offsets: Offsets): Promise<void> {
+    if (this.#stopped.has(consumerGroup)) return;
     for (const follower of this.#followers) {
-      if (follower.retriesOf !== group) continue;
-      const passed = offsetOf(offsets, follower.queue, group) ?? 0;
+      if (follower.retriesOf !== consumerGroup) continue;
+      const passed = offsetOf(offsets, follower.queue, consumerGroup) ?? 0;
       if (passed > follower.next) follower.next = await this.#store(follower, passed, NOTHING);
     }
   }
@@ -375,9 +387,9 @@ const behind = (followers: readonly Follower[]): number =>
 function offsetOf(
   offsets: Offsets,
   { broker, topic, queueId }: PlannedQueue,
-  group: string,
+  consumerGroup: string,
 ): number | null {
-  const queues = offsets.get(broker)?.get(`${topic}@${group}`);
+  const queues = offsets.get(broker)?.get(`${topic}@${consumerGroup}`);
   return queues === undefined ? null : Math.max(0, queues.get(queueId) ?? 0);
 }
 

@@ -4,7 +4,7 @@ import type { JoinTicket } from '../../protocol/admin/admin.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { readContexts } from '../invocation/contexts.ts';
 import type { Invocation } from '../invocation/invocation.ts';
-import { checkDataDir } from './founding.ts';
+import { checkDataDir } from './bootstrap.ts';
 import { machineHostOf, machinesOf } from './machines.ts';
 import { ProductionDirectory, type WrittenMachine } from './production-directory.ts';
 import { STATE_DIRECTORY } from './units.ts';

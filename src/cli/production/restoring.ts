@@ -1,7 +1,7 @@
 /** The machine folders of a restored cluster. It keeps the key, which its users' secrets need, and the authority. */
 import type { RestorePlan } from '../../store/offline/restore/restore-plan.ts';
 import type { Invocation } from '../invocation/invocation.ts';
-import { planGroup, writeGroup } from './founding.ts';
+import { planGroup, writeGroup } from './bootstrap.ts';
 import { dataDirOf, type ProductionFlags } from './joining.ts';
 import { ProductionDirectory, type WrittenMachine } from './production-directory.ts';
 

@@ -36,9 +36,9 @@ export interface Frame {
 }
 
 export async function takeSample(client: MqClient, signal: AbortSignal): Promise<Sample> {
-  const { groups } = await clusterStatus(client, signal);
+  const { groups: brokerGroups } = await clusterStatus(client, signal);
   return Promise.all(
-    groups.map(async (status) => {
+    brokerGroups.map(async (status) => {
       const leader = status.nodes.find(({ nodeId }) => nodeId === status.leader);
       if (leader === undefined)
         return { status, activity: 'no leader: nothing can be sent or received' };
@@ -85,7 +85,7 @@ export function frameOf(before: Sample, now: Sample): Frame {
       );
     }
   }
-  const groups = joinActivities(answered.flatMap(({ activity }) => activity.groups));
+  const consumerGroups = joinActivities(answered.flatMap(({ activity }) => activity.groups));
   return {
     brokerGroups: now.map(({ status }) => status),
     problems: now.flatMap(({ status, activity }) =>
@@ -93,7 +93,7 @@ export function frameOf(before: Sample, now: Sample): Frame {
     ),
     hasRates: answered.length > 0 && answered.every(({ activity, old }) => old !== activity),
     topics: [...topics.values()],
-    groups: [...groups.values()].map((each) => ({
+    groups: [...consumerGroups.values()].map((each) => ({
       ...each,
       outPerSecond: groupRates.get(each.group) ?? 0,
     })),
@@ -120,7 +120,7 @@ export function arranged(frame: Frame, sort: Sort, matches: (name: string) => bo
       .filter(({ topic }) => matches(topic))
       .sort((a, b) => load(b) - load(a) || (a.topic < b.topic ? -1 : 1)),
     groups: frame.groups
-      .filter(({ group }) => matches(group))
+      .filter(({ group: consumerGroup }) => matches(consumerGroup))
       .sort((a, b) => GROUP_ORDER[sort](a, b) || (a.group < b.group ? -1 : 1)),
   };
 }

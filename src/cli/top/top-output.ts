@@ -65,11 +65,11 @@ export function topLines(frame: Frame, atMs: number, screen: Screen): readonly s
   ].slice(0, rows);
 }
 
-function totalsText({ groups, hasRates, problems, topics }: Frame): string {
+function totalsText({ groups: consumerGroups, hasRates, problems, topics }: Frame): string {
   if (!hasRates) return problems.length > 0 ? '' : 'measuring ...';
   const total = (field: Exclude<keyof TopicRates, 'topic'>): number =>
     topics.reduce((sum, topic) => sum + topic[field], 0);
-  const lag = groups.reduce((sum, group) => sum + group.lag, 0);
+  const lag = consumerGroups.reduce((sum, consumerGroup) => sum + consumerGroup.lag, 0);
   const bytes = sizeText(Math.round(total('bytesInPerSecond')));
   return `in ${rateText(total('inPerSecond'))}/s (${bytes}/s)  out ${rateText(total('outPerSecond'))}/s  lag ${lag}`;
 }
@@ -92,13 +92,16 @@ function sectionsOf(frame: Frame): readonly Section[] {
     cell(frame.hasRates ? sizeText(Math.round(topic.bytesInPerSecond)) : '-'),
     rate(topic.outPerSecond),
   ]);
-  const groups = frame.groups.map((group) => [
-    cell(group.group),
-    cell(group.memberCount, group.memberCount === 0 && group.lag > 0 ? 'bad' : 'plain'),
-    rate(group.outPerSecond),
-    cell(group.inFlightCount),
-    cell(group.lag),
-    cell(group.lag === 0 ? '-' : ageText(group.lagMs)),
+  const consumerGroups = frame.groups.map((consumerGroup) => [
+    cell(consumerGroup.group),
+    cell(
+      consumerGroup.memberCount,
+      consumerGroup.memberCount === 0 && consumerGroup.lag > 0 ? 'bad' : 'plain',
+    ),
+    rate(consumerGroup.outPerSecond),
+    cell(consumerGroup.inFlightCount),
+    cell(consumerGroup.lag),
+    cell(consumerGroup.lag === 0 ? '-' : ageText(consumerGroup.lagMs)),
   ]);
   return [
     {
@@ -116,7 +119,7 @@ function sectionsOf(frame: Frame): readonly Section[] {
     },
     {
       name: 'groups',
-      rows: groups,
+      rows: consumerGroups,
       columns: [
         ...leftColumns('group'),
         ...rightColumns('members'),
@@ -145,13 +148,13 @@ function sectionLines(
 }
 
 function nodesOf({ brokerGroups }: Frame) {
-  return brokerGroups.flatMap((group) =>
-    group.nodes.map((node) => ({
-      brokerGroup: group.group,
+  return brokerGroups.flatMap((brokerGroup) =>
+    brokerGroup.nodes.map((node) => ({
+      brokerGroup: brokerGroup.group,
       id: node.nodeId,
       role: node.report?.role ?? null,
-      state: shownState(node, leaderOf(group)),
-      lag: lagOf(node.report, leaderOf(group)),
+      state: shownState(node, leaderOf(brokerGroup)),
+      lag: lagOf(node.report, leaderOf(brokerGroup)),
       syncMsP99: node.report?.disk.syncMsP99 ?? null,
       freeBytes: node.report?.disk.room?.freeBytes ?? null,
     })),
@@ -176,13 +179,15 @@ export function topJson(frame: Frame, atMs: number): string {
       bytesInPerSecond: rate(topic.bytesInPerSecond),
       outPerSecond: rate(topic.outPerSecond),
     })),
-    groups: frame.groups.map(({ group, inFlightCount, lag, lagMs, memberCount, outPerSecond }) => ({
-      name: group,
-      memberCount,
-      outPerSecond: rate(outPerSecond),
-      inFlightCount,
-      lag: String(lag),
-      lagMs,
-    })),
+    groups: frame.groups.map(
+      ({ group: consumerGroup, inFlightCount, lag, lagMs, memberCount, outPerSecond }) => ({
+        name: consumerGroup,
+        memberCount,
+        outPerSecond: rate(outPerSecond),
+        inFlightCount,
+        lag: String(lag),
+        lagMs,
+      }),
+    ),
   });
 }

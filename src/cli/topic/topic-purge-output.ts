@@ -56,9 +56,9 @@ export function purgeJson(purge: Purge): string {
     topic: purge.topic,
     isDryRun: purge.isDryRun,
     ...Object.fromEntries(totals),
-    groups: purge.plans.flatMap(({ brokerGroup, groups }) =>
-      groups.map(({ group, unconsumedCount, inFlightCount }) => ({
-        group,
+    groups: purge.plans.flatMap(({ brokerGroup, groups: consumerGroups }) =>
+      consumerGroups.map(({ group: consumerGroup, unconsumedCount, inFlightCount }) => ({
+        group: consumerGroup,
         brokerGroup,
         unconsumedCount: String(unconsumedCount),
         inFlightCount: String(inFlightCount),

@@ -8,7 +8,7 @@ import { openGate } from '../../broker/front/access/access-gate.ts';
 import type { IntegrityReport } from '../../broker/group/admin/view/node-report.ts';
 import type { TopicLag } from '../../broker/group/query/lag-watch.ts';
 import { logOrigin } from '../../raft/entry.ts';
-import { foundingMembership } from '../../raft/membership.ts';
+import { bootstrapMembership } from '../../raft/membership.ts';
 import type { Leadership, ReplicaStatus } from '../../replica/replica.ts';
 import type { SnapshotMetrics } from '../../replica/snapshot/snapshot-status.ts';
 import { type HttpEndpoint, startHttpEndpoint } from './endpoint.ts';
@@ -28,7 +28,7 @@ const HEALTHY: ReplicaStatus = {
   durableIndex: LogIndex(119),
   commitIndex: LogIndex(118),
   appliedIndex: LogIndex(117),
-  membership: logOrigin(foundingMembership([{ nodeId: NodeId('n1'), raftAddress: 'a:1' }]))
+  membership: logOrigin(bootstrapMembership([{ nodeId: NodeId('n1'), raftAddress: 'a:1' }]))
     .membership,
   isMembershipCommitted: true,
   endOffset: PhysicalOffset(0),

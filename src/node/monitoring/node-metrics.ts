@@ -289,7 +289,7 @@ export class NodeMetrics {
     const { counters, wallMs } = this.#sources;
     const { state } = this.#replica;
     const topics = new Set(state.topics().map(({ topic }) => topic));
-    const consumerGroups = new Set(state.groups().map(({ group }) => group));
+    const consumerGroups = new Set(state.groups().map(({ group: consumerGroup }) => consumerGroup));
     counters.traffic.keepOnly(
       (topic) => topics.has(topic),
       (consumerGroup) => consumerGroups.has(consumerGroup),

@@ -15,18 +15,18 @@ import { GroupTable } from './group-table.tsx';
 import { ResetOffset } from './reset-offset.tsx';
 
 export function Groups({ place }: { readonly place: Place }): VNode {
-  const { groups } = useWords();
+  const { groups: groupWords } = useWords();
   const { find = '', from = '0', sort = 'lag' } = place.asks;
   const live = useAnswer('groups', { find, from, sort });
   return (
     <>
-      <h1 tabIndex={-1}>{groups.title}</h1>
-      <Finder place={place} sorts={groups.sorts} sort={sort} />
+      <h1 tabIndex={-1}>{groupWords.title}</h1>
+      <Finder place={place} sorts={groupWords.sorts} sort={sort} />
       <Answered live={live} silent={live.answer?.silent ?? []}>
         {(page) =>
           page.count === 0 ? (
             <Empty>
-              <p>{find === '' ? groups.empty : groups.emptyFind}</p>
+              <p>{find === '' ? groupWords.empty : groupWords.emptyFind}</p>
               {find === '' && <Command text="mq-raft consume orders --group billing" />}
             </Empty>
           ) : (
@@ -48,11 +48,11 @@ export function Groups({ place }: { readonly place: Place }): VNode {
 
 export function Group({ name }: { readonly name: string }): VNode {
   const live = useAnswer('group', { name });
-  const { groups } = useWords();
+  const { groups: groupWords } = useWords();
   return (
     <>
       <p class="back">
-        <a href={linkTo('groups')}>{groups.title}</a>
+        <a href={linkTo('groups')}>{groupWords.title}</a>
       </p>
       <h1 tabIndex={-1}>
         <Foreign text={name} />
@@ -71,30 +71,32 @@ const QUEUES_MAX = 100;
 
 function GroupDetails({ view }: { readonly view: GroupView }): VNode {
   const words = useWords();
-  const { groups } = words;
-  const { group, history } = view;
-  const queues = (group.queues as readonly Queue[]).toSorted((a, b) => b.lag - a.lag);
+  const { groups: groupWords } = words;
+  const { group: consumerGroup, history } = view;
+  const queues = (consumerGroup.queues as readonly Queue[]).toSorted((a, b) => b.lag - a.lag);
   return (
     <>
       <GroupFacts queues={queues} view={view} />
-      <ResetButton group={group.group} queues={queues} />
+      <ResetButton group={consumerGroup.group} queues={queues} />
       <section class="card">
         {history.length > 1 ? (
           <Chart
-            label={groups.lagTitle}
+            label={groupWords.lagTitle}
             points={history.map(({ atMs, lag }) => ({ atMs, value: lag }))}
           />
         ) : (
           <>
-            <h2>{groups.lagTitle}</h2>
-            <p class="quiet">{groups.lagShort}</p>
+            <h2>{groupWords.lagTitle}</h2>
+            <p class="quiet">{groupWords.lagShort}</p>
           </>
         )}
       </section>
       <section class="card">
-        <h2>{queues.length > QUEUES_MAX ? groups.firstQueues(QUEUES_MAX) : words.topics.queues}</h2>
+        <h2>
+          {queues.length > QUEUES_MAX ? groupWords.firstQueues(QUEUES_MAX) : words.topics.queues}
+        </h2>
         {queues.length === 0 ? (
-          <p class="quiet">{groups.noQueues}</p>
+          <p class="quiet">{groupWords.noQueues}</p>
         ) : (
           <Table
             label={words.topics.queues}
@@ -116,8 +118,8 @@ function GroupFacts({
   readonly view: GroupView;
 }): VNode {
   const words = useWords();
-  const { groups } = words;
-  const { deadLetters, deadLetterTopic, group, maxAttempts } = view.group;
+  const { groups: groupWords } = words;
+  const { deadLetters, deadLetterTopic, group: consumerGroup, maxAttempts } = view.group;
   const sumText = (of: (queue: Queue) => number): string =>
     countText(
       queues.reduce((total, queue) => total + of(queue), 0),
@@ -128,28 +130,28 @@ function GroupFacts({
   return (
     <Facts
       facts={[
-        [groups.lag, sumText(({ lag }) => lag)],
-        [groups.inFlight, sumText(({ inFlightCount }) => inFlightCount)],
+        [groupWords.lag, sumText(({ lag }) => lag)],
+        [groupWords.inFlight, sumText(({ inFlightCount }) => inFlightCount)],
         [
-          groups.letters,
-          letterCount === 0 ? letters : <a href={linkTo('letters', group)}>{letters}</a>,
+          groupWords.letters,
+          letterCount === 0 ? letters : <a href={linkTo('letters', consumerGroup)}>{letters}</a>,
         ],
-        [groups.attempts, countText(maxAttempts, words)],
-        [groups.backoff, backoffText(view, words)],
-        [groups.deadTo, <Foreign key="dead" text={deadLetterTopic ?? ''} />],
+        [groupWords.attempts, countText(maxAttempts, words)],
+        [groupWords.backoff, backoffText(view, words)],
+        [groupWords.deadTo, <Foreign key="dead" text={deadLetterTopic ?? ''} />],
       ]}
     />
   );
 }
 
 function ResetButton({
-  group,
+  group: consumerGroup,
   queues,
 }: {
   readonly group: string;
   readonly queues: readonly Queue[];
 }): VNode | null {
-  const { groups } = useWords();
+  const { groups: groupWords } = useWords();
   const { mayChange } = useAct();
   const [isOpen, setOpen] = useState(false);
   const topics = [...new Set(queues.map(({ topic }) => topic))].sort();
@@ -157,22 +159,24 @@ function ResetButton({
   return (
     <div class="buttons start">
       <button type="button" onClick={() => setOpen(true)}>
-        {groups.reset}
+        {groupWords.reset}
       </button>
-      {isOpen && <ResetOffset group={group} topics={topics} onClose={() => setOpen(false)} />}
+      {isOpen && (
+        <ResetOffset group={consumerGroup} topics={topics} onClose={() => setOpen(false)} />
+      )}
     </div>
   );
 }
 
-function backoffText({ group }: GroupView, words: Words): string {
-  if (group.retry === null) return words.groups.rocketmqBackoff;
-  const { firstMs, lastMs } = group.retry;
+function backoffText({ group: consumerGroup }: GroupView, words: Words): string {
+  if (consumerGroup.retry === null) return words.groups.rocketmqBackoff;
+  const { firstMs, lastMs } = consumerGroup.retry;
   const first = durationText(firstMs, words);
   return firstMs === lastMs ? first : `${first} – ${durationText(lastMs, words)}`;
 }
 
 function queueColumns(words: Words, queues: readonly Queue[]): readonly Column<Queue>[] {
-  const { groups, topics } = words;
+  const { groups: groupWords, topics } = words;
   const inGroups = new Set(queues.map(({ brokerGroup }) => brokerGroup));
   const where: Column<Queue> = {
     title: topics.brokerGroup,
@@ -188,16 +192,16 @@ function queueColumns(words: Words, queues: readonly Queue[]): readonly Column<Q
       ),
     },
     ...(inGroups.size > 1 ? [where] : []),
-    { title: groups.queue, cell: ({ queueId }) => queueId },
-    { title: groups.lag, isNumber: true, cell: ({ lag }) => countText(lag, words) },
+    { title: groupWords.queue, cell: ({ queueId }) => queueId },
+    { title: groupWords.lag, isNumber: true, cell: ({ lag }) => countText(lag, words) },
     {
-      title: groups.inFlight,
+      title: groupWords.inFlight,
       isNumber: true,
       isExtra: true,
       cell: ({ inFlightCount }) => countText(inFlightCount, words),
     },
     {
-      title: groups.offset,
+      title: groupWords.offset,
       isNumber: true,
       isExtra: true,
       cell: ({ consumerOffset }) => countText(consumerOffset, words),

@@ -28,13 +28,13 @@ export function Letters(): VNode {
             <Table
               label={letters.choose}
               rows={having}
-              keyOf={({ group }) => group}
+              keyOf={({ group: consumerGroup }) => consumerGroup}
               columns={[
                 {
                   title: words.groups.group,
-                  cell: ({ group }) => (
-                    <a href={linkTo('letters', group)}>
-                      <Foreign text={group} />
+                  cell: ({ group: consumerGroup }) => (
+                    <a href={linkTo('letters', consumerGroup)}>
+                      <Foreign text={consumerGroup} />
                     </a>
                   ),
                 },
@@ -64,18 +64,18 @@ export function Letters(): VNode {
 
 export function LettersOf({ place }: { readonly place: Place }): VNode {
   const { letters } = useWords();
-  const { asks, name: group } = place;
-  const live = useAnswer('letters', { ...asks, group });
+  const { asks, name: consumerGroup } = place;
+  const live = useAnswer('letters', { ...asks, group: consumerGroup });
   return (
     <>
       <p class="back">
         <a href={linkTo('letters')}>{letters.title}</a>
       </p>
       <h1 tabIndex={-1}>
-        <Foreign text={group} />
+        <Foreign text={consumerGroup} />
       </h1>
       <Answered live={live}>
-        {(page) => <Page key={page.brokerGroup} group={group} page={page} place={place} />}
+        {(page) => <Page key={page.brokerGroup} group={consumerGroup} page={page} place={place} />}
       </Answered>
     </>
   );
@@ -87,7 +87,7 @@ interface PageProps {
   readonly place: Place;
 }
 
-function Page({ group, page, place }: PageProps): VNode {
+function Page({ group: consumerGroup, page, place }: PageProps): VNode {
   const { letters: words } = useWords();
   const { mayChange } = useAct();
   const [chosen, setChosen] = useState<ReadonlySet<number>>(new Set());
@@ -103,7 +103,7 @@ function Page({ group, page, place }: PageProps): VNode {
         <GroupChoice chosen={brokerGroup} groups={brokerGroups} place={place} />
       )}
       {mayChange && letters.length > 0 && (
-        <Replay chosen={chosen} group={group} page={page} onChoose={setChosen} />
+        <Replay chosen={chosen} group={consumerGroup} page={page} onChoose={setChosen} />
       )}
       {letters.length === 0 ? (
         <Empty>{words.noneHere}</Empty>
@@ -131,7 +131,7 @@ function Page({ group, page, place }: PageProps): VNode {
 /** Keeps the run id until an answer arrives, so that a retry replays nothing twice. */
 function Replay({
   chosen,
-  group,
+  group: consumerGroup,
   onChoose,
   page,
 }: {
@@ -147,7 +147,7 @@ function Replay({
   const open = page.letters.filter(({ replayedAtMs }) => replayedAtMs === null);
   const replay = async (run: string): Promise<void> => {
     const offsets = [...chosen].sort((a, b) => a - b);
-    const order = { group, brokerGroup: page.brokerGroup, offsets, runId: run };
+    const order = { group: consumerGroup, brokerGroup: page.brokerGroup, offsets, runId: run };
     const answer = await act.make('replay', order);
     if (answer === null) return;
     setOutcomes(answer.outcomes);
@@ -182,7 +182,7 @@ function Replay({
           onRun={() => void replay(runId)}
           onClose={() => setRunId(null)}
         >
-          <p>{words.plan(chosen.size, group)}</p>
+          <p>{words.plan(chosen.size, consumerGroup)}</p>
         </Confirmation>
       )}
     </>
@@ -192,7 +192,7 @@ function Replay({
 /** Chooses the broker group; dead letters are numbered within each. */
 function GroupChoice({
   chosen,
-  groups,
+  groups: brokerGroups,
   place,
 }: {
   readonly chosen: string;
@@ -210,7 +210,7 @@ function GroupChoice({
             stayWith(place, { brokerGroup: event.currentTarget.value, before: '' })
           }
         >
-          {groups.map((name) => (
+          {brokerGroups.map((name) => (
             <option key={name}>{name}</option>
           ))}
         </select>

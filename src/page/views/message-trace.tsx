@@ -33,7 +33,7 @@ export function Trace({
 }): VNode {
   const { messages, trace } = useWords();
   const [isAsked, setAsked] = useState(isOpen);
-  const { groups, heldUntilMs, message } = found;
+  const { groups: consumerGroups, heldUntilMs, message } = found;
   return (
     <section>
       <h3>{trace.history}</h3>
@@ -58,19 +58,21 @@ export function Trace({
             <Foreign text={messages.deadLetterOf(message.deadLetterOf.topic)} />
           </li>
         )}
-        {groups.slice(0, ROWS_MAX).map((each) => (
+        {consumerGroups.slice(0, ROWS_MAX).map((each) => (
           <GroupState key={each.group} {...each} />
         ))}
-        {groups.length === 0 && heldUntilMs === null && <li class="open">{messages.nobody}</li>}
+        {consumerGroups.length === 0 && heldUntilMs === null && (
+          <li class="open">{messages.nobody}</li>
+        )}
       </ul>
-      <Rest count={groups.length} shown={ROWS_MAX} />
+      <Rest count={consumerGroups.length} shown={ROWS_MAX} />
     </section>
   );
 }
 
 function History({ found }: { readonly found: FoundView }): VNode {
   const { trace } = useWords();
-  const { brokerGroup, groups, message } = found;
+  const { brokerGroup, groups: consumerGroups, message } = found;
   const { bornHost, bornTimestampMs, deadLetterOf, messageId } = message;
   const topic = deadLetterOf?.topic ?? message.topic;
   const live = useAnswer(
@@ -84,7 +86,7 @@ function History({ found }: { readonly found: FoundView }): VNode {
     },
     PERIOD_MS,
   );
-  const states = JSON.stringify(groups);
+  const states = JSON.stringify(consumerGroups);
   const traced = useRef(states);
   useEffect(() => {
     if (traced.current !== states) live.refresh();
@@ -119,7 +121,7 @@ function Step({
   client,
   detail,
   event,
-  group,
+  group: consumerGroup,
   isApproximate,
   topic,
   untilMs,
@@ -136,7 +138,7 @@ function Step({
     <li class={LOOKS[event] ?? 'done'}>
       <Time atMs={atMs} />
       <span>
-        {group !== undefined && <Foreign text={`${group}: `} />}
+        {consumerGroup !== undefined && <Foreign text={`${consumerGroup}: `} />}
         {trace.events[event]}
         <small>
           <Foreign text={details.join(' · ')} />
@@ -146,12 +148,18 @@ function Step({
   );
 }
 
-function GroupState({ attempt, clientId, group, state, visibleAtMs }: MessageInGroup): VNode {
+function GroupState({
+  attempt,
+  clientId,
+  group: consumerGroup,
+  state,
+  visibleAtMs,
+}: MessageInGroup): VNode {
   const { messages } = useWords();
   return (
     <li class={state === 'passed' ? 'done' : 'open'}>
       <span>
-        <Foreign text={messages.states[state](group, attempt, clientId)} />
+        <Foreign text={messages.states[state](consumerGroup, attempt, clientId)} />
         {state === 'inFlight' && (
           <small>
             <Time atMs={visibleAtMs} /> {messages.againAt}

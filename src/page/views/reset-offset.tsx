@@ -11,7 +11,7 @@ type Plan = Changes['planReset']['answer']['queues'];
 type Kind = 'earliest' | 'latest' | 'time';
 
 export function ResetOffset({
-  group,
+  group: consumerGroup,
   onClose,
   topics,
 }: {
@@ -30,10 +30,10 @@ export function ResetOffset({
   const isComplete = kind !== 'time' || !Number.isNaN(atMs);
   const ask = async (): Promise<void> => {
     const to: ResetRequest['to'] = kind === 'time' ? { atMs } : kind;
-    setPlan((await act.make('planReset', { group, topic, to }))?.queues ?? null);
+    setPlan((await act.make('planReset', { group: consumerGroup, topic, to }))?.queues ?? null);
   };
   const run = async (queues: Plan): Promise<void> => {
-    const done = await act.make('reset', { group, topic, queues });
+    const done = await act.make('reset', { group: consumerGroup, topic, queues });
     if (done !== null) setDone(true);
   };
   /** Changing a choice discards the plan. */
@@ -44,7 +44,7 @@ export function ResetOffset({
   const onRun = (): void => void (plan === null ? ask() : run(plan));
   return (
     <Confirmation
-      title={reset.title(group)}
+      title={reset.title(consumerGroup)}
       act={act}
       run={plan === null ? reset.show : reset.run}
       isDanger={plan !== null}

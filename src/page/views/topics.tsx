@@ -177,7 +177,7 @@ type Queue = TopicView['topic']['queues'][number] & { readonly brokerGroup?: str
 function TopicDetails({ view }: { readonly view: TopicView }): VNode {
   const words = useWords();
   const { topics } = words;
-  const { groupCount, groups, topic } = view;
+  const { groupCount, groups: consumerGroups, topic } = view;
   const queues = topic.queues as readonly Queue[];
   const messageCount = queues.reduce((sum, queue) => sum + queue.nextOffset - queue.minOffset, 0);
   const { maxRetentionMs = 0, minRetentionMs, nextDeliveryAtMs } = topic;
@@ -206,12 +206,12 @@ function TopicDetails({ view }: { readonly view: TopicView }): VNode {
       </p>
       <section class="card">
         <h2>{topics.consumers}</h2>
-        {groups.length === 0 ? (
+        {consumerGroups.length === 0 ? (
           <p class="quiet">{topics.noConsumers}</p>
         ) : (
           <>
-            <GroupTable rows={groups} nowMs={Date.now()} />
-            <Rest count={groupCount} shown={groups.length} />
+            <GroupTable rows={consumerGroups} nowMs={Date.now()} />
+            <Rest count={groupCount} shown={consumerGroups.length} />
           </>
         )}
       </section>

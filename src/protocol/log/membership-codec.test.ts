@@ -5,7 +5,7 @@ import { crc32 } from '../../base/crc32.ts';
 import { LogIndex, NodeId, PhysicalOffset, Term } from '../../base/units.ts';
 import { type EntryDesc, entrySizeBytes } from '../../raft/entry.ts';
 import {
-  foundingMembership,
+  bootstrapMembership,
   MEMBER_COUNT_MAX,
   type Membership,
   NODE_IDS_REMOVED_MAX,
@@ -24,7 +24,7 @@ import {
 const raw = messageCodec<object>('mqraft.MembershipRecord');
 const n = (number: number) => NodeId(`n${number}`);
 
-const founded = foundingMembership([
+const founded = bootstrapMembership([
   { nodeId: n(1), raftAddress: 'a:1' },
   { nodeId: n(2), raftAddress: 'b:1' },
 ]);

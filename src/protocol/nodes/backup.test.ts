@@ -3,7 +3,7 @@ import { deepEqual, ok, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { LogIndex, NodeId, PhysicalOffset, Term } from '../../base/units.ts';
-import { foundingMembership } from '../../raft/membership.ts';
+import { bootstrapMembership } from '../../raft/membership.ts';
 import { CodecError } from '../schema.ts';
 import { BACKUP_METHODS } from './backup.ts';
 
@@ -25,7 +25,7 @@ const aSnapshot = record({
   sha256: 'ab'.repeat(32),
   chunkCount: chunks,
 }));
-const membership = foundingMembership([{ nodeId: NodeId('n1'), raftAddress: 'n1:1' }]);
+const membership = bootstrapMembership([{ nodeId: NodeId('n1'), raftAddress: 'n1:1' }]);
 const aLogged = aCount.map((index) => ({ index: LogIndex(index), membership }));
 const aBase = fc.oneof(
   fc.constant({ desc: null, headerCrc: 0 }),

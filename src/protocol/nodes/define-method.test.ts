@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { crc32 } from '../../base/crc32.ts';
 import { NodeId } from '../../base/units.ts';
-import { foundingMembership } from '../../raft/membership.ts';
+import { bootstrapMembership } from '../../raft/membership.ts';
 import { encodeMembership } from '../log/membership-codec.ts';
 import { CodecError, type MessageCodec, messageCodec, serviceDefinition } from '../schema.ts';
 import { BACKUP_METHODS } from './backup.ts';
@@ -26,7 +26,7 @@ const SERVICES: Record<string, Record<string, Method<unknown, unknown>>> = {
 /** A message as protobufjs takes it, and its value in memory where that differs. */
 type Sample = readonly [wire: object, value?: unknown];
 
-const group = foundingMembership([{ nodeId: NodeId('n1'), raftAddress: 'a:1' }]);
+const group = bootstrapMembership([{ nodeId: NodeId('n1'), raftAddress: 'a:1' }]);
 const membership = encodeMembership(group);
 const last = { term: 3, index: 2 ** 40 };
 const desc = { last, endOffset: 4096, membershipIndex: 7, membership };

@@ -5,7 +5,7 @@ import { crc32 } from '../../base/crc32.ts';
 import { LogIndex, NodeId, PhysicalOffset, Term } from '../../base/units.ts';
 import { ENTRY_HEADER_SIZE_BYTES, type EntryDesc, entrySizeBytes } from '../../raft/entry.ts';
 import {
-  foundingMembership,
+  bootstrapMembership,
   type LoggedMembership,
   type Membership,
 } from '../../raft/membership.ts';
@@ -18,7 +18,7 @@ import { decodePeerFrame, encodePeerFrame, type PeerContent } from './peer-codec
 const entryId = { term: Term(3), index: LogIndex(41) };
 
 const membership: Membership = {
-  ...foundingMembership([
+  ...bootstrapMembership([
     { nodeId: NodeId('n1'), raftAddress: 'a:1' },
     { nodeId: NodeId('n2'), raftAddress: 'b:1' },
   ]),

@@ -2,7 +2,7 @@ import { deepEqual, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { LogIndex, NodeId, PhysicalOffset, Term } from '../../base/units.ts';
-import { foundingMembership } from '../../raft/membership.ts';
+import { bootstrapMembership } from '../../raft/membership.ts';
 import { CodecError } from '../schema.ts';
 import { SNAPSHOT_METHODS } from './snapshots.ts';
 
@@ -36,7 +36,7 @@ const snapshot = fc.record(
   { noNullPrototype: true },
 );
 const { membership } = {
-  membership: foundingMembership([{ nodeId: NodeId('n1'), raftAddress: 'a:1' }]),
+  membership: bootstrapMembership([{ nodeId: NodeId('n1'), raftAddress: 'a:1' }]),
 };
 const base = fc.option(
   fc.record(

@@ -33,8 +33,18 @@ const FULL_PARSES_PER_PATTERN = 64;
 
 /** The long names of the fields, in the order of the letters `a` to `m` that stand for them in the second form. */
 const FIELD_NAMES = [
-  ...['producerGroup', 'topic', 'defaultTopic', 'defaultTopicQueueNums', 'queueId', 'sysFlag'],
-  ...['bornTimestamp', 'flag', 'properties', 'reconsumeTimes', 'unitMode', 'maxReconsumeTimes'],
+  'producerGroup',
+  'topic',
+  'defaultTopic',
+  'defaultTopicQueueNums',
+  'queueId',
+  'sysFlag',
+  'bornTimestamp',
+  'flag',
+  'properties',
+  'reconsumeTimes',
+  'unitMode',
+  'maxReconsumeTimes',
   'batch',
 ];
 const GROUP = FIELD_NAMES.indexOf('producerGroup');

@@ -9,7 +9,7 @@ import {
 } from '../../../test/replica/handshake-fixture.ts';
 import { LogIndex, NodeId, Term } from '../../base/units.ts';
 import type { PeerIdentity } from '../../protocol/nodes/peer-codec.ts';
-import { foundingMembership, type LoggedMembership, type Member } from '../../raft/membership.ts';
+import { bootstrapMembership, type LoggedMembership, type Member } from '../../raft/membership.ts';
 import { ORIGIN } from '../../store/log/segments/log-base.ts';
 import { STRANGERS_MAX } from '../limits.ts';
 import { createRoster, PeerRoster, type Refusal } from './handshake.ts';
@@ -267,7 +267,7 @@ test('a start takes the membership of the log, and forgets nodes and stores that
           notePeer: () => assert.fail('nobody has come yet'),
           forgetPeer: (nodeId) => forgotten.push(nodeId),
         },
-        members: foundingMembership([describe(n(1))]).members,
+        members: bootstrapMembership([describe(n(1))]).members,
         addresses: { raft: '', grpc: '', http: '' },
       },
       () => assert.fail('nobody has come yet'),

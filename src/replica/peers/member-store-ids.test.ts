@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { LogIndex, NodeId, PhysicalOffset, Term } from '../../base/units.ts';
 import type { CoreStatus } from '../../raft/core-types.ts';
 import {
+  bootstrapMembership,
   type ChangeProblem,
-  foundingMembership,
   type MembershipStep,
 } from '../../raft/membership.ts';
 import { PIN_RETRY_TICKS } from '../limits.ts';
@@ -12,7 +12,7 @@ import type { ChangeOutcome } from '../replica.ts';
 import { MemberStoreIds } from './member-store-ids.ts';
 
 const n = (number: number) => NodeId(`n${number}`);
-const founders = foundingMembership(
+const founders = bootstrapMembership(
   [1, 2, 3].map((i) => ({ nodeId: n(i), raftAddress: `a:${i}` })),
 );
 

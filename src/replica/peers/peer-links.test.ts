@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '../../../test/memory/manual-clock.ts';
 import { NodeId } from '../../base/units.ts';
-import { foundingMembership } from '../../raft/membership.ts';
+import { bootstrapMembership } from '../../raft/membership.ts';
 import { DISMISSAL_MS, FAREWELL_MS } from '../limits.ts';
 import { PeerLinks } from './peer-links.ts';
 
 const n = (number: number) => NodeId(`n${number}`);
 
 const group = (...addresses: readonly string[]) =>
-  foundingMembership(addresses.map((raftAddress, i) => ({ nodeId: n(i + 1), raftAddress })))
+  bootstrapMembership(addresses.map((raftAddress, i) => ({ nodeId: n(i + 1), raftAddress })))
     .members;
 
 function openLinks() {

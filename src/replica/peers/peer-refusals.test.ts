@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FatalError } from '../../base/errors.ts';
 import { NodeId } from '../../base/units.ts';
-import { foundingMembership, type Membership } from '../../raft/membership.ts';
+import { bootstrapMembership, type Membership } from '../../raft/membership.ts';
 import { REFUSED_BY_GROUP_MS } from '../limits.ts';
 import { isRefusedByMost, PeerRefusals } from './peer-refusals.ts';
 
 const n = (number: number) => NodeId(`n${number}`);
 const groupOf = (...numbers: readonly number[]): Membership =>
-  foundingMembership(numbers.map((number) => ({ nodeId: n(number), raftAddress: 'a:1' })));
+  bootstrapMembership(numbers.map((number) => ({ nodeId: n(number), raftAddress: 'a:1' })));
 
 const rows: readonly {
   readonly members: readonly number[];

@@ -7,7 +7,7 @@ import {
 } from '../../../test/replica/handshake-fixture.ts';
 import { LogIndex, NodeId, Term } from '../../base/units.ts';
 import { encodePeerFrame, type PeerIdentity } from '../../protocol/nodes/peer-codec.ts';
-import { foundingMembership } from '../../raft/membership.ts';
+import { bootstrapMembership } from '../../raft/membership.ts';
 import type { Message } from '../../raft/messages.ts';
 import { PeerRoster } from './handshake.ts';
 import { InboundSession, OutboundSession } from './peer-session.ts';
@@ -72,7 +72,7 @@ function rosterOf(self: PeerIdentity, memory = new MemoryPeerMemory()): PeerRost
   const members = voters.map((id) => ({ nodeId: NodeId(id), raftAddress: `${id}:10912` }));
   const membership = {
     index: LogIndex(membershipIndex),
-    membership: foundingMembership(members),
+    membership: bootstrapMembership(members),
   };
   return new PeerRoster({
     self: fixed,

@@ -1,11 +1,11 @@
 /** The log of the group as one process sees it. */
 import { NodeId } from '../../../src/base/units.ts';
-import { foundingMembership } from '../../../src/raft/membership.ts';
+import { bootstrapMembership } from '../../../src/raft/membership.ts';
 import type { NodeAddresses, Replica, ReplicaStatus } from '../../../src/replica/replica.ts';
 import type { BrokerGroup } from './broker-group.ts';
 
 export const NODE_IDS = ['n1', 'n2', 'n3'].map(NodeId);
-const MEMBERS = foundingMembership(NODE_IDS.map((nodeId) => ({ nodeId, raftAddress: nodeId })));
+const MEMBERS = bootstrapMembership(NODE_IDS.map((nodeId) => ({ nodeId, raftAddress: nodeId })));
 
 type Listener<Name extends 'onLeadership' | 'onRoleChange' | 'onApplied'> = Parameters<
   Replica[Name]

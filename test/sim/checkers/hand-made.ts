@@ -13,7 +13,7 @@ import {
   type SnapshotDesc,
 } from '../../../src/raft/entry.ts';
 import {
-  foundingMembership,
+  bootstrapMembership,
   type LoggedMembership,
   type Membership,
 } from '../../../src/raft/membership.ts';
@@ -197,7 +197,7 @@ export function membershipOf(
 ): Membership {
   const sets = [voters, change.outgoing ?? [], change.learners ?? []].flat();
   const members = [...new Set(sets)].map((nodeId) => ({ nodeId, raftAddress: `${nodeId}:1` }));
-  return { ...foundingMembership(members), voters, ...change };
+  return { ...bootstrapMembership(members), voters, ...change };
 }
 
 /** Entries of 80 bytes each, from `first` on, one per given term. */

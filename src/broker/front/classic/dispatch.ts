@@ -19,7 +19,6 @@ import {
   putRules,
   updateUser,
 } from './admin/access-admin.ts';
-import { consumeDirectly, getConsumerRunningInfo } from './admin/consumer-relay.ts';
 import {
   getAllProducers,
   getBrokerConsumeStats,
@@ -29,8 +28,14 @@ import {
   getSubscription,
   getTopicsOfGroup,
   resetOffset,
-} from './admin/group-admin.ts';
-import { deleteGroup, getAllGroupConfig, getGroupConfig, putGroup } from './admin/group-config.ts';
+} from './admin/consumer-group-admin.ts';
+import {
+  deleteGroup,
+  getAllGroupConfig,
+  getGroupConfig,
+  putGroup,
+} from './admin/consumer-group-config.ts';
+import { consumeDirectly, getConsumerRunningInfo } from './admin/consumer-relay.ts';
 import { putGroups, putTopics } from './admin/list-admin.ts';
 import { getBrokerConfig, getRuntimeInfo } from './admin/node-admin.ts';
 import { getConsumeTimeSpans, viewStatistic } from './admin/statistics.ts';

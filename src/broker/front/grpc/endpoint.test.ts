@@ -35,7 +35,7 @@ describe('every call', () => {
     syncLiteSubscription: {},
   };
 
-  test('without a client id is refused in its status, not with a gRPC error (S-09)', async (t) => {
+  test('without a client id is refused in its status, not with a gRPC error', async (t) => {
     const { connect } = await setUp(t);
     const client = connect(null);
     for (const [method, request] of Object.entries(requests)) {
@@ -47,7 +47,7 @@ describe('every call', () => {
   });
 
   for (const language of ['HTTP', 'nodejs', 'DOT_NET', null]) {
-    test(`accepts the language ${language} (S-10)`, async (t) => {
+    test(`accepts the language ${language}`, async (t) => {
       const { connect } = await setUp(t);
       const client = connect('c');
       if (language !== null) client.metadata.set('x-mq-language', language);
@@ -92,7 +92,7 @@ describe('every call', () => {
 });
 
 describe('a namespace', () => {
-  test('is part of every name, from the resource or the header (S-15)', async (t) => {
+  test('is part of every name, from the resource or the header', async (t) => {
     const { gateway, connect } = await setUp(t);
     gateway.addTopic('ns1%orders', 1);
     const client = connect('c');

@@ -75,13 +75,13 @@ test('the Node client sends, receives and acknowledges (P-01, P-02, C-01)', asyn
   deepEqual(await consumer.receive(5, 10_000), []);
 });
 
-test('a producer without topics starts at once and finds its way on the first send (S-01)', async (t) => {
+test('a producer without topics starts at once and finds its way on the first send', async (t) => {
   const bed = await setUp(t);
   const producer = await aProducer(bed);
   equal((await producer.send(aMessage(1))).offset, 0);
 });
 
-test('clients with three topics start, for the second settings cover what they miss (S-03)', async (t) => {
+test('clients with three topics start, for the second settings cover what they miss', async (t) => {
   const bed = await setUp(t);
   const { gateway } = bed;
   const topics = ['orders', 'payments', 'refunds'];
@@ -92,7 +92,7 @@ test('clients with three topics start, for the second settings cover what they m
   });
 });
 
-test('a producer of a topic that does not exist fails to start with the reason (S-04)', async (t) => {
+test('a producer of a topic that does not exist fails to start with the reason', async (t) => {
   const bed = await setUp(t);
   const topic = 'TopicTest-not-exists';
   await rejects(aProducer(bed, { topics: [topic] }), (error: Error) => {
@@ -136,7 +136,7 @@ test('a changed invisible time is effective and keeps the message ours (C-09)', 
   await consumer.ack(message);
 });
 
-test('clients of a namespace talk among themselves (S-15)', async (t) => {
+test('clients of a namespace talk among themselves', async (t) => {
   const bed = await setUp(t);
   const { gateway } = bed;
   gateway.addTopic('ns1%orders', 1);

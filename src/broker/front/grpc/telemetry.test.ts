@@ -40,7 +40,7 @@ async function answersTo(
   return commands.map((command) => command.settings);
 }
 
-test('a producer gets its settings back, filled in, with status OK (S-05)', async (t) => {
+test('a producer gets its settings back, filled in, with status OK', async (t) => {
   const { connect } = await setUp(t);
   const [settings] = await answersTo(connect('c').telemetry(), producer);
   equal(settings?.publishing?.maxBodySize, 4 * 1024 * 1024 - 64 * 1024);
@@ -54,7 +54,7 @@ test('a producer gets its settings back, filled in, with status OK (S-05)', asyn
   equal(settings?.clientType, 1);
 });
 
-test('a consumer gets what its group is configured to (S-06)', async (t) => {
+test('a consumer gets what its group is configured to', async (t) => {
   const { gateway, connect } = await setUp(t);
   gateway.groups.set('billing', BILLING);
   const [settings] = await answersTo(connect('c').telemetry(), consumer(JAVA));
@@ -99,7 +99,7 @@ test('a consumer with a filter in SQL is answered', async (t) => {
   equal(settings?.subscription?.subscriptions[0]?.expression?.expression, 'amount > 5');
 });
 
-test('settings that are sent again are answered again (S-08)', async (t) => {
+test('settings that are sent again are answered again', async (t) => {
   const { connect } = await setUp(t);
   const conversation = connect('c').telemetry();
   const [first] = await answersTo(conversation, producer);
@@ -109,7 +109,7 @@ test('settings that are sent again are answered again (S-08)', async (t) => {
 
 const REFUSED = [
   {
-    why: 'neither producer nor consumer (S-07)',
+    why: 'neither producer nor consumer',
     settings: { clientType: 1 },
     code: CODE.badRequest,
   },
@@ -130,19 +130,19 @@ for (const { why, settings, code } of REFUSED) {
   });
 }
 
-test('a stream without a client id is told so and ends with OK (S-09)', async (t) => {
+test('a stream without a client id is told so and ends with OK', async (t) => {
   const { connect } = await setUp(t);
   const conversation = connect(null).telemetry();
   equal((await conversation.ended).code, GRPC_STATUS.OK);
   equal(conversation.received[0]?.status?.code, CODE.clientIdRequired);
 });
 
-test('headers come before anything is said (S-16)', async (t) => {
+test('headers come before anything is said', async (t) => {
   const { connect } = await setUp(t);
   await connect('c').telemetry().headers;
 });
 
-test('a client that ends its half gets the end of ours with OK (S-17)', async (t) => {
+test('a client that ends its half gets the end of ours with OK', async (t) => {
   const { connect, endpoint } = await setUp(t);
   const conversation = connect('c').telemetry();
   await answersTo(conversation, producer);

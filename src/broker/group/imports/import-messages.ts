@@ -135,8 +135,12 @@ function checkStorable(message: StoredMessage, sizeBytesMax: number): void {
 const COMPRESSION = SEND_FLAG.compressed | SEND_FLAG.compressionType;
 /** Properties that have another meaning here than in RocketMQ, or that describe a delay that is over. */
 const DROPPED = [
-  ...[MESSAGE_PROPERTY.sender, MESSAGE_PROPERTY.death, MESSAGE_PROPERTY.delayLevel],
-  ...[MESSAGE_PROPERTY.delayMs, MESSAGE_PROPERTY.deliverAtMs, MESSAGE_PROPERTY.descent],
+  MESSAGE_PROPERTY.sender,
+  MESSAGE_PROPERTY.death,
+  MESSAGE_PROPERTY.delayLevel,
+  MESSAGE_PROPERTY.delayMs,
+  MESSAGE_PROPERTY.deliverAtMs,
+  MESSAGE_PROPERTY.descent,
 ];
 
 function importedOf(message: StoredMessage, topic: string, isOrdered: boolean): StoredMessage {

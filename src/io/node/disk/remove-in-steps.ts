@@ -15,8 +15,12 @@ export const FREE_STEP_SIZE_BYTES = 4 * MIB;
  * file system cannot shorten it. The system then frees all of it at once.
  */
 const CANNOT_SHORTEN: ReadonlySet<string> = new Set([
-  ...['ENOENT', 'EACCES', 'EPERM'],
-  ...['ESTALE', 'ENOSPC', 'EDQUOT'],
+  'ENOENT',
+  'EACCES',
+  'EPERM',
+  'ESTALE',
+  'ENOSPC',
+  'EDQUOT',
 ]);
 
 /** @param removeName must be durable when it resolves, so that no crash leaves a shortened file under that name */

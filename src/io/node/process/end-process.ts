@@ -41,7 +41,14 @@ function programThatExits(code: number): Uint8Array {
   // A signed number of 7 bits per byte: two bytes hold every exit code.
   const leb = [(code & 0x7f) | 0x80, code >> 7];
   return new Uint8Array([
-    ...[0x00, 0x61, 0x73, 0x6d, 0x01, 0x00, 0x00, 0x00],
+    0x00,
+    0x61,
+    0x73,
+    0x6d,
+    0x01,
+    0x00,
+    0x00,
+    0x00,
     ...section(1, 2, 0x60, 1, 0x7f, 0, 0x60, 0, 0),
     ...section(2, 1, ...text('wasi_snapshot_preview1'), ...text('proc_exit'), 0, 0),
     ...section(3, 1, 1),

@@ -14,7 +14,7 @@ import {
 } from '../../../../test/store/log-fixture.ts';
 import { LogIndex, NodeId, PhysicalOffset, Term } from '../../../base/units.ts';
 import type { SnapshotDesc } from '../../../raft/entry.ts';
-import { foundingMembership } from '../../../raft/membership.ts';
+import { bootstrapMembership } from '../../../raft/membership.ts';
 import { type CommitLog, EntriesGone } from '../commit-log.ts';
 import { decodeBaseFile, encodeBaseFile, originRecord } from './log-base.ts';
 
@@ -185,7 +185,7 @@ test('a base names the members, as many as there can be', () => {
   const desc: SnapshotDesc = {
     last: { index: LogIndex(5), term: Term(1) },
     endOffset: PhysicalOffset(SMALL),
-    membership: { index: LogIndex(0), membership: foundingMembership(members) },
+    membership: { index: LogIndex(0), membership: bootstrapMembership(members) },
   };
   const record = { ...originRecord('uuid'), base: { desc, headerCrc: 7 } };
   const file = encodeBaseFile(record);

@@ -13,12 +13,12 @@ import {
 import { FatalError } from '../../../base/errors.ts';
 import { LogIndex, NodeId, Term } from '../../../base/units.ts';
 import { encodeMembership } from '../../../protocol/log/membership-codec.ts';
-import { foundingMembership, type Membership } from '../../../raft/membership.ts';
+import { bootstrapMembership, type Membership } from '../../../raft/membership.ts';
 
 const SMALL = 8 * 1024;
 const identity = { ...TEST_IDENTITY, segmentSizeBytes: SMALL };
 
-const first = foundingMembership([
+const first = bootstrapMembership([
   { nodeId: NodeId('n1'), raftAddress: 'a:1' },
   { nodeId: NodeId('n2'), raftAddress: 'b:1' },
 ]);

@@ -14,7 +14,7 @@ import {
 } from '../../../../test/store/recovery-fixture.ts';
 import { LogIndex, NodeId, Term } from '../../../base/units.ts';
 import { encodeMembership } from '../../../protocol/log/membership-codec.ts';
-import { foundingMembership } from '../../../raft/membership.ts';
+import { bootstrapMembership } from '../../../raft/membership.ts';
 import { readBootstrapRecord, writeBootstrapRecord } from '../../log/startup/founding-file.ts';
 import { inspectStore } from '../inspect/inspect-store.ts';
 import { disagreementsAmong } from './disagreements.ts';
@@ -241,7 +241,7 @@ test('a second recovery of the same directory counts on', async () => {
 
 test('the best log wins: by its last term, then by its length', async () => {
   const disk = new MemoryDisk();
-  const five = foundingMembership(
+  const five = bootstrapMembership(
     ['n1', 'n2', 'n3', 'n4', 'n5'].map((id) => ({ nodeId: NodeId(id), raftAddress: 'h:1' })),
   );
   const chain = (count: number, term: Term): EntryChain => {

@@ -7,7 +7,6 @@
  * 3. The snapshot, the base and the durable note.
  * 4. Only if the whole backup was good: the superblock. Then the marker is removed.
  */
-
 import { FatalError } from '../../../base/errors.ts';
 import { LogIndex } from '../../../base/units.ts';
 import type { Disk } from '../../../io/disk.ts';
@@ -27,7 +26,7 @@ import { encodeRing } from '../../log/segments/sync-watermark.ts';
 import { encodeCommandRecord } from '../../state/features/commands.ts';
 import { SNAPSHOT_CHUNK_SIZE_BYTES } from '../../state/limits.ts';
 import { readChunkAt } from '../../state/snapshot/snapshot-info.ts';
-import { pauseDeed } from '../../state/tables/admin/admin-table.ts';
+import { pauseOperation } from '../../state/tables/admin/admin-table.ts';
 import { BackupPaths, partOf, snapshotName } from '../backup/backup-paths.ts';
 import type { BackupSecurity } from '../backup/backup-security.ts';
 import { verifyBackup } from '../backup/verify-backup.ts';
@@ -119,7 +118,7 @@ function pauseRecords({ manifest, paused }: RestorePlan): Uint8Array {
       configIndex: manifest.membership.index,
       details: `${pause} ${isPaused ? 'paused' : 'not paused'}`,
     };
-    return encodeCommandRecord({ kind: 'admin', line, deed: pauseDeed(pause, isPaused) });
+    return encodeCommandRecord({ kind: 'admin', line, deed: pauseOperation(pause, isPaused) });
   });
   return Buffer.concat(records);
 }

@@ -345,7 +345,7 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
         },
         PLAIN,
       ),
-      deed: aDeed(),
+      deed: anOperation(),
     },
     PLAIN,
   ),
@@ -445,7 +445,7 @@ function aHoldId(): fc.Arbitrary<PhysicalOffset> {
   return fc.maxSafeNat().map(PhysicalOffset);
 }
 
-function aDeed(): fc.Arbitrary<AdminOperation> {
+function anOperation(): fc.Arbitrary<AdminOperation> {
   const of = <const K extends string>(kind: K) => fc.constant(kind);
   const nodeId = fc.constantFrom('n1', 'N_2').map(NodeId);
   const tokenHash = fc.uint8Array({ maxLength: 32 });

@@ -4,7 +4,7 @@ import type { Handler } from '../environment.ts';
 import { numberIn, objects, parsed, text } from '../json-body.ts';
 import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
 import { attributeListIn } from './attributes.ts';
-import { putGroup } from './group-config.ts';
+import { putGroup } from './consumer-group-config.ts';
 import { putTopic } from './topic-admin.ts';
 
 export const putTopics: Handler = async (request, peer, environment) => {

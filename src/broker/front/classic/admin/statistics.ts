@@ -49,20 +49,25 @@ export const viewStatistic: Handler = async ({ fields }, _, environment) => {
 
 /** Messages a second that the group got from the topics in the last minute. */
 export function consumeRateOf(
-  group: string,
+  consumerGroup: string,
   topics: readonly string[],
   environment: Environment,
 ): number {
   const rateOf = (topic: string): number =>
-    figuresOf({ kind: 'delivered', group, topic }, 'messageCount', 'minute', environment).tps;
+    figuresOf(
+      { kind: 'delivered', group: consumerGroup, topic },
+      'messageCount',
+      'minute',
+      environment,
+    ).tps;
   return topics.reduce((sum, topic) => sum + rateOf(topic), 0);
 }
 
 function flowOf([kind, , form]: Statistic, key: string, { clusterName }: Environment): Flow | null {
   if (form === 'cluster') return key === clusterName ? { kind } : null;
   if (form === 'topic') return { kind, topic: key };
-  const [topic = '', group] = key.split('@');
-  return group === undefined ? null : { kind, topic, group };
+  const [topic = '', consumerGroup] = key.split('@');
+  return consumerGroup === undefined ? null : { kind, topic, group: consumerGroup };
 }
 
 function figuresOf(flow: Flow, unit: Unit, span: Span, { clock, counters }: Environment) {
@@ -75,8 +80,8 @@ function figuresOf(flow: Flow, unit: Unit, span: Span, { clock, counters }: Envi
 /** For each queue: when its first and its last message were stored, and how far behind the group is. */
 export const getConsumeTimeSpans: Handler = async ({ fields }, peer, environment) => {
   const { brokerName, clock, gateway } = environment;
-  const { group, topic } = readExt(GROUP_TOPIC, fields);
-  const request = { kind: 'queueProgress', topic, group } as const;
+  const { group: consumerGroup, topic } = readExt(GROUP_TOPIC, fields);
+  const request = { kind: 'queueProgress', topic, group: consumerGroup } as const;
   const { queues } = await ask(gateway, request, within(environment, peer, LIMITS.callMs));
   const nowMs = clock.wallMs();
   const consumeTimeSpanSet = queues.map((queue) => {

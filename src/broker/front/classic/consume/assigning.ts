@@ -16,11 +16,14 @@ const ALL_QUEUES = -1;
 
 export const queryAssignment: Handler = async ({ body }, peer, environment) => {
   const asked = parsed(body);
-  const [group, topic] = [text(asked, 'consumerGroup'), text(asked, 'topic')];
+  const [consumerGroup, topic] = [text(asked, 'consumerGroup'), text(asked, 'topic')];
   const brokers = await brokersWith(topic, peer, environment);
   const isForAll = text(asked, 'messageModel') === 'BROADCASTING';
   const isAsked = !isForAll && !isRetryTopic(topic);
-  if (isAsked && (await popModeOf({ group, topic, wanted: null }, peer, environment))) {
+  if (
+    isAsked &&
+    (await popModeOf({ group: consumerGroup, topic, wanted: null }, peer, environment))
+  ) {
     const queues = brokers.map(({ brokerName }) => ({ brokerName, queueId: ALL_QUEUES, topic }));
     return assignment(queues, 'POP');
   }
@@ -28,7 +31,7 @@ export const queryAssignment: Handler = async ({ body }, peer, environment) => {
     return range(0, queueCount).map((queueId) => ({ brokerName, queueId, topic }));
   });
   if (isForAll) return assignment(queues, 'PULL');
-  const members = await membersFor(group, peer, environment);
+  const members = await membersFor(consumerGroup, peer, environment);
   const own = ownQueues(members, text(asked, 'clientId'), queues.length);
   return assignment(
     queues.filter((_queue, at) => own.includes(at)),
@@ -69,7 +72,7 @@ async function brokersWith(
 /** RocketMQ can restrict each POP member to some queues; here each gets all, so no member is left idle. */
 export const setRequestMode: Handler = async ({ body }, peer, environment) => {
   const asked = parsed(body);
-  const [group, topic] = [text(asked, 'consumerGroup'), text(asked, 'topic')];
+  const [consumerGroup, topic] = [text(asked, 'consumerGroup'), text(asked, 'topic')];
   const mode = text(asked, 'mode');
   if (mode !== 'POP' && mode !== 'PULL') {
     throw new Refusal(
@@ -80,7 +83,7 @@ export const setRequestMode: Handler = async ({ body }, peer, environment) => {
   if (isRetryTopic(topic)) {
     throw new Refusal(CODE.noPermission, 'Members always pull the retry topic of their group.');
   }
-  await popModeOf({ group, topic, wanted: mode === 'POP' }, peer, environment);
+  await popModeOf({ group: consumerGroup, topic, wanted: mode === 'POP' }, peer, environment);
   return OK;
 };
 

@@ -47,7 +47,7 @@ describe('the order of the queues in a route', () => {
 });
 
 describe('a route', () => {
-  test('lists one broker per live node with all queues (S-11)', async (t) => {
+  test('lists one broker per live node with all queues', async (t) => {
     const { gateway, endpoint, connect } = await setUp(t);
     gateway.nodes = [
       ...gateway.nodes,
@@ -112,7 +112,7 @@ describe('a route', () => {
     ]);
   });
 
-  test('of an unknown topic says so in the words that clients look for (S-04)', async (t) => {
+  test('of an unknown topic says so in the words that clients look for', async (t) => {
     const { connect } = await setUp(t);
     const topic = { name: 'no-such-topic' };
     const { status } = await connect('c').call<RouteAnswer>('queryRoute', { topic });
@@ -140,7 +140,7 @@ describe('a route', () => {
   });
 
   for (const name of ['', 'a b', 'x'.repeat(128), 'TBW102', 'rmq_sys_x']) {
-    test(`of the name "${name.slice(0, 9)}" is refused (S-12)`, async (t) => {
+    test(`of the name "${name.slice(0, 9)}" is refused`, async (t) => {
       const { connect } = await setUp(t, { autoCreateTopics: true });
       const answer = await connect('c').call('queryRoute', { topic: { name } });
       equal(codeOfAnswer(answer), CODE.illegalTopic);

@@ -105,10 +105,13 @@ export interface QueryAssignmentResponse extends UnaryResponse {
 }
 
 export function consumesTopic(
-  { topic, group }: QueryAssignmentRequest,
+  { topic, group: consumerGroup }: QueryAssignmentRequest,
   { namespace }: Caller,
 ): Needs {
-  return consumes({ topic: storageName(topic, namespace), group: storageName(group, namespace) });
+  return consumes({
+    topic: storageName(topic, namespace),
+    group: storageName(consumerGroup, namespace),
+  });
 }
 
 /**
@@ -178,7 +181,7 @@ async function routesOf(
   const own = { group: groupId, topic, nodes, hasLeader: gateway.local.hasLeader() };
   const routes = [own, ...(await gateway.elsewhere(name))];
   // Broker groups may have nodes with equal names. The first group keeps the unqualified names that it had when it was alone.
-  const [first] = routes.map(({ group }) => group).sort();
+  const [first] = routes.map(({ group: brokerGroup }) => brokerGroup).sort();
   return routes.flatMap((route) => {
     if (route.topic === null) return [];
     const brokerPrefix =

@@ -64,9 +64,10 @@ export function messageQuestions(
       );
     },
     browse: ({ atMs, topic }) => browse(sources, String(topic), numberOf(atMs)),
-    letters: ({ group, ...asks }) => {
+    letters: ({ group: consumerGroup, ...asks }) => {
       const [only = ''] = cluster.groups;
-      return letters(sources, String(group), asks.brokerGroup ?? only, numberOf(asks.before));
+      const brokerGroup = asks.brokerGroup ?? only;
+      return letters(sources, String(consumerGroup), brokerGroup, numberOf(asks.before));
     },
     waiting: async () => {
       const asked = { topic: '', id: '', onlyParked: false, countMax: transactionsMax };

@@ -25,31 +25,36 @@ export interface Lists {
 
 export async function overview(sources: PageSources, lists: Lists): Promise<Overview> {
   const status = await sources.status();
-  const views = status.groups.map(async (group) => {
-    return groupView(group, await membersOf(sources, group));
+  const views = status.groups.map(async (brokerGroup) => {
+    return groupView(brokerGroup, await membersOf(sources, brokerGroup));
   });
-  const groups = await Promise.all(views);
+  const brokerGroups = await Promise.all(views);
   // Without a leader anywhere, lists would wait for one.
-  const hasLeader = groups.some(({ leader }) => leader !== null);
+  const hasLeader = brokerGroups.some(({ leader }) => leader !== null);
   const parkedCount = status.groups
-    .map((group) => leaderOf(group)?.transactions?.parkedCount ?? 0)
+    .map((brokerGroup) => leaderOf(brokerGroup)?.transactions?.parkedCount ?? 0)
     .reduce((sum, count) => sum + count, 0);
   const messaging = hasLeader ? { ...(await messagingOf(lists)), parkedCount } : null;
-  return { groups, nameServers: status.nameServers, messaging, atMs: sources.clock.wallMs() };
+  return {
+    groups: brokerGroups,
+    nameServers: status.nameServers,
+    messaging,
+    atMs: sources.clock.wallMs(),
+  };
 }
 
 async function messagingOf(lists: Lists) {
-  const [topics, groups] = await Promise.all([lists.topics(), lists.groups()]);
+  const [topics, consumerGroups] = await Promise.all([lists.topics(), lists.groups()]);
   const shown = topics.rows.filter(({ topic }) => !topic.startsWith('%'));
   return {
     topicCount: shown.length,
     messageCount: sum(shown, ({ messageCount }) => messageCount),
     storedCount: sum(shown, ({ storedCount }) => storedCount),
     delayedCount: sum(shown, ({ delayedCount }) => delayedCount),
-    groupCount: groups.rows.length,
-    lag: sum(groups.rows, ({ lag }) => lag),
-    deadLetterCount: sum(groups.rows, ({ deadLetters }) => deadLetters?.messageCount ?? 0),
-    behind: groups.rows.slice(0, BEHIND_MAX).filter(({ lag }) => lag > 0),
+    groupCount: consumerGroups.rows.length,
+    lag: sum(consumerGroups.rows, ({ lag }) => lag),
+    deadLetterCount: sum(consumerGroups.rows, ({ deadLetters }) => deadLetters?.messageCount ?? 0),
+    behind: consumerGroups.rows.slice(0, BEHIND_MAX).filter(({ lag }) => lag > 0),
   };
 }
 
@@ -60,10 +65,10 @@ function sum<Row>(rows: readonly Row[], of: (row: Row) => number): number {
 /** null: the broker group did not answer. */
 async function membersOf(
   sources: PageSources,
-  { group, leader }: GroupStatus,
+  { group: brokerGroup, leader }: GroupStatus,
 ): Promise<MembersReport | null> {
   try {
-    return (await askAdmin(sources, group, { kind: 'members' }, leader === null)).report;
+    return (await askAdmin(sources, brokerGroup, { kind: 'members' }, leader === null)).report;
   } catch (error) {
     // During an election, or on nodes without administration, their status is all there is.
     if (!(error instanceof AdminError)) throw error;
@@ -72,14 +77,14 @@ async function membersOf(
 }
 
 function groupView(status: GroupStatus, members: MembersReport | null): BrokerGroupView {
-  const { cluster, group, leader, nodes } = status;
+  const { cluster, group: brokerGroup, leader, nodes } = status;
   const report = leaderOf(status);
   const voters = members?.voters ?? nodes.map(({ nodeId }) => nodeId);
   const live = members?.members.filter(({ isLive, nodeId }) => isLive && voters.includes(nodeId));
   const lock = members?.lock ?? null;
   return {
     cluster,
-    group,
+    group: brokerGroup,
     leader,
     voters,
     term: report?.term ?? null,

@@ -21,7 +21,7 @@ const { callMs, listMs, restPerWork, rowsMax } = API_LIMITS;
 export function questionHandlers(sources: PageSources, shared: SharedAnswers): QuestionHandlers {
   const { cluster } = sources;
   const topics = () => shared.get('topics', () => topicRows(sources), restPerWork);
-  const groups = () => shared.get('groups', () => groupRows(sources), restPerWork);
+  const consumerGroups = () => shared.get('groups', () => groupRows(sources), restPerWork);
   return {
     session: (_asks, { session }) => session,
     audit: ({ find = '', only = '' }, { mayChange }) => {
@@ -31,7 +31,8 @@ export function questionHandlers(sources: PageSources, shared: SharedAnswers): Q
         "The audit trail is shown to super users, and on the broker's machine.",
       );
     },
-    overview: () => shared.get('overview', () => overview(sources, { topics, groups })),
+    overview: () =>
+      shared.get('overview', () => overview(sources, { topics, groups: consumerGroups })),
     topics: async ({ find = '', from, sort = 'topic', system }) => {
       const { rows, ...rest } = await topics();
       const isShown = ({ topic }: TopicRow) => system !== undefined || !topic.startsWith('%');
@@ -39,33 +40,43 @@ export function questionHandlers(sources: PageSources, shared: SharedAnswers): Q
       return { ...pageOf(sorted(fitting, TOPIC_ORDERS[sort]), from), ...rest };
     },
     topic: ({ name }) =>
-      shared.get(`topic ${name}`, () => topicView(sources, String(name), groups), restPerWork),
+      shared.get(
+        `topic ${name}`,
+        () => topicView(sources, String(name), consumerGroups),
+        restPerWork,
+      ),
     groups: async ({ find = '', from, sort = 'lag' }) => {
-      const { rows, ...rest } = await groups();
-      const fitting = rows.filter(({ group }) => fits(group, find));
+      const { rows, ...rest } = await consumerGroups();
+      const fitting = rows.filter(({ group: consumerGroup }) => fits(consumerGroup, find));
       return { ...pageOf(sorted(fitting, GROUP_ORDERS[sort]), from), ...rest };
     },
     group: async ({ name }) => {
-      const group = String(name);
-      const { answer, silent } = await cluster.askAll({ kind: 'groupDescribe', group }, callMs);
+      const consumerGroup = String(name);
+      const { answer, silent } = await cluster.askAll(
+        { kind: 'groupDescribe', group: consumerGroup },
+        callMs,
+      );
       const speaking = cluster.groups.filter((each) => !silent.some((away) => away.group === each));
-      const request = { kind: 'lagHistory', group } as const;
+      const request = { kind: 'lagHistory', group: consumerGroup } as const;
       const parts = await Promise.all(speaking.map((each) => cluster.ask(each, request, callMs)));
       return { group: answer.group, silent, history: added(parts.map(({ samples }) => samples)) };
     },
     ...messageQuestions(sources, topics),
-    operations: ({ group }) =>
-      shared.get(`operations ${group}`, () => operations(sources, String(group))),
+    operations: ({ group: brokerGroup }) =>
+      shared.get(`operations ${brokerGroup}`, () => operations(sources, String(brokerGroup))),
   };
 }
 
 async function topicView(
   { cluster }: PageSources,
   name: string,
-  groups: () => Promise<Rows<GroupRow>>,
+  consumerGroups: () => Promise<Rows<GroupRow>>,
 ): Promise<TopicView> {
   const request = { kind: 'topicDescribe', topic: name } as const;
-  const [{ answer, silent }, lags] = await Promise.all([cluster.askAll(request, callMs), groups()]);
+  const [{ answer, silent }, lags] = await Promise.all([
+    cluster.askAll(request, callMs),
+    consumerGroups(),
+  ]);
   const { topic } = answer;
   const ofTopic = await Promise.all(
     cluster.groups.map(async (brokerGroup) => {
@@ -76,7 +87,7 @@ async function topicView(
     }),
   );
   const names = new Set(ofTopic.flat());
-  const rows = lags.rows.filter(({ group }) => names.has(group));
+  const rows = lags.rows.filter(({ group: consumerGroup }) => names.has(consumerGroup));
   return { topic, silent, groups: rows.slice(0, rowsMax), groupCount: rows.length };
 }
 
@@ -114,10 +125,12 @@ async function groupRows({ clock, cluster }: PageSources): Promise<Rows<GroupRow
     cluster.askAll({ kind: 'groupList' }, listMs),
   ]);
   const lagOf = new Map(lags.answer.groups.map((each) => [each.group, each]));
-  const rows = list.answer.groups.map(({ deadLetters, group, maxAttempts }): GroupRow => {
-    const lag = lagOf.get(group) ?? { group, ...NO_LAG };
-    return { ...lag, maxAttempts, deadLetters };
-  });
+  const rows = list.answer.groups.map(
+    ({ deadLetters, group: consumerGroup, maxAttempts }): GroupRow => {
+      const lag = lagOf.get(consumerGroup) ?? { group: consumerGroup, ...NO_LAG };
+      return { ...lag, maxAttempts, deadLetters };
+    },
+  );
   rows.sort(GROUP_ORDERS['lag']);
   return { rows, silent: list.silent, atMs: clock.wallMs() };
 }

@@ -17,7 +17,7 @@ import type { Pause } from '../../../../protocol/admin/pause.ts';
 import { securityText } from '../../../../protocol/requests/security.ts';
 import { MEMBER_COUNT_MAX } from '../../../../raft/membership.ts';
 import type { Replica } from '../../../../replica/replica.ts';
-import { PAUSE_FLAGS, pauseDeed } from '../../../../store/state/tables/admin/admin-table.ts';
+import { PAUSE_FLAGS, pauseOperation } from '../../../../store/state/tables/admin/admin-table.ts';
 import type { AdminOperation } from '../../../../store/state/tables/admin/formats.ts';
 import { ACTOR_LENGTH_MAX } from '../limits.ts';
 import { checksOf, hasFailed } from '../plan/checks.ts';
@@ -183,7 +183,7 @@ export class ChangeRunner {
   async #resume(pauses: readonly Pause[], decision: Decision): Promise<AdminResponse> {
     for (const pause of pauses) {
       const words = { ...decision.words, phase: 'done', details: pause };
-      await this.#options.log.write(pauseDeed(pause, false), words);
+      await this.#options.log.write(pauseOperation(pause, false), words);
     }
     return done(decision, `resumed: ${pauses.join(' and ')}`);
   }

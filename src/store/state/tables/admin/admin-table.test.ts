@@ -79,11 +79,11 @@ function reopened(overlay: Overlay): AdminTable {
 test('the table says what the model says, before and after it is opened again', () => {
   const seen = new Set<string>();
   fc.assert(
-    fc.property(fc.array(deed, { maxLength: 40, size: 'max' }), (deeds) => {
+    fc.property(fc.array(deed, { maxLength: 40, size: 'max' }), (operations) => {
       const overlay = new Overlay(new MemoryKvStore());
       const table = reopened(overlay);
       const model = new AdminModel();
-      for (const [i, what] of deeds.entries()) {
+      for (const [i, what] of operations.entries()) {
         const asked = command(what, i);
         const result = table.apply(asked, LogIndex(i + 1));
         deepEqual(result, model.apply(asked, i + 1));
@@ -106,7 +106,7 @@ test('the table says what the model says, before and after it is opened again', 
         }
       }
     }),
-    { numRuns: 300, examples: GUIDED.map((deeds) => [deeds]) },
+    { numRuns: 300, examples: GUIDED.map((operations) => [operations]) },
   );
   const outcomes = ['done', 'levelLower', 'lockHeld', 'lockLost', 'noToken'];
   const ofTokens = ['storeRetired', 'tokenExpired', 'tokenUsed'];

@@ -36,7 +36,7 @@ export const PAUSE_FLAGS: Readonly<Record<Pause, NodeId>> = {
  * Each pause is stored as the drain flag of a reserved name. That is a command of level 1, so a backup of any release is
  * restored at its own feature level, and the flag is replicated and in snapshots.
  */
-export function pauseDeed(pause: Pause, isPaused: boolean): AdminOperation {
+export function pauseOperation(pause: Pause, isPaused: boolean): AdminOperation {
   return { kind: isPaused ? 'drain' : 'undrain', nodeId: PAUSE_FLAGS[pause] };
 }
 

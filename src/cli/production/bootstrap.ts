@@ -56,17 +56,17 @@ export function writeGroup(
   return written;
 }
 
-export interface Founding {
+export interface Bootstrap {
   readonly directory: string;
   readonly brokers: readonly MachineBroker[];
   readonly isDryRun: boolean;
   readonly mayOverwrite: boolean;
 }
 
-export function founded(invocation: Invocation, founding: Founding): CliExit {
+export function bootstrapped(invocation: Invocation, bootstrap: Bootstrap): CliExit {
   const { environment, output, print, note } = invocation;
-  const { brokers, isDryRun, mayOverwrite } = founding;
-  const directory = new ProductionDirectory(founding.directory, environment);
+  const { brokers, isDryRun, mayOverwrite } = bootstrap;
+  const directory = new ProductionDirectory(bootstrap.directory, environment);
   const group = planGroup(directory, brokers);
   const files = brokers.map(({ nodeId }) => ({
     nodeId,

@@ -25,28 +25,28 @@ import { consumeRateOf } from './statistics.ts';
 
 /** Returns the offsets of a group for one topic, or for all topics that it has consumed from. */
 export const getConsumeStats: Handler = async ({ fields }, peer, environment) => {
-  const { group, topic } = readExt(CONSUME_STATS, fields);
-  const topics = topic === '' ? await topicsOf(group, peer, environment) : [topic];
-  const rows = await offsetsOf(group, topics, peer, environment);
-  const consumeTps = consumeRateOf(group, topics, environment);
+  const { group: consumerGroup, topic } = readExt(CONSUME_STATS, fields);
+  const topics = topic === '' ? await topicsOf(consumerGroup, peer, environment) : [topic];
+  const rows = await offsetsOf(consumerGroup, topics, peer, environment);
+  const consumeTps = consumeRateOf(consumerGroup, topics, environment);
   return { ...OK, body: queueKeyedJson('offsetTable', rows, { consumeTps }) };
 };
 
 /** The offsets of all groups. */
 export const getBrokerConsumeStats: Handler = async (_, peer, environment) => {
   const context = within(environment, peer, LIMITS.callMs);
-  const { groups } = await ask(environment.gateway, { kind: 'groupList' }, context);
+  const { groups: consumerGroups } = await ask(environment.gateway, { kind: 'groupList' }, context);
   const entries: string[] = [];
   let totalDiff = 0;
-  for (const { group } of groups) {
+  for (const { group: consumerGroup } of consumerGroups) {
     const rows = await offsetsOf(
-      group,
-      await topicsOf(group, peer, environment),
+      consumerGroup,
+      await topicsOf(consumerGroup, peer, environment),
       peer,
       environment,
     );
     for (const [, queue] of rows) totalDiff += queue.brokerOffset - queue.consumerOffset;
-    entries.push(`{${JSON.stringify(group)}:[${queueKeyedJson('offsetTable', rows)}]}`);
+    entries.push(`{${JSON.stringify(consumerGroup)}:[${queueKeyedJson('offsetTable', rows)}]}`);
   }
   return {
     ...OK,
@@ -58,12 +58,16 @@ export const getTopicsOfGroup: Handler = async ({ fields }, peer, environment) =
   jsonAnswer({ topicList: await topicsOf(readExt(GROUP, fields).group, peer, environment) });
 
 export const getSubscription: Handler = async ({ fields }, _, { members }) => {
-  const { group, topic } = readExt(GROUP_TOPIC, fields);
-  return jsonAnswer({ group, topic, subscriptionData: members.subscriptionOf(group, topic)?.said });
+  const { group: consumerGroup, topic } = readExt(GROUP_TOPIC, fields);
+  return jsonAnswer({
+    group: consumerGroup,
+    topic,
+    subscriptionData: members.subscriptionOf(consumerGroup, topic)?.said,
+  });
 };
 
 async function offsetsOf(
-  group: string,
+  consumerGroup: string,
   topics: readonly string[],
   peer: Peer,
   environment: Environment,
@@ -72,7 +76,7 @@ async function offsetsOf(
   const context = within(environment, peer, LIMITS.callMs);
   const parts = await Promise.all(
     topics.map(async (each) => {
-      const request = { kind: 'queueProgress', topic: each, group } as const;
+      const request = { kind: 'queueProgress', topic: each, group: consumerGroup } as const;
       const { queues } = await ask(gateway, request, context);
       return queues.map((queue) => {
         const { consumedStoredMs: lastTimestamp, consumerOffset, nextOffset, queueId } = queue;
@@ -90,12 +94,12 @@ async function offsetsOf(
 }
 
 async function topicsOf(
-  group: string,
+  consumerGroup: string,
   peer: Peer,
   environment: Environment,
 ): Promise<readonly string[]> {
   try {
-    const request = { kind: 'groupDescribe', group } as const;
+    const request = { kind: 'groupDescribe', group: consumerGroup } as const;
     const context = within(environment, peer, LIMITS.callMs);
     const answer = await ask(environment.gateway, request, context);
     return [...new Set(answer.group.queues.map(({ topic }) => topic))];
@@ -107,11 +111,14 @@ async function topicsOf(
 }
 
 export const getConsumerConnections: Handler = async ({ fields }, _, { members }) => {
-  const { group } = readExt(CONSUMER_LIST, fields);
-  const peers = [...members.consumersOf(group)];
-  const known = peers[0]?.heartbeat?.consumerGroups.get(group);
+  const { group: consumerGroup } = readExt(CONSUMER_LIST, fields);
+  const peers = [...members.consumersOf(consumerGroup)];
+  const known = peers[0]?.heartbeat?.consumerGroups.get(consumerGroup);
   if (known === undefined) {
-    throw new Refusal(CODE.consumerNotOnline, `No consumer of group "${group}" is connected.`);
+    throw new Refusal(
+      CODE.consumerNotOnline,
+      `No consumer of group "${consumerGroup}" is connected.`,
+    );
   }
   return jsonAnswer({
     connectionSet: peers.map(connectionOf),
@@ -121,20 +128,22 @@ export const getConsumerConnections: Handler = async ({ fields }, _, { members }
 };
 
 export const getProducerConnections: Handler = async ({ fields }, _, { members }) => {
-  const { group } = readExt(PRODUCERS, fields);
-  const peers = [...members.peers].filter(({ heartbeat }) => heartbeat?.producerGroups.has(group));
+  const { group: producerGroup } = readExt(PRODUCERS, fields);
+  const peers = [...members.peers].filter(({ heartbeat }) =>
+    heartbeat?.producerGroups.has(producerGroup),
+  );
   if (peers.length > 0) return jsonAnswer({ connectionSet: peers.map(connectionOf) });
-  throw new Refusal(CODE.systemError, `No producer of group "${group}" is connected.`);
+  throw new Refusal(CODE.systemError, `No producer of group "${producerGroup}" is connected.`);
 };
 
 /** The producers that are connected to this node, by group. */
 export const getAllProducers: Handler = async (_request, _peer, { members }) => {
   const byGroup = new Map<string, object[]>();
   for (const { address, heartbeat, program } of members.peers) {
-    for (const group of heartbeat?.producerGroups ?? []) {
-      const producers = byGroup.get(group) ?? [];
+    for (const producerGroup of heartbeat?.producerGroups ?? []) {
+      const producers = byGroup.get(producerGroup) ?? [];
       producers.push({ clientId: heartbeat?.clientId, remoteIP: `/${address}`, ...program });
-      byGroup.set(group, producers);
+      byGroup.set(producerGroup, producers);
     }
   }
   return jsonAnswer({ data: Object.fromEntries(byGroup) });
@@ -150,11 +159,11 @@ function subscriptionTableOf({ subscriptions }: ConsumerGroup): object {
 
 /** Takes effect at once for members of both ports. */
 export const resetOffset: Handler = async ({ fields }, peer, environment) => {
-  const { group, topic, ...wanted } = readExt(RESET_OFFSET, fields);
+  const { group: consumerGroup, topic, ...wanted } = readExt(RESET_OFFSET, fields);
   const queueId = wanted.queueId < 0 ? null : wanted.queueId;
   const request: ResetOffsetRequest = {
     kind: 'resetOffset',
-    group,
+    group: consumerGroup,
     topic,
     queueId,
     dryRun: false,

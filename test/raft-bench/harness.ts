@@ -17,7 +17,7 @@ export interface Answer {
   readonly isDiskStalled?: boolean;
 }
 
-export class Desk {
+export class Harness {
   readonly core: RaftCore;
   readonly #writes: PersistEffect[] = [];
   #applyTo: LogIndex | null = null;
@@ -137,22 +137,22 @@ export class Desk {
   }
 }
 
-export function aDesk(options: CoreOptions = {}): Desk {
-  return new Desk(aCore(options));
+export function aHarness(options: CoreOptions = {}): Harness {
+  return new Harness(aCore(options));
 }
 
 /** `n1` leads, and its no-op is on its way to everybody's disk. */
-export function aFreshLeader(options: CoreOptions = {}): Desk {
+export function aFreshLeader(options: CoreOptions = {}): Harness {
   const { core, effects } = aLeader(options);
-  return new Desk(core, effects);
+  return new Harness(core, effects);
 }
 
 /** `n1` leads, everybody has everything, and all of it is applied here. */
-export function aSettledLeader(options: CoreOptions = {}): Desk {
-  const desk = aFreshLeader(options);
-  desk.persist();
-  for (const { nodeId } of desk.status.peers) desk.accept(nodeId);
-  for (const { nodeId } of desk.status.peers) desk.answer(nodeId);
-  desk.apply();
-  return desk;
+export function aSettledLeader(options: CoreOptions = {}): Harness {
+  const harness = aFreshLeader(options);
+  harness.persist();
+  for (const { nodeId } of harness.status.peers) harness.accept(nodeId);
+  for (const { nodeId } of harness.status.peers) harness.answer(nodeId);
+  harness.apply();
+  return harness;
 }
