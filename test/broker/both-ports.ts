@@ -13,9 +13,13 @@ export async function openBothPorts(
   options: Parameters<typeof openClassic>[1] = {},
 ) {
   const classic = await openClassic(t, options);
-  const { access, broker, clock, gateway } = classic;
+  const { access, clock, gateway } = classic;
   await classic.serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');
-  const grpc = await setUp(t, { access, gateway, quotas: new QuotaGate(broker.meters, clock) });
+  const grpc = await setUp(t, {
+    access,
+    gateway,
+    quotas: new QuotaGate(classic.connectionMeters, clock),
+  });
   return { ...classic, grpc };
 }
 

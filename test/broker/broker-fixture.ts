@@ -1,5 +1,7 @@
 /** A broker that leads a group of one, on a clock that the test moves. */
 
+import { linkFront } from '../../src/broker/cluster/front-link.ts';
+import { createGateway, type Gateway } from '../../src/broker/cluster/gateway.ts';
 import type {
   AccessMode,
   BrokerRequest,
@@ -10,20 +12,25 @@ import type {
   RoomReport,
   SendReceipt,
 } from '../../src/broker/common/broker-api.ts';
+import type { Meters } from '../../src/broker/common/quota-meters.ts';
 import type { Expander } from '../../src/broker/common/readable-bodies.ts';
+import { stateUpdate } from '../../src/broker/common/views.ts';
 import {
   type AccessEvent,
   AccessGate,
   type AccessGateOptions,
 } from '../../src/broker/front/access/access-gate.ts';
 import type { Sessions } from '../../src/broker/front/sessions/sessions.ts';
+import { StateCopy } from '../../src/broker/front/state-copy.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
 import type { SubscriptionEvent } from '../../src/broker/group/consume/subscriptions.ts';
 import type { DelayLimits } from '../../src/broker/group/messages/delivery-time.ts';
 import type { RetentionBounds } from '../../src/broker/group/retention/retention.ts';
 import type { RetentionLimits } from '../../src/broker/group/retention/retention-decision.ts';
 import type { TransactionParked } from '../../src/broker/group/transactions/transaction-checker.ts';
+import type { AnyMessage, MessageForm } from '../../src/protocol/requests/define-request.ts';
 import { clusterKeysOf } from '../../src/protocol/security/signature.ts';
+import { ByteReader, ByteWriter, SIZED } from '../../src/protocol/wire/protobuf-bytes.ts';
 import type { DedupWindowBounds } from '../../src/store/state/tables/messages/dedup-window.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { LogWatcher } from './log-watcher.ts';
@@ -38,6 +45,11 @@ export const CLUSTER_KEYS = clusterKeysOf('0123456789abcdef0123456789abcdef');
 export interface Fixture {
   readonly broker: Broker;
   readonly sessions: Sessions;
+  readonly connectionMeters: Meters;
+  /** Every update reaches it encoded and decoded. */
+  readonly copy: StateCopy;
+  readonly link: ReturnType<typeof linkFront>;
+  readonly ownGateway: Gateway;
   readonly replica: MemoryReplica;
   readonly clock: ManualClock;
   readonly access: AccessGate;
@@ -80,9 +92,10 @@ export async function openBroker(
   const watcher = new LogWatcher(replica);
   const clock = new ManualClock();
   const accessEvents: AccessEvent[] = [];
+  const copy = new StateCopy();
   const access = new AccessGate({
     mode: options.accessMode ?? 'off',
-    state: replica.state,
+    state: copy,
     clock,
     keys: CLUSTER_KEYS,
     onEvent: (event) => void accessEvents.push(event),
@@ -90,7 +103,7 @@ export async function openBroker(
   });
   // The clock stands still, so a delayed refusal would never be answered.
   access.pacer.close();
-  const front = loneFront(clock, access, options.bodySizeBytesMax);
+  const front = loneFront(clock, access, options.bodySizeBytesMax, copy);
   const broker = createBroker({
     autoCreateTopics: true,
     ...options,
@@ -100,6 +113,17 @@ export async function openBroker(
     clock,
     storeHost: '10.0.0.9:10911',
   });
+  const gateway = createGateway({
+    broker,
+    clock,
+    replica,
+    transport: NO_OTHER_NODES,
+    ownAddresses: { raft: 'self:1', grpc: 'self:2', http: 'self:3' },
+    memberRaftAddress: () => null,
+  });
+  const link = linkFront(replica.state, gateway, (update) =>
+    copy.take(overWire(stateUpdate, update)),
+  );
   replica.lead();
   await replica.raiseLevel(options.featureLevel ?? replica.state.featureLevelMax);
   const fixture: Fixture = {
@@ -107,6 +131,10 @@ export async function openBroker(
     accessEvents,
     broker,
     sessions: front.sessions,
+    connectionMeters: front.meters,
+    copy,
+    link,
+    ownGateway: gateway,
     replica,
     clock,
     watcher,
@@ -131,6 +159,18 @@ export async function openBroker(
     },
   };
   return fixture;
+}
+
+const NO_OTHER_NODES = { call: () => Promise.reject(new Error('no other node')), close: () => {} };
+
+/** The message as the other end of a socket would read it. */
+export function overWire<M extends AnyMessage>(form: MessageForm<M>, message: M): M {
+  const writer = new ByteWriter('call');
+  form.write(writer, form.number * 8 + SIZED, message);
+  const bytes = writer.take();
+  const reader = new ByteReader(bytes, 0, bytes.length, 'call');
+  reader.varint();
+  return form.read(reader);
 }
 
 let nextMessage = 0;

@@ -5,7 +5,6 @@
 
 import { connect, type Socket } from 'node:net';
 import type { TestContext } from 'node:test';
-import { createGateway } from '../../src/broker/cluster/gateway.ts';
 import type { BrokerGateway, TopicRoute } from '../../src/broker/common/broker-api.ts';
 import {
   type RemotingEndpointOptions,
@@ -15,7 +14,6 @@ import { SILENT_LOGGER } from '../../src/broker/front/endpoint-logger.ts';
 import { QuotaGate } from '../../src/broker/front/quota-gate.ts';
 import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
 import { encodeFrames, type Frame, FrameReader } from '../../src/protocol/remoting/frame.ts';
-import { withOverrides } from '../stack/planted/with-overrides.ts';
 import { type Fixture, openBroker } from './broker-fixture.ts';
 
 type Fields = Readonly<Record<string, string | number | boolean>>;
@@ -28,8 +26,6 @@ export interface ClassicFixture extends Fixture {
   connect(port?: number): Promise<ClassicClient>;
 }
 
-const NO_OTHER_NODES = { call: () => Promise.reject(new Error('no other node')), close: () => {} };
-
 export async function openClassic(
   t: TestContext,
   options: Parameters<typeof openBroker>[0] & {
@@ -41,16 +37,12 @@ export async function openClassic(
   } = {},
 ): Promise<ClassicFixture> {
   const fixture = await openBroker(options);
-  const { access, broker, clock, replica } = fixture;
-  const alone = createGateway({
-    broker,
-    clock,
-    replica,
-    transport: NO_OTHER_NODES,
-    ownAddresses: { raft: 'self:1', grpc: 'self:2', http: 'self:3' },
-    memberRaftAddress: () => null,
-  });
-  const gateway = withOverrides(alone, { elsewhere: async () => options.elsewhere ?? [] });
+  const { access, broker, clock, copy, link, replica } = fixture;
+  const gateway: BrokerGateway = {
+    ...link,
+    local: copy,
+    elsewhere: (topic) => link.elsewhere(topic).then(() => options.elsewhere ?? []),
+  };
   const served = options.around?.(gateway) ?? gateway;
   const portOptions: RemotingEndpointOptions = {
     access,
@@ -63,7 +55,7 @@ export async function openClassic(
     brokerName: 'broker-a',
     clusterName: 'test',
     version: '1.2.3',
-    quotas: new QuotaGate(broker.meters, clock),
+    quotas: new QuotaGate(fixture.connectionMeters, clock),
     listenAddress: '127.0.0.1:0',
     secondPort: options.secondPort ?? null,
     connectionCountMax: options.connectionCountMax ?? 100,
@@ -74,7 +66,7 @@ export async function openClassic(
   const clients: ClassicClient[] = [];
   t.after(async () => {
     for (const client of clients) client.close();
-    gateway.close();
+    fixture.ownGateway.close();
     const closing = endpoint.close();
     await clock.advanceSettling(5_000);
     await closing;

@@ -20,15 +20,15 @@ const BOOKKEEPING: ReadonlySet<string> = new Set([
 ]);
 
 export class LogWatcher {
-  readonly #entries: CommittedEntry[] = [];
+  readonly entries: CommittedEntry[] = [];
 
   /** Of a replica that has applied nothing yet but the beginning of its leadership. */
   constructor(replica: MemoryReplica) {
-    replica.onApplied((entry) => this.#entries.push(entry));
+    replica.onApplied((entry) => this.entries.push(entry));
   }
 
   get dataCount(): number {
-    return this.#entries.filter(({ type }) => type === 'data').length;
+    return this.entries.filter(({ type }) => type === 'data').length;
   }
 
   /** The commands of all entries that changed nothing, in words; empty when the rule holds. */
@@ -40,7 +40,7 @@ export class LogWatcher {
     });
     const idle: string[] = [];
     let before = '';
-    for (const entry of this.#entries) {
+    for (const entry of this.entries) {
       state.apply(entry);
       const view = await state.takeView();
       const after = textOf(view);

@@ -1,5 +1,6 @@
 import { type AccessGate, openGate } from '../../src/broker/front/access/access-gate.ts';
 import { Front } from '../../src/broker/front/front.ts';
+import { StateCopy } from '../../src/broker/front/state-copy.ts';
 import type { Clock } from '../../src/io/clock.ts';
 
 /** The front of a node that reaches no other node. */
@@ -7,7 +8,8 @@ export function loneFront(
   clock: Clock,
   access: AccessGate = openGate(),
   bodySizeBytesMax?: number,
+  copy = new StateCopy(),
 ): Front {
   const nodes = { others: () => [], ask: async () => null };
-  return new Front({ access, nodes, clock, bodySizeBytesMax });
+  return new Front({ access, copy, nodes, clock, bodySizeBytesMax });
 }

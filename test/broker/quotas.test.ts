@@ -189,7 +189,10 @@ test('a connection of either port keeps its slot until it closes', async (t) => 
     await fixture.connect(),
   ];
   const freed = () =>
-    fixture.grpc.until(() => fixture.broker.meters.all()[0]?.connections.size === 0, 'a free slot');
+    fixture.grpc.until(
+      () => fixture.connectionMeters.all()[0]?.connections.size === 0,
+      'a free slot',
+    );
   await set(fixture, '--topic * --connections 1');
   for (let i = 0; i < 2; i++) equal((await classicSend(first)).code, CODE.success);
   match((await grpcSend(grpc, 'A')).message, /limited to 1 connections per node/);
@@ -200,6 +203,7 @@ test('a connection of either port keeps its slot until it closes', async (t) => 
   grpc.close();
   await freed();
   equal((await classicPull(last)).code, CODE.success);
+  match((await runAt(fixture, 'quota', 'list')).stdout, /connections +1\/node +2\n/);
 });
 
 test('only a node can name the user to charge', () => {

@@ -1,9 +1,11 @@
 /** A process of a node, from its start to its end, and how it boots: as bin/ does it. */
+
 import { advance, LogIndex, Term } from '../../src/base/units.ts';
 import { createGateway, type Gateway } from '../../src/broker/cluster/gateway.ts';
 import type { TransactionCheckRequest } from '../../src/broker/common/broker-api.ts';
 import { openGate } from '../../src/broker/front/access/access-gate.ts';
 import { Front } from '../../src/broker/front/front.ts';
+import { StateCopy } from '../../src/broker/front/state-copy.ts';
 import { Admin } from '../../src/broker/group/admin/admin.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
 import { GroupNodes } from '../../src/broker/group/leader/group-nodes.ts';
@@ -271,7 +273,12 @@ function serve(node: StackNode, running: Incarnation, watched: Watched): void {
   const storeHost = `10.0.0.${node.number + 1}:8081`;
   const replica = world.bugs.wrapReplica(inner);
   const forwarder = new MemoryForwarder(world, nodeId);
-  const front = new Front({ access: openGate(), nodes: new GroupNodes(replica, forwarder), clock });
+  const front = new Front({
+    access: openGate(),
+    copy: new StateCopy(),
+    nodes: new GroupNodes(replica, forwarder),
+    clock,
+  });
   const broker = createBroker({
     askFront: front.answer,
     replica,

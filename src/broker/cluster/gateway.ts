@@ -24,6 +24,7 @@ import {
   type BrokerRequest,
   type BrokerResponse,
   type CallContext,
+  type LocalView,
   type SendRequest,
   type TopicDescription,
 } from '../common/broker-api.ts';
@@ -61,6 +62,7 @@ export interface GatewayOptions {
 }
 
 export interface Gateway extends BrokerGateway {
+  local: LocalView<TopicDescription>;
   /** A call that came in over the port for peers and administration. */
   answer(call: BrokerCall, signal: AbortSignal): Promise<BrokerReply>;
   /** Calls that wait for a leader. */
@@ -99,7 +101,7 @@ const JOINT_LEVEL = 2;
 const DRAFT_QUOTAS_LEVEL = 3;
 
 class GroupGateway implements Gateway {
-  readonly local: BrokerGateway['local'];
+  readonly local: Gateway['local'];
   readonly #options: GatewayOptions;
   readonly #nodeId: NodeId;
   readonly #bootId: string;

@@ -8,7 +8,7 @@
 import { crc32 } from '../../base/crc32.ts';
 import {
   BrokerError,
-  type BrokerGateway,
+  type LocalView,
   type TopicDescription,
   type TopicRoute,
 } from '../common/broker-api.ts';
@@ -16,7 +16,7 @@ import type { OtherGroups } from './other-groups.ts';
 
 export interface PlacementOptions {
   readonly groupId: string;
-  readonly local: Pick<BrokerGateway['local'], 'topic' | 'hasLeader'>;
+  readonly local: Pick<LocalView<TopicDescription>, 'topic' | 'hasLeader'>;
   readonly others: Pick<OtherGroups, 'names' | 'routes' | 'forget'>;
 }
 

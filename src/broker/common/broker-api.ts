@@ -9,12 +9,24 @@ import {
   type BrokerResponse,
   isAnswerTo,
   type LiveNode,
-  type TopicDescription,
   type TopicRoute,
 } from '../../protocol/broker-api.ts';
-import type { ConsumerGroupView } from './views.ts';
+import type { ConsumerGroupView, TopicView } from './views.ts';
 
 export * from '../../protocol/broker-api.ts';
+
+/** What this node itself knows, without a leader: routes must be answerable during elections. */
+export interface LocalView<Topic = TopicView> {
+  topic(topic: string): Topic | null;
+  group(group: string): ConsumerGroupView | null;
+  /** Live nodes of the broker group, this one first. routable-nodes.ts chooses those that clients are sent to. */
+  liveNodes(): readonly LiveNode[];
+  /** This node is drained or stopping: it serves, and clients should go elsewhere. */
+  isLeaving(): boolean;
+  hasLeader(): boolean;
+  /** Whether the feature level allows `sendDrafts`. Omitted: it does not. */
+  takesDrafts?(hasQuotas: boolean): boolean;
+}
 
 /** The deadline and cancellation of a call. */
 export interface CallContext {
@@ -30,18 +42,7 @@ export interface CallContext {
  */
 export interface BrokerGateway {
   call(request: BrokerRequest, context: CallContext): Promise<BrokerResponse>;
-  /** What this node itself knows, without a leader: routes must be answerable during elections. */
-  local: {
-    topic(topic: string): TopicDescription | null;
-    group(group: string): ConsumerGroupView | null;
-    /** Live nodes of the broker group, this one first. routable-nodes.ts chooses those that clients are sent to. */
-    liveNodes(): readonly LiveNode[];
-    /** This node is drained or stopping: it serves, and clients should go elsewhere. */
-    isLeaving(): boolean;
-    hasLeader(): boolean;
-    /** Whether the feature level allows `sendDrafts`. Omitted: it does not. */
-    takesDrafts?(hasQuotas: boolean): boolean;
-  };
+  local: LocalView;
   /** Creates a topic that a client has asked for, in one broker group of the cluster. */
   makeTopic(topic: string, queueCount: number, context: CallContext): Promise<void>;
   /** The topic in each other broker group of the cluster. */

@@ -15,7 +15,8 @@ export type FrontKind =
   | 'auditSearch'
   | 'accessReport';
 
-export type FrontRequest = Extract<BrokerRequest, { readonly kind: FrontKind }>;
+/** To `quotaList` the front answers with its own meters, which count connections. */
+export type FrontRequest = Extract<BrokerRequest, { readonly kind: FrontKind | 'quotaList' }>;
 
 /** Asks the front of this node. Rejects with BrokerError. */
 export type AskFront = <R extends FrontRequest>(request: R) => Promise<AnswerTo<R>>;

@@ -28,12 +28,9 @@ export const QUOTA_LIMITS = {
 
 const MS_PER_SECOND = 1_000;
 
-/** What meters read from the derived state. */
+/** What meters read from the derived state, or from the front's copy of it. */
 interface MeteredState {
-  readonly quotas: {
-    readonly count: number;
-    limitsOf(scope: QuotaScope, name: string): ReadonlyMap<QuotaMeasure, number> | null;
-  };
+  readonly quotas: { readonly count: number; limitOf(key: QuotaKey): number | undefined };
   topic(name: string): object | null;
   group(name: string): object | null;
 }
@@ -89,11 +86,12 @@ export class Meters {
     return [...this.#meters.values()];
   }
 
-  #limitOf({ scope, name, measure }: QuotaKey): number | null {
+  #limitOf(key: QuotaKey): number | null {
+    const { scope, name, measure } = key;
     const { quotas } = this.#state;
-    const own = quotas.limitsOf(scope, name)?.get(measure);
+    const own = quotas.limitOf(key);
     if (own !== undefined) return own;
-    const byDefault = quotas.limitsOf(scope, DEFAULT_QUOTA)?.get(measure);
+    const byDefault = quotas.limitOf({ scope, name: DEFAULT_QUOTA, measure });
     if (byDefault === undefined) return null;
     // Users are authenticated. Other names are not validated yet, and made-up ones must not fill the table.
     return scope === 'user' || this.#state[scope](name) !== null ? byDefault : null;

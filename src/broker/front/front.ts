@@ -1,7 +1,9 @@
 /**
  * The front of a node is all that faces clients: the endpoints (grpc/, classic/, native/, http/), access control, quotas
- * and sessions. It holds no log. It reaches the broker through a BrokerGateway, and is reached through `answer`.
+ * and sessions. It holds no log. It reaches the broker through a BrokerGateway, and is reached through `answer`
+ * and the updates of its StateCopy.
  */
+
 import { unreachable } from '../../base/assert.ts';
 import type { Clock } from '../../io/clock.ts';
 import {
@@ -12,13 +14,16 @@ import {
 } from '../common/broker-api.ts';
 import type { AskFront, FrontRequest, OtherNodes } from '../common/front-requests.ts';
 import { MESSAGE_LIMITS } from '../common/limits.ts';
+import { Meters } from '../common/quota-meters.ts';
 import type { AccessGate } from './access/access-gate.ts';
 import { ProducerStreams } from './sessions/producer-streams.ts';
 import { ConnectedConsumers, Notifier, type Sessions } from './sessions/sessions.ts';
 import { ToldReceipts } from './sessions/told-receipts.ts';
+import type { StateCopy } from './state-copy.ts';
 
 export interface FrontOptions {
   readonly access: AccessGate;
+  readonly copy: StateCopy;
   readonly nodes: OtherNodes;
   readonly clock: Clock;
   /** Omitted: the default. */
@@ -27,10 +32,12 @@ export interface FrontOptions {
 
 export class Front {
   readonly sessions: Sessions;
+  readonly meters: Meters;
   readonly #options: FrontOptions;
 
   constructor(options: FrontOptions) {
     this.#options = options;
+    this.meters = new Meters(options.copy);
     this.sessions = {
       producers: new ProducerStreams(),
       consumers: new ConnectedConsumers(),
@@ -77,6 +84,8 @@ export class Front {
           refusals: access.refusals(),
           oldSecretUses: access.oldSecretUses(),
         };
+      case 'quotaList':
+        return { kind: 'quotas', quotas: this.meters.all() };
       default:
         return unreachable(request);
     }

@@ -123,7 +123,7 @@ export class Broker {
   /** Administration compares it with the clocks of the other members. */
   readonly time: LeaderTime;
   readonly lags: LagWatch;
-  /** Shared with the endpoints, which count connections. */
+  /** These count rates. The front counts connections. */
   readonly meters: Meters;
   readonly bodies: ReadableBodies;
   readonly #context: GroupContext;

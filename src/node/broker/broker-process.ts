@@ -2,10 +2,12 @@
  * Starts a broker from the bottom up: configuration, security, log, replica, and then the services (serving.ts).
  * It prints one JSON line on standard output when all listeners are open, and logs JSON lines on standard error.
  */
+
 import { randomBytes, randomInt, randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { FatalError } from '../../base/errors.ts';
 import { LogIndex } from '../../base/units.ts';
+import { StateCopy } from '../../broker/front/state-copy.ts';
 import { createAdminCallClient } from '../../client/admin-client.ts';
 import { BROKER_SETTINGS, brokerProblems } from '../../config/broker-settings.ts';
 import { NodeDisk } from '../../io/node/disk/node-disk.ts';
@@ -88,7 +90,7 @@ export async function runBroker(): Promise<void> {
   const log = await openLog(options, tools).catch((error: unknown) => {
     if (!(error instanceof LogNeedsRepair)) throw error;
     const repairTools = { options, clock, logger, signal, door: tls.door };
-    return repairFirst(error.repairer, { ...repairTools, access: access.gate(null) });
+    return repairFirst(error.repairer, { ...repairTools, access: access.gate(new StateCopy()) });
   });
   tls.keep();
   logger.info({ event: 'log.opened', ...recoveredFields(log) }, 'Opened the commit log');
@@ -100,7 +102,8 @@ export async function runBroker(): Promise<void> {
   logRoles(logger, replica);
   security.follow(replica);
   logExposure(logger, exposureOf(options, security));
-  const gate = access.gate(replica.state);
+  const copy = new StateCopy();
+  const gate = access.gate(copy);
   const serving = await startServing(options, {
     ...tools,
     replica,
@@ -108,6 +111,7 @@ export async function runBroker(): Promise<void> {
     tls,
     security,
     access: gate,
+    copy,
   });
 
   stop = () => {

@@ -4,6 +4,7 @@
  */
 
 import type { Gateway } from '../../broker/cluster/gateway.ts';
+import type { LocalView } from '../../broker/common/broker-api.ts';
 import type { MessagingEndpoint } from '../../broker/front/grpc/endpoint.ts';
 import type { Admin } from '../../broker/group/admin/admin.ts';
 import type { Clock } from '../../io/clock.ts';
@@ -12,7 +13,7 @@ const POLL_MS = 100;
 
 export interface HandOverOptions {
   readonly admin: Pick<Admin, 'stepAside'>;
-  readonly gateway: Pick<Gateway, 'beginStopping' | 'local'>;
+  readonly gateway: Pick<Gateway, 'beginStopping'> & { readonly local: LocalView };
   readonly messaging: Pick<MessagingEndpoint, 'departure'>;
   readonly clock: Clock;
   /** 0: stop without handing over or waiting. */

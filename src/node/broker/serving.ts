@@ -1,8 +1,10 @@
 /** Wires everything above the replica, opens the listeners, and stops them from the top down. */
+import { linkFront } from '../../broker/cluster/front-link.ts';
 import { type RunningRegistration, startRegistration } from '../../broker/cluster/registration.ts';
 import { createGrpcForwardTransport } from '../../broker/common/forward-transport.ts';
 import type { AccessGate } from '../../broker/front/access/access-gate.ts';
 import type { NodeSecurity } from '../../broker/front/access/node-security.ts';
+import type { StateCopy } from '../../broker/front/state-copy.ts';
 import { createBroker } from '../../broker/group/broker.ts';
 import { GroupNodes } from '../../broker/group/leader/group-nodes.ts';
 import { NameServerClient } from '../../client/name-server-client.ts';
@@ -47,6 +49,8 @@ interface ServingTools {
   readonly tls: NodeTls;
   readonly security: NodeSecurity;
   readonly access: AccessGate;
+  /** Empty until serving starts. */
+  readonly copy: StateCopy;
 }
 
 /** Parts that start after their users. Each member holds a placeholder until then. */
@@ -57,7 +61,7 @@ interface LateParts {
 }
 
 export async function startServing(options: BrokerOptions, tools: ServingTools): Promise<Serving> {
-  const { replica, transport, clock, logger, care, tls, security, access } = tools;
+  const { replica, transport, clock, logger, care, tls, security, access, copy } = tools;
   const late: LateParts = {
     registration: null,
     metrics: async () => '',
@@ -65,13 +69,15 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
   };
   const services = await startServices(options, tools, late);
   const { admin, broker, front, gateway, integrity, diskRoom, report } = services;
-  const { bodies, counters, lags, meters } = broker;
+  const linked = { ...linkFront(replica.state, gateway, copy.take), local: copy };
+  const { bodies, counters, lags } = broker;
+  const meters = { all: () => [...broker.meters.all(), ...front.meters.all()] };
   const doors = { clock, logger, door: tls.door, access, security };
 
   const peers = peerServices(replica, integrity.verify, clock, logger);
   const parts = { ...doors, addresses: options.advertised, admin, broker, front, gateway, replica };
   const raftServer = await listenForPeers(options.raft, transport, gateway, peers, parts);
-  const { messaging, remoting } = await openEndpoints(options, parts);
+  const { messaging, remoting } = await openEndpoints(options, { ...parts, gateway: linked });
   late.departure = () => messaging.departure();
   let isStopping = false;
   lags.record();
@@ -94,7 +100,7 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
       isStopping = true;
       await registration.close();
       const graceMs = options.stopGraceSeconds * MS_PER_SECOND;
-      await handOver({ admin, gateway, messaging, clock, graceMs });
+      await handOver({ admin, gateway: linked, messaging, clock, graceMs });
       await Promise.all([messaging.close(), remoting?.close()]);
       await services.close();
       raftServer.forceShutdown();

@@ -31,7 +31,7 @@ import { writeQuotas } from './quota-metrics.ts';
 import { writeTraffic } from './traffic-metrics.ts';
 
 export interface MetricsSources {
-  readonly meters?: Meters;
+  readonly meters?: Pick<Meters, 'all'>;
   readonly counters: BrokerCounters;
   /** The gRPC endpoint. */
   readonly messaging: MessagingMetrics;

@@ -22,3 +22,8 @@ export function messageTypeName(type: number): string {
   const found = Object.entries(MESSAGE_TYPES).find(([, number]) => number === type);
   return found?.[0] ?? String(type);
 }
+
+/** A topic without configured types accepts all. */
+export function acceptedTypes(topic: { messageTypes: readonly number[] }): readonly number[] {
+  return topic.messageTypes.length === 0 ? EVERY_TYPE : topic.messageTypes;
+}

@@ -63,7 +63,7 @@ const deadLetterCounts = {
   lastAtMs: field(3, u64),
 };
 
-const group = {
+export const group = {
   group: field(1, text),
   maxAttempts: field(2, u32),
   fifo: field(3, flag),

@@ -5,7 +5,7 @@ import { orNull } from './call-fields.ts';
 import { answerWith, defineRequest } from './define-request.ts';
 import { topic } from './metadata.ts';
 
-const liveNode = {
+export const liveNode = {
   nodeId: field(1, nodeId),
   /** For clients of RocketMQ 5. */
   grpcAddress: field(2, text),

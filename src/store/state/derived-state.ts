@@ -15,7 +15,7 @@ import type { StateSnapshot } from './snapshot/state-snapshot.ts';
 import type { StateReader } from './state-reader.ts';
 import type { HandleOutcome } from './tables/consumers/formats.ts';
 import type { InFlightMessages } from './tables/consumers/queue-order.ts';
-import type { CommittedEntry } from './tables/values.ts';
+import type { CommittedEntry, StateWatcher } from './tables/values.ts';
 
 export type * from './tables/values.ts';
 export type { InFlightMessages, LogStart };
@@ -32,6 +32,8 @@ export interface DerivedState extends StateReader {
 
   /** Requires `entry.index === appliedIndex + 1`. Throws InvariantError if the log is impossible. */
   apply(entry: CommittedEntry): readonly RecordResult[];
+  /** The watcher runs at the end of each `apply` that has changes, and when the state is replaced. */
+  watch(watcher: StateWatcher): void;
   /** Entries applied that no finished database transaction covers yet. */
   readonly unflushedEntries: number;
   /**

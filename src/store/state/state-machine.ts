@@ -34,7 +34,7 @@ import { type StateSnapshot, snapshotOf } from './snapshot/state-snapshot.ts';
 import { StateReader } from './state-reader.ts';
 import type { DedupWindowBounds } from './tables/messages/dedup-window.ts';
 import { openTables, type Tables } from './tables/tables.ts';
-import type { CommittedEntry } from './tables/values.ts';
+import type { CommittedEntry, StateWatcher } from './tables/values.ts';
 
 export interface StateMachineOptions {
   readonly store: KvStore;
@@ -74,6 +74,7 @@ export class StateMachine extends StateReader implements DerivedState {
   readonly #onChange: ChangeListener = (key, value) => this.#digest.addChange(key, value);
   /** Wait for a commit of what is applied. */
   #viewWaiters: ViewWaiter[] = [];
+  readonly #watchers: StateWatcher[] = [];
   #appliedIndex: LogIndex;
   #appliedTerm: Term;
   /** Applied index of the last finished commit. */
@@ -98,6 +99,8 @@ export class StateMachine extends StateReader implements DerivedState {
     const forms = options.rules?.tables ?? TABLES;
     this.#digest = new ApplyDigest(meta.digest.high, meta.digest.low, forms);
     this.tables = openTables(this.#overlay, this.#rows, meta, windowBounds, forms);
+    // The tables have noted all that they loaded.
+    this.tables.changes.length = 0;
     this.holds = new HoldsView(this.tables);
     this.pulling = new PullingView(this.tables);
   }
@@ -146,8 +149,14 @@ export class StateMachine extends StateReader implements DerivedState {
     }
     this.#appliedIndex = entry.index;
     this.#appliedTerm = entry.term;
+    const changes = this.tables.changes.length > 0 ? this.tables.changes.splice(0) : null;
+    if (changes !== null) for (const watcher of this.#watchers) watcher(changes);
     if (this.#overlay.changeCount >= AUTO_FLUSH_CHANGES && this.#commit === null) this.flush();
     return applied.results;
+  }
+
+  watch(watcher: StateWatcher): void {
+    this.#watchers.push(watcher);
   }
 
   flush(): void {

@@ -10,9 +10,10 @@ import type { KvView } from './kv/kv-store.ts';
 import type { StateSnapshot } from './snapshot/state-snapshot.ts';
 import { StateReader } from './state-reader.ts';
 import type { Tables } from './tables/tables.ts';
-import type { CommittedEntry } from './tables/values.ts';
+import type { CommittedEntry, StateWatcher } from './tables/values.ts';
 
 export class SwitchableState extends StateReader implements DerivedState {
+  readonly #watchers: StateWatcher[] = [];
   #current: DerivedState;
 
   constructor(first: DerivedState) {
@@ -24,7 +25,14 @@ export class SwitchableState extends StateReader implements DerivedState {
   switchTo(next: DerivedState): DerivedState {
     const before = this.#current;
     this.#current = next;
+    for (const watcher of this.#watchers) next.watch(watcher);
+    for (const watcher of this.#watchers) watcher(null);
     return before;
+  }
+
+  watch(watcher: StateWatcher): void {
+    this.#watchers.push(watcher);
+    this.#current.watch(watcher);
   }
 
   get tables(): Tables {

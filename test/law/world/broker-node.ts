@@ -10,6 +10,7 @@ import { Front } from '../../../src/broker/front/front.ts';
 import { environmentOf, implementation } from '../../../src/broker/front/grpc/endpoint.ts';
 import { OpenConnections } from '../../../src/broker/front/grpc/open-connections.ts';
 import { QuotaGate } from '../../../src/broker/front/quota-gate.ts';
+import { StateCopy } from '../../../src/broker/front/state-copy.ts';
 import { type Broker, type BrokerOptions, createBroker } from '../../../src/broker/group/broker.ts';
 import { GroupNodes } from '../../../src/broker/group/leader/group-nodes.ts';
 import { TRANSACTION_SETTINGS } from '../../../src/broker/group/messages/transaction-limits.ts';
@@ -64,7 +65,7 @@ export class BrokerNode {
     const storeHost = `10.0.0.${nodeId.slice(1)}:10911`;
     const transport = { call: this.#forward.bind(this), close: () => {} };
     const nodes = new GroupNodes(replica, transport);
-    const front = new Front({ access: openGate(), nodes, clock });
+    const front = new Front({ access: openGate(), copy: new StateCopy(), nodes, clock });
     const broker = plant({
       askFront: front.answer,
       replica,

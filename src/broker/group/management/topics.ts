@@ -2,6 +2,7 @@
 
 import { assert } from '../../../base/assert.ts';
 import { QueueOffset } from '../../../base/units.ts';
+import { acceptedTypes } from '../../../protocol/message/message-types.ts';
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { FORMER_QUEUES_LEVEL } from '../../../store/state/features/consumers/former-queues.ts';
@@ -18,7 +19,7 @@ import { checkTopicName, liteHomeOf } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { PERMISSION, topicNotFound } from '../metadata/metadata.ts';
-import { acceptedTypes, chosenTypes, isClassicExempt } from '../produce/message-type.ts';
+import { chosenTypes, isClassicExempt } from '../produce/message-type.ts';
 
 export class Topics {
   readonly #context: GroupContext;

@@ -1,6 +1,7 @@
 /** Which types of messages a topic accepts. As in RocketMQ, the fields of a message determine its type. */
 import {
   ANY_TYPE,
+  acceptedTypes,
   EVERY_TYPE,
   MESSAGE_TYPES,
   messageTypeName,
@@ -17,13 +18,6 @@ export function messageTypeOf(message: OutgoingMessage): number {
   if (message.messageGroup !== undefined) return MESSAGE_TYPES.fifo;
   if (message.priority !== undefined) return MESSAGE_TYPES.priority;
   return message.liteTopic === undefined ? MESSAGE_TYPES.normal : MESSAGE_TYPES.lite;
-}
-
-/** A topic without configured types accepts all. */
-export function acceptedTypes({
-  messageTypes,
-}: Pick<TopicConfig, 'messageTypes'>): readonly number[] {
-  return messageTypes.length === 0 ? EVERY_TYPE : messageTypes;
 }
 
 /**

@@ -1,4 +1,5 @@
 /** Quotas in the broker: the requests that set and list them, and the rate limits around sends and polls. */
+
 import { DEFAULT_QUOTA, type Quota, quotaId } from '../../../protocol/quota.ts';
 import {
   BrokerError,
@@ -6,6 +7,7 @@ import {
   type QuotaDescription,
   type QuotaPutRequest,
 } from '../../common/broker-api.ts';
+import type { AskFront } from '../../common/front-requests.ts';
 import { checkGroupName, checkTopicName } from '../../common/names.ts';
 import { QUOTA_LIMITS as LIMITS } from '../../common/quota-meters.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
@@ -15,8 +17,10 @@ import { RateLimiter, type RateLimiterOptions } from './rate-limiter.ts';
 
 const NAME_CHECKS = { user: checkUserName, topic: checkTopicName, group: checkGroupName };
 
+type Options = RateLimiterOptions & { readonly askFront: AskFront };
+
 export function withQuotas(
-  options: RateLimiterOptions,
+  options: Options,
   others: Handlers<Exclude<BrokerRequest['kind'], 'quotaPut' | 'quotaList'>>,
 ): Handlers {
   return new RateLimiter(options).around({
@@ -25,7 +29,7 @@ export function withQuotas(
       await put(options, request);
       return { kind: 'quotaPut' };
     }),
-    quotaList: read(() => ({ kind: 'quotas', quotas: list(options) })),
+    quotaList: read(async () => ({ kind: 'quotas', quotas: await list(options) })),
   });
 }
 
@@ -40,8 +44,7 @@ async function put(
     );
   }
   for (const quota of quotas) check(quota);
-  const limitOf = ({ scope, name, measure }: Quota): number =>
-    state.quotas.limitsOf(scope, name)?.get(measure) ?? 0;
+  const limitOf = (quota: Quota): number => state.quotas.limitOf(quota) ?? 0;
   const lastOfEach = new Map(quotas.map((quota) => [quotaId(quota), quota]));
   const changes = [...lastOfEach.values()].filter((quota) => quota.limit !== limitOf(quota));
   const addedCount = changes.filter((quota) => limitOf(quota) === 0).length;
@@ -66,11 +69,12 @@ function check({ scope, name, measure, limit }: Quota): void {
   }
 }
 
-function list({ state, meters }: RateLimiterOptions): readonly QuotaDescription[] {
+async function list({ askFront, state, meters }: Options): Promise<readonly QuotaDescription[]> {
+  const { quotas: connections } = await askFront({ kind: 'quotaList' });
   const quotas = new Map(
     state.quotas.all().map((quota) => [quotaId(quota), { ...quota, throttledCount: 0 }]),
   );
-  for (const meter of meters.all()) {
+  for (const meter of [...meters.all(), ...connections]) {
     const quota =
       quotas.get(quotaId(meter)) ?? quotas.get(quotaId({ ...meter, name: DEFAULT_QUOTA }));
     if (quota !== undefined) quota.throttledCount += meter.throttledCount;

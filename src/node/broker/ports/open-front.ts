@@ -1,6 +1,6 @@
 /** Builds the front of a node, and opens its two ports for RocketMQ clients. */
 
-import { Front } from '../../../broker/front/front.ts';
+import { Front, type FrontOptions } from '../../../broker/front/front.ts';
 import { startMessagingEndpoint } from '../../../broker/front/grpc/endpoint.ts';
 import { QuotaGate } from '../../../broker/front/quota-gate.ts';
 import type { GroupNodes } from '../../../broker/group/leader/group-nodes.ts';
@@ -14,9 +14,9 @@ import { openRemotingPort, type RemotingPortTools } from './remoting-port.ts';
 export function openFront(
   { bodySizeBytesMax }: BrokerOptions,
   nodes: GroupNodes,
-  { access, clock }: Pick<RemotingPortTools, 'access' | 'clock'>,
+  { access, clock, copy }: Pick<FrontOptions, 'access' | 'clock' | 'copy'>,
 ) {
-  return { nodes, front: new Front({ access, nodes, clock, bodySizeBytesMax }) };
+  return { nodes, front: new Front({ access, copy, nodes, clock, bodySizeBytesMax }) };
 }
 
 interface EndpointTools
@@ -34,10 +34,11 @@ export async function openEndpoints(
 ) {
   const { clock, gateway, logger } = tools;
   const { bodies } = broker;
-  const quotas = new QuotaGate(broker.meters, clock);
-  const shared = { ...tools, ...front.sessions, gateway: tracedGateway(gateway, clock, logger) };
+  const quotas = new QuotaGate(front.meters, clock);
+  const traced = tracedGateway(gateway, clock, logger);
+  const shared = { ...tools, ...front.sessions, quotas, gateway: traced };
   const names = messagingNames(options, addresses, logger);
-  const messaging = await startMessagingEndpoint({ bodies, quotas, ...shared, ...names });
+  const messaging = await startMessagingEndpoint({ bodies, ...shared, ...names });
   return { messaging, remoting: await openRemotingPort(options, { broker, replica, ...shared }) };
 }
 

@@ -6,7 +6,7 @@ import {
   type RemotingEndpoint,
   startRemotingEndpoint,
 } from '../../../broker/front/classic/endpoint.ts';
-import { QuotaGate } from '../../../broker/front/quota-gate.ts';
+import type { QuotaGate } from '../../../broker/front/quota-gate.ts';
 import type { Sessions } from '../../../broker/front/sessions/sessions.ts';
 import type { Broker } from '../../../broker/group/broker.ts';
 import { portOf } from '../../../config/broker-settings.ts';
@@ -28,7 +28,8 @@ export interface RemotingPortTools extends Sessions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly door: ConnectionDoor | null;
-  readonly broker: Pick<Broker, 'bodies' | 'counters' | 'meters'>;
+  readonly broker: Pick<Broker, 'bodies' | 'counters'>;
+  readonly quotas: QuotaGate;
   readonly replica: Pick<Replica, 'status'>;
 }
 
@@ -52,7 +53,6 @@ export async function openRemotingPort(
       clusterName: clusterId,
       bootId: replica.status().bootId,
       counters: broker.counters,
-      quotas: new QuotaGate(broker.meters, tools.clock),
       bodySizeBytesMax: options.bodySizeBytesMax,
       bodies: broker.bodies,
     });

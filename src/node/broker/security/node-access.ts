@@ -1,10 +1,10 @@
 /** Access control of a broker process: the cluster key, request signing, and the gate for its ports. */
-
 import { networkInterfaces } from 'node:os';
 import { FatalError } from '../../../base/errors.ts';
 import { BrokerError } from '../../../broker/common/broker-api.ts';
 import { type AccessEvent, AccessGate } from '../../../broker/front/access/access-gate.ts';
 import type { NodeSecurity } from '../../../broker/front/access/node-security.ts';
+import type { StateCopy } from '../../../broker/front/state-copy.ts';
 import { BROKERS } from '../../../config/access-settings.ts';
 import { isLocalAddress } from '../../../config/common-settings.ts';
 import type { Clock } from '../../../io/clock.ts';
@@ -14,7 +14,6 @@ import { setNodeSigner } from '../../../io/node-channel.ts';
 import { parseAddressRange } from '../../../protocol/security/address-range.ts';
 import { signedHeaders } from '../../../protocol/security/signature.ts';
 import { searchAuditTrail } from '../../../store/offline/inspect/audit-search.ts';
-import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { exitWith } from '../../process/exit.ts';
 import type { Logger } from '../../process/logger.ts';
 import { readClusterKeys } from '../../process/server-settings.ts';
@@ -22,8 +21,8 @@ import type { BrokerOptions } from '../broker-options.ts';
 import { AuditTrail } from './audit-trail.ts';
 
 export interface NodeAccess {
-  /** @param state null before derived state is open; then only other nodes are admitted */
-  gate(state: Pick<DerivedState, 'access'> | null): AccessGate;
+  /** While the copy is empty, no user is known. */
+  gate(state: StateCopy): AccessGate;
   /** After the last request. */
   close(): Promise<void>;
 }
@@ -49,7 +48,6 @@ export function openNodeAccess(
     logAccessEvent(logger, event);
     return trail.add(event);
   };
-  const nobody = { access: { user: () => null, users: () => [] } };
   return {
     gate: (state) =>
       new AccessGate({
@@ -59,7 +57,7 @@ export function openNodeAccess(
         get refusal() {
           return security.refusal;
         },
-        state: state ?? nobody,
+        state,
         keys,
         clock,
         onEvent,

@@ -24,6 +24,7 @@ import { QuotaTable } from './quotas/quota-table.ts';
 import { RowTable } from './row-table.ts';
 import { Purge } from './topic-purge.ts';
 import { TopicTable } from './topics/topic-table.ts';
+import type { Change } from './values.ts';
 
 export interface Tables {
   readonly topics: TopicTable;
@@ -44,6 +45,8 @@ export interface Tables {
   readonly access: AccessTable;
   readonly quotas: QuotaTable;
   readonly checkpoints: CheckpointTable;
+  /** What the current entry has changed. The state machine empties it. */
+  readonly changes: Change[];
   logStart: LogStart;
   /** The rows of a table that was declared by its columns. */
   of<Key extends Columns, Value extends Columns>(form: RowForm<Key, Value>): RowTable<Key, Value>;
@@ -63,11 +66,13 @@ export function openTables(
   const queues = new ConsumeQueues(overlay, rows);
   const order = new MessageOrder(overlay, queues);
   const consumerOffsets = new ConsumerOffsetTable(overlay, rows, order);
-  const topics = new TopicTable(overlay, rows, meta.nextTopicNumber);
+  const changes: Change[] = [];
+  const topics = new TopicTable(overlay, rows, meta.nextTopicNumber, changes);
   const rowTables = new Map<object, unknown>();
   return {
+    changes,
     topics,
-    groups: new GroupTable(overlay, rows),
+    groups: new GroupTable(overlay, rows, changes),
     checkpoints: new CheckpointTable(overlay, rows),
     queues,
     order,
@@ -82,8 +87,8 @@ export function openTables(
     lite: new LiteTopicTable(overlay, rows),
     purge: new Purge(overlay, consumerOffsets, forms),
     admin: new AdminTable(overlay, rows),
-    access: new AccessTable(overlay, rows),
-    quotas: new QuotaTable(overlay, rows),
+    access: new AccessTable(overlay, rows, changes),
+    quotas: new QuotaTable(overlay, rows, changes),
     logStart: meta.logStart,
     of: <Key extends Columns, Value extends Columns>(form: RowForm<Key, Value>) => {
       if (!rowTables.has(form)) {

@@ -1,5 +1,7 @@
 /** The plain values that the tables take and return. */
+
 import type { LogIndex, PhysicalOffset, QueueOffset, Term } from '../../../base/units.ts';
+import type { Quota } from '../../../protocol/quota.ts';
 import type { EntryType } from '../../../raft/entry.ts';
 
 export interface CommittedEntry {
@@ -96,3 +98,13 @@ export interface MessagePlace {
   readonly queueOffset: QueueOffset;
   readonly physicalOffset: PhysicalOffset;
 }
+
+export type Named = 'topic' | 'group' | 'user';
+/** Something that an entry has created, changed or deleted. */
+export type Change =
+  | { readonly kind: Named; readonly name: string }
+  | { readonly kind: 'quota'; readonly quota: Quota }
+  | { readonly kind: 'admin' };
+/** null: the whole state was replaced. */
+export type Changes = readonly Change[] | null;
+export type StateWatcher = (changes: Changes) => void;

@@ -9,6 +9,7 @@
  * A topic may be in several broker groups: the queues of each follow each other, this node's group first, so that a
  * client that tries again at once nearly always stays in a group, which then recognises the message.
  */
+
 import type { NodeId } from '../../../../base/units.ts';
 import { PERMISSION } from '../../../../protocol/grpc-v2/enums.ts';
 import type {
@@ -19,16 +20,11 @@ import type {
   WireBroker,
 } from '../../../../protocol/grpc-v2/types.ts';
 import { consumes, type Needs, onTopic } from '../../../../protocol/security/access.ts';
-import {
-  ask,
-  BrokerError,
-  type CallContext,
-  type TopicDescription,
-  type TopicRoute,
-} from '../../../common/broker-api.ts';
+import { ask, BrokerError, type CallContext, type TopicRoute } from '../../../common/broker-api.ts';
 import { DEFAULT_QUEUE_COUNT } from '../../../common/limits.ts';
 import { checkTopicName, isReservedKind } from '../../../common/names.ts';
 import { routableNodes } from '../../../common/routable-nodes.ts';
+import type { TopicView } from '../../../common/views.ts';
 import { endpointsOf } from '../addresses.ts';
 import type { Caller } from '../caller.ts';
 import { endpointsWithSecond } from '../dialing.ts';
@@ -143,7 +139,7 @@ export async function queryAssignment(
 
 /** The topic in one broker group. */
 interface Route extends Omit<TopicRoute, 'topic'> {
-  readonly topic: TopicDescription;
+  readonly topic: TopicView;
   /** Prefix of its broker names. */
   readonly brokerPrefix: string;
 }
@@ -175,11 +171,13 @@ async function findTopic(
 async function routesOf(
   { clusterName, gateway, groupId }: Environment,
   name: string,
-  topic: TopicDescription | null,
+  topic: TopicView | null,
 ): Promise<readonly Route[]> {
+  const others = await gateway.elsewhere(name);
+  // Read after the answer, which brings the node's status up to date.
   const nodes = gateway.local.liveNodes();
   const own = { group: groupId, topic, nodes, hasLeader: gateway.local.hasLeader() };
-  const routes = [own, ...(await gateway.elsewhere(name))];
+  const routes = [own, ...others];
   // Broker groups may have nodes with equal names. The first group keeps the unqualified names that it had when it was alone.
   const [first] = routes.map(({ group: brokerGroup }) => brokerGroup).sort();
   return routes.flatMap((route) => {
@@ -194,7 +192,7 @@ async function describe(
   environment: Environment,
   topic: string,
   context: CallContext,
-): Promise<TopicDescription | null> {
+): Promise<TopicView | null> {
   try {
     const response = await ask(environment.gateway, { kind: 'topicDescribe', topic }, context);
     return response.topic;

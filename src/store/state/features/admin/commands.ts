@@ -35,6 +35,7 @@ export const admin = defineCommand(adminFormat, {
     if (deed.kind === 'setFeatureLevel' && deed.level > levelMax) {
       throw new NewerRecord(deed.level, 'the feature level of the group');
     }
+    tables.changes.push({ kind: 'admin' });
     return { kind: 'adminApplied', ...tables.admin.apply(command, index) };
   },
   digest: (words, { outcome, sequence }) => {

@@ -2,10 +2,12 @@
  * Users with their rules, all in memory: each request asks for one. A user is a new object after every change, so that
  * what others have worked out about the old one is not found any more.
  */
+
 import type { Overlay } from '../../kv/overlay.ts';
 import type { RowWriter } from '../../kv/row-codec.ts';
 import type { RowOf } from '../define-table.ts';
 import { RowTable } from '../row-table.ts';
+import type { Change } from '../values.ts';
 import { accessRules, oldSecrets, users } from './access-forms.ts';
 
 export type AccessRule = RowOf<typeof accessRules.keyColumns & typeof accessRules.valueColumns>;
@@ -36,8 +38,10 @@ export class AccessTable implements AccessView {
   readonly #rules: RowTable<typeof accessRules.keyColumns, typeof accessRules.valueColumns>;
   readonly #oldSecrets: RowTable<typeof oldSecrets.keyColumns, typeof oldSecrets.valueColumns>;
   readonly #byName = new Map<string, User>();
+  readonly #changes: Change[];
 
-  constructor(overlay: Overlay, rows: RowWriter) {
+  constructor(overlay: Overlay, rows: RowWriter, changes: Change[]) {
+    this.#changes = changes;
     this.#users = new RowTable(users, overlay, rows);
     this.#rules = new RowTable(accessRules, overlay, rows);
     this.#oldSecrets = new RowTable(oldSecrets, overlay, rows);
@@ -85,6 +89,7 @@ export class AccessTable implements AccessView {
     this.#oldSecrets.clear({ user: name });
     this.#users.delete(user);
     this.#byName.delete(name);
+    this.#changes.push({ kind: 'user', name });
     return true;
   }
 
@@ -116,6 +121,7 @@ export class AccessTable implements AccessView {
 
   #keep({ user, sealedSecret, isSuper, isEnabled, createdAtMs }: UserRow): void {
     const old = [...this.#oldSecrets.rows({ user })];
+    this.#changes.push({ kind: 'user', name: user });
     this.#byName.set(user, {
       user,
       sealedSecret,

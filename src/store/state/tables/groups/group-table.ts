@@ -1,5 +1,4 @@
 /** The consumer groups, all in memory. */
-
 import { field, flag, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { prefixEnd, TABLE, textKey } from '../../kv/key-codec.ts';
 import type { Overlay } from '../../kv/overlay.ts';
@@ -7,7 +6,7 @@ import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
 import { type CommandOf, commandFormat } from '../command-format.ts';
 import { defineTable, textColumn, u64Column } from '../define-table.ts';
 import { RowTable } from '../row-table.ts';
-import type { GroupConfig } from '../values.ts';
+import type { Change, GroupConfig } from '../values.ts';
 
 /** The retry policy of a consumer group. Without a row, RocketMQ's defaults apply. */
 export const groupPolicies = defineTable({
@@ -56,8 +55,10 @@ export class GroupTable {
   readonly #rows: RowWriter;
   readonly #policies: RowTable<typeof groupPolicies.keyColumns, typeof groupPolicies.valueColumns>;
   readonly #byName = new Map<string, GroupConfig>();
+  readonly #changes: Change[];
 
-  constructor(overlay: Overlay, rows: RowWriter) {
+  constructor(overlay: Overlay, rows: RowWriter, changes: Change[]) {
+    this.#changes = changes;
     this.#overlay = overlay;
     this.#rows = rows;
     this.#policies = new RowTable(groupPolicies, overlay, rows);
@@ -92,6 +93,7 @@ export class GroupTable {
       deadLetterTopic: before?.deadLetterTopic ?? null,
     };
     this.#byName.set(config.group, config);
+    this.#changes.push({ kind: 'group', name: config.group });
     const value = this.#rows
       .begin(FIXED_SIZE_BYTES, config.group)
       .text(config.group)
@@ -108,6 +110,7 @@ export class GroupTable {
     if (!this.#byName.delete(group)) return false;
     this.#overlay.delete(TABLE.group + textKey(group));
     this.#policies.delete({ group });
+    this.#changes.push({ kind: 'group', name: group });
     return true;
   }
 
@@ -116,6 +119,7 @@ export class GroupTable {
     const config = this.get(command.group);
     if (config === null) return false;
     this.#policies.put(command);
+    this.#changes.push({ kind: 'group', name: config.group });
     this.#byName.set(config.group, { ...config, ...policyOf(command) });
     return true;
   }

@@ -1,9 +1,11 @@
 /** The quotas, all in memory: every send and poll looks them up. They are kept by name, and outlive what they name. */
+
 import { assert } from '../../../../base/assert.ts';
 import {
   QUOTA_MEASURES,
   QUOTA_SCOPES,
   type Quota,
+  type QuotaKey,
   type QuotaMeasure,
   type QuotaScope,
 } from '../../../../protocol/quota.ts';
@@ -11,6 +13,7 @@ import type { Overlay } from '../../kv/overlay.ts';
 import type { RowWriter } from '../../kv/row-codec.ts';
 import { defineTable, textColumn, u64Column } from '../define-table.ts';
 import { RowTable } from '../row-table.ts';
+import type { Change } from '../values.ts';
 
 export const quotaRows = defineTable({
   letter: 'j',
@@ -23,8 +26,8 @@ export const quotaRows = defineTable({
 
 export interface QuotaView {
   readonly count: number;
-  /** The limits that are set for exactly this name; null if there is none. */
-  limitsOf(scope: QuotaScope, name: string): ReadonlyMap<QuotaMeasure, number> | null;
+  /** The limit that is set for exactly this name. */
+  limitOf(key: QuotaKey): number | undefined;
   /** By scope, name and measure. */
   all(): readonly Quota[];
 }
@@ -36,9 +39,11 @@ export class QuotaTable implements QuotaView {
     topic: new Map(),
     group: new Map(),
   };
+  readonly #changes: Change[];
   #count = 0;
 
-  constructor(overlay: Overlay, rows: RowWriter) {
+  constructor(overlay: Overlay, rows: RowWriter, changes: Change[]) {
+    this.#changes = changes;
     this.#rows = new RowTable(quotaRows, overlay, rows);
     for (const row of this.#rows.rows()) {
       const scope = QUOTA_SCOPES.find((known) => known === row.scope);
@@ -52,15 +57,15 @@ export class QuotaTable implements QuotaView {
     return this.#count;
   }
 
-  limitsOf(scope: QuotaScope, name: string): ReadonlyMap<QuotaMeasure, number> | null {
-    return this.#limits[scope].get(name) ?? null;
+  limitOf({ scope, name, measure }: QuotaKey): number | undefined {
+    return this.#limits[scope].get(name)?.get(measure);
   }
 
   all(): readonly Quota[] {
     return QUOTA_SCOPES.flatMap((scope) =>
       [...this.#limits[scope].keys()].sort().flatMap((name) =>
         QUOTA_MEASURES.flatMap((measure) => {
-          const limit = this.limitsOf(scope, name)?.get(measure);
+          const limit = this.limitOf({ scope, name, measure });
           return limit === undefined ? [] : [{ scope, name, measure, limit }];
         }),
       ),
@@ -76,6 +81,7 @@ export class QuotaTable implements QuotaView {
 
   #remember({ scope, name, measure, limit }: Quota): void {
     const limits = this.#limits[scope].get(name) ?? new Map<QuotaMeasure, number>();
+    this.#changes.push({ kind: 'quota', quota: { scope, name, measure, limit } });
     this.#count -= limits.size;
     if (limit === 0) limits.delete(measure);
     else limits.set(measure, limit);

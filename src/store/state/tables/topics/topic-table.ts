@@ -13,7 +13,7 @@ import type { Overlay } from '../../kv/overlay.ts';
 import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
 import { defineTable, u32Column } from '../define-table.ts';
 import { RowTable } from '../row-table.ts';
-import type { PriorityQueue, TopicConfig } from '../values.ts';
+import type { Change, PriorityQueue, TopicConfig } from '../values.ts';
 import type { TopicPutCommand, TopicRetentionPutCommand, TopicTypesPutCommand } from './formats.ts';
 
 /** The types of messages that a topic accepts, where somebody has chosen them; without a row it accepts every type. */
@@ -72,9 +72,11 @@ export class TopicTable {
   >;
   readonly #byName = new Map<string, Topic>();
   readonly #byNumber = new Map<number, Topic>();
+  readonly #changes: Change[];
   #nextNumber: number;
 
-  constructor(overlay: Overlay, rows: RowWriter, nextNumber: number) {
+  constructor(overlay: Overlay, rows: RowWriter, nextNumber: number, changes: Change[]) {
+    this.#changes = changes;
     this.#overlay = overlay;
     this.#rows = rows;
     this.#types = new RowTable(topicTypes, overlay, rows);
@@ -173,6 +175,7 @@ export class TopicTable {
   delete({ number, config, createdOffset }: Topic, placedAt: PhysicalOffset): void {
     this.#byName.delete(config.topic);
     this.#byNumber.delete(number);
+    this.#changes.push({ kind: 'topic', name: config.topic });
     this.#overlay.delete(TABLE.topic + textKey(config.topic));
     const row = this.#rows
       .begin(DELETED_FIXED_SIZE_BYTES, config.topic)
@@ -211,6 +214,7 @@ export class TopicTable {
   #remember(topic: Topic): void {
     this.#byName.set(topic.config.topic, topic);
     this.#byNumber.set(topic.number, topic);
+    this.#changes.push({ kind: 'topic', name: topic.config.topic });
   }
 
   #encode({ number, config, createdOffset, firstTypes }: Topic): Uint8Array {

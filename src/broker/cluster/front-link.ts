@@ -1,0 +1,52 @@
+/** Keeps the front's copy (front/state-copy.ts) current. Each update is delivered in the turn of its cause, before any reply. */
+import { acceptedTypes } from '../../protocol/message/message-types.ts';
+import type { Changes, DerivedState, Named } from '../../store/state/derived-state.ts';
+import type { LocalView } from '../common/broker-api.ts';
+import type { StateUpdate } from '../common/views.ts';
+import type { Gateway } from './gateway.ts';
+
+type Deliver = (update: StateUpdate) => void;
+
+/** Sends the whole copy at once. @returns the gateway as the front and the stopping node use it */
+export function linkFront(state: DerivedState, gateway: Gateway, deliver: Deliver) {
+  const push = (changes: Changes) => deliver(updateOf(state, gateway.local, changes));
+  state.watch(push);
+  push(null);
+  return {
+    call: (request, context) => gateway.call(request, context),
+    makeTopic: (...asked) => gateway.makeTopic(...asked),
+    // Only routes need the live nodes and the leader, so they are pushed before this answer.
+    elsewhere: (topic) => gateway.elsewhere(topic).finally(() => push([])),
+    beginStopping: () => {
+      gateway.beginStopping();
+      push([]);
+    },
+  } satisfies Partial<Gateway>;
+}
+
+function updateOf(state: DerivedState, local: LocalView, changes: Changes): StateUpdate {
+  const rows = <T>(kind: Named, all: () => readonly string[], read: (name: string) => T) => {
+    const names = changes?.flatMap((each) => (each.kind === kind ? [each.name] : []));
+    return [...new Set(names ?? all())].map((name) => ({ name, value: read(name) }));
+  };
+  const topicOf = (name: string) => {
+    const config = state.topic(name);
+    return config && { ...config, messageTypes: acceptedTypes(config) };
+  };
+  const { access, quotas } = state;
+  const groupNames = () => state.groups().map(({ group }) => group);
+  const userNames = () => access.users().map(({ user }) => user);
+  return {
+    kind: 'stateUpdate',
+    isWhole: changes === null,
+    topics: rows('topic', () => state.topics().map(({ topic }) => topic), topicOf),
+    consumerGroups: rows('group', groupNames, (name) => state.group(name)),
+    users: rows('user', userNames, (name) => access.user(name)),
+    quotas: changes?.flatMap((each) => (each.kind === 'quota' ? [each.quota] : [])) ?? quotas.all(),
+    liveNodes: local.liveNodes(),
+    isLeaving: local.isLeaving(),
+    hasLeader: local.hasLeader(),
+    takesDrafts: local.takesDrafts?.(false) === true,
+    takesDraftsWithQuotas: local.takesDrafts?.(true) === true,
+  };
+}

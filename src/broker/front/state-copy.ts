@@ -1,0 +1,43 @@
+/** The front's copy of topics, consumer groups, users, quotas and the status of its node. cluster/front-link.ts fills it. */
+import { type QuotaKey, quotaId } from '../../protocol/quota.ts';
+import type { LocalView } from '../common/broker-api.ts';
+import type * as views from '../common/views.ts';
+
+export class StateCopy implements LocalView {
+  readonly #topics = new Map<string, views.TopicView>();
+  readonly #consumerGroups = new Map<string, views.ConsumerGroupView>();
+  readonly #users = new Map<string, views.User>();
+  /** By `quotaId`. */
+  readonly #limits = new Map<string, number>();
+  #last: views.StateUpdate | null = null;
+
+  readonly access: views.UsersView = { user: (name) => this.#users.get(name) ?? null };
+  readonly topic = (name: string) => this.#topics.get(name) ?? null;
+  readonly group = (name: string) => this.#consumerGroups.get(name) ?? null;
+  readonly quotas = { count: 0, limitOf: (key: QuotaKey) => this.#limits.get(quotaId(key)) };
+  readonly liveNodes = () => this.#last?.liveNodes ?? [];
+  readonly isLeaving = () => this.#last?.isLeaving === true;
+  readonly hasLeader = () => this.#last?.hasLeader === true;
+  readonly takesDrafts = (hasQuotas: boolean) =>
+    (hasQuotas ? this.#last?.takesDraftsWithQuotas : this.#last?.takesDrafts) === true;
+
+  readonly take = (update: views.StateUpdate): void => {
+    const limits = update.quotas.map((row) => ({ name: quotaId(row), value: row.limit || null }));
+    change(this.#topics, update.topics, update.isWhole);
+    change(this.#consumerGroups, update.consumerGroups, update.isWhole);
+    change(this.#users, update.users, update.isWhole);
+    change(this.#limits, limits, update.isWhole);
+    this.quotas.count = this.#limits.size;
+    this.#last = update;
+  };
+}
+
+type Rows<T> = readonly { readonly name: string; readonly value: T | null }[];
+
+function change<T>(map: Map<string, T>, rows: Rows<T>, isWhole: boolean): void {
+  if (isWhole) map.clear();
+  for (const { name, value } of rows) {
+    if (value === null) map.delete(name);
+    else map.set(name, value);
+  }
+}
