@@ -1,14 +1,17 @@
 /** Keeps the front's copy (front/state-copy.ts) current. Each update is delivered in the turn of its cause, before any reply. */
 import { acceptedTypes } from '../../protocol/message/message-types.ts';
-import type { Changes, DerivedState, Named } from '../../store/state/derived-state.ts';
+import type { Replica } from '../../replica/replica.ts';
 import type { LocalView } from '../common/broker-api.ts';
 import type { StateUpdate } from '../common/views.ts';
 import type { Gateway } from './gateway.ts';
 
+type State = Replica['state'];
+type Changes = Parameters<Parameters<State['watch']>[0]>[0];
+type Named = 'topic' | 'group' | 'user';
 type Deliver = (update: StateUpdate) => void;
 
 /** Sends the whole copy at once. @returns the gateway as the front and the stopping node use it */
-export function linkFront(state: DerivedState, gateway: Gateway, deliver: Deliver) {
+export function linkFront(state: State, gateway: Gateway, deliver: Deliver) {
   const push = (changes: Changes) => deliver(updateOf(state, gateway.local, changes));
   state.watch(push);
   push(null);
@@ -24,7 +27,7 @@ export function linkFront(state: DerivedState, gateway: Gateway, deliver: Delive
   } satisfies Partial<Gateway>;
 }
 
-function updateOf(state: DerivedState, local: LocalView, changes: Changes): StateUpdate {
+function updateOf(state: State, local: LocalView, changes: Changes): StateUpdate {
   const rows = <T>(kind: Named, all: () => readonly string[], read: (name: string) => T) => {
     const names = changes?.flatMap((each) => (each.kind === kind ? [each.name] : []));
     return [...new Set(names ?? all())].map((name) => ({ name, value: read(name) }));

@@ -99,12 +99,10 @@ export interface MessagePlace {
   readonly physicalOffset: PhysicalOffset;
 }
 
-export type Named = 'topic' | 'group' | 'user';
 /** Something that an entry has created, changed or deleted. */
 export type Change =
-  | { readonly kind: Named; readonly name: string }
+  | { readonly kind: 'topic' | 'group' | 'user'; readonly name: string }
   | { readonly kind: 'quota'; readonly quota: Quota }
   | { readonly kind: 'admin' };
-/** null: the whole state was replaced. */
-export type Changes = readonly Change[] | null;
-export type StateWatcher = (changes: Changes) => void;
+/** @param changes null: the whole state was replaced */
+export type StateWatcher = (changes: readonly Change[] | null) => void;
