@@ -1,119 +1,97 @@
 /**
- * `node dist/bench/access.js [--seconds 2]`: what signatures and TLS cost three brokers per 1 KiB message.
+ * `node dist/bench/access.js [--rounds 10]`: what a 1 KiB message costs three brokers in the last release and in this build,
+ * and what access control, a quota and TLS add. The clusters take turns, and the medians of the rounds are printed.
  *
- * `node dist/bench/access.js --wrong remoting|grpc [--rounds 20]`: how a client fares beside another process that keeps
+ * `node dist/bench/access.js --wrong remoting|grpc [--rounds 10]`: how a client fares beside another process that keeps
  * 1,000 sends with a wrong secret in flight. Short rounds with and without it alternate, and the medians are printed.
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { loadavg, tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { loadavg } from 'node:os';
 import { parseArgs } from 'node:util';
 import { z } from 'zod';
-import { setNodeSigner } from '../src/io/node-channel.ts';
-import { clusterKeysOf, signedHeaders } from '../src/protocol/security/signature.ts';
-import {
-  APP,
-  atNewestLevel,
-  CLUSTER_KEY,
-  OPERATOR_HEADERS,
-} from '../test/interop/helpers/access-scene.ts';
-import { clientOf } from '../test/interop/helpers/audit.ts';
-import {
-  openSender,
-  type Sender,
-  writeCertificates,
-} from '../test/interop/helpers/secured-sender.ts';
-import { TestCluster, waitFor } from '../test/interop/helpers/test-cluster.ts';
+import { RELEASES } from '../test/compat/releases.ts';
+import { type Owner, owning } from '../test/interop/helpers/owner.ts';
+import { openSender, type Sender } from '../test/interop/helpers/secured-sender.ts';
+import { type TestCluster, waitFor } from '../test/interop/helpers/test-cluster.ts';
+import { releasedProgram } from '../test/upgrade/released-program.ts';
 import { runLoad } from './load.ts';
 import { cpuSecondsOf } from './process-stats.ts';
+import { type SecuredCluster, startSecuredCluster } from './secured-cluster.ts';
 
-const TOPIC = 'bench';
 const IN_FLIGHT = { remoting: 256, grpc: 64 } as const;
-const ROUND_SECONDS = 0.5;
-const WARM_UP_SECONDS = 4;
+const ROUND_SECONDS = 1;
+const WARM_UP_SECONDS = 6;
+const RUN_TIMEOUT_MS = 1_800_000;
+const PORTS = ['remoting', 'grpc'] as const;
+const HEADS = ['msg/s', 'p50 ms', 'p99 ms', 'brokers us'];
+const CPU_COLUMN = HEADS.indexOf('brokers us');
 
+type Port = (typeof PORTS)[number];
 type Figures = readonly number[];
 type Run = (seconds: number) => Promise<Figures>;
 
 const { values } = parseArgs({
-  options: {
-    seconds: { type: 'string', default: '2' },
-    wrong: { type: 'string' },
-    rounds: { type: 'string', default: '20' },
-  },
+  options: { wrong: { type: 'string' }, rounds: { type: 'string', default: '10' } },
 });
-const PORTS = ['remoting', 'grpc'] as const;
 const wrongPort = z.enum(PORTS).optional().parse(values.wrong);
-const seconds = Number(values.seconds);
-const directory = mkdtempSync(join(tmpdir(), 'mq-raft-bench-'));
-const { ca, flags } = writeCertificates(directory);
-const keyPath = join(directory, 'access.key');
-writeFileSync(keyPath, CLUSTER_KEY);
-const ENFORCE = ['--access-mode', 'enforce', '--access-key-file', keyPath];
-const TLS = [...flags, '--tls-client-auth', 'nodes'];
-setNodeSigner(() => signedHeaders(clusterKeysOf(CLUSTER_KEY).operator, Date.now()));
 
-try {
-  printRow('', ['msg/s', 'p50 ms', 'p99 ms', 'brokers us', ...(wrongPort ? ['wrong/s'] : [])]);
-  const levels = ['none', 'signatures', 'signatures + TLS'] as const;
-  for (const level of wrongPort ? [levels[1]] : levels) await measureLevel(level);
-  console.log(`load average ${loadavg()[0]?.toFixed(2)}`);
-} finally {
-  rmSync(directory, { recursive: true });
-}
+await owning(async (owner) => {
+  if (wrongPort === undefined) return compareSecurity(owner);
+  const secured = await startSecuredCluster(owner, { isEnforced: true, hasTls: false });
+  const { run, address } = await connectToLeader(owner, secured, wrongPort);
+  printRow('', [...HEADS, 'wrong/s']);
+  await alternate(run, [wrongPort, address, secured.senderOptions.topic]);
+}, RUN_TIMEOUT_MS);
+console.log(`load average ${loadavg()[0]?.toFixed(2)}`);
 
-async function measureLevel(level: 'none' | 'signatures' | 'signatures + TLS'): Promise<void> {
-  const credentials = level === 'none' ? null : APP;
-  const tls = level === 'signatures + TLS' ? { ca } : null;
-  const tlsArgs = tls === null ? [] : TLS;
-  const brokerArgs = [...(credentials === null ? [] : ENFORCE), ...tlsArgs];
-  const cluster = await TestCluster.plan({
-    brokerArgs,
-    httpHeaders: OPERATOR_HEADERS,
-    segmentSizeBytes: 64 * 2 ** 20,
-  });
-  try {
-    await Promise.all([
-      cluster.startNameServer(tlsArgs),
-      ...cluster.nodes.map(({ nodeId }) => cluster.startNode(nodeId)),
-    ]);
-    const leader = cluster.node(await cluster.leader());
-    if (credentials !== null) await addUser(cluster);
-    for (const port of wrongPort ? [wrongPort] : PORTS) {
-      const options = { topic: TOPIC, tls, credentials };
-      const good = openSender(port, leader[port], options);
-      await waitFor('the first send', async () => (await good.send()) === null || null);
-      const run: Run = (forSeconds) => measure(cluster, good, IN_FLIGHT[port], forSeconds);
-      if (wrongPort) await alternate(run, port, leader[port]);
-      else {
-        // Warm-up.
-        await run(seconds);
-        printRow(`${port}, ${level}`, await run(seconds));
-      }
-      good.close();
+async function compareSecurity(owner: Owner): Promise<void> {
+  const release = RELEASES.at(-1)!;
+  const open = { isEnforced: false, hasTls: false };
+  const levels = [
+    ['open', open],
+    [`open, ${release.version}`, { ...open, binFolder: releasedProgram(release).binFolder }],
+    ['access, quota', { isEnforced: true, hasTls: false }],
+    ['access, quota, TLS', { isEnforced: true, hasTls: true }],
+  ] as const;
+  const clusters = [];
+  for (const [name, security] of levels)
+    clusters.push({ name, secured: await startSecuredCluster(owner, security) });
+  printRow('', [...HEADS, '% of open']);
+  for (const port of PORTS) {
+    const rows = [];
+    for (const { name, secured } of clusters) {
+      const { run } = await connectToLeader(owner, secured, port);
+      await run(WARM_UP_SECONDS);
+      rows.push({ name, run, rounds: [] as Figures[] });
     }
-  } finally {
-    await cluster.close();
+    for (let round = 0; round < Number(values.rounds); round++) {
+      // Reversing the order in every second round cancels a steady drift.
+      for (const { run, rounds } of round % 2 === 0 ? rows : rows.toReversed())
+        rounds.push(await run(ROUND_SECONDS));
+    }
+    const openMicros = rows[0]!.rounds.map((figures) => figures[CPU_COLUMN]!);
+    for (const { name, rounds } of rows) {
+      const withShare = rounds.map((figures, round) => [
+        ...figures,
+        (100 * figures[CPU_COLUMN]!) / openMicros[round]!,
+      ]);
+      printRow(`${port}, ${name}`, mediansOf(withShare));
+    }
   }
 }
 
-async function addUser(cluster: TestCluster): Promise<void> {
-  const client = clientOf(cluster);
-  try {
-    await atNewestLevel(() => client.userChange({ ...APP, mayCreate: true }));
-    const rule = {
-      resource: 'topic',
-      pattern: TOPIC,
-      actions: ['pub'],
-      isDenied: false,
-      sources: [],
-    } as const;
-    await client.accessPut({ user: APP.user, rules: [rule], isReplaced: false });
-  } finally {
-    client.close();
-  }
+async function connectToLeader(
+  owner: Owner,
+  { cluster, senderOptions }: SecuredCluster,
+  port: Port,
+) {
+  const address = cluster.node(await cluster.leader())[port];
+  const sender = openSender(port, address, senderOptions);
+  owner.after(async () => sender.close());
+  await waitFor('the first send', async () => (await sender.send()) === null || null);
+  const run: Run = (seconds) => measure(cluster, sender, IN_FLIGHT[port], seconds);
+  return { run, address };
 }
 
 async function measure(
@@ -138,8 +116,8 @@ async function measure(
   return [load.messagesPerSecond, load.p50Ms, load.p99Ms, micros];
 }
 
-async function alternate(run: Run, port: string, address: string): Promise<void> {
-  const wrong = fork(new URL('./wrong-client.js', import.meta.url), [port, address, TOPIC]);
+async function alternate(run: Run, wrongArgs: readonly [Port, string, string]): Promise<void> {
+  const wrong = fork(new URL('./wrong-client.js', import.meta.url), wrongArgs);
   const setRunning = async (isRunning: boolean): Promise<number> => {
     wrong.send(isRunning);
     return Number((await once(wrong, 'message'))[0]);
@@ -163,7 +141,7 @@ async function alternate(run: Run, port: string, address: string): Promise<void>
   } finally {
     wrong.kill();
   }
-  printRow(`${port}, alone`, mediansOf(rounds.alone));
+  printRow(`${wrongArgs[0]}, alone`, mediansOf(rounds.alone));
   printRow('  beside wrong signatures', mediansOf(rounds.beside));
 }
 
@@ -178,5 +156,5 @@ function printRow(name: string, cells: readonly (string | number)[]): void {
   const texts = cells.map((cell, at) =>
     typeof cell === 'string' ? cell : cell.toFixed(at === 0 ? 0 : 1),
   );
-  console.log(name.padEnd(28) + texts.map((cell) => cell.padStart(11)).join(''));
+  console.log(name.padEnd(30) + texts.map((cell) => cell.padStart(11)).join(''));
 }

@@ -1,4 +1,4 @@
-import { equal, ok } from 'node:assert/strict';
+import { deepEqual, equal, ok } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 
@@ -13,3 +13,18 @@ test('the first Java program of the README is the one that the tests run', () =>
   // A README without a Java program says nothing wrong.
   equal(shown ?? program, program);
 });
+
+for (const page of ['README', 'docs/first-steps']) {
+  test(`the Chinese ${page} has the commands and programs of the English one`, () => {
+    const codeOf = (path: string): readonly string[] =>
+      [...readFileSync(path, 'utf8').matchAll(/^```(\w*)\n(.*?)^```$/gms)].map(
+        ([, language, body = '']) =>
+          // The output in a transcript differs from run to run, and shell comments are translated.
+          language === 'console'
+            ? (body.match(/^\$ .*/gm) ?? []).join('\n')
+            : body.replace(/ +# .*/g, ''),
+      );
+    ok(codeOf(`${page}.md`).length > 1);
+    deepEqual(codeOf(`${page}.zh-CN.md`), codeOf(`${page}.md`));
+  });
+}

@@ -1,6 +1,7 @@
 /** Drives java/Load.java: one official client that stays warm between measurements. */
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import type { Credentials } from '../../src/protocol/security/signature.ts';
 import { javaLibraries } from '../../test/interop/helpers/foreign-programs.ts';
 import { JavaProcess } from '../../test/interop/helpers/java-process.ts';
 import type { Owner } from '../../test/interop/helpers/owner.ts';
@@ -20,11 +21,18 @@ export interface JavaLoad extends Sender {
   consume(way: ConsumingWay, count: number): Promise<number>;
 }
 
+interface JavaTarget {
+  readonly address: string;
+  readonly bodySizeBytes: number;
+  /** With them, the producer signs its sends and uses TLS. */
+  readonly credentials?: Credentials;
+}
+
 /** Resolves when the client has sent its first message. */
 export async function startJavaLoad(
   owner: Owner,
   client: keyof typeof CLIENTS,
-  { address, bodySizeBytes }: { readonly address: string; readonly bodySizeBytes: number },
+  { address, bodySizeBytes, credentials }: JavaTarget,
 ): Promise<JavaLoad> {
   const sources = ['Load', 'Pollers', client].map((name) =>
     fileURLToPath(new URL(`../../../bench/peers/java/${name}.java`, import.meta.url)),
@@ -32,7 +40,12 @@ export async function startJavaLoad(
   const libraries = await javaLibraries([CLIENTS[client]], sources);
   const load = new JavaProcess(owner, libraries, {
     main: 'Load',
-    args: [client, address, `${bodySizeBytes}`],
+    args: [
+      client,
+      address,
+      `${bodySizeBytes}`,
+      ...(credentials ? [credentials.user, credentials.secret] : []),
+    ],
   });
   const lines = createInterface({ input: load.child.stdout })[Symbol.asyncIterator]();
   const answer = async <Result>(): Promise<Result> => {

@@ -55,7 +55,7 @@ export async function measureSending(
 }
 
 /** @returns how many messages it has stored */
-async function warmUp(sender: Sender, inFlight: number): Promise<number> {
+export async function warmUp(sender: Sender, inFlight: number): Promise<number> {
   let storedCount = 0;
   for (
     let left = inFlight === 1 ? WARM_UP.roundCountWithOne : WARM_UP.roundCount;

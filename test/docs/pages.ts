@@ -4,7 +4,9 @@ import { join } from 'node:path';
 
 export const PAGES: readonly string[] = [
   'README.md',
+  'README.zh-CN.md',
   'CHANGELOG.md',
+  'CONTRIBUTING.md',
   ...readdirSync('docs', { recursive: true, encoding: 'utf8' })
     .filter((name) => name.endsWith('.md'))
     .map((name) => join('docs', name)),

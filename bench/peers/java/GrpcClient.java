@@ -5,11 +5,12 @@ import java.util.function.Consumer;
 import org.apache.rocketmq.client.apis.ClientConfiguration;
 import org.apache.rocketmq.client.apis.ClientException;
 import org.apache.rocketmq.client.apis.ClientServiceProvider;
+import org.apache.rocketmq.client.apis.StaticSessionCredentialsProvider;
 import org.apache.rocketmq.client.apis.consumer.FilterExpression;
 import org.apache.rocketmq.client.apis.consumer.SimpleConsumer;
 import org.apache.rocketmq.client.apis.producer.Producer;
 
-/** RocketMQ's gRPC client with its defaults, but without TLS. It consumes as a simple consumer. */
+/** RocketMQ's gRPC client with its defaults, but with TLS only when it has a user. It consumes as a simple consumer. */
 public final class GrpcClient implements Load.Client {
   private static final int POLLER_COUNT = 8;
   private static final int BATCH_SIZE = 32;
@@ -24,7 +25,9 @@ public final class GrpcClient implements Load.Client {
   private final Producer producer;
 
   public GrpcClient(String endpoints) throws ClientException {
-    configuration = ClientConfiguration.newBuilder().setEndpoints(endpoints).enableSsl(false).setRequestTimeout(REQUEST_TIME).build();
+    var builder = ClientConfiguration.newBuilder().setEndpoints(endpoints).enableSsl(Load.user != null).setRequestTimeout(REQUEST_TIME);
+    if (Load.user != null) builder.setCredentialProvider(new StaticSessionCredentialsProvider(Load.user, Load.secret));
+    configuration = builder.build();
     producer = provider.newProducerBuilder().setClientConfiguration(configuration).setTopics(Load.TOPIC).build();
   }
 

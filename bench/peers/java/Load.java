@@ -13,8 +13,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Consumer;
 
 /**
- * Load from an official client: {@code Load CLIENT_CLASS ADDRESS BODY_SIZE_BYTES}. It answers each line of its input with one
- * line of JSON: {@code send IN_FLIGHT SECONDS} or {@code consume WAY COUNT}.
+ * Load from an official client: {@code Load CLIENT_CLASS ADDRESS BODY_SIZE_BYTES [USER SECRET]}. It answers each line of its
+ * input with one line of JSON: {@code send IN_FLIGHT SECONDS} or {@code consume WAY COUNT}.
  */
 public final class Load {
   static final String TOPIC = "bench";
@@ -22,6 +22,10 @@ public final class Load {
   private static final long WAIT_SECONDS_MAX = 600;
   private static final long RETRY_PAUSE_MS = 200;
   private static final long NS_PER_SECOND = 1_000_000_000L;
+
+  /** null: no signatures and no TLS. */
+  static String user;
+  static String secret;
 
   interface Client {
     /** Calls back with null when the message is acknowledged. */
@@ -43,6 +47,10 @@ public final class Load {
 
   public static void main(String[] args) {
     try {
+      if (args.length > 3) {
+        user = args[3];
+        secret = args[4];
+      }
       Client client = (Client) Class.forName(args[0]).getConstructor(String.class).newInstance(args[1]);
       Load load = new Load(client, Integer.parseInt(args[2]));
       load.awaitFirstSend();

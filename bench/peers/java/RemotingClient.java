@@ -1,4 +1,6 @@
 import java.util.function.Consumer;
+import org.apache.rocketmq.acl.common.AclClientRPCHook;
+import org.apache.rocketmq.acl.common.SessionCredentials;
 import org.apache.rocketmq.client.consumer.DefaultLitePullConsumer;
 import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
 import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
@@ -13,10 +15,13 @@ import org.apache.rocketmq.common.message.Message;
 /** RocketMQ's classic client with its defaults. It consumes by {@code push} or {@code pull}. */
 public final class RemotingClient implements Load.Client {
   private final String nameServer;
-  private final DefaultMQProducer producer = new DefaultMQProducer("bench");
+  private final DefaultMQProducer producer;
 
   public RemotingClient(String nameServer) throws Exception {
     this.nameServer = nameServer;
+    boolean isSecured = Load.user != null;
+    producer = new DefaultMQProducer("bench", isSecured ? new AclClientRPCHook(new SessionCredentials(Load.user, Load.secret)) : null);
+    producer.setUseTLS(isSecured);
     producer.setNamesrvAddr(nameServer);
     producer.start();
   }
