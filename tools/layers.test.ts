@@ -4,9 +4,11 @@
  */
 import { deepEqual, equal } from 'node:assert/strict';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { dirname, join, normalize, relative } from 'node:path';
+import { dirname, join, normalize } from 'node:path';
 import { test } from 'node:test';
 
+const COMMON = ['base', 'io', 'protocol', 'rpc', 'compat'];
+const SERVER = [...COMMON, 'raft', 'store', 'replica', 'client'];
 /** Folder -> folders it may import besides itself. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   base: [],
@@ -16,42 +18,20 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   rpc: ['base', 'io', 'protocol'],
   compat: ['base', 'io', 'protocol', 'rpc'],
   store: ['base', 'io', 'raft', 'protocol'],
-  replica: ['base', 'rpc', 'compat', 'io', 'raft', 'protocol', 'store'],
-  client: ['base', 'rpc', 'compat', 'io', 'protocol'],
-  namesrv: ['base', 'rpc', 'compat', 'io', 'protocol'],
-  // In browsers: of the other layers it has what needs no Node.
+  replica: [...COMMON, 'raft', 'store'],
+  client: COMMON,
+  namesrv: COMMON,
+  // It runs in browsers, so it imports only what needs no Node.
   page: ['base', 'protocol', 'client'],
-  broker: ['base', 'rpc', 'compat', 'io', 'raft', 'protocol', 'store', 'replica', 'client', 'page'],
+  // The three rooms of the broker meet only in the requests that `common` and `protocol` declare.
+  'broker/common': [...COMMON, 'client'],
+  'broker/front': [...COMMON, 'client', 'page', 'broker/common'],
+  'broker/cluster': [...COMMON, 'raft', 'replica', 'client', 'broker/common'],
+  'broker/group': [...SERVER, 'broker/common'],
   config: ['base', 'raft', 'protocol'],
-  cli: ['base', 'rpc', 'compat', 'io', 'raft', 'protocol', 'config', 'store', 'client'],
-  node: [
-    'rpc',
-    'compat',
-    'base',
-    'io',
-    'raft',
-    'protocol',
-    'config',
-    'store',
-    'replica',
-    'client',
-    'namesrv',
-    'broker',
-    'cli',
-  ],
-  bin: [
-    'base',
-    'rpc',
-    'compat',
-    'io',
-    'protocol',
-    'config',
-    'client',
-    'namesrv',
-    'store',
-    'cli',
-    'node',
-  ],
+  cli: [...COMMON, 'raft', 'config', 'store', 'client'],
+  node: [...SERVER, 'config', 'namesrv', 'cli', 'broker/common', 'broker/front', 'broker/cluster', 'broker/group'],
+  bin: [...COMMON, 'client', 'node'],
 };
 
 const WORLD_MODULES = [
@@ -77,7 +57,6 @@ const WORLD_EXCEPTIONS: Readonly<Record<string, readonly string[]>> = {
 interface Import {
   readonly from: string;
   readonly specifier: string;
-  readonly typeOnly: boolean;
 }
 
 function sourceFiles(folder: string): string[] {
@@ -90,15 +69,14 @@ function sourceFiles(folder: string): string[] {
 
 function importsOf(path: string): Import[] {
   const text = readFileSync(path, 'utf8');
-  const pattern = /^(?:import|export)\s+(type\s+)?[^;'"]*?(?:from\s+)?['"]([^'"]+)['"]/gm;
+  const pattern = /^(?:import|export)\s+[^;'"]*?(?:from\s+)?['"]([^'"]+)['"]/gm;
   return [...text.matchAll(pattern)].map((match) => ({
     from: path,
-    specifier: match[2]!,
-    typeOnly: match[1] !== undefined,
+    specifier: match[1]!,
   }));
 }
 
-const layerOf = (path: string): string => relative('src', path).split('/')[0]!;
+const layerOf = (path: string): string => /^src\/((?:broker\/)?[^/]+)/.exec(path)![1]!;
 const resolved = ({ from, specifier }: Import): string => normalize(join(dirname(from), specifier));
 const isLocal = ({ specifier }: Import): boolean => specifier.startsWith('.');
 
@@ -115,12 +93,12 @@ test('imports go downward only', () => {
   deepEqual(upward, []);
 });
 
-test('every folder of src has a place in the layers', () => {
-  const unknown = readdirSync('src').filter((name) => MAY_IMPORT[name] === undefined);
+test('every file of src has a place in the layers', () => {
+  const unknown = sourceFiles('src').filter((path) => MAY_IMPORT[layerOf(path)] === undefined);
   deepEqual(unknown, []);
 });
 
-test('only bin imports io/node', () => {
+test('only node and bin import io/node', () => {
   const offenders = all
     .filter((item) => isLocal(item) && resolved(item).startsWith('src/io/node/'))
     .filter(({ from }) => !from.startsWith('src/io/node/') && !/^src\/(bin|node)\//.test(from))
@@ -128,7 +106,7 @@ test('only bin imports io/node', () => {
   deepEqual(offenders, []);
 });
 
-test('the world is touched in io/node and bin only', () => {
+test('the world is touched in io/node, node and bin only', () => {
   const offenders = all
     .filter(({ specifier }) => WORLD_MODULES.includes(specifier.replace(/^node:/, '')))
     .filter(({ from, specifier }) => {
@@ -153,13 +131,27 @@ test('raft is pure: no clock, disk, network, promise or chance', () => {
   deepEqual(offenders, []);
 });
 
-test('there are no import cycles', () => {
-  const edges = new Map<string, string[]>();
-  for (const item of all.filter((each) => isLocal(each) && !each.typeOnly)) {
-    edges.set(item.from, [...(edges.get(item.from) ?? []), resolved(item)]);
-  }
-  equal(firstCycle(edges), null);
+test('no folder has a cycle among its files and subfolders, not even through types', () => {
+  equal(firstCycle(siblingEdges(all.filter(isLocal))), null);
 });
+
+test('bin has only the entry points of the package', () => {
+  const { bin, exports } = JSON.parse(readFileSync('package.json', 'utf8'));
+  const published = JSON.stringify([bin, exports]);
+  deepEqual(sourceFiles('src/bin').filter((path) => !published.includes(`dist/${path.replace(/ts$/, 'js')}`)), []);
+});
+
+/** Counts each import for the two entries of the lowest folder that has both its ends. */
+function siblingEdges(imports: readonly Import[]): ReadonlyMap<string, readonly string[]> {
+  const edges = new Map<string, string[]>();
+  for (const item of imports) {
+    const [from, to] = [item.from.split('/'), resolved(item).split('/')];
+    const depth = from.findIndex((name, at) => name !== to[at]) + 1;
+    const sibling = from.slice(0, depth).join('/');
+    edges.set(sibling, [...(edges.get(sibling) ?? []), to.slice(0, depth).join('/')]);
+  }
+  return edges;
+}
 
 /** Blanks comments but keeps line numbers. */
 function withoutComments(text: string): string {
@@ -190,11 +182,10 @@ function firstCycle(edges: ReadonlyMap<string, readonly string[]>): string | nul
   return null;
 }
 
-test('the cycle finder finds a cycle', () => {
-  const cyclic = new Map([
-    ['a', ['b']],
-    ['b', ['c']],
-    ['c', ['b']],
-  ]);
-  equal(firstCycle(cyclic), 'b -> c -> b');
+test('the cycle finder finds two folders that import each other through different files', () => {
+  const imports = [
+    { from: 'src/a/b/one.ts', specifier: '../c/two.ts' },
+    { from: 'src/a/c/three.ts', specifier: '../b/four.ts' },
+  ];
+  equal(firstCycle(siblingEdges(imports)), 'src/a/b -> src/a/c -> src/a/b');
 });

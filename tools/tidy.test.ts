@@ -14,7 +14,7 @@ const FUNCTION_LINES_MAX = 70;
 /** File -> allowed number of code lines. */
 const LONG_FILES: Readonly<Record<string, number>> = {};
 
-const COMMENTED_LAYERS = ['raft', 'store', 'protocol', 'replica', 'broker', 'namesrv', 'io'];
+const COMMENTED_LAYERS = ['raft', 'store', 'protocol', 'replica', 'broker', 'namesrv', 'io', 'rpc', 'compat'];
 
 interface Ban {
   readonly pattern: RegExp;
@@ -49,6 +49,12 @@ const BANS: readonly Ban[] = [
     pattern: /\bnew Server\(/,
     instead: 'createGrpcServer',
     except: /^(src\/io\/grpc-server\.ts|test\/|tools\/|.*\.test\.ts$)/,
+  },
+  { pattern: /(?<!\{)\.\.\.\{/, instead: 'plain members, in a shorter function', except: /^tools\// },
+  {
+    pattern: /setFlagsFromString|madvise|malloc_trim|\bgc\(\)/,
+    instead: 'a documented flag at launch',
+    except: /^(tools\/|test\/|bench\/|.*\.test\.ts$)/,
   },
   { pattern: /\.skip\(|\.only\(|\btodo: true/, instead: 'a test that runs', except: /^tools\// },
 ];
@@ -137,6 +143,14 @@ test('forbidden words are absent', () => {
         ),
       ),
   );
+  deepEqual(offences, []);
+});
+
+test('the comments of src have none of the habits that make riddles', () => {
+  const habit = /^\s*(\/\*\*|\/\/) Of |^\s*(\/?\*|\/\/).*\b([Ww]hoever|shall)\b/gm;
+  const offences = files
+    .filter((path) => path.startsWith('src/') && !path.endsWith('.test.ts'))
+    .flatMap((path) => (textOf.get(path)!.match(habit) ?? []).map((text) => `${path}: ${text.trim()}`));
   deepEqual(offences, []);
 });
 

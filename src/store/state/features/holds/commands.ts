@@ -32,7 +32,6 @@ const holdFormat = commandFormat(
   },
   { since: 2 },
 );
-export type HoldCommand = CommandOf<typeof holdFormat>;
 
 export interface HeldResult {
   readonly kind: 'held';
@@ -150,7 +149,6 @@ const holdEndFormat = commandFormat(
   },
   { since: 2 },
 );
-export type HoldEndCommand = CommandOf<typeof holdEndFormat>;
 
 export interface HoldsEndedResult {
   readonly kind: 'holdsEnded';

@@ -10,7 +10,7 @@
 import { assert } from '../../../../base/assert.ts';
 import { LruCache } from '../../../../base/lru-cache.ts';
 import { advance, QueueOffset } from '../../../../base/units.ts';
-import type { InFlightMessages } from '../../derived-state.ts';
+import type { InFlightMessages } from './queue-order.ts';
 import {
   prefixEnd,
   readU32Key,
