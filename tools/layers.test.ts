@@ -30,7 +30,16 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'broker/group': [...SERVER, 'broker/common'],
   config: ['base', 'raft', 'protocol'],
   cli: [...COMMON, 'raft', 'config', 'store', 'client'],
-  node: [...SERVER, 'config', 'namesrv', 'cli', 'broker/common', 'broker/front', 'broker/cluster', 'broker/group'],
+  node: [
+    ...SERVER,
+    'config',
+    'namesrv',
+    'cli',
+    'broker/common',
+    'broker/front',
+    'broker/cluster',
+    'broker/group',
+  ],
   bin: [...COMMON, 'client', 'node'],
 };
 
@@ -138,7 +147,12 @@ test('no folder has a cycle among its files and subfolders, not even through typ
 test('bin has only the entry points of the package', () => {
   const { bin, exports } = JSON.parse(readFileSync('package.json', 'utf8'));
   const published = JSON.stringify([bin, exports]);
-  deepEqual(sourceFiles('src/bin').filter((path) => !published.includes(`dist/${path.replace(/ts$/, 'js')}`)), []);
+  deepEqual(
+    sourceFiles('src/bin').filter(
+      (path) => !published.includes(`dist/${path.replace(/ts$/, 'js')}`),
+    ),
+    [],
+  );
 });
 
 /** Counts each import for the two entries of the lowest folder that has both its ends. */

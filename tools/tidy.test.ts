@@ -14,7 +14,17 @@ const FUNCTION_LINES_MAX = 70;
 /** File -> allowed number of code lines. */
 const LONG_FILES: Readonly<Record<string, number>> = {};
 
-const COMMENTED_LAYERS = ['raft', 'store', 'protocol', 'replica', 'broker', 'namesrv', 'io', 'rpc', 'compat'];
+const COMMENTED_LAYERS = [
+  'raft',
+  'store',
+  'protocol',
+  'replica',
+  'broker',
+  'namesrv',
+  'io',
+  'rpc',
+  'compat',
+];
 
 interface Ban {
   readonly pattern: RegExp;
@@ -50,7 +60,11 @@ const BANS: readonly Ban[] = [
     instead: 'createGrpcServer',
     except: /^(src\/io\/grpc-server\.ts|test\/|tools\/|.*\.test\.ts$)/,
   },
-  { pattern: /(?<!\{)\.\.\.\{/, instead: 'plain members, in a shorter function', except: /^tools\// },
+  {
+    pattern: /(?<!\{)\.\.\.\{/,
+    instead: 'plain members, in a shorter function',
+    except: /^tools\//,
+  },
   {
     pattern: /setFlagsFromString|madvise|malloc_trim|\bgc\(\)/,
     instead: 'a documented flag at launch',
@@ -150,7 +164,9 @@ test('the comments of src have none of the habits that make riddles', () => {
   const habit = /^\s*(\/\*\*|\/\/) Of |^\s*(\/?\*|\/\/).*\b([Ww]hoever|shall)\b/gm;
   const offences = files
     .filter((path) => path.startsWith('src/') && !path.endsWith('.test.ts'))
-    .flatMap((path) => (textOf.get(path)!.match(habit) ?? []).map((text) => `${path}: ${text.trim()}`));
+    .flatMap((path) =>
+      (textOf.get(path)!.match(habit) ?? []).map((text) => `${path}: ${text.trim()}`),
+    );
   deepEqual(offences, []);
 });
 

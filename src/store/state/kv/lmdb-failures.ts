@@ -59,6 +59,9 @@ export class LmdbFailures {
    */
   async ofCommit(rejection: unknown, isUndone: () => boolean): Promise<unknown> {
     const error = await causeOf(rejection);
+    // The package refuses an empty or overlong key before LMDB sees it, so in a commit this comes from a bad page.
+    if (error instanceof Error && error.message.startsWith('MDB_BAD_VALSIZE'))
+      return this.damaged(error.message);
     const number = error instanceof Error && 'code' in error ? error.code : null;
     const isFull = number === EIO && (await this.#isOutOfRoom());
     const code = isFull ? 'ENOSPC' : OUT_OF_SPACE_CODES.get(number);
