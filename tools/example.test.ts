@@ -14,8 +14,10 @@ test('the first Java program of the README is the one that the tests run', () =>
   equal(shown ?? program, program);
 });
 
-for (const page of ['README', 'docs/first-steps']) {
-  test(`the Chinese ${page} has the commands and programs of the English one`, () => {
+// Other tests run the blocks of the English pages.
+for (const page of ['README.zh-CN.md', 'docs/first-steps.zh-CN.md']) {
+  const english = page.replace('.zh-CN', '');
+  test(`${page} has the commands and programs of the English one`, () => {
     const codeOf = (path: string): readonly string[] =>
       [...readFileSync(path, 'utf8').matchAll(/^```(\w*)\n(.*?)^```$/gms)].map(
         ([, language, body = '']) =>
@@ -24,7 +26,7 @@ for (const page of ['README', 'docs/first-steps']) {
             ? (body.match(/^\$ .*/gm) ?? []).join('\n')
             : body.replace(/ +# .*/g, ''),
       );
-    ok(codeOf(`${page}.md`).length > 1);
-    deepEqual(codeOf(`${page}.zh-CN.md`), codeOf(`${page}.md`));
+    ok(codeOf(english).length > 1);
+    deepEqual(codeOf(page), codeOf(english));
   });
 }
