@@ -7,8 +7,8 @@ import type { CommittedEntry } from '../../src/store/state/derived-state.ts';
 import { decodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { END_KEY, FIRST_KEY, TABLE } from '../../src/store/state/kv/key-codec.ts';
 import type { KvView } from '../../src/store/state/kv/kv-store.ts';
-import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
+import { MemoryKvStore } from '../memory/memory-kv-store.ts';
 import type { MemoryReplica } from './memory-replica.ts';
 
 /** Rows that tell how far the database is, and say nothing to anybody outside. */

@@ -27,11 +27,11 @@ import type {
   RecordResult,
 } from '../../src/store/state/derived-state.ts';
 import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
-import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
 import { pauseOperation } from '../../src/store/state/tables/admin/admin-table.ts';
 import type { AdminOperation } from '../../src/store/state/tables/admin/formats.ts';
 import { DEDUP_WINDOW_BOUNDS } from '../../src/store/state/tables/messages/dedup-window.ts';
+import { MemoryKvStore } from '../memory/memory-kv-store.ts';
 
 interface OpenProposal {
   readonly entry: CommittedEntry;

@@ -28,9 +28,9 @@ import type {
   BrokerResponse,
 } from '../../src/protocol/broker-api.ts';
 import type { ReadDisk } from '../../src/store/offline/inspect/read-disk.ts';
-import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { MemoryDisk } from '../memory/memory-disk.ts';
+import { MemoryKvStore } from '../memory/memory-kv-store.ts';
 import { aGroupRoute, aNodeReport, MemoryCluster, MemoryNameServer } from './memory-cluster.ts';
 
 // Reading modules takes real time, during which a manual clock would run ahead.

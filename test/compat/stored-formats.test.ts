@@ -21,11 +21,11 @@ import {
   decodeCommandRecord,
   encodeCommandRecord,
 } from '../../src/store/state/features/commands.ts';
-import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
 import { rederive } from '../../src/store/state/rederive.ts';
 import { installSnapshot } from '../../src/store/state/snapshot/install-snapshot.ts';
 import { SnapshotFiles } from '../../src/store/state/snapshot/snapshot-files.ts';
+import { MemoryKvStore } from '../memory/memory-kv-store.ts';
 import { TestLog } from '../store/command-log.ts';
 import { bytesOf, liveDumpOf, sourceOf } from '../store/rows.ts';
 import { fixture, hex, knownPart, payloadText, type StateFixture, samplesOf } from './fixtures.ts';

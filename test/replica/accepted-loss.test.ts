@@ -11,8 +11,8 @@ import {
 import { deriveAcceptedLoss } from '../../src/store/offline/disaster-recovery/loss-derivation.ts';
 import { writeStagedSnapshot } from '../../src/store/offline/disaster-recovery/loss-files.ts';
 import type { RestorePlan } from '../../src/store/offline/restore/restore-plan.ts';
-import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import { MemoryDisk } from '../memory/memory-disk.ts';
+import { MemoryKvStore } from '../memory/memory-kv-store.ts';
 import { Prng } from '../prng.ts';
 import { firstPlaceOf } from '../store/first-place.ts';
 import {

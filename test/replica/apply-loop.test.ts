@@ -14,9 +14,9 @@ import {
 } from '../../src/replica/limits.ts';
 import type { StoredEntry } from '../../src/store/log/commit-log.ts';
 import type { KvChanges } from '../../src/store/state/kv/kv-store.ts';
-import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
+import { MemoryKvStore } from '../memory/memory-kv-store.ts';
 import { MemoryCommitLog, MemoryStore } from './memory-commit-log.ts';
 
 /** A database that takes its time. */

@@ -18,12 +18,12 @@ import type { SnapshotAnswers } from '../../src/replica/snapshot/snapshot-port.t
 import { snapshotService } from '../../src/replica/snapshot/snapshot-service.ts';
 import { type RunningReplica, startReplica } from '../../src/replica/start-replica.ts';
 import { openCommitLog } from '../../src/store/log/open-commit-log.ts';
-import { derivedHome } from '../../src/store/state/derived-home.ts';
 import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
-import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
 import { SnapshotFiles } from '../../src/store/state/snapshot/snapshot-files.ts';
 import { MemoryDisk } from '../memory/memory-disk.ts';
+import { memoryHome } from '../memory/memory-home.ts';
+import { MemoryKvStore } from '../memory/memory-kv-store.ts';
 import { Prng } from '../prng.ts';
 import { messageProposal, topicProposal } from './replica-group.ts';
 import { waitFor } from './wait-for.ts';
@@ -106,7 +106,7 @@ class Broker {
       transport: this.#transport,
       snapshots: {
         files,
-        home: derivedHome(stateOptions),
+        home: memoryHome(stateOptions),
         port: createSnapshotClient(),
         limits: { pauseMsMin: 0, memberGraceMs: 0 },
       },

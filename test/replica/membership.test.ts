@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LogIndex, NodeId } from '../../src/base/units.ts';
 import { isMember, type Member } from '../../src/raft/membership.ts';
-import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
+import { MemoryKvStore } from '../memory/memory-kv-store.ts';
 import { assertSameLogs, nextOffset, storedOf } from './group-views.ts';
 import { messageProposal, ReplicaGroup, type RunningNode } from './replica-group.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LogIndex, PhysicalOffset } from '../../src/base/units.ts';
-import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
+import { MemoryKvStore } from '../memory/memory-kv-store.ts';
 import { assertSameLogs, nextOffset, storedOf } from './group-views.ts';
 import { messageProposal, ReplicaGroup, topicProposal } from './replica-group.ts';
 

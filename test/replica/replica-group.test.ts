@@ -5,7 +5,7 @@ import { type LogIndex, PhysicalOffset } from '../../src/base/units.ts';
 import { decodeMessageRecord } from '../../src/protocol/message/message-record.ts';
 import { UNFLUSHED_MS_MAX } from '../../src/replica/limits.ts';
 import type { ProposeOutcome } from '../../src/replica/replica.ts';
-import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
+import { MemoryKvStore } from '../memory/memory-kv-store.ts';
 import { firstPlaceOf } from '../store/first-place.ts';
 import { assertSameLogs, dataEntries, nextOffset, storedOf } from './group-views.ts';
 import { messageProposal, ReplicaGroup, topicProposal } from './replica-group.ts';

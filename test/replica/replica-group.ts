@@ -13,9 +13,8 @@ import {
   startReplica,
 } from '../../src/replica/start-replica.ts';
 import { type ApplyRules, standardApplyRules } from '../../src/store/state/apply-rules.ts';
-import { type DerivedHome, derivedHome } from '../../src/store/state/derived-home.ts';
+import type { DerivedHome } from '../../src/store/state/derived-home.ts';
 import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
-import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import {
   type OpenDerivedStateOptions,
   openDerivedState,
@@ -27,6 +26,8 @@ import {
 import type { SwitchableState } from '../../src/store/state/switchable-state.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { MemoryDisk } from '../memory/memory-disk.ts';
+import { memoryHome } from '../memory/memory-home.ts';
+import { MemoryKvStore } from '../memory/memory-kv-store.ts';
 import { Prng } from '../prng.ts';
 import { messageRecord, type TestMessage } from '../store/command-log.ts';
 import { MemoryCommitLog, MemoryStore } from './memory-commit-log.ts';
@@ -157,7 +158,7 @@ export class ReplicaGroup {
       transport,
       snapshots: {
         files: snapshots,
-        home: closingSlowly(derivedHome(stateOptions)),
+        home: closingSlowly(memoryHome(stateOptions)),
         port: this.transfers.portOf(nodeId),
         limits: this.#options.snapshotLimits ?? {},
       },

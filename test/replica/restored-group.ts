@@ -9,8 +9,6 @@ import {
 } from '../../src/replica/start-replica.ts';
 import { openCommitLog } from '../../src/store/log/open-commit-log.ts';
 import type { RestorePlan } from '../../src/store/offline/restore/restore-plan.ts';
-import { derivedHome } from '../../src/store/state/derived-home.ts';
-import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import {
   type OpenDerivedStateOptions,
   openDerivedState,
@@ -18,6 +16,8 @@ import {
 import { SnapshotFiles } from '../../src/store/state/snapshot/snapshot-files.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import type { MemoryDisk } from '../memory/memory-disk.ts';
+import { memoryHome } from '../memory/memory-home.ts';
+import { MemoryKvStore } from '../memory/memory-kv-store.ts';
 import { Prng } from '../prng.ts';
 import { MemoryNetwork, MemoryPeers } from './memory-peer-transport.ts';
 import { MemorySnapshots } from './memory-snapshots.ts';
@@ -107,7 +107,7 @@ export class RestoredGroup {
       onFatal,
       snapshots: {
         files,
-        home: derivedHome(stateOptions),
+        home: memoryHome(stateOptions),
         port: this.#snapshots.portOf(nodeId),
       },
       random: new Prng(1, nodeId),

@@ -5,7 +5,7 @@ import { FatalError } from '../../src/base/errors.ts';
 import { NodeId } from '../../src/base/units.ts';
 import { REFUSED_BY_GROUP_MS } from '../../src/replica/limits.ts';
 import { BOOT_IDS_KEPT_MAX } from '../../src/store/log/limits.ts';
-import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
+import { MemoryKvStore } from '../memory/memory-kv-store.ts';
 import { nextOffset, storedOf } from './group-views.ts';
 import type { MemoryStore } from './memory-commit-log.ts';
 import { messageProposal, ReplicaGroup, type RunningNode } from './replica-group.ts';

@@ -11,7 +11,7 @@ import type { LogDamage } from '../../src/store/log/log-on-disk.ts';
 import { type ApplyRules, standardApplyRules } from '../../src/store/state/apply-rules.ts';
 import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { TABLE } from '../../src/store/state/kv/key-codec.ts';
-import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
+import { MemoryKvStore } from '../memory/memory-kv-store.ts';
 import { messageProposal, ReplicaGroup } from './replica-group.ts';
 
 const SEGMENT = 16 * KIB;

@@ -10,7 +10,7 @@ import type {
   KvStore,
   KvView,
 } from '../../src/store/state/kv/kv-store.ts';
-import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
+import { MemoryKvStore } from '../memory/memory-kv-store.ts';
 import type { Prng } from '../prng.ts';
 
 /** Commits that the machine has not written back yet; beyond it the oldest are durable. */

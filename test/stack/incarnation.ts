@@ -26,13 +26,13 @@ import {
 } from '../../src/replica/start-replica.ts';
 import { type CommitLog, EntriesGone } from '../../src/store/log/commit-log.ts';
 import { openCommitLog } from '../../src/store/log/open-commit-log.ts';
-import { derivedHome } from '../../src/store/state/derived-home.ts';
 import type { DerivedState } from '../../src/store/state/derived-state.ts';
 import {
   type OpenDerivedStateOptions,
   openDerivedState,
 } from '../../src/store/state/open-derived-state.ts';
 import { SnapshotFiles } from '../../src/store/state/snapshot/snapshot-files.ts';
+import { memoryHome } from '../memory/memory-home.ts';
 import { LATER_PROGRAM, laterRecord } from '../replica/later-program.ts';
 import { MemoryPeers } from '../replica/memory-peer-transport.ts';
 import { AdminLink, FACTS, ROOM, SILENT, TASKS } from './admin-link.ts';
@@ -120,7 +120,7 @@ export async function bootNode(node: StackNode, running: Incarnation): Promise<v
   const { snapshots } = node.world;
   const parts = {
     files,
-    home: derivedHome(stateOptions),
+    home: memoryHome(stateOptions),
     port: snapshots.portOf(nodeId),
     limits: SNAPSHOT_LIMITS,
   };

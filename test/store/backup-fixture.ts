@@ -5,11 +5,11 @@ import { type BackupNode, BackupNodeFailure } from '../../src/protocol/nodes/bac
 import { ENTRY_HEADER_SIZE_BYTES } from '../../src/raft/entry.ts';
 import type { StoredEntry } from '../../src/store/log/commit-log.ts';
 import type { CommittedEntry } from '../../src/store/state/derived-state.ts';
-import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import { SNAPSHOT_CHUNK_SIZE_BYTES } from '../../src/store/state/limits.ts';
 import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
 import { readSnapshotInfo } from '../../src/store/state/snapshot/snapshot-info.ts';
 import { MemoryDisk } from '../memory/memory-disk.ts';
+import { MemoryKvStore } from '../memory/memory-kv-store.ts';
 import type { EntryChain } from './log-fixture.ts';
 import { RECOVERED_GROUP, RECOVERED_IDENTITY } from './recovery-fixture.ts';
 import { bytesOf } from './rows.ts';

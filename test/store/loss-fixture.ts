@@ -28,11 +28,11 @@ import { surveySurvivor } from '../../src/store/offline/disaster-recovery/surviv
 import type { CommittedEntry, DerivedState } from '../../src/store/state/derived-state.ts';
 import { type Command, encodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { WITHOUT_ORDER } from '../../src/store/state/features/consumers/commands.ts';
-import { MemoryKvStore } from '../../src/store/state/kv/memory-kv-store.ts';
 import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
 import { SnapshotFiles } from '../../src/store/state/snapshot/snapshot-files.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import type { MemoryDisk } from '../memory/memory-disk.ts';
+import { MemoryKvStore } from '../memory/memory-kv-store.ts';
 import type { Prng } from '../prng.ts';
 import { messageRecord } from './command-log.ts';
 import { appendRecords } from './inspect-fixture.ts';

@@ -4,10 +4,8 @@
  */
 
 import { DerivedDirectory } from './derived-directory.ts';
-import { END_KEY, FIRST_KEY } from './kv/key-codec.ts';
-import { MemoryKvStore } from './kv/memory-kv-store.ts';
 import { type OpenDerivedStateOptions, openDerivedState } from './open-derived-state.ts';
-import { type InstallSource, installSnapshot } from './snapshot/install-snapshot.ts';
+import type { InstallSource } from './snapshot/install-snapshot.ts';
 import { stageDatabase } from './stage-database.ts';
 import type { SwitchableState } from './switchable-state.ts';
 
@@ -30,15 +28,11 @@ export interface DerivedHome {
 }
 
 /** @param options as the present one was opened */
-export function derivedHome(options: OpenDerivedStateOptions): DerivedHome {
-  return { stage: 'kv' in options ? stagingInStore(options) : stagingInDirectory(options) };
-}
-
-function stagingInDirectory(
+export function derivedHome(
   options: Extract<OpenDerivedStateOptions, { directory: string }>,
-): DerivedHome['stage'] {
+): DerivedHome {
   const { disk, directory } = options;
-  return async (source) => {
+  const stage: DerivedHome['stage'] = async (source) => {
     const staged = await stageDatabase(disk, directory, source, options.rules?.tables);
     return {
       activate: async (state) => {
@@ -51,24 +45,5 @@ function stagingInDirectory(
       discard: () => staged.discard(),
     };
   };
-}
-
-/** An injected store holds one database only. A crash during the switch leaves it empty, and the next start rebuilds it. */
-function stagingInStore(
-  options: Extract<OpenDerivedStateOptions, { kv: unknown }>,
-): DerivedHome['stage'] {
-  return async (source) => {
-    const staged = new MemoryKvStore();
-    const { appliedIndex } = await installSnapshot(staged, source, options.rules?.tables);
-    return {
-      activate: async (state) => {
-        await state.close();
-        await options.kv.clear();
-        const rows = [...staged.range(FIRST_KEY, END_KEY)];
-        await options.kv.commit(new Map(rows.map(({ key, value }) => [key, value])));
-        state.switchTo(await openDerivedState({ ...options, durableIndexMax: appliedIndex }));
-      },
-      discard: async () => {},
-    };
-  };
+  return { stage };
 }

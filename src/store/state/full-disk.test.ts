@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock, settled } from '../../../test/memory/manual-clock.ts';
+import { MemoryKvStore } from '../../../test/memory/memory-kv-store.ts';
 import { TestLog } from '../../../test/store/command-log.ts';
 import { FatalError } from '../../base/errors.ts';
 import { LogIndex } from '../../base/units.ts';
 import { DiskError } from '../../io/disk.ts';
 import type { KvChanges } from './kv/kv-store.ts';
-import { MemoryKvStore } from './kv/memory-kv-store.ts';
 import { NO_ROOM_RETRY_MS } from './limits.ts';
 import { type DerivedEvent, openDerivedState } from './open-derived-state.ts';
 

@@ -3,6 +3,7 @@ import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
+import { MemoryKvStore } from '../../../test/memory/memory-kv-store.ts';
 import { TestLog } from '../../../test/store/command-log.ts';
 import { HeldKvStore } from '../../../test/store/held-kv-store.ts';
 import { InvariantError } from '../../base/assert.ts';
@@ -13,7 +14,6 @@ import { DerivedDirectory } from './derived-directory.ts';
 import type { DerivedState } from './derived-state.ts';
 import { WITHOUT_ORDER } from './features/consumers/commands.ts';
 import { LmdbKvStore } from './kv/lmdb-kv-store.ts';
-import { MemoryKvStore } from './kv/memory-kv-store.ts';
 import { type DerivedEvent, openDerivedState } from './open-derived-state.ts';
 
 const DISK = new NodeDisk({ keepsFilesOpen: true });

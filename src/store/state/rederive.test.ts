@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { MemoryKvStore } from '../../../test/memory/memory-kv-store.ts';
 import { TestLog } from '../../../test/store/command-log.ts';
 import { bytesOf, sourceOf } from '../../../test/store/rows.ts';
 import { advance, LogIndex } from '../../base/units.ts';
@@ -8,7 +9,6 @@ import type { StoredEntry } from '../log/commit-log.ts';
 import { compareRows } from './compare-rows.ts';
 import { TABLE } from './kv/key-codec.ts';
 import type { KvChanges } from './kv/kv-store.ts';
-import { MemoryKvStore } from './kv/memory-kv-store.ts';
 import { openDerivedState } from './open-derived-state.ts';
 import { type RederiveProgress, rederive } from './rederive.ts';
 

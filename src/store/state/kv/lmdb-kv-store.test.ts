@@ -3,9 +3,9 @@ import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { MemoryKvStore } from '../../../../test/memory/memory-kv-store.ts';
 import { ViewRevoked } from './kv-store.ts';
 import { LmdbKvStore } from './lmdb-kv-store.ts';
-import { MemoryKvStore } from './memory-kv-store.ts';
 
 async function temporaryDirectory(t: TestContext): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), 'mq-raft-derived.'));

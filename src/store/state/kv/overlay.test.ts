@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { MemoryKvStore } from '../../../../test/memory/memory-kv-store.ts';
 import { ByteBuilder } from '../../../base/byte-builder.ts';
-import { MemoryKvStore } from './memory-kv-store.ts';
 import { Overlay } from './overlay.ts';
 import { ARENA_SIZE_BYTES, ARENA_VALUE_SIZE_BYTES_MIN } from './value-arena.ts';
 

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryDisk } from '../../../../test/memory/memory-disk.ts';
+import { MemoryKvStore } from '../../../../test/memory/memory-kv-store.ts';
 import { Prng } from '../../../../test/prng.ts';
 import { TestLog } from '../../../../test/store/command-log.ts';
 import { CorruptionError } from '../../../base/errors.ts';
 import { LogIndex } from '../../../base/units.ts';
 import type { DerivedState } from '../derived-state.ts';
-import { MemoryKvStore } from '../kv/memory-kv-store.ts';
 import { SNAPSHOT_CHUNK_SIZE_BYTES } from '../limits.ts';
 import { openDerivedState } from '../open-derived-state.ts';
 import { type SnapshotFileEvent, SnapshotFiles } from './snapshot-files.ts';

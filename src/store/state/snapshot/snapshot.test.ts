@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { MemoryKvStore } from '../../../../test/memory/memory-kv-store.ts';
 import { TestLog } from '../../../../test/store/command-log.ts';
 import { firstPlaceOf } from '../../../../test/store/first-place.ts';
 import { bytesOf, dumpOf, liveDumpOf, sourceOf } from '../../../../test/store/rows.ts';
@@ -10,7 +11,6 @@ import type { DerivedState } from '../derived-state.ts';
 import type { Command } from '../features/commands.ts';
 import { WITHOUT_ORDER } from '../features/consumers/commands.ts';
 import type { KvStore } from '../kv/kv-store.ts';
-import { MemoryKvStore } from '../kv/memory-kv-store.ts';
 import { SNAPSHOT_CHUNK_SIZE_BYTES, TRIMMED_MESSAGES_PER_ENTRY } from '../limits.ts';
 import { openDerivedState } from '../open-derived-state.ts';
 import { installSnapshot } from './install-snapshot.ts';

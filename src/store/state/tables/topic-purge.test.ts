@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { MemoryKvStore } from '../../../../test/memory/memory-kv-store.ts';
 import { TestLog } from '../../../../test/store/command-log.ts';
 import { firstPlaceOf } from '../../../../test/store/first-place.ts';
 import { QueueOffset } from '../../../base/units.ts';
 import type { DerivedState } from '../derived-state.ts';
 import type { Command } from '../features/commands.ts';
 import type { KvStore } from '../kv/kv-store.ts';
-import { MemoryKvStore } from '../kv/memory-kv-store.ts';
 import { PURGE_ROWS_PER_ENTRY } from '../limits.ts';
 import { openDerivedState } from '../open-derived-state.ts';
 

@@ -1,9 +1,9 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { MemoryKvStore } from '../../../../../test/memory/memory-kv-store.ts';
 import { AdminModel } from '../../../../../test/store/admin-model.ts';
 import { LogIndex, NodeId } from '../../../../base/units.ts';
-import { MemoryKvStore } from '../../kv/memory-kv-store.ts';
 import { Overlay } from '../../kv/overlay.ts';
 import { RowWriter } from '../../kv/row-codec.ts';
 import { AUDIT_LINES_MAX, JOIN_TOKENS_MAX } from '../../limits.ts';

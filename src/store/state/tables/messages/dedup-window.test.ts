@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { MemoryKvStore } from '../../../../../test/memory/memory-kv-store.ts';
 import { PhysicalOffset, QueueOffset } from '../../../../base/units.ts';
-import { MemoryKvStore } from '../../kv/memory-kv-store.ts';
 import { Overlay } from '../../kv/overlay.ts';
 import { RowWriter } from '../../kv/row-codec.ts';
 import { DedupWindow } from './dedup-window.ts';

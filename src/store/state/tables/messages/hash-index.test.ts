@@ -1,11 +1,11 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { MemoryKvStore } from '../../../../../test/memory/memory-kv-store.ts';
 import { messageRecord } from '../../../../../test/store/command-log.ts';
 import { viewOf } from '../../../../base/bytes.ts';
 import { PhysicalOffset } from '../../../../base/units.ts';
 import { messageIndexFieldsAt } from '../../../../protocol/message/message-index-fields.ts';
-import { MemoryKvStore } from '../../kv/memory-kv-store.ts';
 import { Overlay } from '../../kv/overlay.ts';
 import { RowWriter } from '../../kv/row-codec.ts';
 import { DedupWindow } from './dedup-window.ts';

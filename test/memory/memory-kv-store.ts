@@ -1,5 +1,5 @@
 /** A {@link KvStore} in memory, for tests and the simulator: what is committed survives a "crash". */
-import { assert } from '../../../base/assert.ts';
+import { assert } from '../../src/base/assert.ts';
 import {
   type KvChanges,
   type KvKey,
@@ -7,7 +7,7 @@ import {
   type KvStore,
   type KvView,
   ViewRevoked,
-} from './kv-store.ts';
+} from '../../src/store/state/kv/kv-store.ts';
 
 export class MemoryKvStore implements KvStore {
   readonly #rows = new Map<KvKey, Uint8Array>();
