@@ -162,7 +162,7 @@ suite('hostile calls', { timeout: 120_000 }, () => {
         [
           { kind: 'groupPut', group: 'g', maxAttempts: 0 },
           'badRequest',
-          /given as 0, from 1 to 1000/,
+          /attempts is 0, from 1 to 1000/,
         ],
         [
           { kind: 'topicDescribe', topic: 'x'.repeat(128) },
