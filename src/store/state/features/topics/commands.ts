@@ -23,7 +23,7 @@ const priorityBeginFormat = commandFormat(
   { since: 2 },
 );
 
-interface PriorityBegunResult {
+export interface PriorityBegunResult {
   readonly kind: 'priorityBegun';
   /** null: there is no such topic. */
   readonly queueId: number | null;
