@@ -77,6 +77,7 @@ export type {
   TopicPurgeRequest,
 } from './requests/metadata.ts';
 export type {
+  DraftedSend,
   Send,
   SendDraftsRequest,
   SendOutcome,

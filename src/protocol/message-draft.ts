@@ -38,7 +38,7 @@ import {
 export const ANY_QUEUE = 0xffff_ffff;
 
 const PORT_SIZE_BYTES = 4;
-const NO_HOST = '0.0.0.0:0';
+export const NO_HOST = '0.0.0.0:0';
 const BODY_LENGTH_SIZE_BYTES = 4;
 /** The length of the topic, and that of the properties. */
 const TEXT_LENGTHS_SIZE_BYTES = 1 + 2;
@@ -179,3 +179,6 @@ export const DECLINED = 0xffff_ffff;
 export function declinedReceipts(count: number): Uint8Array {
   return new Uint8Array(count * DRAFT_RECEIPT.sizeBytes).fill(0xff);
 }
+
+/** For an answer in which every send has an outcome. */
+export const NO_RECEIPTS = declinedReceipts(0);

@@ -43,8 +43,10 @@ async function openPort(t: TestContext, before = (_kind: string): void => {}) {
     withOverrides(gateway, {
       local: { ...gateway.local, takesDrafts: () => path.isShort },
       call: async (request, context) => {
-        path.kinds.push(request.kind);
-        before(request.kind);
+        const isAlone = request.kind === 'sendDrafts' && request.sends.length > 0;
+        const kind = isAlone ? 'lone draft' : request.kind;
+        path.kinds.push(kind);
+        before(kind);
         return gateway.call(request, context);
       },
     });
@@ -173,7 +175,7 @@ test('the sends of a connection keep their order, whichever path each takes', as
 test('a send whose time is over is refused, and after any other failure it is sent again decoded', async (t) => {
   let failure: BrokerError | null = null;
   const port = await openPort(t, (kind) => {
-    if (failure !== null && kind === 'sendDrafts') throw failure;
+    if (failure !== null && kind !== 'send') throw failure;
   });
   failure = new BrokerError('timeout', 'Too late.');
   const late = await port.send({ properties: 'UNIQ_KEY\x01a' });
@@ -181,7 +183,7 @@ test('a send whose time is over is refused, and after any other failure it is se
   equal(port.broker.counters.rejected.timeout, 1);
   failure = new BrokerError('unsupported', 'Too old.');
   equal((await port.send({ properties: 'UNIQ_KEY\x01a' })).code, CODE.success);
-  deepEqual(port.path.kinds, ['sendDrafts', 'sendDrafts', 'send']);
+  deepEqual(port.path.kinds, ['sendDrafts', 'sendDrafts', 'lone draft', 'send']);
 });
 
 const SECRET = 'correct horse';
@@ -333,7 +335,13 @@ test('a draft and its decoded retry are stored once, whichever is being proposed
       const ways = [
         () =>
           serve(
-            { kind: 'sendDrafts', topics: [TOPIC], quotaUsers: [], drafts: draftOf(messageId) },
+            {
+              kind: 'sendDrafts',
+              topics: [TOPIC],
+              quotaUsers: [],
+              sends: [],
+              drafts: draftOf(messageId),
+            },
             'draftsSent',
           ),
         () => serve({ kind: 'send', messages: [message] }, 'sent'),
@@ -362,7 +370,7 @@ test('whatever byte of a draft is changed, it is refused, declined, or stored as
       drafts[at] = byte;
       try {
         const { receipts } = await serve(
-          { kind: 'sendDrafts', topics: [TOPIC], quotaUsers: [], drafts },
+          { kind: 'sendDrafts', topics: [TOPIC], quotaUsers: [], sends: [], drafts },
           'draftsSent',
         );
         const isDeclined = viewOf(receipts).getUint32(0) === DECLINED;
@@ -389,6 +397,7 @@ test('a draft for a topic that the request does not name is declined, because ri
     kind: 'sendDrafts',
     topics: ['other'],
     quotaUsers: [],
+    sends: [],
     drafts: draftOf('id'),
   } as const;
   equal(viewOf((await serve(request, 'draftsSent')).receipts).getUint32(0), DECLINED);

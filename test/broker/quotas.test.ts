@@ -215,7 +215,7 @@ test('only a node can name the user to charge', () => {
     kind: 'sendEach',
     sends: [own],
   });
-  const drafts = { kind: 'sendDrafts', topics: [], drafts: new Uint8Array(0) } as const;
+  const drafts = { kind: 'sendDrafts', topics: [], sends: [], drafts: new Uint8Array(0) } as const;
   deepEqual(chargedTo(alice, { ...drafts, quotaUsers: [{ from: 0, user: 'bob' }] }), {
     ...drafts,
     quotaUsers: [{ from: 0, user: 'alice' }],

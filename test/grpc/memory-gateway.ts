@@ -21,7 +21,7 @@ import {
 } from '../../src/broker/common/broker-api.ts';
 import { MESSAGE_LIMITS } from '../../src/broker/common/limits.ts';
 import { checkTopicName } from '../../src/broker/common/names.ts';
-import { checkBodySizes, checkSend } from '../../src/broker/group/produce/send-validation.ts';
+import { checkBodySizes, checkSend } from '../../src/broker/common/send-validation.ts';
 import type { Clock } from '../../src/io/clock.ts';
 import type { GroupConfig } from '../../src/store/state/derived-state.ts';
 

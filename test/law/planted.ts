@@ -1,6 +1,8 @@
 /** The six ways in which release 0.2.0 lost acknowledged messages, planted around today's broker. */
+import { viewOf } from '../../src/base/bytes.ts';
 import { QueueOffset } from '../../src/base/units.ts';
 import type { BrokerResponse, SendRequest } from '../../src/broker/common/broker-api.ts';
+import { decodeSend, layoutsOf } from '../../src/broker/common/drafts.ts';
 import { deadLetterTopicOf } from '../../src/broker/common/names.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
 import { findMessageAt } from '../../src/broker/group/messages/message-reader.ts';
@@ -10,6 +12,19 @@ import type { DerivedState } from '../../src/store/state/derived-state.ts';
 import { queueResets } from '../../src/store/state/features/consumers/queue-resets.ts';
 import { withOverrides } from '../stack/planted/with-overrides.ts';
 import type { Plant } from './world/broker-node.ts';
+
+/** Shows a planted bug a lone send of drafts as `send`. */
+function decoding(serve: Broker['serve']): Broker['serve'] {
+  return async (request, context) => {
+    if (request.kind !== 'sendDrafts' || request.sends.length !== 1) return serve(request, context);
+    const { drafts, sends, quotaUsers } = request;
+    const send = decodeSend(drafts, layoutsOf(viewOf(drafts)), sends[0]!);
+    const sent = await serve({ kind: 'send', ...send, quotaUser: quotaUsers[0]?.user }, context);
+    if (sent.kind !== 'sent') return sent;
+    const outcomes = [{ number: 0, receipts: sent.receipts, message: '' }];
+    return { kind: 'draftsSent', receipts: new Uint8Array(0), outcomes };
+  };
+}
 
 /** A classic send with a known id is a repetition, whatever became of the first answer. */
 export function guessesRepetitions(isGuessed: (request: SendRequest) => boolean): Plant {
@@ -21,7 +36,7 @@ export function guessesRepetitions(isGuessed: (request: SendRequest) => boolean)
       const clientId = (request.clientId ?? '').split(' ', 2).join(' ');
       return broker.serve({ ...request, clientId }, context);
     };
-    return withOverrides(broker, { serve });
+    return withOverrides(broker, { serve: decoding(serve) });
   };
 }
 
@@ -43,7 +58,7 @@ export function repeatsRolledBackReceipts(): Plant {
       if (answer.kind === 'sent') answers.set(message.messageId, answer);
       return answer;
     };
-    return withOverrides(broker, { serve });
+    return withOverrides(broker, { serve: decoding(serve) });
   };
 }
 

@@ -30,7 +30,7 @@ export async function sendPlainly(
   const { running } = node;
   const result = await world.call(
     node,
-    { kind: 'sendDrafts', topics, drafts, quotaUsers: [] },
+    { kind: 'sendDrafts', topics, drafts, quotaUsers: [], sends: [] },
     timeoutMs,
   );
   const outcomes = messages.map(async (message, number): Promise<CallResult> => {

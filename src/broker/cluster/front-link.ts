@@ -50,6 +50,6 @@ function updateOf(state: State, local: LocalView, changes: Changes): StateUpdate
     isLeaving: local.isLeaving(),
     hasLeader: local.hasLeader(),
     takesDrafts: local.takesDrafts?.(false) === true,
-    takesDraftsWithQuotas: local.takesDrafts?.(true) === true,
+    takesAllDrafts: local.takesDrafts?.(true) === true,
   };
 }

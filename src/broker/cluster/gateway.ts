@@ -25,6 +25,7 @@ import {
   type BrokerResponse,
   type CallContext,
   type LocalView,
+  type SendDraftsRequest,
   type SendRequest,
   type TopicDescription,
 } from '../common/broker-api.ts';
@@ -36,7 +37,7 @@ import { LeadershipLost } from '../common/leadership-lost.ts';
 import { GATEWAY_LIMITS } from '../common/limits.ts';
 import { checkNumbers, checkRequestBounds } from '../common/request-bounds.ts';
 import { asBrokerError, ignoreExpected, noLeader, tooOld } from './gateway-errors.ts';
-import { JOINT_ACKS, JOINT_SENDS, JointCalls } from './joint-calls.ts';
+import { JOINT_ACKS, JOINT_DRAFTS, JOINT_SENDS, JointCalls } from './joint-calls.ts';
 
 /** This node's share of its broker group: group/broker.ts. */
 export interface LocalBroker {
@@ -97,8 +98,8 @@ type TryResult =
 const NEW_CALL = { hops: 0, retried: false } as const;
 /** The feature level of `sendEach` and `sendDrafts`. */
 const JOINT_LEVEL = 2;
-/** The feature level from which every leader charges drafts to quotas. */
-const DRAFT_QUOTAS_LEVEL = 3;
+/** The feature level of `quotaUsers` and `sends` in `sendDrafts`. */
+const ALL_DRAFTS_LEVEL = 3;
 
 class GroupGateway implements Gateway {
   readonly local: Gateway['local'];
@@ -109,6 +110,7 @@ class GroupGateway implements Gateway {
   #scopeCount = 0;
   readonly #bodies = new HeldBodies();
   readonly #sends: JointCalls<SendRequest>;
+  readonly #drafts: JointCalls<SendDraftsRequest>;
   readonly #acks: JointCalls<AckRequest>;
   #waiting = 0;
   #attemptCount = 0;
@@ -127,6 +129,7 @@ class GroupGateway implements Gateway {
     const mayJoin = () =>
       replica.leadership() !== null || replica.state.featureLevel >= JOINT_LEVEL;
     this.#sends = new JointCalls(JOINT_SENDS, { soon, call, mayJoin });
+    this.#drafts = new JointCalls(JOINT_DRAFTS, { soon, call, mayJoin });
     this.#acks = new JointCalls(JOINT_ACKS, { soon, call, mayJoin: () => true });
     replica.onRoleChange(() => this.#onChange());
     replica.onLeadership(() => this.#onChange());
@@ -147,8 +150,8 @@ class GroupGateway implements Gateway {
       ],
       isLeaving: () => this.#isStopping || replica.state.admin.drained.includes(this.#nodeId),
       hasLeader: () => replica.leader() !== null,
-      takesDrafts: (hasQuotas) =>
-        replica.state.featureLevel >= (hasQuotas ? DRAFT_QUOTAS_LEVEL : JOINT_LEVEL),
+      takesDrafts: (withAllFields) =>
+        replica.state.featureLevel >= (withAllFields ? ALL_DRAFTS_LEVEL : JOINT_LEVEL),
     };
   }
 
@@ -166,7 +169,9 @@ class GroupGateway implements Gateway {
   call(request: BrokerRequest, context: CallContext): Promise<BrokerResponse> {
     if (request.kind === 'send') return this.#sends.call(request, context).catch(this.#onFailure);
     if (request.kind === 'ack') return this.#acks.call(request, context).catch(this.#onFailure);
-    // Only the caller of drafts knows which of them end as refusals.
+    if (request.kind === 'sendDrafts' && request.sends.length === 1)
+      return this.#drafts.call(request, context).catch(this.#onFailure);
+    // Only the caller of several drafts knows which of them end as refusals.
     const onFailure = request.kind === 'sendDrafts' ? throwAsBrokerError : this.#onFailure;
     return this.#run(request, context, NEW_CALL).catch(onFailure);
   }

@@ -4,12 +4,15 @@
  */
 
 import { InFlightMap } from '../../base/in-flight-map.ts';
+import { SEND_EACH } from '../../compat/send-each.ts';
+import { NO_RECEIPTS } from '../../protocol/message-draft.ts';
 import {
   type AckRequest,
   BrokerError,
   type BrokerRequest,
   type BrokerResponse,
   type CallContext,
+  type SendDraftsRequest,
   type SendRequest,
 } from '../common/broker-api.ts';
 import { NEVER } from '../common/call-scope.ts';
@@ -33,10 +36,31 @@ export const JOINT_SENDS: Joining<SendRequest> = {
   keyOf: (send) =>
     send.messages.length > 1 || bodySizeOf(send) > LIMITS.sendSizeBytesMax ? null : '',
   sizeOf: bodySizeOf,
-  join: (_, sends) => ({ kind: 'sendEach', sends }),
+  ...SEND_EACH,
+};
+
+/** For requests with one send each. */
+export const JOINT_DRAFTS: Joining<SendDraftsRequest> = {
+  keyOf: ({ sends, drafts }) =>
+    sends[0]?.count === 1 && drafts.length <= LIMITS.sendSizeBytesMax ? '' : null,
+  sizeOf: ({ drafts }) => drafts.length,
+  join: (_, all) => ({
+    kind: 'sendDrafts',
+    topics: [...new Set(all.flatMap(({ topics }) => topics))],
+    drafts: Buffer.concat(all.map(({ drafts }) => drafts)),
+    quotaUsers: all.map(({ quotaUsers }, from) => ({ from, user: quotaUsers[0]?.user })),
+    sends: all.flatMap(({ sends }) => sends),
+  }),
   split: (response) =>
-    (response.kind === 'sentEach' ? response.outcomes : []).map(({ failure, message, receipts }) =>
-      failure === undefined ? { kind: 'sent', receipts } : new BrokerError(failure, message),
+    (response.kind === 'draftsSent' ? response.outcomes : []).map(
+      ({ failure, message, receipts }) =>
+        failure === undefined
+          ? {
+              kind: 'draftsSent',
+              receipts: NO_RECEIPTS,
+              outcomes: [{ receipts, message, number: 0 }],
+            }
+          : new BrokerError(failure, message),
     ),
 };
 

@@ -24,8 +24,8 @@ export interface LocalView<Topic = TopicView> {
   /** This node is drained or stopping: it serves, and clients should go elsewhere. */
   isLeaving(): boolean;
   hasLeader(): boolean;
-  /** Whether the feature level allows `sendDrafts`. Omitted: it does not. */
-  takesDrafts?(hasQuotas: boolean): boolean;
+  /** Whether the feature level allows `sendDrafts`; if asked, with its fields of level 3. Omitted: it does not. */
+  takesDrafts?(withAllFields: boolean): boolean;
 }
 
 /** The deadline and cancellation of a call. */

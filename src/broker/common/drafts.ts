@@ -1,11 +1,30 @@
-/** Reads the drafts of a request (protocol/message-draft.ts). */
+/** Converts between sends and drafts (protocol/message-draft.ts). */
+import { viewOf } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
-import { MESSAGE_PROPERTY } from '../../protocol/message/message-properties.ts';
-import { type MessageLayout, messageLayoutAt } from '../../protocol/message/message-record.ts';
-import { storedMessageOfDraft } from '../../protocol/message-draft.ts';
-import { BrokerError, type OutgoingMessage } from './broker-api.ts';
-import { JOINT_CALLS as LIMITS } from './limits.ts';
-import { contentsOf, REGION_PROPERTY } from './message-contents.ts';
+import { QueueOffset } from '../../base/units.ts';
+import { joinKeys, MESSAGE_PROPERTY } from '../../protocol/message/message-properties.ts';
+import {
+  decodeMessageRecord,
+  type MessageLayout,
+  messageLayoutAt,
+  recordFormOf,
+  type StoredMessage,
+  writeMessageRecord,
+} from '../../protocol/message/message-record.ts';
+import { ANY_QUEUE, NO_HOST, storedMessageOfDraft } from '../../protocol/message-draft.ts';
+import { isOrdered } from '../../protocol/requests/produce.ts';
+import {
+  BrokerError,
+  type DraftedSend,
+  type OutgoingMessage,
+  type Send,
+  type SendDraftsRequest,
+} from './broker-api.ts';
+import { contentsOf, REGION_PROPERTY, storedMessageOf } from './message-contents.ts';
+import { senderOf } from './message-identity.ts';
+import { checkSend } from './send-validation.ts';
+
+const NO_PLACE = { queueId: ANY_QUEUE, queueOffset: QueueOffset(0), storeTimestampMs: 0 };
 
 export interface SentMessage {
   readonly message: OutgoingMessage;
@@ -13,32 +32,129 @@ export interface SentMessage {
   readonly sender: string | null;
 }
 
-/** @throws BrokerError when the bytes are not a bounded number of records */
-export function layoutsOf(drafts: DataView): readonly MessageLayout[] {
-  if (drafts.byteLength > LIMITS.sizeBytesMax) {
-    const why = `The drafts have ${drafts.byteLength} bytes, the most is ${LIMITS.sizeBytesMax}.`;
-    throw new BrokerError('badRequest', why);
-  }
-  const layouts: MessageLayout[] = [];
+/**
+ * A record cannot hold every invalid message faithfully: a reserved name would become a system property.
+ * @returns null for an invalid send. It travels as `send`, so that the leader ranks its refusal among the others.
+ */
+export function draftsOf(send: Send): SendDraftsRequest | null {
+  const { messages, clientId, queueId, quotaUser: user } = send;
   try {
-    for (let at = 0; at < drafts.byteLength; ) {
-      const layout = messageLayoutAt(drafts, at);
-      layouts.push(layout);
-      at += layout.sizeBytes;
-    }
+    checkSend(send);
+    for (const message of messages) checkNumbers(message);
   } catch (error) {
-    if (!(error instanceof CorruptionError)) throw error;
-    throw new BrokerError('messageCorrupted', error.message, { cause: error });
+    if (error instanceof BrokerError) return null;
+    throw error;
+  }
+  const { topic, isTraced: isClassic = false } = messages[0]!; // checked
+  const sender = clientId === undefined ? null : senderOf(clientId);
+  const records = messages.map((message) => {
+    const stored = storedMessageOf(message, sender, NO_PLACE, NO_HOST);
+    const form = recordFormOf(stored);
+    const record = Buffer.allocUnsafe(form.sizeBytes);
+    writeMessageRecord(record, viewOf(record), 0, stored, form);
+    return record;
+  });
+  const firstChecks = messages.some(({ isTransactional }) => isTransactional)
+    ? messages.map(({ firstCheckAfterMs }) => ({ afterMs: firstCheckAfterMs }))
+    : [];
+  const count = messages.length;
+  return {
+    kind: 'sendDrafts',
+    topics: [topic],
+    drafts: count === 1 ? records[0]! : Buffer.concat(records), // one for each
+    quotaUsers: user === undefined ? [] : [{ from: 0, user }],
+    sends: [{ count, clientId, queueId, isClassic, isOrdered: isOrdered(send), firstChecks }],
+  };
+}
+
+/** @throws BrokerError when the bytes are not records */
+export function layoutsOf(drafts: DataView): readonly MessageLayout[] {
+  const layouts: MessageLayout[] = [];
+  for (let at = 0; at < drafts.byteLength; ) {
+    const layout = unlessCorrupt(messageLayoutAt, drafts, at);
+    layouts.push(layout);
+    at += layout.sizeBytes;
   }
   return layouts;
 }
 
-/** The message that a `send` request would carry for this valid draft. */
+/** The message that a `send` request would carry for this plain draft. */
 export function decodeDraft(drafts: DataView, layout: MessageLayout): SentMessage {
   const stored = storedMessageOfDraft(drafts, layout);
+  const sender = stored.properties.get(MESSAGE_PROPERTY.sender) ?? null;
+  const isTraced = stored.properties.has(REGION_PROPERTY);
+  return { message: Object.assign(contentsOf(stored), { isTraced }), sender };
+}
+
+/** The inverse of {@link draftsOf}. The result still needs `checkSend`. @throws BrokerError messageCorrupted */
+export function decodeSend(
+  drafts: Uint8Array,
+  layouts: readonly MessageLayout[],
+  { clientId, queueId, firstChecks }: DraftedSend,
+): Send {
+  const messages = layouts.map(({ at }, number) =>
+    messageOf(unlessCorrupt(decodeMessageRecord, drafts, at), firstChecks[number]?.afterMs),
+  );
+  for (const message of messages) checkNumbers(message);
+  return { messages, clientId, queueId };
+}
+
+/** Unlike `contentsOf` alone, it keeps all that `storedMessageOf` needs to write the same record again. */
+function messageOf(stored: StoredMessage, firstCheckAfterMs: number | undefined): OutgoingMessage {
   const { properties } = stored;
-  return {
-    message: Object.assign(contentsOf(stored), { isTraced: properties.has(REGION_PROPERTY) }),
-    sender: properties.get(MESSAGE_PROPERTY.sender) ?? null,
+  const numberOf = (name: string) =>
+    properties.has(name) ? Number(properties.get(name)) : undefined;
+  const contents = contentsOf(stored);
+  const keys = properties.get(MESSAGE_PROPERTY.keys);
+  // The message group and the reply address use names that a producer may set too. Its own properties precede the id.
+  const names = [...properties.keys()];
+  const later = names.slice(names.indexOf(MESSAGE_PROPERTY.uniqueKey));
+  const own = (all: Readonly<Record<string, string>> = {}) =>
+    Object.fromEntries(Object.entries(all).filter(([name]) => !later.includes(name)));
+  const message = Object.assign(contents, {
+    userProperties:
+      contents.messageGroup === undefined ? contents.userProperties : own(contents.userProperties),
+    keys: keys === undefined || joinKeys(contents.keys) === keys ? contents.keys : [keys],
+    isTraced: properties.has(REGION_PROPERTY),
+    delayMs: numberOf(MESSAGE_PROPERTY.delayMs),
+    delayLevel: numberOf(MESSAGE_PROPERTY.delayLevel),
+    firstCheckAfterMs,
+  });
+  const clusterName = properties.get(MESSAGE_PROPERTY.cluster);
+  if (clusterName === undefined) return message;
+  const replyTo = {
+    clientId: properties.get(MESSAGE_PROPERTY.replyToClient) ?? '',
+    correlationId: properties.get(MESSAGE_PROPERTY.correlationId) ?? '',
+    ttlMs: numberOf(MESSAGE_PROPERTY.replyTtlMs) ?? 0,
+    clusterName,
   };
+  return { ...message, classicProperties: own(contents.classicProperties), replyTo };
+}
+
+/** A record holds these numbers as text. They must be ones that `send` can carry. */
+function checkNumbers(message: OutgoingMessage): void {
+  const {
+    priority = 0,
+    delayLevel = 0,
+    delayMs = 0,
+    deliverAtMs = 0,
+    firstCheckAfterMs = 0,
+  } = message;
+  const times = [delayMs, deliverAtMs, firstCheckAfterMs, message.replyTo?.ttlMs ?? 0];
+  const areTimes = times.every((ms) => Number.isSafeInteger(ms) && ms >= 0);
+  if (areTimes && priority >>> 0 === priority && delayLevel >>> 0 === delayLevel) return;
+  throw new BrokerError('messageCorrupted', 'The draft has a number that is out of range.');
+}
+
+function unlessCorrupt<Bytes, T>(
+  read: (bytes: Bytes, at: number) => T,
+  bytes: Bytes,
+  at: number,
+): T {
+  try {
+    return read(bytes, at);
+  } catch (error) {
+    if (!(error instanceof CorruptionError)) throw error;
+    throw new BrokerError('messageCorrupted', error.message, { cause: error });
+  }
 }

@@ -8,7 +8,7 @@ import {
 import { CallStream, type CallStreamCodec } from '../../client/call-stream.ts';
 import { BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
 import type { BrokerCall, BrokerReply } from './broker-api.ts';
-import { bodySizeOf } from './held-bodies.ts';
+import { bodyBytesOf } from './held-bodies.ts';
 
 export interface ForwardTransport {
   /**
@@ -62,7 +62,9 @@ class NodeCalls {
   async call(call: BrokerCall, signal: AbortSignal): Promise<BrokerReply> {
     const { request } = call;
     const { stream } = BROKER_CALLS.formOf(request);
-    const isLarge = request.kind === 'send' && bodySizeOf(request) > STREAMED_SIZE_BYTES_MAX;
+    const isOneSend =
+      request.kind === 'send' || (request.kind === 'sendDrafts' && request.sends.length === 1);
+    const isLarge = isOneSend && bodyBytesOf(request) > STREAMED_SIZE_BYTES_MAX;
     if (stream === null || isLarge) return this.#single.call(call, signal);
     if (this.#unsupportedCalls > 0) {
       this.#unsupportedCalls--;

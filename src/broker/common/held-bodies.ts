@@ -25,7 +25,7 @@ export class HeldBodies {
   }
 }
 
-function bodyBytesOf(request: BrokerRequest): number {
+export function bodyBytesOf(request: BrokerRequest): number {
   if (request.kind === 'send') return bodySizeOf(request);
   if (request.kind === 'sendDrafts') return request.drafts.length;
   if (request.kind !== 'sendEach') return 0;

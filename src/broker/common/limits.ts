@@ -11,6 +11,8 @@ export const MESSAGE_LIMITS = {
   sendSizeBytesMax: 6 * MIB,
   messageIdLengthMax: 128,
   messageGroupSizeBytesMax: 63,
+  /** RocketMQ's longest time until the first check of a transaction. */
+  firstCheckMsMax: 60 * 60 * 1_000,
   /** All texts of the producer, with their separators. The broker adds up to 3.7 KiB; a record holds 32. */
   separatedSizeBytesMax: 28_800,
   /** All properties of a record that no producer sent. Retries and dead letters add some, up to the format's 32 KiB. */

@@ -184,6 +184,11 @@ export function deadLetterOf(
   };
 }
 
+/** Whether the message names a delay or a delivery time, even one in the past. */
+export function isDelayed({ delayLevel = 0, delayMs, deliverAtMs }: OutgoingMessage): boolean {
+  return deliverAtMs !== undefined || delayMs !== undefined || delayLevel > 0;
+}
+
 /** Whether messages of this type are consumed one after the other. */
 export function isOrderedType(messageType: string | undefined): boolean {
   return messageType === FIFO_TYPE || messageType === LITE_TYPE;

@@ -8,6 +8,7 @@
  */
 import { createHash } from 'node:crypto';
 import { crc32 } from '../../base/crc32.ts';
+import { LruCache } from '../../base/lru-cache.ts';
 import { formatHostAddress, parseHostAddress } from '../../protocol/message/host-address.ts';
 import { MESSAGE_PROPERTY } from '../../protocol/message/message-properties.ts';
 import {
@@ -16,6 +17,7 @@ import {
   type StoredMessage,
 } from '../../protocol/message/message-record.ts';
 import type { OutgoingMessage } from './broker-api.ts';
+import { RECENT_SENDS } from './limits.ts';
 import { propertiesOf } from './message-contents.ts';
 
 /** 66 bits, so that clients do not collide by accident. */
@@ -46,9 +48,15 @@ export interface MessageIdentity {
   readonly properties: ReadonlyMap<string, string>;
 }
 
+const senders = new LruCache<string, string>(RECENT_SENDS.sendersMax);
+
 /** Short, because every record carries it. */
 export function senderOf(clientId: string): string {
-  return createHash('sha256').update(clientId).digest('base64url').slice(0, SENDER_LENGTH);
+  const known = senders.get(clientId);
+  if (known !== undefined) return known;
+  const sender = createHash('sha256').update(clientId).digest('base64url').slice(0, SENDER_LENGTH);
+  senders.set(clientId, sender);
+  return sender;
 }
 
 export function identityOf(message: OutgoingMessage, sender: string | null): MessageIdentity {

@@ -1,6 +1,6 @@
 /**
  * Recognises, on bytes, properties that send-validation.ts would accept and that `propertiesOf` would write the same way:
- * printable ASCII, well within every limit, of a normal message. It refuses nothing; other messages travel decoded.
+ * printable ASCII, well within every limit, of a normal message. It refuses nothing; the leader decodes other messages.
  *
  * Danger: a retry may use the other encoding. It is recognised only if both encodings store the same properties.
  */

@@ -49,7 +49,7 @@ export const stateUpdate = answer('stateUpdate', 1, {
   isLeaving: field(7, flag),
   hasLeader: field(8, flag),
   takesDrafts: field(9, flag),
-  takesDraftsWithQuotas: field(10, flag),
+  takesAllDrafts: field(10, flag),
 });
 
 export type StateUpdate = MessageOf<typeof stateUpdate>;

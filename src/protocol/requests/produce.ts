@@ -54,17 +54,46 @@ function publishes(messages: readonly { readonly topic: string }[]): Needs {
   return [...new Set(messages.map(({ topic }) => topic))].map((topic) => onTopic(topic, 'pub'));
 }
 
-function routeOfSend<R extends Send>(request: R): TopicRouting<R> {
-  const { messages, queueId, clientId } = request;
-  const ordered = messages.find(({ messageGroup, liteTopic }) => {
-    return messageGroup !== undefined || liteTopic !== undefined;
-  });
-  if (ordered !== undefined) return { to: 'orderHome', topic: ordered.topic };
-  const topic = messages[0]?.topic ?? '';
+/** What the records of one send cannot hold. */
+const draftedSend = {
+  /** So many drafts, after those of the sends before it, are stored together or not at all. */
+  count: field(1, u32),
+  clientId: field(2, optional(text)),
+  /** Chosen by the producer. Left out: any. */
+  queueId: field(3, optional(u32)),
+  /** It came over the classic protocol, which a topic may exempt from its types. */
+  isClassic: field(4, flag),
+  /** It has a message group or a lite topic, so only the topic's order home takes it. */
+  isOrdered: field(5, flag),
+  /** `clientId` has changed since the drafts were written, so the sender in them is outdated. */
+  isPassedOn: field(6, optional(flag)),
+  /** For transactions: one for each draft, or none. */
+  firstChecks: field(7, list({ afterMs: field(1, optional(u64)) })),
+};
+
+export function isOrdered({ messages }: Send): boolean {
+  return messages.some((each) => each.messageGroup !== undefined || each.liteTopic !== undefined);
+}
+
+function routeOfSend<R>(
+  topic: string,
+  { isOrdered, queueId, clientId }: Pick<DraftedSend, 'isOrdered' | 'queueId' | 'clientId'>,
+  withClientId: (clientId: string) => R,
+): TopicRouting<R> {
+  if (isOrdered) return { to: 'orderHome', topic };
   if (queueId === undefined || clientId === undefined) return { to: 'holder', topic };
   // Only the asked broker group knows whether a classic producer got its receipt, so the sender's name includes it.
-  const passedOn = (from: string): R => ({ ...request, clientId: `${clientId} ${from}` });
-  return { to: 'holder', topic, passedOn };
+  return { to: 'holder', topic, passedOn: (from) => withClientId(`${clientId} ${from}`) };
+}
+
+function withNamedHandles<A extends { readonly receipts: readonly SendReceipt[] }>(
+  sent: A,
+  name: (handle: string) => string,
+): A {
+  const receipts = sent.receipts.map((each) =>
+    each.recallHandle === undefined ? each : { ...each, recallHandle: name(each.recallHandle) },
+  );
+  return { ...sent, receipts };
 }
 
 /** All messages have the same topic; they are stored together or not at all. */
@@ -73,13 +102,12 @@ export const send = defineRequest('send', 10, {
   needs: ({ messages }) => publishes(messages),
   fields: sendFields,
   answer: answer('sent', 10, { receipts: field(1, list(receipt)) }),
-  routeBy: routeOfSend,
-  nameHandles: (sent, name) => ({
-    ...sent,
-    receipts: sent.receipts.map((each) =>
-      each.recallHandle === undefined ? each : { ...each, recallHandle: name(each.recallHandle) },
-    ),
-  }),
+  routeBy: (request) => {
+    const { messages, queueId, clientId } = request;
+    const send = { isOrdered: isOrdered(request), queueId, clientId };
+    return routeOfSend(messages[0]?.topic ?? '', send, (clientId) => ({ ...request, clientId }));
+  },
+  nameHandles: withNamedHandles,
 });
 
 /** Sends that reached a node in the same turn. Each is decided as if it came alone. */
@@ -95,9 +123,12 @@ export const sendEach = defineRequest('sendEach', 26, {
 });
 
 /**
- * Plain sends as records without a place (message-draft.ts). A new message gets a receipt; a duplicate or a refused one is
+ * Sends as records without a place (message-draft.ts). Each of `sends` has an outcome, and `receipts` is empty. A lone
+ * one is routed as `send` is, and its refusal is the failure of the call.
+ *
+ * Without `sends`, each draft is a plain classic send. A new message gets a receipt; a duplicate or a refused one is
  * declined there and has an outcome. A draft has neither if this broker group lacks its topic, or if the leader runs
- * 0.2.0. The caller then sends it as `send`, which is routed and may create the topic.
+ * 0.2.0. The caller then sends it alone, which is routed and may create the topic.
  */
 export const sendDrafts = defineRequest('sendDrafts', 27, {
   stream: 'writes',
@@ -106,17 +137,29 @@ export const sendDrafts = defineRequest('sendDrafts', 27, {
   fields: {
     topics: field(1, listOf(text)),
     drafts: field(2, body),
-    /** Each holds from the draft with that number until the next. Set by the node that authenticated the callers. */
+    /** Each holds from the send with that number until the next. Set by the node that authenticated the callers. */
     quotaUsers: field(3, list({ from: field(1, u32), user: field(2, optional(text)) }), {
       since: 3,
     }),
+    sends: field(4, list(draftedSend), { since: 3 }),
   },
   answer: answer('draftsSent', 27, {
     receipts: field(1, body),
-    /** Ascending by the number of the draft. */
+    /** Ascending by the number of the send. */
     outcomes: field(2, list({ ...outcome, number: field(4, u32) }), { since: 3 }),
   }),
-  routeBy: 'askedGroup',
+  routeBy: (request) => {
+    const [send] = request.sends;
+    if (send === undefined || request.sends.length > 1) return { to: 'askedGroup' };
+    return routeOfSend(request.topics[0] ?? '', send, (clientId) => ({
+      ...request,
+      sends: [{ ...send, clientId, isPassedOn: true }],
+    }));
+  },
+  nameHandles: (sent, name) => ({
+    ...sent,
+    outcomes: sent.outcomes.map((each) => withNamedHandles(each, name)),
+  }),
 });
 
 /** Between nodes: whether a classic producer has heard the receipt of the message at this place. */
@@ -148,6 +191,7 @@ export const recall = defineRequest('recall', 30, {
 export type SendReceipt = ValueOf<typeof receipt>;
 export type SendRequest = RequestOf<typeof send>;
 export type SendDraftsRequest = RequestOf<typeof sendDrafts>;
+export type DraftedSend = ValueOf<typeof draftedSend>;
 /** A send that is not a request of its own. */
 export type Send = ValueOf<typeof sendFields>;
 export type SendOutcome = AnswerOf<typeof sendEach>['outcomes'][number];

@@ -36,7 +36,11 @@ export type RouteDeclaration<R, A> = {
        * `namedGroup`: the same, but a client must say which group it means.
        * `issuers`: for `ack`; each handle goes to the group that issued it.
        */
-      readonly routeBy: 'askedGroup' | 'namedGroup' | 'issuers' | ((request: R) => TopicRouting<R>);
+      readonly routeBy:
+        | 'askedGroup'
+        | 'namedGroup'
+        | 'issuers'
+        | ((request: R) => TopicRouting<R> | { readonly to: 'askedGroup' });
     }
   | {
       /** The broker group that issued the handle. */

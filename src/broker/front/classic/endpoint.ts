@@ -20,6 +20,7 @@ import type { BrokerGateway } from '../../common/broker-api.ts';
 import type { BrokerCounters } from '../../common/counters.ts';
 import { ReadableBodies } from '../../common/readable-bodies.ts';
 import { type AccessGate, openGate } from '../access/access-gate.ts';
+import { drafting } from '../drafting.ts';
 import type { EndpointLogger } from '../endpoint-logger.ts';
 import { normalizedPeer, parseHostPort } from '../grpc/addresses.ts';
 import type { QuotaGate } from '../quota-gate.ts';
@@ -129,7 +130,7 @@ export function openRemotingService(options: RemotingEndpointOptions) {
   const traffic = new TrafficMeter(clock, options.counters);
   const access = options.access ?? openGate();
   const bodies = options.bodies ?? new ReadableBodies();
-  const environment = { ...options, access, bodies, members, traffic };
+  const environment = { ...options, gateway: drafting(gateway), access, bodies, members, traffic };
   const clients = new Clients(environment, options.connectionCountMax ?? LIMITS.connectionCountMax);
   options.replyTakers.add((reply) => {
     const peer = members

@@ -288,6 +288,7 @@ export class PlainSends {
       topics: [...batch.topics],
       drafts,
       quotaUsers,
+      sends: [],
       checkedIds: ids,
     } as const;
     let answer: AnswerTo<SendDraftsRequest>;
@@ -297,7 +298,7 @@ export class PlainSends {
       if (!(error instanceof Error)) throw error;
       const isLate = error instanceof BrokerError && error.code === 'timeout';
       if (isLate) counters.rejected.timeout += sends.length;
-      // While there is time, each is tried again as `send`, which every leader knows.
+      // While there is time, each is tried again alone, in a form that its leader knows.
       const mayRetry = error instanceof BrokerError && !isLate;
       for (const { producer, frame } of sends) {
         if (mayRetry) producer.connection.handBack(frame);

@@ -24,7 +24,7 @@ import {
   type SendDraftsRequest,
   type SendRequest,
 } from '../../common/broker-api.ts';
-import { decodeDraft, layoutsOf } from '../../common/drafts.ts';
+import { decodeDraft, decodeSend, layoutsOf } from '../../common/drafts.ts';
 
 export type OpenTelemetryApi = Pick<
   typeof OpenTelemetry,
@@ -116,11 +116,17 @@ export class MessageSpans {
       this.#recordStore(message, receipts[at]?.duplicate, call);
   }
 
-  /** A draft that the classic port will send again as `send` gets its span then. */
-  #recordDrafts({ drafts }: SendDraftsRequest, call: Call): void {
+  /** A draft that the classic port will send again gets its span then. */
+  #recordDrafts({ drafts, sends: [drafted] }: SendDraftsRequest, call: Call): void {
     const answer = call.response?.kind === 'draftsSent' ? call.response : null;
-    if (answer === null && call.error?.code !== 'timeout') return;
     const view = viewOf(drafts);
+    if (drafted !== undefined) {
+      if (call.error?.code === 'unsupported') return;
+      for (const [at, message] of decodeSend(drafts, layoutsOf(view), drafted).messages.entries())
+        this.#recordStore(message, answer?.outcomes[0]?.receipts[at]?.duplicate, call);
+      return;
+    }
+    if (answer === null && call.error?.code !== 'timeout') return;
     const receipts = answer === null ? null : viewOf(answer.receipts);
     const outcomes = new Map(answer?.outcomes.map((outcome) => [outcome.number, outcome]));
     for (const [number, layout] of layoutsOf(view).entries()) {

@@ -35,12 +35,12 @@ import {
   isOfLiteTopics,
   liteHomeOf,
 } from '../../common/names.ts';
+import { checkSend } from '../../common/send-validation.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
 import { changed, type Handlers } from '../leader/handlers.ts';
 import { checkType } from '../produce/message-type.ts';
 import { checkWritable } from '../produce/send-message.ts';
-import { checkSend } from '../produce/send-validation.ts';
 import { liteChangeOf } from './lite-change.ts';
 import { LiteExpiry } from './lite-expiry.ts';
 import { type LiteClient, LiteKeeper } from './lite-keeper.ts';

@@ -16,11 +16,6 @@ export interface DelayLimits {
 
 export const DELAY_LIMITS: DelayLimits = { aheadMsMax: 40 * DAY_MS, waitingCountMax: null };
 
-/** Whether the message names a delay or a delivery time, even one in the past. */
-export function isDelayed({ delayLevel = 0, delayMs, deliverAtMs }: OutgoingMessage): boolean {
-  return deliverAtMs !== undefined || delayMs !== undefined || delayLevel > 0;
-}
-
 /**
  * @returns null for immediate delivery, also if the time is in the past
  * @throws BrokerError illegalDeliveryTime

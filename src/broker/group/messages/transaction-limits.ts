@@ -26,8 +26,6 @@ export const TRANSACTIONS = {
   passedPerScanMax: 4_096,
   /** Concurrent checks; each keeps its message in memory. */
   checksOpenMax: 16,
-  /** RocketMQ's longest time until the first check. */
-  firstCheckMsMax: 60 * 60 * 1_000,
   /** Transactions in one answer to an operator. */
   listedMax: 1_000,
   listedDefault: 100,

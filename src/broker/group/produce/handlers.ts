@@ -1,7 +1,7 @@
 /** The requests of producers. The three kinds of send differ only in their encoding. */
 import { assert } from '../../../base/assert.ts';
 import { viewOf, writeU64 } from '../../../base/bytes.ts';
-import { DRAFT_RECEIPT, declinedReceipts } from '../../../protocol/message-draft.ts';
+import { DRAFT_RECEIPT, declinedReceipts, NO_RECEIPTS } from '../../../protocol/message-draft.ts';
 import type {
   AnswerTo,
   SendDraftsRequest,
@@ -10,7 +10,7 @@ import type {
 } from '../../common/broker-api.ts';
 import { isAboutState } from '../leader/fresh-answer.ts';
 import { decided, type Handlers } from '../leader/handlers.ts';
-import type { Attempt, PendingSend } from './pending-send.ts';
+import { type Attempt, type PendingSend, pendingSendOf } from './pending-send.ts';
 import { pendingDraftsOf } from './send-drafts.ts';
 import type { SendMessage } from './send-message.ts';
 
@@ -19,14 +19,14 @@ export function produceHandlers(
 ): Handlers<'send' | 'sendEach' | 'sendDrafts'> {
   return {
     send: decided(async (request) => {
-      const send = service.pendingOf(request);
+      const send = pendingSendOf(request);
       await service.decide([send]);
       if (send.refusal !== null) throw send.refusal;
       return { kind: 'sent', receipts: send.attempts.map(receiptOf) };
     }),
     sendEach: {
       answer: async (request) => {
-        const sends = request.sends.map((each) => service.pendingOf(each));
+        const sends = request.sends.map((each) => pendingSendOf(each));
         await service.decide(sends);
         return { kind: 'sentEach', outcomes: sends.map(outcomeOf) };
       },
@@ -36,7 +36,11 @@ export function produceHandlers(
       answer: async (request) => {
         const sends = pendingDraftsOf(request);
         await service.decide(sends);
-        return answerToDrafts(sends);
+        if (request.sends.length === 0) return answerToDrafts(sends);
+        const refusal = sends.length === 1 ? sends[0]?.refusal : null;
+        if (refusal) throw refusal;
+        const outcomes = sends.map((send, number) => Object.assign(outcomeOf(send), { number }));
+        return { kind: 'draftsSent', receipts: NO_RECEIPTS, outcomes };
       },
       isOnlyRead: hasRefusalByState,
     },
@@ -70,7 +74,7 @@ function outcomeOf({ attempts, refusal }: PendingSend): SendOutcome {
   return { receipts: [], failure: refusal.code, message: refusal.message };
 }
 
-function receiptOf({ message: { messageId }, place: own, first }: Attempt): SendReceipt {
+function receiptOf({ messageId, place: own, first }: Attempt): SendReceipt {
   const place = own ?? first;
   assert(place !== null, 'each message of an accepted send has a place');
   const { queueId, queueOffset, physicalOffset, recallHandle, firstBornTimestampMs } = place;

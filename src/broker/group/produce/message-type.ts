@@ -9,7 +9,7 @@ import {
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
 import { CLASSIC_EXEMPTION, topicTypes } from '../../../store/state/tables/topics/topic-table.ts';
 import { BrokerError, type OutgoingMessage } from '../../common/broker-api.ts';
-import { isDelayed } from '../messages/delivery-time.ts';
+import { isDelayed } from '../../common/message-contents.ts';
 
 /** The first that applies: transaction, delay, fifo, priority, lite, normal. */
 export function messageTypeOf(message: OutgoingMessage): number {

@@ -1,5 +1,6 @@
 /** A send and its messages while the leader decides about them, whether they arrived decoded or as drafts. */
 import type { PhysicalOffset } from '../../../base/units.ts';
+import type { ByteSpan } from '../../../protocol/message/message-index-fields.ts';
 import type { MessageLayout } from '../../../protocol/message/message-record.ts';
 import { MESSAGE_TYPES } from '../../../protocol/message/message-types.ts';
 import type { MessagePlace as QueuedPlace } from '../../../store/state/derived-state.ts';
@@ -11,6 +12,7 @@ import {
   type MessageIdentity,
   originOf,
   printOf,
+  senderOf,
 } from '../../common/message-identity.ts';
 import type { EncodedRecord } from '../leader/proposer.ts';
 import { messageTypeOf } from './message-type.ts';
@@ -22,14 +24,16 @@ export interface MessagePlace extends QueuedPlace {
   readonly firstBornTimestampMs?: number;
 }
 
-/** A draft that has passed validation. */
+/** A plain draft that has passed validation. The leader copies it. */
 export interface Draft {
   readonly view: DataView;
   readonly layout: MessageLayout;
+  readonly id: ByteSpan;
   readonly idHash: number;
+  readonly isClassic: boolean;
 }
 
-/** One message of a send. A draft is decoded only if another message may have its id. */
+/** One message of a send. A plain draft is decoded only if another message may have its id. */
 export class Attempt {
   readonly draft: Draft | null;
   /** Whether the de-duplication window may hold its id. Valid for one turn. */
@@ -69,6 +73,12 @@ export class Attempt {
     return this.#decoded.message;
   }
 
+  get messageId(): string {
+    if (this.draft === null) return this.message.messageId;
+    const { view, id } = this.draft;
+    return Buffer.from(view.buffer, view.byteOffset + id.from, id.to - id.from).toString('latin1');
+  }
+
   get sender(): string | null {
     return this.#decoded.sender;
   }
@@ -83,9 +93,9 @@ export class Attempt {
     return this.draft === null ? messageTypeOf(this.message) : MESSAGE_TYPES.normal;
   }
 
-  /** Only the classic port writes drafts, and only it marks messages as traced. */
+  /** Only the classic port marks messages as traced. */
   get isClassic(): boolean {
-    return this.draft !== null || this.message.isTraced === true;
+    return this.draft?.isClassic ?? this.message.isTraced === true;
   }
 
   get bodySizeBytes(): number {
@@ -117,24 +127,21 @@ export class Attempt {
 export interface PendingSend {
   readonly topic: string;
   attempts: readonly Attempt[];
-  /** null for a draft. */
+  /** null for a plain draft. */
   readonly request: Send | null;
   /** The producer's choice. */
   readonly queueId: number | undefined;
   readonly quotaUser: string | undefined;
   /** Set for a copy that the broker makes: a command for the same entry. A copy is never a duplicate. */
   readonly note: EncodedRecord | null;
-  /** Whether a missing topic may still be created. For a draft it may not: another broker group may have it. */
+  /** Whether a missing topic may still be created. For drafts that were not routed it may not: another broker group may have it. */
   mayCreateTopic: boolean;
   refusal: BrokerError | null;
 }
 
-export function pendingSendOf(
-  request: Send,
-  sender: string | null,
-  note: EncodedRecord | null = null,
-): PendingSend {
-  const { messages, queueId, quotaUser } = request;
+export function pendingSendOf(request: Send, note: EncodedRecord | null = null): PendingSend {
+  const { messages, clientId, queueId, quotaUser } = request;
+  const sender = clientId === undefined ? null : senderOf(clientId);
   const taken = messages.length > 1 ? new Set<PhysicalOffset>() : null;
   const attempts = messages.map((message) => new Attempt({ message, sender }, taken));
   const topic = messages[0]?.topic ?? '';

@@ -100,7 +100,9 @@ export class ProposedSends {
       attempts.length === 1 &&
       attempts[0]!.bodySizeBytes <= JOINT_CALLS.sendSizeBytesMax;
     const open = queues[queueId];
-    if (mayShare && open !== undefined && open.sizeBytes < JOINT_CALLS.sizeBytesMax) return open;
+    const isAlike = open?.attempts[0]?.draft?.view === attempts[0]?.draft?.view;
+    if (mayShare && isAlike && open !== undefined && open.sizeBytes < JOINT_CALLS.sizeBytesMax)
+      return open;
     const append: Append = {
       topic,
       queueId,
@@ -138,7 +140,7 @@ export class ProposedSends {
     }
   }
 
-  /** The sends of one request are all drafts or all decoded, and a copy comes alone. */
+  /** The sends of one append are all plain drafts or all decoded, and a copy comes alone. */
   #jobOf({ delayed, sends, attempts, sizeBytes }: Append): AppendJob {
     const { state, storeHost, storeAddress } = this.#options;
     const term = this.#term;

@@ -1,16 +1,17 @@
-/** Reads and validates the drafts of a request (protocol/message-draft.ts), without decoding them. */
+/** Reads and validates the drafts of a request (protocol/message-draft.ts). Plain ones are not decoded. */
 import { viewOf } from '../../../base/bytes.ts';
 import { RepeatedText } from '../../../base/repeated-text.ts';
 import type { ByteSpan } from '../../../protocol/message/message-index-fields.ts';
 import { type MessageLayout, QUEUE_ID_AT } from '../../../protocol/message/message-record.ts';
 import { ANY_QUEUE, hasPlainHead } from '../../../protocol/message-draft.ts';
 import { IndexTerms, idHashOf } from '../../../store/state/tables/messages/index-terms.ts';
-import { BrokerError, type SendDraftsRequest } from '../../common/broker-api.ts';
-import { layoutsOf } from '../../common/drafts.ts';
+import { BrokerError, type DraftedSend, type SendDraftsRequest } from '../../common/broker-api.ts';
+import { decodeSend, layoutsOf } from '../../common/drafts.ts';
+import { JOINT_CALLS as LIMITS } from '../../common/limits.ts';
 import { plainIdIn } from '../../common/plain-properties.ts';
-import { Attempt, type PendingSend } from './pending-send.ts';
+import { checkPlainTopic } from '../../common/send-validation.ts';
+import { Attempt, type PendingSend, pendingSendOf } from './pending-send.ts';
 import { refuse } from './proposed-sends.ts';
-import { checkPlainTopic } from './send-validation.ts';
 
 interface DraftsToSend extends SendDraftsRequest {
   /** Where the id of each draft lies, if this process wrote and validated the drafts. The codec does not carry it. */
@@ -20,49 +21,77 @@ interface DraftsToSend extends SendDraftsRequest {
 const topicText = new RepeatedText();
 const idTerm = new IndexTerms();
 
-/** One send for each draft; an invalid one is refused already. @throws BrokerError if the bytes are not records */
+/** An invalid send is refused already. @throws BrokerError if the bytes are not the records of these sends */
 export function pendingDraftsOf(request: DraftsToSend): readonly PendingSend[] {
-  const { drafts, quotaUsers, checkedIds } = request;
+  const { drafts, quotaUsers, checkedIds, sends } = request;
+  if (sends.length !== 1 && drafts.length > LIMITS.sizeBytesMax) {
+    const why = `The drafts have ${drafts.length} bytes, the most is ${LIMITS.sizeBytesMax}.`;
+    throw new BrokerError('badRequest', why);
+  }
   const view = viewOf(drafts);
   const bytes = Buffer.from(drafts.buffer, drafts.byteOffset, drafts.length);
+  const layouts = layoutsOf(view);
+  const total = sends.reduce((sum, { count }) => sum + count, 0);
+  if (sends.length > 0 && (total !== layouts.length || sends.some(({ count }) => count === 0)))
+    throw new BrokerError('messageCorrupted', 'The drafts do not match the sends of the request.');
   const topics = new Set(request.topics);
-  let run = -1;
-  return layoutsOf(view).map((layout, number) => {
+  const pending: PendingSend[] = [];
+  for (let run = -1, next = 0; next < layouts.length; ) {
+    const number = pending.length;
+    const drafted = sends[number];
+    const [first, layout] = [next, layouts[next]!]; // below the length
+    next += drafted?.count ?? 1;
     if (quotaUsers[run + 1]?.from === number) run++;
+    const quotaUser = run < 0 ? undefined : quotaUsers[run]?.user;
     const topic = topicText.read(view, layout.topicAt, layout.topicAt + layout.topicSizeBytes);
-    const chosen = view.getUint32(layout.at + QUEUE_ID_AT);
-    const send: PendingSend = {
+    const chosen =
+      drafted === undefined ? view.getUint32(layout.at + QUEUE_ID_AT) : drafted.queueId;
+    let send: PendingSend = {
       topic,
       attempts: NO_ATTEMPTS,
       request: null,
       queueId: chosen === ANY_QUEUE ? undefined : chosen,
-      quotaUser: run < 0 ? undefined : quotaUsers[run]?.user,
+      quotaUser,
       note: null,
-      mayCreateTopic: false,
+      mayCreateTopic: drafted !== undefined,
       refusal: null,
     };
     try {
-      // Access control has judged the topics that the request names.
+      // Access control has judged the topics that the request names. Validation refuses a send with several topics.
       if (!topics.has(topic)) throw invalidDraft('is for a topic that the request does not name');
-      checkPlainTopic(topic);
-      const id = checkedIds?.[number] ?? validIdOf(view, layout);
-      const idHash = idHashOf(idTerm.readId(bytes, view, id));
-      send.attempts = [new Attempt({ view, layout, idHash })];
+      const mayCopy = drafted === undefined || isUnchanged(drafted, layout);
+      const id = mayCopy ? (checkedIds?.[number] ?? plainIdOf(view, layout)) : null;
+      if (id !== null) {
+        checkPlainTopic(topic);
+        const idHash = idHashOf(idTerm.readId(bytes, view, id));
+        send.attempts = [
+          new Attempt({ view, layout, id, idHash, isClassic: drafted?.isClassic ?? true }),
+        ];
+      } else if (drafted === undefined) throw invalidDraft('is not a plain message');
+      else
+        send = pendingSendOf({
+          ...decodeSend(drafts, layouts.slice(first, next), drafted),
+          quotaUser,
+        });
     } catch (error) {
       refuse(send, error);
     }
-    return send;
-  });
+    pending.push(send);
+  }
+  return pending;
 }
 
 const NO_ATTEMPTS: readonly Attempt[] = [];
 
-/** @throws BrokerError unless the draft is a plain message */
-function validIdOf(view: DataView, layout: MessageLayout): ByteSpan {
+/** Whether it is one small message that keeps its sender. */
+function isUnchanged({ count, isPassedOn }: DraftedSend, layout: MessageLayout): boolean {
+  return count === 1 && isPassedOn !== true && layout.bodySizeBytes <= LIMITS.sendSizeBytesMax;
+}
+
+/** null: the draft is not a plain message. */
+function plainIdOf(view: DataView, layout: MessageLayout): ByteSpan | null {
   const end = layout.at + layout.sizeBytes;
-  const id = hasPlainHead(view, layout) ? plainIdIn(view, layout.propertiesAt, end) : null;
-  if (id === null) throw invalidDraft('is not a plain message');
-  return id;
+  return hasPlainHead(view, layout) ? plainIdIn(view, layout.propertiesAt, end) : null;
 }
 
 function invalidDraft(why: string): BrokerError {

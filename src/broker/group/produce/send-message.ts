@@ -8,7 +8,6 @@
  * message is claimed, in one turn.
  */
 import { assert } from '../../../base/assert.ts';
-import { LruCache } from '../../../base/lru-cache.ts';
 import type { Term } from '../../../base/units.ts';
 import { queueOfGroup } from '../../../protocol/message/message-group.ts';
 import { hostOf } from '../../../protocol/message/message-record.ts';
@@ -18,8 +17,7 @@ import type { TopicConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { BrokerError, type OutgoingMessage, type Send } from '../../common/broker-api.ts';
 import type { BrokerCounters } from '../../common/counters.ts';
-import { RECENT_SENDS } from '../../common/limits.ts';
-import { senderOf } from '../../common/message-identity.ts';
+import { checkBodySizes, checkSend } from '../../common/send-validation.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import { commandRecord, type Proposer } from '../leader/proposer.ts';
 import type { QueueAppender } from '../leader/queue-appender.ts';
@@ -35,7 +33,6 @@ import { checkClassicType, checkType } from './message-type.ts';
 import { type Attempt, type PendingSend, pendingSendOf } from './pending-send.ts';
 import { allEnded, ProposedSends, type ProposedSendsOptions, refuse } from './proposed-sends.ts';
 import { RecentSends, worthLookingFor } from './recent-sends.ts';
-import { checkBodySizes, checkSend } from './send-validation.ts';
 
 export interface SendMessageOptions extends RateLimiterOptions {
   readonly replica: Replica;
@@ -56,7 +53,6 @@ export interface SendMessageOptions extends RateLimiterOptions {
 export class SendMessage {
   readonly #options: SendMessageOptions;
   readonly #parts: ProposedSendsOptions;
-  readonly #senders = new LruCache<string, string>(RECENT_SENDS.sendersMax);
   #nextQueue = 0;
 
   constructor(options: SendMessageOptions) {
@@ -65,10 +61,6 @@ export class SendMessage {
     const storeAddress = hostOf(storeHost);
     this.#options = options;
     this.#parts = { state, appender, counters, claims, recent, storeHost, storeAddress };
-  }
-
-  pendingOf(request: Send): PendingSend {
-    return pendingSendOf(request, this.#senderOf(request));
   }
 
   /** Decides about each send as if it came alone. @throws LeadershipLost */
@@ -92,7 +84,7 @@ export class SendMessage {
   async copy(term: Term, message: OutgoingMessage, note: Command): Promise<void> {
     const request = { messages: [message] };
     checkSend(request);
-    const send = pendingSendOf(request, null, commandRecord(note));
+    const send = pendingSendOf(request, commandRecord(note));
     await this.#admit([send], term);
     if (send.refusal !== null) throw send.refusal;
   }
@@ -100,7 +92,7 @@ export class SendMessage {
   /** @returns whether the send can be admitted in this turn; if not, it is refused or added to `work` */
   #validate(send: PendingSend, work: Promise<void>[]): boolean {
     const { request } = send;
-    // A draft was validated when it was read, and is smaller than any setting of the body size.
+    // A plain draft was validated when it was read, and is smaller than any setting of the body size.
     if (request === null) return true;
     try {
       checkBodySizes(request, this.#options.bodySizeBytesMax);
@@ -119,7 +111,7 @@ export class SendMessage {
   #admitLite(send: PendingSend, request: Send): Promise<void> {
     return this.#options.lite.send(request, async (placed) => {
       checkSend(placed);
-      const atHome = this.pendingOf(placed);
+      const atHome = pendingSendOf(placed);
       send.attempts = atHome.attempts;
       await this.#admit([atHome]);
       if (atHome.refusal !== null) throw atHome.refusal;
@@ -225,15 +217,6 @@ export class SendMessage {
     const orderedCount = this.#options.state.orderedQueueCount(config.topic);
     assert(orderedCount !== null, 'the topic has an order before the first message of a group');
     return queueOfGroup(first.messageGroup, orderedCount);
-  }
-
-  #senderOf({ clientId }: Send): string | null {
-    if (clientId === undefined) return null;
-    const known = this.#senders.get(clientId);
-    if (known !== undefined) return known;
-    const sender = senderOf(clientId);
-    this.#senders.set(clientId, sender);
-    return sender;
   }
 }
 

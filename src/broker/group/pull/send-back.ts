@@ -23,11 +23,11 @@ import {
   deadLetterTopicOf,
   retryTopicOf,
 } from '../../common/names.ts';
+import { checkMessage } from '../../common/send-validation.ts';
 import type { GroupContext } from '../context.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
 import { holdRecordsOf, isHeld, unqueuedAt } from '../messages/hold-records.ts';
 import { findMessageAt, readMessageAt } from '../messages/message-reader.ts';
-import { checkMessage } from '../produce/send-validation.ts';
 import { consumedTopicOf, descentOf, formatDescent } from './retry-copy.ts';
 import { isSkippedRetry } from './skipped-retries.ts';
 

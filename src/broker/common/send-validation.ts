@@ -3,25 +3,23 @@
  * those of RocketMQ's proxy; each message names the value, the limit and the remedy.
  */
 
-import { knownHostAddress } from '../../../protocol/message/host-address.ts';
-import {
-  isPropertyText,
-  joinKeys,
-  splitKeys,
-} from '../../../protocol/message/message-properties.ts';
+import { knownHostAddress } from '../../protocol/message/host-address.ts';
+import { isPropertyText, joinKeys, splitKeys } from '../../protocol/message/message-properties.ts';
 import {
   BrokerError,
   type BrokerErrorCode,
   type OutgoingMessage,
   type Send,
-} from '../../common/broker-api.ts';
-import { GRPC_MESSAGE_LIMITS, MESSAGE_LIMITS as LIMITS } from '../../common/limits.ts';
+} from './broker-api.ts';
+import { checkGrpcRules } from './grpc-rules.ts';
+import { GRPC_MESSAGE_LIMITS, MESSAGE_LIMITS as LIMITS } from './limits.ts';
 import {
   CLASSIC_PROPERTIES,
+  isDelayed,
   propertiesOf,
   RESERVED_PROPERTIES,
   textsLengthOf,
-} from '../../common/message-contents.ts';
+} from './message-contents.ts';
 import {
   checkLiteTopic,
   checkTopicName,
@@ -29,11 +27,8 @@ import {
   isLiteHome,
   isOfLiteTopics,
   quoted,
-} from '../../common/names.ts';
-import { propertiesProblemOf } from '../../common/request-bounds.ts';
-import { isDelayed } from '../messages/delivery-time.ts';
-import { TRANSACTIONS } from '../messages/transaction-limits.ts';
-import { checkGrpcRules } from './grpc-rules.ts';
+} from './names.ts';
+import { propertiesProblemOf } from './request-bounds.ts';
 
 /** Decoders put it in place of invalid UTF-8. */
 const REPLACEMENT_CHARACTER = '\ufffd';
@@ -316,10 +311,10 @@ function checkTransaction(message: OutgoingMessage): void {
     );
   }
   const { firstCheckAfterMs = 0 } = message;
-  if (firstCheckAfterMs > TRANSACTIONS.firstCheckMsMax) {
+  if (firstCheckAfterMs > LIMITS.firstCheckMsMax) {
     throw new BrokerError(
       'badRequest',
-      `The producer is to be asked about its transaction after ${firstCheckAfterMs} ms, the most is ${TRANSACTIONS.firstCheckMsMax}. Ask for less.`,
+      `The producer is to be asked about its transaction after ${firstCheckAfterMs} ms, the most is ${LIMITS.firstCheckMsMax}. Ask for less.`,
     );
   }
 }

@@ -3,9 +3,9 @@
  * producers and the command line are exempt, and consumers of both protocols can receive messages that break these rules.
  */
 
-import { BrokerError, type OutgoingMessage } from '../../common/broker-api.ts';
-import { GRPC_MESSAGE_LIMITS as LIMITS } from '../../common/limits.ts';
-import { hasControlCharacter, quoted } from '../../common/names.ts';
+import { BrokerError, type OutgoingMessage } from './broker-api.ts';
+import { GRPC_MESSAGE_LIMITS as LIMITS } from './limits.ts';
+import { hasControlCharacter, quoted } from './names.ts';
 
 const UTF8_BYTES_PER_UNIT_MAX = 3;
 

@@ -1,0 +1,242 @@
+/** A send that travels as drafts has the answer and the records that it has as `send` (ADR-15). */
+import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
+import { test } from 'node:test';
+import { gzipSync } from 'node:zlib';
+import fc from 'fast-check';
+import { Term } from '../../src/base/units.ts';
+import { createGateway } from '../../src/broker/cluster/gateway.ts';
+import {
+  ask,
+  BrokerError,
+  type BrokerGateway,
+  type BrokerRequest,
+  type OutgoingMessage,
+  type SendRequest,
+} from '../../src/broker/common/broker-api.ts';
+import { draftsOf } from '../../src/broker/common/drafts.ts';
+import { drafting } from '../../src/broker/front/drafting.ts';
+import { findMessageAt } from '../../src/broker/group/messages/message-reader.ts';
+import { encodeMessageRecord } from '../../src/protocol/message/message-record.ts';
+import { BROKER_CALLS, routeOf } from '../../src/protocol/requests/broker-requests.ts';
+import { withOverrides } from '../stack/planted/with-overrides.ts';
+import { openBroker, outgoing, TOPIC } from './broker-fixture.ts';
+
+const CONTEXT = { deadlineAtMonotonicMs: 2_000, signal: new AbortController().signal };
+
+function overTheWire(request: BrokerRequest): BrokerRequest {
+  const call = { remainingMs: 0, hops: 0, leaderTerm: Term(0), retried: false, request };
+  return BROKER_CALLS.decodeCall(BROKER_CALLS.encodeCall(call)).request;
+}
+
+/** A leader that gets every request through the codec. */
+async function openNode(featureLevel?: number) {
+  const fixture = await openBroker(featureLevel === undefined ? {} : { featureLevel });
+  const served: BrokerRequest[] = [];
+  const gateway = createGateway({
+    ...fixture,
+    broker: withOverrides(fixture.broker, {
+      serve: (request, scope) => {
+        served.push(request);
+        return fixture.broker.serve(overTheWire(request), scope);
+      },
+    }),
+    transport: { call: () => Promise.reject(new Error('it leads')), close: () => {} },
+    ownAddresses: { raft: 'self:1', grpc: 'self:2', http: 'self:3' },
+    memberRaftAddress: () => null,
+  });
+  const outcomeOf = async (door: Pick<BrokerGateway, 'call'>, request: SendRequest) => {
+    try {
+      const { receipts } = await ask(door, request, CONTEXT);
+      const records = receipts.map(async ({ physicalOffset }) => {
+        const stored = await findMessageAt(fixture.replica, physicalOffset);
+        ok(stored !== null);
+        const hold = fixture.replica.state.holds.get(stored.topic, physicalOffset);
+        return { hold, record: Buffer.from(encodeMessageRecord(stored)).toString('latin1') };
+      });
+      return { receipts, records: await Promise.all(records) };
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error;
+      return { code: error.code, message: error.message };
+    }
+  };
+  return { ...fixture, gateway, served, outcomeOf };
+}
+
+const replyTo = { clientId: 'c', correlationId: 'é', ttlMs: 3_000, clusterName: 'main' };
+const VALID: readonly Partial<OutgoingMessage>[] = [
+  { messageGroup: 'g' },
+  { messageGroup: 'g', userProperties: { __SHARDINGKEY: 'own', a: 'v' } },
+  { userProperties: { __SHARDINGKEY: 'own' } },
+  { liteTopic: 'chat' },
+  { priority: 0 },
+  { priority: 2 },
+  { delayMs: 60_000 },
+  { delayLevel: 0 },
+  { delayLevel: 3 },
+  { deliverAtMs: 5 },
+  { isTransactional: true },
+  { isTransactional: true, firstCheckAfterMs: 0, producerGroup: 'p' },
+  { isTransactional: true, firstCheckAfterMs: 77 },
+  { replyTo },
+  { replyTo, classicProperties: { CORRELATION_ID: 'own', BUYER_ID: '7' } },
+  { classicProperties: { TTL: '1', INSTANCE_ID: '' } },
+  { userFlag: 0xffff_fffe },
+  { bodyEncoding: 'gzip', body: gzipSync('pay') },
+  { body: new Uint8Array(70_000) },
+  { tag: 't' },
+  { tag: '不|' },
+  { keys: ['a', 'b'] },
+  { keys: ['a', 'a', ' b  c'] },
+  { userProperties: { b: '', 2: 'two', a: 'v' } },
+  { userProperties: JSON.parse('{"__proto__":"é"," x":"\\n"}') },
+  { traceContext: '' },
+  { traceContext: '00-ab-cd-01' },
+  { bornHost: '[::1]:80' },
+  { messageId: 'é "' },
+];
+const INVALID: readonly Partial<OutgoingMessage>[] = [
+  { topic: 'no name!' },
+  { messageId: '' },
+  { body: new Uint8Array(0) },
+  { tag: '' },
+  { keys: [' '] },
+  { userProperties: { TAGS: 'x' } },
+  { userProperties: { a: '\x02' } },
+  { userProperties: { a: 'x'.repeat(40_000) } },
+  { bornHost: 'nowhere' },
+  { delayMs: 2 ** 50 },
+];
+const aTrait = fc.oneof(
+  { weight: 9, arbitrary: fc.constantFrom(...VALID) },
+  fc.constantFrom(...INVALID),
+);
+const aSend: fc.Arbitrary<SendRequest> = fc
+  .record({
+    topic: fc.constantFrom('a', 'b'),
+    ids: fc.oneof(fc.tuple(fc.nat(3)), fc.array(fc.nat(3), { maxLength: 3 })),
+    traits: fc.array(aTrait, { maxLength: 2 }),
+    clientId: fc.constantFrom('c1', 'c2', undefined),
+    queueId: fc.option(fc.nat(20), { nil: undefined, freq: 2 }),
+    isGrpc: fc.boolean(),
+  })
+  .map(({ topic, ids, traits, ...rest }) => {
+    const shared = Object.assign({ topic, isTraced: !rest.isGrpc }, ...traits);
+    const messages = ids.map((id) => outgoing({ messageId: `m${id}`, ...shared }));
+    return { kind: 'send', messages, ...rest };
+  });
+
+test('sends of every kind have the same receipts, records and refusals as drafts and as `send`', async () => {
+  let [storedCount, refusedCount] = [0, 0];
+  await fc.assert(
+    fc.asyncProperty(fc.array(aSend, { minLength: 8, maxLength: 16 }), async (sends) => {
+      const [drafted, decoded] = [await openNode(), await openNode()];
+      // The second round repeats the first.
+      for (const send of [...sends, ...sends]) {
+        const want = await decoded.outcomeOf(decoded.gateway, send);
+        deepEqual(await drafted.outcomeOf(drafting(drafted.gateway), send), want);
+        if ('code' in want) refusedCount++;
+        else storedCount++;
+        if (!('code' in want)) equal(drafted.served.at(-1)?.kind, 'sendDrafts');
+      }
+      deepEqual(drafted.broker.counters, decoded.broker.counters);
+    }),
+    { numRuns: 60 },
+  );
+  ok(storedCount > 400 && refusedCount > 50, `${storedCount} stored, ${refusedCount} refused`);
+});
+
+test('sends of one turn share a request and keep their order, whether the leader copies or decodes them', async () => {
+  const traits = fc.array(fc.constantFrom({}, {}, { tag: 'é' }, { traceContext: 't' }), {
+    minLength: 2,
+  });
+  const { gateway, served, send } = await openNode();
+  await send({ messageId: 'creates the topic' });
+  await fc.assert(
+    fc.asyncProperty(traits, async (all) => {
+      served.length = 0;
+      const messages = all.map((each) => outgoing(each));
+      const answers = await Promise.all(
+        messages.map((message) =>
+          ask(drafting(gateway), { kind: 'send', messages: [message], queueId: 0 }, CONTEXT),
+        ),
+      );
+      const first = answers[0]!.receipts[0]!.queueOffset;
+      deepEqual(
+        answers.map(({ receipts }) => [receipts[0]?.messageId, receipts[0]?.queueOffset]),
+        messages.map(({ messageId }, at) => [messageId, first + at]),
+      );
+      equal(served.length, 1);
+    }),
+  );
+});
+
+test('drafts take the route of their send, and are stored as it is by another broker group', async () => {
+  const [drafted, decoded] = [await openNode(), await openNode()];
+  const passedOn = (request: BrokerRequest) => {
+    const route = routeOf(request);
+    return (route.to === 'holder' ? route.passedOn?.('west') : undefined) ?? request;
+  };
+  const via = (gateway: BrokerGateway) =>
+    withOverrides(gateway, {
+      call: (request, context) => gateway.call(passedOn(request), context),
+    });
+  await fc.assert(
+    fc.asyncProperty(aSend, async (send) => {
+      const drafts = draftsOf(send);
+      if (drafts !== null) equal(JSON.stringify(routeOf(drafts)), JSON.stringify(routeOf(send)));
+      deepEqual(
+        await drafted.outcomeOf(drafting(via(drafted.gateway)), send),
+        await decoded.outcomeOf(via(decoded.gateway), send),
+      );
+    }),
+    { numRuns: 200 },
+  );
+});
+
+test('below feature level 3 a send travels decoded', async () => {
+  const { gateway, served } = await openNode(2);
+  await ask(drafting(gateway), { kind: 'send', messages: [outgoing()] }, CONTEXT);
+  deepEqual(
+    served.map(({ kind }) => kind),
+    ['send'],
+  );
+});
+
+test('no draft of a batch reaches a topic that the request does not name', async () => {
+  const { serve, broker } = await openBroker();
+  for (const more of [{}, { liteTopic: 'chat' }]) {
+    const [own, other] = [TOPIC, 'other'].map(
+      (topic) => draftsOf({ messages: [outgoing({ topic, ...more })] })!,
+    );
+    const sends = [{ ...own!.sends[0]!, count: 2 }];
+    for (const parts of [
+      [own!, other!],
+      [other!, own!],
+    ]) {
+      const drafts = Buffer.concat(parts.map((part) => part.drafts));
+      await rejects(serve({ ...own!, drafts, sends }, 'draftsSent'), { code: 'messageCorrupted' });
+    }
+    await rejects(serve({ ...own!, sends }, 'draftsSent'), { code: 'messageCorrupted' });
+  }
+  equal(broker.counters.sent, 0);
+});
+
+test('whatever byte of a draft that the leader decodes is changed, it is refused or stored as a valid record', async () => {
+  const { serve, replica } = await openBroker();
+  const request = draftsOf({ messages: [outgoing({ replyTo, delayMs: 5, keys: ['k'] })] })!;
+  let refusedCount = 0;
+  for (let at = 0; at < request.drafts.length; at++) {
+    for (const byte of [0, 1, 2, 0x2d, 0xff]) {
+      const drafts = Uint8Array.from(request.drafts).with(at, byte);
+      try {
+        const { outcomes } = await serve({ ...request, drafts }, 'draftsSent');
+        const stored = await findMessageAt(replica, outcomes[0]!.receipts[0]!.physicalOffset);
+        encodeMessageRecord(stored!);
+      } catch (error) {
+        if (!(error instanceof BrokerError)) throw error;
+        refusedCount++;
+      }
+    }
+  }
+  ok(refusedCount > 0);
+});
