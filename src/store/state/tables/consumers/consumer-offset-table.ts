@@ -10,7 +10,6 @@
 import { assert } from '../../../../base/assert.ts';
 import { LruCache } from '../../../../base/lru-cache.ts';
 import { advance, QueueOffset } from '../../../../base/units.ts';
-import type { InFlightMessages } from './queue-order.ts';
 import {
   prefixEnd,
   readU32Key,
@@ -38,6 +37,7 @@ import type {
 } from './formats.ts';
 import { decodeInFlight, encodeInFlight, invisibleUntilIn } from './in-flight-row.ts';
 import { keyOf, type ProgressKey, QUEUE_ID_SIZE_BYTES, suffixOf } from './progress-key.ts';
+import type { InFlightMessages } from './queue-order.ts';
 import { QueueOrder } from './queue-order.ts';
 import { type WaitingMessages, waitingMessages } from './waiting-messages.ts';
 
