@@ -6,8 +6,10 @@
  * says how many messages there were in all and where each queue ends, so catalog and queues are as long
  * as they were; what stands for a lost message has no id, no key and leads nowhere.
  */
+
 import { assert } from '../../../../base/assert.ts';
 import { viewOf } from '../../../../base/bytes.ts';
+import { CorruptionError } from '../../../../base/errors.ts';
 import { advance, PhysicalOffset, QueueOffset } from '../../../../base/units.ts';
 import { newerRecordAt, recordPlaceAt } from '../../../../protocol/log/records.ts';
 import { NO_ORDER } from '../../../../protocol/message/message-group.ts';
@@ -18,7 +20,6 @@ import {
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../../raft/entry.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import { RowWriter } from '../../kv/row-codec.ts';
-import { refuseUnless } from '../../snapshot/snapshot-format.ts';
 import { TopicPlaces } from '../topics/topic-places.ts';
 import type { CommittedEntry } from '../values.ts';
 import { ConsumeQueues, type QueueShortage } from './consume-queues.ts';
@@ -190,4 +191,9 @@ export class MessageIndexer {
     refuseUnless(isNext, 'a message of another place in its queue');
     this.#queues.append(topicNumber, queueId, queueOffset, message);
   }
+}
+
+/** The snapshot and the entries of the log must agree. */
+function refuseUnless(condition: boolean, what: string): asserts condition {
+  if (!condition) throw new CorruptionError(`Snapshot: ${what}`);
 }
