@@ -6,6 +6,7 @@ import { ByteBuilder } from '../../src/base/byte-builder.ts';
 import { viewOf } from '../../src/base/bytes.ts';
 import { intBelow, type RandomSource } from '../../src/base/random-source.ts';
 import type { BrokerRequest } from '../../src/broker/common/broker-api.ts';
+import { draftsOf } from '../../src/broker/common/drafts.ts';
 import { draftHeadOf, draftSizeOf, writeDraft } from '../../src/protocol/message-draft.ts';
 import type { AnyMessage, RequestForm } from '../../src/protocol/requests/define-request.ts';
 import type { FieldType } from '../../src/protocol/wire/record-fields.ts';
@@ -41,8 +42,12 @@ export class RequestDrawer {
       handles: () => [handle()],
       messages: () => [message()],
       copy: message,
-      sends: () => [{ messages: [message()] }],
-      drafts: () => this.#draft(),
+      // Each of `sendEach` and `sendDrafts` reads only its own fields.
+      sends: () => [
+        { messages: [message()], count: 1, isClassic: false, isOrdered: false, firstChecks: [] },
+      ],
+      drafts: () =>
+        this.#one([this.#draft(), draftsOf({ messages: [message()] })?.drafts ?? this.#draft()]),
       filter: () => ({ tags: [] }),
       liteTopics: () => ['a'],
       cursor: () => undefined,
@@ -63,6 +68,8 @@ export class RequestDrawer {
       name,
       this.#valueOf(name, type),
     ]);
+    // The plain sends of the classic port have no `sends`.
+    if (kind === 'sendDrafts' && this.#one([true, false])) values.push(['sends', []]);
     return { ...Object.fromEntries(values), kind };
   }
 
