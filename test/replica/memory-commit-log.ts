@@ -286,6 +286,8 @@ export class MemoryCommitLog implements CommitLog {
     return entry.bytes.slice(at, at + sizeBytes);
   }
 
+  async distrustIndex(): Promise<void> {}
+
   async rememberPeer(nodeId: NodeId, peer: RememberedPeer): Promise<void> {
     this.peers.set(nodeId, peer);
     await Promise.resolve();

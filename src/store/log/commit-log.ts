@@ -166,6 +166,8 @@ export interface CommitLog {
 
   /** Access past all caches, for scrubbing and verifying. */
   readonly onDisk: LogOnDisk;
+  /** Makes the next start scan the segment that holds this byte. Called before an exit for damage there. */
+  distrustIndex(physicalOffset: PhysicalOffset): Promise<void>;
 
   /** The durable term, and the last durable entry under it. */
   readonly durable: DurableClaim;

@@ -47,7 +47,8 @@ export interface LogOnDisk {
   segments(): readonly SegmentExtent[];
   /**
    * Reads and checks entries from `from` on, at least one, at most to `to`, to the end of the segment, and
-   * about `sizeBytesMax`; with the first entry of a segment also its header.
+   * about `sizeBytesMax`; with the first entry of a segment also its header. Damage to their neighbours may be
+   * reported too.
    * @param reused the caller's buffer; the returned entries may be views of it
    * @throws DiskError for any failure other than unreadable bytes or a missing file
    */

@@ -50,6 +50,7 @@ import type { LogOnDisk } from './log-on-disk.ts';
 import { PeerLedger } from './peer-ledger.ts';
 import type { RememberedPeer } from './remembered-peer.ts';
 import { SegmentedLogOnDisk } from './scrub/segmented-log-on-disk.ts';
+import { tableChain } from './scrub/table-chain.ts';
 import type { EntryTable } from './segments/entry-table.ts';
 import { type BaseRecord, tipOfBase } from './segments/log-base.ts';
 import { rangesOfCut } from './segments/log-cut.ts';
@@ -132,7 +133,8 @@ export class SegmentedCommitLog implements CommitLog {
     this.#ledger = new PeerLedger(parts.superblocks, () => this.#commitHint());
     const durableIndex = () => this.#durableIndex;
     const paths = () => this.#front.segments.paths;
-    this.onDisk = new SegmentedLogOnDisk({ ...parts, paths, durableIndex });
+    const chain = tableChain(parts.table, segmentSizeBytes, durableIndex);
+    this.onDisk = new SegmentedLogOnDisk({ ...parts, paths, chain });
     this.#durableTerm = parts.recovered.hardState.term;
     this.#durableLast = this.#lastEntry();
     this.#noteSequence = parts.note.sequence;
@@ -237,6 +239,8 @@ export class SegmentedCommitLog implements CommitLog {
     const lastFixed = LogIndex(Math.max(fixed, this.#table.base.index));
     return this.#reader.readPart(index, physicalOffset, sizeBytes, lastFixed);
   }
+
+  async distrustIndex(_physicalOffset: PhysicalOffset): Promise<void> {}
 
   get durable(): DurableClaim {
     return { term: this.#durableTerm, last: this.#durableLast };

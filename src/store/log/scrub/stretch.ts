@@ -1,0 +1,140 @@
+/** A part of one segment between known tips: the unit in which an open log is checked and repaired. */
+import { advance, type LogIndex, type PhysicalOffset } from '../../../base/units.ts';
+import { SEGMENT_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
+import type { Tip } from '../commit-log.ts';
+import type { KnownChain } from '../known-chain.ts';
+import { type LogPaths, segmentStartOf } from '../segments/log-paths.ts';
+import { encodeSegmentHeader, type LogNames, segmentHeaderAfter } from '../segments/segment.ts';
+import type { FoundEntry } from '../walk/examine-entry.ts';
+import { LogWalker } from '../walk/log-walker.ts';
+import { SCRUB_READ_ENTRIES_MAX } from './limits.ts';
+
+export interface StretchParts {
+  readonly chain: KnownChain;
+  /** A function, because an installed snapshot changes the paths (H18). */
+  readonly paths: () => LogPaths;
+  readonly identity: LogNames;
+}
+
+export interface Stretch {
+  readonly names: LogNames;
+  readonly path: string;
+  readonly segment: PhysicalOffset;
+  /** In the segment. */
+  readonly position: number;
+  readonly sizeBytes: number;
+  /** The expected segment header; empty unless the stretch starts a segment. */
+  readonly head: Uint8Array;
+  readonly before: Tip;
+  /** The known tips inside it, ascending; `last` is among them. */
+  readonly tips: readonly Tip[];
+  readonly last: Tip;
+}
+
+export interface Problem {
+  /** In the segment. */
+  readonly position: number;
+  readonly index: LogIndex;
+  readonly found: string;
+}
+
+export interface Judgement {
+  /** Ordered by position; empty if all is good. */
+  readonly problems: readonly Problem[];
+  /** Every entry of the stretch, if there is no problem. */
+  readonly entries: readonly Uint8Array[];
+}
+
+/**
+ * The stretch that holds entry `from`. It ends with the first tip at or after `to`, or at about `sizeBytesMax`.
+ * @returns null if the entry is not in the log, or not durable
+ */
+export async function stretchOf(
+  { chain, paths, identity }: StretchParts,
+  from: LogIndex,
+  to: LogIndex,
+  sizeBytesMax: number,
+): Promise<Stretch | null> {
+  const end = Math.min(to, from + SCRUB_READ_ENTRIES_MAX - 1);
+  let before: Tip | undefined;
+  const tips: Tip[] = [];
+  for (const tip of await chain.tipsFrom(from)) {
+    if (before === undefined) before = tip;
+    else if (tips.length > 0 && tip.end - before.end > sizeBytesMax) break;
+    else tips.push(tip);
+    if (tip.index >= end) break;
+  }
+  const last = tips.at(-1);
+  if (before === undefined || last === undefined) return null;
+  const segment = segmentStartOf(before.end, identity.segmentSizeBytes);
+  const head =
+    before.end === segment
+      ? encodeSegmentHeader(segmentHeaderAfter(before, identity, segment))
+      : new Uint8Array(0);
+  const place = { path: paths().segment(segment), segment, position: before.end - segment };
+  return { names: identity, ...place, sizeBytes: last.end - before.end, head, before, tips, last };
+}
+
+/** A walker over the bytes of the stretch, at its first entry. */
+export function walkerOver(stretch: Stretch, bytes: Uint8Array): LogWalker {
+  const { names, path, segment, position, before } = stretch;
+  const walker = new LogWalker(names, before);
+  walker.open({
+    path,
+    startOffset: segment,
+    sizeBytes: names.segmentSizeBytes,
+    read: async (from, sizeBytes) => bytes.subarray(from - position, from - position + sizeBytes),
+  });
+  walker.moveTo(Math.max(position, SEGMENT_HEADER_SIZE_BYTES), before);
+  return walker;
+}
+
+/** Compares bytes that were read with the chain. */
+export async function judge(stretch: Stretch, bytes: Uint8Array): Promise<Judgement> {
+  const { segment, position, head, before } = stretch;
+  const index = advance(before.index, 1);
+  if (bytes.length < stretch.sizeBytes) {
+    const found = `the end of the file, ${stretch.sizeBytes - bytes.length} bytes too early`;
+    return { problems: [{ position: position + bytes.length, index, found }], entries: [] };
+  }
+  const problems: Problem[] = [];
+  const differsAt = head.findIndex((byte, at) => bytes[at] !== byte);
+  if (differsAt >= 0)
+    problems.push({ position: differsAt, index, found: 'another segment header' });
+  const entries: Uint8Array[] = [];
+  const walker = walkerOver(stretch, bytes);
+  for (const tip of stretch.tips) {
+    const first = { position: walker.position, index: advance(walker.before.index, 1) };
+    while (walker.before.index < tip.index) {
+      const here = { position: walker.position, index: advance(walker.before.index, 1) };
+      const finding = await walker.look();
+      if (finding.kind !== 'entry') {
+        const why = finding.kind === 'noEntry' ? finding.problem : finding.kind;
+        problems.push({ ...here, found: `bytes that are not entry ${here.index} (${why})` });
+        break;
+      }
+      const { desc, headerCrc } = finding.header;
+      if (finding.misfit !== null || (desc.index === tip.index && headerCrc !== tip.headerCrc)) {
+        // A stale entry may chain to its predecessor, so every entry since the last tip is suspect.
+        problems.push({ ...first, found: `another entry, ${desc.index}` });
+        break;
+      }
+      const problem = problemIn(finding, here.position);
+      if (problem === null) entries.push(finding.bytes);
+      else problems.push(problem);
+      walker.pass(finding);
+    }
+    // The tip, not the disk, says where the next entry lies, so damage hides nothing behind it.
+    walker.moveTo(tip.end - segment, tip);
+  }
+  return { problems: problems.sort((a, b) => a.position - b.position), entries };
+}
+
+function problemIn({ header, damage }: FoundEntry, position: number): Problem | null {
+  if (damage === null) return null;
+  const { index } = header.desc;
+  if (damage.kind === 'badFiller') {
+    return { position: damage.position, index, found: 'a byte that is not zero behind a filler' };
+  }
+  return { position, index, found: `bytes that are not entry ${index} (${damage.kind})` };
+}
