@@ -59,6 +59,8 @@ export interface OpenLogOptions {
    * opened, and a tail that may be torn or rotten counts as torn.
    */
   readonly mayAskPeers?: boolean;
+  /** Progress of each scan, including the one after a repair. */
+  readonly onScanProgress?: (doneBytes: number, totalBytes: number) => void;
   /** For the simulator: production leaves it out. */
   readonly rules?: StoreRules;
   /** At most once; nothing is durable afterwards. The owner ends the process. */
@@ -125,8 +127,8 @@ async function openLocked(owned: Owned, tornBytesBefore: number): Promise<Commit
   const isDoubted = await isMarked(disk, paths);
   const scanned = isDoubted ? fromDevice(disk) : disk;
   const what = { disk: scanned, paths, identity, base, segments, shortages };
-  const findings = await scanLog({ ...what, unreadable, cleanEnd, forgives });
-  const { mayAskPeers = false } = options;
+  const { mayAskPeers = false, onScanProgress: onProgress } = options;
+  const findings = await scanLog({ ...what, unreadable, cleanEnd, forgives, onProgress });
   const verdict = rules.decideRecovery(findings, { superblock, note, mayAskPeers });
   const times = new DiskTimes();
   const startup = new StartupWriter(disk, paths, identity.segmentSizeBytes, (durationMs) =>

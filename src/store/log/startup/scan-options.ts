@@ -22,6 +22,8 @@ export interface ScanOptions {
   readonly cleanEnd: PhysicalOffset | null;
   /** May an entry with this problem count as good (store-rules.ts)? Without it none may. */
   readonly forgives?: (problem: EntryProblem) => boolean;
+  /** Called first with nothing done, then about once for each window that is read. The scan may end early. */
+  readonly onProgress?: ((doneBytes: number, totalBytes: number) => void) | undefined;
 }
 
 export function sourceOf(options: ScanOptions, startOffset: PhysicalOffset): SegmentSource {

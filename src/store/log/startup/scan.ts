@@ -11,6 +11,7 @@ import { advance, type LogIndex, type PhysicalOffset } from '../../../base/units
 import { membershipsIn } from '../../../protocol/log/membership-codec.ts';
 import type { EntryDesc } from '../../../raft/entry.ts';
 import type { LoggedMembership } from '../../../raft/membership.ts';
+import { SCAN_WINDOW_SIZE_BYTES } from '../limits.ts';
 import { EntryTable } from '../segments/entry-table.ts';
 import { type SegmentHeader, segmentHeaderAfter } from '../segments/segment.ts';
 import type { Finding, FoundEntry, Misfit } from '../walk/examine-entry.ts';
@@ -66,6 +67,7 @@ class Scan {
   provenCommitIndex: LogIndex;
   readonly #options: ScanOptions;
   readonly #walker: LogWalker;
+  #reportAt = 0;
 
   constructor(options: ScanOptions) {
     this.#options = options;
@@ -76,6 +78,7 @@ class Scan {
 
   async run(): Promise<ScanStop> {
     const { paths, segments } = this.#options;
+    this.#report();
     for (const start of segments) {
       const source = sourceOf(this.#options, start);
       const stop = (await this.#enter(source)) ?? (await this.#readEntries(source));
@@ -132,8 +135,17 @@ class Scan {
       assert(finding.kind === 'entry', 'only an entry has no problem');
       this.#accept(finding, path);
       walker.pass(finding);
+      if (this.table.end >= this.#reportAt) this.#report();
     }
     return null;
+  }
+
+  #report(): void {
+    const { base, cleanEnd, identity, segments, onProgress } = this.#options;
+    const { end } = this.table;
+    const lastEnd = cleanEnd ?? base.end + segments.length * identity.segmentSizeBytes;
+    onProgress?.(end - base.end, Math.max(end, lastEnd) - base.end);
+    this.#reportAt = end + SCAN_WINDOW_SIZE_BYTES;
   }
 
   /** @returns null for a good entry; otherwise what was found instead */
