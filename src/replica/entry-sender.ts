@@ -1,5 +1,5 @@
 /**
- * Sends the core's messages with the bytes of their entries: at once from the log's cache, or at a bounded rate from
+ * Sends the core's messages with the bytes of their entries: at once from the log's cache, or at the catch-up pace from
  * disk when a follower is far behind. Append requests to one peer keep their order; votes and heartbeats carry no
  * entries and never wait.
  *
@@ -11,19 +11,16 @@ import { LogIndex, type NodeId, type Term } from '../base/units.ts';
 import type { Clock } from '../io/clock.ts';
 import type { AppendRequest, Message } from '../raft/messages.ts';
 import { type CommitLog, EntriesGone, type StoredEntry } from '../store/log/commit-log.ts';
-import { ByteRate } from './byte-rate.ts';
-import {
-  CATCH_UP_BYTES_PER_SECOND_MAX,
-  CATCH_UP_QUIET_FACTOR,
-  CATCH_UP_QUIET_MS,
-  READING_COUNT_MAX,
-} from './limits.ts';
+import type { CatchUpPace } from './catch-up-pace.ts';
+import { READING_COUNT_MAX } from './limits.ts';
+import { Pauses } from './pauses.ts';
 import type { PeerTransport } from './peers/peer-transport.ts';
 
 export interface EntrySenderOptions {
   readonly log: CommitLog;
   readonly transport: PeerTransport;
   readonly clock: Clock;
+  readonly pace: Pick<CatchUpPace, 'pauseMsFor'>;
   readonly currentTerm: () => Term;
   /** The queue of a peer overflowed: the core must probe again. */
   readonly onUnreachable: (peer: NodeId) => void;
@@ -35,24 +32,18 @@ export class EntrySender {
   /** Append requests that wait for bytes; the first of each is being read. */
   readonly #waiting = new Map<NodeId, AppendRequest[]>();
   readonly #reads = new Set<Promise<void>>();
-  /** Limits reads from disk, for all peers together. */
-  readonly #rate: ByteRate;
-  /** The highest commit index that was sent, and since when (monotonic). */
-  #commit = { index: 0, sinceMs: Number.NEGATIVE_INFINITY };
+  readonly #pauses: Pauses;
   #closed = false;
 
   constructor(options: EntrySenderOptions) {
     this.#options = options;
-    this.#rate = new ByteRate(options.clock, CATCH_UP_BYTES_PER_SECOND_MAX);
+    this.#pauses = new Pauses(options.clock);
   }
 
   send(to: NodeId, message: Message): void {
     if (message.kind !== 'appendRequest') {
       this.#options.transport.send(to, message, []);
       return;
-    }
-    if (message.commitIndex > this.#commit.index) {
-      this.#commit = { index: message.commitIndex, sinceMs: this.#options.clock.monotonicMs() };
     }
     const waiting = this.#waiting.get(to);
     if (waiting !== undefined) {
@@ -67,7 +58,7 @@ export class EntrySender {
   /** Nothing is sent afterwards; resolves when no read is under way. */
   async close(): Promise<void> {
     this.#closed = true;
-    this.#rate.close();
+    this.#pauses.close();
     this.#waiting.clear();
     await Promise.all(this.#reads);
   }
@@ -123,7 +114,7 @@ export class EntrySender {
     while (waiting.length > 0 && !this.#closed) {
       const message = waiting[0]!; // not empty
       if (message.term === this.#options.currentTerm() && !this.#sendCached(to, message)) {
-        const stored = await this.#read(message);
+        const stored = await this.#read(to, message);
         if (this.#closed) return;
         if (stored !== null) this.#sendMatching(to, message, stored);
       }
@@ -133,14 +124,14 @@ export class EntrySender {
   }
 
   /** @returns null when the log has been cut meanwhile, or compacted */
-  async #read(message: AppendRequest): Promise<readonly StoredEntry[] | null> {
+  async #read(to: NodeId, message: AppendRequest): Promise<readonly StoredEntry[] | null> {
     const last = message.entries.at(-1)!.index; // only messages with entries are read for
     const stored: StoredEntry[] = [];
     let from: LogIndex = message.entries[0]!.index;
     let sizeBytes = 0;
     for (const desc of message.entries) sizeBytes += desc.sizeBytes;
-    const isQuiet = this.#options.clock.monotonicMs() - this.#commit.sinceMs > CATCH_UP_QUIET_MS;
-    await this.#rate.take(isQuiet ? sizeBytes / CATCH_UP_QUIET_FACTOR : sizeBytes);
+    const pauseMs = this.#options.pace.pauseMsFor(to, sizeBytes);
+    if (pauseMs > 0) await this.#pauses.wait(pauseMs);
     while (from <= last) {
       if (!this.#stillWanted(message)) return null;
       const part = await this.#readPart(message, from, last, sizeBytes);

@@ -38,17 +38,6 @@ export const UNFLUSHED_ENTRIES_MAX = 4096;
 export const UNFLUSHED_SIZE_BYTES_MAX = 32 * MIB;
 export const UNFLUSHED_MS_MAX = 500;
 
-/**
- * The rate of disk reads for all lagging followers together: enough to catch up under any load that this process can
- * take, without holding up live sends.
- */
-export const CATCH_UP_BYTES_PER_SECOND_MAX = 96 * MIB;
-/**
- * A group that has committed nothing for this long is idle, or needs the follower for its majority. Catching up then
- * delays no live send, so its rate is multiplied.
- */
-export const CATCH_UP_QUIET_MS = 500;
-export const CATCH_UP_QUIET_FACTOR = 6;
 /** Messages to one peer that wait for entries to be read from disk; the core's window is smaller. */
 export const READING_COUNT_MAX = 512;
 

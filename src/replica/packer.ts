@@ -10,7 +10,7 @@ import { unclearedBytes } from '../base/slab.ts';
 import { advance, type PhysicalOffset } from '../base/units.ts';
 import { PHYSICAL_OFFSET_AT } from '../protocol/message/message-record.ts';
 import type { Proposal, ProposeResult } from '../raft/effects.ts';
-import { ENTRY_HEADER_SIZE_BYTES, entrySizeBytes } from '../raft/entry.ts';
+import { ENTRY_HEADER_SIZE_BYTES, type EntryDesc, entrySizeBytes } from '../raft/entry.ts';
 import type { RaftCore } from '../raft/raft-core.ts';
 import { SERIAL_ENTRY_COUNT } from './limits.ts';
 import type { Batch, Proposals } from './proposals.ts';
@@ -64,6 +64,7 @@ export interface PackerOptions {
   readonly logIsFree: () => boolean;
   /** Steps the core with an entry that has no header yet; its answer comes to `onResult` before this returns. */
   readonly propose: (proposal: Proposal, entry: Uint8Array) => void;
+  readonly onAppended: (entry: EntryDesc) => void;
 }
 
 export class Packer {
@@ -135,6 +136,7 @@ export class Packer {
       'the entry lies where its records say',
       () => ({ entry, placement }),
     );
+    this.#options.onAppended(entry);
     return true;
   }
 }

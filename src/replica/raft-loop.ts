@@ -26,6 +26,7 @@ import type { Envelope, Message } from '../raft/messages.ts';
 import type { RaftCore } from '../raft/raft-core.ts';
 import type { CommittedEntry, RecordResult } from '../store/state/derived-state.ts';
 import { ApplyLoop } from './apply-loop.ts';
+import { CatchUpPace, isNeededForMajority } from './catch-up-pace.ts';
 import { EntrySender } from './entry-sender.ts';
 import { LOG_WRITES_PENDING_MAX } from './limits.ts';
 import { Packer } from './packer.ts';
@@ -78,6 +79,7 @@ export class RaftLoop {
   readonly #core: RaftCore;
   readonly #persistRunner: PersistRunner;
   readonly #sender: EntrySender;
+  readonly #pace: CatchUpPace;
   readonly #applyLoop: ApplyLoop;
   readonly #promises: PeerPromises;
   #inbox: TurnInput[] = [];
@@ -99,6 +101,7 @@ export class RaftLoop {
       (snapshot) => this.#snapshotCoordinator.baseOf(snapshot),
       (effect) => this.#onDurable(effect),
     );
+    this.#pace = new CatchUpPace(clock, (peer) => isNeededForMajority(core.status(), peer));
     this.packer = new Packer({
       core,
       proposals,
@@ -107,12 +110,14 @@ export class RaftLoop {
       logIsFree: () => this.#persistRunner.pendingCount < LOG_WRITES_PENDING_MAX,
       propose: (proposal, proposed) =>
         this.#step({ kind: 'propose', proposals: [proposal] }, { received: NONE, proposed }),
+      onAppended: (entry) => this.#pace.onProposed(entry),
     });
     this.#sender = new EntrySender({
       log,
       transport,
       clock,
       onFatal,
+      pace: this.#pace,
       currentTerm: () => core.term,
       onUnreachable: (peer) => this.feed({ kind: 'peerUnreachable', peer }),
     });
@@ -177,6 +182,7 @@ export class RaftLoop {
       // After a full slice, `hasWork` is false for the rest of this turn.
       while (this.#applyLoop.hasWork && this.#applyLoop.runSlice()) {
         const index = replica.state.appliedIndex;
+        this.#pace.onApplied(index);
         this.#inbox.push({ input: { kind: 'applied', index }, received: NONE, due: NONE });
         events.onApplied();
         this.#packDue = true;

@@ -7,11 +7,7 @@ import { encodeEntry } from '../../src/protocol/log/entry-codec.ts';
 import { type EntryDesc, entrySizeBytes, placeEntry } from '../../src/raft/entry.ts';
 import type { AppendRequest, Message } from '../../src/raft/messages.ts';
 import { EntrySender } from '../../src/replica/entry-sender.ts';
-import {
-  CATCH_UP_BYTES_PER_SECOND_MAX,
-  CATCH_UP_QUIET_FACTOR,
-  READING_COUNT_MAX,
-} from '../../src/replica/limits.ts';
+import { READING_COUNT_MAX } from '../../src/replica/limits.ts';
 import { newPeerCounts } from '../../src/replica/peers/peer-transport.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { MemoryCommitLog, MemoryStore } from './memory-commit-log.ts';
@@ -78,7 +74,7 @@ function appendOf(from: number, to: number, options: { term?: number; entryTerm?
   return message;
 }
 
-function openSender(log: MemoryCommitLog) {
+function openSender(log: MemoryCommitLog, pauseMs = 0) {
   const sent: string[] = [];
   const unreachable: NodeId[] = [];
   const failures: unknown[] = [];
@@ -87,6 +83,7 @@ function openSender(log: MemoryCommitLog) {
   const sender = new EntrySender({
     log,
     clock,
+    pace: { pauseMsFor: () => pauseMs },
     transport: {
       start: () => {},
       send: (to: NodeId, message: Message, entryBytes: readonly Uint8Array[]) => {
@@ -170,19 +167,17 @@ test('too many appends waiting for the disk make the peer unreachable, and drop'
   assert.equal(sent.length, 1);
 });
 
-test('catching up is slower while the group commits', async () => {
-  /** The first append is charged as 60 ms at the lower rate. */
-  const msUntilSecond = async (commitIndex: LogIndex) => {
-    const { sender, clock, sent } = openSender(openLog(2));
-    const first = appendOf(1, 1);
-    const sizeBytes = 0.06 * CATCH_UP_BYTES_PER_SECOND_MAX;
-    sender.send(n2, { ...first, commitIndex, entries: [{ ...first.entries[0]!, sizeBytes }] });
-    sender.send(n2, { ...appendOf(2, 2), commitIndex });
-    for (await settle(); sent.length < 2; await settle()) clock.advance(1);
-    return clock.monotonicMs();
-  };
-  assert.equal(await msUntilSecond(LogIndex(1)), 60);
-  assert.equal(await msUntilSecond(LogIndex(0)), 60 / CATCH_UP_QUIET_FACTOR);
+test('entries from disk wait for the pace, and cached ones do not', async () => {
+  const log = openLog(2);
+  log.cachedCount = 1;
+  const { sender, clock, sent } = openSender(log, 60);
+  sender.send(n2, appendOf(1, 1));
+  sender.send(n3, appendOf(2, 2));
+  await clock.advanceSettling(59);
+  assert.deepEqual(sent, ['n3 appendRequest 2']);
+  await clock.advanceSettling(1);
+  await settle();
+  assert.deepEqual(sent.slice(1), ['n2 appendRequest 1']);
 });
 
 test('a failed read is reported, once', async () => {
