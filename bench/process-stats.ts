@@ -44,3 +44,13 @@ function statusBytesOf(pid: number, name: string): number {
   if (line === null) throw new Error(`No ${name} of process ${pid}`);
   return Number(line[1]) * KIB;
 }
+
+/** Bytes that `read` calls returned, from the page cache too. Mapped files do not count. */
+export function readBytesOf(pid: number): number {
+  return Number(/^rchar: (\d+)$/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1]);
+}
+
+/** Like `mainThreadCpuSecondsOf`, but exact to the scheduler's last update instead of 10 ms. */
+export function mainThreadCpuMsOf(pid: number): number {
+  return Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/schedstat`, 'utf8'), 10) / 1e6;
+}

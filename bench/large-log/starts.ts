@@ -1,0 +1,94 @@
+/** What a start reads, computes and keeps, and how fast derived state is rebuilt. */
+import { execFileSync } from 'node:child_process';
+import { readdirSync, renameSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { MIB } from '../../src/base/sizes.ts';
+import { runLoad } from '../load.ts';
+import { cpuSecondsOf, ownBytesOf, readBytesOf, residentBytesOf } from '../process-stats.ts';
+import { type BenchNode, printHead, printRow } from './node.ts';
+
+/** Leaves entries behind that the database does not have. */
+const LOAD_BEFORE_KILL = { inFlight: 32, seconds: 2, warmUpSeconds: 0, messagesPerRequest: 1 };
+
+export async function measureStarts(node: BenchNode, idleSeconds: number): Promise<void> {
+  const measure = async (how: string): Promise<void> => {
+    const beganMs = performance.now();
+    await node.start();
+    const readySeconds = (performance.now() - beganMs) / 1000;
+    const work = [readBytesOf(node.pid) / MIB, cpuSecondsOf(node.pid), readySeconds];
+    await delay(idleSeconds * 1000);
+    const memory = [ownBytesOf(node.pid) / MIB, residentBytesOf(node.pid) / MIB];
+    const logMib = (await node.metric('log_kept_bytes')) / MIB;
+    printRow([how, await node.metric('raft_last_index'), logMib, ...work, ...memory]);
+  };
+  const killUnderLoad = async (): Promise<void> => {
+    await runLoad(LOAD_BEFORE_KILL, () => node.send());
+    await node.stop('SIGKILL');
+  };
+  printHead([
+    ...['Start', 'Entries', 'Log MiB', 'Read MiB', 'CPU s', 'Ready s'],
+    ...[`Anonymous MiB ${idleSeconds} s later`, 'Resident MiB'],
+  ]);
+  await measure('first');
+  await node.stop('SIGTERM');
+  await measure('after an orderly stop');
+  await killUnderLoad();
+  await measure('after kill -9');
+  await killUnderLoad();
+  evictFromPageCache(node.plan.directory);
+  await measure('after kill -9, nothing cached');
+  await node.stop('SIGTERM');
+}
+
+/** Starts without derived state, watches for a while, and puts the old database back. */
+export async function measureRebuild(node: BenchNode, seconds: number): Promise<void> {
+  const derived = join(node.plan.directory, 'derived');
+  renameSync(derived, `${derived}.kept`);
+  try {
+    await node.spawn();
+    const sample = async () => ({
+      index: await node.metric('raft_applied_index'),
+      atMs: performance.now(),
+      cpuSeconds: cpuSecondsOf(node.pid),
+    });
+    const lastIndex = await node.metric('raft_last_index');
+    const first = await sample();
+    let last = first;
+    while (last.index < lastIndex && last.atMs < first.atMs + seconds * 1000) {
+      await delay(500);
+      last = await sample();
+    }
+    const count = last.index - first.index;
+    const microsEach = ((last.cpuSeconds - first.cpuSeconds) * 1e6) / count;
+    printHead(['Rebuild', 'Entries', 'Entries/s', 'CPU us/entry']);
+    printRow(['from the log', count, (count * 1000) / (last.atMs - first.atMs), microsEach]);
+  } finally {
+    await node.stop('SIGKILL');
+    rmSync(derived, { recursive: true, force: true });
+    renameSync(`${derived}.kept`, derived);
+  }
+}
+
+export function printDiskUse(directory: string): void {
+  printHead(['Folder', 'MiB on disk']);
+  for (const entry of readdirSync(directory, { withFileTypes: true })) {
+    if (!entry.isDirectory()) continue;
+    const blocks = filesIn(join(directory, entry.name)).map((path) => statSync(path).blocks);
+    printRow([entry.name, (512 * blocks.reduce((sum, count) => sum + count, 0)) / MIB]);
+  }
+}
+
+/** As after a power cut. GNU dd needs no privileges for it. */
+function evictFromPageCache(directory: string): void {
+  for (const path of filesIn(directory)) {
+    const flags = ['oflag=nocache', 'conv=notrunc,fdatasync', 'count=0', 'status=none'];
+    execFileSync('dd', [`of=${path}`, ...flags]);
+  }
+}
+
+function filesIn(directory: string): readonly string[] {
+  return readdirSync(directory, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map((entry) => join(entry.parentPath, entry.name));
+}
