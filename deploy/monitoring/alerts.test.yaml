@@ -111,7 +111,19 @@ tests:
         values: "1x600"
       - series: mqraft_timers_paused{instance="n1"}
         values: "0x600"
+      - series: mqraft_raft_role{instance="n1",role="leader"}
+        values: "1x600"
+      - series: mqraft_limit_used{instance="n1",setting="topics-max"}
+        values: "79x100 80x500"
+      - series: mqraft_limit_max{instance="n1",setting="topics-max"}
+        values: "100x600"
     alert_rule_test:
+      - { eval_time: 1h, alertname: MqRaftNearLimit }
+      - eval_time: 2h
+        alertname: MqRaftNearLimit
+        exp_alerts:
+          - exp_labels: { severity: warning, instance: n1, setting: topics-max }
+            exp_annotations: { summary: 80% of topics-max is used }
       - eval_time: 2h
         alertname: MqRaftTwoHistories
         exp_alerts:

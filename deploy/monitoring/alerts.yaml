@@ -99,6 +99,11 @@ groups:
         annotations:
           summary: Members of a consumer group have different filters, so messages are skipped
           description: "`mq-raft check` names the group."
+      - alert: MqRaftNearLimit
+        expr: mqraft_limit_used / mqraft_limit_max >= 0.8 and on (instance) mqraft_raft_role{role="leader"} == 1
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value | humanizePercentage }} of {{ $labels.setting }} is used"
       - alert: MqRaftDelayedMessagesLate
         expr: mqraft_delayed_lateness_seconds > 10
         for: 2m

@@ -7,8 +7,8 @@ import { CallConnections } from './call-connections.ts';
 import { DIRECT_CHANNEL } from './limits.ts';
 import { shortReason } from './short-reason.ts';
 
-/** A batch of deliveries plus one message of the largest size, with room for its envelope. */
-const REPLY_SIZE_BYTES_MAX = 16 * MIB;
+/** The list of as many consumer groups as can be set, with the longest names. Answers with messages are far smaller. */
+export const REPLY_SIZE_BYTES_MAX = 64 * MIB;
 const RECONNECT_BACKOFF_MIN_MS = 50;
 /** A restarted node is found again within this time. */
 const RECONNECT_BACKOFF_MAX_MS = 500;

@@ -1,9 +1,11 @@
 /** The settings of a broker. Flags, variables, help and docs/configuration.md are generated from this table. */
+
 import * as z from 'zod';
 import { GIB, KIB } from '../base/sizes.ts';
 import { parseHostAddress } from '../protocol/message/host-address.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../raft/entry.ts';
 import { accessProblems, accessSettings } from './access-settings.ts';
+import { capacitySettings } from './capacity-settings.ts';
 import {
   listenAddress,
   logLevel,
@@ -252,6 +254,7 @@ const table = {
   }),
   ...remotingSettings,
   ...messageSettings,
+  ...capacitySettings,
   ...delaySettings,
   ...transactionSettings,
   'member-grace-seconds': setting({

@@ -10,7 +10,7 @@
  * each queue twice. The operator can turn the relay name off.
  */
 import type { ClassicPort, Registration } from '../protocol/nodes/name-server.ts';
-import type { GroupRegistrations } from './route-table.ts';
+import { type GroupRegistrations, topicPlacesOf } from './route-table.ts';
 
 /** RocketMQ's template for topics that their first message creates. */
 const TEMPLATE_TOPIC = 'TBW102';
@@ -76,7 +76,7 @@ export function orderEntries(
   topic: string,
 ): readonly string[] {
   const entries = said.flatMap(classicGroups).flatMap(({ name, newest }) => {
-    const queueCount = newest.classic.queueCounts[newest.topics.indexOf(topic)];
+    const queueCount = newest.classic.queueCounts[topicPlacesOf(newest).get(topic) ?? -1];
     return queueCount === undefined ? [] : [`${name}:${queueCount}`];
   });
   return entries.sort();
@@ -135,14 +135,15 @@ function classicGroups({ route, registrations }: GroupRegistrations): readonly C
   return [{ cluster: route.cluster, name: route.group, nodes, newest }];
 }
 
-function shapeOf({ cluster, topics, classic }: ClassicNode, topic: string): TopicShape | null {
+function shapeOf(node: ClassicNode, topic: string): TopicShape | null {
+  const { cluster, classic } = node;
   if (topic === TEMPLATE_TOPIC && classic.createsTopics) {
     const permission = PERMISSION.read | PERMISSION.write | PERMISSION.inherit;
     return { queueCount: TEMPLATE_QUEUE_COUNT, permission };
   }
-  const at = topics.indexOf(topic);
+  const at = topicPlacesOf(node).get(topic);
   // Tools find the brokers of a cluster by the route of its name.
-  if (at < 0) return topic === cluster || isMadeByBroker(topic) ? ONE_QUEUE : null;
+  if (at === undefined) return topic === cluster || isMadeByBroker(topic) ? ONE_QUEUE : null;
   return { queueCount: classic.queueCounts[at] ?? 0, permission: classic.permissions[at] ?? 0 };
 }
 

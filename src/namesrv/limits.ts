@@ -1,4 +1,6 @@
 /** Bounds and times of the name server. */
+import { MIB } from '../base/sizes.ts';
+import { CAPACITY_MAX } from '../protocol/capacity.ts';
 
 /** RocketMQ's broker channel expiry: four missed registrations. */
 export const SILENCE_MS_MAX = 120_000;
@@ -8,8 +10,10 @@ export const SETTLING_MS = 70_000;
 
 /** Registrations kept. A fleet has tens of groups of three, so more means a faulty client. */
 export const NODE_COUNT_MAX = 10_000;
-/** Topics in one registration or request, about 1 MB of names: below gRPC's 4 MB message limit. */
-export const TOPIC_COUNT_MAX = 30_000;
+/** Topics in one registration or request: the most that a broker can be set to, and room for its dead-letter topics. */
+export const TOPIC_COUNT_MAX = CAPACITY_MAX + 20_000;
+/** A registration with that many topics, each with the longest name, its queue count and its permission. */
+export const REQUEST_SIZE_BYTES_MAX = 16 * MIB;
 /** Keepalive pings. A silent connection is closed after the period plus the timeout. */
 export const KEEPALIVE_TIME_MS = 5_000;
 export const KEEPALIVE_TIMEOUT_MS = 3_000;

@@ -2,7 +2,9 @@ import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { ManualClock } from '../../test/memory/manual-clock.ts';
 import { NodeId, Term } from '../base/units.ts';
+import { CAPACITY, NAME_LIMITS } from '../broker/common/limits.ts';
 import { NameServerClient, NameServerUnavailable } from '../client/name-server-client.ts';
+import { CAPACITY_MAX } from '../protocol/capacity.ts';
 import type { Registration } from '../protocol/nodes/name-server.ts';
 import { SCAN_INTERVAL_MS, SILENCE_MS_MAX, TOPIC_COUNT_MAX } from './limits.ts';
 import { type NameServerEvent, startNameServer } from './namesrv-server.ts';
@@ -126,7 +128,18 @@ test('nonsense is refused by name, not recorded', async (t) => {
 test('a question about more topics than a node may have is refused with both numbers', async (t) => {
   const { client } = await aNameServer(t);
   const topics = Array.from({ length: TOPIC_COUNT_MAX + 1 }, (_, i) => `t${i}`);
-  await rejects(client.routes(topics, TIMEOUT_MS), /30001 topics: the limit is 30000/);
+  await rejects(client.routes(topics, TIMEOUT_MS), /120001 topics: the limit is 120000/);
+});
+
+test('a node with the most topics that can be set, and the longest names, is registered', async (t) => {
+  const { client } = await aNameServer(t);
+  const nameOf = (i: number) => String(i).padStart(NAME_LIMITS.topicLengthMax, 't');
+  const length = CAPACITY_MAX + CAPACITY.deadLetterTopicsMax;
+  const topics = Array.from({ length }, (_, i) => nameOf(i));
+  const shapes = { queueCounts: topics.map(() => 1_024), permissions: topics.map(() => 6) };
+  const classic = { address: '127.0.0.1:10911', createsTopics: false, ...shapes };
+  await client.register({ ...registration, topics, classic }, 60_000);
+  equal((await client.routes([nameOf(length - 1)], 60_000)).groups.length, 1);
 });
 
 test('a taken address is said in one sentence, a closed server can be closed again', async (t) => {

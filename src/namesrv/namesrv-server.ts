@@ -32,6 +32,7 @@ import {
   KEEPALIVE_TIMEOUT_MS,
   NODE_COUNT_MAX,
   REFUSAL_LOG_PERIOD_MS,
+  REQUEST_SIZE_BYTES_MAX,
   SCAN_INTERVAL_MS,
   TOPIC_COUNT_MAX,
 } from './limits.ts';
@@ -97,6 +98,7 @@ export async function startNameServer(options: NameServerOptions): Promise<Runni
   });
   const server = createGrpcServer({
     door,
+    'grpc.max_receive_message_length': REQUEST_SIZE_BYTES_MAX,
     'grpc.keepalive_time_ms': KEEPALIVE_TIME_MS,
     'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MS,
   });

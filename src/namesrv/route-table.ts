@@ -47,6 +47,19 @@ export interface GroupRegistrations {
   readonly registrations: readonly Registration[];
 }
 
+/** The position of each topic in the lists of a registration. */
+type TopicPlaces = ReadonlyMap<string, number>;
+
+const knownPlaces = new WeakMap<Registration, TopicPlaces>();
+
+/** Computed once for each registration, so that the cost of a route does not depend on the number of topics. */
+export function topicPlacesOf(registration: Registration): TopicPlaces {
+  const places =
+    knownPlaces.get(registration) ?? new Map(registration.topics.map((topic, at) => [topic, at]));
+  knownPlaces.set(registration, places);
+  return places;
+}
+
 export class RouteTable {
   readonly #groups = new Map<string, Group>();
   #nodeCount = 0;
@@ -136,9 +149,9 @@ export class RouteTable {
   }
 
   /** The topics of the node with the highest applied index, since topics are a function of the log. */
-  #topicsOf(route: GroupRoute): ReadonlySet<string> {
+  #topicsOf(route: GroupRoute): TopicPlaces {
     const newest = newestTopics(this.#groups.get(keyOf(route)));
-    return new Set(newest?.topics ?? []);
+    return newest === null ? new Map() : topicPlacesOf(newest);
   }
 
   #groupFor(name: NodeName): Group {
@@ -209,8 +222,8 @@ function newestTopics(group: Group | undefined): Registration | null {
   return newest;
 }
 
-function allOf(topicSets: readonly ReadonlySet<string>[]): readonly string[] {
-  return [...new Set(topicSets.flatMap((topics) => [...topics]))].sort();
+function allOf(topicSets: readonly TopicPlaces[]): readonly string[] {
+  return [...new Set(topicSets.flatMap((topics) => [...topics.keys()]))].sort();
 }
 
 /** Names may contain any character, so JSON separates the parts. */

@@ -11,6 +11,7 @@ import type {
 } from '../../src/broker/group/admin/admin-ports.ts';
 import type { MixedSubscription } from '../../src/broker/group/consume/subscriptions.ts';
 import { LeaderTime } from '../../src/broker/group/leader/leader-time.ts';
+import type { CapacityUsage } from '../../src/broker/group/metadata/capacity.ts';
 import { BrokerCallFailure } from '../../src/client/broker-call-client.ts';
 import type { Clock } from '../../src/io/clock.ts';
 import {
@@ -80,6 +81,7 @@ export class AdminGroup {
   isRequiring = false;
   noted: Requirement | null = null;
   featureLevelMax: number | null = null;
+  capacityUsage: readonly CapacityUsage[] = [];
   mixedSubscriptions: readonly MixedSubscription[] = [];
   /** Of each wall clock; a change is a jump. */
   readonly clockAheadMs = new Map<NodeId, number>();
@@ -128,6 +130,7 @@ export class AdminGroup {
       facts: () => ({ ...FACTS, departure: departureOf(replica), ...this.facts.get(nodeId) }),
       diskRoom: room,
       tasks: TASKS,
+      capacityUsage: () => this.capacityUsage,
       mixedSubscriptions: () => this.mixedSubscriptions,
       randomBytes: (count) => new Uint8Array(count).fill(++drawn),
     });

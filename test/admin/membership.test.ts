@@ -455,6 +455,21 @@ test('without a leader a change is refused in time, and one node still says what
   await admins.stopAll();
 });
 
+test('check warns from 80 % of the topics or consumer groups, in a field that older programs skip', async () => {
+  const admins = await AdminGroup.started();
+  const checkAt = async (count: number) => {
+    admins.capacityUsage = [
+      { setting: 'consumer-groups-max', count, countMax: 100, refusedCount: 0 },
+    ];
+    const response = await admins.ask({ kind: 'check' });
+    ok(response.kind === 'check');
+    return response.report.capacity?.checks.map(({ verdict, observed }) => [verdict, observed]);
+  };
+  deepEqual(await checkAt(79), [['ok', '79 of 100 consumer groups']]);
+  deepEqual(await checkAt(80), [['warning', '80 of 100 consumer groups']]);
+  deepEqual(await checkAt(100), [['warning', '100 of 100 consumer groups: new ones are refused']]);
+});
+
 test('the doctor is green on a healthy group, and red with the numbers when a voter is gone', async () => {
   const admins = await AdminGroup.started();
   const examine = async () => {

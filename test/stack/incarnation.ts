@@ -309,6 +309,7 @@ function serve(node: StackNode, running: Incarnation, watched: Watched): void {
       facts: () => FACTS,
       diskRoom: () => ROOM,
       tasks: TASKS,
+      capacityUsage: () => broker.capacity.usage(),
       mixedSubscriptions: () => broker.mixedSubscriptions(),
       transport: new AdminLink(world, nodeId, clock),
       randomBytes: (count) => Uint8Array.from({ length: count }, () => random.below(256)),

@@ -17,6 +17,7 @@ import {
   type RegistrationEvent,
   type RegistrationOptions,
   startRegistration,
+  TOPICS_PER_PAUSE_MS,
 } from './registration.ts';
 
 /** Keeps what it hears; can be switched off, and made to answer slowly. */
@@ -172,6 +173,25 @@ test('topics that come or go are told at once, other entries are not', async () 
   await clock.advanceSettling(0);
   deepEqual(nameServer.heard.at(-1)?.topics, ['orders']);
   equal(nameServer.heard.at(-1)?.topicsVersion, 5);
+});
+
+test('with many topics, their changes share a registration, and a new leader still does not wait', async () => {
+  const { clock, replica, nameServer, start } = aRegistration();
+  const pauseMs = 100;
+  for (let i = 0; i < pauseMs * TOPICS_PER_PAUSE_MS; i++) replica.topics.push(`t${i}`);
+  start();
+  for (let i = 0; i < 10; i++) {
+    replica.topics.push(`new${i}`);
+    replica.apply('topicPut');
+    await clock.advanceSettling(pauseMs / 10);
+  }
+  equal(nameServer.heard.length, 2);
+  equal(nameServer.heard.at(-1)?.topics.at(-1), 'new9');
+  replica.lead(4);
+  await clock.advanceSettling(0);
+  equal(nameServer.heard.at(-1)?.claimsLeadership, true);
+  await clock.advanceSettling(10 * pauseMs);
+  equal(nameServer.heard.length, 3);
 });
 
 test('changes during a call are told by one more call after it', async () => {

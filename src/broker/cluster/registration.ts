@@ -27,6 +27,11 @@ import type { NodeAddresses, Replica } from '../../replica/replica.ts';
 export const REGISTER_INTERVAL_MS = 30_000;
 export const REGISTER_RETRY_DELAY_MS = 1_000;
 export const REGISTER_TIMEOUT_MS = 1_000;
+/**
+ * A registration carries all topics. For every so many it gets 1 ms more time, and a change of topics waits 1 ms longer
+ * after it. Without that pause, creating many topics would cost the square of their number.
+ */
+export const TOPICS_PER_PAUSE_MS = 50;
 
 export interface RegistrationOptions {
   readonly replica: Pick<
@@ -78,7 +83,9 @@ export function startRegistration(options: RegistrationOptions): RunningRegistra
   replica.onRoleChange(tellAll);
   replica.onLeadership(tellAll);
   replica.onApplied((_entry, results) => {
-    if (results.some(({ kind }) => kind === 'topicPut' || kind === 'topicDeleted')) tellAll();
+    if (results.some(({ kind }) => kind === 'topicPut' || kind === 'topicDeleted')) {
+      for (const link of links) link.tellTopics();
+    }
   });
   tellAll();
 
@@ -134,6 +141,9 @@ class Link {
   /** Something changed while a call was under way. */
   #changed = false;
   #timer: Timer | null = null;
+  /** Runs after the start of a registration with many topics. */
+  #pause: Timer | null = null;
+  #hasNewTopics = false;
   #reached: boolean | null = null;
   #refusedTerm = 0;
   #isClosed = false;
@@ -162,8 +172,14 @@ class Link {
     });
   }
 
+  tellTopics(): void {
+    if (this.#pause === null) this.tell();
+    else this.#hasNewTopics = true;
+  }
+
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.#pause?.cancel();
     this.#timer?.cancel();
     await this.#inFlight;
     try {
@@ -179,9 +195,11 @@ class Link {
   /** @returns when to register next. */
   async #register(): Promise<number> {
     const registration = this.#registration();
+    const pauseMs = Math.floor(registration.topics.length / TOPICS_PER_PAUSE_MS);
+    this.#beginPause(pauseMs);
     let outcome: RegisterOutcome;
     try {
-      outcome = await this.#nameServer.register(registration, REGISTER_TIMEOUT_MS);
+      outcome = await this.#nameServer.register(registration, REGISTER_TIMEOUT_MS + pauseMs);
     } catch (error) {
       if (!(error instanceof NameServerUnavailable)) throw error;
       this.#noteReached(false, error.message);
@@ -206,6 +224,17 @@ class Link {
     }
     if (outcome.kind === 'claimRefused') this.#noteRefusal(outcome);
     return REGISTER_INTERVAL_MS;
+  }
+
+  #beginPause(pauseMs: number): void {
+    this.#hasNewTopics = false;
+    this.#pause?.cancel();
+    this.#pause = null;
+    if (pauseMs === 0) return;
+    this.#pause = this.#options.clock.setTimer(pauseMs, () => {
+      this.#pause = null;
+      if (this.#hasNewTopics) this.tell();
+    });
   }
 
   #noteConflict(standing: Standing, text: string): void {

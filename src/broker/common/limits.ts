@@ -44,13 +44,20 @@ export const METADATA_LIMITS = {
   maxAttemptsMax: 1000,
   /** A shorter delay before a second attempt would be a busy loop in the consumer. */
   retryDelayMsMin: 10,
-  /** Auto-creation by mistyped names must not fill the tables of every replica. */
-  topicCountMax: 10_000,
-  groupCountMax: 10_000,
   /** Messages sampled to estimate the size of a topic. */
   sizeSamplesMax: 256,
   /** Longest uninterrupted work on a list; messages wait meanwhile. */
   sliceMsMax: 4,
+} as const;
+
+/** The number of topics and of consumer groups. The settings `topics-max` and `consumer-groups-max` limit it. */
+export const CAPACITY = {
+  /** Dead-letter topics may exceed the setting by this many: without one, a failed message blocks its message group. */
+  deadLetterTopicsMax: 5_000,
+  /** From this share of a limit on, `check` warns. */
+  warningShare: 0.8,
+  /** Minimum time between two log lines about one limit. */
+  tellPeriodMs: 60_000,
 } as const;
 
 export const DEFAULT_QUEUE_COUNT = 4;

@@ -5,8 +5,10 @@
  * Invariant: no state of one leadership reaches into the next. Claims, queues and locks empty themselves as their
  * proposals end; the rest is reset here.
  */
+
 import { FatalError } from '../../base/errors.ts';
 import type { Clock } from '../../io/clock.ts';
+import { type Capacities, DEFAULT_CAPACITIES } from '../../protocol/capacity.ts';
 import { parseHostAddress } from '../../protocol/message/host-address.ts';
 import { BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
 import type { ClusterKeys } from '../../protocol/security/signature.ts';
@@ -57,6 +59,7 @@ import { describeIfKnown } from './management/topics.ts';
 import { traceHandlers } from './message-trace/message-tracer.ts';
 import { DELAY_LIMITS, type DelayLimits } from './messages/delivery-time.ts';
 import { TRANSACTION_SETTINGS, type TransactionSettings } from './messages/transaction-limits.ts';
+import { Capacity, type CapacityRefusal } from './metadata/capacity.ts';
 import { Metadata } from './metadata/metadata.ts';
 import { consumeHandlers } from './pop/handlers.ts';
 import { InvisibilityRenewer } from './pop/invisibility-renewer.ts';
@@ -93,6 +96,7 @@ export interface BrokerOptions {
   readonly retentionBounds?: RetentionBounds;
   readonly retentionPeriodMs?: number;
   readonly bodySizeBytesMax?: number;
+  readonly capacities?: Capacities;
   readonly delays?: DelayLimits;
   readonly transactions?: TransactionSettings;
   /** Reaches clients that are connected to other nodes. Default: only those at this node. */
@@ -103,6 +107,7 @@ export interface BrokerOptions {
   readonly diagnostics?: ActivitySources['diagnostics'];
   /** The nodes of this broker group that accept clients. */
   readonly liveNodes?: () => readonly LiveNode[];
+  readonly onCapacityRefusal?: (refusal: CapacityRefusal) => void;
   readonly onTransactionParked?: (parked: TransactionParked) => void;
   readonly onSubscriptionEvent?: (event: SubscriptionEvent) => void;
 }
@@ -123,6 +128,7 @@ export class Broker {
   /** Administration compares it with the clocks of the other members. */
   readonly time: LeaderTime;
   readonly lags: LagWatch;
+  readonly capacity: Capacity;
   /** These count rates. The front counts connections. */
   readonly meters: Meters;
   readonly bodies: ReadableBodies;
@@ -140,6 +146,7 @@ export class Broker {
     this.#context = context;
     this.time = context.time;
     this.lags = new LagWatch(context);
+    this.capacity = context.capacity;
     this.meters = new Meters(context.state);
     this.bodies = context.bodies;
     this.#holding = new Holding(context);
@@ -317,7 +324,9 @@ function openContext(
   const time = new LeaderTime(clock);
   const proposer = new Proposer(replica);
   const gate = new RoomGate(options.diskRoom ?? (() => null));
-  const metadata = new Metadata({ state, proposer, time, gate, autoCreateTopics });
+  const { capacities = DEFAULT_CAPACITIES, onCapacityRefusal = () => undefined } = options;
+  const capacity = new Capacity({ state, clock, capacities, onRefusal: onCapacityRefusal });
+  const metadata = new Metadata({ state, proposer, time, gate, capacity, autoCreateTopics });
   const locks = new MessageLocks();
   const onEvent = options.onSubscriptionEvent ?? (() => undefined);
   return {
@@ -328,6 +337,7 @@ function openContext(
     proposer,
     appender: new QueueAppender(state, proposer, time),
     metadata,
+    capacity,
     gate,
     locks,
     clients: new ClientTable(clock),

@@ -1,4 +1,5 @@
 /** What the services of one broker group share on one node. Created once, by the broker. */
+
 import type { Clock } from '../../io/clock.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { DerivedState } from '../../store/state/derived-state.ts';
@@ -17,6 +18,7 @@ import type { QueueAppender } from './leader/queue-appender.ts';
 import type { RoomGate } from './leader/room-gate.ts';
 import type { DelayLimits } from './messages/delivery-time.ts';
 import type { TransactionSettings } from './messages/transaction-limits.ts';
+import type { Capacity } from './metadata/capacity.ts';
 import type { Metadata } from './metadata/metadata.ts';
 
 export interface GroupContext extends GroupSettings, WaitingConsumers {
@@ -27,6 +29,7 @@ export interface GroupContext extends GroupSettings, WaitingConsumers {
   readonly proposer: Proposer;
   readonly appender: QueueAppender;
   readonly metadata: Metadata;
+  readonly capacity: Capacity;
   readonly gate: RoomGate;
   readonly locks: MessageLocks;
   readonly clients: ClientTable;

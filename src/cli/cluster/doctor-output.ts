@@ -108,11 +108,13 @@ function allChecksOf({
   consumerChecks,
   securityCheck,
   history,
+  capacity,
 }: CheckReport): readonly Check[] {
   return [
     ...checks,
     ...(history?.checks ?? []),
     ...consumerChecks,
+    ...(capacity?.checks ?? []),
     ...(securityCheck === undefined ? [] : [securityCheck]),
   ];
 }

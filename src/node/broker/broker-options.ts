@@ -1,4 +1,5 @@
 /** The settings of a broker, in the form that its parts take. */
+
 import { NodeId } from '../../base/units.ts';
 import type { DelayLimits } from '../../broker/group/messages/delivery-time.ts';
 import type { TransactionSettings } from '../../broker/group/messages/transaction-limits.ts';
@@ -11,6 +12,7 @@ import {
   remotingAddresses,
   STOP_GRACE_SECONDS_DEFAULT,
 } from '../../config/broker-settings.ts';
+import type { Capacities } from '../../protocol/capacity.ts';
 import type { ScrubLimits } from '../../store/log/scrub/scrubber.ts';
 import { type TlsOptions, tlsOptionsOf } from '../process/node-tls.ts';
 
@@ -91,6 +93,7 @@ export interface AskedOptions {
   readonly access: AccessOptions;
   readonly autoCreateTopics: boolean;
   readonly bodySizeBytesMax: number;
+  readonly capacities: Capacities;
   readonly supervised: boolean;
   readonly logLevel: string;
 }
@@ -143,6 +146,10 @@ export function brokerOptionsOf(values: BrokerValues): AskedOptions {
       isRequiring: values['require-security'],
     },
     bodySizeBytesMax: values['body-size-bytes-max'],
+    capacities: {
+      'topics-max': values['topics-max'],
+      'consumer-groups-max': values['consumer-groups-max'],
+    },
     autoCreateTopics: values['auto-create-topics'],
     supervised: values.supervised,
     logLevel: values['log-level'],

@@ -36,7 +36,7 @@ export interface NodeAdminOptions {
   readonly integrity: Pick<Integrity, 'report' | 'scrubNow'>;
   readonly departure: () => Departure;
   readonly nameConflict: () => NameConflict | undefined;
-  readonly broker: Pick<Broker, 'mixedSubscriptions' | 'time'>;
+  readonly broker: Pick<Broker, 'capacity' | 'mixedSubscriptions' | 'time'>;
   readonly logger: Logger;
   readonly security: NodeSecurity;
 }
@@ -78,6 +78,7 @@ export function startAdmin(
     security: () => security.report(),
     adminFrom: options.access.adminFrom,
     tasks: nodeTasks(replica, integrity),
+    capacityUsage: () => broker.capacity.usage(),
     mixedSubscriptions: () => broker.mixedSubscriptions(),
   });
   security.onChange(() => {

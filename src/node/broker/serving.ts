@@ -20,7 +20,11 @@ import { threadExpander } from './expander.ts';
 import { handOver } from './hand-over.ts';
 import { logRegistrationEvent } from './logging/broker-logging.ts';
 import { diagnosticFiles } from './logging/diagnostics.ts';
-import { logSubscriptionEvent, logTransactionParked } from './logging/leader-logging.ts';
+import {
+  logCapacityRefusal,
+  logSubscriptionEvent,
+  logTransactionParked,
+} from './logging/leader-logging.ts';
 import { startAdmin } from './node-admin.ts';
 import { storeHostOf } from './ports/advertised.ts';
 import { openHttpPort } from './ports/http-port.ts';
@@ -70,7 +74,7 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
   const services = await startServices(options, tools, late);
   const { admin, broker, front, gateway, integrity, diskRoom, report } = services;
   const linked = { ...linkFront(replica.state, gateway, copy.take), local: copy };
-  const { bodies, counters, lags } = broker;
+  const { bodies, capacity, counters, lags } = broker;
   const meters = { all: () => [...broker.meters.all(), ...front.meters.all()] };
   const doors = { clock, logger, door: tls.door, access, security };
 
@@ -88,7 +92,7 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
     addresses: options.advertised,
     bodies,
     replica,
-    sources: { counters, meters, lags, messaging, diskRoom, integrity: report },
+    sources: { capacity, counters, meters, lags, messaging, diskRoom, integrity: report },
     isDraining: () => isStopping,
   });
   late.metrics = http.metrics;
@@ -204,12 +208,21 @@ function registerAt(
 function brokerLogging(logger: Logger) {
   return {
     onSubscriptionEvent: (event) => logSubscriptionEvent(logger, event),
+    onCapacityRefusal: (refusal) => logCapacityRefusal(logger, refusal),
     onTransactionParked: (parked) => logTransactionParked(logger, parked),
   } satisfies Partial<Parameters<typeof createBroker>[0]>;
 }
 
 function brokerSettings(options: BrokerOptions, storeHost: string) {
-  const { autoCreateTopics, bodySizeBytesMax, transactions } = options;
+  const { autoCreateTopics, bodySizeBytesMax, capacities, transactions } = options;
   const [retention, delays] = [retentionOf(options), delaysOf(options)];
-  return { autoCreateTopics, bodySizeBytesMax, storeHost, retention, delays, transactions };
+  return {
+    autoCreateTopics,
+    bodySizeBytesMax,
+    capacities,
+    storeHost,
+    retention,
+    delays,
+    transactions,
+  };
 }

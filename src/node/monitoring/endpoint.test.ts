@@ -109,8 +109,10 @@ class ScriptedNode implements NodeView {
   readonly state = {
     admin: { paused: [] },
     holds: { total: () => 2, earliestMs: () => 5_500 },
-    topics: () => TOPICS,
-    groups: () => GROUPS,
+    topic: (name: string) => TOPICS.find(({ topic }) => topic === name) ?? null,
+    group: (name: string) => GROUPS.find(({ group }) => group === name) ?? null,
+    topicCount: () => TOPICS.length,
+    groupCount: () => GROUPS.length,
   };
   #listener: (status: ReplicaStatus) => void = () => undefined;
 
@@ -180,6 +182,9 @@ async function setUp(t: TestContext): Promise<TestBed> {
         wallMs: () => NOW_MS,
         memory: () => ({ rss: 100, heapUsed: 50, external: 25 }),
         droppedLogLineCount: () => 7,
+        capacity: {
+          usage: () => [{ setting: 'topics-max', count: 8, countMax: 10, refusedCount: 0 }],
+        },
         version: '0.1.0',
       },
     });
@@ -489,6 +494,13 @@ test('the leader tells of topics and consumer groups, under the names of RocketM
   ok([...seen.keys()].every((name) => !name.includes('deleted')));
   node.isServing = false;
   ok([...(await samples(get)).keys()].every((name) => !name.startsWith('rocketmq_')));
+});
+
+test('every node tells how much of its limits is used', async (t) => {
+  const { get } = await setUp(t);
+  const seen = await samples(get);
+  equal(seen.get('mqraft_limit_used{setting="topics-max"}'), '8');
+  equal(seen.get('mqraft_limit_max{setting="topics-max"}'), '10');
 });
 
 test('thousands of groups have a bounded number of series, and those behind come first', async (t) => {

@@ -100,7 +100,7 @@ export function healthText(checks: readonly Check[], verbose: boolean): string {
 
 /** The part of a Replica that the HTTP endpoint reads. */
 export interface NodeView extends Pick<Replica, 'leadership' | 'onRoleChange'> {
-  readonly state: Pick<DerivedState, 'topics' | 'groups'> & {
+  readonly state: Pick<DerivedState, 'topic' | 'group' | 'topicCount' | 'groupCount'> & {
     readonly admin: Pick<DerivedState['admin'], 'paused'>;
     readonly holds: Pick<HoldsView, 'total' | 'earliestMs'>;
   };

@@ -2,6 +2,7 @@
  * The metrics of one node, read at each scrape. Labels have few values, except topics and consumer groups
  * (traffic-metrics.ts), whose number is capped. Only the count of leader changes is kept here.
  */
+
 import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks';
 import { ROOM_LEVELS, type RoomReport } from '../../broker/common/broker-api.ts';
 import type { BrokerCounters } from '../../broker/common/counters.ts';
@@ -10,12 +11,14 @@ import {
   type IntegrityReport,
   transactionCounts,
 } from '../../broker/group/admin/view/node-report.ts';
+import type { Capacity } from '../../broker/group/metadata/capacity.ts';
 import type { LagWatch, TopicLag } from '../../broker/group/query/lag-watch.ts';
 import { INSTALL_PHASES } from '../../protocol/broker-api.ts';
 import type { Role } from '../../raft/effects.ts';
 import type { ReplicaStatus } from '../../replica/replica.ts';
 import type { SnapshotMetrics } from '../../replica/snapshot/snapshot-status.ts';
 import { HOLD_KIND } from '../../store/state/tables/holds/hold-table.ts';
+import { writeCapacity } from './capacity-metrics.ts';
 import type { NodeView } from './health.ts';
 import { writeHistory } from './history-metrics.ts';
 import { EVENT_LOOP_RESOLUTION_MS } from './limits.ts';
@@ -32,6 +35,7 @@ import { writeTraffic } from './traffic-metrics.ts';
 
 export interface MetricsSources {
   readonly meters?: Pick<Meters, 'all'>;
+  readonly capacity: Pick<Capacity, 'usage'>;
   readonly counters: BrokerCounters;
   /** The gRPC endpoint. */
   readonly messaging: MessagingMetrics;
@@ -88,6 +92,7 @@ export class NodeMetrics {
     writeCalls(text, counters, messaging);
     writeDelayed(text, counters, this.#replica);
     if (lags !== null) this.#writeTraffic(text, lags, status, seriesMax);
+    writeCapacity(text, this.#sources.capacity.usage());
     writeQuotas(text, this.#sources.meters?.all() ?? [], seriesMax);
     this.#writeProcess(text, status);
     return text.toString();
@@ -288,18 +293,16 @@ export class NodeMetrics {
   ): void {
     const { counters, wallMs } = this.#sources;
     const { state } = this.#replica;
-    const topics = new Set(state.topics().map(({ topic }) => topic));
-    const consumerGroups = new Set(state.groups().map(({ group: consumerGroup }) => consumerGroup));
     counters.traffic.keepOnly(
-      (topic) => topics.has(topic),
-      (consumerGroup) => consumerGroups.has(consumerGroup),
+      (topic) => state.topic(topic) !== null,
+      (consumerGroup) => state.group(consumerGroup) !== null,
     );
     const sources = {
       lags,
       traffic: counters.traffic,
       nowMs: wallMs(),
-      topicCount: topics.size,
-      consumerGroupCount: consumerGroups.size,
+      topicCount: state.topicCount(),
+      consumerGroupCount: state.groupCount(),
       openTransactionCount: transactionCounts(this.#replica).openCount,
       delayedCount: state.holds.total(HOLD_KIND.delivery),
     };

@@ -69,11 +69,12 @@ function OfGroup({ overview, place }: { readonly overview: Overview; readonly pl
 
 function Checks({ answer }: { readonly answer: Answer }): VNode {
   const { operations } = useWords();
-  const { checks, consumerChecks, securityCheck, history } = answer.check;
+  const { checks, consumerChecks, securityCheck, history, capacity } = answer.check;
   const all = [
     ...checks,
     ...(history?.checks ?? []),
     ...consumerChecks,
+    ...(capacity?.checks ?? []),
     ...(securityCheck ? [securityCheck] : []),
   ];
   const open = all.filter(({ verdict }) => verdict !== 'ok');

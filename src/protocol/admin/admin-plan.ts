@@ -143,6 +143,9 @@ export const CHECK_IDS = [
   // After a restore.
   'oneHistory',
   'resumed',
+  // About the settings `topics-max` and `consumer-groups-max`.
+  'topicCount',
+  'consumerGroupCount',
 ] as const;
 export type CheckId = (typeof CHECK_IDS)[number];
 

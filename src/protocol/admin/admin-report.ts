@@ -163,6 +163,8 @@ export const checkReport = {
   securityCheck: field(8, optional(message(checkFields))),
   /** Separate for the same reason; absent if there is nothing to report. */
   history: field(9, optional(message({ checks: field(1, list(checkFields)) }))),
+  /** Separate for the same reason; absent from older versions. */
+  capacity: field(12, optional(message({ checks: field(1, list(checkFields)) }))),
 };
 
 /** One line of the audit trail, kept in the log and in derived state. */

@@ -163,6 +163,13 @@ export abstract class StateReader {
     return topics.flatMap((topic) => (topic === null ? [] : [topic.config.topic])).sort();
   }
 
+  /** Consumer groups with an offset in the topic or a subscription to it. A deleted one may have kept its offsets. */
+  groupsOf(topic: string): readonly string[] {
+    const { consumerOffsets, subscribers } = this.tables;
+    const withOffset = consumerOffsets.groupsOf(this.topicNumber(topic));
+    return [...new Set([...withOffset, ...subscribers.groupsOf(topic)])];
+  }
+
   /** Messages in the de-duplication window that have the id, newest first. */
   placesOfId(
     topic: string,

@@ -22,6 +22,8 @@ export const REMOTING_LIMITS = {
   relayMs: 10_000,
   /** Topics or groups in one request. */
   listLengthMax: 1_000,
+  /** Consumer groups whose offsets are read together, so that they share a round of heartbeats. */
+  groupsAskedAtOnce: 32,
   queuesPerLockMax: 4_096,
   /** RocketMQ's: other messages may have the same id. */
   idQueryCountMax: 32,

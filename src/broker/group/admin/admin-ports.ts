@@ -12,6 +12,7 @@ import type { NameConflict } from '../../../protocol/requests/status.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { MixedSubscription } from '../consume/subscriptions.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
+import type { CapacityUsage } from '../metadata/capacity.ts';
 
 /** Calls the admin service of another node. */
 export interface AdminTransport {
@@ -64,6 +65,7 @@ export interface AdminOptions {
   readonly tasks: NodeTasks;
   /** Consumer groups whose members poll with different filters. */
   readonly mixedSubscriptions: () => readonly MixedSubscription[];
+  readonly capacityUsage: () => readonly CapacityUsage[];
   /** The highest feature level that the leader activates automatically; null: the highest that all members support. */
   readonly featureLevelMax?: number | null;
   /** For join tokens. */

@@ -10,8 +10,10 @@ import type {
 } from '../../../protocol/admin/admin-report.ts';
 import { type Pause, pausedText } from '../../../protocol/admin/pause.ts';
 import type { MessageFilter } from '../../common/broker-api.ts';
+import { CAPACITY } from '../../common/limits.ts';
 import { quoted } from '../../common/names.ts';
 import type { MixedSubscription, Subscriber } from '../consume/subscriptions.ts';
+import { CAPACITY_WORDS, type CapacityUsage } from '../metadata/capacity.ts';
 import {
   CLOCK_SKEW_MS_MAX,
   DISK_FREE_SHARE_MIN,
@@ -36,6 +38,7 @@ export interface ClientTrouble {
   readonly mixed: readonly MixedSubscription[];
   /** Undecided transactions that wait for an operator. */
   readonly parkedCount: number;
+  readonly usages: readonly CapacityUsage[];
 }
 
 export interface LeaderClock {
@@ -49,7 +52,7 @@ export function examine(
   view: GroupView,
   answers: Answers,
   leader: LeaderClock,
-  { mixed, parkedCount }: ClientTrouble,
+  { mixed, parkedCount, usages }: ClientTrouble,
 ): CheckReport {
   const members = view.membership.members.flatMap(({ nodeId }) => answers.get(nodeId) ?? []);
   const healths = members.flatMap(({ health }) => (health === null ? [] : [health]));
@@ -58,6 +61,7 @@ export function examine(
     members,
     securityCheck: sameSecurityCheck(healths),
     ...(ofHistory.length > 0 && { history: { checks: ofHistory } }),
+    capacity: { checks: usages.map(capacityCheck) },
     consumerChecks: [
       subscriptionCheck(mixed),
       transactionCheck(parkedCount),
@@ -92,6 +96,23 @@ function marginCheck(view: GroupView): Check {
     observed: sets.map(arithmeticText).join('; '),
     limit: 'all voters live, and no set without a failure to spare',
     remedy: 'bring back or replace the voters that are missing, one at a time; stop nothing else',
+  });
+}
+
+const CAPACITY_CHECKS = {
+  'topics-max': 'topicCount',
+  'consumer-groups-max': 'consumerGroupCount',
+} as const;
+
+/** Never fails: at the limit, everything that exists keeps working. */
+function capacityCheck({ setting, count, countMax }: CapacityUsage): Check {
+  const { noun, remedy } = CAPACITY_WORDS[setting];
+  const verdict = count < CAPACITY.warningShare * countMax ? 'ok' : 'warning';
+  const refusal = count < countMax ? '' : ': new ones are refused';
+  return checkOf(CAPACITY_CHECKS[setting], verdict, {
+    observed: `${count} of ${countMax} ${noun}s${refusal}`,
+    limit: `below ${100 * CAPACITY.warningShare} % of ${setting}`,
+    remedy: `raise the broker setting ${setting}, or ${remedy}`,
   });
 }
 

@@ -77,7 +77,11 @@ export function questionHandlers(
         const answers = await observer.answers();
         const view = observer.viewWith(answers);
         const { parkedCount } = transactionCounts(replica);
-        const trouble = { mixed: mixedSubscriptions(), parkedCount };
+        const trouble = {
+          mixed: mixedSubscriptions(),
+          parkedCount,
+          usages: options.capacityUsage(),
+        };
         const own = { nodeId: self, nowMs: time.nowMs(), wallAheadMs: time.wallAheadMs() };
         const report = examine(view, answers, own, trouble);
         return fresh(() => ({ kind: 'check', report }));

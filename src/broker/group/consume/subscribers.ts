@@ -7,7 +7,7 @@ import { LruCache } from '../../../base/lru-cache.ts';
 import { QueueOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { SUBSCRIBED_LEVEL } from '../../../store/state/features/consumers/subscribed-topics.ts';
+import { SUBSCRIBED_LEVEL } from '../../../store/state/tables/consumers/subscriber-table.ts';
 import { PULL_LIMITS as LIMITS } from '../../common/limits.ts';
 import { checkGroupName, retryTopicOf } from '../../common/names.ts';
 import type { MessageLocks } from '../leader/message-locks.ts';

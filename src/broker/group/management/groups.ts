@@ -49,14 +49,15 @@ export class Groups {
     checkChange(change);
     // Serialised, so that concurrent changes do not overwrite each other.
     return this.#context.locks.withLock(group, async () => {
-      const { gate, proposer, state } = this.#context;
+      const { capacity, gate, proposer, state } = this.#context;
       const term = proposer.requireTerm();
       const before = state.group(group);
       if (before === null && !change.mayCreate) throw groupNotFound(group);
       const commands = this.#commandsFor(change, before);
       if (commands.length > 0) {
         gate.requireRoom();
-        await proposer.propose(term, commands.map(commandRecord));
+        const records = commands.map(commandRecord);
+        await capacity.holding('consumer-groups-max', group, () => proposer.propose(term, records));
       }
       return before === null;
     });

@@ -44,7 +44,7 @@ export class Topics {
    * @returns whether the topic is new
    */
   change(change: TopicChangeRequest): Promise<boolean> {
-    const { state, proposer, gate, refusePolls, wakePulls } = this.#context;
+    const { state, proposer, capacity, gate, refusePolls, wakePulls } = this.#context;
     const { topic, permission } = change;
     checkTopicName(topic);
     return this.#serialized(topic, async () => {
@@ -53,7 +53,8 @@ export class Topics {
       const commands = this.#commandsFor(change, before);
       if (commands.length === 0) return false;
       gate.requireRoom();
-      await proposer.propose(proposer.requireTerm(), commands.map(commandRecord));
+      const [term, records] = [proposer.requireTerm(), commands.map(commandRecord)];
+      await capacity.holding('topics-max', topic, () => proposer.propose(term, records));
       if (permission !== undefined && (permission & PERMISSION.read) === 0) {
         refusePolls(topic);
         wakePulls(topic);

@@ -1,7 +1,7 @@
 /** The topics that a consumer group consumes. They determine its lag and what retention by size keeps for it. */
 import type { DerivedState } from '../../../store/state/derived-state.ts';
-import { subscribedTopics } from '../../../store/state/features/consumers/subscribed-topics.ts';
-import { retryTopicOf } from '../../common/names.ts';
+import { subscribedTopics } from '../../../store/state/tables/consumers/subscriber-table.ts';
+import { groupOfRetryTopic, retryTopicOf } from '../../common/names.ts';
 
 /** Topics in which it has an offset, a subscription or retries, except those that it consumes by broadcast. */
 export function topicsConsumedBy(state: DerivedState, group: string): readonly string[] {
@@ -12,6 +12,21 @@ export function topicsConsumedBy(state: DerivedState, group: string): readonly s
     else topics.add(topic);
   }
   return [...topics].sort();
+}
+
+/** The reverse of {@link topicsConsumedBy}, sorted. Its cost does not depend on the number of other consumer groups. */
+export function groupsConsuming(state: DerivedState, topic: string): readonly string[] {
+  return groupsReading(state, topic).filter(
+    (group) => state.pulling.isBroadcasting(group, topic) !== true,
+  );
+}
+
+/** Like {@link groupsConsuming}, with those that consume the topic by broadcast. */
+export function groupsReading(state: DerivedState, topic: string): readonly string[] {
+  const groups = new Set(state.groupsOf(topic));
+  const owner = groupOfRetryTopic(topic);
+  if (owner !== null && state.queueRange(topic, 0).next > 0) groups.add(owner);
+  return [...groups].filter((group) => state.group(group) !== null).sort();
 }
 
 export function topicsBroadcastTo(state: DerivedState, group: string): readonly string[] {

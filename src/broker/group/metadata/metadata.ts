@@ -2,17 +2,24 @@
  * Creates topics and consumer groups: on request, on a first send or poll, or for a dead letter. Creation goes through
  * the log before first use, and concurrent requests for one name share one creation.
  */
+
 import { assert } from '../../../base/assert.ts';
 import type { Term } from '../../../base/units.ts';
 import { MESSAGE_TYPES } from '../../../protocol/message/message-types.ts';
 import type { DerivedState, GroupConfig, TopicConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { BrokerError } from '../../common/broker-api.ts';
-import { DEFAULT_MAX_ATTEMPTS, DEFAULT_QUEUE_COUNT, METADATA_LIMITS } from '../../common/limits.ts';
+import {
+  CAPACITY,
+  DEFAULT_MAX_ATTEMPTS,
+  DEFAULT_QUEUE_COUNT,
+  METADATA_LIMITS,
+} from '../../common/limits.ts';
 import { isReservedKind, liteHomeOf, retryTopicOf } from '../../common/names.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import type { Proposer } from '../leader/proposer.ts';
 import type { RoomGate } from '../leader/room-gate.ts';
+import type { Capacity } from './capacity.ts';
 
 /** RocketMQ permission bits. */
 export const PERMISSION = { read: 4, write: 2 } as const;
@@ -24,6 +31,7 @@ export interface MetadataOptions {
   readonly proposer: Proposer;
   readonly time: LeaderTime;
   readonly gate: RoomGate;
+  readonly capacity: Capacity;
   readonly autoCreateTopics: boolean;
 }
 
@@ -32,6 +40,7 @@ export class Metadata {
   readonly #proposer: Proposer;
   readonly #time: LeaderTime;
   readonly #gate: RoomGate;
+  readonly #capacity: Capacity;
   readonly #autoCreateTopics: boolean;
   /** Creations in progress, keyed by a letter for their kind and the name. */
   readonly #creating = new Map<string, Promise<void>>();
@@ -41,6 +50,7 @@ export class Metadata {
     this.#proposer = options.proposer;
     this.#time = options.time;
     this.#gate = options.gate;
+    this.#capacity = options.capacity;
     this.#autoCreateTopics = options.autoCreateTopics;
   }
 
@@ -55,10 +65,14 @@ export class Metadata {
   }
 
   /** One queue: dead letters are few, and their order is worth more than their spread. */
-  async deadLetterTopic(topic: string): Promise<TopicConfig> {
+  deadLetterTopic(topic: string): Promise<TopicConfig> {
+    return this.#topicOfOneQueue(topic, CAPACITY.deadLetterTopicsMax);
+  }
+
+  async #topicOfOneQueue(topic: string, reserveCount = 0): Promise<TopicConfig> {
     const known = this.#state.topic(topic);
     if (known !== null) return known;
-    await this.#createOnce(`t${topic}`, (term) => this.putTopic(term, topic, 1));
+    await this.#createOnce(`t${topic}`, (term) => this.putTopic(term, topic, 1, reserveCount));
     return this.#createdTopic(topic);
   }
 
@@ -67,11 +81,11 @@ export class Metadata {
    * @returns the name of the home
    */
   async liteHome(topic: string): Promise<string> {
-    return (await this.deadLetterTopic(liteHomeOf(topic))).topic;
+    return (await this.#topicOfOneQueue(liteHomeOf(topic))).topic;
   }
 
   async retryTopic(group: string): Promise<TopicConfig> {
-    return this.deadLetterTopic(retryTopicOf(group));
+    return this.#topicOfOneQueue(retryTopicOf(group));
   }
 
   /**
@@ -121,20 +135,30 @@ export class Metadata {
   }
 
   /** @returns whether it is new */
-  async putTopic(term: Term, topic: string, queueCount: number): Promise<boolean> {
-    const command = this.topicPut(topic, queueCount);
-    return command === null ? false : this.#put(term, command);
+  async putTopic(
+    term: Term,
+    topic: string,
+    queueCount: number,
+    reserveCount = 0,
+  ): Promise<boolean> {
+    const command = this.topicPut(topic, queueCount, undefined, reserveCount);
+    if (command === null) return false;
+    return this.#capacity.holding('topics-max', topic, () => this.#put(term, command));
   }
 
   /**
    * @param wantedPermission absent: an existing topic keeps its own
+   * @param reserveCount how far a new topic may exceed `topics-max`
    * @returns null if nothing would change
    */
-  topicPut(topic: string, queueCount: number, wantedPermission?: number): Command | null {
+  topicPut(
+    topic: string,
+    queueCount: number,
+    wantedPermission?: number,
+    reserveCount = 0,
+  ): Command | null {
     const known = this.#state.topic(topic);
-    if (known === null) {
-      requireRoom('topics', this.#state.topicCount(), METADATA_LIMITS.topicCountMax);
-    }
+    if (known === null) this.#capacity.requireRoom('topics-max', topic, reserveCount);
     const permission = wantedPermission ?? known?.permission ?? PERMISSION.read | PERMISSION.write;
     if (known !== null && known.queueCount >= queueCount && known.permission === permission) {
       return null;
@@ -146,15 +170,14 @@ export class Metadata {
   /** @returns whether it is new */
   async putGroup(term: Term, group: string, maxAttempts: number): Promise<boolean> {
     const command = this.groupPut(group, maxAttempts);
-    return command === null ? false : this.#put(term, command);
+    if (command === null) return false;
+    return this.#capacity.holding('consumer-groups-max', group, () => this.#put(term, command));
   }
 
   /** @returns null if nothing would change */
   groupPut(group: string, maxAttempts: number): Command | null {
     const known = this.#state.group(group);
-    if (known === null) {
-      requireRoom('groups', this.#state.groupCount(), METADATA_LIMITS.groupCountMax);
-    }
+    if (known === null) this.#capacity.requireRoom('consumer-groups-max', group);
     if (known?.maxAttempts === maxAttempts) return null;
     const [fifo, atMs] = [known?.fifo ?? false, this.#time.nowMs()];
     return { kind: 'groupPut', group, maxAttempts, fifo, atMs };
@@ -205,13 +228,5 @@ export function groupNotFound(group: string): BrokerError {
   return new BrokerError(
     'groupNotFound',
     `Consumer group "${group}" does not exist. Its first poll creates it, and so does: mq-raft group create ${group}`,
-  );
-}
-
-function requireRoom(what: string, count: number, countMax: number): void {
-  if (count < countMax) return;
-  throw new BrokerError(
-    'forbidden',
-    `There are ${count} ${what}, the most is ${countMax}. Delete what is not used.`,
   );
 }

@@ -22,7 +22,6 @@ import type { DeadLetterMover, MoveConditions } from '../dead-letters/dead-lette
 import { runInBackground } from '../leader/background.ts';
 import { messageKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
-import { allInFlight } from '../messages/in-flight.ts';
 import { isExhausted } from './delivery-plan.ts';
 
 interface InFlightMessage {
@@ -223,16 +222,9 @@ export class InvisibilityRenewer implements LeaderTask {
     }
   }
 
-  *#inFlightMessages(): Generator<InFlightMessage> {
-    const { state } = this.#context;
-    for (const group of state.groups()) {
-      for (const name of state.topicsOf(group.group)) {
-        const topic = state.topic(name);
-        if (topic === null) continue;
-        for (const message of allInFlight(state, group.group, topic))
-          yield { group, topic, ...message };
-      }
-    }
+  /** Visits only the queues that have deliveries: this runs for every client that leaves. */
+  #inFlightMessages(): Generator<InFlightMessage> {
+    return this.#messagesDue(Number.NEGATIVE_INFINITY, Number.MAX_SAFE_INTEGER);
   }
 }
 

@@ -15,7 +15,7 @@ import { type Handlers, read } from '../leader/handlers.ts';
 import { isHeld } from '../messages/hold-records.ts';
 import { findMessageAt, readMessageAt } from '../messages/message-reader.ts';
 import { type GroupQueue, isPurged } from '../messages/queues.ts';
-import { topicsBroadcastTo, topicsConsumedBy } from '../metadata/group-topics.ts';
+import { groupsReading } from '../metadata/group-topics.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { messageViewHandlers } from './message-views.ts';
 
@@ -78,13 +78,7 @@ export function findHandlers({
     groupsOfTopic: read(({ topic }) => {
       const { state } = replica;
       if (state.topic(topic) === null) throw topicNotFound(topic);
-      const groups = state.groups().map(({ group }) => group);
-      return {
-        kind: 'groupsOfTopic',
-        groups: groups.filter((group) =>
-          [...topicsConsumedBy(state, group), ...topicsBroadcastTo(state, group)].includes(topic),
-        ),
-      };
+      return { kind: 'groupsOfTopic', groups: groupsReading(state, topic) };
     }),
     queueProgress: read(({ group, topic }) => ({
       kind: 'queueProgress',

@@ -22,7 +22,7 @@ import { type Handlers, read } from '../leader/handlers.ts';
 import { isHeld } from '../messages/hold-records.ts';
 import { readMessage, readMessageAt } from '../messages/message-reader.ts';
 import { firstStoredFrom, isPurged, queueOf } from '../messages/queues.ts';
-import { topicsConsumedBy } from '../metadata/group-topics.ts';
+import { groupsConsuming } from '../metadata/group-topics.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 
 type Source = Pick<Replica, 'log' | 'state'>;
@@ -132,10 +132,7 @@ function heldUntil(
 export function groupsOf(state: DerivedState, message: StoredMessage): readonly MessageInGroup[] {
   const { queueId, queueOffset, topic } = message;
   const orderKey = state.queueUnit(topic, queueId, queueOffset)?.orderKey ?? 0;
-  const ofTopic = state
-    .groups()
-    .filter(({ group }) => topicsConsumedBy(state, group).includes(topic));
-  return ofTopic.map(({ group }) => {
+  return groupsConsuming(state, topic).map((group) => {
     const { deliveries, nextOffset, order } = state.inFlightOf(group, topic, queueId);
     const delivery = deliveries.at(queueOffset);
     if (delivery !== null) {

@@ -24,7 +24,7 @@ import type { ReleaseLock } from '../leader/message-locks.ts';
 import { holdKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { firstStoredFrom } from '../messages/queues.ts';
-import { topicsConsumedBy } from '../metadata/group-topics.ts';
+import { groupsConsuming, topicsConsumedBy } from '../metadata/group-topics.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 
 interface Cut {
@@ -205,7 +205,9 @@ function cutsOf(state: DerivedState, { topic: parent, beforeOffset }: Cut): read
 
 /** An upper bound where only some of the messages that wait for their message group are purged. */
 function lossesOf(state: DerivedState, prefixes: readonly QueuePrefix[]): PurgePlan['groups'] {
-  return state.groups().flatMap(({ group }) => {
+  const purged = [...new Set(prefixes.map(({ topic }) => topic))];
+  const groups = new Set(purged.flatMap((topic) => groupsConsuming(state, topic)));
+  return [...groups].sort().flatMap((group) => {
     const topics = topicsConsumedBy(state, group);
     const loss = { group, unconsumedCount: 0, inFlightCount: 0 };
     for (const { topic, queueId, end } of prefixes) {

@@ -1,7 +1,8 @@
-/** Logs what the leader finds out about subscriptions and transactions. */
+/** Logs what the leader finds out about subscriptions, transactions and limits. */
 
 import { unreachable } from '../../../base/assert.ts';
 import type { SubscriptionEvent } from '../../../broker/group/consume/subscriptions.ts';
+import type { CapacityRefusal } from '../../../broker/group/metadata/capacity.ts';
 import type { TransactionParked } from '../../../broker/group/transactions/transaction-checker.ts';
 import type { Logger } from '../../process/logger.ts';
 
@@ -25,6 +26,10 @@ export function logSubscriptionEvent(logger: Logger, event: SubscriptionEvent): 
     default:
       unreachable(kind);
   }
+}
+
+export function logCapacityRefusal(logger: Logger, { sentence, ...about }: CapacityRefusal): void {
+  logger.error({ event: 'limit.reached', ...about }, sentence);
 }
 
 export function logTransactionParked(logger: Logger, parked: TransactionParked): void {

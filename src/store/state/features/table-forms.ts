@@ -5,6 +5,7 @@
 
 import { TABLE } from '../kv/key-codec.ts';
 import { accessRules, oldSecrets, users } from '../tables/access/access-forms.ts';
+import { subscribedTopics } from '../tables/consumers/subscriber-table.ts';
 import { waitingMessages } from '../tables/consumers/waiting-messages.ts';
 import type { TableForm } from '../tables/define-table.ts';
 import { TableSet } from '../tables/define-table.ts';
@@ -26,7 +27,6 @@ import { popModes } from './consumers/pop-modes.ts';
 import { pulledQueues } from './consumers/pulled-queues.ts';
 import { queueLocks } from './consumers/queue-locks.ts';
 import { queueResets } from './consumers/queue-resets.ts';
-import { subscribedTopics } from './consumers/subscribed-topics.ts';
 import { replays } from './dead-letters/replay-table.ts';
 import { importProgress } from './imports/import-progress.ts';
 import { exclusiveGroups, liteExpiries } from './lite/lite-choices.ts';

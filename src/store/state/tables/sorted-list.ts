@@ -6,6 +6,11 @@
 /** Long enough for few chunks, short enough to be moved at the cost of a search. */
 const CHUNK_LENGTH_MAX = 128;
 
+export function compareNames(a: string, b: string): number {
+  if (a === b) return 0;
+  return a < b ? -1 : 1;
+}
+
 export class SortedList<T> {
   readonly #compare: (a: T, b: T) => number;
   /** None is empty. */
@@ -60,6 +65,13 @@ export class SortedList<T> {
       const chunk = this.#chunks[i]!; // below the length
       yield* i === number ? chunk.slice(this.#placeIn(chunk, bound)) : chunk;
     }
+  }
+
+  /** In order. Several times faster than iterating. */
+  map<Mapped>(convert: (member: T) => Mapped): Mapped[] {
+    const mapped: Mapped[] = [];
+    for (const chunk of this.#chunks) for (const member of chunk) mapped.push(convert(member));
+    return mapped;
   }
 
   *[Symbol.iterator](): Generator<T> {

@@ -8,6 +8,7 @@ import { AccessTable } from './access/access-table.ts';
 import { AdminTable } from './admin/admin-table.ts';
 import { CheckpointTable } from './checkpoints/checkpoint-table.ts';
 import { ConsumerOffsetTable } from './consumers/consumer-offset-table.ts';
+import { SubscriberTable } from './consumers/subscriber-table.ts';
 import type { Columns, RowForm, TableSet } from './define-table.ts';
 import { GroupTable } from './groups/group-table.ts';
 import { HoldTable } from './holds/hold-table.ts';
@@ -36,6 +37,7 @@ export interface Tables {
   readonly recentIds: RecentIds;
   readonly window: DedupWindow;
   readonly consumerOffsets: ConsumerOffsetTable;
+  readonly subscribers: SubscriberTable;
   readonly holds: HoldTable;
   readonly lite: LiteTopicTable;
   readonly purge: Purge;
@@ -83,6 +85,7 @@ export function openTables(
     window,
     trim: new RowTrim(overlay, rows, { catalog, window, keys, queues }),
     consumerOffsets,
+    subscribers: new SubscriberTable(overlay, rows),
     holds: new HoldTable(overlay, rows, topics),
     lite: new LiteTopicTable(overlay, rows),
     purge: new Purge(overlay, consumerOffsets, forms),

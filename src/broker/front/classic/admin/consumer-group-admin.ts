@@ -38,15 +38,15 @@ export const getBrokerConsumeStats: Handler = async (_, peer, environment) => {
   const { groups: consumerGroups } = await ask(environment.gateway, { kind: 'groupList' }, context);
   const entries: string[] = [];
   let totalDiff = 0;
-  for (const { group: consumerGroup } of consumerGroups) {
-    const rows = await offsetsOf(
-      consumerGroup,
-      await topicsOf(consumerGroup, peer, environment),
-      peer,
-      environment,
-    );
+  const entryOf = async ({ group: consumerGroup }: { readonly group: string }) => {
+    const topics = await topicsOf(consumerGroup, peer, environment);
+    const rows = await offsetsOf(consumerGroup, topics, peer, environment);
     for (const [, queue] of rows) totalDiff += queue.brokerOffset - queue.consumerOffset;
-    entries.push(`{${JSON.stringify(consumerGroup)}:[${queueKeyedJson('offsetTable', rows)}]}`);
+    return `{${JSON.stringify(consumerGroup)}:[${queueKeyedJson('offsetTable', rows)}]}`;
+  };
+  for (let at = 0; at < consumerGroups.length; at += LIMITS.groupsAskedAtOnce) {
+    const part = consumerGroups.slice(at, at + LIMITS.groupsAskedAtOnce);
+    entries.push(...(await Promise.all(part.map(entryOf))));
   }
   return {
     ...OK,

@@ -2,11 +2,12 @@
  * Queues of deleted topics that a group pulled. Its members still have their offsets in memory, and would use them in a new
  * topic of the same name. A row acts there as a reset to the offset of the group (queue-resets.ts), and ends as one does.
  */
+
+import { subscribedTopics } from '../../tables/consumers/subscriber-table.ts';
 import { defineTable, textColumn, u32Column } from '../../tables/define-table.ts';
 import type { Tables } from '../../tables/tables.ts';
 import type { Topic } from '../../tables/topics/topic-table.ts';
 import { pulledQueues } from './pulled-queues.ts';
-import { subscribedTopics } from './subscribed-topics.ts';
 
 export const FORMER_QUEUES_LEVEL = 3;
 

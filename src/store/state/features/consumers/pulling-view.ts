@@ -4,13 +4,13 @@ import { LruCache } from '../../../../base/lru-cache.ts';
 import { QueueOffset } from '../../../../base/units.ts';
 import { PROGRESS_CACHE_MAX, PULLED_CACHE_MAX } from '../../limits.ts';
 import { suffixOf } from '../../tables/consumers/progress-key.ts';
+import { subscribedTopics } from '../../tables/consumers/subscriber-table.ts';
 import type { Tables } from '../../tables/tables.ts';
 import type { QueueOfGroup } from '../../tables/values.ts';
 import { formerQueues } from './former-queues.ts';
 import { pulledQueues } from './pulled-queues.ts';
 import { queueLocks } from './queue-locks.ts';
 import { queueResets } from './queue-resets.ts';
-import { subscribedTopics } from './subscribed-topics.ts';
 
 export interface QueueLock {
   readonly clientId: string;

@@ -8,7 +8,6 @@ import { popModes } from '../consumers/pop-modes.ts';
 import { pulledQueues } from '../consumers/pulled-queues.ts';
 import { queueLocks } from '../consumers/queue-locks.ts';
 import { queueResets } from '../consumers/queue-resets.ts';
-import { subscribedTopics } from '../consumers/subscribed-topics.ts';
 import { defineCommand } from '../define-command.ts';
 import { exclusiveGroups } from '../lite/lite-choices.ts';
 
@@ -59,7 +58,7 @@ export const groupDelete = defineCommand(groupDeleteFormat, {
   apply: (tables, { group, withOffsets }): GroupDeletedResult => {
     const existed = tables.groups.delete(group);
     tables.of(exclusiveGroups).delete({ group });
-    tables.of(subscribedTopics).clear({ group });
+    tables.subscribers.deleteGroup(group);
     if (withOffsets) tables.of(formerQueues).clear({ group });
     for (const topicNumber of withOffsets ? tables.consumerOffsets.topicNumbersOf(group) : []) {
       tables.consumerOffsets.forgetGroup(group, topicNumber);

@@ -9,7 +9,6 @@ import {
   topicTypesPutFormat,
 } from '../../tables/topics/formats.ts';
 import { FORMER_QUEUES_LEVEL, keepFormerQueues } from '../consumers/former-queues.ts';
-import { forgetSubscribers } from '../consumers/subscribed-topics.ts';
 import { defineCommand } from '../define-command.ts';
 
 /**
@@ -74,7 +73,7 @@ export const topicDelete = defineCommand(topicDeleteFormat, {
     const topic = tables.topics.get(command.topic);
     if (topic === null) return { kind: 'topicDeleted', existed: false };
     if (command.keepsFormerQueues === true) keepFormerQueues(tables, topic);
-    forgetSubscribers(tables, command.topic);
+    tables.subscribers.deleteTopic(command.topic);
     tables.topics.delete(topic, offset);
     tables.queues.drop(topic.number);
     tables.holds.drop(topic.number);

@@ -131,6 +131,13 @@ export class ConsumerOffsetTable {
     return [...rows].map(({ key }) => readU32Key(key, prefix.length));
   }
 
+  /** The consumer groups with an offset in the topic, once for each queue. */
+  groupsOf(topicNumber: number): readonly string[] {
+    const prefix = TABLE.progress + u32Key(topicNumber);
+    const rows = this.#overlay.range(prefix, prefixEnd(prefix));
+    return Array.from(rows, ({ key }) => keyOf(key.slice(TABLE.progress.length)).group);
+  }
+
   /**
    * A delivery takes effect when its message was never delivered, or is in flight with one attempt
    * less. Offsets below the new next offset that are not in flight and do not wait were left out by the

@@ -1,4 +1,5 @@
 /** The consumer groups, all in memory. */
+
 import { field, flag, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { prefixEnd, TABLE, textKey } from '../../kv/key-codec.ts';
 import type { Overlay } from '../../kv/overlay.ts';
@@ -6,6 +7,7 @@ import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
 import { type CommandOf, commandFormat } from '../command-format.ts';
 import { defineTable, textColumn, u64Column } from '../define-table.ts';
 import { RowTable } from '../row-table.ts';
+import { compareNames, SortedList } from '../sorted-list.ts';
 import type { Change, GroupConfig } from '../values.ts';
 
 /** The retry policy of a consumer group. Without a row, RocketMQ's defaults apply. */
@@ -55,6 +57,7 @@ export class GroupTable {
   readonly #rows: RowWriter;
   readonly #policies: RowTable<typeof groupPolicies.keyColumns, typeof groupPolicies.valueColumns>;
   readonly #byName = new Map<string, GroupConfig>();
+  readonly #names = new SortedList(compareNames);
   readonly #changes: Change[];
 
   constructor(overlay: Overlay, rows: RowWriter, changes: Change[]) {
@@ -65,6 +68,7 @@ export class GroupTable {
     for (const { value } of overlay.range(TABLE.group, prefixEnd(TABLE.group))) {
       const config = decodeGroup(value);
       const policy = this.#policies.get(config);
+      this.#names.add(config.group);
       this.#byName.set(config.group, policy === null ? config : { ...config, ...policyOf(policy) });
     }
   }
@@ -79,7 +83,7 @@ export class GroupTable {
 
   /** By name. */
   all(): readonly GroupConfig[] {
-    return [...this.#byName.values()].sort((a, b) => (a.group < b.group ? -1 : 1));
+    return this.#names.map((name) => this.#byName.get(name)!); // both have the same names
   }
 
   put(command: GroupPutCommand): { readonly created: boolean } {
@@ -92,6 +96,7 @@ export class GroupTable {
       retry: before?.retry ?? null,
       deadLetterTopic: before?.deadLetterTopic ?? null,
     };
+    if (before === null) this.#names.add(config.group);
     this.#byName.set(config.group, config);
     this.#changes.push({ kind: 'group', name: config.group });
     const value = this.#rows
@@ -108,6 +113,7 @@ export class GroupTable {
   /** @returns whether the group was there */
   delete(group: string): boolean {
     if (!this.#byName.delete(group)) return false;
+    this.#names.remove(group);
     this.#overlay.delete(TABLE.group + textKey(group));
     this.#policies.delete({ group });
     this.#changes.push({ kind: 'group', name: group });

@@ -6,6 +6,7 @@
  * A topic knows where in the log it was created, and a deleted one is remembered as long as the log may
  * have messages of it: so the number that a message belongs to can be told from its place.
  */
+
 import { assert } from '../../../../base/assert.ts';
 import type { PhysicalOffset } from '../../../../base/units.ts';
 import { prefixEnd, readU32Key, TABLE, textKey, u32Key } from '../../kv/key-codec.ts';
@@ -13,6 +14,7 @@ import type { Overlay } from '../../kv/overlay.ts';
 import { RowReader, type RowWriter } from '../../kv/row-codec.ts';
 import { defineTable, u32Column } from '../define-table.ts';
 import { RowTable } from '../row-table.ts';
+import { compareNames, SortedList } from '../sorted-list.ts';
 import type { Change, PriorityQueue, TopicConfig } from '../values.ts';
 import type { TopicPutCommand, TopicRetentionPutCommand, TopicTypesPutCommand } from './formats.ts';
 
@@ -71,6 +73,7 @@ export class TopicTable {
     typeof priorityQueues.valueColumns
   >;
   readonly #byName = new Map<string, Topic>();
+  readonly #names = new SortedList(compareNames);
   readonly #byNumber = new Map<number, Topic>();
   readonly #changes: Change[];
   #nextNumber: number;
@@ -110,7 +113,7 @@ export class TopicTable {
 
   /** By name. */
   all(): readonly Topic[] {
-    return [...this.#byName.values()].sort((a, b) => (a.config.topic < b.config.topic ? -1 : 1));
+    return this.#names.map((name) => this.#byName.get(name)!); // both have the same names
   }
 
   /** Creates or replaces. A smaller queue count is ignored: queues never disappear. */
@@ -174,6 +177,7 @@ export class TopicTable {
 
   delete({ number, config, createdOffset }: Topic, placedAt: PhysicalOffset): void {
     this.#byName.delete(config.topic);
+    this.#names.remove(config.topic);
     this.#byNumber.delete(number);
     this.#changes.push({ kind: 'topic', name: config.topic });
     this.#overlay.delete(TABLE.topic + textKey(config.topic));
@@ -212,6 +216,7 @@ export class TopicTable {
   }
 
   #remember(topic: Topic): void {
+    if (!this.#byName.has(topic.config.topic)) this.#names.add(topic.config.topic);
     this.#byName.set(topic.config.topic, topic);
     this.#byNumber.set(topic.number, topic);
     this.#changes.push({ kind: 'topic', name: topic.config.topic });
