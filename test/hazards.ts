@@ -73,6 +73,11 @@ export const HAZARDS: readonly Hazard[] = [
       at(LOG, 'startup/every-byte.test.ts', 'one flipped bit at every byte of every file'),
       at(LOG, 'repair/all-damage.test.ts', 'three logs whose damage does not overlap heal'),
       at(LOG, 'repair/batch-power-cut.test.ts', 'each subset of the sectors of a batch'),
+      at(
+        'src/replica',
+        'repair/live-repair.test.ts',
+        'whatever is damaged, reads give the right bytes',
+      ),
     ],
     processes: [
       at(

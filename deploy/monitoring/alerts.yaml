@@ -41,7 +41,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not what its group says that it should be"
       - alert: MqRaftDamagedLog
-        expr: mqraft_scrub_findings_total > 0
+        expr: mqraft_scrub_findings_total > 0 or mqraft_log_repairs_total > 0 or mqraft_log_damaged_blocks > 0
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} found {{ $value }} damaged place(s) in its log"

@@ -50,7 +50,7 @@ export function shownState(node: MemberStatus, leader: NodeReport | null): NodeS
   // A node with a full disk or unrepaired damage still serves, so these matter only if it is otherwise ready.
   if (state !== 'ready') return state;
   if (node.report?.disk.room?.level === 'full') return 'disk full';
-  return node.report?.scrub?.damage == null ? state : 'damaged';
+  return (node.report?.repair?.damage ?? node.report?.scrub?.damage) == null ? state : 'damaged';
 }
 
 export function leaderOf({ leader, nodes }: GroupStatus): NodeReport | null {

@@ -105,6 +105,7 @@ export {
   type LogReport,
   type NodeReport,
   type PeerReport,
+  type RepairReport,
   ROOM_LEVELS,
   type RoomLevel,
   type RoomReport,

@@ -1,17 +1,17 @@
 /**
- * What a running replica does when it finds rot in its log: it exits, and the next start fetches the lost entries
- * from the others before it rejoins (exit code 76, replica/repair/). A leader hands over first, to avoid an election.
+ * Ends a replica whose damage only a start can repair (exit code 76): diverged state, or a missing file that the log
+ * still writes to. A leader hands over first, to avoid an election.
  *
- * It keeps running while it is the only voter or is needed for a majority. Every read is checked, so damaged data is
- * never served: reading it ends the process.
+ * Not here: rot in the log, which is repaired while the replica runs (repair/live-repair.ts).
  */
-import { FatalError } from '../base/errors.ts';
+import type { FatalError } from '../base/errors.ts';
 import type { NodeId } from '../base/units.ts';
 import type { Clock } from '../io/clock.ts';
 import { pause } from '../io/pause.ts';
 import { holdsMajority } from '../raft/quorum.ts';
-import { damageText, type LogDamage } from '../store/log/log-on-disk.ts';
+import type { DamagedEntries } from '../store/log/log-repairs.ts';
 import { DAMAGE_LOOK_MS, HANDOVER_BEFORE_END_MS } from './limits.ts';
+import { exitForDamage } from './repair/damage-exit.ts';
 import type { Replica, ReplicaStatus } from './replica.ts';
 
 export type DamageEvent =
@@ -20,7 +20,7 @@ export type DamageEvent =
   | { readonly kind: 'handingOver'; readonly to: NodeId; readonly why: string };
 
 export interface DamageResponseOptions {
-  readonly replica: Pick<Replica, 'status' | 'transferLeadership'>;
+  readonly replica: Pick<Replica, 'log' | 'status' | 'transferLeadership'>;
   readonly clock: Clock;
   readonly onEvent: (event: DamageEvent) => void;
   /** Called at most once; the owner ends the process. */
@@ -33,66 +33,49 @@ export class DamageResponse {
   /** Waits until the group can spare this node. */
   #waiting: Promise<void> | null = null;
   #isEnding = false;
-  #damage: string | null = null;
 
   constructor(options: DamageResponseOptions) {
     this.#options = options;
   }
 
-  /** Describes the first damage that was found and not repaired. */
-  get damage(): string | null {
-    return this.#damage;
-  }
-
-  onDamage(damage: LogDamage): void {
-    this.#damage ??= damageText(damage);
-    // Readers get good bytes, and the next start would as well: there is nothing to fetch yet.
-    if (damage.extent === 'device') return;
-    const sentence =
-      `${damageText(damage)}. This node ends, and fetches what is lost from the others of its group ` +
-      'when it starts again';
-    this.#end(new FatalError('logDamaged', sentence), 'whenSpared');
+  /** Stops the replica once it is neither the only voter nor needed for a majority. */
+  endWhenSpared(damage: DamagedEntries): void {
+    // An exit that waits to be spared must not delay an urgent one. These promises reject only for bugs, which end
+    // the process as unhandled rejections.
+    this.#waiting ??= this.#endWhenSpared(damage);
   }
 
   /** Stops a replica that must not serve, even if the group needs it. */
   endSoon(reason: FatalError): void {
-    this.#end(reason, 'soon');
+    void this.#handOverAndEnd(reason.message, async () => reason);
   }
 
   stop(): void {
     this.#stopping.abort();
   }
 
-  #end(reason: FatalError, when: 'whenSpared' | 'soon'): void {
-    // An exit that waits to be spared must not delay an urgent one. These promises reject only for bugs, which end
-    // the process as unhandled rejections.
-    if (this.#isEnding) return;
-    if (when === 'soon') void this.#handOverAndEnd(reason);
-    else this.#waiting ??= this.#endWhenSpared(reason);
-  }
-
-  async #endWhenSpared(reason: FatalError): Promise<void> {
+  async #endWhenSpared(damage: DamagedEntries): Promise<void> {
     const { replica, clock, onEvent } = this.#options;
     let isTold = false;
     // Ends when the group can do without this node, or its owner stops.
     for (;;) {
       const why = whyKept(replica.status());
       if (why === null) break;
-      if (!isTold) onEvent({ kind: 'damageKept', damage: reason.message, why });
+      if (!isTold) onEvent({ kind: 'damageKept', damage: damage.message, why });
       isTold = true;
       if (!(await pause(clock, DAMAGE_LOOK_MS, this.#stopping.signal))) return;
     }
-    await this.#handOverAndEnd(reason);
+    await this.#handOverAndEnd(damage.message, () => exitForDamage(replica.log, damage));
   }
 
-  async #handOverAndEnd(reason: FatalError): Promise<void> {
+  async #handOverAndEnd(why: string, reason: () => Promise<FatalError>): Promise<void> {
     const { replica, clock, onEvent, onFatal } = this.#options;
     const { signal } = this.#stopping;
     if (this.#isEnding || signal.aborted) return;
     this.#isEnding = true;
     const to = successorIn(replica.status());
     if (to !== null) {
-      onEvent({ kind: 'handingOver', to, why: reason.message });
+      onEvent({ kind: 'handingOver', to, why });
       const isOver = new AbortController();
       const waiting = pause(
         clock,
@@ -102,7 +85,7 @@ export class DamageResponse {
       await Promise.race([replica.transferLeadership(to), waiting]);
       isOver.abort();
     }
-    if (!signal.aborted) onFatal(reason);
+    if (!signal.aborted) onFatal(await reason());
   }
 }
 

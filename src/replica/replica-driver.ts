@@ -28,6 +28,7 @@ import { Proposals } from './proposals.ts';
 import { RaftLoop } from './raft-loop.ts';
 import { ReadBarriers } from './read-barriers.ts';
 import { Removal } from './removal.ts';
+import type { LiveRepair } from './repair/live-repair.ts';
 import type {
   ChangeOutcome,
   Leadership,
@@ -48,6 +49,7 @@ import { Ticker } from './ticker.ts';
 export class ReplicaDriver implements RunningReplica {
   readonly log: CommitLog;
   readonly state: DerivedState;
+  readonly repair: LiveRepair;
   readonly #options: ReplicaParts;
   readonly #core: RaftCore;
   readonly #gate = new LeadershipGate();
@@ -77,6 +79,7 @@ export class ReplicaDriver implements RunningReplica {
   constructor(options: ReplicaParts, core: RaftCore, electionTimeoutTicksMin: number) {
     const { log, state, clock, tickMs = TICK_MS } = options;
     this.log = log;
+    this.repair = options.repair;
     this.state = state;
     this.#options = options;
     this.#core = core;
@@ -272,6 +275,7 @@ export class ReplicaDriver implements RunningReplica {
 
   #halt(): void {
     this.#halted = true;
+    this.repair.stop();
     this.#raftLoop.halt();
     this.#reads.close();
     this.#operations.close();

@@ -9,6 +9,8 @@ import type { DerivedState } from '../store/state/derived-state.ts';
 import type { SwitchableState } from '../store/state/switchable-state.ts';
 import type { BackupServiceEvent, BackupSource } from './backup/backup-source.ts';
 import type { PeerCounters, PeerTransport } from './peers/peer-transport.ts';
+import type { LiveRepair, LiveRepairEvent } from './repair/live-repair.ts';
+import type { RepairClient } from './repair/repair-client.ts';
 import type {
   GroupMember,
   LogExtent,
@@ -43,6 +45,8 @@ export interface ReplicaOptions {
   readonly transport: PeerTransport;
   /** Left out: nothing is ever removed from the log. */
   readonly snapshots?: SnapshotParts;
+  /** The replica closes it. Left out: damage is not repaired from other members. */
+  readonly repairClient?: RepairClient;
   readonly clock: Clock;
   readonly random: RandomSource;
   /** This program's version, recorded in backups. */
@@ -57,6 +61,7 @@ export interface ReplicaOptions {
 /** The options with derived state that can be replaced. */
 export interface ReplicaParts extends ReplicaOptions {
   readonly state: SwitchableState;
+  readonly repair: LiveRepair;
 }
 
 /** In ticks; defaults in raft/limits.ts. */
@@ -78,6 +83,7 @@ export type ReplicaEvent =
   | { readonly kind: 'membershipChanged'; readonly current: LoggedMembership }
   | SnapshotEvent
   | BackupServiceEvent
+  | LiveRepairEvent
   /** A leader asked to install a snapshot that is not staged here. */
   | { readonly kind: 'snapshotIgnored'; readonly from: NodeId; readonly index: LogIndex }
   /** Most members refuse this node; when it lasts, the replica gives up. */
@@ -110,6 +116,7 @@ export interface ReplicaMetrics {
 
 export interface RunningReplica extends Replica {
   metrics(): ReplicaMetrics;
+  readonly repair: LiveRepair;
   /** null for a replica without snapshots. */
   readonly snapshotAnswers: SnapshotAnswers | null;
   /** null for a replica without snapshots. */

@@ -19,7 +19,9 @@ import {
 import { RaftCore } from '../raft/raft-core.ts';
 import { SwitchableState } from '../store/state/switchable-state.ts';
 import { ApplyLoop } from './apply-loop.ts';
-import { foundationOf } from './membership-in-force.ts';
+import { foundationOf, recoveredMembership } from './membership-in-force.ts';
+import { damageIn, exitForDamage } from './repair/damage-exit.ts';
+import { LiveRepair } from './repair/live-repair.ts';
 import { ReplicaDriver } from './replica-driver.ts';
 import type {
   RaftTiming,
@@ -51,7 +53,27 @@ const DEFAULT_TIMING: RaftTiming = {
  * whose entries are not all here, the replica joins as a follower and fetches them.
  */
 export async function startReplica(given: ReplicaOptions): Promise<RunningReplica> {
-  const options: ReplicaParts = { ...given, state: new SwitchableState(given.state) };
+  const { log, members, repairClient: client } = given;
+  const onFatal = (error: Error): void => {
+    const damage = damageIn(error);
+    if (damage === null) given.onFatal(error);
+    else exitForDamage(log, damage).then(given.onFatal, given.onFatal);
+  };
+  const known = recoveredMembership(log.recovered, members).membership.members;
+  const repair = new LiveRepair({ ...given, members: known, client, onFatal });
+  try {
+    const state = new SwitchableState(given.state);
+    const replica = await joinGroup({ ...given, state, repair, onFatal });
+    repair.follow(() => replica.status().membership.membership.members);
+    return replica;
+  } catch (error) {
+    repair.stop();
+    const damage = damageIn(error);
+    throw damage === null ? error : await exitForDamage(log, damage);
+  }
+}
+
+async function joinGroup(options: ReplicaParts): Promise<RunningReplica> {
   const { log, state, identity, members } = options;
   const base = foundationOf(log.recovered, members);
   const commitIndex = provenCommitIndex(options, base);

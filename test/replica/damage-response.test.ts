@@ -1,19 +1,13 @@
-/** Rot that a running replica finds in its own log: who ends, who hands over first, who stays. */
+/** Damage that only a start can repair: when a replica ends, hands over first, or stays. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { FatalError } from '../../src/base/errors.ts';
-import { LogIndex, type NodeId } from '../../src/base/units.ts';
+import { CorruptionError, type FatalError } from '../../src/base/errors.ts';
+import { type NodeId, PhysicalOffset } from '../../src/base/units.ts';
 import { type DamageEvent, DamageResponse } from '../../src/replica/damage-response.ts';
-import type { LogDamage } from '../../src/store/log/log-on-disk.ts';
+import { DamagedEntries } from '../../src/store/log/log-repairs.ts';
 import { ReplicaGroup, type RunningNode } from './replica-group.ts';
 
-const DAMAGE: LogDamage = {
-  extent: 'everywhere',
-  path: 'x.seg',
-  position: 4096,
-  index: LogIndex(7),
-  found: 'bytes that are not entry 7 (badPayloadCrc)',
-};
+const DAMAGE = new DamagedEntries(new CorruptionError('x.seg is missing'), PhysicalOffset(4096));
 
 function responding({ replica }: RunningNode, group: ReplicaGroup) {
   const events: DamageEvent[] = [];
@@ -34,16 +28,22 @@ async function followerOf(group: ReplicaGroup): Promise<RunningNode> {
   return group.node(id);
 }
 
-test('a follower ends at once, with exit code 76 and what it found', async () => {
+test('a follower ends at once, with exit code 76 and the next start looks there', async (t) => {
   const group = await ReplicaGroup.started();
   await group.pinned();
-  const { response, events, ends } = responding(await followerOf(group), group);
-  response.onDamage(DAMAGE);
+  const follower = await followerOf(group);
+  const distrust = t.mock.method(follower.replica.log, 'distrustIndex');
+  const { response, events, ends } = responding(follower, group);
+  response.endWhenSpared(DAMAGE);
   await group.until('the end', () => ends.length === 1);
   assert.equal(ends[0]?.reason, 'logDamaged');
-  assert.match(ends[0]?.message ?? '', /^entry 7 in x\.seg at byte 4096 is damaged: found bytes/);
+  assert.match(ends[0]?.message ?? '', /x\.seg is missing\. This node ends/);
+  assert.deepEqual(
+    distrust.mock.calls.map((call) => call.arguments),
+    [[4096]],
+  );
   assert.deepEqual(events, []);
-  response.onDamage(DAMAGE);
+  response.endWhenSpared(DAMAGE);
   await group.pass(100);
   assert.equal(ends.length, 1, 'it ends once');
   await group.stopAll();
@@ -54,7 +54,7 @@ test('a leader hands over before it ends', async () => {
   await group.pinned();
   const leader = await group.leader();
   const { response, events, ends } = responding(leader, group);
-  response.onDamage(DAMAGE);
+  response.endWhenSpared(DAMAGE);
   await group.until('the end', () => ends.length === 1);
   assert.deepEqual(
     events.map(({ kind }) => kind),
@@ -76,14 +76,13 @@ test('who makes the majority stays until another one is back', async () => {
     return peers.some(({ nodeId, connected }) => nodeId === third && !connected);
   });
   const { response, events, ends } = responding(follower, group);
-  response.onDamage(DAMAGE);
+  response.endWhenSpared(DAMAGE);
   await group.pass(20_000);
   assert.deepEqual(ends, []);
   assert.deepEqual(
     events.map((event) => (event.kind === 'damageKept' ? event.why : event.kind)),
     ['without this node too few of the group would be left to serve'],
   );
-  assert.match(response.damage ?? '', /entry 7/);
   await group.start(third as NodeId);
   await group.until('the end', () => ends.length === 1);
   await group.stopAll();
@@ -93,21 +92,10 @@ test('the only voter stays, and says so', async () => {
   const group = await ReplicaGroup.started({ size: 1 });
   const leader = await group.leader();
   const { response, events, ends } = responding(leader, group);
-  response.onDamage(DAMAGE);
+  response.endWhenSpared(DAMAGE);
   await group.pass(20_000);
   assert.deepEqual(ends, []);
   assert.equal(events.length, 1);
   response.stop();
-  await group.stopAll();
-});
-
-test('what only the device has wrong is no reason to end', async () => {
-  const group = await ReplicaGroup.started();
-  await group.pinned();
-  const { response, ends } = responding(await followerOf(group), group);
-  response.onDamage({ ...DAMAGE, extent: 'device' });
-  await group.pass(10_000);
-  assert.deepEqual(ends, []);
-  assert.match(response.damage ?? '', /on the device, though the system remembers it right/);
   await group.stopAll();
 });

@@ -37,6 +37,7 @@ import type {
   LogOnDisk,
   SegmentExtent,
 } from '../../src/store/log/log-on-disk.ts';
+import type { LogRepairs } from '../../src/store/log/log-repairs.ts';
 import type { RememberedPeer } from '../../src/store/log/remembered-peer.ts';
 import { ORIGIN, tipOfBase } from '../../src/store/log/segments/log-base.ts';
 import { RecoveredOnce } from '../../src/store/log/startup/recovered-log.ts';
@@ -103,6 +104,13 @@ export class MemoryCommitLog implements CommitLog {
   readonly onDisk: LogOnDisk = {
     segments: () => this.#extents(),
     check: async (from, to) => this.#check(from, to),
+  };
+  /** Its reads never find damage, and nothing is repaired. */
+  readonly repairs: LogRepairs = {
+    blocksOf: () => [],
+    restore: async () => ({ restored: null, left: null }),
+    salvage: async () => [],
+    onDamagedRead: () => {},
   };
   readonly #store: MemoryStore;
   /** As written; the store has what is durable. */
@@ -269,7 +277,14 @@ export class MemoryCommitLog implements CommitLog {
       const { kind } = verifyEntry(bytes);
       if (kind === 'entry') return [];
       const place = { path: 'memory', position: desc.physicalOffset, index: desc.index };
-      return [{ extent: 'everywhere', ...place, found: kind }];
+      return [
+        {
+          extent: 'everywhere',
+          ...place,
+          found: kind,
+          range: { from: desc.physicalOffset, to: endOf({ desc, bytes }) },
+        },
+      ];
     });
     if (damages.length > 0) return { kind: 'damaged', ...read, damages };
     const entries = stored.map(({ bytes }) => bytes);

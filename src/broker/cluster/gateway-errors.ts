@@ -19,7 +19,7 @@ export function asBrokerError(error: unknown): BrokerError {
   if (error instanceof CorruptionError) {
     return new BrokerError(
       'internal',
-      'The message is damaged on the disk of the leader. The operator must look at its log.',
+      'The message is damaged on the disk of this node, and not repaired yet. Repeat the request; if it keeps failing, run mq-raft status.',
       { cause: error },
     );
   }

@@ -162,11 +162,16 @@ function exposureLines({ nodes }: GroupStatus): readonly string[] {
 /** Integrity problems that a node currently reports. */
 function integrityLines({ nodeId, report }: MemberStatus, paint: Paint): readonly string[] {
   if (report === null) return [];
-  const { scrub, checkpoints, certificate } = report;
-  const found = [scrub?.damage ?? null, checkpoints.divergence];
+  const { scrub, repair, checkpoints, certificate } = report;
+  const found = [repair?.damage ?? scrub?.damage ?? null, checkpoints.divergence];
   const late = 'scrubbing the log takes longer than the scrub period: raise scrub-rate-bytes';
   const lines = [...found, scrub?.isLate === true ? late : null, endText(certificate ?? null)];
-  return lines.flatMap((line) => (line === null ? [] : [paint(`  ${nodeId}: ${line}`, 'bad')]));
+  const bad = lines.flatMap((line) =>
+    line === null ? [] : [paint(`  ${nodeId}: ${line}`, 'bad')],
+  );
+  if (repair?.lastRestored == null) return bad;
+  const count = plural(repair.restoredCount, 'place');
+  return [...bad, `  ${nodeId}: ${count} of its log repaired, last ${repair.lastRestored}`];
 }
 
 function endText(certificate: CertificateReport | null): string | null {
@@ -262,6 +267,7 @@ function nodeJson(node: MemberStatus, leader: NodeReport | null): object {
     disk: report.disk.room === null ? null : roomJson(report.disk.room),
     log: report.log && logJson(report.log),
     scrub: report.scrub,
+    ...(report.repair !== undefined && { repair: report.repair }),
     checkpoints: checkpointsJson(report.checkpoints),
     transactions: report.transactions ?? null,
     exposure: report.exposure ?? null,

@@ -38,7 +38,7 @@ const repair: Verb = {
   name: 'repair',
   short: 'repair',
   description: 'show the progress of log repairs; needs no leader',
-  help: `A node repairs its log by itself when it finds damage at its start.
+  help: `A node repairs its log by itself when it finds damage.
 Exit code 8 while a repair is running.
 
 Examples:

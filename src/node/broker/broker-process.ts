@@ -18,6 +18,7 @@ import {
   createGrpcPeerTransport,
   type GrpcPeerTransport,
 } from '../../replica/peers/grpc-peer-transport.ts';
+import { createRepairClient } from '../../replica/repair/repair-client.ts';
 import type { RunningReplica } from '../../replica/replica-options.ts';
 import { createSnapshotClient } from '../../replica/snapshot/snapshot-client.ts';
 import { startReplica } from '../../replica/start-replica.ts';
@@ -230,6 +231,7 @@ async function startReplicaOf(
     },
     clock,
     random: systemRandom,
+    repairClient: createRepairClient(),
     version: VERSION,
     onFatal,
     onEvent: (event) => logReplicaEvent(logger, event),

@@ -59,7 +59,7 @@ export function startAdmin(
     swapUsedBytes: swapUsedBytes(),
     scrubFinishedAtMs: integrity.report().scrub?.lastFinishedAtMs ?? null,
     // Unrepaired damage. While there is any, no other member may leave.
-    repair: integrity.report().scrub?.damage ?? '',
+    repair: integrity.report().repair?.damage ?? '',
     departure: departure(),
     nameConflict: nameConflict(),
     exposure: exposureOf(options, security),

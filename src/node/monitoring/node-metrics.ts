@@ -229,7 +229,11 @@ export class NodeMetrics {
     );
   }
 
-  #writeIntegrity(text: MetricsText, { scrub, checkpoints, certificate }: IntegrityReport): void {
+  #writeIntegrity(
+    text: MetricsText,
+    { scrub, repair, checkpoints, certificate }: IntegrityReport,
+  ): void {
+    writeRepairs(text, repair);
     if (certificate != null) {
       text.gauge(
         'mqraft_tls_certificate_expiry_timestamp_seconds',
@@ -334,4 +338,19 @@ export class NodeMetrics {
     const labels = { version, cluster: clusterId, group: groupId, node: nodeId };
     text.gauge('mqraft_build_info', 'Always 1.', [{ labels, value: 1 }]);
   }
+}
+
+function writeRepairs(text: MetricsText, repair: IntegrityReport['repair']): void {
+  const { restoredCount = 0, restoredBytes = 0, blockCount = 0 } = repair ?? {};
+  text.counter(
+    'mqraft_log_repairs_total',
+    'Places of the log repaired while running.',
+    restoredCount,
+  );
+  text.counter(
+    'mqraft_log_repaired_bytes_total',
+    'Bytes rewritten by those repairs.',
+    restoredBytes,
+  );
+  text.gauge('mqraft_log_damaged_blocks', 'Blocks of 1 MiB that wait for a repair.', blockCount);
 }

@@ -93,6 +93,19 @@ const scrub = {
   damage: field(9, orNull(text)),
 };
 
+/** Repairs of the log while the node runs. */
+const repair = {
+  /** Since the start of the process, as is the next. */
+  restoredCount: field(1, u64),
+  restoredBytes: field(2, u64),
+  /** The last repair, in words. */
+  lastRestored: field(3, orNull(text)),
+  /** Blocks of the log that wait for a repair. */
+  blockCount: field(4, u64),
+  /** The oldest damage that is not repaired, in words. */
+  damage: field(5, orNull(text)),
+};
+
 /** The results of comparing this replica with the group's checkpoints. */
 const checkpoints = {
   /** The group's last checkpoint; null if there was none. */
@@ -161,6 +174,8 @@ const node = {
   nameConflict: field(35, optional(message(nameConflict))),
   /** What waits for `mq-raft resume`, in words; absent: nothing. */
   paused: field(36, optional(text)),
+  /** Absent until damage is found, and from older versions. */
+  repair: field(81, optional(message(repair))),
 };
 
 /** Answered without a leader, never forwarded. */
@@ -179,6 +194,7 @@ export type RoomReport = ValueOf<typeof room>;
 export type DiskReport = ValueOf<typeof disk>;
 export type InstallReport = ValueOf<typeof install>;
 export type LogReport = ValueOf<typeof log>;
+export type RepairReport = ValueOf<typeof repair>;
 export type ScrubReport = ValueOf<typeof scrub>;
 export type CheckpointReport = ValueOf<typeof checkpoints>;
 export type CertificateReport = ValueOf<typeof certificate>;

@@ -39,3 +39,12 @@ export const REPAIR_PAUSE_MS_MIN = 200;
 export const REPAIR_PAUSE_MS_MAX = 2_000;
 /** How often a stalled repair is logged. */
 export const REPAIR_REMINDER_MS = 10_000;
+
+/** How long reads wait for the repair of a block of a running replica, counted from the first of them. */
+export const READ_WAITS_FOR_REPAIR_MS = 10_000;
+/** The timeout of one read in the first attempt at such a block; later attempts allow REPAIR_ASK_MS_MAX. */
+export const FIRST_ASK_MS_MAX = 2_000;
+/** The longest pause between two attempts. Each reads the block twice, and the node serves meanwhile. */
+export const LIVE_REPAIR_PAUSE_MS_MAX = 10_000;
+/** Blocks that wait for repair: two missing segments of the largest size. */
+export const DAMAGED_BLOCKS_MAX = 4_096;

@@ -4,7 +4,7 @@
  */
 import { status } from '@grpc/grpc-js';
 import { joinBytes } from '../../base/bytes.ts';
-import { CorruptionError, FatalError } from '../../base/errors.ts';
+import { CorruptionError } from '../../base/errors.ts';
 import { LogIndex } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
 import { REPAIR_METHODS, type RepairFrame, type RepairRead } from '../../protocol/nodes/repair.ts';
@@ -65,7 +65,7 @@ class RepairSender {
   }
 
   answer(read: RepairRead, call: RpcStream<RepairFrame>): Promise<void> {
-    const { onFatal, onEvent, source } = this.#options;
+    const { onEvent, source } = this.#options;
     const problem = problemOf(read, source);
     if (problem !== null) {
       onEvent({ kind: 'repairRefused', to: read.nodeId, problem });
@@ -78,13 +78,14 @@ class RepairSender {
       );
     }
     this.#openCount += 1;
-    this.#lastTurn = this.#lastTurn
+    const turn = this.#lastTurn
       .then(() => this.#send(read, call))
-      .catch(onFatal)
       .finally(() => {
         this.#openCount -= 1;
       });
-    return this.#lastTurn;
+    // The caller of this method answers an RpcError, and ends the process for any other error.
+    this.#lastTurn = turn.catch(() => {});
+    return turn;
   }
 
   async #send(read: RepairRead, call: RpcStream<RepairFrame>): Promise<void> {
@@ -122,7 +123,7 @@ class RepairSender {
     } catch (error) {
       if (!(error instanceof CorruptionError)) throw error;
       onEvent({ kind: 'repairSourceRotten', problem: error.message });
-      throw new FatalError('logDamaged', error.message, { cause: error });
+      throw new RpcError(status.DATA_LOSS, 'its own copy is damaged');
     }
   }
 

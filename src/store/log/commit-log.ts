@@ -18,6 +18,7 @@ import type { HardState } from '../../raft/effects.ts';
 import type { EntryDesc, EntryId, SnapshotDesc } from '../../raft/entry.ts';
 import type { LoggedMembership } from '../../raft/membership.ts';
 import type { LogOnDisk } from './log-on-disk.ts';
+import type { LogRepairs } from './log-repairs.ts';
 import type { RememberedPeer } from './remembered-peer.ts';
 
 /** The owner of a directory; created once, checked in every handshake (H21, H22). */
@@ -152,20 +153,27 @@ export interface CommitLog {
   /**
    * Entries from `from` on, at least one, at most to `to` and about `sizeBytesMax` bytes. Reads the
    * disk where the cache does not reach; verifies header and payload CRC.
-   * @throws CorruptionError when bytes on disk do not match; EntriesGone.
+   * A read that meets damage reports it, and by default waits a bounded time for its repair.
+   * @throws CorruptionError when bytes on disk still do not match; EntriesGone.
    */
-  readEntries(from: LogIndex, to: LogIndex, sizeBytesMax: number): Promise<readonly StoredEntry[]>;
+  readEntries(
+    from: LogIndex,
+    to: LogIndex,
+    sizeBytesMax: number,
+    options?: { readonly waitsForRepair: boolean },
+  ): Promise<readonly StoredEntry[]>;
   /** The entry that contains the byte; null if none does. For offsets that come from outside. */
   entryAt(physicalOffset: PhysicalOffset): LogIndex | null;
   /**
    * Raw bytes of a record inside a payload, not to be modified; from memory where possible.
    * @throws EntriesGone
-   * @throws CorruptionError when its entry is damaged on the disk
+   * @throws CorruptionError when its entry is damaged on the disk, and was not repaired in time
    */
   readRecord(physicalOffset: PhysicalOffset, sizeBytes: number): Promise<Uint8Array>;
 
   /** Access past all caches, for scrubbing and verifying. */
   readonly onDisk: LogOnDisk;
+  readonly repairs: LogRepairs;
   /** Makes the next start scan the segment that holds this byte. Called before an exit for damage there. */
   distrustIndex(physicalOffset: PhysicalOffset): Promise<void>;
 

@@ -69,5 +69,10 @@ export const REPAIR_BATCH_SIZE_BYTES_MAX = BATCH_SIZE_BYTES_MAX;
 /** Entries in such a batch. A power cut may keep every other one, and each then becomes a run of its own. */
 export const REPAIR_BATCH_ENTRIES_MAX = 8192;
 
+/** The unit in which an open log is repaired: one answer of a peer, and one sync. */
+export const RESTORE_BLOCK_SIZE_BYTES = REPAIR_READ_SIZE_BYTES_MAX;
+/** After this many places in a block that no peer supplies, the rest of it waits for the next attempt. */
+export const RESTORE_GAPS_MAX = 4;
+
 /** A segment file this many segments away from the others does not belong to this log. */
 export const MISSING_SEGMENTS_MAX = 65_536;

@@ -68,6 +68,7 @@ export class LogCompaction {
   #isOutOfSpace = false;
   #retry: Timer | null = null;
   #onRetry: () => void = () => {};
+  #onFailed: () => void = () => {};
 
   constructor(parts: LogCompactionParts) {
     this.#parts = parts;
@@ -139,9 +140,31 @@ export class LogCompaction {
     lane.submitWork((over) => this.#begin(() => this.#installNow({ record, old, next, over })));
   }
 
+  /** Runs work between compactions and installations. @returns null if the log stops first, or fails */
+  holdingFiles<T>(work: () => Promise<T>): Promise<T | null> {
+    if (this.#isStopped) return Promise.resolve(null);
+    const result = this.#work.then(() => {
+      if (this.#isStopped) return null;
+      // A write never completes after a failure of the disk.
+      return Promise.race([
+        work(),
+        new Promise<null>((resolve) => {
+          this.#onFailed = () => resolve(null);
+        }),
+      ]);
+    });
+    // The caller gets the error.
+    this.#work = result.then(
+      () => {},
+      () => {},
+    );
+    return result;
+  }
+
   /** Rejects the pending compactions. */
   fail(error: FatalError): void {
     this.#failure = error;
+    this.#onFailed();
     this.#stopWaiting();
     for (const { reject } of this.#waiting) reject(error);
     this.#waiting.clear();

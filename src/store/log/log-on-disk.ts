@@ -10,6 +10,12 @@ export interface SegmentExtent {
   readonly sizeBytes: number;
 }
 
+/** Bytes of one segment; `to` is one past the last. */
+export interface LogRange {
+  readonly from: PhysicalOffset;
+  readonly to: PhysicalOffset;
+}
+
 export interface LogDamage {
   /** `device`: the page cache still holds good bytes, so readers get those. */
   readonly extent: 'device' | 'everywhere';
@@ -19,6 +25,8 @@ export interface LogDamage {
   /** The damaged entry; for a segment header, the first entry of the segment. */
   readonly index: LogIndex;
   readonly found: string;
+  /** The range that was checked. Lost bytes may lie anywhere in it. */
+  readonly range: LogRange;
 }
 
 export type CheckOutcome =

@@ -24,7 +24,6 @@ import type {
   LogWriter,
   WriterFile,
 } from '../../io/disk.ts';
-import { chainCrcOf, decodeEntryHeader, payloadProblem } from '../../protocol/log/entry-codec.ts';
 import type { HardState } from '../../raft/effects.ts';
 import {
   type EntryId,
@@ -49,8 +48,10 @@ import { LogCompaction } from './log-compaction.ts';
 import type { LogOnDisk } from './log-on-disk.ts';
 import { PeerLedger } from './peer-ledger.ts';
 import type { RememberedPeer } from './remembered-peer.ts';
+import { RepairInPlace } from './repair/repair-in-place.ts';
 import { SegmentedLogOnDisk } from './scrub/segmented-log-on-disk.ts';
 import { tableChain } from './scrub/table-chain.ts';
+import { checkAppended } from './segments/check-appended.ts';
 import type { EntryTable } from './segments/entry-table.ts';
 import { type BaseRecord, tipOfBase } from './segments/log-base.ts';
 import { rangesOfCut } from './segments/log-cut.ts';
@@ -102,6 +103,7 @@ export class SegmentedCommitLog implements CommitLog {
   readonly recovered: RecoveredOnce;
   readonly diskStats: DiskStats;
   readonly onDisk: LogOnDisk;
+  readonly repairs: RepairInPlace;
   readonly #parts: SegmentedLogParts;
   readonly #table: EntryTable;
   readonly #cache: TailCache;
@@ -135,6 +137,17 @@ export class SegmentedCommitLog implements CommitLog {
     const paths = () => this.#front.segments.paths;
     const chain = tableChain(parts.table, segmentSizeBytes, durableIndex);
     this.onDisk = new SegmentedLogOnDisk({ ...parts, paths, chain });
+    this.repairs = new RepairInPlace({
+      ...parts,
+      paths,
+      chain,
+      baseIndex: () => parts.table.base.index,
+      commitIndex: () => this.#commitIndex,
+      holdingFiles: (work) => this.#front.holdingFiles(work),
+      onRestored: () => {
+        this.#reader = new EntryReader({ ...parts, paths: paths() });
+      },
+    });
     this.#durableTerm = parts.recovered.hardState.term;
     this.#durableLast = this.#lastEntry();
     this.#noteSequence = parts.note.sequence;
@@ -201,7 +214,13 @@ export class SegmentedCommitLog implements CommitLog {
     return this.#cache.range(from, to);
   }
 
-  async readEntries(
+  readEntries(from: LogIndex, to: LogIndex, sizeBytesMax: number, { waitsForRepair = true } = {}) {
+    const read = (last: LogIndex) => this.#readEntries(from, last, sizeBytesMax);
+    const place = { from, to, sizeBytesMax };
+    return read(to).catch((error) => this.repairs.readAgain(error, place, read, waitsForRepair));
+  }
+
+  async #readEntries(
     from: LogIndex,
     to: LogIndex,
     sizeBytesMax: number,
@@ -223,7 +242,14 @@ export class SegmentedCommitLog implements CommitLog {
     return physicalOffset < this.#table.end ? this.#table.indexAt(physicalOffset) : null;
   }
 
-  async readRecord(physicalOffset: PhysicalOffset, sizeBytes: number): Promise<Uint8Array> {
+  readRecord(physicalOffset: PhysicalOffset, sizeBytes: number): Promise<Uint8Array> {
+    const read = () => this.#readRecord(physicalOffset, sizeBytes);
+    return read().catch((error) =>
+      this.repairs.readAgain(error, { physicalOffset, sizeBytes }, read),
+    );
+  }
+
+  async #readRecord(physicalOffset: PhysicalOffset, sizeBytes: number): Promise<Uint8Array> {
     const { base, firstIndex } = this.#table;
     if (physicalOffset < base.end)
       throw new EntriesGone(`The record at ${physicalOffset}`, firstIndex);
@@ -347,33 +373,10 @@ export class SegmentedCommitLog implements CommitLog {
     }
   }
 
-  /** The last check before an entry is written: its bytes match its description, and it continues the log. */
   #accept(entry: StoredEntry): void {
     const { desc, bytes } = entry;
-    const decoded = decodeEntryHeader(bytes);
-    assert(decoded.kind === 'header', 'an entry has a good header', () => ({ kind: decoded.kind }));
-    const { header } = decoded;
     const place = skipSegmentHeader(this.#table.end, this.identity.segmentSizeBytes);
-    assert(header.desc.physicalOffset === place, 'an entry follows the log', () => ({
-      desc,
-      place,
-    }));
-    assert(header.desc.index === desc.index, 'header and descriptor agree on the index');
-    assert(header.desc.term === desc.term, 'header and descriptor agree on the term');
-    assert(header.desc.sizeBytes === desc.sizeBytes, 'header and descriptor agree on the size');
-    // Memory rots too (H9): a bit that flipped since the checksum was made must not be promised.
-    assert(
-      payloadProblem(bytes, header.desc) === null,
-      'an entry is written as it was made',
-      () => ({
-        index: desc.index,
-      }),
-    );
-    assert(
-      header.chainCrc === chainCrcOf(bytes, this.lastHeaderCrc),
-      'an entry chains to the one before it',
-      () => ({ index: desc.index }),
-    );
+    const header = checkAppended(entry, place, this.lastHeaderCrc);
     this.#table.append(desc, header.headerCrc);
     this.#cache.append(entry);
     this.#writtenBytes += bytes.length;

@@ -15,6 +15,8 @@ import {
 export interface StoreRules {
   /** May an entry with this problem be used all the same (H4)? */
   readonly forgives: (problem: EntryProblem) => boolean;
+  /** May an entry with valid checksums replace damage in an open log (H5)? */
+  readonly mayRestore: (isLinkedToChain: boolean) => boolean;
   /** What start-up may make of a log whose end is not plain zeros (H3, H4). */
   readonly decideRecovery: (
     findings: RecoveryFindings,
@@ -38,6 +40,7 @@ export interface StoreRules {
 
 export const standardStoreRules: StoreRules = {
   forgives: () => false,
+  mayRestore: (isLinkedToChain) => isLinkedToChain,
   decideRecovery,
   rewriteStart,
   // The watermark is lowered before the first byte is zeroed.

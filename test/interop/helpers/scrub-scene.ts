@@ -78,22 +78,27 @@ export async function passed(cluster: TestCluster, nodeId: string): Promise<void
   });
 }
 
-/** Rot in a closed segment of a running node is found, and healed under load. */
+/** Waits until the running process has repaired something, and knows of no other damage. */
+export async function repairedInPlace(cluster: TestCluster, nodeId: string): Promise<void> {
+  await waitFor(`a repair by ${nodeId}`, async () => {
+    const metrics = await cluster.metrics(nodeId);
+    const isRepaired = (metrics?.get('mqraft_log_repairs_total') ?? 0) >= 1;
+    return isRepaired && metrics?.get('mqraft_log_damaged_blocks') === 0 ? true : null;
+  });
+  match(cluster.logOf(nodeId), /"event":"repair\.restored"/);
+}
+
+/** Rot in a closed segment of a running node is found, and healed without a restart under load. */
 export async function findsRotIn(role: 'leader' | 'follower'): Promise<void> {
   await owning(async (owner) => {
     const group = await underLoad(owner, `scrub-${role}`, FAST_SCRUB, role);
     const { cluster, load, topic, victim, endpoints } = group;
     await passed(cluster, victim);
+    const leader = await cluster.leader();
     flipIn(cluster, victim);
-    equal(await cluster.exitOf(victim), 76);
-    const log = cluster.logOf(victim);
-    match(log, /"event":"scrub\.damage_found"/);
-    match(log, /This node ends, and fetches what is lost/);
-    equal(log.includes('"event":"scrub.handing_over"'), role === 'leader');
-    await sentMore(load, 100);
-    await cluster.startNode(victim);
-    match(cluster.logOf(victim), /"event":"repair\.done"/);
-    await passed(cluster, victim);
+    await repairedInPlace(cluster, victim);
+    match(cluster.logOf(victim), /"event":"scrub\.damage_found"/);
+    equal(await cluster.leader(), leader);
     await sentMore(load, 100);
     await load.stop();
     await cluster.converged();

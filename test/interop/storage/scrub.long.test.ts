@@ -3,7 +3,13 @@ import { equal, match, ok } from 'node:assert/strict';
 import { suite, test } from 'node:test';
 import { aWorkingDirectory, mqRaft } from '../helpers/dev-process.ts';
 import { owning } from '../helpers/owner.ts';
-import { findsRotIn, flipIn, NO_SCRUB, underLoad } from '../helpers/scrub-scene.ts';
+import {
+  findsRotIn,
+  flipIn,
+  NO_SCRUB,
+  repairedInPlace,
+  underLoad,
+} from '../helpers/scrub-scene.ts';
 
 suite('scrubbing', { timeout: 240_000 }, () => {
   test('rot in a closed segment of a running leader is found, and healed under load', () =>
@@ -41,8 +47,7 @@ suite('scrubbing', { timeout: 240_000 }, () => {
       );
       equal(damaged.code, 8, damaged.stdout + damaged.stderr);
       match(damaged.stdout.replace(/\s+/g, ' '), /is damaged: found bytes that are not entry/);
-      equal(await cluster.exitOf(victim), 76);
-      await cluster.startNode(victim);
+      await repairedInPlace(cluster, victim);
       await load.stop();
       await cluster.converged();
       const whole = await mqRaft(owner, cwd, 'verify', '--endpoints', endpoints);

@@ -16,6 +16,7 @@ import type { RoomEvent } from '../../../store/log/segments/disk-space.ts';
 import type { DerivedEvent } from '../../../store/state/open-derived-state.ts';
 import type { SnapshotFileEvent } from '../../../store/state/snapshot/snapshot-files.ts';
 import type { Logger } from '../../process/logger.ts';
+import { logLiveRepairEvent } from './repair-logging.ts';
 
 export function logRoles(logger: Logger, replica: Replica): void {
   replica.onRoleChange(({ role, term, leader }) => {
@@ -40,10 +41,7 @@ export function logReplicaEvent(logger: Logger, event: ReplicaEvent): void {
       logger.info({ event: 'raft.membership_changed', ...fields }, 'The membership has changed');
       return;
     case 'snapshotIgnored':
-      logger.warn(
-        { event: 'snapshot.ignored', ...fields },
-        'The snapshot to install is missing here: it will be offered again',
-      );
+      logger.warn({ event: 'snapshot.ignored', ...fields }, 'Waits for the snapshot to be offered');
       return;
     case 'snapshotTaken':
     case 'snapshotNotTaken':
@@ -64,6 +62,11 @@ export function logReplicaEvent(logger: Logger, event: ReplicaEvent): void {
     case 'backupPinEnded':
     case 'backupSourceRotten':
       logBackupEvent(logger, event);
+      return;
+    case 'readFoundDamage':
+    case 'logRestored':
+    case 'damageStays':
+      logLiveRepairEvent(logger, event);
       return;
     case 'refusedByGroup':
       logger.error(
@@ -339,6 +342,9 @@ export function logIntegrityEvent(logger: Logger, event: IntegrityEvent): void {
         { event: 'scrub.read_flaky', ...fields },
         'A read failed its check but succeeded when repeated: check cables, memory and the controller',
       );
+      return;
+    case 'scrubNotSaved':
+      logger.warn({ event: 'scrub.not_saved', ...fields }, 'Cannot save the progress of the pass');
       return;
     case 'scrubPassed':
       logger.info({ event: 'scrub.passed', ...fields }, 'The whole log was read again');

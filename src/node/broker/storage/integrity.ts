@@ -15,9 +15,11 @@ import {
   CHECKPOINT_SIZE_BYTES,
 } from '../../../replica/consistency-check/limits.ts';
 import { DamageResponse } from '../../../replica/damage-response.ts';
+import type { LiveRepairStatus } from '../../../replica/repair/live-repair.ts';
 import type { RunningReplica } from '../../../replica/replica-options.ts';
 import { type VerifyService, verifyService } from '../../../replica/verify/verify-service.ts';
 import type { LogDamage } from '../../../store/log/log-on-disk.ts';
+import { ScrubTimes } from '../../../store/log/scrub/scrub-times.ts';
 import {
   Scrubber,
   type ScrubEvent,
@@ -59,7 +61,8 @@ export function startIntegrity(parts: IntegrityParts): Integrity {
   const onEvent = (event: IntegrityEvent): void => logIntegrityEvent(logger, event);
   const common = { replica, clock, onEvent, onFatal: exitWith };
   const response = new DamageResponse(common);
-  const onDamage = (damage: LogDamage): void => response.onDamage(damage);
+  replica.repair.onRestartNeeded((damage) => response.endWhenSpared(damage));
+  const onDamage = (damage: LogDamage): void => replica.repair.report(damage);
   const scrubber = scrubberOf(parts, onEvent, onDamage);
   const judge = new CheckpointJudge({
     ...common,
@@ -91,7 +94,7 @@ export function startIntegrity(parts: IntegrityParts): Integrity {
   return {
     verify,
     report: () => ({
-      scrub: scrubber === null ? null : { ...reportOf(scrubber.progress), damage: response.damage },
+      ...logReportOf(scrubber, replica.repair.status),
       checkpoints: {
         lastIndex: replica.state.checkpoints().at(-1)?.index ?? null,
         agreedIndex: judge.agreedIndex,
@@ -107,7 +110,7 @@ export function startIntegrity(parts: IntegrityParts): Integrity {
 }
 
 function scrubberOf(
-  { options, replica, clock }: IntegrityParts,
+  { options, replica, disk, clock }: IntegrityParts,
   onEvent: (event: ScrubEvent) => void,
   onDamage: (damage: LogDamage) => void,
 ): Scrubber | null {
@@ -115,6 +118,7 @@ function scrubberOf(
   if (limits === null) return null;
   return new Scrubber({
     log: replica.log.onDisk,
+    times: new ScrubTimes(disk, options.directory),
     clock,
     limits,
     onFatal: exitWith,
@@ -131,6 +135,13 @@ function scrubNow(scrubber: Scrubber | null): string | null {
   if (scrubber.passNow()) return 'A pass over the whole log begins.';
   const { passDoneBytes, passTotalBytes } = scrubber.progress;
   return `A pass is under way: ${passDoneBytes} of ${passTotalBytes} bytes are read.`;
+}
+
+function logReportOf(scrubber: Scrubber | null, repair: LiveRepairStatus) {
+  // Older command lines show damage only as part of the scrubber's report.
+  const scrub =
+    scrubber === null ? null : { ...reportOf(scrubber.progress), damage: repair.damage };
+  return { scrub, repair };
 }
 
 function reportOf(progress: ScrubProgress) {

@@ -27,7 +27,7 @@ export function checkOffered(
     return { entries: anchor === 'first' ? entries : entries.reverse(), problem };
   };
   for (const entry of anchor === 'first' ? offered : offered.toReversed()) {
-    const checked = checkedAlone(entry, segmentSizeBytes);
+    const checked = checkedAlone(entry.bytes, segmentSizeBytes);
     if (typeof checked === 'string') return end(checked);
     const neighbour = entries.at(-1);
     if (neighbour !== undefined) {
@@ -42,7 +42,7 @@ export function checkOffered(
 }
 
 /** @returns a description of the problem if the entry is bad */
-function checkedAlone({ bytes }: StoredEntry, segmentSizeBytes: number): CheckedEntry | string {
+export function checkedAlone(bytes: Uint8Array, segmentSizeBytes: number): CheckedEntry | string {
   const verified = verifyEntry(bytes);
   if (verified.kind !== 'entry') return `a bad entry came: ${verified.kind}`;
   const { header } = verified;

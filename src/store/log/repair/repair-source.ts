@@ -39,19 +39,50 @@ export interface RepairSource {
 
 export const NOTHING_COMMITTED: EntryId = { index: LogIndex(0), term: Term(0) };
 
-type Readable = Pick<CommitLog, 'identity' | 'base' | 'readEntries' | 'headerCrcAt'>;
+type Readable = Pick<CommitLog, 'identity' | 'base' | 'readEntries' | 'headerCrcAt' | 'repairs'>;
 
-/** The log of a replica in service. */
+/** Two replicas that waited for their own repairs could not supply each other. */
+const AT_ONCE = { waitsForRepair: false };
+
+/**
+ * The log of a replica in service. Its `read` throws CorruptionError if the anchor is damaged here: an empty answer
+ * would tell the caller that this replica never had the entry.
+ */
 export function sourceOf(log: Readable, commitIndex: () => LogIndex): RepairSource {
   return {
     identity: log.identity,
     read: async (range) => {
-      // Taken before the read: committed entries cannot be truncated while it runs.
-      const committed = await committedIn(log, commitIndex());
-      const entries = await entriesIn(log, range);
-      return { entries, committed, firstIndex: firstIndexOf(log) };
+      try {
+        // Taken before the read: committed entries cannot be truncated while it runs.
+        const committed = await committedIn(log, commitIndex());
+        const entries = await entriesIn(log, range);
+        return { entries, committed, firstIndex: firstIndexOf(log) };
+      } catch (error) {
+        if (!(error instanceof CorruptionError)) throw error;
+        const entries = await salvaged(log, range);
+        if (entries.length === 0) throw error;
+        // They may be stale, so the caller must prove them by its own chain.
+        return { entries, committed: NOTHING_COMMITTED, firstIndex: firstIndexOf(log) };
+      }
     },
   };
+}
+
+/** The entries from the anchor up to the damage. */
+async function salvaged(log: Readable, range: RepairRange): Promise<readonly StoredEntry[]> {
+  const [anchor, step] = range.anchor === 'first' ? [range.from, 1] : [range.to, -1];
+  const near = await log.repairs.salvage(anchor);
+  const byIndex = new Map<number, StoredEntry>(near.map((entry) => [entry.desc.index, entry]));
+  const entries: StoredEntry[] = [];
+  let sizeBytes = 0;
+  for (let index: number = anchor; index >= range.from && index <= range.to; index += step) {
+    const entry = byIndex.get(index);
+    if (entry === undefined) break;
+    sizeBytes += entry.bytes.length;
+    if (entries.length > 0 && sizeBytes > range.sizeBytesMax) break;
+    entries.push(entry);
+  }
+  return step === 1 ? entries : entries.reverse();
 }
 
 function firstIndexOf({ base }: Readable): LogIndex {
@@ -62,7 +93,7 @@ async function committedIn(log: Readable, index: LogIndex): Promise<EntryId> {
   if (index === 0) return NOTHING_COMMITTED;
   const base = tipOfBase(log.base);
   if (index <= base.index) return { index: base.index, term: base.term };
-  const [last] = await unlessGone(() => log.readEntries(index, index, 1));
+  const [last] = await unlessGone(() => log.readEntries(index, index, 1, AT_ONCE));
   // If it was compacted meanwhile, the base is a later committed entry.
   return last?.desc ?? tipOfBase(log.base);
 }
@@ -95,7 +126,7 @@ async function readForth(log: Readable, range: RepairRange): Promise<readonly St
   if (log.headerCrcAt(from) === null) return [];
   let to = Math.min(range.to, from + REPAIR_READ_ENTRIES_MAX - 1);
   while (log.headerCrcAt(LogIndex(to)) === null) to = from + Math.floor((to - from) / 2);
-  return log.readEntries(from, LogIndex(to), sizeBytesMax);
+  return log.readEntries(from, LogIndex(to), sizeBytesMax, AT_ONCE);
 }
 
 /** The log only reads forwards, so this retries with fewer entries until the last one fits the size bound. */
@@ -109,7 +140,7 @@ async function readBack(log: Readable, range: RepairRange): Promise<readonly Sto
       count = Math.ceil(count / 2);
       continue;
     }
-    const entries = await log.readEntries(from, to, sizeBytesMax);
+    const entries = await log.readEntries(from, to, sizeBytesMax, AT_ONCE);
     if (entries.at(-1)?.desc.index === to || count === 1) return entries;
     count = Math.max(1, Math.min(Math.floor(count / 2), entries.length));
   }

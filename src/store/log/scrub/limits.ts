@@ -1,13 +1,18 @@
 /** Bounds of reading the log in the background, each with its reason. */
 import { KIB, MIB } from '../../../base/sizes.ts';
 
-/** The lowest rate, however small the log: the progress of a pass is lost when the process ends. */
+/** The lowest rate, however small the log, so that a node that runs only briefly still gets on. */
 export const SCRUB_BYTES_PER_SECOND_MIN = MIB;
 /**
  * Each pass is paced to end before the next begins. With two per period, every byte is read at least once per
  * period, even though new segments shift the order of a pass.
  */
 export const SCRUB_PASSES_PER_PERIOD = 2;
+
+/** How much of a pass a kill can lose. Each save costs two syncs. */
+export const SCRUB_SAVE_INTERVAL_MS = 10_000;
+/** The times of a million segments. A larger file is damaged. */
+export const SCRUB_TIMES_SIZE_BYTES_MAX = 16 * MIB;
 
 /** Size of one read, unless an entry is larger; small, so that other I/O does not wait long behind it. */
 export const SCRUB_READ_SIZE_BYTES = 512 * KIB;

@@ -2,9 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { ManualClock } from '../../../../test/memory/manual-clock.ts';
+import { MemoryDisk } from '../../../../test/memory/memory-disk.ts';
 import { MIB } from '../../../base/sizes.ts';
 import { advance, LogIndex, PhysicalOffset } from '../../../base/units.ts';
 import type { CheckOutcome, LogDamage, LogOnDisk } from '../log-on-disk.ts';
+import { SCRUB_SAVE_INTERVAL_MS } from './limits.ts';
+import { ScrubTimes } from './scrub-times.ts';
 import { Scrubber, type ScrubEvent, type ScrubLimits } from './scrubber.ts';
 
 const HOUR_MS = 3_600_000;
@@ -49,10 +52,12 @@ function scrubbing(
   clock: ManualClock,
   limits: ScrubLimits = WEEK,
   pending = { ms: 0 },
+  disk = new MemoryDisk(),
 ) {
   const events: ScrubEvent[] = [];
   const scrubber = new Scrubber({
     log,
+    times: new ScrubTimes(disk, '/store'),
     clock,
     limits,
     oldestPendingMs: () => pending.ms,
@@ -65,7 +70,7 @@ function scrubbing(
   return { scrubber, events, pending };
 }
 
-test('a pass reads every entry once, newest segment first, and ends within half the period', async () => {
+test('a pass reads every entry once, oldest segment first, and ends within half the period', async () => {
   const clock = new ManualClock();
   const log = new CountedLog(clock, 3, MIB);
   const { scrubber, events } = scrubbing(log, clock);
@@ -73,7 +78,7 @@ test('a pass reads every entry once, newest segment first, and ends within half 
   const indices = log.reads.map(({ index }) => index);
   assert.deepEqual(
     indices,
-    [21, 11, 1].flatMap((first) => Array.from({ length: 10 }, (_, i) => first + i)),
+    [1, 11, 21].flatMap((first) => Array.from({ length: 10 }, (_, i) => first + i)),
   );
   assert.deepEqual(
     events.map(({ kind }) => kind),
@@ -149,14 +154,18 @@ test('each damage is reported in each pass, and the pass goes on behind it', asy
   const log = new CountedLog(clock, 2, 1_000);
   for (const index of [3, 14]) {
     const place = { path: 'x', position: 7, index: LogIndex(index), found: 'y' };
-    log.damaged.set(index, { extent: 'everywhere', ...place });
+    log.damaged.set(index, {
+      extent: 'everywhere',
+      ...place,
+      range: { from: PhysicalOffset(0), to: PhysicalOffset(8) },
+    });
   }
   const { scrubber, events } = scrubbing(log, clock, { ...WEEK, periodMs: 20_000 });
   await clock.advanceSettling(9_000);
   const found = events.flatMap((event) =>
     event.kind === 'scrubFound' ? [event.damage.index] : [],
   );
-  assert.deepEqual(found, [14, 3]);
+  assert.deepEqual(found, [3, 14]);
   assert.equal(log.reads.length, 20);
   await clock.advanceSettling(10_000);
   assert.equal(scrubber.progress.findingCount, 4);
@@ -197,4 +206,70 @@ test('a pass that is asked for begins at once, unless one is under way', async (
   assert.ok(log.reads.length > readCount, 'it has begun');
   assert.equal(scrubber.passNow(), false);
   await scrubber.stop();
+});
+
+test('a node that is killed again and again reads no entry twice before it has read them all', async () => {
+  const lives = fc.record({
+    segmentCount: fc.integer({ min: 2, max: 6 }),
+    lifeMs: fc.integer({ min: 2 * SCRUB_SAVE_INTERVAL_MS + 1, max: 150_000 }),
+    grows: fc.boolean(),
+  });
+  await fc.assert(
+    fc.asyncProperty(lives, async ({ segmentCount, lifeMs, grows }) => {
+      const clock = new ManualClock();
+      // Each read takes one interval, so a kill loses at most one of them.
+      const log = new CountedLog(clock, segmentCount, (SCRUB_SAVE_INTERVAL_MS / 1_000) * MIB);
+      const unread = new Set(Array.from({ length: 10 * segmentCount }, (_, i) => i + 1));
+      let disk = new MemoryDisk();
+      for (let life = 1; unread.size > 0; life++) {
+        assert.ok(life <= 5 * segmentCount, `${unread.size} entries are never read`);
+        const { scrubber } = scrubbing(log, clock, WEEK, { ms: 0 }, disk);
+        await clock.advanceSettling(lifeMs);
+        disk = disk.killed();
+        // It never ends if it has something to save.
+        void scrubber.stop();
+        for (const [i, { index }] of log.reads.splice(0).entries()) {
+          assert.ok(unread.delete(index) || i === 0 || unread.size === 0, `${index} is read again`);
+        }
+        if (grows) log.segmentCount += 1;
+      }
+    }),
+    { numRuns: 20 },
+  );
+});
+
+test('a pass that resumes inside a segment still reads every entry once', async () => {
+  const clock = new ManualClock();
+  const [log, disk] = [new CountedLog(clock, 2, MIB), new MemoryDisk()];
+  const first = scrubbing(log, clock, WEEK, { ms: 0 }, disk);
+  await clock.advanceSettling(12_500);
+  await first.scrubber.stop();
+  assert.equal(log.reads.splice(0).length, 13);
+  const second = scrubbing(log, clock, WEEK, { ms: 0 }, disk);
+  await clock.advanceSettling(HOUR_MS);
+  await second.scrubber.stop();
+  assert.deepEqual(
+    log.reads.map(({ index }) => index),
+    [14, 15, 16, 17, 18, 19, 20, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13],
+  );
+});
+
+test('whatever its file holds, and if it cannot be written, a pass reads the whole log', async () => {
+  await fc.assert(
+    fc.asyncProperty(fc.uint8Array({ maxLength: 60 }), async (bytes) => {
+      const clock = new ManualClock();
+      const [log, disk] = [new CountedLog(clock, 2, 1_000), new MemoryDisk()];
+      await disk.writeFile('/store/scrubbed', bytes);
+      disk.limitTo(0);
+      const { scrubber, events } = scrubbing(log, clock, WEEK, { ms: 0 }, disk);
+      await clock.advanceSettling(1_000);
+      await scrubber.stop();
+      assert.equal(new Set(log.reads.map(({ index }) => index)).size, 20);
+      assert.deepEqual(
+        events.map(({ kind }) => kind),
+        ['scrubNotSaved', 'scrubPassed'],
+      );
+    }),
+    { numRuns: 20 },
+  );
 });

@@ -2,24 +2,27 @@
  * Rereads the whole log slowly and repeatedly, so that rot is found while the other replicas still have good copies
  * (H4).
  *
- * A pass goes from the newest segment to the oldest: progress is not kept across starts, and the newest data has
- * been read least often. A pass ends within the period if the rate allows; otherwise `isLate` is set. The scrubber
- * paces its reads, and pauses while log writes wait for the disk.
+ * A pass starts with the segment that was not checked for longest, also across restarts (scrub-times.ts). It ends
+ * within the period if the rate allows; otherwise `isLate` is set. The scrubber paces its reads, and pauses while log
+ * writes wait for the disk.
  *
- * Not here: the response to damage (replica/damage-response.ts).
+ * Not here: the response to damage (replica/repair/live-repair.ts).
  */
-import type { PhysicalOffset } from '../../../base/units.ts';
+import { advance, type PhysicalOffset } from '../../../base/units.ts';
 import type { Clock } from '../../../io/clock.ts';
+import { DiskError } from '../../../io/disk.ts';
 import { pause } from '../../../io/pause.ts';
 import type { LogDamage, LogOnDisk, SegmentExtent } from '../log-on-disk.ts';
 import {
   SCRUB_BYTES_PER_SECOND_MIN,
   SCRUB_PASSES_PER_PERIOD,
   SCRUB_READ_SIZE_BYTES,
+  SCRUB_SAVE_INTERVAL_MS,
   SCRUB_YIELD_PAUSE_MS,
   SCRUB_YIELD_PAUSES_MAX,
   SCRUB_YIELD_PENDING_MS,
 } from './limits.ts';
+import type { ScrubStep, ScrubTimes } from './scrub-times.ts';
 
 export interface ScrubLimits {
   readonly bytesPerSecondMax: number;
@@ -31,6 +34,8 @@ export type ScrubEvent =
   | { readonly kind: 'scrubFound'; readonly damage: LogDamage }
   /** A read was bad and its repetition good: a fault of cable, memory or controller. */
   | { readonly kind: 'scrubReadFlaky'; readonly segment: PhysicalOffset }
+  /** The next start may repeat a part of the pass. */
+  | { readonly kind: 'scrubNotSaved'; readonly problem: string }
   | {
       readonly kind: 'scrubPassed';
       readonly readBytes: number;
@@ -40,6 +45,7 @@ export type ScrubEvent =
 
 export interface ScrubberOptions {
   readonly log: LogOnDisk;
+  readonly times: ScrubTimes;
   readonly clock: Clock;
   readonly limits: ScrubLimits;
   /** Age of the oldest log write that waits for the disk. */
@@ -87,6 +93,8 @@ export class Scrubber {
     isFromDevice: null,
   };
   #running: Promise<void> | null = null;
+  /** Monotonic; when the oldest progress that is not saved was made. */
+  #unsavedSinceMs: number | null = null;
   /** Ends the rest between two passes; null while one is under way. */
   #resting: AbortController | null = null;
 
@@ -116,13 +124,15 @@ export class Scrubber {
   }
 
   async #run(): Promise<void> {
-    const { clock, limits, onEvent } = this.#options;
+    const { clock, limits, times, onEvent } = this.#options;
+    await times.load();
     const passMs = limits.periodMs / SCRUB_PASSES_PER_PERIOD;
     // Ends when the owner stops.
     while (!this.#stopping.signal.aborted) {
       const startedMs = clock.monotonicMs();
       const { findingCount, readBytes } = this.#progress;
       const isWhole = await this.#pass(passMs);
+      await this.#save();
       if (!isWhole) return;
       const tookMs = clock.monotonicMs() - startedMs;
       this.#note({
@@ -151,37 +161,52 @@ export class Scrubber {
 
   /** @returns false when it was stopped */
   async #pass(passMs: number): Promise<boolean> {
-    const extents = this.#options.log.segments().toReversed();
+    const { log, times, clock } = this.#options;
+    const extents = log.segments();
     const totalBytes = extents.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
     const bytesPerSecond = paceOf(totalBytes, passMs, this.#options.limits);
     this.#note({ passDoneBytes: 0, passTotalBytes: totalBytes, bytesPerSecond });
-    for (const extent of extents) {
-      if (!(await this.#readSegment(extent, bytesPerSecond))) return false;
+    for (const step of times.plan(extents, clock.wallMs())) {
+      if (!(await this.#readSegment(step, bytesPerSecond))) return false;
     }
     return true;
   }
 
-  async #readSegment(extent: SegmentExtent, bytesPerSecond: number): Promise<boolean> {
-    const { log, clock } = this.#options;
+  async #readSegment(step: ScrubStep, bytesPerSecond: number): Promise<boolean> {
+    const { log, times, clock } = this.#options;
     const { signal } = this.#stopping;
-    let next = extent.firstIndex;
-    while (next <= extent.lastIndex) {
+    let next = step.from;
+    while (next <= step.to) {
       if (!(await this.#waitForWrites())) return false;
       this.#note({ state: 'reading' });
-      const outcome = await log.check(next, extent.lastIndex, SCRUB_READ_SIZE_BYTES);
+      const outcome = await log.check(next, step.to, SCRUB_READ_SIZE_BYTES);
       // The log was truncated or compacted here; the next pass reads what is there now.
       if (outcome.kind === 'gone') return !signal.aborted;
       this.#noteRead(outcome.sizeBytes);
       if (outcome.kind === 'damaged') for (const damage of outcome.damages) this.#report(damage);
       else {
         this.#note({ isFromDevice: outcome.isFromDevice });
-        if (outcome.wasFlaky) this.#reportFlaky(extent);
+        if (outcome.wasFlaky) this.#reportFlaky(step.extent);
       }
-      next = (outcome.lastIndex + 1) as typeof next;
+      next = advance(outcome.lastIndex, 1);
+      times.note(step, outcome.lastIndex, clock.wallMs());
+      this.#unsavedSinceMs ??= clock.monotonicMs();
+      if (clock.monotonicMs() - this.#unsavedSinceMs >= SCRUB_SAVE_INTERVAL_MS) await this.#save();
       const waitMs = (outcome.sizeBytes * 1_000) / bytesPerSecond;
       if (!(await pause(clock, waitMs, signal))) return false;
     }
     return true;
+  }
+
+  async #save(): Promise<void> {
+    if (this.#unsavedSinceMs === null) return;
+    this.#unsavedSinceMs = null;
+    try {
+      await this.#options.times.save();
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      this.#options.onEvent({ kind: 'scrubNotSaved', problem: error.message });
+    }
   }
 
   /** @returns false when it was stopped */

@@ -9,7 +9,15 @@
 import { advance, LogIndex } from '../../../base/units.ts';
 import { type Disk, DiskError } from '../../../io/disk.ts';
 import type { CheckOutcome, LogDamage, LogOnDisk, SegmentExtent } from '../log-on-disk.ts';
-import { type Judgement, judge, type Stretch, type StretchParts, stretchOf } from './stretch.ts';
+import { SCRUB_READ_ENTRIES_MAX } from './limits.ts';
+import {
+  type Judgement,
+  judge,
+  rangeOf,
+  type Stretch,
+  type StretchParts,
+  stretchOf,
+} from './stretch.ts';
 
 export interface LogOnDiskParts extends StretchParts {
   readonly disk: Pick<Disk, 'read' | 'readPastCache'>;
@@ -37,7 +45,8 @@ export class SegmentedLogOnDisk implements LogOnDisk {
     reused?: Uint8Array,
   ): Promise<CheckOutcome> {
     const { chain } = this.#parts;
-    const stretch = await stretchOf(this.#parts, from, to, sizeBytesMax);
+    const end = LogIndex(Math.min(to, from + SCRUB_READ_ENTRIES_MAX - 1));
+    const stretch = await stretchOf(this.#parts, from, end, sizeBytesMax);
     if (stretch === null) return { kind: 'gone' };
     const { path, before, last, sizeBytes } = stretch;
     const read = { lastIndex: LogIndex(Math.min(last.index, to)), sizeBytes };
@@ -54,7 +63,12 @@ export class SegmentedLogOnDisk implements LogOnDisk {
     if (second.problems.length === 0) return good(second, true);
     const damages = second.problems.map((problem): LogDamage => {
       const isCached = !remembered.problems.some(({ position }) => position === problem.position);
-      return { extent: isCached ? 'device' : 'everywhere', path, ...problem };
+      return {
+        extent: isCached ? 'device' : 'everywhere',
+        path,
+        ...problem,
+        range: rangeOf(stretch),
+      };
     });
     return { kind: 'damaged', ...read, damages };
   }
@@ -78,6 +92,6 @@ export class SegmentedLogOnDisk implements LogOnDisk {
 }
 
 /** A lost sector or a lost file. */
-export function isLoss(error: unknown): error is DiskError {
+function isLoss(error: unknown): error is DiskError {
   return error instanceof DiskError && (error.code === 'EIO' || error.code === 'ENOENT');
 }

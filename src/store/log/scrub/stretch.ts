@@ -1,13 +1,13 @@
 /** A part of one segment between known tips: the unit in which an open log is checked and repaired. */
-import { advance, type LogIndex, type PhysicalOffset } from '../../../base/units.ts';
+import { advance, LogIndex, type PhysicalOffset } from '../../../base/units.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { Tip } from '../commit-log.ts';
 import type { KnownChain } from '../known-chain.ts';
+import type { LogRange } from '../log-on-disk.ts';
 import { type LogPaths, segmentStartOf } from '../segments/log-paths.ts';
 import { encodeSegmentHeader, type LogNames, segmentHeaderAfter } from '../segments/segment.ts';
 import type { FoundEntry } from '../walk/examine-entry.ts';
 import { LogWalker } from '../walk/log-walker.ts';
-import { SCRUB_READ_ENTRIES_MAX } from './limits.ts';
 
 export interface StretchParts {
   readonly chain: KnownChain;
@@ -55,14 +55,13 @@ export async function stretchOf(
   to: LogIndex,
   sizeBytesMax: number,
 ): Promise<Stretch | null> {
-  const end = Math.min(to, from + SCRUB_READ_ENTRIES_MAX - 1);
   let before: Tip | undefined;
   const tips: Tip[] = [];
   for (const tip of await chain.tipsFrom(from)) {
     if (before === undefined) before = tip;
     else if (tips.length > 0 && tip.end - before.end > sizeBytesMax) break;
     else tips.push(tip);
-    if (tip.index >= end) break;
+    if (tip.index >= to) break;
   }
   const last = tips.at(-1);
   if (before === undefined || last === undefined) return null;
@@ -75,8 +74,38 @@ export async function stretchOf(
   return { names: identity, ...place, sizeBytes: last.end - before.end, head, before, tips, last };
 }
 
+/**
+ * The smallest stretch that covers the durable bytes of a range, as far as they lie in the segment of its first byte.
+ * @returns null if that byte is not in the log, or not durable
+ */
+export async function stretchOver(
+  parts: StretchParts,
+  from: PhysicalOffset,
+  sizeBytes: number,
+): Promise<Stretch | null> {
+  const { chain } = parts;
+  const extent = chain.segments().findLast(({ startOffset }) => startOffset <= from);
+  if (extent === undefined || from >= extent.startOffset + extent.sizeBytes) return null;
+  /** The last entry whose preceding known tip ends at or before the offset. */
+  const indexAt = async (offset: number): Promise<LogIndex> => {
+    let [low, high] = [extent.firstIndex, extent.lastIndex];
+    while (low < high) {
+      const middle = LogIndex(Math.ceil((low + high) / 2));
+      const [before] = await chain.tipsFrom(middle);
+      if (before !== undefined && before.end <= offset) low = middle;
+      else high = advance(middle, -1);
+    }
+    return low;
+  };
+  return stretchOf(parts, await indexAt(from), await indexAt(from + sizeBytes - 1), Infinity);
+}
+
+export function rangeOf({ before, last }: Stretch): LogRange {
+  return { from: before.end, to: last.end };
+}
+
 /** A walker over the bytes of the stretch, at its first entry. */
-export function walkerOver(stretch: Stretch, bytes: Uint8Array): LogWalker {
+function walkerOver(stretch: Stretch, bytes: Uint8Array): LogWalker {
   const { names, path, segment, position, before } = stretch;
   const walker = new LogWalker(names, before);
   walker.open({

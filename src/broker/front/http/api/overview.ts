@@ -104,7 +104,8 @@ function nodeRow(
   const { grpc, http, nodeId, raft, report } = node;
   const member = members?.members.find((each) => each.nodeId === nodeId);
   const isLearner = member?.role === 'learner' && report?.role !== 'leader';
-  const trouble = report?.checkpoints.divergence ?? report?.scrub?.damage ?? '';
+  const trouble =
+    report?.checkpoints.divergence ?? report?.repair?.damage ?? report?.scrub?.damage ?? '';
   return {
     grpc,
     http,

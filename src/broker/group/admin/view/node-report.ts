@@ -9,6 +9,7 @@ import type {
   CertificateReport,
   CheckpointReport,
   NodeReport,
+  RepairReport,
   RoomReport,
   ScrubReport,
 } from '../../../common/broker-api.ts';
@@ -17,6 +18,7 @@ import type {
 export interface IntegrityReport {
   /** null: scrubbing is switched off. */
   readonly scrub: ScrubReport | null;
+  readonly repair?: RepairReport;
   readonly checkpoints: CheckpointReport;
   /** Default: TLS is switched off. */
   readonly certificate?: CertificateReport | null;
@@ -39,7 +41,15 @@ export function transactionCounts({
 export function nodeReport(
   replica: Replica,
   room: RoomReport | null,
-  { scrub, checkpoints, certificate = null, exposure, security, nameConflict }: IntegrityReport,
+  {
+    scrub,
+    repair,
+    checkpoints,
+    certificate = null,
+    exposure,
+    security,
+    nameConflict,
+  }: IntegrityReport,
 ): NodeReport {
   const { peers, firstIndex, keptBytes, install, ...own } = replica.status();
   const { paused } = replica.state.admin;
@@ -71,6 +81,7 @@ export function nodeReport(
     transactions: transactionCounts(replica),
     ...(nameConflict !== undefined && { nameConflict }),
     ...(paused.length > 0 && { paused: pausedText(paused) }),
+    ...(repair !== undefined && repair.restoredCount + repair.blockCount > 0 && { repair }),
     ...(exposure !== undefined && { exposure }),
     ...(security !== undefined && { security }),
   };
