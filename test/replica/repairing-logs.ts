@@ -1,6 +1,6 @@
 /** Three open logs with the same entries, on disks in memory, each with a repair that asks the other two. */
 import assert from 'node:assert/strict';
-import { LogIndex, NodeId } from '../../src/base/units.ts';
+import { LogIndex, NodeId, Term } from '../../src/base/units.ts';
 import { type Disk, DiskError } from '../../src/io/disk.ts';
 import { LiveRepair, type LiveRepairEvent } from '../../src/replica/repair/live-repair.ts';
 import type { CommitLog, StoredEntry } from '../../src/store/log/commit-log.ts';
@@ -41,6 +41,8 @@ export interface RepairingLog {
 export interface RepairingOptions {
   readonly segmentSizeBytes?: number;
   readonly segmentCount?: number;
+  /** Further entries, without a payload. */
+  readonly smallCount?: number;
   readonly memberCount?: number;
   /** For the first log, as is the next. */
   readonly rules?: StoreRules;
@@ -54,9 +56,15 @@ export class RepairingLogs {
   readonly chain;
   readonly all: RepairingLog[] = [];
 
-  private constructor({ segmentSizeBytes = 16_384, segmentCount = 4 }: RepairingOptions) {
+  private constructor({
+    segmentSizeBytes = 16_384,
+    segmentCount = 4,
+    smallCount = 0,
+  }: RepairingOptions) {
     this.segmentSizeBytes = segmentSizeBytes;
     this.chain = chainOfSegments(segmentSizeBytes, segmentCount);
+    const small = { payload: new Uint8Array(0), term: Term(1), type: 'noop' } as const;
+    for (let i = 0; i < smallCount; i++) this.chain.append(small);
   }
 
   static async opened(options: RepairingOptions = {}): Promise<RepairingLogs> {

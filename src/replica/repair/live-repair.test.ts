@@ -122,6 +122,19 @@ test('one read in a missing segment of several blocks has all of it restored', a
   assertWhole(logs, own, right);
 });
 
+test('damage is found behind thousands of small entries in one block', async () => {
+  const logs = await RepairingLogs.opened({
+    segmentSizeBytes: MIB,
+    segmentCount: 0,
+    smallCount: 3_000,
+  });
+  const own = logs.at(0);
+  const right = logs.bytesOf(own);
+  logs.flip(own, logs.chain.end - 1);
+  await logs.scrub(own);
+  assertWhole(logs, own, right);
+});
+
 async function afterALie(rules = standardStoreRules) {
   const logs = await RepairingLogs.opened({ rules });
   const [own, liar] = [logs.at(0), logs.at(1)];

@@ -10,7 +10,7 @@ export interface KnownChain {
   /** Ascending. */
   segments(): readonly SegmentExtent[];
   /**
-   * The last known tip before entry `index`, then every later one up to the last durable entry of its segment.
+   * The last known tip before entry `index`, then at least one later one, at most to the last durable entry of its segment.
    * Nothing if the entry is not in the log, or not durable. The caller iterates at once, and may stop early.
    *
    * Tips may be sparse, but the bytes between two of them are read in one piece.

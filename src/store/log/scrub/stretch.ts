@@ -55,14 +55,7 @@ export async function stretchOf(
   to: LogIndex,
   sizeBytesMax: number,
 ): Promise<Stretch | null> {
-  let before: Tip | undefined;
-  const tips: Tip[] = [];
-  for (const tip of await chain.tipsFrom(from)) {
-    if (before === undefined) before = tip;
-    else if (tips.length > 0 && tip.end - before.end > sizeBytesMax) break;
-    else tips.push(tip);
-    if (tip.index >= to) break;
-  }
+  const [before, ...tips] = await tipsOf(chain, { from, to, sizeBytesMax }, identity);
   const last = tips.at(-1);
   if (before === undefined || last === undefined) return null;
   const segment = segmentStartOf(before.end, identity.segmentSizeBytes);
@@ -72,6 +65,30 @@ export async function stretchOf(
       : new Uint8Array(0);
   const place = { path: paths().segment(segment), segment, position: before.end - segment };
   return { names: identity, ...place, sizeBytes: last.end - before.end, head, before, tips, last };
+}
+
+/** The tip before entry `from`, and the tips of its stretch. */
+async function tipsOf(
+  chain: KnownChain,
+  { from, to, sizeBytesMax }: { from: LogIndex; to: LogIndex; sizeBytesMax: number },
+  { segmentSizeBytes }: LogNames,
+): Promise<readonly Tip[]> {
+  const tips: Tip[] = [];
+  // Ends when the chain has no further tip.
+  for (let next = from; ; ) {
+    const more = await chain.tipsFrom(next);
+    const reached = tips.at(-1);
+    if (reached !== undefined && !chain.holds(reached)) return [];
+    for (const tip of more) {
+      if (reached !== undefined && tip.index <= reached.index) continue;
+      if (tips.length > 1 && tip.end - (tips[0]?.end ?? 0) > sizeBytesMax) return tips;
+      tips.push(tip);
+      if (tips.length > 1 && (tip.index >= to || tip.end % segmentSizeBytes === 0)) return tips;
+    }
+    const last = tips.at(-1);
+    if (last === undefined || last === reached) return tips;
+    next = advance(last.index, 1);
+  }
 }
 
 /**
