@@ -2,7 +2,7 @@
 import { MIB } from '../../base/sizes.ts';
 
 export interface SnapshotLimits {
-  /** A new snapshot is taken after this many applied entries. */
+  /** A new snapshot is taken after this many applied entries for each {@link SMALL_SNAPSHOT_CHUNKS_MAX} chunks of the last. */
   readonly entriesMax: number;
   readonly periodMs: number;
   /** The minimum time between two snapshots, even on request. */
@@ -22,6 +22,12 @@ export const SNAPSHOT_LIMITS: SnapshotLimits = {
   bytesPerSecondMax: 64 * MIB,
   memberGraceMs: 60 * 60 * 1000,
 };
+
+/**
+ * Larger snapshots are taken less often, so that their cost for each applied entry stays the same. Held messages and
+ * deliveries in flight have rows there: a million of them fill about a hundred chunks.
+ */
+export const SMALL_SNAPSHOT_CHUNKS_MAX = 4;
 
 /** The pause after a snapshot that could not be written or read back. */
 export const TAKE_RETRY_MS = 10_000;

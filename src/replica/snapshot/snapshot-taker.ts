@@ -7,7 +7,7 @@ import type { DerivedState } from '../../store/state/derived-state.ts';
 import type { SnapshotFiles } from '../../store/state/snapshot/snapshot-files.ts';
 import type { SnapshotInfo } from '../../store/state/snapshot/snapshot-info.ts';
 import { Pauses } from '../pauses.ts';
-import { type SnapshotLimits, TAKE_RETRY_MS } from './limits.ts';
+import { SMALL_SNAPSHOT_CHUNKS_MAX, type SnapshotLimits, TAKE_RETRY_MS } from './limits.ts';
 
 export interface SnapshotTakerOptions {
   readonly clock: Clock;
@@ -112,7 +112,10 @@ export class SnapshotTaker {
 
   #isDue(newCount: number, nowMs: number): boolean {
     const { entriesMax, periodMs } = this.#options.limits;
-    return this.#isWanted || newCount >= entriesMax || nowMs - this.#begunAtMs >= periodMs;
+    const scale = Math.ceil(
+      (this.#options.files.newest?.chunkCount ?? 1) / SMALL_SNAPSHOT_CHUNKS_MAX,
+    );
+    return this.#isWanted || newCount >= scale * entriesMax || nowMs - this.#begunAtMs >= periodMs;
   }
 
   async #take(startedMs: number): Promise<void> {

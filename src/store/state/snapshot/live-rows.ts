@@ -10,6 +10,7 @@ import type { KvRow, KvView } from '../kv/kv-store.ts';
 import { RowReader } from '../kv/row-codec.ts';
 import { SNAPSHOT_ROWS_PER_TURN } from '../limits.ts';
 import type { TableSet } from '../tables/define-table.ts';
+import { hashedFrom } from '../tables/messages/hash-runs.ts';
 import { idKey, outcomeOffset } from '../tables/messages/key-index.ts';
 import {
   CATALOG_UNITS_PER_CHUNK,
@@ -25,25 +26,38 @@ const TOPIC_NUMBER_SIZE_BYTES = 4;
 
 /** Table by table; ids in the order of their messages. */
 export function* liveRows(view: KvView, tables: TableSet = TABLES): Generator<KvRow> {
+  for (const row of visitRows(view, tables)) if (row !== null) yield row;
+}
+
+/** As `liveRows`, with a null for each other row that is read, so that the caller can pause in a long stretch of them. */
+export function* visitRows(view: KvView, tables: TableSet): Generator<KvRow | null> {
   const liveTopics = new Set<number>();
-  for (const { value } of tableRows(view, TABLE.topic)) liveTopics.add(decodeTopic(value).number);
+  for (const { value } of tableRows(view, TABLE.topic)) {
+    liveTopics.add(decodeTopic(value).number);
+    yield null;
+  }
 
   for (const { letter, snapshot, topicAt } of tables.all) {
     if (snapshot !== 'state') continue;
     for (const row of tableRows(view, letter)) {
       const { key } = row;
       const numberAt = topicAt === 'first' ? letter.length : key.length - TOPIC_NUMBER_SIZE_BYTES;
-      if (topicAt === null || liveTopics.has(readU32Key(key, numberAt))) yield row;
+      yield topicAt === null || liveTopics.has(readU32Key(key, numberAt)) ? row : null;
     }
   }
   const bounds = catalogBounds(view);
   yield* catalogBeforeLogStart(view, bounds);
-  for (const unit of windowUnitsBeforeLogStart(view, bounds)) {
-    if (unit.id === null || !liveTopics.has(unit.topicNumber)) continue;
-    const key = idKey(unit.topicNumber, unit.id);
-    const value = view.get(key);
-    if (value !== null && outcomeOffset(value) === unit.physicalOffset) yield { key, value };
+  for (const unit of unhashedWindowUnits(view, bounds)) {
+    yield liveTopics.has(unit.topicNumber) ? idRowOf(view, unit) : null;
   }
+}
+
+/** null unless the message stands for its id. */
+function idRowOf(view: KvView, { id, physicalOffset, topicNumber }: CatalogUnit): KvRow | null {
+  if (id === null) return null;
+  const key = idKey(topicNumber, id);
+  const value = view.get(key);
+  return value !== null && outcomeOffset(value) === physicalOffset ? { key, value } : null;
 }
 
 interface CatalogBounds {
@@ -74,10 +88,15 @@ function* catalogBeforeLogStart(
   }
 }
 
-function* windowUnitsBeforeLogStart(
-  view: KvView,
-  { first, windowHead }: CatalogBounds,
-): Generator<CatalogUnit> {
+/** Messages of the window before the log start. Those in the hash index have no row for their id. */
+function* unhashedWindowUnits(view: KvView, bounds: CatalogBounds): Generator<CatalogUnit> {
+  const { windowHead } = bounds;
+  const hashed = view.get(hashedFrom.letter);
+  const first = Math.min(
+    bounds.first,
+    hashed === null ? bounds.first : new RowReader(hashed).u64(),
+  );
+  if (first <= windowHead) return;
   for (const { key, value } of catalogBeforeLogStart(view, { first, windowHead })) {
     const number = readU64Key(key, TABLE.catalogChunk.length) * CATALOG_UNITS_PER_CHUNK;
     yield* catalogUnitsOf(value).slice(Math.max(0, windowHead - number));

@@ -14,7 +14,7 @@ import type { KvView } from '../kv/kv-store.ts';
 import { SNAPSHOT_ROWS_PER_TURN } from '../limits.ts';
 import { decodeMeta, type LogStart } from '../meta-row.ts';
 import type { TableSet } from '../tables/define-table.ts';
-import { liveRows } from './live-rows.ts';
+import { visitRows } from './live-rows.ts';
 import { ChunkWriter, encodeSnapshotHeader } from './snapshot-format.ts';
 import { encodeRow } from './snapshot-rows.ts';
 
@@ -53,9 +53,13 @@ export function snapshotOf(view: KvView, tables: TableSet = TABLES): StateSnapsh
       const header = { appliedIndex, appliedTerm, logStart, digest, attachment };
       yield* writer.write(encodeSnapshotHeader(header));
       let rowCount = 0;
-      for (const row of liveRows(view, tables)) {
-        yield* writer.write(encodeRow(row));
-        if (++rowCount % SNAPSHOT_ROWS_PER_TURN === 0) await breathe();
+      let visitedCount = 0;
+      for (const row of visitRows(view, tables)) {
+        if (++visitedCount % SNAPSHOT_ROWS_PER_TURN === 0) await breathe();
+        if (row === null) continue;
+        rowCount++;
+        // Not `yield*`, which costs promises even for the usual empty list.
+        for (const chunk of writer.write(encodeRow(row))) yield chunk;
       }
       yield* writer.end(rowCount);
     },
