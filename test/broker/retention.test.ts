@@ -101,8 +101,7 @@ class Stage {
   /** Moves the clock by the age, then to the next check. */
   async pass(ageMs: number): Promise<void> {
     this.clock.advance(ageMs);
-    this.clock.advance(RETENTION.checkPeriodMs);
-    await new Promise((resolve) => setImmediate(resolve));
+    await this.clock.advanceSettling(RETENTION.checkPeriodMs);
   }
 
   decide(limits: Partial<RetentionLimits>, extent: Partial<LogExtent> = {}) {
@@ -111,6 +110,8 @@ class Stage {
       extent: { ...this.extent, ...extent },
       limits: { ...NEVER, ...limits },
       nowMs: this.clock.wallMs(),
+      unpulledOffsets: () => [],
+      step: async () => {},
     });
   }
 
@@ -161,12 +162,12 @@ test('nothing goes as long as the replica needs it, or when nothing is said abou
   const stage = await Stage.open(NEVER);
   await stage.send(5);
   stage.clock.advance(1_000 * HOUR_MS);
-  assert.equal(stage.decide({}), null);
-  assert.equal(stage.decide({ ageMsMax: HOUR_MS }, { removableBefore: LogIndex(0) }), null);
+  assert.equal(await stage.decide({}), null);
+  assert.equal(await stage.decide({ ageMsMax: HOUR_MS }, { removableBefore: LogIndex(0) }), null);
   const fourth = stage.segments[3]!;
-  const limited = stage.decide({ ageMsMax: HOUR_MS }, { removableBefore: fourth.firstIndex });
+  const limited = await stage.decide({ ageMsMax: HOUR_MS }, { removableBefore: fourth.firstIndex });
   assert.deepEqual(limited, { start: fourth, reason: 'age' });
-  assert.equal(stage.decide({ ageMsMax: HOUR_MS }, { segments: [] }), null);
+  assert.equal(await stage.decide({ ageMsMax: HOUR_MS }, { segments: [] }), null);
   stage.broker.close();
 });
 
@@ -176,7 +177,7 @@ test('a log without a message does not grow old', async () => {
     await stage.propose({ kind: 'groupPut', group: 'g', maxAttempts: i, fifo: false, atMs: 1 });
   }
   stage.clock.advance(1_000 * HOUR_MS);
-  assert.equal(stage.decide({ ageMsMax: HOUR_MS }), null);
+  assert.equal(await stage.decide({ ageMsMax: HOUR_MS }), null);
   stage.broker.close();
 });
 
@@ -184,7 +185,7 @@ test('by size only what every group has consumed goes, and at least the limit st
   const stage = await Stage.open(NEVER);
   await stage.send(10);
   const sizeBytesMax = stage.endOffset - stage.segments.at(-3)!.physicalOffset;
-  const unread = stage.decide({ sizeBytesMax })?.start.physicalOffset ?? 0;
+  const unread = (await stage.decide({ sizeBytesMax }))?.start.physicalOffset ?? 0;
   assert.ok(unread <= stage.oldestHeldOffset(), 'no group has begun');
   const held = await stage.receive(4);
   const rest = await stage.receive(32);
@@ -198,11 +199,11 @@ test('by size only what every group has consumed goes, and at least the limit st
   const oldestHeld = stage.segments.findIndex(
     ({ physicalOffset }) => physicalOffset > stage.oldestHeldOffset(),
   );
-  assert.deepEqual(stage.decide({ sizeBytesMax })?.start, stage.segments[oldestHeld - 1]);
+  assert.deepEqual((await stage.decide({ sizeBytesMax }))?.start, stage.segments[oldestHeld - 1]);
   await stage.ack(held);
   const size = stage.endOffset - stage.segments.at(-2)!.physicalOffset;
-  assert.deepEqual(stage.decide({ sizeBytesMax: size })?.start, stage.segments.at(-2));
-  assert.equal(stage.decide({ sizeBytesMax: stage.endOffset }), null, 'it is not that large');
+  assert.deepEqual((await stage.decide({ sizeBytesMax: size }))?.start, stage.segments.at(-2));
+  assert.equal(await stage.decide({ sizeBytesMax: stage.endOffset }), null, 'it is not that large');
   stage.broker.close();
 });
 
@@ -211,7 +212,7 @@ test('by age unconsumed messages go as well', async () => {
   await stage.send(4);
   await stage.receive(2);
   stage.clock.advance(2 * HOUR_MS);
-  const decision = stage.decide({ ageMsMax: HOUR_MS, sizeBytesMax: 1 });
+  const decision = await stage.decide({ ageMsMax: HOUR_MS, sizeBytesMax: 1 });
   assert.equal(decision?.reason, 'age');
   assert.deepEqual(decision?.start, stage.segments.at(-1));
   stage.broker.close();
@@ -224,11 +225,11 @@ test('the minimum of one topic keeps the log for it', async () => {
   assert.equal(stage.replica.state.topic(TOPIC)?.minRetentionMs, 5 * HOUR_MS);
   stage.clock.advance(2 * HOUR_MS);
   await stage.send(1);
-  const early = stage.decide({ ageMsMax: HOUR_MS });
+  const early = await stage.decide({ ageMsMax: HOUR_MS });
   const firstMessage = stage.replica.state.queueUnit(TOPIC, 0, QueueOffset(0))!.physicalOffset;
   assert.ok((early?.start.physicalOffset ?? 0) < firstMessage, 'all its messages stay');
   stage.clock.advance(4 * HOUR_MS);
-  const late = stage.decide({ ageMsMax: HOUR_MS });
+  const late = await stage.decide({ ageMsMax: HOUR_MS });
   assert.deepEqual(
     late?.start,
     stage.segments.at(-1),

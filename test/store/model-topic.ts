@@ -55,19 +55,22 @@ export class ModelTopic {
   readonly progress = new Map<string, ModelProgress>();
   readonly holds = new HoldsModel();
   readonly lite = new LiteModel();
-  /** Messages before this physical offset have left their queues. */
-  #start = 0;
+  /** By queue: how many messages have left it. */
+  readonly #mins = new Map<number, number>();
   constructor(createdAtMs: number) {
     this.createdAtMs = createdAtMs;
   }
   minOf(queueId: number): number {
-    return this.queue(queueId).filter(({ physicalOffset }) => physicalOffset < this.#start).length;
+    return this.#mins.get(queueId) ?? 0;
   }
-  removeBefore(offset: number) {
-    const messageCount = this.messages.filter(({ message, physicalOffset }) => {
-      return message.isHeld !== true && physicalOffset >= this.#start && physicalOffset < offset;
-    }).length;
-    this.#start = Math.max(this.#start, offset);
+  removeBefore(offset: number, fromQueueId = 0, toQueueId = this.queueCount) {
+    let messageCount = 0;
+    for (let queueId = fromQueueId; queueId < toQueueId; queueId++) {
+      const kept = this.queue(queueId).slice(this.minOf(queueId));
+      const goneCount = kept.filter(({ physicalOffset }) => physicalOffset < offset).length;
+      this.#mins.set(queueId, this.minOf(queueId) + goneCount);
+      messageCount += goneCount;
+    }
     let deliveryCount = 0;
     for (const [key, progress] of this.progress) {
       const queueId = Number(key.split('/')[1]);

@@ -189,9 +189,13 @@ export class Model {
     }
   }
 
-  #purge({ topic: name, beforeOffset }: CommandOfKind<'topicPurge'>, { offset }: CommandPlace) {
+  #purge(command: CommandOfKind<'topicPurge'>, { offset }: CommandPlace) {
+    const { topic: name, beforeOffset, fromQueueId, toQueueId } = command;
     const topic = this.topics.get(name) ?? new ModelTopic(0);
-    return { kind: 'topicPurged', ...topic.removeBefore(Math.min(beforeOffset, offset)) };
+    return {
+      kind: 'topicPurged',
+      ...topic.removeBefore(Math.min(beforeOffset, offset), fromQueueId, toQueueId),
+    };
   }
 
   #putGroup({ group, maxAttempts, fifo, atMs }: CommandOfKind<'groupPut'>): boolean {

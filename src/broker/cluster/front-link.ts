@@ -13,7 +13,9 @@ type Deliver = (update: StateUpdate) => void;
 /** Sends the whole copy at once. @returns the gateway as the front and the stopping node use it */
 export function linkFront(state: State, gateway: Gateway, deliver: Deliver) {
   const push = (changes: Changes) => deliver(updateOf(state, gateway.local, changes));
-  state.watch(push);
+  state.watch((changes) => {
+    if (changes === null || changes.some(({ kind }) => kind !== 'rewind')) push(changes);
+  });
   push(null);
   return {
     call: (request, context) => gateway.call(request, context),

@@ -231,8 +231,12 @@ export const RETENTION = {
   ageMsDefault: 72 * 60 * 60 * 1_000,
   /** A segment is deleted at most this long after it has expired. */
   checkPeriodMs: 10_000,
-  /** Topics whose expired messages are purged in one entry; bounds the time that applying it takes. */
-  purgesPerEntryMax: 64,
+  /** Queues that lose messages by one entry. Each reads and rewrites a page of the database that may not be cached. */
+  queuesPerEntryMax: 64,
+  /** The pause after such an entry, so that one commit of the database takes the rows of at most 25 of them. */
+  entryPauseMs: 20,
+  /** Queues, topics and consumer groups that the leader looks at in one turn of the event loop. */
+  stepsPerTurnMax: 64,
   /**
    * Retention by size copies held messages forward only if they are at most this share of the deleted bytes; otherwise it
    * would never end.

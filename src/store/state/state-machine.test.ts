@@ -333,7 +333,8 @@ class Run {
     if (kind === 'topicPurge') {
       const beforeOffset = PhysicalOffset(Math.floor((this.#log.nextPayloadOffset * pick) / 6));
       this.#hasPurged = true;
-      return [{ kind, topic, beforeOffset }];
+      const queues = other % 2 === 0 ? {} : { fromQueueId: pick % 2, toQueueId: 1 + (pick % 3) };
+      return [{ kind, topic, beforeOffset, ...queues }];
     }
     if (kind === 'advanceLogStart') return [this.#logStartCommand(choice)];
     if (kind === 'admin') return [adminCommand(pick, other)];

@@ -76,28 +76,28 @@ export class Subscribers {
     const key = `${queueId} ${group} ${topic} ${clientId}`;
     this.#broadcastPulls.delete(key);
     this.#broadcastPulls.set(key, { group, topic, queueId, queueOffset, atMs });
-    for (const oldest of this.#broadcastPulls.keys()) {
-      if (this.#broadcastPulls.size <= LIMITS.broadcastQueuesMax) break;
+    for (const [oldest, pull] of this.#broadcastPulls) {
+      const isRunning = atMs - pull.atMs <= LIMITS.silenceMsMax;
+      if (isRunning && this.#broadcastPulls.size <= LIMITS.broadcastQueuesMax) break;
       this.#broadcastPulls.delete(oldest);
     }
     const sharedAtMs = this.#sharedAtMs.get(`${group} ${topic}`) ?? Number.NEGATIVE_INFINITY;
     if (atMs - sharedAtMs >= LIMITS.silenceMsMax) await this.#put(group, topic, true);
   }
 
-  /** Physical offset of the oldest message that a running broadcasting member has yet to pull; infinite if none. */
-  firstUnpulledOffset(): number {
+  /**
+   * For each running broadcasting member and queue, the physical offset of the message that it pulls next; infinite if none.
+   * @param sinceMs monotonic; earlier pulls are left out
+   */
+  *unpulledOffsets(sinceMs: number): Generator<number> {
     const { clock, state } = this.#options;
-    const sinceMs = clock.monotonicMs() - LIMITS.silenceMsMax;
-    let first = Number.POSITIVE_INFINITY;
-    for (const [key, { topic, queueId, queueOffset, atMs }] of this.#broadcastPulls) {
-      if (atMs < sinceMs) this.#broadcastPulls.delete(key);
-      else {
-        const { min } = state.queueRange(topic, queueId);
-        const unit = state.queueUnit(topic, queueId, QueueOffset(Math.max(queueOffset, min)));
-        first = Math.min(first, unit?.physicalOffset ?? first);
-      }
+    const fromMs = Math.max(sinceMs, clock.monotonicMs() - LIMITS.silenceMsMax);
+    const pulls = [...this.#broadcastPulls.values()].filter(({ atMs }) => atMs >= fromMs);
+    for (const { topic, queueId, queueOffset } of pulls) {
+      const { min } = state.queueRange(topic, queueId);
+      const unit = state.queueUnit(topic, queueId, QueueOffset(Math.max(queueOffset, min)));
+      yield unit?.physicalOffset ?? Number.POSITIVE_INFINITY;
     }
-    return first;
   }
 
   async #put(group: string, topic: string, isBroadcasting: boolean): Promise<void> {

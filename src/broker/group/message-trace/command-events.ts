@@ -109,9 +109,12 @@ export class CommandEvents {
         const isSkipped = command.runId === SKIPPED_BY_RESET;
         return isSkipped ? { event: 'purged' } : { event: 'replayed', detail: 'copy' };
       }
-      case 'topicPurge':
-        if (command.beforeOffset <= copy.physicalOffset) return null;
+      case 'topicPurge': {
+        const { beforeOffset, fromQueueId = 0, toQueueId = Number.POSITIVE_INFINITY } = command;
+        if (copy.queueId < fromQueueId || copy.queueId >= toQueueId) return null;
+        if (beforeOffset <= copy.physicalOffset) return null;
         return this.#move(copy, QUEUE_START, true) ? { event: 'purged' } : null;
+      }
       default:
         return null;
     }

@@ -1,5 +1,5 @@
 /**
- * Where the log may start: a pure decision over the applied state and the extent of the log. Whole segments are
+ * Where the log may start: a decision over the applied state and the extent of the log. Whole segments are
  * removed, oldest first, as long as all of this holds:
  * - everything removed is older than the age limit; or the rest is at least the size limit, and everything removed is
  *   consumed (unconsumed.ts);
@@ -9,15 +9,20 @@
  *
  * Disk usage does not matter here, except that with a full disk the replica waits for no peer. A full disk refuses
  * messages; it deletes none.
+ *
+ * Queues are walked over many turns of the event loop, and only if a segment is old or beyond the size limit. Entries are
+ * applied meanwhile, so the leader confirms a decision against their changes before each step that removes messages.
  */
 
-import { advance, type PhysicalOffset, QueueOffset } from '../../../base/units.ts';
+import { firstWhere } from '../../../base/first-where.ts';
+import { QueueOffset } from '../../../base/units.ts';
 import type { LogExtent, SegmentExtent } from '../../../replica/replica.ts';
-import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
+import type { Change, DerivedState } from '../../../store/state/derived-state.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import { RETENTION } from '../../common/limits.ts';
-import { topicOfLiteHome } from '../../common/names.ts';
-import { firstUnconsumedOffset } from './unconsumed.ts';
+import { liteHomeOf, topicOfLiteHome } from '../../common/names.ts';
+import type { Step } from './pace.ts';
+import { offsetsIn, unconsumedOffsets, unconsumedOffsetsOf } from './unconsumed.ts';
 
 export interface RetentionLimits {
   /** null: no retention by age. */
@@ -39,27 +44,76 @@ export interface DecisionOptions {
   readonly extent: LogExtent;
   readonly limits: RetentionLimits;
   readonly nowMs: number;
-  /** The lowest physical offset that running broadcasting consumers have yet to read; absent if there are none. */
-  readonly broadcastFrom?: number;
+  /** The physical offsets that running broadcasting consumers read next. A call may omit what an earlier one gave. */
+  readonly unpulledOffsets: () => Iterable<number>;
+  readonly step: Step;
 }
 
+/** A change that can make a decision wrong. */
+export type LateChange = Extract<Change, { readonly kind: 'rewind' } | { readonly name: string }>;
+
 /** @returns null when the log stays as it is */
-export function decideLogStart(options: DecisionOptions): LogStartDecision | null {
-  const { state, extent, limits, nowMs } = options;
+export async function decideLogStart(options: DecisionOptions): Promise<LogStartDecision | null> {
+  const { state, extent, limits, nowMs, step } = options;
   const starts = extent.segments.filter(({ firstIndex, physicalOffset }) => {
     const isAhead = physicalOffset > state.logStart.offset && firstIndex > state.logStart.index;
     return isAhead && firstIndex <= extent.removableBefore && firstIndex <= state.appliedIndex;
   });
-  if (starts.length === 0) return null;
-  const protectedFrom = firstProtectedOffset(state, nowMs);
-  const allowed = starts.filter(({ physicalOffset }) => physicalOffset <= protectedFrom);
+  const isYoung = (at: number) => !isOldBefore(state, starts[at]!, limits.ageMsMax, nowMs); // below the length
+  const oldCount = firstWhere(0, starts.length, isYoung);
+  const keptBytesMin = limits.sizeBytesMax ?? Number.POSITIVE_INFINITY;
+  const wanted = starts.filter(({ physicalOffset }, at) => {
+    return at < oldCount || extent.endOffset - physicalOffset >= keptBytesMin;
+  });
+  const last = wanted.at(-1);
+  if (last === undefined) return null;
+  const topics = state.topics().map(({ topic }) => topic);
+  const allowed = await startsUpTo(protectedOffsets(options, topics, last), wanted, step);
 
-  const byAge = allowed.findLast((start) => isOldBefore(state, start, limits.ageMsMax, nowMs));
-  const bySize = lastBySize(allowed, options);
-  if (bySize !== undefined && bySize.physicalOffset > (byAge?.physicalOffset ?? 0)) {
-    return { start: bySize, reason: 'size' };
-  }
+  const bySize = await lastBySize(allowed.slice(oldCount), options);
+  if (bySize !== undefined) return { start: bySize, reason: 'size' };
+  const byAge = allowed.slice(0, oldCount).at(-1);
   return byAge === undefined ? null : { start: byAge, reason: 'age' };
+}
+
+/**
+ * Whether the decision still holds after the changes: a minimum retention may have been set, or a consumer group created
+ * or reset. Empties the map, including what is added meanwhile.
+ */
+export async function confirmLogStart(
+  { start, reason }: LogStartDecision,
+  changes: Map<string, LateChange>,
+  options: DecisionOptions,
+): Promise<boolean> {
+  function* neededOffsets(): Generator<number> {
+    if (reason === 'size') yield* options.unpulledOffsets();
+    for (const [key, change] of changes) {
+      changes.delete(key);
+      if (change.kind !== 'rewind') {
+        yield* protectedOffsets(options, [change.name, liteHomeOf(change.name)], start);
+      } else if (reason === 'size') {
+        yield* unconsumedOffsetsOf(options.state, change.group, change.topic);
+      }
+    }
+  }
+  return (await startsUpTo(neededOffsets(), [start], options.step)).length > 0;
+}
+
+/** The starts that keep all the offsets. Stops reading offsets once no start is left. */
+async function startsUpTo(
+  offsets: Iterable<number>,
+  starts: readonly SegmentStart[],
+  step: Step,
+): Promise<readonly SegmentStart[]> {
+  const [first] = starts;
+  if (first === undefined) return [];
+  let lowest = Number.POSITIVE_INFINITY;
+  for (const offset of offsets) {
+    if (offset < first.physicalOffset) return [];
+    lowest = Math.min(lowest, offset);
+    await step();
+  }
+  return starts.filter(({ physicalOffset }) => physicalOffset <= lowest);
 }
 
 /** No message before the start is newer than the first one after it. */
@@ -74,18 +128,12 @@ function isOldBefore(
   return storeTimestampMs !== null && storeTimestampMs <= nowMs - ageMsMax;
 }
 
-function lastBySize(
+async function lastBySize(
   starts: readonly SegmentStart[],
-  { state, extent, limits, broadcastFrom = Number.POSITIVE_INFINITY }: DecisionOptions,
-): SegmentStart | undefined {
-  const { sizeBytesMax } = limits;
-  if (sizeBytesMax === null) return undefined;
-  const roomy = starts.filter(
-    ({ physicalOffset }) => extent.endOffset - physicalOffset >= sizeBytesMax,
-  );
-  if (roomy.length === 0) return undefined;
-  const unconsumedFrom = Math.min(firstUnconsumedOffset(state), broadcastFrom);
-  const consumed = roomy.filter(({ physicalOffset }) => physicalOffset <= unconsumedFrom);
+  { state, step, unpulledOffsets }: DecisionOptions,
+): Promise<SegmentStart | undefined> {
+  const pulled = await startsUpTo(unpulledOffsets(), starts, step);
+  const consumed = await startsUpTo(unconsumedOffsets(state), pulled, step);
   const last = consumed.at(-1);
   if (last === undefined) return undefined;
   const goneBytes = last.physicalOffset - state.logStart.offset;
@@ -104,37 +152,34 @@ function heldBytesBefore({ holds }: DerivedState, { physicalOffset }: SegmentSta
   return (sizeBytes / found.length) * count;
 }
 
-/** Physical offset of the oldest message within its topic's minimum retention; infinite if there is none. */
-function firstProtectedOffset(state: DerivedState, nowMs: number): number {
-  let first = Number.POSITIVE_INFINITY;
-  for (const topic of state.topics()) {
+/** For each queue, the physical offset of the oldest message within its topic's minimum retention, or one after the start. */
+function* protectedOffsets(
+  { state, nowMs }: DecisionOptions,
+  topics: readonly string[],
+  start: SegmentStart,
+): Generator<number> {
+  const newestMs = state.storeTimeFrom(start.physicalOffset) ?? 0;
+  const retentionMsOf = (topic: string | null) => state.topic(topic ?? '')?.minRetentionMs ?? 0;
+  for (const topic of topics) {
     // Lite topics follow the settings of their parent topic.
-    const parent = state.topic(topicOfLiteHome(topic.topic) ?? '');
-    const minRetentionMs = Math.max(topic.minRetentionMs, parent?.minRetentionMs ?? 0);
-    if (minRetentionMs === 0) continue;
-    for (let queueId = 0; queueId < topic.queueCount; queueId++) {
-      const offset = firstYoungerThan(state, topic, queueId, nowMs - minRetentionMs);
-      first = Math.min(first, offset ?? Number.POSITIVE_INFINITY);
+    const minRetentionMs = Math.max(retentionMsOf(topic), retentionMsOf(topicOfLiteHome(topic)));
+    const youngAfterMs = nowMs - minRetentionMs;
+    if (minRetentionMs === 0 || newestMs <= youngAfterMs) {
+      yield Number.POSITIVE_INFINITY;
+      continue;
     }
+    yield* offsetsIn(state, topic, (queueId) => {
+      const { min, next } = state.queueRange(topic, queueId);
+      // Store times of a queue never fall.
+      const isKept = (at: number) => {
+        const unit = state.queueUnit(topic, queueId, QueueOffset(at));
+        return (
+          unit === null ||
+          unit.storeTimestampMs > youngAfterMs ||
+          unit.physicalOffset >= start.physicalOffset
+        );
+      };
+      return QueueOffset(firstWhere(min, next, isKept));
+    });
   }
-  return first;
-}
-
-/** Store times of a queue never fall. */
-function firstYoungerThan(
-  state: DerivedState,
-  { topic }: TopicConfig,
-  queueId: number,
-  timeMs: number,
-): PhysicalOffset | null {
-  const { min, next } = state.queueRange(topic, queueId);
-  let low = min;
-  let high = next;
-  while (low < high) {
-    const middle = QueueOffset(Math.floor((low + high) / 2));
-    const unit = state.queueUnit(topic, queueId, middle);
-    if (unit !== null && unit.storeTimestampMs > timeMs) high = middle;
-    else low = advance(middle, 1);
-  }
-  return state.queueUnit(topic, queueId, low)?.physicalOffset ?? null;
 }

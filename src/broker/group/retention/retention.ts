@@ -2,17 +2,31 @@
  * Retention: the leader periodically checks whether the log may start later, and proposes the new start. Applying that
  * command decides what is removed, equally on all replicas; their files are deleted afterwards.
  *
+ * With many queues, one command for all of them would hold up every replica. So `topicPurge` commands first remove the
+ * messages from a few queues at a time, and the last command finds little left to do.
+ *
  * Age uses a clock that does not jump: the time at the start of the leadership plus the monotonic time since, or the
  * current time if that is earlier. Setting the clock a week ahead deletes nothing.
  */
 
 import { assert } from '../../../base/assert.ts';
-import { LogIndex, PhysicalOffset } from '../../../base/units.ts';
+import { LogIndex, PhysicalOffset, type Term } from '../../../base/units.ts';
 import type { Timer } from '../../../io/clock.ts';
+import type { Change } from '../../../store/state/derived-state.ts';
+import { PURGE_LEVEL } from '../../../store/state/features/topics/topic-start.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import type { HoldCarrier } from '../holds/hold-carrier.ts';
 import { runInBackground } from '../leader/background.ts';
-import { decideLogStart, type LogExtent, type RetentionLimits } from './retention-decision.ts';
+import { type Cut, CutBatches } from './cuts.ts';
+import { Pace } from './pace.ts';
+import {
+  confirmLogStart,
+  decideLogStart,
+  type LateChange,
+  type LogExtent,
+  type LogStartDecision,
+  type RetentionLimits,
+} from './retention-decision.ts';
 import type { TopicPurger } from './topic-purger.ts';
 
 /** Called before every decision, since what may be removed depends on the peers at that moment. */
@@ -37,7 +51,10 @@ export class Retention implements LeaderTask {
   readonly #context: GroupContext;
   readonly #options: RetentionOptions;
   #timer: Timer | null = null;
-  #proposing = false;
+  /** null while this node does not lead. */
+  #pace: Pace | null = null;
+  /** Changes that the running pass has not seen, each once; null: no pass runs. */
+  #changes: Map<string, LateChange> | null = null;
   #isExpiring = false;
   /** Wall time minus monotonic time at the start of this leadership. */
   #wallAheadMs = 0;
@@ -45,80 +62,112 @@ export class Retention implements LeaderTask {
   constructor(context: GroupContext, options: RetentionOptions) {
     this.#context = context;
     this.#options = options;
+    context.state.watch((changes) => this.#note(changes ?? []));
   }
 
   start(): void {
     const { clock, time } = this.#context;
     this.#wallAheadMs = time.nowMs() - clock.monotonicMs();
-    this.#checkLater();
+    this.#pace = new Pace(clock);
+    this.#checkLater(this.#pace);
   }
 
   stop(): void {
+    this.#pace?.close();
+    this.#pace = null;
     this.#timer?.cancel();
     this.#timer = null;
   }
 
-  check(): void {
+  #checkLater(pace: Pace): void {
+    this.#timer?.cancel();
+    this.#timer = this.#context.clock.setTimer(this.#options.periodMs, () => {
+      this.#check(pace);
+      this.#checkLater(pace);
+    });
+  }
+
+  #check(pace: Pace): void {
     const { clock, state, time } = this.#context;
-    const { bounds, carrier, limits } = this.#options;
-    if (this.#proposing || state.admin.paused.includes('deletion')) return;
+    if (state.admin.paused.includes('deletion')) return;
     const nowMs = Math.min(time.nowMs(), Math.floor(this.#wallAheadMs + clock.monotonicMs()));
-    this.#expire(nowMs);
-    const extent = bounds();
-    const decide = () => {
-      const broadcastFrom = this.#context.subscribers.firstUnpulledOffset();
-      return decideLogStart({ state, extent, limits, nowMs, broadcastFrom });
-    };
-    const decision = decide();
-    if (decision === null) return;
-    this.#proposing = true;
+    this.#expire(nowMs, pace);
+    if (this.#changes !== null) return;
+    const changes = new Map<string, LateChange>();
+    this.#changes = changes;
     runInBackground(async () => {
       try {
-        const { start, reason } = decision;
-        const { appliedIndex } = state;
-        // Later rounds rewrite the remaining held messages; only then does the log start move.
-        if (!(await carrier.carryFrom(start.physicalOffset))) return;
-        // A consumer group may have been created or reset while they were rewritten.
-        const allowed =
-          reason === 'size' && state.appliedIndex > appliedIndex ? decide() : decision;
-        if (allowed === null || allowed.start.physicalOffset < start.physicalOffset) return;
-        await this.#advance(start.firstIndex, start.physicalOffset, reason, nowMs);
+        await this.#pass(nowMs, changes, pace);
       } finally {
-        this.#proposing = false;
+        this.#changes = null;
       }
     });
   }
 
-  #expire(nowMs: number): void {
+  #note(changes: readonly Change[]): void {
+    for (const change of changes) {
+      if (change.kind === 'topic') this.#changes?.set(change.name, change);
+      if (change.kind === 'rewind') this.#changes?.set(`${change.group} ${change.topic}`, change);
+    }
+  }
+
+  #expire(nowMs: number, pace: Pace): void {
     if (this.#isExpiring) return;
     this.#isExpiring = true;
     runInBackground(async () => {
       try {
-        await this.#options.purger.expire(nowMs);
+        await this.#options.purger.expire(nowMs, pace);
       } finally {
         this.#isExpiring = false;
       }
     });
   }
 
-  #checkLater(): void {
-    this.#timer?.cancel();
-    this.#timer = this.#context.clock.setTimer(this.#options.periodMs, () => {
-      this.check();
-      this.#checkLater();
-    });
+  async #pass(nowMs: number, changes: Map<string, LateChange>, pace: Pace): Promise<void> {
+    const { clock, proposer, state, subscribers } = this.#context;
+    const { bounds, carrier, limits, purger } = this.#options;
+    const term = proposer.requireTerm();
+    let pullsSeenMs = Number.NEGATIVE_INFINITY;
+    const unpulledOffsets = () => {
+      const sinceMs = pullsSeenMs;
+      pullsSeenMs = clock.monotonicMs();
+      return subscribers.unpulledOffsets(sinceMs);
+    };
+    const options = { state, extent: bounds(), limits, nowMs, unpulledOffsets, step: pace.step };
+    const decision = await decideLogStart(options);
+    // Later rounds rewrite the remaining held messages; only then does the log start move.
+    if (decision === null || !(await carrier.carryFrom(decision.start.physicalOffset))) return;
+    const isAllowed = async () =>
+      (await confirmLogStart(decision, changes, options)) &&
+      !state.admin.paused.includes('deletion');
+    for await (const cuts of this.#cutsBefore(decision.start.physicalOffset, pace)) {
+      if (!(await isAllowed())) return;
+      await purger.removeExpired(term, cuts);
+      await pace.rest();
+    }
+    if (await isAllowed()) await this.#advance(term, decision, nowMs);
   }
 
-  async #advance(
-    firstIndex: LogIndex,
-    physicalOffset: PhysicalOffset,
-    reason: string,
-    atMs: number,
-  ): Promise<void> {
+  /**
+   * Queues that lose nothing are included: a replica that has restarted reads their first message here, and not for all at once
+   * when the log start moves. That command also takes the place of the last batch.
+   */
+  async *#cutsBefore(beforeOffset: PhysicalOffset, pace: Pace): AsyncGenerator<readonly Cut[]> {
+    const { state } = this.#context;
+    if (state.featureLevel < PURGE_LEVEL) return;
+    const batches = new CutBatches(state);
+    for (const { topic } of state.topics()) {
+      yield* batches.add({ topic, beforeOffset });
+      await pace.step();
+    }
+  }
+
+  async #advance(term: Term, { start, reason }: LogStartDecision, atMs: number): Promise<void> {
+    const { firstIndex, physicalOffset } = start;
     const { counters, proposer, state } = this.#context;
     const storeTimestampMs = state.storeTimeFrom(physicalOffset) ?? 0;
     const command = { firstIndex, physicalOffset, reason, storeTimestampMs, atMs };
-    const result = await proposer.proposeCommand(proposer.requireTerm(), {
+    const result = await proposer.proposeCommand(term, {
       kind: 'advanceLogStart',
       ...command,
     });

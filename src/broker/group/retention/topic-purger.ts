@@ -2,9 +2,9 @@
  * Removes the oldest messages of one topic, on request or by its maximum retention. Queue offsets keep counting, and
  * the topic's lite topics are purged with it. Open transactions stay: their producers still decide them.
  */
-
 import { assert } from '../../../base/assert.ts';
-import { advance, PhysicalOffset, type QueueOffset } from '../../../base/units.ts';
+import { firstWhere } from '../../../base/first-where.ts';
+import { PhysicalOffset, QueueOffset, type Term } from '../../../base/units.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { maxRetentions } from '../../../store/state/features/topics/topic-start.ts';
@@ -16,21 +16,16 @@ import {
   type TopicPurgePlanRequest,
   type TopicPurgeRequest,
 } from '../../common/broker-api.ts';
-import { HOLDS, RETENTION } from '../../common/limits.ts';
+import { HOLDS } from '../../common/limits.ts';
 import { checkTopicName, liteHomeOf } from '../../common/names.ts';
 import type { GroupContext } from '../context.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
-import type { ReleaseLock } from '../leader/message-locks.ts';
-import { holdKey } from '../leader/message-locks.ts';
+import { holdKey, type ReleaseLock } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
-import { firstStoredFrom } from '../messages/queues.ts';
 import { groupsConsuming, topicsConsumedBy } from '../metadata/group-topics.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
-
-interface Cut {
-  readonly topic: string;
-  readonly beforeOffset: PhysicalOffset;
-}
+import { type Cut, CutBatches } from './cuts.ts';
+import type { Pace } from './pace.ts';
 
 /** The messages of a queue in [min, end). */
 interface QueuePrefix {
@@ -38,6 +33,10 @@ interface QueuePrefix {
   readonly queueId: number;
   readonly min: QueueOffset;
   readonly end: QueueOffset;
+  /** Physical offsets of the first and the last of them; null if there is none. */
+  readonly span: { readonly first: number; readonly last: number } | null;
+  /** Physical offset of the message at the end; infinite if there is none. */
+  readonly keptOffset: number;
 }
 
 export class TopicPurger {
@@ -61,29 +60,31 @@ export class TopicPurger {
   }
 
   /** Purges what is past its topic's maximum retention. Proposes nothing if there is no such message. */
-  async expire(nowMs: number): Promise<void> {
-    const { counters, state } = this.#context;
-    const rows = [...state.rows(maxRetentions).rows()];
-    if (rows.length === 0) return;
-    const ages = new Map(rows.map((row) => [row.topicNumber, row.maxRetentionMs]));
-    const cuts = state.topics().flatMap(({ topic }) => {
-      const ageMsMax = ages.get(state.topicNumber(topic));
-      if (ageMsMax === undefined) return [];
-      const beforeOffset = endOf(state, prefixesOf(state, topic, nowMs - ageMsMax));
-      return cutsOf(state, { topic, beforeOffset });
-    });
-    for (let at = 0; at < cuts.length; at += RETENTION.purgesPerEntryMax) {
-      for (const result of await this.#cut(cuts.slice(at, at + RETENTION.purgesPerEntryMax))) {
-        counters.expired += result.messageCount;
-        counters.expiredInFlight += result.deliveryCount;
-      }
+  async expire(nowMs: number, pace: Pace): Promise<void> {
+    const { proposer, state } = this.#context;
+    const [anyRow] = state.rows(maxRetentions).rows();
+    if (anyRow === undefined) return;
+    const term = proposer.requireTerm();
+    for await (const cuts of expiredCuts(state, nowMs, pace)) {
+      if (state.admin.paused.includes('deletion')) return;
+      await this.removeExpired(term, cuts);
+      await pace.rest();
+    }
+  }
+
+  /** Proposes the cuts as one entry, and counts the messages as expired. */
+  async removeExpired(term: Term, cuts: readonly Cut[]): Promise<void> {
+    const { counters } = this.#context;
+    for (const result of await this.#cut(term, cuts)) {
+      counters.expired += result.messageCount;
+      counters.expiredInFlight += result.deliveryCount;
     }
   }
 
   async #plan({ topic, storedBeforeMs }: TopicPurgePlanRequest): Promise<PurgePlan> {
     const { state } = this.#context;
     requireTopic(state, topic);
-    const prefixes = prefixesOf(state, topic, storedBeforeMs ?? Number.POSITIVE_INFINITY);
+    const prefixes = [...prefixesOf(state, topic, storedBeforeMs ?? Number.POSITIVE_INFINITY)];
     const { holds } = state;
     const counts = {
       messageCount: prefixes.reduce((sum, { min, end }) => sum + end - min, 0),
@@ -92,8 +93,7 @@ export class TopicPurger {
         holds.count(topic, HOLD_KIND.transaction) + holds.count(topic, HOLD_KIND.parked),
       groups: lossesOf(state, prefixes),
     };
-    const beforeOffset =
-      storedBeforeMs === undefined ? await this.#appliedEnd() : endOf(state, prefixes);
+    const beforeOffset = storedBeforeMs === undefined ? await this.#appliedEnd() : endOf(prefixes);
     return { beforeOffset, ...counts };
   }
 
@@ -106,18 +106,18 @@ export class TopicPurger {
   }
 
   async #purge(request: TopicPurgeRequest, signal: AbortSignal): Promise<void> {
-    const { state } = this.#context;
+    const { proposer, state } = this.#context;
     requireTopic(state, request.topic);
     const cuts = cutsOf(state, request);
-    if (cuts.length > 0) await this.#cut(cuts);
+    if (cuts.length > 0) await this.#cut(proposer.requireTerm(), cuts);
     if (request.withDelayed) await this.#purgeDelayed(request, signal);
   }
 
-  async #cut(cuts: readonly Cut[]) {
+  async #cut(term: Term, cuts: readonly Cut[]) {
     const { proposer, time, wakeTopic } = this.#context;
     const atMs = time.nowMs();
     const records = cuts.map((cut) => commandRecord({ kind: 'topicPurge', ...cut, atMs }));
-    const results = await proposer.propose(proposer.requireTerm(), records);
+    const results = await proposer.propose(term, records);
     for (const { topic } of cuts) wakeTopic(topic);
     return results.filter((result) => result.kind === 'topicPurged');
   }
@@ -166,28 +166,55 @@ function queueIdsOf(state: DerivedState, topic: string): readonly number[] {
   return Array.from({ length: state.topic(topic)?.queueCount ?? 0 }, (_, queueId) => queueId);
 }
 
-function prefixesOf(
+async function* expiredCuts(
+  state: DerivedState,
+  nowMs: number,
+  pace: Pace,
+): AsyncGenerator<readonly Cut[]> {
+  const batches = new CutBatches(state);
+  for (const { topic: parent } of state.topics()) {
+    await pace.step();
+    const row = state.rows(maxRetentions).get({ topicNumber: state.topicNumber(parent) });
+    if (row === null) continue;
+    const prefixes: QueuePrefix[] = [];
+    for (const prefix of prefixesOf(state, parent, nowMs - row.maxRetentionMs)) {
+      prefixes.push(prefix);
+      await pace.step();
+    }
+    const beforeOffset = endOf(prefixes);
+    const losing = prefixes.filter(({ span }) => span !== null && span.first < beforeOffset);
+    for (const topic of new Set(losing.map(({ topic }) => topic))) {
+      yield* batches.add({ topic, beforeOffset });
+    }
+  }
+  if (batches.rest.length > 0) yield batches.rest;
+}
+
+function* prefixesOf(
   state: DerivedState,
   parent: string,
   storedBeforeMs: number,
-): readonly QueuePrefix[] {
-  return [parent, liteHomeOf(parent)].flatMap((topic) =>
-    queueIdsOf(state, topic).map((queueId) => {
-      const { min } = state.queueRange(topic, queueId);
-      return { topic, queueId, min, end: firstStoredFrom(state, topic, queueId, storedBeforeMs) };
-    }),
-  );
+): Generator<QueuePrefix> {
+  for (const topic of [parent, liteHomeOf(parent)]) {
+    for (const queueId of queueIdsOf(state, topic)) {
+      const { min, next } = state.queueRange(topic, queueId);
+      const unitAt = (at: number) => state.queueUnit(topic, queueId, QueueOffset(at));
+      const offsetAt = (at: number) => unitAt(at)?.physicalOffset ?? Number.POSITIVE_INFINITY;
+      const isKept = (at: number) => (unitAt(at)?.storeTimestampMs ?? 0) >= storedBeforeMs;
+      const end = QueueOffset(firstWhere(min, next, isKept));
+      const span = end > min ? { first: offsetAt(min), last: offsetAt(end - 1) } : null;
+      yield { topic, queueId, min, end, span, keptOffset: offsetAt(end) };
+    }
+  }
 }
 
 /** Just past the prefixes, but never past a message outside them: a new leader's clock may be behind. */
-function endOf(state: DerivedState, prefixes: readonly QueuePrefix[]): PhysicalOffset {
+function endOf(prefixes: readonly QueuePrefix[]): PhysicalOffset {
   let pastPurged = 0;
   let firstKept = Number.POSITIVE_INFINITY;
-  for (const { topic, queueId, min, end } of prefixes) {
-    const last = end > min ? state.queueUnit(topic, queueId, advance(end, -1)) : null;
-    if (last !== null) pastPurged = Math.max(pastPurged, last.physicalOffset + 1);
-    const kept = state.queueUnit(topic, queueId, end);
-    if (kept !== null) firstKept = Math.min(firstKept, kept.physicalOffset);
+  for (const { span, keptOffset } of prefixes) {
+    if (span !== null) pastPurged = Math.max(pastPurged, span.last + 1);
+    firstKept = Math.min(firstKept, keptOffset);
   }
   return PhysicalOffset(Math.min(pastPurged, firstKept));
 }

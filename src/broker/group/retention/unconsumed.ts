@@ -8,32 +8,51 @@ import { replays } from '../../../store/state/features/dead-letters/replay-table
 import { DEAD_LETTERS } from '../../common/limits.ts';
 import { topicsBroadcastTo, topicsConsumedBy } from '../metadata/group-topics.ts';
 
-/** @returns the physical offset of the oldest such message; infinite when there is none */
-export function firstUnconsumedOffset(state: DerivedState): number {
-  let first = Number.POSITIVE_INFINITY;
-  const keep = (topic: string, from: (queueId: number) => QueueOffset): void => {
-    const queueCount = state.topic(topic)?.queueCount ?? 0;
-    for (let queueId = 0; queueId < queueCount; queueId++) {
-      const unit = state.queueUnit(topic, queueId, from(queueId));
-      first = Math.min(first, unit?.physicalOffset ?? first);
-    }
-  };
-  const withoutGroup = new Set(state.topics().map(({ topic }) => topic));
+/** For each queue and consumer group, the physical offset of the oldest such message; infinite where there is none. */
+export function* unconsumedOffsets(state: DerivedState): Generator<number> {
+  const topics = state.topics();
+  const withGroup = new Set<string>();
   for (const { group } of state.groups()) {
-    for (const topic of topicsBroadcastTo(state, group)) withoutGroup.delete(topic);
+    for (const topic of topicsBroadcastTo(state, group)) withGroup.add(topic);
     for (const topic of topicsConsumedBy(state, group)) {
-      withoutGroup.delete(topic);
-      keep(topic, (queueId) => state.progress(group, topic, queueId).consumerOffset);
+      withGroup.add(topic);
+      yield* unconsumedOffsetsOf(state, group, topic);
     }
+    // A group without topics is a step of the walk too.
+    yield Number.POSITIVE_INFINITY;
   }
-  for (const topic of withoutGroup) keep(topic, (id) => firstNotReplayed(state, topic, id));
-  return first;
+  for (const { topic } of topics) {
+    if (withGroup.has(topic)) continue;
+    yield* offsetsIn(state, topic, (queueId) => firstNotReplayed(state, topic, queueId));
+  }
+}
+
+export function* unconsumedOffsetsOf(
+  state: DerivedState,
+  group: string,
+  topic: string,
+): Generator<number> {
+  if (state.pulling.isBroadcasting(group, topic) === true) return;
+  yield* offsetsIn(state, topic, (queueId) => state.progress(group, topic, queueId).consumerOffset);
+}
+
+/** For each queue of the topic, the physical offset of the chosen message; infinite where there is none. */
+export function* offsetsIn(
+  state: DerivedState,
+  topic: string,
+  choose: (queueId: number) => QueueOffset,
+): Generator<number> {
+  const queueCount = state.topic(topic)?.queueCount ?? 0;
+  for (let queueId = 0; queueId < queueCount; queueId++) {
+    const { min, next } = state.queueRange(topic, queueId);
+    const unit = min === next ? null : state.queueUnit(topic, queueId, choose(queueId));
+    yield unit?.physicalOffset ?? Number.POSITIVE_INFINITY;
+  }
 }
 
 /** A dead letter counts as consumed once it is replayed. In any other topic this is the first message. */
 function firstNotReplayed(state: DerivedState, topic: string, queueId: number): QueueOffset {
-  const { min, next } = state.queueRange(topic, queueId);
-  if (min === next) return min;
+  const { min } = state.queueRange(topic, queueId);
   const queue = { topicNumber: state.topicNumber(topic), queueId };
   let at = min;
   for (const { queueOffset } of state.rows(replays).rows(queue, { ...queue, queueOffset: min })) {

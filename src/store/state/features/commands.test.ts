@@ -187,6 +187,8 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
       atMs: fc.option(aTimeMs, { nil: undefined }),
       topic: aName,
       beforeOffset: aTimeMs.map(PhysicalOffset),
+      fromQueueId: fc.option(fc.nat(), { nil: undefined }),
+      toQueueId: fc.option(fc.nat(), { nil: undefined }),
     },
     PLAIN,
   ),

@@ -67,9 +67,16 @@ export function openTables(
   const keys = new KeyIndex(overlay, rows, catalog, hashes);
   const queues = new ConsumeQueues(overlay, rows);
   const order = new MessageOrder(overlay, queues);
-  const consumerOffsets = new ConsumerOffsetTable(overlay, rows, order);
   const changes: Change[] = [];
   const topics = new TopicTable(overlay, rows, meta.nextTopicNumber, changes);
+  const admin = new AdminTable(overlay, rows);
+  const consumerOffsets = new ConsumerOffsetTable(overlay, rows, order, {
+    featureLevel: () => admin.featureLevel,
+    onRewind: ({ group, topicNumber }) => {
+      const topic = topics.byNumber(topicNumber)?.config.topic;
+      if (topic !== undefined) changes.push({ kind: 'rewind', group, topic });
+    },
+  });
   const rowTables = new Map<object, unknown>();
   return {
     changes,
@@ -89,7 +96,7 @@ export function openTables(
     holds: new HoldTable(overlay, rows, topics),
     lite: new LiteTopicTable(overlay, rows),
     purge: new Purge(overlay, consumerOffsets, forms),
-    admin: new AdminTable(overlay, rows),
+    admin,
     access: new AccessTable(overlay, rows, changes),
     quotas: new QuotaTable(overlay, rows, changes),
     logStart: meta.logStart,

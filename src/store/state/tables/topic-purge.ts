@@ -19,6 +19,8 @@ export class Purge {
   readonly #letters: readonly string[];
   /** Topic numbers, first deleted first among those of one run; numbers only grow. */
   readonly #pending: number[];
+  /** By table: the key that was removed last. A range from the topic's start would pass all rows whose removal is not committed. */
+  readonly #lastKeys = new Map<string, string>();
 
   constructor(overlay: Overlay, consumerOffsets: ConsumerOffsetTable, tables: TableSet) {
     const ofTopics = tables.all.filter(({ topicAt }) => topicAt === 'first');
@@ -56,9 +58,12 @@ export class Purge {
     for (const table of this.#letters) {
       const prefix = table + u32Key(topicNumber);
       const keys: string[] = [];
-      for (const { key } of this.#overlay.range(prefix, prefixEnd(prefix))) {
+      const last = this.#lastKeys.get(table);
+      const from = last?.startsWith(prefix) === true ? last : prefix;
+      for (const { key } of this.#overlay.range(from, prefixEnd(prefix))) {
         if (count + keys.length === countMax) break;
         keys.push(key);
+        this.#lastKeys.set(table, key);
       }
       for (const key of keys) {
         if (table === TABLE.progress) this.#consumerOffsets.forget(key);

@@ -103,6 +103,8 @@ export interface MessagePlace {
 export type Change =
   | { readonly kind: 'topic' | 'group' | 'user'; readonly name: string }
   | { readonly kind: 'quota'; readonly quota: Quota }
+  /** The consumer group may need messages of the topic that it did not need before. */
+  | { readonly kind: 'rewind'; readonly group: string; readonly topic: string }
   | { readonly kind: 'admin' };
 /** @param changes null: the whole state was replaced */
 export type StateWatcher = (changes: readonly Change[] | null) => void;

@@ -19,6 +19,7 @@ export const subscriptionPut = defineCommand(subscriptionPutFormat, {
   apply: (tables, { group, topic, isBroadcasting }): { readonly kind: 'subscriptionPut' } => {
     if (tables.groups.get(group) !== null && tables.topics.get(topic) !== null) {
       tables.subscribers.put(group, topic, isBroadcasting);
+      tables.changes.push({ kind: 'rewind', group, topic });
     }
     return { kind: 'subscriptionPut' };
   },

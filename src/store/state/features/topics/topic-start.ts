@@ -1,15 +1,28 @@
 /** A topic can lose its oldest messages before the log does: by a purge, or by a maximum retention of its own. */
-import { field, physicalOffset, text, u64 } from '../../../../protocol/wire/record-fields.ts';
+import { optional } from '../../../../protocol/requests/call-fields.ts';
+import { field, physicalOffset, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { traceTimeField } from '../../tables/consumers/formats.ts';
 import { defineTable, u32Column, u64Column } from '../../tables/define-table.ts';
 import { defineCommand } from '../define-command.ts';
 
+export const PURGE_LEVEL = 2;
+/** From this feature level on, a purge can be limited to some queues. */
+export const PARTIAL_PURGE_LEVEL = 3;
+
 const topicPurgeFormat = commandFormat(
   'topicPurge',
   130,
-  { topic: field(1, text), beforeOffset: field(2, physicalOffset), atMs: traceTimeField(3) },
-  { since: 2 },
+  {
+    topic: field(1, text),
+    beforeOffset: field(2, physicalOffset),
+    atMs: traceTimeField(3),
+    /** Queues with a lower id keep their messages. */
+    fromQueueId: field(4, optional(u32), { since: PARTIAL_PURGE_LEVEL }),
+    /** This queue and those with a higher id keep their messages. */
+    toQueueId: field(5, optional(u32), { since: PARTIAL_PURGE_LEVEL }),
+  },
+  { since: PURGE_LEVEL },
 );
 
 export interface TopicPurgedResult {
@@ -28,7 +41,12 @@ export const topicPurge = defineCommand(topicPurgeFormat, {
   apply: (tables, command): TopicPurgedResult => {
     const topic = tables.topics.get(command.topic);
     if (topic === null) return { kind: 'topicPurged', messageCount: 0, deliveryCount: 0 };
-    const queues = tables.queues.advanceMin(topic.number, command.beforeOffset);
+    const {
+      beforeOffset,
+      fromQueueId: from = 0,
+      toQueueId: to = topic.config.queueCount,
+    } = command;
+    const queues = tables.queues.advanceMin(topic.number, beforeOffset, { from, to });
     return {
       kind: 'topicPurged',
       messageCount: queues.reduce((sum, queue) => sum + queue.messageCount, 0),

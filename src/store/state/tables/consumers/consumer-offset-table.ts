@@ -36,6 +36,7 @@ import type {
   QueueDeliveries,
 } from './formats.ts';
 import { decodeInFlight, encodeInFlight, invisibleUntilIn } from './in-flight-row.ts';
+import { OpenQueues } from './open-queues.ts';
 import { keyOf, type ProgressKey, QUEUE_ID_SIZE_BYTES, suffixOf } from './progress-key.ts';
 import type { InFlightMessages } from './queue-order.ts';
 import { QueueOrder } from './queue-order.ts';
@@ -51,6 +52,12 @@ interface State {
   readonly order: QueueOrder;
   /** The copy that readers get; rebuilt after a change. */
   published: QueueProgress | null;
+}
+
+export interface OffsetsContext {
+  readonly featureLevel: () => number;
+  /** Runs when a group begins in a queue, or returns to messages that it has consumed. */
+  readonly onRewind: (key: ProgressKey) => void;
 }
 
 interface GivenAgain {
@@ -72,13 +79,17 @@ export class ConsumerOffsetTable {
   readonly #cache = new LruCache<string, State>(PROGRESS_CACHE_MAX);
   /** By suffix: when a delivery may end, or earlier. */
   readonly #due = new DueOrder();
+  readonly #open: OpenQueues;
   readonly #messages: MessageOrder;
+  readonly #context: OffsetsContext;
   readonly #waiting: RowTable<
     typeof waitingMessages.keyColumns,
     typeof waitingMessages.valueColumns
   >;
 
-  constructor(overlay: Overlay, rows: RowWriter, messages: MessageOrder) {
+  constructor(overlay: Overlay, rows: RowWriter, messages: MessageOrder, context: OffsetsContext) {
+    this.#context = context;
+    this.#open = new OpenQueues(overlay);
     this.#overlay = overlay;
     this.#rows = rows;
     this.#messages = messages;
@@ -86,6 +97,7 @@ export class ConsumerOffsetTable {
     for (const { key, value } of overlay.range(TABLE.inFlight, prefixEnd(TABLE.inFlight))) {
       const suffix = key.slice(TABLE.inFlight.length, key.length - QUEUE_OFFSET_SIZE_BYTES);
       this.#due.expect(suffix, invisibleUntilIn(value));
+      this.#open.add(suffix);
     }
   }
 
@@ -224,6 +236,7 @@ export class ConsumerOffsetTable {
       isSuspended: false,
     });
     state.order.begin(queueOffset, this.#messages.keyAt(key, queueOffset));
+    this.#context.onRewind(key);
     return true;
   }
 
@@ -268,7 +281,7 @@ export class ConsumerOffsetTable {
     }
     const nextOffset = QueueOffset(Math.max(min, Math.min(offset, next)));
     const end = nextOffset < nextIn(state, min) ? nextOffset : min;
-    for (const waiting of state.order.all()) {
+    for (const waiting of state.order.all(this.#context.featureLevel())) {
       this.#setWaiting(key, state, this.#waitingIn(key, waiting, min, end));
     }
     this.#setNextOffset(key, state, nextOffset);
@@ -293,34 +306,31 @@ export class ConsumerOffsetTable {
     const waiting = { orderKey, firstOffset: from, messageCount: 0 };
     const left = this.#waitingIn(key, waiting, queueMin, nextIn(state, queueMin));
     this.#setWaiting(key, state, left);
+    this.#context.onRewind(key);
     return left.messageCount;
   }
 
   /**
-   * The first messages of some queues of the topic are gone, and deliveries of them too. All at once; that
-   * is rare, and rows of progress are few. A stored next offset before the first means the first.
+   * The first messages of some queues of the topic are gone, and deliveries of them too. Rows of progress stay as
+   * they are: a stored next offset before the first means the first.
    *
    * @returns how many deliveries are gone
    */
   advanceMin(topicNumber: number, queues: readonly AdvancedQueue[]): number {
     const minOf = new Map(queues.map(({ queueId, min }) => [queueId, min]));
-    const prefix = TABLE.progress + u32Key(topicNumber);
-    const keys = [...this.#overlay.range(prefix, prefixEnd(prefix))].map(({ key }) => key);
     let goneCount = 0;
-    for (const key of keys) {
-      const min = minOf.get(readU32Key(key, key.length - QUEUE_ID_SIZE_BYTES));
-      if (min === undefined) continue;
-      const state = this.#stateAt(key.slice(TABLE.progress.length));
+    for (const suffix of this.#open.among(topicNumber, minOf)) {
+      const progressKey = keyOf(suffix);
+      const min = minOf.get(progressKey.queueId)!; // among its keys
+      const state = this.#stateAt(suffix);
       const gone = state.inFlight.between(QueueOffset(0), min);
       for (const delivery of gone) this.#end(state, delivery);
       goneCount += gone.length;
-      const progressKey = keyOf(state.suffix);
-      for (const waiting of state.order.all()) {
+      for (const waiting of state.order.all(this.#context.featureLevel())) {
         if (waiting.firstOffset >= min) continue;
         const left = this.#waitingIn(progressKey, waiting, min, state.nextOffset);
         this.#setWaiting(progressKey, state, left);
       }
-      state.published = null;
     }
     return goneCount;
   }
@@ -333,7 +343,7 @@ export class ConsumerOffsetTable {
       const suffix = key.slice(TABLE.progress.length);
       const state = this.#stateAt(suffix);
       for (const delivery of [...state.inFlight]) this.#end(state, delivery);
-      for (const waiting of state.order.all()) {
+      for (const waiting of state.order.all(this.#context.featureLevel())) {
         this.#setWaiting(keyOf(suffix), state, { ...waiting, messageCount: 0 });
       }
       this.#cache.delete(suffix);
@@ -349,11 +359,13 @@ export class ConsumerOffsetTable {
     this.#overlay.delete(progressKey);
     this.#overlay.delete(TABLE.subscription + group + topicNumber);
     this.#due.set(progressKey.slice(TABLE.progress.length), null);
+    this.#open.delete(progressKey.slice(TABLE.progress.length));
   }
 
   #setNextOffset(key: ProgressKey, state: State, nextOffset: QueueOffset): void {
     state.published = null;
     if (state.stored && state.nextOffset === nextOffset) return;
+    if (!state.stored || nextOffset < state.nextOffset) this.#context.onRewind(key);
     state.nextOffset = nextOffset;
     const row = this.#rows.begin(OFFSET_ROW_SIZE_BYTES).u64(nextOffset).finish();
     this.#overlay.put(TABLE.progress + state.suffix, row);
@@ -375,6 +387,8 @@ export class ConsumerOffsetTable {
     const rowKey = { ...key, orderKey };
     if (messageCount === 0) this.#waiting.delete(rowKey);
     else this.#waiting.put({ ...rowKey, firstOffset, messageCount });
+    if (messageCount === 0) this.#closeIfDone(state);
+    else this.#open.add(state.suffix);
   }
 
   /** The waiting messages between two offsets. It reads each one, so use it only on rare paths. */
@@ -394,9 +408,15 @@ export class ConsumerOffsetTable {
     state.order.end(delivery.queueOffset);
     state.published = null;
     this.#overlay.delete(inFlightKey(state, delivery.queueOffset));
+    this.#closeIfDone(state);
+  }
+
+  #closeIfDone({ inFlight, order, suffix }: State): void {
+    if (inFlight.length === 0 && order.waitingCount === 0) this.#open.delete(suffix);
   }
 
   #putInFlight(state: State, delivery: InFlight): void {
+    if (state.inFlight.length === 0) this.#open.add(state.suffix);
     state.inFlight.put(delivery);
     state.published = null;
     this.#due.expect(state.suffix, delivery.invisibleUntilMs);

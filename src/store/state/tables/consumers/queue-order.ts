@@ -20,6 +20,7 @@ export interface QueueOrderView {
   readonly waitingCount: number;
 }
 
+const SORTED_LEVEL = 3;
 const NONE: readonly QueueOffset[] = [];
 
 export class QueueOrder implements QueueOrderView {
@@ -51,8 +52,13 @@ export class QueueOrder implements QueueOrderView {
     return this.#waiting.get(orderKey) ?? null;
   }
 
-  all(): readonly WaitingMessages[] {
-    return [...this.#waiting.values()];
+  /**
+   * The digest covers the order in which their rows change, and the order in memory depends on when this replica loaded them.
+   * Below feature level 3 that order is kept all the same, because a replica of 0.2.0 uses it.
+   */
+  all(featureLevel: number): readonly WaitingMessages[] {
+    const all = [...this.#waiting.values()];
+    return featureLevel < SORTED_LEVEL ? all : all.sort((a, b) => a.orderKey - b.orderKey);
   }
 
   /** Records a new delivery in flight. */

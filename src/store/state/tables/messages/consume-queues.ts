@@ -8,6 +8,7 @@
  */
 import { fail } from '../../../../base/assert.ts';
 import { viewOf } from '../../../../base/bytes.ts';
+import { firstWhere } from '../../../../base/first-where.ts';
 import { LruCache } from '../../../../base/lru-cache.ts';
 import { advance, type PhysicalOffset, QueueOffset } from '../../../../base/units.ts';
 import { NO_ORDER } from '../../../../protocol/message/message-group.ts';
@@ -38,6 +39,12 @@ export interface QueueRange {
   readonly next: QueueOffset;
 }
 
+/** The queues of a topic with from <= id < to. */
+export interface QueueIds {
+  readonly from: number;
+  readonly to: number;
+}
+
 /** The last, unfinished chunk of a queue. */
 interface Tail {
   readonly bytes: Uint8Array;
@@ -58,11 +65,13 @@ export interface QueueShortage extends QueueName {
 interface Queue extends QueueName {
   min: QueueOffset;
   next: QueueOffset;
+  /** Physical offset of the first message, or 0 if not known. Retention passes the queue without a read if it loses nothing. */
+  firstPhysicalOffset: number;
   /** null when not in memory, or when the last chunk is full. */
   tail: Tail | null;
   /** The key of the full chunk that was read last: readers ask for each of its units in turn. */
   lastRead: { readonly chunkNumber: number; readonly key: string } | null;
-  /** Appended to since the last flush. */
+  /** Its last chunk has changed since the last flush. */
   dirty: boolean;
 }
 
@@ -115,6 +124,7 @@ export class ConsumeQueues {
     if (at !== queue.next) {
       fail('a queue has no gap and no double', { topicNumber, queueId, at, next: queue.next });
     }
+    if (at === queue.min) queue.firstPhysicalOffset = unit.physicalOffset;
     const tail = this.#tailOf(queue);
     const unitNumber = at % UNITS_PER_CHUNK;
     writeQueueUnit(tail.view, unitNumber * QUEUE_UNIT_SIZE_BYTES, unit);
@@ -151,12 +161,22 @@ export class ConsumeQueues {
    * Messages of the topic before the offset are gone. The rows of their chunks are dead from here on;
    * {@link removeChunkEndingWith} takes them.
    */
-  advanceMin(topicNumber: number, logStart: PhysicalOffset): readonly AdvancedQueue[] {
+  advanceMin(
+    topicNumber: number,
+    logStart: PhysicalOffset,
+    ids?: QueueIds,
+  ): readonly AdvancedQueue[] {
     const advanced: AdvancedQueue[] = [];
     for (const queue of this.#topics.get(topicNumber)?.values() ?? []) {
-      const min = this.#firstFrom(queue, logStart);
+      const { queueId } = queue;
+      if (queue.min === queue.next || queue.firstPhysicalOffset >= logStart) continue;
+      if (ids !== undefined && (queueId < ids.from || queueId >= ids.to)) continue;
+      const offsetOf = (at: number) =>
+        this.unit(topicNumber, queueId, QueueOffset(at))?.physicalOffset ?? 0;
+      const min = QueueOffset(firstWhere(queue.min, queue.next, (at) => offsetOf(at) >= logStart));
+      queue.firstPhysicalOffset = offsetOf(min);
       if (min === queue.min) continue;
-      advanced.push({ queueId: queue.queueId, min, messageCount: min - queue.min });
+      advanced.push({ queueId, min, messageCount: min - queue.min });
       this.#setMin(queue, min);
     }
     return advanced;
@@ -205,27 +225,9 @@ export class ConsumeQueues {
       : this.#fullChunk(queue, chunkNumber);
   }
 
-  #firstFrom(queue: Queue, logStart: PhysicalOffset): QueueOffset {
-    const isKept = (at: number) => {
-      const unit = this.unit(queue.topicNumber, queue.queueId, QueueOffset(at));
-      return unit === null || unit.physicalOffset >= logStart;
-    };
-    // Steps that double, then halves: the start moves little, and the queue may be long.
-    let step = 1;
-    while (!isKept(queue.min + step - 1)) step *= 2;
-    let low = queue.min + Math.floor(step / 2);
-    let high = Math.min(queue.min + step - 1, queue.next);
-    while (low < high) {
-      const middle = Math.floor((low + high) / 2);
-      if (isKept(middle)) high = middle;
-      else low = middle + 1;
-    }
-    return QueueOffset(low);
-  }
-
   #setMin(queue: Queue, min: QueueOffset): void {
     queue.min = min;
-    this.#markDirty(queue);
+    this.#writeRange(queue);
     const goneBytes = (min % UNITS_PER_CHUNK) * QUEUE_UNIT_SIZE_BYTES;
     if (goneBytes === 0) return;
     const chunkNumber = Math.floor(min / UNITS_PER_CHUNK);
@@ -233,6 +235,7 @@ export class ConsumeQueues {
     if (chunkNumber === Math.floor(queue.next / UNITS_PER_CHUNK)) {
       const bytes = this.#tailOf(queue).bytes.slice().fill(0, 0, goneBytes);
       this.#setTail(queue, { bytes, view: viewOf(bytes) });
+      this.#markDirty(queue);
       return;
     }
     const bytes = this.#fullChunk(queue, chunkNumber).slice().fill(0, 0, goneBytes);
@@ -258,6 +261,7 @@ export class ConsumeQueues {
       topicNumber,
       queueId,
       ...EMPTY_RANGE,
+      firstPhysicalOffset: 0,
       tail: null,
       lastRead: null,
       dirty: false,
@@ -268,10 +272,14 @@ export class ConsumeQueues {
     return queue;
   }
 
-  #write(queue: Queue): void {
-    queue.dirty = false;
+  #writeRange(queue: Queue): void {
     const range = this.#rows.begin(RANGE_ROW_SIZE_BYTES).u64(queue.min).u64(queue.next).finish();
     this.#overlay.put(rangeKey(queue), range);
+  }
+
+  #write(queue: Queue): void {
+    queue.dirty = false;
+    this.#writeRange(queue);
     const unitCount = queue.next % UNITS_PER_CHUNK;
     if (unitCount === 0) return;
     const tail = this.#tailOf(queue);

@@ -1,13 +1,14 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { MemoryKvStore } from '../../../../../test/memory/memory-kv-store.ts';
 import { messageRecord } from '../../../../../test/store/command-log.ts';
+import { CountedKvStore } from '../../../../../test/store/counted-kv-store.ts';
 import { viewOf } from '../../../../base/bytes.ts';
 import { PhysicalOffset } from '../../../../base/units.ts';
 import { messageIndexFieldsAt } from '../../../../protocol/message/message-index-fields.ts';
 import { Overlay } from '../../kv/overlay.ts';
 import { RowWriter } from '../../kv/row-codec.ts';
+import { TRIMMED_RUN_ROWS_PER_ENTRY } from '../../limits.ts';
 import { DedupWindow } from './dedup-window.ts';
 import { HashIndex } from './hash-index.ts';
 import { liveEntriesSum, type RunShape, termHash } from './hash-runs.ts';
@@ -34,7 +35,7 @@ function hashOf(key: string): number {
 
 /** The tables of a replica. The physical offset of a message is its number. */
 class Replica {
-  readonly store = new MemoryKvStore();
+  readonly store = new CountedKvStore();
   readonly #shape: RunShape;
   tables: ReturnType<Replica['open']>;
 
@@ -141,6 +142,21 @@ test('a lookup reads few rows of a long log, and retention removes them all', (t
   catalog.advanceFirst(PhysicalOffset(2_048));
   for (let entry = 0; entry < 20; entry++) index.trim();
   deepEqual(replica.rows, []);
+});
+
+test('a trim does not read again what it has removed and not yet committed', async () => {
+  const replica = new Replica(SHAPE);
+  replica.tables.index.begin();
+  for (let number = 0; number < 2_048; number++) replica.append(`m${number}`, 'frequent');
+  await replica.restart();
+  replica.tables.catalog.advanceFirst(PhysicalOffset(2_048));
+  replica.store.takeReadCount();
+  const counts = Array.from({ length: 20 }, () => {
+    replica.tables.index.trim();
+    return replica.store.takeReadCount();
+  });
+  deepEqual(replica.rows, []);
+  ok(Math.max(...counts) < TRIMMED_RUN_ROWS_PER_ENTRY + 10, `${counts}`);
 });
 
 test('the hash of a term is part of the format', () => {

@@ -45,6 +45,8 @@ export class HashIndex {
   #tail: ByteBuilder | null = null;
   /** Runs that end at or before this block have no rows. */
   #trimmedBlocks = 0;
+  /** By level: the key at which trimming goes on. A range from the start would pass all rows whose removal is not committed. */
+  readonly #trimFrom = new Map<number, string>();
 
   constructor(overlay: Overlay, rows: RowWriter, catalog: MessageCatalog, shape = RUN_SHAPE) {
     this.#overlay = overlay;
@@ -102,9 +104,11 @@ export class HashIndex {
     const levels = Array.from({ length: this.#shape.topLevel + 1 }, (_, level) => level);
     for (const level of [...levels, LIST_LEVEL]) {
       const liveRun = Math.floor(first / runSizeOf(this.#shape, level));
-      for (const row of this.#overlay.range(runRowKey(level, 0, 0), runRowKey(level, liveRun, 0))) {
+      const from = this.#trimFrom.get(level) ?? runRowKey(level, 0, 0);
+      for (const row of this.#overlay.range(from, runRowKey(level, liveRun, 0))) {
         if (keys.length === TRIMMED_RUN_ROWS_PER_ENTRY) break;
         keys.push(row.key);
+        this.#trimFrom.set(level, row.key);
       }
     }
     for (const key of keys) this.#overlay.delete(key);

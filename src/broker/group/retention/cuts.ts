@@ -1,0 +1,56 @@
+/** Divides the removal of old messages among entries, each of which changes a bounded number of queues. */
+import type { PhysicalOffset } from '../../../base/units.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { PARTIAL_PURGE_LEVEL } from '../../../store/state/features/topics/topic-start.ts';
+import { RETENTION } from '../../common/limits.ts';
+
+/** The fields of a `topicPurge` command. */
+export interface Cut {
+  readonly topic: string;
+  readonly beforeOffset: PhysicalOffset;
+  readonly fromQueueId?: number;
+  readonly toQueueId?: number;
+}
+
+export class CutBatches {
+  readonly #state: DerivedState;
+  readonly #cuts: Cut[] = [];
+  #queueCount = 0;
+
+  constructor(state: DerivedState) {
+    this.#state = state;
+  }
+
+  /** The batch that is not full yet. */
+  get rest(): readonly Cut[] {
+    return this.#cuts;
+  }
+
+  /**
+   * Adds the queues of the topic that have messages. Below feature level 3 a topic cannot be divided.
+   * @returns the batches that are full now
+   */
+  add({ topic, beforeOffset }: Cut): readonly (readonly Cut[])[] {
+    const state = this.#state;
+    const queueCount = state.topic(topic)?.queueCount ?? 0;
+    const full: (readonly Cut[])[] = [];
+    let fromQueueId = 0;
+    let countBefore = this.#queueCount;
+    for (let toQueueId = 1; toQueueId <= queueCount; toQueueId++) {
+      const { min, next } = state.queueRange(topic, toQueueId - 1);
+      if (min < next) this.#queueCount++;
+      const isFull = this.#queueCount >= RETENTION.queuesPerEntryMax;
+      const isLast = toQueueId === queueCount;
+      const isEnd = isLast || (isFull && state.featureLevel >= PARTIAL_PURGE_LEVEL);
+      if (!isEnd || this.#queueCount === countBefore) continue;
+      const cut = { topic, beforeOffset };
+      this.#cuts.push(isLast && fromQueueId === 0 ? cut : { ...cut, fromQueueId, toQueueId });
+      if (!isFull) break;
+      full.push(this.#cuts.splice(0));
+      this.#queueCount = 0;
+      countBefore = 0;
+      fromQueueId = toQueueId;
+    }
+    return full;
+  }
+}

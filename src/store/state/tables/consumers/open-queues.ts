@@ -1,0 +1,43 @@
+/**
+ * The queues in which a consumer group has deliveries in flight or waiting messages, by topic. Only there does the loss of
+ * old messages change a row, so retention visits no other progress. Made from rows, and kept in memory.
+ */
+import { prefixEnd, readU32Key } from '../../kv/key-codec.ts';
+import type { Overlay } from '../../kv/overlay.ts';
+import { QUEUE_ID_SIZE_BYTES } from './progress-key.ts';
+import { waitingMessages } from './waiting-messages.ts';
+
+const ORDER_KEY_SIZE_BYTES = 4;
+
+export class OpenQueues {
+  /** By topic number: suffixes of progress keys. */
+  readonly #topics = new Map<number, Set<string>>();
+
+  /** Finds those with waiting messages. The owner adds those with deliveries, whose rows it reads anyway. */
+  constructor(overlay: Overlay) {
+    const { letter } = waitingMessages;
+    for (const { key } of overlay.range(letter, prefixEnd(letter))) {
+      this.add(key.slice(letter.length, -ORDER_KEY_SIZE_BYTES));
+    }
+  }
+
+  add(suffix: string): void {
+    const topicNumber = readU32Key(suffix, 0);
+    const suffixes = this.#topics.get(topicNumber);
+    if (suffixes === undefined) this.#topics.set(topicNumber, new Set([suffix]));
+    else suffixes.add(suffix);
+  }
+
+  delete(suffix: string): void {
+    const topicNumber = readU32Key(suffix, 0);
+    const suffixes = this.#topics.get(topicNumber);
+    if (suffixes?.delete(suffix) === true && suffixes.size === 0) this.#topics.delete(topicNumber);
+  }
+
+  /** In the order of their rows, because the digest covers the order of changes. */
+  among(topicNumber: number, queueIds: Pick<ReadonlySet<number>, 'has'>): readonly string[] {
+    return [...(this.#topics.get(topicNumber) ?? [])]
+      .filter((suffix) => queueIds.has(readU32Key(suffix, suffix.length - QUEUE_ID_SIZE_BYTES)))
+      .sort();
+  }
+}
