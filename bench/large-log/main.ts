@@ -4,6 +4,7 @@
  *
  * - `--dir` keeps the directory. A later run adds only the messages that are missing; `--no-fill` does not even look.
  * - `--measure`: some of starts, operations, rebuild and retention, or none. Retention deletes the oldest messages.
+ * - `--only send,search`: the operations whose names begin so. Reset, lag and delete need receive.
  * - `--per-entry 1`, `--body-bytes 16`, `--segment-mib 64`: the shape of the log.
  * - `--seconds 20`: from a start until memory is read, and how long a rebuild is watched.
  */
@@ -23,6 +24,7 @@ const { values } = parseArgs({
     dir: { type: 'string' },
     'no-fill': { type: 'boolean', default: false },
     measure: { type: 'string', default: 'starts,operations' },
+    only: { type: 'string', default: '' },
     'per-entry': { type: 'string', default: '1' },
     'body-bytes': { type: 'string', default: '16' },
     'segment-mib': { type: 'string', default: '64' },
@@ -31,7 +33,7 @@ const { values } = parseArgs({
 });
 const MEASURES: Readonly<Record<string, (node: BenchNode, seconds: number) => Promise<void>>> = {
   starts: measureStarts,
-  operations: measureOperations,
+  operations: (node) => measureOperations(node, values.only.split(',')),
   rebuild: measureRebuild,
   retention: measureRetention,
   none: async () => {},

@@ -25,11 +25,13 @@ interface Operation {
   readonly act: (i: number) => Promise<unknown>;
 }
 
-export async function measureOperations(node: BenchNode): Promise<void> {
+/** @param only the beginnings of the names of the operations to run */
+export async function measureOperations(node: BenchNode, only: readonly string[]): Promise<void> {
   await node.start();
   printHead(HEAD);
-  for (const [name, operation] of Object.entries(operationsOf(node)))
-    await measure(node, name, operation);
+  for (const [name, operation] of Object.entries(operationsOf(node))) {
+    if (only.some((start) => name.startsWith(start))) await measure(node, name, operation);
+  }
   await node.stop('SIGTERM');
 }
 
