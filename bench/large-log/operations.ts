@@ -135,18 +135,24 @@ async function takeSnapshot({ client: { directory } }: BenchNode): Promise<void>
 
 async function measure(node: BenchNode, name: string, operation: Operation): Promise<void> {
   const { count, inFlight = 1, act } = operation;
+  // Probes cost CPU too, so they accompany only the last fifth of many requests, which is not counted.
+  const countedCount = count < 5 ? count : count - Math.floor(count / 5);
   const latenciesMs: number[] = [];
   let next = 0;
-  const lane = async (): Promise<void> => {
-    while (next < count) {
+  const lane = async (end: number): Promise<void> => {
+    while (next < end) {
       const beganMs = performance.now();
       await act(next++);
       latenciesMs.push(performance.now() - beganMs);
     }
   };
+  const runTo = (end: number) => Promise.all(Array.from({ length: inFlight }, () => lane(end)));
   const cpuBefore = cpuSecondsOf(node.pid);
-  const stallMs = await longestStallMs(node, Promise.all(Array.from({ length: inFlight }, lane)));
-  const cpuMsEach = ((cpuSecondsOf(node.pid) - cpuBefore) * 1000) / count;
+  const cpuMsSoFar = () => (cpuSecondsOf(node.pid) - cpuBefore) * 1000;
+  if (countedCount < count) await runTo(countedCount);
+  const unprobedCpuMs = cpuMsSoFar();
+  const stallMs = await longestStallMs(node, runTo(count));
+  const cpuMsEach = (countedCount < count ? unprobedCpuMs : cpuMsSoFar()) / countedCount;
   latenciesMs.sort((a, b) => a - b);
   printRow([
     name,
