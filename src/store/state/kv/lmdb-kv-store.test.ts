@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
-import { cp, mkdtemp, rm } from 'node:fs/promises';
+import { cp, mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { MemoryKvStore } from '../../../../test/memory/memory-kv-store.ts';
-import { ViewRevoked } from './kv-store.ts';
+import { KIB, MIB } from '../../../base/sizes.ts';
+import { END_KEY, FIRST_KEY } from './key-codec.ts';
+import { type KvView, ViewRevoked } from './kv-store.ts';
 import { LmdbKvStore } from './lmdb-kv-store.ts';
 
 async function temporaryDirectory(t: TestContext): Promise<string> {
@@ -181,3 +184,35 @@ test('a view sees one commit, while others are made and read', async (t) => {
     view.close();
   }
 });
+
+for (const durableCommits of [false, true]) {
+  test(`a database grows past its map under open views and reads, and opens again (durable commits: ${durableCommits})`, async (t) => {
+    const directory = await temporaryDirectory(t);
+    const options = { durableCommits, firstMapSizeBytes: 256 * KIB };
+    // The package copies small values itself, and hands out large ones as views of the map.
+    const sizesBytes = [100, 5 * KIB, 300 * KIB];
+    const rowsOf = (round: number) =>
+      sizesBytes.map((size, i) => [`${100 + round}.${i}`, Buffer.alloc(size, round)] as const);
+    const check = (source: Pick<KvView, 'get' | 'range'>, roundCount: number, to = END_KEY) => {
+      const wanted = Array.from({ length: roundCount }, (_, round) => rowsOf(round)).flat();
+      const found = Array.from(source.range(FIRST_KEY, to), (row) => [row.key, row.value]);
+      assert.deepEqual(found, wanted);
+      for (const [key, bytes] of wanted) assert.deepEqual(source.get(key), bytes);
+    };
+    let round = 0;
+    for (const roundEnd of [8, 24]) {
+      const store = new LmdbKvStore(directory, options);
+      const views = new Map<number, KvView>();
+      for (; round < roundEnd; round++) {
+        if (round % 4 === 1) views.set(round, store.view());
+        const committed = store.commit(new Map(rowsOf(round))).then(() => true);
+        do check(store, round, `${100 + round}`);
+        while (!(await Promise.race([committed, setImmediate(false)])));
+      }
+      for (const [roundCount, view] of views) check(view, roundCount);
+      check(store, round);
+      await store.close();
+    }
+    assert.ok((await stat(join(directory, 'data.mdb'))).size > 6 * MIB);
+  });
+}

@@ -39,6 +39,12 @@ const keyEncoder = {
   },
 };
 
+/**
+ * Address space only, and no limit. When the file outgrows its map, the writing thread maps twice the size and keeps the old
+ * map for open readers (lmdb 3.5, `mdb_page_alloc`). Pages of both then count as resident, so the first map is large.
+ */
+const FIRST_MAP_SIZE_BYTES = 16 * GIB;
+
 /** A constant of its own because the package's types lack some of its options. */
 const OPTIONS = {
   encoding: 'binary',
@@ -53,9 +59,6 @@ const OPTIONS = {
   txnStartThreshold: 4 * AUTO_FLUSH_CHANGES,
   // For the owner only, like all that is stored: rows hold keys of messages and sealed secrets.
   permissionsMode: 0o600,
-  // Address space only. When the file outgrows its map, LMDB adds a larger one and keeps the old, so that the same pages
-  // count as resident several times.
-  mapSize: 16 * GIB,
   // The directory name may contain a dot, which would make it a file.
   noSubdir: false,
 } as const;
@@ -66,6 +69,8 @@ export interface LmdbOptions extends FailureOptions {
    * used; slower by an fsync for each commit.
    */
   readonly durableCommits: boolean;
+  /** For tests: production leaves it out. */
+  readonly firstMapSizeBytes?: number;
   /** Part of `close`. */
   readonly afterClose?: () => Promise<void>;
 }
@@ -85,7 +90,9 @@ export class LmdbKvStore implements KvStore {
     this.#options = options;
     this.#failures = new LmdbFailures(directory, options);
     const overlappingSync = OPTIONS.overlappingSync && !options.durableCommits;
-    this.#database = open<Uint8Array, string>({ ...OPTIONS, overlappingSync, path: directory });
+    const mapSize = options.firstMapSizeBytes ?? FIRST_MAP_SIZE_BYTES;
+    const path = directory;
+    this.#database = open<Uint8Array, string>({ ...OPTIONS, overlappingSync, mapSize, path });
   }
 
   get(key: KvKey): Uint8Array | null {
