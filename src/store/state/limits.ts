@@ -41,7 +41,7 @@ export const CHECKPOINTS_KEPT_MAX = 16;
 
 /** Queues whose last chunk stays in memory after a flush: 1.8 KB each. */
 export const HOT_TAILS_MAX = 4096;
-/** Full consume queue chunks kept after reading: consumers walk through them unit by unit. */
+/** Consume queue chunks kept after reading: consumers walk through them unit by unit. */
 export const CHUNK_CACHE_MAX = 1024;
 /** Catalog chunks in memory, beside the last: for its readers, each of which walks upwards. */
 export const CATALOG_CACHE_MAX = 16;

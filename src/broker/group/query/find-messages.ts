@@ -57,6 +57,7 @@ class SameQuestions {
 type Source = Pick<Replica, 'log' | 'state'>;
 
 export function findHandlers({
+  clock,
   replica,
   time,
 }: GroupContext): Handlers<
@@ -64,7 +65,7 @@ export function findHandlers({
 > {
   const sameQuestions = new SameQuestions();
   return {
-    ...messageViewHandlers({ replica }),
+    ...messageViewHandlers({ clock, replica }),
     findByKey: read(async (request) => {
       const isAnswered = sameQuestions.isAnsweredElsewhere(request, time.nowMs());
       const found = isAnswered ? [] : await findByKey(replica, request);

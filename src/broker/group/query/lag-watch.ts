@@ -116,11 +116,8 @@ export class LagWatch {
     const topics: TopicLag[] = [];
     let workMs = 0;
     let sliceAtMs = clock.monotonicMs();
-    for (const config of state.groups()) {
+    for (const _step of scanLags(state, groups, topics)) {
       if (this.#isClosed) break;
-      const ofGroup = topicLagsOf(state, config);
-      topics.push(...ofGroup);
-      groups.push(sumOf(config.group, ofGroup));
       const spentMs = clock.monotonicMs() - sliceAtMs;
       if (spentMs < LIMITS.sliceMsMax) continue;
       workMs += spentMs;
@@ -135,15 +132,25 @@ export class LagWatch {
   }
 }
 
-function topicLagsOf(state: DerivedState, config: GroupConfig): readonly TopicLag[] {
-  const { group } = config;
-  return topicsConsumedBy(state, group).map((topic) => {
-    const queues = describeQueues(state, config, topic);
-    const lag = queues.reduce((sum, queue) => sum + queue.lag, 0);
-    const inFlightCount = queues.reduce((sum, queue) => sum + queue.inFlightCount, 0);
-    const oldest = queues.filter((queue) => queue.lag > 0).map((queue) => oldestOf(state, queue));
-    return { group, topic, lag, inFlightCount, oldestMs: Math.min(...oldest) };
-  });
+/** Fills the two lists. It can be paused after each topic, because one consumer group may have thousands. */
+function* scanLags(state: DerivedState, groups: GroupLag[], topics: TopicLag[]): Generator<void> {
+  for (const config of state.groups()) {
+    const first = topics.length;
+    for (const topic of topicsConsumedBy(state, config.group)) {
+      topics.push(topicLagOf(state, config, topic));
+      yield;
+    }
+    groups.push(sumOf(config.group, topics.slice(first)));
+    yield;
+  }
+}
+
+function topicLagOf(state: DerivedState, config: GroupConfig, topic: string): TopicLag {
+  const queues = describeQueues(state, config, topic);
+  const lag = queues.reduce((sum, queue) => sum + queue.lag, 0);
+  const inFlightCount = queues.reduce((sum, queue) => sum + queue.inFlightCount, 0);
+  const oldest = queues.filter((queue) => queue.lag > 0).map((queue) => oldestOf(state, queue));
+  return { group: config.group, topic, lag, inFlightCount, oldestMs: Math.min(...oldest) };
 }
 
 function sumOf(group: string, topics: readonly TopicLag[]): GroupLag {

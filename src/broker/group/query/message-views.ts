@@ -1,6 +1,7 @@
 /** Shows messages to operators, with their status in each consumer group. Nothing is consumed or written. */
 
 import { type PhysicalOffset, QueueOffset } from '../../../base/units.ts';
+import type { Clock } from '../../../io/clock.ts';
 import {
   keysOf,
   messageIdOf,
@@ -18,6 +19,7 @@ import type {
 } from '../../common/broker-api.ts';
 import { FOUND } from '../../common/limits.ts';
 import { deliveredMessageOf } from '../../common/message-contents.ts';
+import { forEachInSlices } from '../../common/slices.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
 import { isHeld } from '../messages/hold-records.ts';
 import { readMessage, readMessageAt } from '../messages/message-reader.ts';
@@ -32,14 +34,16 @@ const NO_DELIVERY = { attempt: 1, handle: '', invisibleMs: 0 };
 const NOT_HELD = { attempt: 0, clientId: '', visibleAtMs: 0 };
 
 export function messageViewHandlers({
+  clock,
   replica,
 }: {
+  readonly clock: Clock;
   readonly replica: Source;
 }): Handlers<'messageFind' | 'messageBrowse'> {
   return {
     messageFind: read(async (request) => ({
       kind: 'messagesFound',
-      messages: await find(replica, request),
+      messages: await find(clock, replica, request),
     })),
     messageBrowse: read(async (request) => ({
       kind: 'messagesBrowsed',
@@ -49,13 +53,14 @@ export function messageViewHandlers({
 }
 
 async function find(
+  clock: Clock,
   { log, state }: Source,
   request: MessageFindRequest,
 ): Promise<readonly FoundMessage[]> {
   const { by, countMax, id, topic } = request;
   if (topic !== '' && state.topic(topic) === null) throw topicNotFound(topic);
   const isByTime = id === '' && request.fromMs !== undefined;
-  const places = isByTime ? placesByTime(state, request) : placesByKey(state, request);
+  const places = await (isByTime ? placesByTime : placesByKey)(clock, state, request);
   const found: FoundMessage[] = [];
   let sizeBytes = 0;
   for (const place of places.sort((a, b) => b - a).slice(0, FOUND.lookedAtMax)) {
@@ -83,37 +88,46 @@ function removedMessageOf(stored: StoredMessage): FoundMessage {
   return { message, heldUntilMs: null, groups: [] };
 }
 
-function placesByKey(
+/** Each topic is a look-up of its own, of up to about 70 rows. */
+async function placesByKey(
+  clock: Clock,
   state: DerivedState,
   { id, topic, fromMs, toMs }: MessageFindRequest,
-): PhysicalOffset[] {
+): Promise<PhysicalOffset[]> {
   const names = topic === '' ? state.topics().map((config) => config.topic) : [topic];
-  if (fromMs === undefined && toMs === undefined) {
-    return names.flatMap((name) => state.findByKey(name, id, FOUND.countMax));
-  }
-  const places = names.flatMap((name) => state.findByKey(name, id, FOUND.lookedAtMax));
-  return places
-    .sort((a, b) => b - a)
-    .slice(0, FOUND.lookedAtMax)
-    .filter((place) => {
-      const storedAtMs = state.storeTimeFrom(place) ?? 0;
-      return storedAtMs >= (fromMs ?? 0) && storedAtMs <= (toMs ?? storedAtMs);
-    });
+  const isAnyTime = fromMs === undefined && toMs === undefined;
+  const places: PhysicalOffset[] = [];
+  await forEachInSlices(clock, names, (name) => {
+    places.push(...state.findByKey(name, id, isAnyTime ? FOUND.countMax : FOUND.lookedAtMax));
+  });
+  if (isAnyTime) return places;
+  const newest = places.sort((a, b) => b - a).slice(0, FOUND.lookedAtMax);
+  const inTime: PhysicalOffset[] = [];
+  await forEachInSlices(clock, newest, (place) => {
+    const storedAtMs = state.storeTimeFrom(place) ?? 0;
+    if (storedAtMs >= (fromMs ?? 0) && storedAtMs <= (toMs ?? storedAtMs)) inTime.push(place);
+  });
+  return inTime;
 }
 
 /** The newest messages of each queue in the time range. */
-function placesByTime(state: DerivedState, request: MessageFindRequest): PhysicalOffset[] {
+async function placesByTime(
+  clock: Clock,
+  state: DerivedState,
+  request: MessageFindRequest,
+): Promise<PhysicalOffset[]> {
   const { topic, fromMs = 0, toMs = Number.POSITIVE_INFINITY } = request;
   const countMax = Math.min(request.countMax, FOUND.countMax);
   const places: PhysicalOffset[] = [];
-  for (let queueId = 0; queueId < (state.topic(topic)?.queueCount ?? 0); queueId++) {
+  const queueIds = Array.from({ length: state.topic(topic)?.queueCount ?? 0 }, (_, id) => id);
+  await forEachInSlices(clock, queueIds, (queueId) => {
     const end = firstStoredFrom(state, topic, queueId, toMs + 1);
     const start = Math.max(firstStoredFrom(state, topic, queueId, fromMs), end - countMax);
     for (let at = start; at < end; at++) {
       const unit = state.queueUnit(topic, queueId, QueueOffset(at));
       if (unit !== null) places.push(unit.physicalOffset);
     }
-  }
+  });
   return places;
 }
 

@@ -69,7 +69,7 @@ interface Queue extends QueueName {
   firstPhysicalOffset: number;
   /** null when not in memory, or when the last chunk is full. */
   tail: Tail | null;
-  /** The key of the full chunk that was read last: readers ask for each of its units in turn. */
+  /** The key of the stored chunk that was read last: readers ask for each of its units in turn. */
   lastRead: { readonly chunkNumber: number; readonly key: string } | null;
   /** Its last chunk has changed since the last flush. */
   dirty: boolean;
@@ -86,7 +86,7 @@ export class ConsumeQueues {
   /** By topic number, then queue id; only queues that ever had a message. */
   readonly #topics = new Map<number, Map<number, Queue>>();
   readonly #dirty = new Set<Queue>();
-  readonly #fullChunks = new LruCache<string, Uint8Array>(CHUNK_CACHE_MAX);
+  readonly #readChunks = new LruCache<string, Uint8Array>(CHUNK_CACHE_MAX);
   readonly #hotTails = new Set<Queue>();
 
   constructor(overlay: Overlay, rows: RowWriter) {
@@ -220,9 +220,9 @@ export class ConsumeQueues {
     const queue = this.#topics.get(topicNumber)?.get(queueId);
     if (queue === undefined || at < queue.min || at >= queue.next) return null;
     const chunkNumber = Math.floor(at / UNITS_PER_CHUNK);
-    return chunkNumber === Math.floor(queue.next / UNITS_PER_CHUNK)
-      ? this.#tailOf(queue).bytes
-      : this.#fullChunk(queue, chunkNumber);
+    const isLast = chunkNumber === Math.floor(queue.next / UNITS_PER_CHUNK);
+    // A read does not load the tail: only a flush releases tails, and an idle broker would keep those of all queues.
+    return isLast && queue.tail !== null ? queue.tail.bytes : this.#storedChunk(queue, chunkNumber);
   }
 
   #setMin(queue: Queue, min: QueueOffset): void {
@@ -238,10 +238,10 @@ export class ConsumeQueues {
       this.#markDirty(queue);
       return;
     }
-    const bytes = this.#fullChunk(queue, chunkNumber).slice().fill(0, 0, goneBytes);
+    const bytes = this.#storedChunk(queue, chunkNumber).slice().fill(0, 0, goneBytes);
     const key = chunkKey(queue, chunkNumber);
     this.#overlay.put(key, bytes);
-    this.#fullChunks.set(key, bytes);
+    this.#readChunks.set(key, bytes);
   }
 
   #markDirty(queue: Queue): void {
@@ -305,17 +305,19 @@ export class ConsumeQueues {
     this.#hotTails.delete(queue);
   }
 
-  #fullChunk(queue: Queue, chunkNumber: number): Uint8Array {
+  #storedChunk(queue: Queue, chunkNumber: number): Uint8Array {
     if (queue.lastRead?.chunkNumber !== chunkNumber) {
       queue.lastRead = { chunkNumber, key: chunkKey(queue, chunkNumber) };
     }
     const { key } = queue.lastRead;
-    const cached = this.#fullChunks.get(key);
-    if (cached !== undefined) return cached;
+    const unitCount = Math.min(UNITS_PER_CHUNK, queue.next - chunkNumber * UNITS_PER_CHUNK);
+    const sizeBytes = unitCount * QUEUE_UNIT_SIZE_BYTES;
+    const cached = this.#readChunks.get(key);
+    // A shorter one was read before the last append.
+    if (cached?.length === sizeBytes) return cached;
     const chunk = this.#overlay.get(key);
-    if (chunk?.length !== QUEUE_CHUNK_SIZE_BYTES)
-      return this.#overlay.failOnLostRow('a chunk of a queue');
-    this.#fullChunks.set(key, chunk);
+    if (chunk?.length !== sizeBytes) return this.#overlay.failOnLostRow('a chunk of a queue');
+    this.#readChunks.set(key, chunk);
     return chunk;
   }
 }

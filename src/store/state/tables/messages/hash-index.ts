@@ -239,8 +239,7 @@ export class HashIndex {
 
   /** The entries of one hash ascend within a row. */
   *#matches(row: DataView, sizeBytes: number, start: number, hash: number): Generator<number> {
-    for (let at = sizeBytes - ENTRY_SIZE_BYTES; at >= 0; at -= ENTRY_SIZE_BYTES) {
-      if (row.getUint32(at) !== hash) continue;
+    for (let at = matchBefore(row, sizeBytes, hash); at >= 0; at = matchBefore(row, at, hash)) {
       const message = row.getUint32(at + MESSAGE_AT);
       if (message >= LIST_FLAG) {
         const block = (start + message - LIST_FLAG) / this.#blockSize;
@@ -248,6 +247,14 @@ export class HashIndex {
       } else if (start + message >= this.#floor) yield start + message;
     }
   }
+}
+
+/** A function of its own, because this loop is slower inside a generator. @returns below 0 without a match */
+function matchBefore(row: DataView, end: number, hash: number): number {
+  const signed = hash | 0;
+  let at = end - ENTRY_SIZE_BYTES;
+  while (at >= 0 && row.getInt32(at) !== signed) at -= ENTRY_SIZE_BYTES;
+  return at;
 }
 
 /** A counting sort, which keeps the order within a bucket. */
