@@ -66,7 +66,7 @@ export class CoreState {
     this.rules = rules;
     this.hasTornTail = start.hasTornTail;
     this.#random = random;
-    this.log = new LogView(config.segmentSizeBytes, start.base, start.entries);
+    this.log = new LogView(config.segmentSizeBytes, start.base, start.entries, start.outline);
     this.memberships = new MembershipLog(start.base.membership, start.memberships);
     this.durability = new Durability(this.log.lastIndex, start.hardState, rules.durableAfter);
     this.#hardState = start.hardState;
@@ -83,6 +83,7 @@ export class CoreState {
       commitIndex: this.#commitIndex,
       lastIndex,
     }));
+    assert(this.log.lastOldIndex <= this.#commitIndex, 'old entries are committed');
     assert(lastTerm <= this.term, 'no entry is newer than our term', () => ({ lastTerm }));
     this.drawElectionTimeout();
     // A group that starts, or restarts as a whole, has no leader to disturb, and clients wait. A
@@ -337,6 +338,7 @@ export class CoreState {
       }
     }
     this.#applyingIndex = to;
+    this.log.age(to, this.config.recentSizeBytes);
     return [{ kind: 'apply', from, to }];
   }
 

@@ -1,7 +1,7 @@
 /** The configuration, start state and status of the core. Behaviour is in raft-core.ts. */
 import type { LogIndex, NodeId, PhysicalOffset, Term } from '../base/units.ts';
 import type { HardState, Role } from './effects.ts';
-import type { EntryDesc, SnapshotDesc } from './entry.ts';
+import type { EntryDesc, LogOutline, SnapshotDesc } from './entry.ts';
 import type { LoggedMembership, Membership } from './membership.ts';
 
 export interface CoreConfig {
@@ -16,6 +16,8 @@ export interface CoreConfig {
   readonly inflightSizeBytesMax: number;
   readonly inflightCountMax: number;
   readonly uncommittedSizeBytesMax: number;
+  /** Committed entries keep their descriptors for this many bytes of log; older ones are asked of the driver. */
+  readonly recentSizeBytes: number;
   /** Size and CRC of the payload of a config entry: its encoding is not the business of consensus. */
   readonly describeMembership: (membership: Membership) => MembershipPayload;
   /** A leader steps down when no majority has accepted its entries for this long (L8). */
@@ -38,9 +40,11 @@ export interface CoreStart {
   readonly hardState: HardState;
   /** What the log stands on: a snapshot, or the founding of the group. */
   readonly base: SnapshotDesc;
-  /** All entries after the base. */
+  /** The old entries after the base, if there are any. `commitIndex` covers them. */
+  readonly outline?: LogOutline;
+  /** All later entries. */
   readonly entries: readonly EntryDesc[];
-  /** What the config entries among `entries` say. */
+  /** What the config entries after the base say. */
   readonly memberships: readonly LoggedMembership[];
   /** Proven committed; the true commit index may be higher. */
   readonly commitIndex: LogIndex;
@@ -66,7 +70,7 @@ export interface PeerProgress {
   readonly matchIndex: LogIndex;
   readonly nextIndex: LogIndex;
   readonly state: ProgressState;
-  /** Log bytes above `matchIndex`. */
+  /** Log bytes above `matchIndex`; an estimate if that entry is old. */
   readonly lagBytes: number;
   readonly isLearner: boolean;
   /** Answered within the last election timeout. */

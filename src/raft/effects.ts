@@ -49,6 +49,8 @@ export type Input =
     }
   /** A durable snapshot covers everything up to `through`: it may be forgotten. */
   | { readonly kind: 'compacted'; readonly through: LogIndex }
+  /** Answers `readEntries`, in any term; without entries if they could not be read. */
+  | { readonly kind: 'entriesRead'; readonly peer: NodeId; readonly entries: readonly EntryDesc[] }
   /** The peer has all files of the snapshot at `index` and was sent the message to install it. */
   | { readonly kind: 'snapshotSent'; readonly peer: NodeId; readonly index: LogIndex }
   | { readonly kind: 'snapshotFailed'; readonly peer: NodeId };
@@ -66,6 +68,7 @@ export type Effect =
   | { readonly kind: 'send'; readonly to: NodeId; readonly message: Message }
   /** Entries [from, to] are committed and durable here: apply them in order, then say `applied`. */
   | { readonly kind: 'apply'; readonly from: LogIndex; readonly to: LogIndex }
+  | ReadEntriesEffect
   | ProposeResult
   | ReadResult
   | TransferResult
@@ -86,6 +89,16 @@ export type Effect =
     }
   /** Something an operator must see; safety is not in danger, or we would have crashed. */
   | { readonly kind: 'alarm'; readonly id: AlarmId; readonly details: object };
+
+/** The peer needs old entries. Read `from` and as many after it as the bounds allow, then say `entriesRead`. */
+export interface ReadEntriesEffect {
+  readonly kind: 'readEntries';
+  readonly peer: NodeId;
+  readonly from: LogIndex;
+  /** Committed and durable here. */
+  readonly to: LogIndex;
+  readonly sizeBytesMax: number;
+}
 
 export interface PersistEffect {
   readonly kind: 'persist';

@@ -1,6 +1,6 @@
 /**
- * Numbers of log entries in typed arrays, 21 bytes per entry: a log of ten million entries must not
- * be ten million objects. Grows by chunks and is forgotten by chunks, so that nothing is ever copied.
+ * Descriptors of the recent log entries in typed arrays, 21 bytes per entry, so that they cost the garbage
+ * collector nothing. Grows by chunks and is forgotten by chunks, so that nothing is ever copied.
  *
  * A row keeps its number for ever, also when rows before it are forgotten.
  *

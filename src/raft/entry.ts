@@ -46,6 +46,22 @@ export interface SnapshotDesc {
   readonly membership: LoggedMembership;
 }
 
+/** Where an entry ends. */
+export interface Landmark {
+  readonly index: LogIndex;
+  readonly end: PhysicalOffset;
+}
+
+/** All that consensus needs of the old entries of a log. They are committed and durable. */
+export interface LogOutline {
+  /** The first entry of each term that begins among them, ascending. */
+  readonly termStarts: readonly EntryId[];
+  /** The last old entry of each segment, ascending; empty if no entry is old. */
+  readonly landmarks: readonly Landmark[];
+}
+
+export const NO_OLD_ENTRIES: LogOutline = { termStarts: [], landmarks: [] };
+
 export const ENTRY_HEADER_SIZE_BYTES = 64;
 export const SEGMENT_HEADER_SIZE_BYTES = 4 * KIB;
 const ENTRY_ALIGNMENT_BYTES = 8;

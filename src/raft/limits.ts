@@ -20,6 +20,11 @@ export const INFLIGHT_SIZE_BYTES_MAX = 16 * MIB;
 export const INFLIGHT_COUNT_MAX = 256;
 /** Memory for entries without an outcome. Above, proposals are refused before they are appended. */
 export const UNCOMMITTED_SIZE_BYTES_MAX = 64 * MIB;
+/**
+ * Core and store describe each entry of this much committed log in memory, and a start reads it. It equals a peer's
+ * window, so a follower that keeps up needs no older entry.
+ */
+export const RECENT_SIZE_BYTES = 16 * MIB;
 /** Leader with open entries and no commit for 3 s: its disk or its quorum's is stuck (L8, H11). */
 export const PROGRESS_TIMEOUT_TICKS = 60;
 /** 3 s after a start: time for the members of a group that lost power together to come back. */

@@ -3,6 +3,10 @@
  * base. The base is the last entry of what a snapshot stands for: of it we know the term and where it
  * ends, of those before it nothing but that they were committed.
  *
+ *   base |---- old ----|---- recent ----| last
+ *
+ * Only recent entries have descriptors. Of an old one we know the term, and roughly where it ends (ADR-21).
+ *
  * Invariants (N4, H16):
  * - Indices are contiguous from `baseIndex + 1`, terms do not decrease, from the base on.
  * - Each entry starts where its predecessor ends, after the segment header at the start of a
@@ -12,12 +16,15 @@
  * Not here: what is durable (durability.ts), committed (core-state.ts) or justified to cut (rules.ts).
  */
 import { assert } from '../base/assert.ts';
-import { advance, LogIndex, type PhysicalOffset, type Term } from '../base/units.ts';
+import { advance, LogIndex, PhysicalOffset, type Term } from '../base/units.ts';
 import type { TermLookup } from './core-types.ts';
 import {
   ENTRY_HEADER_SIZE_BYTES,
   type EntryDesc,
   type EntryId,
+  type Landmark,
+  type LogOutline,
+  NO_OLD_ENTRIES,
   type Placement,
   placeEntry,
   type SnapshotDesc,
@@ -30,26 +37,42 @@ export class LogView {
   readonly #segmentSizeBytes: number;
   #columns: EntryColumns;
   #terms: TermRuns;
-  #baseIndex: LogIndex;
-  #baseEndOffset: PhysicalOffset;
+  #base: Landmark;
+  /** The ends of the segments between the base and `#lastOld`, ascending. */
+  #landmarks: Landmark[];
+  /** The base if no entry is old. */
+  #lastOld: Landmark;
 
-  constructor(segmentSizeBytes: number, base: SnapshotDesc, entries: readonly EntryDesc[]) {
+  /** @param entries those after the outline */
+  constructor(
+    segmentSizeBytes: number,
+    base: SnapshotDesc,
+    entries: readonly EntryDesc[],
+    outline: LogOutline = NO_OLD_ENTRIES,
+  ) {
     this.#segmentSizeBytes = segmentSizeBytes;
-    this.#baseIndex = base.last.index;
-    this.#baseEndOffset = base.endOffset;
-    this.#columns = new EntryColumns(rowOf(this.firstIndex));
+    this.#base = { index: base.last.index, end: base.endOffset };
+    this.#landmarks = [...outline.landmarks];
+    this.#lastOld = outline.landmarks.at(-1) ?? this.#base;
+    this.#columns = new EntryColumns(this.#lastOld.index);
     this.#terms = new TermRuns(base.last);
+    for (const { index, term } of outline.termStarts) this.#terms.append(index, term);
     for (const entry of entries) this.append(entry);
   }
 
   /** The base of the log: the entries up to here are gone. 0: nothing was ever removed. */
   get baseIndex(): LogIndex {
-    return this.#baseIndex;
+    return this.#base.index;
+  }
+
+  /** Entries up to here have no descriptor in memory; at least the base. */
+  get lastOldIndex(): LogIndex {
+    return this.#lastOld.index;
   }
 
   /** Index of the first entry, or of the next one if the log is empty. */
   get firstIndex(): LogIndex {
-    return advance(this.#baseIndex, 1);
+    return advance(this.#base.index, 1);
   }
 
   /** The base index if the log is empty. */
@@ -99,32 +122,46 @@ export class LogView {
 
   /** Drops `index` and all after it. */
   truncateFrom(index: LogIndex): void {
-    const isInside = index > this.#baseIndex && index <= this.lastIndex;
-    assert(isInside, 'a cut is inside the log', () => ({ index, baseIndex: this.#baseIndex }));
+    const isInside = index > this.#lastOld.index && index <= this.lastIndex;
+    assert(isInside, 'a cut is inside the log', () => ({ index, baseIndex: this.#base.index }));
     this.#terms.truncateFrom(index);
     this.#columns.shrinkTo(rowOf(index));
   }
 
   /** Forgets the entries up to `through`, which becomes the base; nothing if they are gone already. */
   compactTo(through: LogIndex): void {
-    if (through <= this.#baseIndex) return;
-    const endOffset = this.endOffsetOf(through);
-    this.#columns.forgetBefore(rowOf(advance(through, 1)));
+    if (through <= this.#base.index) return;
+    this.#base = { index: through, end: this.endOffsetOf(through) };
+    this.#landmarks = this.#landmarks.filter(({ index }) => index > through);
     this.#terms.forgetBefore(through);
-    this.#baseIndex = through;
-    this.#baseEndOffset = endOffset;
+    if (through > this.#lastOld.index) this.#dropDescriptors(this.#base);
+  }
+
+  /** Drops the descriptors of the entries that end at least `recentSizeBytes` before the end of entry `fixed`. */
+  age(fixed: LogIndex, recentSizeBytes: number): void {
+    if (fixed <= this.#lastOld.index) return;
+    const endMax = this.endOffsetOf(fixed) - recentSizeBytes;
+    let last = this.#lastOld;
+    for (let index = advance(last.index, 1); index <= fixed; index = advance(index, 1)) {
+      const end = this.#columns.endOffsetAt(rowOf(index));
+      if (end > endMax) break;
+      last = { index, end };
+      if (end % this.#segmentSizeBytes === 0) this.#landmarks.push(last);
+    }
+    if (last !== this.#lastOld) this.#dropDescriptors(last);
   }
 
   /** Replaces the whole log, what lies above the new base as well. */
   resetTo(base: SnapshotDesc): void {
-    this.#baseIndex = base.last.index;
-    this.#baseEndOffset = base.endOffset;
+    this.#base = { index: base.last.index, end: base.endOffset };
+    this.#landmarks = [];
+    this.#lastOld = this.#base;
     this.#columns = new EntryColumns(rowOf(this.firstIndex));
     this.#terms = new TermRuns(base.last);
   }
 
   termAt(index: LogIndex): TermLookup {
-    if (index < this.#baseIndex) return 'compacted';
+    if (index < this.#base.index) return 'compacted';
     return index <= this.lastIndex ? this.#terms.termOf(index) : 'absent';
   }
 
@@ -134,8 +171,9 @@ export class LogView {
     return { term: this.#terms.termOf(index), index };
   }
 
+  /** @returns null unless the entry is recent */
   entryAt(index: LogIndex): EntryDesc | null {
-    if (index <= this.#baseIndex || index > this.lastIndex) return null;
+    if (index <= this.#lastOld.index || index > this.lastIndex) return null;
     const { type, physicalOffset, sizeBytes, payloadSizeBytes, payloadCrc } = this.#columns.at(
       rowOf(index),
     );
@@ -143,11 +181,18 @@ export class LogView {
     return { index, term, type, physicalOffset, sizeBytes, payloadSizeBytes, payloadCrc };
   }
 
-  /** One past the last byte of the entry. Requires an index of the log, or the base. */
+  /**
+   * One past the last byte of the entry. Requires an index of the log, or the base. For an old entry inside a
+   * segment it is interpolated, which is good enough for a peer's lag.
+   */
   endOffsetOf(index: LogIndex): PhysicalOffset {
     this.#assertKnown(index);
-    if (index === this.#baseIndex) return this.#baseEndOffset;
-    return this.#columns.endOffsetAt(rowOf(index));
+    if (index > this.#lastOld.index) return this.#columns.endOffsetAt(rowOf(index));
+    if (index === this.#lastOld.index) return this.#lastOld.end;
+    const left = this.#landmarks.findLast((each) => each.index <= index) ?? this.#base;
+    const right = this.#landmarks.find((each) => each.index > index) ?? this.#lastOld;
+    const share = (index - left.index) / (right.index - left.index);
+    return PhysicalOffset(left.end + Math.floor(share * (right.end - left.end)));
   }
 
   /** What the entry counts in a window of entries without an outcome: a filler is never proposed. */
@@ -156,18 +201,10 @@ export class LogView {
     return this.#columns.isFillerAt(row) ? 0 : this.#columns.sizeBytesAt(row);
   }
 
-  /** Entries from `from` on: at least one if there is one, else as many as the limit allows. */
+  /** Recent entries from `from` on: at least one if there is one, else as many as the limit allows. */
   entriesFrom(from: LogIndex, sizeBytesMax: number): readonly EntryDesc[] {
-    assert(from > this.#baseIndex, 'what is gone cannot be sent', () => ({ from }));
-    const entries: EntryDesc[] = [];
-    let sizeBytes = 0;
-    for (let index = from; index <= this.lastIndex; index = advance(index, 1)) {
-      const entry = this.entryAt(index)!; // at or below lastIndex
-      sizeBytes += carriedSizeBytes(entry);
-      if (entries.length > 0 && sizeBytes > sizeBytesMax) break;
-      entries.push(entry);
-    }
-    return entries;
+    assert(from > this.#lastOld.index, 'only recent entries have descriptors', () => ({ from }));
+    return entriesWithin(sizeBytesMax, (place) => this.entryAt(advance(from, place)));
   }
 
   /**
@@ -181,10 +218,15 @@ export class LogView {
     return this.idAt(this.#terms.lastIndexAtMost(other.term, bound));
   }
 
+  #dropDescriptors(through: Landmark): void {
+    this.#columns.forgetBefore(rowOf(advance(through.index, 1)));
+    this.#lastOld = through;
+  }
+
   #assertKnown(index: LogIndex): void {
-    assert(index >= this.#baseIndex && index <= this.lastIndex, 'the index is in the log', () => ({
+    assert(index >= this.#base.index && index <= this.lastIndex, 'the index is in the log', () => ({
       index,
-      baseIndex: this.#baseIndex,
+      baseIndex: this.#base.index,
       lastIndex: this.lastIndex,
     }));
   }
@@ -193,6 +235,21 @@ export class LogView {
 /** Rows are numbered from 0, entries from 1. */
 function rowOf(index: LogIndex): number {
   return index - 1;
+}
+
+/** The first entries of a list, as many as the limit allows, and at least one. `at` gives null past its end. */
+export function entriesWithin(
+  sizeBytesMax: number,
+  at: (place: number) => EntryDesc | null,
+): readonly EntryDesc[] {
+  const entries: EntryDesc[] = [];
+  let sizeBytes = 0;
+  for (let entry = at(0); entry !== null; entry = at(entries.length)) {
+    sizeBytes += carriedSizeBytes(entry);
+    if (entries.length > 0 && sizeBytes > sizeBytesMax) break;
+    entries.push(entry);
+  }
+  return entries;
 }
 
 /** What an entry costs on the wire: a filler travels as its header, the rest being zeros. */

@@ -77,6 +77,8 @@ export class Progress {
   #isHeldBack = false;
   #isDiskStalled = false;
   #confirmedRound = 0;
+  /** The driver is reading old entries for the peer. */
+  isReading = false;
 
   constructor(limits: ProgressLimits, nextIndex: LogIndex, nowTicks: number) {
     this.#limits = limits;

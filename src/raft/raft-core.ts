@@ -51,6 +51,7 @@ import { isMember, type LoggedMembership } from './membership.ts';
 import type { Message } from './messages.ts';
 import { peerStatuses } from './peers.ts';
 import { onChangeMembership } from './reconfigure.ts';
+import { onEntriesRead } from './replication.ts';
 import { becomeFollower } from './role-change.ts';
 import { type SafetyRules, standardRules } from './rules.ts';
 import { onPreVoteRequest, onVoteRequest } from './vote.ts';
@@ -163,6 +164,7 @@ export class RaftCore {
     };
   }
 
+  /** @returns null unless the entry is recent */
   entryAt(index: LogIndex): EntryDesc | null {
     return this.#state.log.entryAt(index);
   }
@@ -193,6 +195,9 @@ export class RaftCore {
         return;
       case 'applied':
         state.onApplied(input.index);
+        return;
+      case 'entriesRead':
+        onEntriesRead(state, input.peer, input.entries);
         return;
       case 'peerUnreachable':
       case 'snapshotSent':

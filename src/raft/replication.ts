@@ -4,7 +4,8 @@
  */
 import { advance, LogIndex, type NodeId } from '../base/units.ts';
 import type { CoreState } from './core-state.ts';
-import { carriedSizeBytes } from './log-view.ts';
+import type { EntryDesc } from './entry.ts';
+import { carriedSizeBytes, entriesWithin } from './log-view.ts';
 import type { Progress } from './progress.ts';
 import type { LeaderState } from './role-state.ts';
 
@@ -30,28 +31,58 @@ export function sendAppends(state: CoreState, to: NodeId, progress: Progress): v
   }
 }
 
-function sendOneAppend(state: CoreState, to: NodeId, progress: Progress): boolean {
-  const { log } = state;
+/** Old entries are committed, so an answer is never wrong; at worst the peer needs others by now. */
+export function onEntriesRead(state: CoreState, to: NodeId, read: readonly EntryDesc[]): void {
+  const progress = state.role.kind === 'leader' ? state.role.peers.get(to) : undefined;
+  if (progress === undefined) return;
+  progress.isReading = false;
+  // After a failed read, or one that finds no room, the peer's next answer asks again.
+  if (read[0] === undefined) return;
+  if (read[0].index === progress.nextIndex && !sendOneAppend(state, to, progress, read)) return;
+  sendAppends(state, to, progress);
+}
+
+/** @param read old entries from the peer's next index on */
+function sendOneAppend(
+  state: CoreState,
+  to: NodeId,
+  progress: Progress,
+  read: readonly EntryDesc[] | null = null,
+): boolean {
+  const { log, config } = state;
   const roomSizeBytes = progress.roomSizeBytes();
   if (roomSizeBytes === null || progress.matchIndex === log.lastIndex) return false;
   const isProbe = progress.state === 'probing';
-  if (!isProbe && progress.nextIndex > log.lastIndex) return false;
-  if (progress.nextIndex <= log.baseIndex) {
+  const from = progress.nextIndex;
+  if (!isProbe && from > log.lastIndex) return false;
+  if (from <= log.baseIndex) {
     progress.becomeSnapshot();
     state.outbox.notify({ kind: 'sendSnapshot', to });
     return false;
   }
 
   // While we guess where the logs meet, one entry is enough to learn it.
-  const isGuess = isProbe && progress.nextIndex !== progress.matchIndex + 1;
-  const sizeBytesMax = Math.min(isGuess ? 0 : state.config.appendSizeBytesMax, roomSizeBytes);
-  const entries = log.entriesFrom(progress.nextIndex, sizeBytesMax);
+  const isGuess = isProbe && from !== progress.matchIndex + 1;
+  const sizeBytesMax = Math.min(isGuess ? 0 : config.appendSizeBytesMax, roomSizeBytes);
+  if (read === null && from <= log.lastOldIndex) {
+    // A read waits until the window has room for a full message.
+    const isCramped = progress.inflightCount > 0 && roomSizeBytes < config.appendSizeBytesMax;
+    if (progress.isReading || isCramped) return false;
+    progress.isReading = true;
+    const last = log.lastOldIndex;
+    state.outbox.notify({ kind: 'readEntries', peer: to, from, to: last, sizeBytesMax });
+    return false;
+  }
+  const entries =
+    read === null
+      ? log.entriesFrom(from, sizeBytesMax)
+      : entriesWithin(sizeBytesMax, (place) => read[place] ?? null);
   const sizeBytes = entries.reduce((sum, entry) => sum + carriedSizeBytes(entry), 0);
   if (sizeBytes > roomSizeBytes && progress.inflightCount > 0) return false;
 
-  const prev = log.idAt(LogIndex(progress.nextIndex - 1));
+  const prev = log.idAt(LogIndex(from - 1));
   const lastIndex = advance(prev.index, entries.length);
-  const memberships = state.memberships.between(progress.nextIndex, lastIndex);
+  const memberships = state.memberships.between(from, lastIndex);
   const { term, commitIndex } = state;
   state.outbox.send(to, { kind: 'appendRequest', term, prev, entries, memberships, commitIndex });
   progress.onSent(lastIndex, sizeBytes, state.nowTicks);
