@@ -10,7 +10,7 @@ import { assert } from '../base/assert.ts';
 import { PhysicalOffset } from '../base/units.ts';
 import type { EntryDesc, EntryType } from './entry.ts';
 
-/** 21 KiB per chunk: small for a test's short log, and a thousand chunks for a million entries. */
+/** 21 KiB per chunk. */
 const CHUNK_ENTRY_COUNT = 1024;
 
 /** Position in this list is the number kept in memory; it is written nowhere. */

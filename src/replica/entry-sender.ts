@@ -3,12 +3,17 @@
  * disk when a follower is far behind. Append requests to one peer keep their order; votes and heartbeats carry no
  * entries and never wait.
  *
+ * The core has no descriptors of old entries. It asks for them first, and then sends the entries that were read.
+ *
  * A message is dropped if its term is over or its entries were truncated or compacted. Raft tolerates lost messages.
  */
 import { assert } from '../base/assert.ts';
+import { totalSizeBytes } from '../base/bytes.ts';
 import { CorruptionError } from '../base/errors.ts';
 import { LogIndex, type NodeId, type Term } from '../base/units.ts';
 import type { Clock } from '../io/clock.ts';
+import type { ReadEntriesEffect } from '../raft/effects.ts';
+import type { EntryDesc } from '../raft/entry.ts';
 import type { AppendRequest, Message } from '../raft/messages.ts';
 import { type CommitLog, EntriesGone, type StoredEntry } from '../store/log/commit-log.ts';
 import type { CatchUpPace } from './catch-up-pace.ts';
@@ -24,6 +29,8 @@ export interface EntrySenderOptions {
   readonly currentTerm: () => Term;
   /** The queue of a peer overflowed: the core must probe again. */
   readonly onUnreachable: (peer: NodeId) => void;
+  /** Answers `readOld`. The bytes are kept while it runs, for the message that the core sends. */
+  readonly onOldRead: (peer: NodeId, entries: readonly EntryDesc[]) => void;
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -33,6 +40,8 @@ export class EntrySender {
   readonly #waiting = new Map<NodeId, AppendRequest[]>();
   readonly #reads = new Set<Promise<void>>();
   readonly #pauses: Pauses;
+  /** Set while `onOldRead` runs. */
+  #old: readonly StoredEntry[] = [];
   #closed = false;
 
   constructor(options: EntrySenderOptions) {
@@ -52,7 +61,11 @@ export class EntrySender {
     }
     if (this.#sendCached(to, message)) return;
     this.#waiting.set(to, [message]);
-    this.#startReading(to);
+    this.#own(this.#drain(to));
+  }
+
+  readOld(effect: ReadEntriesEffect): void {
+    this.#own(this.#readOld(effect));
   }
 
   /** Nothing is sent afterwards; resolves when no read is under way. */
@@ -71,7 +84,10 @@ export class EntrySender {
       this.#options.transport.send(to, message, []);
       return true;
     }
-    const cached = this.#options.log.cachedEntries(first.index, last.index);
+    const isOld = this.#old[0]?.desc === first;
+    const cached = isOld
+      ? this.#old.slice(0, message.entries.length)
+      : this.#options.log.cachedEntries(first.index, last.index);
     if (cached === null) return false;
     this.#sendMatching(to, message, cached);
     return true;
@@ -102,8 +118,26 @@ export class EntrySender {
     this.#options.onUnreachable(to);
   }
 
-  #startReading(to: NodeId): void {
-    const reading = this.#drain(to).catch(this.#options.onFatal);
+  async #readOld({ peer, from, to, sizeBytesMax }: ReadEntriesEffect): Promise<void> {
+    const term = this.#options.currentTerm();
+    const stored = (await this.#readPart({ term }, from, to, sizeBytesMax)) ?? [];
+    await this.#pace(peer, totalSizeBytes(stored.map(({ bytes }) => bytes)));
+    if (this.#closed) return;
+    this.#old = stored;
+    this.#options.onOldRead(
+      peer,
+      stored.map(({ desc }) => desc),
+    );
+    this.#old = [];
+  }
+
+  async #pace(peer: NodeId, sizeBytes: number): Promise<void> {
+    const pauseMs = this.#options.pace.pauseMsFor(peer, sizeBytes);
+    if (pauseMs > 0) await this.#pauses.wait(pauseMs);
+  }
+
+  #own(work: Promise<void>): void {
+    const reading = work.catch(this.#options.onFatal);
     this.#reads.add(reading);
     void reading.finally(() => this.#reads.delete(reading)); // owned by #reads
   }
@@ -130,8 +164,7 @@ export class EntrySender {
     let from: LogIndex = message.entries[0]!.index;
     let sizeBytes = 0;
     for (const desc of message.entries) sizeBytes += desc.sizeBytes;
-    const pauseMs = this.#options.pace.pauseMsFor(to, sizeBytes);
-    if (pauseMs > 0) await this.#pauses.wait(pauseMs);
+    await this.#pace(to, sizeBytes);
     while (from <= last) {
       if (!this.#stillWanted(message)) return null;
       const part = await this.#readPart(message, from, last, sizeBytes);
@@ -144,7 +177,7 @@ export class EntrySender {
   }
 
   async #readPart(
-    message: AppendRequest,
+    message: Pick<AppendRequest, 'term'>,
     from: LogIndex,
     last: LogIndex,
     sizeBytes: number,
@@ -160,7 +193,7 @@ export class EntrySender {
     }
   }
 
-  #stillWanted(message: AppendRequest): boolean {
+  #stillWanted(message: Pick<AppendRequest, 'term'>): boolean {
     return !this.#closed && message.term === this.#options.currentTerm();
   }
 }

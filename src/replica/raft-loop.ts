@@ -120,6 +120,7 @@ export class RaftLoop {
       pace: this.#pace,
       currentTerm: () => core.term,
       onUnreachable: (peer) => this.feed({ kind: 'peerUnreachable', peer }),
+      onOldRead: (peer, entries) => this.feed({ kind: 'entriesRead', peer, entries }),
     });
     this.#promises = new PeerPromises({
       core,
@@ -237,6 +238,9 @@ export class RaftLoop {
         replica.log.noteCommitIndex(effect.to);
         this.#rebuilder?.commitTo(effect.to);
         return;
+      case 'readEntries':
+        this.#sender.readOld(effect);
+        return;
       case 'proposeResult':
         this.packer.onResult(effect);
         return;
@@ -346,7 +350,7 @@ export class RaftLoop {
   /** The same (index, term) with a different chain means that one copy is damaged or foreign (H5). */
   #continuesOurLog(prev: EntryId, first: ReceivedEntry): boolean {
     if (prev.index > 0 && this.#core.entryAt(prev.index)?.term !== prev.term) return true;
-    const headerCrc = this.#options.replica.log.headerCrcAt(prev.index);
+    const headerCrc = this.#options.replica.log.recentHeaderCrcAt(prev.index);
     return headerCrc === null || chainCrcOf(first.bytes, headerCrc) === first.chainCrc;
   }
 }

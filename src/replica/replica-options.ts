@@ -52,6 +52,8 @@ export interface ReplicaOptions {
   /** This program's version, recorded in backups. */
   readonly version?: string;
   readonly tickMs?: number;
+  /** For the simulator: production leaves it out. */
+  readonly recentSizeBytes?: number;
   readonly timing?: Partial<RaftTiming>;
   /** Called at most once. The replica has halted; the owner ends the process. */
   readonly onFatal: (error: Error) => void;

@@ -14,6 +14,7 @@ import {
   INFLIGHT_SIZE_BYTES_MAX,
   PREFERENCE_TICKS,
   PROGRESS_TIMEOUT_TICKS,
+  RECENT_SIZE_BYTES,
   UNCOMMITTED_SIZE_BYTES_MAX,
 } from '../raft/limits.ts';
 import { RaftCore } from '../raft/raft-core.ts';
@@ -80,7 +81,7 @@ async function joinGroup(options: ReplicaParts): Promise<RunningReplica> {
   log.noteCommitIndex(commitIndex);
   await rebuild(options, commitIndex);
   if (!isBehindLog(options)) await replay(options, commitIndex);
-  const { hardState, entries, memberships, hasTornTail } = log.recovered;
+  const { hardState, outline, entries, memberships, hasTornTail } = log.recovered;
   // The core treats entries before the log start as applied; applying waits for the snapshot that covers them.
   const appliedIndex = LogIndex(Math.max(state.appliedIndex, base.last.index));
   const timing = { ...DEFAULT_TIMING, ...options.timing };
@@ -93,10 +94,11 @@ async function joinGroup(options: ReplicaParts): Promise<RunningReplica> {
       inflightSizeBytesMax: INFLIGHT_SIZE_BYTES_MAX,
       inflightCountMax: INFLIGHT_COUNT_MAX,
       uncommittedSizeBytesMax: UNCOMMITTED_SIZE_BYTES_MAX,
+      recentSizeBytes: options.recentSizeBytes ?? RECENT_SIZE_BYTES,
       handoverLagBytesMax: HANDOVER_LAG_BYTES_MAX,
       describeMembership,
     },
-    { hardState, base, entries, memberships, commitIndex, appliedIndex, hasTornTail },
+    { hardState, base, outline, entries, memberships, commitIndex, appliedIndex, hasTornTail },
     options.random,
   );
   // Core and table have their own records of the entries by now.
@@ -157,15 +159,16 @@ function replay(options: ReplicaParts, target: LogIndex): Promise<void> {
  * in the log, so are all before it (Raft 5.3, Log Matching).
  */
 function provenCommitIndex({ log, state, snapshots }: ReplicaParts, base: SnapshotDesc): LogIndex {
-  const { provenCommitIndex, entries } = log.recovered;
+  const { provenCommitIndex, outline, entries } = log.recovered;
+  const lastOldIndex = outline.landmarks.at(-1)?.index ?? base.last.index;
   const ends = (snapshots?.files.all ?? []).filter(({ appliedIndex, appliedTerm }) => {
-    return entries[appliedIndex - base.last.index - 1]?.term === appliedTerm;
+    return entries[appliedIndex - lastOldIndex - 1]?.term === appliedTerm;
   });
   const endIndexes = ends.map(({ appliedIndex }) => appliedIndex);
   const proven = LogIndex(
-    Math.max(provenCommitIndex, state.appliedIndex, base.last.index, ...endIndexes),
+    Math.max(provenCommitIndex, state.appliedIndex, lastOldIndex, ...endIndexes),
   );
-  const lastIndex = entries.at(-1)?.index ?? base.last.index;
+  const { lastIndex } = log;
   if (proven > lastIndex) {
     throw new FatalError(
       'logDamaged',

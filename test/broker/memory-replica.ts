@@ -303,10 +303,13 @@ export class MemoryReplica implements Replica {
 
   /** What the broker uses of a log; the rest belongs to the replica's own driver. */
   #memoryLog(): CommitLog {
-    const log: Pick<CommitLog, 'entryAt' | 'readEntries' | 'readRecord' | 'diskStats'> = {
-      entryAt: (offset) =>
-        this.#payloads.find(({ at, bytes }) => at <= offset && offset < at + bytes.length)?.index ??
-        null,
+    const log: Pick<CommitLog, 'readEntryAt' | 'readEntries' | 'readRecord' | 'diskStats'> = {
+      readEntryAt: async (offset) => {
+        const found = this.#payloads.find(
+          ({ at, bytes }) => at <= offset && offset < at + bytes.length,
+        );
+        return found === undefined ? null : entryOf(found);
+      },
       readEntries: async (from) => {
         const found = this.#payloads.find(({ index }) => index === from);
         assert(found !== undefined, 'the entry is applied');

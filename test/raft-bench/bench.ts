@@ -318,6 +318,7 @@ export function benchConfig(self: NodeId): CoreConfig {
     describeMembership: ({ members }) => ({ payloadSizeBytes: 8, payloadCrc: members.length }),
     progressTimeoutTicks: 60,
     extentPollTicks: 60,
+    recentSizeBytes: Number.MAX_SAFE_INTEGER,
     handoverLagBytesMax: 4096,
     preferenceTicks: 100,
   };

@@ -91,7 +91,7 @@ class WatchedGroup {
     await this.group.stopAll();
   }
 
-  #standingAt(address: string, index: LogIndex): Standing | null {
+  async #standingAt(address: string, index: LogIndex): Promise<Standing | null> {
     const nodeId = address.split(':')[0] as NodeId;
     if (this.silent.has(nodeId) || !this.group.running.has(nodeId)) return null;
     return this.of(nodeId).judge.standingAt(index);

@@ -83,6 +83,7 @@ function openSender(log: MemoryCommitLog, pauseMs = 0) {
   const sender = new EntrySender({
     log,
     clock,
+    onOldRead: () => {},
     pace: { pauseMsFor: () => pauseMs },
     transport: {
       start: () => {},

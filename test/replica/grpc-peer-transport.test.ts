@@ -9,7 +9,7 @@ import { LogIndex, NodeId, PhysicalOffset, Term } from '../../src/base/units.ts'
 import { NodeClock } from '../../src/io/node/node-clock.ts';
 import { encodeEntry } from '../../src/protocol/log/entry-codec.ts';
 import type { ReceivedEntry } from '../../src/protocol/nodes/peer-codec.ts';
-import { entrySizeBytes } from '../../src/raft/entry.ts';
+import { entrySizeBytes, NO_OLD_ENTRIES } from '../../src/raft/entry.ts';
 import { bootstrapMembership, type LoggedMembership } from '../../src/raft/membership.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import { foundationOf } from '../../src/replica/membership-in-force.ts';
@@ -96,6 +96,7 @@ class Node {
       recovered: {
         hardState: { term: Term(0), votedFor: null },
         base: ORIGIN,
+        outline: NO_OLD_ENTRIES,
         entries: [],
         provenCommitIndex: LogIndex(0),
         memberships: this.memberships,

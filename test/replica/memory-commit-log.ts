@@ -2,6 +2,7 @@
  * A commit log in memory whose test decides when a write is durable, what a crash leaves, and how
  * much is cached. Keeps the contract of store/commit-log.ts, checks the chain on every write.
  */
+
 import { assert } from '../../src/base/assert.ts';
 import {
   advance,
@@ -16,6 +17,7 @@ import { membershipsIn } from '../../src/protocol/log/membership-codec.ts';
 import type { HardState } from '../../src/raft/effects.ts';
 import {
   ENTRY_HEADER_SIZE_BYTES,
+  NO_OLD_ENTRIES,
   type SnapshotDesc,
   skipSegmentHeader,
 } from '../../src/raft/entry.ts';
@@ -142,6 +144,7 @@ export class MemoryCommitLog implements CommitLog {
     this.recovered = new RecoveredOnce({
       hardState: store.hardState,
       base: store.base,
+      outline: NO_OLD_ENTRIES,
       entries: store.entries.map((entry) => entry.desc),
       memberships: memberships.memberships,
       provenCommitIndex: store.commitIndex,
@@ -189,11 +192,11 @@ export class MemoryCommitLog implements CommitLog {
     this.#flushSoon();
   }
 
-  entryAt(physicalOffset: PhysicalOffset): LogIndex | null {
+  async readEntryAt(physicalOffset: PhysicalOffset): Promise<StoredEntry | null> {
     const isIn = ({ desc }: StoredEntry) =>
       desc.physicalOffset <= physicalOffset &&
       physicalOffset < desc.physicalOffset + desc.sizeBytes;
-    return this.#entries.find(isIn)?.desc.index ?? null;
+    return this.#entries.find(isIn) ?? null;
   }
 
   get pendingWrites(): number {
@@ -201,10 +204,18 @@ export class MemoryCommitLog implements CommitLog {
   }
 
   get lastHeaderCrc(): number {
-    return this.headerCrcAt(this.#lastIndex) ?? 0;
+    return this.recentHeaderCrcAt(this.#lastIndex) ?? 0;
   }
 
-  headerCrcAt(index: LogIndex): number | null {
+  get lastIndex(): LogIndex {
+    return Index(this.#lastIndex);
+  }
+
+  async readHeaderCrc(index: LogIndex): Promise<number | null> {
+    return this.recentHeaderCrcAt(index);
+  }
+
+  recentHeaderCrcAt(index: LogIndex): number | null {
     if (index === this.#baseIndex) return this.base.headerCrc;
     const entry = this.#entryAt(index);
     return entry === undefined ? null : headerCrcOf(entry.bytes);
@@ -220,6 +231,7 @@ export class MemoryCommitLog implements CommitLog {
       })
       .map(({ index, physicalOffset }) => ({
         firstIndex: index,
+        prevHeaderCrc: this.recentHeaderCrcAt(Index(index - 1)) ?? 0,
         physicalOffset: advance(physicalOffset, -(physicalOffset % segmentSizeBytes)),
       }));
   }

@@ -239,8 +239,8 @@ test('entries that do not continue our log are dropped with an alarm', async () 
   other.events.length = 0;
   const last = other.replica.status().lastIndex;
   // Its copy of the last entry is another one than the leader's, with the same index and term.
-  const headerCrcAt = other.log.headerCrcAt.bind(other.log);
-  other.log.headerCrcAt = (index) => (index === last ? 12345 : headerCrcAt(index));
+  const headerCrcAt = other.log.recentHeaderCrcAt.bind(other.log);
+  other.log.recentHeaderCrcAt = (index) => (index === last ? 12345 : headerCrcAt(index));
   storedOf(await group.outcomeOf(leader.replica.propose(messageProposal(0))));
   await group.pass(1_000);
   assert.equal(other.replica.status().lastIndex, last);

@@ -41,7 +41,7 @@ async function verified(
     replica,
     clock: group.clock,
     snapshots: replica.snapshotKeeper?.files ?? null,
-    standingAt: () => null,
+    standingAt: async () => null,
     withScratch: <T>(work: (store: MemoryKvStore) => Promise<T>) => work(scratch()),
     onDamage: (damage: LogDamage) => void damages.push(damage),
   };
@@ -199,7 +199,7 @@ test('a run ends when whoever asked goes away', async () => {
     replica,
     clock: group.clock,
     snapshots: replica.snapshotKeeper?.files ?? null,
-    standingAt: () => null,
+    standingAt: async () => null,
     withScratch: async () => 'not wanted',
     onDamage: () => {},
   };

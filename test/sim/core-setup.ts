@@ -43,6 +43,7 @@ export function coreConfigOf(profile: Profile, self: NodeId): CoreConfig {
     describeMembership,
     progressTimeoutTicks: PROGRESS_TIMEOUT_TICKS,
     extentPollTicks: EXTENT_POLL_TICKS,
+    recentSizeBytes: profile.recentSizeBytes,
     handoverLagBytesMax: Math.max(HANDOVER_LAG_MESSAGES * appendSizeBytesMax, 4096),
     preferenceTicks: PREFERENCE_TICKS,
   };

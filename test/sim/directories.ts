@@ -90,6 +90,7 @@ export class Directories implements Checker {
       send: (from, to, message) => world.send(from, to, message),
       persistQueued: (node) => world.persistQueued(node),
       applyQueued: (node, to) => world.applyQueued(node, to),
+      readQueued: (node, read) => world.readQueued(node, read),
       transferSnapshot: () => {
         // It has no followers to bring anything to: nobody talks to it.
       },

@@ -1,5 +1,6 @@
 /** Everything that can happen in the world, and a bounded memory of what happened last. */
 import type { LogIndex, NodeId, Term } from '../../src/base/units.ts';
+import type { ReadEntriesEffect } from '../../src/raft/effects.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import type { ClientOp } from './client-script.ts';
 import type { CrashMemory, Fault } from './fault-script.ts';
@@ -20,6 +21,12 @@ export type WorldEvent =
     }
   | { readonly kind: 'persisted'; readonly node: SimNode; readonly life: number }
   | { readonly kind: 'applied'; readonly node: SimNode; readonly life: number }
+  | {
+      readonly kind: 'entriesRead';
+      readonly node: SimNode;
+      readonly life: number;
+      readonly read: ReadEntriesEffect;
+    }
   | { readonly kind: 'unreachable'; readonly node: SimNode; readonly peer: NodeId }
   /** A snapshot of the node's own state is durable. */
   | {
@@ -61,6 +68,7 @@ export function nodeOf(event: WorldEvent): SimNode | null {
     case 'tick':
     case 'persisted':
     case 'applied':
+    case 'entriesRead':
     case 'unreachable':
     case 'snapshotTaken':
     case 'snapshotEnds':
@@ -106,6 +114,7 @@ function format(event: WorldEvent): string {
     case 'tick':
     case 'persisted':
     case 'applied':
+    case 'entriesRead':
     case 'release':
       return `${event.kind} ${event.node.id}`;
     case 'unreachable':

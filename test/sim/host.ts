@@ -1,6 +1,7 @@
 /** What a simulated node is made from, and what it needs of the world around it. */
 import { type LogIndex, NodeId } from '../../src/base/units.ts';
 import type { CoreConfig } from '../../src/raft/core-types.ts';
+import type { ReadEntriesEffect } from '../../src/raft/effects.ts';
 import type { SnapshotDesc } from '../../src/raft/entry.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import type { Observers } from './checkers/observers.ts';
@@ -16,6 +17,8 @@ export interface Host {
   persistQueued(node: SimNode): void;
   /** Committed entries up to `to` wait for the node's state machine. */
   applyQueued(node: SimNode, to: LogIndex): void;
+  /** The node's core waits for old entries; `completeRead` answers it. */
+  readQueued(node: SimNode, read: ReadEntriesEffect): void;
   /** The node's newest snapshot is to be brought to a peer. */
   transferSnapshot(node: SimNode, to: NodeId): void;
   /** The node has begun to write a snapshot; `finishSnapshot` says when it is durable. */

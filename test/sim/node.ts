@@ -2,12 +2,14 @@
  * One simulated replica: a real core, a modelled disk and state machine, and the driver's one rule
  * (effects.ts). The driver owns the volatile log: the core's entries as its effects told them.
  */
+
 import { assert, unreachable } from '../../src/base/assert.ts';
 import type { RandomSource } from '../../src/base/random-source.ts';
 import type { LogIndex, NodeId, Term } from '../../src/base/units.ts';
 import type { CoreStatus } from '../../src/raft/core-types.ts';
-import type { Effect, Input, PersistEffect } from '../../src/raft/effects.ts';
+import type { Effect, Input, PersistEffect, ReadEntriesEffect } from '../../src/raft/effects.ts';
 import type { EntryDesc, SnapshotDesc } from '../../src/raft/entry.ts';
+import { entriesWithin } from '../../src/raft/log-view.ts';
 import type { LoggedMembership, MembershipStep } from '../../src/raft/membership.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import { RaftCore } from '../../src/raft/raft-core.ts';
@@ -17,6 +19,7 @@ import type { CrashDetails } from './fault-script.ts';
 import type { Host, NodeSetup } from './host.ts';
 import { keyedU32 } from './keyed-random.ts';
 import { NodeClients } from './node-clients.ts';
+import { withOutline } from './outline.ts';
 import { falsifyReceived, falsifySent, forgeVote } from './planted-bugs.ts';
 import { digestAfter, type SnapshotContent, StateMachine } from './state-machine.ts';
 import { DISK_STALLED_MS } from './timing.ts';
@@ -170,10 +173,11 @@ export class SimNode {
     const derivedCount = start.appliedIndex - start.base.last.index;
     for (const entry of start.entries.slice(0, derivedCount)) this.#machine.apply(entry);
     this.#host.observers.started(this, start);
+    const outlined = withOutline(start, config);
     this.#core =
       bugs.rules === null
-        ? new RaftCore(config, start, this.#randomSource())
-        : new RaftCore(config, start, this.#randomSource(), bugs.rules);
+        ? new RaftCore(config, outlined, this.#randomSource())
+        : new RaftCore(config, outlined, this.#randomSource(), bugs.rules);
     this.#status = this.#core.status();
   }
 
@@ -294,6 +298,13 @@ export class SimNode {
     this.#maybeTakeSnapshot();
   }
 
+  /** Old entries have been read; none, if a snapshot has taken their place. */
+  completeRead({ peer, from, to, sizeBytesMax }: ReadEntriesEffect): void {
+    const at = (place: number) =>
+      from + place <= to ? (this.entryAt(from + place) ?? null) : null;
+    this.step({ kind: 'entriesRead', peer, entries: entriesWithin(sizeBytesMax, at) });
+  }
+
   /** The derived state has flushed what it has applied. */
   flushApplied(): void {
     this.disk.image.appliedIndex = this.appliedIndex;
@@ -353,6 +364,9 @@ export class SimNode {
       case 'apply':
         this.#applying.push(effect.to);
         this.#host.applyQueued(this, effect.to);
+        return;
+      case 'readEntries':
+        this.#host.readQueued(this, effect);
         return;
       case 'proposeResult':
         this.clients.onProposeResult(effect);

@@ -80,6 +80,8 @@ export interface Profile {
   readonly appendSizeBytesMax: number;
   readonly inflightCountMax: number;
   readonly uncommittedSizeBytesMax: number;
+  /** Committed entries further back are old: the core must ask for them. */
+  readonly recentSizeBytes: number;
   /** Entries between two snapshots of a node; 0: it takes none. */
   readonly snapshotEveryCount: number;
   readonly snapshotMsMax: number;
@@ -147,6 +149,7 @@ export const CALM: Profile = {
   inflightCountMax: 8,
   // A deposed leader fills this and must refuse.
   uncommittedSizeBytesMax: 32 * KIB,
+  recentSizeBytes: Number.MAX_SAFE_INTEGER,
   snapshotEveryCount: 0,
   snapshotMsMax: 500,
 };

@@ -241,6 +241,14 @@ const TRANSFERS: Profile = {
   proposalsPerSecond: 10,
 };
 
+/** A node that was away for a moment needs entries that the leader must read first. */
+const OLD_ENTRIES: Profile = {
+  ...SNAPSHOTS,
+  name: 'old-entries',
+  recentSizeBytes: 2_048,
+  snapshotEveryCount: 200,
+};
+
 function withNodes(profile: Profile, nodeCount: number): Profile {
   return { ...profile, name: `${profile.name}-${nodeCount}`, nodeCount };
 }
@@ -258,7 +266,7 @@ const ANY_SIZE = [
   READS,
 ];
 /** Alone there is nobody to hand over to, to be cut off from, or to be known by. */
-const NOT_ALONE = [CRASH_AND_NETWORK, IDENTITY, TRANSFERS];
+const NOT_ALONE = [CRASH_AND_NETWORK, IDENTITY, TRANSFERS, OLD_ENTRIES];
 
 export const PROFILES: ReadonlyMap<string, Profile> = new Map(
   [

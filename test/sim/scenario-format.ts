@@ -76,6 +76,8 @@ export function formatEffect(effect: Effect): string | null {
     }
     case 'changeResult':
       return formatChangeResult(effect);
+    case 'readEntries':
+      return `wants entries from ${effect.from} on for ${effect.peer}`;
     case 'sendSnapshot':
       return `wants a snapshot brought to ${effect.to}`;
     case 'membership':

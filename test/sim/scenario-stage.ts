@@ -307,6 +307,10 @@ export class ScenarioStage implements Host {
     // Persists complete when a command says so.
   }
 
+  readQueued(node: SimNode): void {
+    assert(false, 'no entry of a scenario is old', () => ({ node: node.id }));
+  }
+
   applyQueued(node: SimNode, _to: LogIndex): void {
     this.#toApply.push({ node, life: node.life });
   }
@@ -371,6 +375,7 @@ function configOf(self: NodeId): CoreConfig {
     describeMembership,
     progressTimeoutTicks: PROGRESS_TIMEOUT_TICKS,
     extentPollTicks: EXTENT_POLL_TICKS,
+    recentSizeBytes: Number.MAX_SAFE_INTEGER,
     handoverLagBytesMax: HANDOVER_LAG_BYTES_MAX,
     preferenceTicks: PREFERENCE_TICKS,
   };

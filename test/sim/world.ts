@@ -4,6 +4,7 @@
  */
 import { assert } from '../../src/base/assert.ts';
 import type { LogIndex, NodeId } from '../../src/base/units.ts';
+import type { ReadEntriesEffect } from '../../src/raft/effects.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import { addAllCheckers } from './checkers/all-checkers.ts';
 import type { CommitHistory } from './checkers/commit-history.ts';
@@ -222,6 +223,11 @@ export class World implements Host {
     this.#queue.push(doneMs, { kind: 'applied', node, life: node.life });
   }
 
+  readQueued(node: SimNode, read: ReadEntriesEffect): void {
+    const doneMs = this.#nowMs + this.#pace.persistMs(node.place);
+    this.#queue.push(doneMs, { kind: 'entriesRead', node, life: node.life, read });
+  }
+
   snapshotBegun(node: SimNode, content: SnapshotContent): void {
     const doneMs = this.#nowMs + this.#pace.snapshotMs(node.place, content.desc.last.index);
     this.#queue.push(doneMs, { kind: 'snapshotTaken', node, life: node.life, content });
@@ -295,6 +301,9 @@ export class World implements Host {
         return;
       case 'applied':
         if (isAlive(event)) this.#apply(event.node);
+        return;
+      case 'entriesRead':
+        if (isAlive(event)) event.node.completeRead(event.read);
         return;
       case 'unreachable':
         if (event.node.isUp) event.node.step({ kind: 'peerUnreachable', peer: event.peer });

@@ -228,13 +228,13 @@ export class GroupWatch {
   #checkCopies(node: StackNode, index: LogIndex): void {
     const { observer } = this.#world;
     this.#durableIndex = index;
-    const headerCrc = node.running?.log?.headerCrcAt(index) ?? null;
+    const headerCrc = node.running?.log?.recentHeaderCrcAt(index) ?? null;
     if (headerCrc === null) return;
     const has = (id: NodeId): boolean => {
       const other = this.#world.nodeOf(id);
       const log = other?.isLost === true ? other.lastLog : (other?.running?.log ?? other?.lastLog);
       if (log == null || log.durable.last.index < index) return false;
-      const theirs = log.headerCrcAt(index);
+      const theirs = log.recentHeaderCrcAt(index);
       return theirs === null || theirs === headerCrc;
     };
     observer.checkCount++;

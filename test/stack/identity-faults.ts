@@ -253,11 +253,11 @@ export class IdentityFaults {
   #isHarmlessWithout(node: StackNode): boolean {
     const own = node.running?.replica?.status();
     if (own === undefined) return false;
-    const headerCrc = node.running?.log?.headerCrcAt(own.lastIndex);
+    const headerCrc = node.running?.log?.recentHeaderCrcAt(own.lastIndex);
     return this.#others(node).every((other) => {
       const status = this.#isMember(other) ? other.running?.replica?.status() : undefined;
       if (status === undefined || status.leader === null) return false;
-      const hasAll = other.running?.log?.headerCrcAt(own.lastIndex) === headerCrc;
+      const hasAll = other.running?.log?.recentHeaderCrcAt(own.lastIndex) === headerCrc;
       return hasAll && status.term === own.term && status.durableIndex >= own.lastIndex;
     });
   }

@@ -93,6 +93,8 @@ export async function bootNode(node: StackNode, running: Incarnation): Promise<v
     mintBootId: () => node.mintBootId(),
     tailCacheSizeBytes: TAIL_CACHE_SIZE_BYTES,
     rules: bugs.storeRules,
+    indexSizes: node.world.indexSizes,
+    onIndexDamage: (path) => observer.violation('F3', `${nodeId} found ${path} damaged`),
     onFatal: (error: unknown) => node.onFatal(running, error),
   });
   if (!running.isAlive) return;
@@ -198,6 +200,7 @@ async function join(
     transport: spied(node, peers, watch),
     random: node.raftRandom(),
     timing: TIMING,
+    recentSizeBytes: world.indexSizes.recentSizeBytes,
     onEvent: (event) => {
       onSnapshotEvent(node, event);
       // A membership that was not committed may be lost with its leader, like every entry.

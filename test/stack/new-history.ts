@@ -1,6 +1,5 @@
 /** What goes on after a recovery: one node alone, with all it kept, that nobody of the old group disturbs. */
 
-import { LogIndex } from '../../src/base/units.ts';
 import type { OutgoingMessage } from '../../src/broker/common/broker-api.ts';
 import type { RecoveryPlan } from '../../src/store/offline/disaster-recovery/recovery-plan.ts';
 import type { Prng } from '../prng.ts';
@@ -63,7 +62,7 @@ export class NewHistory {
     observer.checkCount += kept.entries.size;
     for (const [index, print] of kept.entries) {
       const now = observer.printAt(index);
-      const isThere = log.headerCrcAt(LogIndex(index)) !== null;
+      const isThere = index >= (log.base.desc?.last.index ?? 0) && index <= log.lastIndex;
       if (isThere && (now === null || now === print)) continue;
       observer.violation('Q2', `entry ${index} was ${print}, and is ${now} after the recovery`);
       return;

@@ -41,6 +41,8 @@ export interface StackProfile {
   readonly replays: boolean;
   /** Producers send drafts, as the classic port does. */
   readonly sendsDrafts: boolean;
+  /** All but the last few entries are old: a start skips them, and a leader must read them. */
+  readonly hasOldEntries: boolean;
   /** Mean time between two commands of operators; null: there are none. */
   readonly loss: LossProfile | null;
   readonly operations: { readonly gapMsMin: number; readonly gapMsMax: number } | null;
@@ -116,6 +118,7 @@ const BASE = {
   hasChats: false,
   replays: false,
   sendsDrafts: false,
+  hasOldEntries: false,
   operations: null,
   loss: null,
 } as const;
@@ -282,6 +285,22 @@ export const STACK_PROFILES: readonly StackProfile[] = [
     chaosMs: 6_000,
   },
   { ...BASE, name: 'plain-sends', kinds: [...CRASH_KINDS, ...DISK_KINDS], sendsDrafts: true },
+  {
+    ...BASE,
+    name: 'old-entries',
+    kinds: [...CRASH_KINDS, ...DISK_KINDS.filter((kind) => kind !== 'rot')],
+    hasOldEntries: true,
+    inTransactions: true,
+  },
+  {
+    ...MEMBERSHIP,
+    name: 'old-entries-retention',
+    kinds: [...CRASH_KINDS, 'slowDisk', 'syncError', 'deleteDerived', 'loseDisk'],
+    moments: [...RETENTION.moments, 'decides', 'joins'],
+    producersMax: 6,
+    retentionSizeBytes: 16 * KIB,
+    hasOldEntries: true,
+  },
   { ...BASE, name: 'swarm', kinds: [...CRASH_KINDS, ...DISK_KINDS, ...IDENTITY_KINDS] },
 ];
 

@@ -11,8 +11,10 @@
  */
 
 import type { StoredEntry } from '../../src/store/log/commit-log.ts';
+import { INDEX_SIZES } from '../../src/store/log/limits.ts';
 import { Prng } from '../prng.ts';
 import { keyedU32 } from '../sim/keyed-random.ts';
+import { TINY_INDEX_SIZES } from '../store/log-fixture.ts';
 import { Chats } from './chats.ts';
 import type { CheckId, Violation } from './check-id.ts';
 import { checkWorld } from './checks.ts';
@@ -92,6 +94,7 @@ export async function runScript(script: StackScript, options: RunOptions = {}): 
     retentionSizeBytes,
     watchGroup,
     upgrades,
+    indexSizes: script.hasOldEntries === true ? TINY_INDEX_SIZES : INDEX_SIZES,
     // Else what is said of a time is only as good as the clocks.
     clocksAgree: script.loss != null && script.seed % 4 < 2,
   });

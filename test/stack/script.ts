@@ -30,6 +30,7 @@ export interface StackScript {
   readonly replays?: boolean;
   /** Producers send drafts, as the classic port does. */
   readonly sendsDrafts?: boolean;
+  readonly hasOldEntries?: boolean;
   readonly faults: readonly StackFault[];
   /** What operators type; null, or in older scripts nothing: there are none. */
   readonly operations?: readonly StackOperation[] | null;
@@ -57,6 +58,7 @@ export function scriptOf(seed: number, profile: StackProfile): StackScript {
     ...(profile.hasReminders && { hasReminders: true }),
     ...(profile.hasChats && { hasChats: true }),
     ...(profile.replays && { replays: true }),
+    ...(profile.hasOldEntries && { hasOldEntries: true }),
     ...(profile.sendsDrafts && { sendsDrafts: true }),
   };
 }

@@ -1,9 +1,11 @@
 /** A group of whole nodes, and the power over time, network, disks and their lives. */
+
 import { KIB } from '../../src/base/sizes.ts';
 import type { NodeId } from '../../src/base/units.ts';
 import type { BrokerRequest, BrokerResponse } from '../../src/broker/common/broker-api.ts';
 import type { AlarmId } from '../../src/raft/effects.ts';
 import type { RefusalCode } from '../../src/replica/peers/handshake.ts';
+import { INDEX_SIZES, type IndexSizes } from '../../src/store/log/limits.ts';
 import { ManualClock, settled } from '../memory/manual-clock.ts';
 import { MemorySnapshots } from '../replica/memory-snapshots.ts';
 import type { CheckId } from './check-id.ts';
@@ -29,6 +31,7 @@ export type CallResult =
 export interface WorldOptions {
   /** Of the log so much stays, once it is consumed; null: everything. */
   readonly retentionSizeBytes?: number | null;
+  readonly indexSizes?: IndexSizes;
   readonly bugs?: StackBugs;
   readonly muted?: readonly CheckId[];
   readonly founderCount?: number;
@@ -49,6 +52,7 @@ export class StackWorld {
   readonly snapshots: MemorySnapshots;
   readonly retentionSizeBytes: number | null;
   readonly segmentSizeBytes: number;
+  readonly indexSizes: IndexSizes;
   readonly #nodes: StackNode[];
   /** With whom the group was founded. */
   readonly founderIds: readonly NodeId[];
@@ -78,6 +82,7 @@ export class StackWorld {
     this.network = new FaultyNetwork(seed);
     this.snapshots = new MemorySnapshots(this.network);
     this.retentionSizeBytes = retentionSizeBytes;
+    this.indexSizes = options.indexSizes ?? INDEX_SIZES;
     this.segmentSizeBytes = (seed % 2 === 0 || retentionSizeBytes !== null ? 64 : 128) * KIB;
     this.#nodes = Array.from({ length: founderCount }, (_, number) => new StackNode(this, number));
     this.founderIds = this.#nodes.map(({ nodeId }) => nodeId);

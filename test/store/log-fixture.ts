@@ -13,6 +13,7 @@ import {
 } from '../../src/raft/entry.ts';
 import { bootstrapMembership, type LoggedMembership } from '../../src/raft/membership.ts';
 import type { CommitLog, LogBase, LogWrite, StoredEntry } from '../../src/store/log/commit-log.ts';
+import type { IndexSizes } from '../../src/store/log/limits.ts';
 import { openCommitLog } from '../../src/store/log/open-commit-log.ts';
 import { NO_PROMISE, type RememberedPeer } from '../../src/store/log/remembered-peer.ts';
 import { ORIGIN, tipOfBase } from '../../src/store/log/segments/log-base.ts';
@@ -26,6 +27,14 @@ export const TEST_IDENTITY = {
   groupId: 'g1',
   nodeId: NodeId('n1'),
   segmentSizeBytes: 64 * 1024,
+};
+
+/** A log of a few kilobytes has old entries, several marks on a page and several pages in a segment. */
+export const TINY_INDEX_SIZES: IndexSizes = {
+  recentSizeBytes: 1024,
+  strideSizeBytes: 1024,
+  pageSpanSizeBytes: 2048,
+  saveStepSizeBytes: 2048,
 };
 
 export interface NewEntry {
@@ -111,6 +120,8 @@ export interface OpenTestLogOptions {
   readonly clock?: Clock;
   readonly tailCacheSizeBytes?: number;
   readonly mayAskPeers?: boolean;
+  readonly indexSizes?: IndexSizes;
+  readonly onIndexDamage?: (path: string) => void;
   readonly rules?: StoreRules;
   readonly onFatal?: (error: FatalError) => void;
 }

@@ -166,9 +166,11 @@ export async function heal(
   disk: MemoryDisk,
   ask: (range: RepairRange, repairer: LogRepairer) => RepairAnswer | Promise<RepairAnswer>,
   sizeBytesMax = 1500,
+  options: OpenTestLogOptions = {},
 ): Promise<Healing> {
   const outcomes: OfferOutcome['kind'][] = [];
-  let open = (): Promise<CommitLog> => openTestLog(disk, { identity, mayAskPeers: true });
+  let open = (): Promise<CommitLog> =>
+    openTestLog(disk, { identity, mayAskPeers: true, ...options });
   for (let reopenings = 0; reopenings < 10; reopenings++) {
     try {
       return { log: await open(), outcomes, reopenings };

@@ -6,7 +6,6 @@
 import { randomBytes, randomInt, randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { FatalError } from '../../base/errors.ts';
-import { LogIndex } from '../../base/units.ts';
 import { StateCopy } from '../../broker/front/state-copy.ts';
 import { createAdminCallClient } from '../../client/admin-client.ts';
 import { BROKER_SETTINGS, brokerProblems } from '../../config/broker-settings.ts';
@@ -153,7 +152,7 @@ async function enterGroup(
   return { options, tls, security, access };
 }
 
-async function openLog(options: BrokerOptions, { care, clock }: Tools): Promise<CommitLog> {
+async function openLog(options: BrokerOptions, { care, clock, logger }: Tools): Promise<CommitLog> {
   await refuseUnfinishedRecovery(care.logDisk, options.directory);
   const { clusterId, groupId, nodeId, segmentSizeBytes } = options;
   return openCommitLog(care.logDisk, {
@@ -162,16 +161,22 @@ async function openLog(options: BrokerOptions, { care, clock }: Tools): Promise<
     mintUuid: () => options.storeUuid ?? randomUUID(),
     mintBootId: () => randomBytes(BOOT_ID_SIZE_BYTES).toString('hex'),
     clock,
+    onIndexDamage: (path) =>
+      logger.warn(
+        { path },
+        'a log index is damaged: reads are slower until the next start rebuilds it',
+      ),
     mayAskPeers: options.members.some((member) => member.nodeId !== nodeId),
     onFatal: exitWith,
   });
 }
 
 function recoveredFields(log: CommitLog): object {
-  const { entries, hardState, provenCommitIndex, bootCount, tornBytes } = log.recovered;
+  const { base, hardState, provenCommitIndex, bootCount, tornBytes } = log.recovered;
   const { storeUuid } = log.identity;
   const { term } = hardState;
-  return { storeUuid, bootCount, term, entryCount: entries.length, provenCommitIndex, tornBytes };
+  const entryCount = log.lastIndex - (base.desc?.last.index ?? 0);
+  return { storeUuid, bootCount, term, entryCount, provenCommitIndex, tornBytes };
 }
 
 function openTransport(
@@ -199,12 +204,11 @@ async function startReplicaOf(
 ): Promise<RunningReplica> {
   const { clusterId, groupId, nodeId, directory } = options;
   const disk = care.stateDisk;
-  const { base, entries } = log.recovered;
   const stateOptions: OpenDerivedStateOptions = {
     directory,
     disk,
     clock,
-    durableIndexMax: entries.at(-1)?.index ?? base.desc?.last.index ?? LogIndex(0),
+    durableIndexMax: log.lastIndex,
     onEvent: (event) => onDerivedEvent(logger, event),
     roomWait: care.roomWait,
   };

@@ -8,7 +8,6 @@ import { concatBytes } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
 import { advance, LogIndex } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
-import { CHAIN_SEED } from '../../protocol/log/entry-codec.ts';
 import {
   type BackupBegin,
   type BackupMark,
@@ -38,7 +37,7 @@ import type { LogPins, PinEnd } from './log-pins.ts';
 export interface BackupSourceOptions {
   readonly log: Pick<
     CommitLog,
-    'identity' | 'base' | 'segmentStarts' | 'headerCrcAt' | 'readEntries'
+    'identity' | 'base' | 'segmentStarts' | 'readHeaderCrc' | 'readEntries'
   >;
   readonly core: Pick<RaftCore, 'commitIndex' | 'termAt' | 'membershipAt'>;
   readonly files: Pick<SnapshotFiles, 'newest' | 'at' | 'hold' | 'readChunk'>;
@@ -90,12 +89,11 @@ export class BackupSource implements BackupNode {
     const from = firstIndex === 0 ? advance(baseIndex, 1) : LogIndex(firstIndex);
     this.#requireKept(from);
     const term = core.termAt(baseIndex);
-    const headerCrc = baseIndex === 0 ? CHAIN_SEED : log.headerCrcAt(baseIndex);
-    if (cut === undefined || typeof term !== 'number' || headerCrc === null) {
+    if (cut === undefined || typeof term !== 'number') {
       throw refused('its snapshot and its log do not fit together at this moment');
     }
     const foundation = core.membershipAt(baseIndex);
-    const { physicalOffset: endOffset } = cut;
+    const { physicalOffset: endOffset, prevHeaderCrc: headerCrc } = cut;
     const last = { term, index: baseIndex };
     const desc = baseIndex === 0 ? null : { last, endOffset, membership: foundation };
     const release = files.hold(info.appliedIndex);
@@ -137,7 +135,7 @@ export class BackupSource implements BackupNode {
     const rate = this.#rateOf(bytesPerSecond);
     const first = LogIndex(pull.firstIndex);
     this.#requireKept(first);
-    const known = log.headerCrcAt(LogIndex(first - 1));
+    const known = await this.#sound(() => log.readHeaderCrc(LogIndex(first - 1)));
     if (first > 1 && known !== prevHeaderCrc) {
       throw refused(`its entry ${first - 1} differs from that of this backup`);
     }

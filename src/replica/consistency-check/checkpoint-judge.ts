@@ -69,7 +69,7 @@ export class CheckpointJudge {
   readonly #waiting: LogIndex[] = [];
   /** Compares them one at a time. Never rejects. */
   #comparing: Promise<void> = Promise.resolve();
-  /** Pending calls to other replicas. */
+  /** Pending comparisons, and calls to other replicas. */
   readonly #asking = new Set<Promise<void>>();
   /** What this node last read from its own disk for a claim. */
   #ownRangeDigest: string | null = null;
@@ -82,7 +82,8 @@ export class CheckpointJudge {
     this.#options = options;
     options.replica.onApplied((_entry, results) => {
       for (const result of results) {
-        if (result.kind === 'checkpointClaimed' && result.isKnown) this.#onClaim(result.index);
+        if (result.kind === 'checkpointClaimed' && result.isKnown)
+          this.#ask(() => this.#onClaim(result.index));
       }
     });
   }
@@ -90,7 +91,7 @@ export class CheckpointJudge {
   /** Checks claims that were made while this node was down, or before its state was rebuilt. */
   start(): void {
     for (const { index, claim } of this.#options.replica.state.checkpoints()) {
-      if (claim !== null) this.#compare(index);
+      if (claim !== null) this.#ask(async () => void (await this.#compare(index)));
     }
   }
 
@@ -106,11 +107,12 @@ export class CheckpointJudge {
     return this.#divergedCount;
   }
 
-  standingAt(index: LogIndex): Standing | null {
+  async standingAt(index: LogIndex): Promise<Standing | null> {
     const { log, state } = this.#options.replica;
     const own = state.checkpoints().find((each) => each.index === index);
-    const headerCrc = log.headerCrcAt(index);
-    return own === undefined || headerCrc === null ? null : { headerCrc, digest: own.digest };
+    if (own === undefined) return null;
+    const headerCrc = await log.readHeaderCrc(index);
+    return headerCrc === null ? null : { headerCrc, digest: own.digest };
   }
 
   /** Called before this node makes a claim. Reading the range again would compare the disk with itself. */
@@ -128,20 +130,22 @@ export class CheckpointJudge {
     await Promise.all([this.#comparing, ...this.#asking]);
   }
 
-  #onClaim(index: LogIndex): void {
-    if (!this.#compare(index)) return;
+  async #onClaim(index: LogIndex): Promise<void> {
+    if (!(await this.#compare(index))) return;
     this.#waiting.push(index);
     if (this.#waiting.length > CLAIMS_WAITING_MAX) this.#waiting.shift();
     this.#comparing = this.#comparing.then(() => this.#compareBytes()).catch(this.#options.onFatal);
   }
 
   /** @returns whether chain and state are as claimed */
-  #compare(index: LogIndex): boolean {
+  async #compare(index: LogIndex): Promise<boolean> {
     const checkpoint = this.#checkpointAt(index);
     if (checkpoint === null) return false;
-    const divergence = divergenceOf(checkpoint, this.#options.replica.log.headerCrcAt(index));
+    const headerCrc = await this.#options.replica.log.readHeaderCrc(index);
+    if (this.#stopping.signal.aborted) return false;
+    const divergence = divergenceOf(checkpoint, headerCrc);
     if (divergence === null) {
-      this.#agreedIndex = index;
+      if (index > (this.#agreedIndex ?? 0)) this.#agreedIndex = index;
       return true;
     }
     this.#note(divergence);
@@ -222,7 +226,7 @@ export class CheckpointJudge {
   /** Collects the state at the checkpoint from every replica that answers. */
   async #hearing(index: LogIndex): Promise<Hearing | null> {
     const { replica, witnesses } = this.#options;
-    const own = this.standingAt(index);
+    const own = await this.standingAt(index);
     if (own === null) return null;
     const { nodeId: self, membership, peers } = replica.status();
     const { voters, outgoing } = membership.membership;

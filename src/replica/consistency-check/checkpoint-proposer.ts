@@ -104,9 +104,9 @@ export class CheckpointProposer {
   async #claim(index: LogIndex): Promise<void> {
     const { replica, clock, onDamage, onRangeRead, onClaimed } = this.#options;
     const { signal } = this.#stopping;
+    const headerCrc = await replica.log.readHeaderCrc(index);
     const all = replica.state.checkpoints();
     const own = all.find((each) => each.index === index);
-    const headerCrc = replica.log.headerCrcAt(index);
     // The checkpoint was dropped or claimed meanwhile, or its entry has been compacted.
     if (own === undefined || own.claim !== null || headerCrc === null) return;
     let from = this.#firstIndexOf(index, all);

@@ -9,6 +9,7 @@ import {
 } from '../../../test/replica/handshake-fixture.ts';
 import { LogIndex, NodeId, Term } from '../../base/units.ts';
 import type { PeerIdentity } from '../../protocol/nodes/peer-codec.ts';
+import { NO_OLD_ENTRIES } from '../../raft/entry.ts';
 import { bootstrapMembership, type LoggedMembership, type Member } from '../../raft/membership.ts';
 import { ORIGIN } from '../../store/log/segments/log-base.ts';
 import { STRANGERS_MAX } from '../limits.ts';
@@ -248,6 +249,7 @@ test('a start takes the membership of the log, and forgets nodes and stores that
           recovered: {
             hardState: { term: 1 as never, votedFor: null },
             base: ORIGIN,
+            outline: NO_OLD_ENTRIES,
             entries: [],
             memberships: [
               logged({ index: 9, voters: [1, 2], removed: [3], stores: { n2: 'agreed' } }),

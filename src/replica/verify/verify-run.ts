@@ -37,7 +37,7 @@ export interface VerifyParts {
   readonly clock: Clock;
   /** null: this replica's log is never compacted. */
   readonly snapshots: Pick<SnapshotFiles, 'all' | 'hold' | 'chunks'> | null;
-  readonly standingAt: (index: LogIndex) => Standing | null;
+  readonly standingAt: (index: LogIndex) => Promise<Standing | null>;
   readonly withScratch: WithScratch;
   readonly onDamage: (damage: LogDamage) => void;
 }
@@ -58,7 +58,7 @@ export async function verifyReplica(
   const log = await verifier.verifyLog();
   const state = await verifier.verifyState(log);
   const { nodeId, storeUuid } = parts.replica.log.identity;
-  return { nodeId, storeUuid, log, standings: verifier.standings(), state };
+  return { nodeId, storeUuid, log, standings: await verifier.standings(), state };
 }
 
 class Verifier {
@@ -194,12 +194,14 @@ class Verifier {
     return { appliedIndex, chunks: () => snapshots.chunks(appliedIndex) };
   }
 
-  standings(): readonly NodeStanding[] {
+  async standings(): Promise<readonly NodeStanding[]> {
     const { replica, standingAt } = this.#parts;
-    return replica.state.checkpoints().flatMap(({ index }) => {
-      const standing = standingAt(index);
-      return standing === null ? [] : [{ index, ...standing }];
-    });
+    const standings: NodeStanding[] = [];
+    for (const { index } of replica.state.checkpoints()) {
+      const standing = await standingAt(index);
+      if (standing !== null) standings.push({ index, ...standing });
+    }
+    return standings;
   }
 
   #tell(progress: VerifyProgress): void {

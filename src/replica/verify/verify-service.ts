@@ -34,8 +34,8 @@ export function verifyService(options: VerifyServiceOptions): VerifyService {
     {
       run: (run, call) => runner.answer(run, call),
       checkpoint: () => checkpoint(),
-      standing: (index) => {
-        const standing = standingAt(index);
+      standing: async (index) => {
+        const standing = await standingAt(index);
         return standing && { index, ...standing };
       },
     },

@@ -15,9 +15,11 @@ import {
   payloadOf,
   Steps,
   TEST_IDENTITY,
+  TINY_INDEX_SIZES,
 } from '../../../test/store/log-fixture.ts';
 import { LogIndex, Term } from '../../base/units.ts';
 import { type CommitLog, EntriesGone, type LogBase, type StoredEntry } from './commit-log.ts';
+import { INDEX_SIZES, type IndexSizes } from './limits.ts';
 import { sameBase, tipOfBase } from './segments/log-base.ts';
 import { generationOf } from './segments/log-paths.ts';
 import { parseSegmentFileName } from './segments/segment.ts';
@@ -29,7 +31,7 @@ const identity = { ...TEST_IDENTITY, segmentSizeBytes: SMALL };
 type Act =
   | { readonly kind: 'append'; readonly sizes: readonly number[] }
   | { readonly kind: 'cut'; readonly keep: number; readonly sizes: readonly number[] }
-  | { readonly kind: 'commit' | 'compact' | 'read'; readonly share: number }
+  | { readonly kind: 'commit' | 'compact' | 'read' | 'spoilIndex'; readonly share: number }
   | { readonly kind: 'install'; readonly segments: number; readonly sizes: readonly number[] }
   | { readonly kind: 'steps'; readonly count: number }
   | { readonly kind: 'powerCut'; readonly seed: number }
@@ -52,6 +54,20 @@ const anAct: fc.Arbitrary<Act> = fc.oneof(
   { weight: 2, arbitrary: fc.record({ kind: of('powerCut'), seed: fc.nat() }) },
   { weight: 1, arbitrary: fc.record({ kind: of('kill') }) },
   { weight: 1, arbitrary: fc.record({ kind: of('close') }) },
+);
+
+const anIndexedAct: fc.Arbitrary<Act> = fc.oneof(
+  { weight: 20, arbitrary: anAct },
+  {
+    weight: 4,
+    arbitrary: fc.record({
+      kind: of('append'),
+      sizes: fc.array(fc.nat({ max: 300 }), { minLength: 10, maxLength: 20 }),
+    }),
+  },
+  { weight: 3, arbitrary: fc.record({ kind: of('steps'), count: fc.constant(60) }) },
+  { weight: 3, arbitrary: fc.record({ kind: of('commit'), share: fc.constant(999) }) },
+  { weight: 1, arbitrary: fc.record({ kind: of('spoilIndex'), share }) },
 );
 
 /** All that was ever said to stand on one beginning. */
@@ -80,8 +96,11 @@ class Model {
   #states: State[] = [{ log: newLog(this.#chain.base), chain: [] }];
   readonly #rules: StoreRules;
 
-  constructor(rules: StoreRules) {
+  readonly #indexSizes: IndexSizes;
+
+  constructor(rules: StoreRules, indexSizes: IndexSizes) {
     this.#rules = rules;
+    this.#indexSizes = indexSizes;
   }
 
   async perform(act: Act): Promise<void> {
@@ -104,6 +123,9 @@ class Model {
         return;
       case 'read':
         await this.#read(log, act.share);
+        return;
+      case 'spoilIndex':
+        this.#spoilIndex(act.share);
         return;
       case 'steps':
         for (let i = 0; i < act.count; i++) await this.steps.next();
@@ -219,6 +241,40 @@ class Model {
     this.#persist(log, { base, truncateFrom: null, entries }, next);
   }
 
+  #spoilIndex(part: number): void {
+    const paths = this.#disk.paths.filter((path) => path.endsWith('.index'));
+    const path = paths[part % paths.length];
+    if (path === undefined) return;
+    const at = part % this.#disk.contentOf(path).length;
+    if (part % 5 === 0) this.#disk.vanish(path);
+    else this.#disk.rot(path, at, Uint8Array.of(part));
+    this.seen.add('spoiled');
+  }
+
+  /** The start has not read the old entries, yet it must know their terms and find each of them. */
+  async #assertOld(log: CommitLog): Promise<void> {
+    const { outline, base } = log.recovered;
+    const first = tipOfBase(base);
+    const old = this.#chain.entries.filter(
+      ({ desc }) => desc.index > first.index && desc.index <= lastOldIndexOf(log),
+    );
+    const starts = old.filter(({ desc }, at) => desc.term > (old[at - 1]?.desc ?? first).term);
+    assert.deepEqual(
+      outline.termStarts,
+      starts.map(({ desc: { index, term } }) => ({ index, term })),
+    );
+    for (let at = 0; at < old.length; ) {
+      this.seen.add('old');
+      const { index, physicalOffset } = old[at]!.desc;
+      const record = await this.steps.until(log.readRecord(physicalOffset, 64));
+      assert.deepEqual(Buffer.from(record), Buffer.from(old[at]!.bytes.subarray(0, 64)));
+      const read = await this.steps.until(log.readEntries(index, lastOldIndexOf(log), 3000));
+      assert.ok(read.length > 0);
+      for (const { bytes } of read)
+        assert.deepEqual(Buffer.from(bytes), Buffer.from(old[at++]!.bytes));
+    }
+  }
+
   /** Beside everything else: right, or gone. */
   async #read(log: CommitLog, part: number): Promise<void> {
     const count = this.#chain.entries.length;
@@ -239,7 +295,9 @@ class Model {
 
   async #opened(): Promise<CommitLog> {
     if (this.#log !== null) return this.#log;
-    const log = await this.steps.until(openTestLog(this.#disk, { identity, rules: this.#rules }));
+    const log = await this.steps.until(
+      openTestLog(this.#disk, { identity, rules: this.#rules, indexSizes: this.#indexSizes }),
+    );
     this.#log = log;
     const { base, entries, provenCommitIndex } = log.recovered;
     const place = this.#states.findIndex((state, i) => {
@@ -264,6 +322,7 @@ class Model {
     this.#term = Math.max(this.#term, log.recovered.hardState.term);
     this.#states = [{ log: state.log, chain: kept }];
     this.#assertTidy(base);
+    await this.#assertOld(log);
     return log;
   }
 
@@ -273,7 +332,7 @@ class Model {
     const state = this.#states[place]!; // a place of it
     const { index } = tipOfBase(base);
     if (index < tipOfBase(state.log.durableBase).index) return false;
-    const behind = state.chain.filter(({ desc }) => desc.index > index);
+    const behind = state.chain.filter(({ desc }) => desc.index > lastOldIndexOf(log));
     if (!entries.every((desc, i) => isDeepStrictEqual(desc, behind[i]?.desc))) return false;
     // A cut that comes next may have begun.
     const before = this.#states.slice(0, place + 2).filter((each) => each.log === state.log);
@@ -288,13 +347,17 @@ class Model {
     for (const path of this.#disk.paths) {
       const [, , directory = '', file = ''] = path.split('/');
       const generation = generationOf(directory);
-      const start = parseSegmentFileName(file);
+      const start = parseSegmentFileName(file.replace(/\.index$/, ''));
       if (generation === null || start === null) continue;
       generations.add(generation);
       assert.ok(start >= tipOfBase(base).end, `${path} is before the base`);
     }
     assert.ok(generations.size <= 1, `generations ${[...generations]}`);
   }
+}
+
+function lastOldIndexOf({ recovered }: CommitLog): LogIndex {
+  return recovered.outline.landmarks.at(-1)?.index ?? tipOfBase(recovered.base).index;
 }
 
 function newLog(base: LogBase): Log {
@@ -339,11 +402,19 @@ const RUN_COUNT = 150;
 const CANARY_RUN_COUNT = 600;
 
 /** @returns in how many runs something happened */
-async function runs(count: number, rules: StoreRules): Promise<ReadonlyMap<string, number>> {
+async function runs(
+  count: number,
+  rules: StoreRules,
+  indexSizes = INDEX_SIZES,
+): Promise<ReadonlyMap<string, number>> {
   const seen = new Map<string, number>();
-  const acts = fc.array(anAct, { minLength: 8, maxLength: 60, size: 'max' });
+  const acts = fc.array(indexSizes === INDEX_SIZES ? anAct : anIndexedAct, {
+    minLength: 8,
+    maxLength: 60,
+    size: 'max',
+  });
   const holds = async (some: readonly Act[]): Promise<void> => {
-    const model = new Model(rules);
+    const model = new Model(rules, indexSizes);
     for (const act of some) await model.perform(act);
     await model.perform({ kind: 'kill' });
     await model.perform({ kind: 'close' });
@@ -361,6 +432,13 @@ async function runs(count: number, rules: StoreRules): Promise<ReadonlyMap<strin
 test('whatever happens, the log that was durable is found, on one of its bases', async () => {
   const seen = await runs(RUN_COUNT, standardStoreRules);
   for (const what of ['compacted', 'installed', 'read', 'gone']) {
+    assert.ok((seen.get(what) ?? 0) > 0, `${what}: ${seen.get(what) ?? 0} of the runs`);
+  }
+});
+
+test('the same holds for old entries, whatever happens to their index files', async () => {
+  const seen = await runs(RUN_COUNT, standardStoreRules, TINY_INDEX_SIZES);
+  for (const what of ['compacted', 'read', 'old', 'spoiled']) {
     assert.ok((seen.get(what) ?? 0) > 0, `${what}: ${seen.get(what) ?? 0} of the runs`);
   }
 });

@@ -43,6 +43,7 @@ test('a new log is empty, has an identity of its own, and keeps it', async () =>
       base: { desc: null, headerCrc: 0 },
       entries: [],
       memberships: [],
+      outline: { termStarts: [], landmarks: [] },
       provenCommitIndex: 0,
       bootCount: 1,
       bootIds: log.recovered.bootIds,
@@ -51,8 +52,8 @@ test('a new log is empty, has an identity of its own, and keeps it', async () =>
     },
   );
   assert.equal(log.lastHeaderCrc, 0);
-  assert.equal(log.headerCrcAt(LogIndex(0)), 0);
-  assert.equal(log.headerCrcAt(LogIndex(1)), null);
+  assert.equal(log.recentHeaderCrcAt(LogIndex(0)), 0);
+  assert.equal(log.recentHeaderCrcAt(LogIndex(1)), null);
   await log.close();
   await log.close();
   const reopened = await openTestLog(disk);
@@ -110,7 +111,7 @@ test('entries come back after an orderly close, across segments, with fillers', 
   assert.deepEqual(reopened.recovered.entries, descs);
   assert.equal(reopened.lastHeaderCrc, log.lastHeaderCrc);
   for (const { desc } of chain.entries) {
-    assert.equal(reopened.headerCrcAt(desc.index), log.headerCrcAt(desc.index));
+    assert.equal(reopened.recentHeaderCrcAt(desc.index), log.recentHeaderCrcAt(desc.index));
   }
   // The file is what the chain says, at the places it says.
   for (const { desc, bytes } of chain.entries) {
@@ -203,7 +204,7 @@ test('a cut makes the rest of the log zeros, and the log goes on from there', as
   for (const segment of [1, 2, 3]) {
     assert.ok(disk.contentOf(pathOf(segment)).every((byte) => byte === 0));
   }
-  assert.equal(log.headerCrcAt(LogIndex(5)), null);
+  assert.equal(log.recentHeaderCrcAt(LogIndex(5)), null);
   for (let i = 0; i < 9; i++) {
     const entries = chain.append({ payload: payloadOf(10_000, i + 50), term: Term(2) });
     await persisted(log, { entries });

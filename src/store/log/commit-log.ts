@@ -15,7 +15,7 @@
  */
 import type { LogIndex, NodeId, PhysicalOffset, Term } from '../../base/units.ts';
 import type { HardState } from '../../raft/effects.ts';
-import type { EntryDesc, EntryId, SnapshotDesc } from '../../raft/entry.ts';
+import type { EntryDesc, EntryId, LogOutline, SnapshotDesc } from '../../raft/entry.ts';
 import type { LoggedMembership } from '../../raft/membership.ts';
 import type { LogOnDisk } from './log-on-disk.ts';
 import type { LogRepairs } from './log-repairs.ts';
@@ -63,6 +63,8 @@ export interface SegmentStart {
   readonly firstIndex: LogIndex;
   /** Offset of the segment header. */
   readonly physicalOffset: PhysicalOffset;
+  /** Header CRC of the entry before the segment. */
+  readonly prevHeaderCrc: number;
 }
 
 /** The requested data lies below the base. This is not damage: a read may race with a compaction. */
@@ -96,9 +98,11 @@ export interface LogWrite {
 export interface RecoveredLog {
   readonly hardState: HardState;
   readonly base: LogBase;
-  /** All entries behind the base, in order. */
+  /** The old entries behind the base, which the start did not read. */
+  readonly outline: LogOutline;
+  /** All later entries, in order; at least one if any entry is old. */
   readonly entries: readonly EntryDesc[];
-  /** The memberships in the config entries among them. */
+  /** The memberships in all config entries behind the base. */
   readonly memberships: readonly LoggedMembership[];
   /** Highest index that some valid header, the base or the superblock proves committed. */
   readonly provenCommitIndex: LogIndex;
@@ -121,7 +125,7 @@ export interface DurableClaim {
 export interface CommitLog {
   readonly identity: StoreIdentity;
   readonly recovered: RecoveredLog;
-  /** Frees the lists in `recovered`, which are as long as the log. They must not be read afterwards. Idempotent. */
+  /** Frees the lists in `recovered`. They must not be read afterwards. Idempotent. */
   releaseRecovered(): void;
 
   persist(write: LogWrite): void;
@@ -142,8 +146,15 @@ export interface CommitLog {
 
   /** CRC of the header of the last entry handed to `persist`: seed of the next chain CRC. */
   readonly lastHeaderCrc: number;
-  /** Header CRC of the entry at `index` (that of the base included), null if unknown. */
-  headerCrcAt(index: LogIndex): number | null;
+  /** Index of that entry, or of the base. */
+  readonly lastIndex: LogIndex;
+  /** Header CRC of a recent entry or of the base, from memory; null for any other index. */
+  recentHeaderCrcAt(index: LogIndex): number | null;
+  /**
+   * Header CRC of any entry, or of the base; null if the log has no such entry.
+   * @throws CorruptionError if an old entry must be read, and is damaged
+   */
+  readHeaderCrc(index: LogIndex): Promise<number | null>;
 
   /**
    * Entries [from, to] when all are in the tail cache, without I/O; null otherwise.
@@ -162,8 +173,11 @@ export interface CommitLog {
     sizeBytesMax: number,
     options?: { readonly waitsForRepair: boolean },
   ): Promise<readonly StoredEntry[]>;
-  /** The entry that contains the byte; null if none does. For offsets that come from outside. */
-  entryAt(physicalOffset: PhysicalOffset): LogIndex | null;
+  /**
+   * The entry that contains the byte; null if none does. For offsets that come from outside.
+   * @throws CorruptionError when it is damaged on the disk
+   */
+  readEntryAt(physicalOffset: PhysicalOffset): Promise<StoredEntry | null>;
   /**
    * Raw bytes of a record inside a payload, not to be modified; from memory where possible.
    * @throws EntriesGone

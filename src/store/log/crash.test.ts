@@ -258,7 +258,7 @@ class Model {
       const stored = this.#made.find(
         (made) =>
           isDeepStrictEqual(made.desc, desc) &&
-          headerCrcOf(made.bytes) === log.headerCrcAt(desc.index),
+          headerCrcOf(made.bytes) === log.recentHeaderCrcAt(desc.index),
       );
       assert.ok(stored, `entry ${desc.index} was made by this run`);
       chain.entries.push(stored);

@@ -2,19 +2,26 @@
 import { CorruptionError } from '../../base/errors.ts';
 import { advance, type LogIndex, type PhysicalOffset } from '../../base/units.ts';
 import { type Disk, DiskError } from '../../io/disk.ts';
-import { decodeEntryHeader, verifyEntry } from '../../protocol/log/entry-codec.ts';
+import {
+  chainCrcOf,
+  decodeEntryHeader,
+  payloadProblem,
+  storedSizeBytes,
+} from '../../protocol/log/entry-codec.ts';
+import type { EntryDesc } from '../../raft/entry.ts';
 import { EntriesGone, type StoredEntry, type StoreIdentity } from './commit-log.ts';
-import type { EntryTable } from './segments/entry-table.ts';
+import type { EntryLocator, Span } from './index/entry-locator.ts';
+import { type EntryPlace, isAfter } from './index/marks.ts';
+import { VerifiedReads } from './index/verified-reads.ts';
 import { type LogPaths, segmentStartOf } from './segments/log-paths.ts';
 import { ReadAhead } from './segments/read-ahead.ts';
-import { type EntryExtent, extentOf, VerifiedReads } from './segments/verified-reads.ts';
 import type { StoreRules } from './store-rules.ts';
 
 export interface EntryReaderParts {
   readonly disk: Disk;
   readonly paths: LogPaths;
   readonly identity: StoreIdentity;
-  readonly table: EntryTable;
+  readonly locator: EntryLocator;
   readonly rules: StoreRules;
 }
 
@@ -22,7 +29,7 @@ export class EntryReader {
   readonly #disk: Disk;
   readonly #paths: LogPaths;
   readonly #segmentSizeBytes: number;
-  readonly #table: EntryTable;
+  readonly #locator: EntryLocator;
   readonly #rules: StoreRules;
   readonly #ahead: ReadAhead;
 
@@ -30,74 +37,78 @@ export class EntryReader {
     this.#disk = parts.disk;
     this.#paths = parts.paths;
     this.#segmentSizeBytes = parts.identity.segmentSizeBytes;
-    this.#table = parts.table;
+    this.#locator = parts.locator;
     this.#rules = parts.rules;
     const verified = new VerifiedReads(
-      parts.table,
+      parts.locator,
       (offset, sizeBytes) => this.#readBytes(offset, sizeBytes),
-      (bytes, entry) => this.#check(bytes, entry),
+      (bytes, span, isWanted) => this.#check(bytes, span, isWanted),
     );
     this.#ahead = new ReadAhead((offset, sizeBytes) => verified.read(offset, sizeBytes));
   }
 
-  /** The last of the entries from `from` to `to` that fit in the bound; at least `from`. */
-  lastWithin(from: LogIndex, to: LogIndex, sizeBytesMax: number): LogIndex {
-    let last = from;
-    let sizeBytes = this.#table.storedSizeOf(from);
-    while (last < to) {
-      const next = advance(last, 1);
-      sizeBytes += this.#table.storedSizeOf(next);
-      if (sizeBytes > sizeBytesMax) break;
-      last = next;
-    }
-    return last;
-  }
-
   /**
-   * One read per segment. Entries cut while the read was under way are left out, so the answer
-   * can be shorter than asked, even empty.
+   * At least one entry, and as many up to `to` as fit the bound; one read per segment. Entries cut while the read was
+   * under way are left out, so the answer can be shorter than asked, even empty.
    * @throws EntriesGone if a compaction removed them meanwhile.
    */
-  async readEntries(from: LogIndex, to: LogIndex): Promise<readonly StoredEntry[]> {
-    const entries: StoredEntry[] = [];
-    let next = from;
-    while (next <= to && this.#table.has(next)) {
-      const last = this.#lastInSegment(next, to);
-      const run = await this.#unlessGone(next, () => this.#readRun(next, last));
-      entries.push(...run);
-      if (run.length < last - next + 1) break;
-      next = advance(last, 1);
-    }
-    return entries;
+  readEntries(from: LogIndex, to: LogIndex, sizeBytesMax: number): Promise<readonly StoredEntry[]> {
+    return this.#unlessGone({ index: from }, async () => {
+      // The first span is not counted: most of it may lie before `from`.
+      let spanSizeBytes = 0;
+      const spans = await this.#locator.spans({ index: from }, (next) => {
+        spanSizeBytes += next.sizeBytes;
+        return next.before.index < to && spanSizeBytes <= sizeBytesMax;
+      });
+      let sizeBytes = 0;
+      return this.#readSpans(spans, (entry) => {
+        if (entry.index < from || entry.index > to) return false;
+        sizeBytes += storedSizeBytes(entry);
+        return entry.index === from || sizeBytes <= sizeBytesMax;
+      });
+    });
+  }
+
+  /** The entry that holds the byte. @throws EntriesGone */
+  readEntryAt(offset: PhysicalOffset): Promise<StoredEntry | null> {
+    return this.#unlessGone({ offset }, async () => {
+      const spans = await this.#locator.spans({ offset }, () => false);
+      const [entry = null] = await this.#readSpans(
+        spans,
+        ({ physicalOffset, sizeBytes }) =>
+          physicalOffset <= offset && offset < physicalOffset + sizeBytes,
+      );
+      return entry;
+    });
   }
 
   /**
-   * Reads and verifies part of the entry `index`. The caller must not modify the bytes.
-   * @param lastFixed entries up to this one are durable and never change
+   * Reads and verifies part of an entry. The caller must not modify the bytes.
+   * @param fixedEnd entries up to here are durable and never change
    * @throws EntriesGone, also when it is removed meanwhile.
    */
   readPart(
-    index: LogIndex,
     offset: PhysicalOffset,
     sizeBytes: number,
-    lastFixed: LogIndex,
+    fixedEnd: PhysicalOffset,
   ): Uint8Array | Promise<Uint8Array> {
     const loaded = this.#ahead.loaded(offset, sizeBytes);
     if (loaded !== null) return loaded;
     const segmentEnd = segmentStartOf(offset, this.#segmentSizeBytes) + this.#segmentSizeBytes;
-    const limit = Math.min(this.#table.endOf(lastFixed), segmentEnd);
-    return this.#unlessGone(index, () => this.#ahead.read(offset, sizeBytes, limit));
+    const limit = Math.min(fixedEnd, segmentEnd);
+    return this.#unlessGone({ offset }, () => this.#ahead.read(offset, sizeBytes, limit));
   }
 
   /** Reading a file while it is removed can give any error or wrong bytes, so the base is checked afterwards. */
-  async #unlessGone<T>(index: LogIndex, read: () => Promise<T>): Promise<T> {
+  async #unlessGone<T>(place: EntryPlace, read: () => Promise<T>): Promise<T> {
     try {
       const result = await read();
-      if (index > this.#table.base.index) return result;
+      if (isAfter(place, this.#locator.base)) return result;
     } catch (error) {
-      if (!(error instanceof CorruptionError) || index > this.#table.base.index) throw error;
+      if (!(error instanceof CorruptionError) || isAfter(place, this.#locator.base)) throw error;
     }
-    throw new EntriesGone(`Entry ${index}`, this.#table.firstIndex);
+    const what = 'index' in place ? `Entry ${place.index}` : `The record at ${place.offset}`;
+    throw new EntriesGone(what, this.#locator.firstIndex);
   }
 
   async #readBytes(offset: PhysicalOffset, sizeBytes: number): Promise<Uint8Array> {
@@ -121,49 +132,67 @@ export class EntryReader {
     }
   }
 
-  #lastInSegment(from: LogIndex, to: LogIndex): LogIndex {
-    const segment = segmentStartOf(this.#table.offsetOf(from), this.#segmentSizeBytes);
-    const segmentEnd = segment + this.#segmentSizeBytes;
-    let last = from;
-    while (last < to && this.#table.has(advance(last, 1))) {
-      if (this.#table.offsetOf(advance(last, 1)) >= segmentEnd) break;
-      last = advance(last, 1);
-    }
-    return last;
-  }
-
-  async #readRun(from: LogIndex, to: LogIndex): Promise<readonly StoredEntry[]> {
-    const start = this.#table.offsetOf(from);
-    const end = this.#table.offsetOf(to) + this.#table.storedSizeOf(to);
-    const wanted: EntryExtent[] = [];
-    for (let index = from; index <= to; index = advance(index, 1)) {
-      wanted.push(extentOf(this.#table, index));
-    }
-    const bytes = await this.#readBytes(start, end - start);
+  async #readSpans(
+    spans: readonly Span[],
+    isWanted: (entry: EntryDesc) => boolean,
+  ): Promise<readonly StoredEntry[]> {
     const entries: StoredEntry[] = [];
-    for (const entry of wanted) {
-      const { index, offset, sizeBytes, headerCrc } = entry;
-      // The entry may have been cut during the read, which is not damage.
-      const isCurrent = this.#table.has(index) && this.#table.headerCrcOf(index) === headerCrc;
-      if (!isCurrent) break;
-      entries.push(this.#check(bytes.subarray(offset - start, offset - start + sizeBytes), entry));
+    let start = 0;
+    let bytes: Uint8Array = new Uint8Array(0);
+    for (const span of spans) {
+      if (span.offset >= start + bytes.length) {
+        const segmentEnd =
+          segmentStartOf(span.offset, this.#segmentSizeBytes) + this.#segmentSizeBytes;
+        const last = spans.findLast(({ offset }) => offset < segmentEnd) ?? span;
+        start = span.offset;
+        bytes = await this.#readBytes(span.offset, last.offset + last.sizeBytes - start);
+      }
+      // The entries may have been cut during the read, which is not damage.
+      if (!this.#locator.holds(span.last)) break;
+      const at = span.offset - start;
+      for (const entry of this.#check(bytes.subarray(at, at + span.sizeBytes), span, isWanted)) {
+        entries.push(entry);
+      }
     }
     return entries;
   }
 
-  #check(bytes: Uint8Array, { index, offset, headerCrc }: EntryExtent): StoredEntry {
-    const verified = verifyEntry(bytes);
-    const isForgiven = verified.kind !== 'entry' && this.#rules.forgives(verified.kind);
-    const decoded = isForgiven ? decodeEntryHeader(bytes) : null;
-    const result =
-      decoded?.kind === 'header' ? { kind: 'entry' as const, header: decoded.header } : verified;
-    if (result.kind === 'entry' && result.header.headerCrc === headerCrc) {
-      return { desc: result.header.desc, bytes };
+  /**
+   * The span's last header is known, and each header names the one before it. Only the payloads of wanted entries are
+   * checked, so that a damaged payload does not take its neighbours with it.
+   */
+  #check(bytes: Uint8Array, span: Span, isWanted: (entry: EntryDesc) => boolean): StoredEntry[] {
+    const entries: StoredEntry[] = [];
+    let { index, headerCrc } = span.before;
+    for (let at = 0; index < span.last.index; ) {
+      index = advance(index, 1);
+      const decoded = decodeEntryHeader(bytes, at);
+      if (decoded.kind !== 'header') throw this.#damage(index, span, at, decoded.kind);
+      const { header } = decoded;
+      const { desc } = header;
+      const isChained = at === 0 || header.chainCrc === chainCrcOf(bytes, headerCrc, at);
+      headerCrc = header.headerCrc;
+      if (!isChained || (index === span.last.index && headerCrc !== span.last.headerCrc)) {
+        throw this.#damage(index, span, at, `entry ${desc.index}`);
+      }
+      if (isWanted(desc)) {
+        const stored = bytes.subarray(at, at + storedSizeBytes(desc));
+        const isWhole = stored.length === storedSizeBytes(desc);
+        const problem = isWhole ? payloadProblem(stored, desc) : 'tooShort';
+        if (problem !== null && !this.#rules.forgives(problem)) {
+          throw this.#damage(index, span, at, problem);
+        }
+        entries.push({ desc, bytes: stored });
+      }
+      at += desc.sizeBytes;
     }
-    const found = result.kind === 'entry' ? `entry ${result.header.desc.index}` : result.kind;
+    return entries;
+  }
+
+  #damage(index: LogIndex, { offset }: Span, at: number, found: string): CorruptionError {
     const path = this.#paths.segment(segmentStartOf(offset, this.#segmentSizeBytes));
-    throw new CorruptionError(
-      `Cannot read entry ${index} from ${path} (physical offset ${offset}): found ${found}`,
+    return new CorruptionError(
+      `Cannot read entry ${index} from ${path} (physical offset ${offset + at}): found ${found}`,
     );
   }
 }

@@ -1,6 +1,7 @@
 /** Bounds and defaults of the commit log, each with its reason. */
 import { GIB, KIB, MIB } from '../../base/sizes.ts';
 import { BATCH_SIZE_BYTES_MAX } from '../../io/disk.ts';
+import { RECENT_SIZE_BYTES } from '../../raft/limits.ts';
 
 /** Smallest that still holds a header and an entry of some size; for tests. */
 export const SEGMENT_SIZE_BYTES_MIN = 8 * KIB;
@@ -26,6 +27,33 @@ export const READ_AHEAD_WINDOWS_MAX = 16;
 export const VERIFIED_BLOCK_SIZE_BYTES = 16 * KIB;
 /** Large entries whose block checksums stay in memory: about 6 MiB for 8 GiB of full entries. */
 export const VERIFIED_ENTRIES_MAX = 8_192;
+
+/** The proportions of the sparse index (ADR-21). Simulations shrink them, so that short logs have old entries. */
+export interface IndexSizes {
+  /** An entry is old once this much committed log follows it. Above 0: a start checks the index against that log. */
+  readonly recentSizeBytes: number;
+  /** The most between two marks, unless it is a single entry. The smallest read of an old entry is this large. */
+  readonly strideSizeBytes: number;
+  /** The part of a segment that one page of marks covers. */
+  readonly pageSpanSizeBytes: number;
+  /** The index of a growing segment is written after this much. A start after a crash reads at most this much more. */
+  readonly saveStepSizeBytes: number;
+}
+
+export const INDEX_SIZES: IndexSizes = {
+  recentSizeBytes: RECENT_SIZE_BYTES,
+  strideSizeBytes: VERIFIED_BLOCK_SIZE_BYTES,
+  pageSpanSizeBytes: 8 * MIB,
+  saveStepSizeBytes: 32 * MIB,
+};
+/** Pages of marks in memory: about 4 MiB, for 2 GiB of small entries. */
+export const INDEX_PAGES_CACHED_MAX = 256;
+/** Holds the head of an index for a segment of 1 GiB, unless it saw many elections or changes of membership. */
+export const INDEX_HEAD_READ_SIZE_BYTES = 4 * KIB;
+/** A head that claims more is taken as damaged. */
+export const INDEX_HEAD_SIZE_BYTES_MAX = 64 * MIB;
+/** Tips in one answer to the scrubber. */
+export const KNOWN_TIPS_MAX = 1024;
 
 /** One read of the recovery scan: large enough for the throughput of the disk. */
 export const SCAN_WINDOW_SIZE_BYTES = 4 * MIB;

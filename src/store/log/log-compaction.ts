@@ -15,10 +15,10 @@ import type { FatalError } from '../../base/errors.ts';
 import { advance, type PhysicalOffset } from '../../base/units.ts';
 import type { Clock, Timer } from '../../io/clock.ts';
 import { type Disk, DiskError, isOutOfSpace } from '../../io/disk.ts';
-import { SEGMENT_HEADER_SIZE_BYTES, type SnapshotDesc } from '../../raft/entry.ts';
-import type { LogBase, SegmentStart } from './commit-log.ts';
+import type { SnapshotDesc } from '../../raft/entry.ts';
+import type { LogBase, SegmentStart, Tip } from './commit-log.ts';
+import type { EntryLocator } from './index/entry-locator.ts';
 import { PREPARE_RETRY_MS } from './limits.ts';
-import type { EntryTable } from './segments/entry-table.ts';
 import { type BaseRecord, encodeBaseFile, tipOfBase } from './segments/log-base.ts';
 import type { LogLane } from './segments/log-lane.ts';
 import type { LogPaths } from './segments/log-paths.ts';
@@ -30,7 +30,7 @@ export interface LogCompactionParts {
   readonly disk: Disk;
   readonly clock: Clock;
   readonly lane: LogLane;
-  readonly table: EntryTable;
+  readonly locator: EntryLocator;
   readonly cache: TailCache;
   readonly segmentSizeBytes: number;
   /** The durable base. */
@@ -94,20 +94,18 @@ export class LogCompaction {
   }
 
   segmentStarts(): readonly SegmentStart[] {
-    const { table, segmentSizeBytes } = this.#parts;
-    const starts: SegmentStart[] = [];
-    for (let start = table.base.end; start < table.end; start = advance(start, segmentSizeBytes)) {
-      const firstIndex = table.indexAt(advance(start, SEGMENT_HEADER_SIZE_BYTES));
-      assert(firstIndex !== null, 'a segment of the log begins with an entry', () => ({ start }));
-      starts.push({ firstIndex, physicalOffset: start });
-    }
-    return starts;
+    const bases = this.#parts.locator.segmentBases();
+    return bases.map(({ index, end, headerCrc }) => ({
+      firstIndex: advance(index, 1),
+      physicalOffset: end,
+      prevHeaderCrc: headerCrc,
+    }));
   }
 
   compact(desc: SnapshotDesc): Promise<void> {
     if (this.#failure !== null) return Promise.reject(this.#failure);
-    if (this.#isStopped || desc.last.index <= this.#parts.table.base.index) return this.#work;
-    this.#assertCuttable(desc);
+    if (this.#isStopped || desc.last.index <= this.#parts.locator.base.index) return this.#work;
+    const tip = this.#tipOf(desc);
     return new Promise((resolve, reject) => {
       const waiting = { resolve, reject };
       this.#waiting.add(waiting);
@@ -115,14 +113,14 @@ export class LogCompaction {
         if (this.#waiting.delete(waiting)) resolve();
       };
       // Queued behind earlier writes, so that the removed entries are durable and an earlier installation is over.
-      const onDone = (): void => this.#begin(() => this.#compactNow(desc).then(settle));
+      const onDone = (): void => this.#begin(() => this.#compactNow(desc, tip).then(settle));
       this.#parts.lane.submit({ writes: [], sync: 'group', note: null, onDone });
     });
   }
 
   /** @param firstNote notes with a lower sequence belong to the old log */
   install(base: LogBase, firstNote: number): void {
-    const { table, cache, lane, rules, newSegments, segmentSizeBytes } = this.#parts;
+    const { locator, cache, lane, rules, newSegments, segmentSizeBytes } = this.#parts;
     const tip = tipOfBase(base);
     assert(base.desc !== null, 'a log that takes the place of another one does not begin at 1');
     assert(tip.end % segmentSizeBytes === 0, 'a log begins with a segment', () => tip);
@@ -133,7 +131,7 @@ export class LogCompaction {
     this.#liveSets.add(next);
     this.#segments = next;
     this.#base = base;
-    table.resetTo(tip);
+    locator.resetTo(tip, paths);
     cache.resetTo(advance(tip.index, 1));
     const { storeUuid } = this.#durable;
     const record = { storeUuid, generation: paths.generation, firstNote, base };
@@ -189,33 +187,34 @@ export class LogCompaction {
     this.#work = this.#work.then(work);
   }
 
-  #assertCuttable({ last, endOffset }: SnapshotDesc): void {
-    const { table, segmentSizeBytes } = this.#parts;
+  #tipOf({ last, endOffset }: SnapshotDesc): Tip {
+    const { locator, segmentSizeBytes } = this.#parts;
+    const { table } = locator;
     assert(endOffset % segmentSizeBytes === 0, 'a log is cut where a segment ends', () => last);
-    assert(table.has(last.index), 'a log is cut behind one of its entries', () => last);
-    assert(table.endOf(last.index) === endOffset, 'the entry ends where the cut is', () => last);
-    assert(
-      table.termOf(last.index) === last.term,
-      'the entry is the one that is meant',
-      () => last,
-    );
+    assert(last.index <= table.lastIndex, 'a log is cut behind one of its entries', () => last);
+    const tip = table.knows(last.index)
+      ? table.tipAt(last.index)
+      : locator.index.segmentAt({ index: last.index }).last;
+    const endsThere = tip.index === last.index && tip.end === endOffset;
+    assert(endsThere, 'the entry ends where the cut is', () => last);
+    assert(tip.term === last.term, 'the entry is the one that is meant', () => last);
+    return tip;
   }
 
-  async #compactNow(desc: SnapshotDesc): Promise<void> {
-    const { table, cache, rules, segmentSizeBytes } = this.#parts;
+  async #compactNow(desc: SnapshotDesc, tip: Tip): Promise<void> {
+    const { locator, cache, rules, segmentSizeBytes } = this.#parts;
     const { index } = desc.last;
     // Another compaction, or an installation that has been handed over since, reaches further.
-    if (index <= table.base.index) return;
+    if (index <= locator.base.index) return;
     const segments = this.#segments;
-    const from = table.base.end;
-    const base = { desc, headerCrc: table.headerCrcOf(index) };
+    const from = locator.base.end;
+    const base = { desc, headerCrc: tip.headerCrc };
     const swapsBase = async (): Promise<boolean> => {
       if (!(await this.#keep({ ...this.#durable, base }, segments.paths))) return false;
       if (this.#segments !== segments) return true;
       this.#base = base;
-      table.compactTo(index);
       cache.forgetThrough(index);
-      return true;
+      return this.#attempt(() => locator.compactTo(tip));
     };
     const unlinks: FrontStep[] = [];
     for (let start = from; start < desc.endOffset; start = advance(start, segmentSizeBytes)) {
@@ -242,6 +241,7 @@ export class LogCompaction {
     next.begin();
     over();
     if (old.paths.generation === next.paths.generation) return;
+    await this.#parts.locator.index.idle();
     await this.#attempt(() => disk.removeDirectory(old.paths.data));
   }
 

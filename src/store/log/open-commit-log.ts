@@ -1,7 +1,7 @@
 /**
  * Opens the commit log of a directory: lock, identity, scan, recovery, and only then a log to write to.
  *
- *     LOCK  superblock  base  durable.ring  data[-<generation>]/<20 digits>.seg  quarantine/
+ *     LOCK  superblock  base  durable.ring  data[-<generation>]/<20 digits>.seg[.index]  quarantine/
  *
  * A directory is new as long as it has no superblock and no segment. The superblock is written atomically and makes
  * it a store. A node with segments but no valid superblock has forgotten its vote, and must not come back under its
@@ -19,7 +19,13 @@ import type { Clock } from '../../io/clock.ts';
 import { type DirectoryLock, type Disk, DiskError } from '../../io/disk.ts';
 import type { CommitLog } from './commit-log.ts';
 import { DiskTimes } from './disk-times.ts';
-import { BOOT_IDS_KEPT_MAX, TAIL_CACHE_SIZE_BYTES_DEFAULT } from './limits.ts';
+import type { EntryLocator } from './index/entry-locator.ts';
+import {
+  BOOT_IDS_KEPT_MAX,
+  INDEX_SIZES,
+  type IndexSizes,
+  TAIL_CACHE_SIZE_BYTES_DEFAULT,
+} from './limits.ts';
 import { LogNeedsRepair } from './repair/log-needs-repair.ts';
 import { LogRepairer, type RepairerParts } from './repair/log-repairer.ts';
 import { fromDevice, isMarked, unmark } from './repair/repair-mark.ts';
@@ -34,6 +40,7 @@ import { type DurableNote, newestNote, noteOf, noteOnBase } from './segments/syn
 import { RecoveredOnce } from './startup/recovered-log.ts';
 import type { RecoveryVerdict } from './startup/recovery.ts';
 import { type ScanFindings, scanLog } from './startup/scan.ts';
+import { ScanIndex } from './startup/scan-index.ts';
 import { StartupWriter } from './startup/startup-writer.ts';
 import {
   checkLogIdentity,
@@ -41,6 +48,7 @@ import {
   openStore,
   readOrEmpty,
   removeLeftovers,
+  type StoreDirectory,
 } from './startup/store-directory.ts';
 import { type StoreRules, standardStoreRules } from './store-rules.ts';
 import { UnreadablePlaces } from './walk/segment-source.ts';
@@ -61,6 +69,10 @@ export interface OpenLogOptions {
   readonly mayAskPeers?: boolean;
   /** Progress of each scan, including the one after a repair. */
   readonly onScanProgress?: (doneBytes: number, totalBytes: number) => void;
+  /** A read found this index file damaged. Reads go on, more slowly, and the next start rebuilds it. */
+  readonly onIndexDamage?: (path: string) => void;
+  /** For the simulator: production leaves it out. */
+  readonly indexSizes?: IndexSizes;
   /** For the simulator: production leaves it out. */
   readonly rules?: StoreRules;
   /** At most once; nothing is durable afterwards. The owner ends the process. */
@@ -122,13 +134,9 @@ async function openLocked(owned: Owned, tornBytesBefore: number): Promise<Commit
   const note = noteOnBase(ringNote, { ...store.base, base });
   const cleanEnd = superblock.cleanEnd?.physicalOffset ?? null;
   const rules = options.rules ?? standardStoreRules;
-  const { forgives } = rules;
-  const unreadable = new UnreadablePlaces();
   const isDoubted = await isMarked(disk, paths);
-  const scanned = isDoubted ? fromDevice(disk) : disk;
-  const what = { disk: scanned, paths, identity, base, segments, shortages };
-  const { mayAskPeers = false, onScanProgress: onProgress } = options;
-  const findings = await scanLog({ ...what, unreadable, cleanEnd, forgives, onProgress });
+  const { findings, locator } = await scanStore(owned, store, { note, isDoubted, rules });
+  const { mayAskPeers = false } = options;
   const verdict = rules.decideRecovery(findings, { superblock, note, mayAskPeers });
   const times = new DiskTimes();
   const startup = new StartupWriter(disk, paths, identity.segmentSizeBytes, (durationMs) =>
@@ -139,11 +147,12 @@ async function openLocked(owned: Owned, tornBytesBefore: number): Promise<Commit
       // A note that this start acts on may still be in the page cache only. If a power cut took it, the
       // next start would know less, and take the damage for a torn tail.
       if (ringNote !== null) await startup.writeNote(ringNote);
-      const damage = { paths, base: store.base, superblock, note, findings, verdict };
+      const damage = { paths, base: store.base, superblock, note, findings, locator, verdict };
       throw damageOf(owned, damage, tornBytesBefore);
     }
     if (store.isBaseDamaged) await startup.writeBase(store.base);
     await removeLeftovers(disk, store);
+    await keepIndexFiles(disk, locator, store.indexFiles);
     const booted = bootedAfter(superblock, options.mintBootId());
     for (const [segment, sizeBytes] of shortages) await startup.complete(segment, sizeBytes);
     if (verdict.kind === 'cut') {
@@ -151,7 +160,11 @@ async function openLocked(owned: Owned, tornBytesBefore: number): Promise<Commit
     }
     for (const header of findings.damagedHeaders) await startup.replaceHeader(header);
     const end = findings.table.end;
-    const rewriteFrom = rules.rewriteStart({ base: base.end, end }, { superblock, note });
+    // Old entries were durable before they were indexed.
+    const rewriteFrom = rules.rewriteStart(
+      { base: findings.table.base.end, end },
+      { superblock, note },
+    );
     if (rewriteFrom !== null) await startup.rewrite(rewriteFrom, end);
     if (cleanEnd === null) await startup.syncFromEnd(end, segments);
     const durable = noteOf((note?.sequence ?? 0) + 1, findings.table);
@@ -164,6 +177,7 @@ async function openLocked(owned: Owned, tornBytesBefore: number): Promise<Commit
     const recovered = new RecoveredOnce({
       hardState: booted.hardState,
       base: store.base.base,
+      outline: locator.outline,
       entries: findings.entries,
       memberships: findings.memberships,
       provenCommitIndex: provenCommitOf(findings, superblock),
@@ -172,22 +186,69 @@ async function openLocked(owned: Owned, tornBytesBefore: number): Promise<Commit
       tornBytes,
       hasTornTail: tornBytes > 0,
     });
-    const parts = { disk, options, paths, lock, startup, booted, durable, recovered, findings };
+    const opened = { disk, options, paths, lock, startup, booted, durable, recovered, locator };
     const readyEnd = advance(base.end, segments.length * identity.segmentSizeBytes);
-    return build({ ...parts, base: store.base, readyEnd, times });
+    return build({ ...opened, base: store.base, readyEnd, times });
   } catch (error) {
     await startup.writer.close();
     throw error;
   }
 }
 
-type Damage = Pick<RepairerParts, 'paths' | 'base' | 'superblock' | 'note' | 'findings'> & {
+async function scanStore(
+  { disk, options }: Owned,
+  store: StoreDirectory,
+  known: {
+    readonly note: DurableNote | null;
+    readonly isDoubted: boolean;
+    readonly rules: StoreRules;
+  },
+): Promise<{ readonly findings: ScanFindings; readonly locator: EntryLocator }> {
+  const { note, isDoubted, rules } = known;
+  const { superblock, paths, segments, shortages } = store;
+  const { identity } = superblock;
+  const base = tipOfBase(store.base.base);
+  const { indexSizes: sizes = INDEX_SIZES, onIndexDamage: onDamage = () => {} } = options;
+  const parts = { disk, segmentSizeBytes: identity.segmentSizeBytes, sizes, onDamage };
+  const durableIndex = note?.index ?? base.index;
+  const index = await ScanIndex.read({ parts, paths, base, durableIndex, isDoubted, rules }, store);
+  const scan = {
+    disk: isDoubted ? fromDevice(disk) : disk,
+    paths,
+    identity,
+    base,
+    segments,
+    shortages,
+    unreadable: new UnreadablePlaces(),
+    cleanEnd: superblock.cleanEnd?.physicalOffset ?? null,
+    forgives: rules.forgives,
+    onProgress: options.onScanProgress,
+  };
+  const findings = await scanLog(scan, index);
+  return { findings, locator: index.locator };
+}
+
+/** Writes the indexes that the scan made, and removes the files of all that are not in use. */
+async function keepIndexFiles(
+  disk: Disk,
+  { index }: EntryLocator,
+  found: ReadonlySet<string>,
+): Promise<void> {
+  await index.save();
+  const used = new Set(index.segments.map(({ path }) => path));
+  for (const path of found) if (!used.has(path)) await disk.remove(path);
+}
+
+type Damage = Pick<
+  RepairerParts,
+  'paths' | 'base' | 'superblock' | 'note' | 'findings' | 'locator'
+> & {
   readonly verdict: Exclude<RecoveryVerdict, { readonly kind: 'intact' | 'cut' }>;
 };
 
 function damageOf(owned: Owned, damage: Damage, tornBytes: number): FatalError {
   const { disk, options, lock } = owned;
-  const { paths, base, superblock, note, findings, verdict } = damage;
+  const { verdict } = damage;
   const what = `Cannot open the log in ${options.directory}: ${verdict.problem}`;
   const isFinal = verdict.kind === 'refuse';
   if (isFinal || options.mayAskPeers !== true) {
@@ -195,8 +256,7 @@ function damageOf(owned: Owned, damage: Damage, tornBytes: number): FatalError {
     return new FatalError('logDamaged', `${what}. Restore this node ${way}`);
   }
   const reopen = (tornBytesNow: number) => withReasons(() => openOwned(owned, tornBytesNow));
-  const found = { disk, paths, lock, base, superblock, note, findings, verdict };
-  const parts = { ...found, tornBytes, reopen };
+  const parts = { ...damage, disk, lock, verdict, tornBytes, reopen };
   return new LogNeedsRepair(what, new LogRepairer(parts));
 }
 
@@ -224,7 +284,7 @@ interface BuildParts {
   readonly booted: Superblock;
   readonly durable: DurableNote;
   readonly recovered: RecoveredOnce;
-  readonly findings: ScanFindings;
+  readonly locator: EntryLocator;
   readonly base: BaseRecord;
   /** Segments exist up to here. */
   readonly readyEnd: PhysicalOffset;
@@ -232,7 +292,7 @@ interface BuildParts {
 }
 
 function build(parts: BuildParts): CommitLog {
-  const { disk, options, paths, startup, booted, findings, base } = parts;
+  const { disk, options, paths, startup, booted, locator, base } = parts;
   const { clock, onFatal } = options;
   const { writer } = startup;
   const { segmentSizeBytes } = booted.identity;
@@ -243,7 +303,7 @@ function build(parts: BuildParts): CommitLog {
     lane.attach(set);
     return set;
   };
-  const firstStart = findings.table.base.end;
+  const firstStart = locator.base.end;
   const segments = segmentsIn({ paths, firstStart, readyEnd: parts.readyEnd });
   const superblockFile = writer.open(paths.superblock);
   const log = new SegmentedCommitLog({
@@ -259,7 +319,7 @@ function build(parts: BuildParts): CommitLog {
     segments,
     newSegments: (at, start) => segmentsIn({ paths: at, firstStart: start, readyEnd: start }),
     superblocks: new SuperblockWriter(superblockFile, booted, (batch) => lane.submit(batch)),
-    table: findings.table,
+    locator,
     ringFile: writer.open(paths.durableRing),
     note: parts.durable,
     tailCacheSizeBytes: options.tailCacheSizeBytes ?? TAIL_CACHE_SIZE_BYTES_DEFAULT,
@@ -268,7 +328,7 @@ function build(parts: BuildParts): CommitLog {
     onFatal,
   });
   startup.handOver(onFail);
-  segments.prepareFor(findings.table.end);
+  segments.prepareFor(locator.table.end);
   segments.begin();
   return log;
 }

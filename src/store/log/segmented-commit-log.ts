@@ -1,6 +1,6 @@
 /**
- * The commit log over segments: places entries in files, makes them durable in order, cuts conflicts,
- * reads back what the tail cache no longer has. The contract is commit-log.ts.
+ * The commit log over segments: places entries in files, makes them durable in order, and cuts conflicts.
+ * The contract is commit-log.ts.
  *
  * A cut (Raft 5.3: a follower drops entries that conflict with the leader's) is three steps, each durable
  * before the next: a note in the durable ring that lowers the watermark to the new end; zeros over
@@ -10,19 +10,19 @@
  * not chain, as the chain CRC of an old successor covers the header of its old predecessor.
  *
  * Not here: start-up (open-commit-log.ts), what a crash leaves (startup/recovery.ts), compaction and snapshots
- * (log-compaction.ts).
+ * (log-compaction.ts), reads (log-reads.ts).
  */
-import { assert, fail } from '../../base/assert.ts';
+import { assert } from '../../base/assert.ts';
 import { FatalError } from '../../base/errors.ts';
 import { LogIndex, type NodeId, type PhysicalOffset, type Term } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
-import type {
-  DirectoryLock,
-  Disk,
+import {
+  type DirectoryLock,
+  type Disk,
   DiskError,
-  DiskWrite,
-  LogWriter,
-  WriterFile,
+  type DiskWrite,
+  type LogWriter,
+  type WriterFile,
 } from '../../io/disk.ts';
 import type { HardState } from '../../raft/effects.ts';
 import {
@@ -31,26 +31,26 @@ import {
   type SnapshotDesc,
   skipSegmentHeader,
 } from '../../raft/entry.ts';
-import {
-  type CommitLog,
-  type DiskStats,
-  type DurableClaim,
-  EntriesGone,
-  type LogBase,
-  type LogWrite,
-  type SegmentStart,
-  type StoredEntry,
-  type StoreIdentity,
+import type {
+  CommitLog,
+  DiskStats,
+  DurableClaim,
+  LogBase,
+  LogWrite,
+  SegmentStart,
+  StoredEntry,
+  StoreIdentity,
 } from './commit-log.ts';
 import { type DiskTimes, diskStatsOf } from './disk-times.ts';
-import { EntryReader } from './entry-reader.ts';
+import type { EntryLocator } from './index/entry-locator.ts';
+import { locatedChain } from './index/located-chain.ts';
 import { LogCompaction } from './log-compaction.ts';
 import type { LogOnDisk } from './log-on-disk.ts';
+import { LogReads } from './log-reads.ts';
 import { PeerLedger } from './peer-ledger.ts';
 import type { RememberedPeer } from './remembered-peer.ts';
 import { RepairInPlace } from './repair/repair-in-place.ts';
 import { SegmentedLogOnDisk } from './scrub/segmented-log-on-disk.ts';
-import { tableChain } from './scrub/table-chain.ts';
 import { checkAppended } from './segments/check-appended.ts';
 import type { EntryTable } from './segments/entry-table.ts';
 import { type BaseRecord, tipOfBase } from './segments/log-base.ts';
@@ -79,7 +79,7 @@ export interface SegmentedLogParts {
   readonly segments: SegmentSet;
   readonly newSegments: (paths: LogPaths, start: PhysicalOffset) => SegmentSet;
   readonly superblocks: SuperblockWriter;
-  readonly table: EntryTable;
+  readonly locator: EntryLocator;
   readonly ringFile: WriterFile;
   /** The newest durable note. */
   readonly note: DurableNote;
@@ -105,11 +105,13 @@ export class SegmentedCommitLog implements CommitLog {
   readonly onDisk: LogOnDisk;
   readonly repairs: RepairInPlace;
   readonly #parts: SegmentedLogParts;
+  readonly #locator: EntryLocator;
+  /** The locator's table of recent entries. */
   readonly #table: EntryTable;
   readonly #cache: TailCache;
   readonly #front: LogCompaction;
   readonly #ledger: PeerLedger;
-  #reader: EntryReader;
+  readonly #reads: LogReads;
   readonly #pending: PendingWrite[] = [];
   #noteSequence: number;
   #commitIndex: LogIndex;
@@ -126,33 +128,33 @@ export class SegmentedCommitLog implements CommitLog {
     this.#parts = parts;
     this.identity = parts.identity;
     this.recovered = parts.recovered;
-    this.#table = parts.table;
-    this.#cache = new TailCache(parts.tailCacheSizeBytes, LogIndex(parts.table.lastIndex + 1));
-    this.#reader = new EntryReader(parts);
+    this.#locator = parts.locator;
+    this.#table = parts.locator.table;
+    this.#cache = new TailCache(parts.tailCacheSizeBytes, LogIndex(this.#table.lastIndex + 1));
     const { segmentSizeBytes } = parts.identity;
     const [cache, onFail] = [this.#cache, (error: DiskError) => this.fail(error)];
     this.#front = new LogCompaction({ ...parts, cache, segmentSizeBytes, onFail });
     this.#ledger = new PeerLedger(parts.superblocks, () => this.#commitHint());
     const durableIndex = () => this.#durableIndex;
     const paths = () => this.#front.segments.paths;
-    const chain = tableChain(parts.table, segmentSizeBytes, durableIndex);
+    const chain = locatedChain(parts.locator, segmentSizeBytes, durableIndex);
     this.onDisk = new SegmentedLogOnDisk({ ...parts, paths, chain });
     this.repairs = new RepairInPlace({
       ...parts,
       paths,
       chain,
-      baseIndex: () => parts.table.base.index,
+      baseIndex: () => parts.locator.base.index,
       commitIndex: () => this.#commitIndex,
       holdingFiles: (work) => this.#front.holdingFiles(work),
-      onRestored: () => {
-        this.#reader = new EntryReader({ ...parts, paths: paths() });
-      },
+      onRestored: () => this.#reads.reopen(paths()),
     });
+    const [{ repairs }, fixedIndex] = [this, () => this.#fixedIndex];
+    this.#reads = new LogReads({ ...parts, cache, repairs, durableIndex, fixedIndex });
     this.#durableTerm = parts.recovered.hardState.term;
     this.#durableLast = this.#lastEntry();
     this.#noteSequence = parts.note.sequence;
     this.#commitIndex = parts.recovered.provenCommitIndex;
-    this.#durableIndex = parts.table.lastIndex;
+    this.#durableIndex = this.#table.lastIndex;
     this.diskStats = diskStatsOf(parts.times, {
       writtenBytes: () => this.#writtenBytes,
       oldestPendingMs: () => {
@@ -206,67 +208,39 @@ export class SegmentedCommitLog implements CommitLog {
     return this.#table.headerCrcOf(this.#table.lastIndex);
   }
 
-  headerCrcAt(index: LogIndex): number | null {
-    return this.#table.knows(index) ? this.#table.headerCrcOf(index) : null;
+  get lastIndex(): LogIndex {
+    return this.#table.lastIndex;
+  }
+
+  recentHeaderCrcAt(index: LogIndex): number | null {
+    return this.#reads.recentHeaderCrcAt(index);
+  }
+
+  readHeaderCrc(index: LogIndex): Promise<number | null> {
+    return this.#reads.readHeaderCrc(index);
   }
 
   cachedEntries(from: LogIndex, to: LogIndex): readonly StoredEntry[] | null {
     return this.#cache.range(from, to);
   }
 
-  readEntries(from: LogIndex, to: LogIndex, sizeBytesMax: number, { waitsForRepair = true } = {}) {
-    const read = (last: LogIndex) => this.#readEntries(from, last, sizeBytesMax);
-    const place = { from, to, sizeBytesMax };
-    return read(to).catch((error) => this.repairs.readAgain(error, place, read, waitsForRepair));
+  readEntries(...range: Parameters<CommitLog['readEntries']>): Promise<readonly StoredEntry[]> {
+    return this.#reads.readEntries(...range);
   }
 
-  async #readEntries(
-    from: LogIndex,
-    to: LogIndex,
-    sizeBytesMax: number,
-  ): Promise<readonly StoredEntry[]> {
-    assert(from <= to, 'a range has a first and a last entry', () => ({ from, to }));
-    const { firstIndex } = this.#table;
-    if (from < firstIndex) throw new EntriesGone(`Entry ${from}`, firstIndex);
-    assert(this.#table.has(from), 'the first entry is in the log', () => ({ from }));
-    assert(this.#table.has(to), 'the last entry is in the log', () => ({ to }));
-    const last = this.#reader.lastWithin(from, to, sizeBytesMax);
-    const cached = this.#cache.range(from, last);
-    if (cached !== null) return cached;
-    // What is not durable may not even be written yet, but it is in the cache for the next call.
-    const lastOnDisk = LogIndex(Math.min(last, this.#durableIndex));
-    return this.#reader.readEntries(from, lastOnDisk);
-  }
-
-  entryAt(physicalOffset: PhysicalOffset): LogIndex | null {
-    return physicalOffset < this.#table.end ? this.#table.indexAt(physicalOffset) : null;
+  readEntryAt(offset: PhysicalOffset): Promise<StoredEntry | null> {
+    return this.#reads.readEntryAt(offset);
   }
 
   readRecord(physicalOffset: PhysicalOffset, sizeBytes: number): Promise<Uint8Array> {
-    const read = () => this.#readRecord(physicalOffset, sizeBytes);
-    return read().catch((error) =>
-      this.repairs.readAgain(error, { physicalOffset, sizeBytes }, read),
-    );
+    return this.#reads.readRecord(physicalOffset, sizeBytes);
   }
 
-  async #readRecord(physicalOffset: PhysicalOffset, sizeBytes: number): Promise<Uint8Array> {
-    const { base, firstIndex } = this.#table;
-    if (physicalOffset < base.end)
-      throw new EntriesGone(`The record at ${physicalOffset}`, firstIndex);
-    const index = this.#table.indexAt(physicalOffset);
-    if (index === null) fail('a record lies in an entry', { physicalOffset });
-    const at = physicalOffset - this.#table.offsetOf(index);
-    if (at + sizeBytes > this.#table.sizeOf(index)) {
-      fail('a record ends in its entry', { physicalOffset, sizeBytes });
-    }
-    const cached = this.#cache.at(index);
-    if (cached !== null) return cached.bytes.subarray(at, at + sizeBytes);
-    const fixed = Math.min(this.#commitIndex, this.#durableIndex);
-    const lastFixed = LogIndex(Math.max(fixed, this.#table.base.index));
-    return this.#reader.readPart(index, physicalOffset, sizeBytes, lastFixed);
+  distrustIndex(physicalOffset: PhysicalOffset): Promise<void> {
+    const { index } = this.#locator;
+    index.distrust(segmentStartOf(physicalOffset, this.identity.segmentSizeBytes));
+    return this.#failOnDiskError(index.removeDistrusted());
   }
-
-  async distrustIndex(_physicalOffset: PhysicalOffset): Promise<void> {}
 
   get durable(): DurableClaim {
     return { term: this.#durableTerm, last: this.#durableLast };
@@ -292,7 +266,9 @@ export class SegmentedCommitLog implements CommitLog {
   }
 
   noteCommitIndex(index: LogIndex): void {
-    if (index > this.#commitIndex) this.#commitIndex = index;
+    if (index <= this.#commitIndex) return;
+    this.#commitIndex = index;
+    this.#age();
   }
 
   close(): Promise<void> {
@@ -321,6 +297,11 @@ export class SegmentedCommitLog implements CommitLog {
       });
     }
     await this.#front.stop();
+    const { index } = this.#locator;
+    if (this.#failure === null) {
+      await this.#failOnDiskError(index.save().then(() => index.removeDistrusted()));
+    }
+    await index.idle();
     if (this.pendingWrites > 0) lane.stop();
     if (this.#failure === null && this.pendingWrites === 0) {
       const cleanEnd = { index: this.#table.lastIndex, physicalOffset: this.#table.end };
@@ -328,6 +309,27 @@ export class SegmentedCommitLog implements CommitLog {
     }
     await writer.close();
     await lock.release();
+  }
+
+  /** Entries up to here are committed and durable, so they never change. */
+  get #fixedIndex(): LogIndex {
+    return LogIndex(Math.min(this.#commitIndex, this.#durableIndex));
+  }
+
+  #age(): void {
+    if (!this.#locator.age(this.#fixedIndex)) return;
+    if (this.#closing !== null || this.#failure !== null) return;
+    // `close` waits for it. It rejects only for a bug, which ends the process as an unhandled rejection.
+    void this.#failOnDiskError(this.#locator.index.save());
+  }
+
+  async #failOnDiskError(work: Promise<void>): Promise<void> {
+    try {
+      await work;
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+      this.fail(error);
+    }
   }
 
   #writeHardState(hardState: HardState): void {
@@ -377,7 +379,7 @@ export class SegmentedCommitLog implements CommitLog {
     const { desc, bytes } = entry;
     const place = skipSegmentHeader(this.#table.end, this.identity.segmentSizeBytes);
     const header = checkAppended(entry, place, this.lastHeaderCrc);
-    this.#table.append(desc, header.headerCrc);
+    this.#locator.append(desc, header.headerCrc, bytes);
     this.#cache.append(entry);
     this.#writtenBytes += bytes.length;
   }
@@ -388,6 +390,7 @@ export class SegmentedCommitLog implements CommitLog {
     this.#durableIndex = done.lastIndex;
     this.#durableLast = done.last;
     this.#cache.shrink(this.#durableIndex, this.#commitIndex);
+    this.#age();
     if (this.#pending.length === 0) this.#onIdle();
     onDurable();
   }
@@ -404,8 +407,7 @@ export class SegmentedCommitLog implements CommitLog {
     this.#commitIndex = last.index;
     this.#durableIndex = last.index;
     for (const pending of this.#pending) pending.lastIndex = last.index;
-    const { paths } = this.#front.segments;
-    this.#reader = new EntryReader({ ...this.#parts, paths });
+    this.#reads.reopen(this.#front.segments.paths);
   }
 
   #cut(from: LogIndex): void {
@@ -415,7 +417,7 @@ export class SegmentedCommitLog implements CommitLog {
     }));
     if (!this.#table.has(from)) return;
     const ranges = rangesOfCut(this.#table, from, this.identity.segmentSizeBytes);
-    this.#table.truncateFrom(from);
+    this.#locator.truncateFrom(from);
     this.#cache.truncateFrom(from);
     const last = this.#table.lastIndex;
     if (this.#durableIndex > last) this.#durableIndex = last;

@@ -22,6 +22,8 @@ export interface StoreRules {
     findings: RecoveryFindings,
     evidence: RecoveryEvidence,
   ) => RecoveryVerdict;
+  /** May a start believe an index file that no entry on the disk continues (H5)? */
+  readonly trustsIndexAlone: () => boolean;
   /** The offset from which accepted bytes must be rewritten; null if none must be (H2). */
   readonly rewriteStart: (
     log: { readonly base: PhysicalOffset; readonly end: PhysicalOffset },
@@ -42,6 +44,7 @@ export const standardStoreRules: StoreRules = {
   forgives: () => false,
   mayRestore: (isLinkedToChain) => isLinkedToChain,
   decideRecovery,
+  trustsIndexAlone: () => false,
   rewriteStart,
   // The watermark is lowered before the first byte is zeroed.
   orderOfCut: (lowersWatermark, zeros) => [lowersWatermark, ...zeros],

@@ -1,8 +1,10 @@
 /** I5, I10, L2, N2, N3: how commit moves, and what it forbids. */
+
 import type { LogIndex } from '../../../src/base/units.ts';
 import type { CoreStart, CoreStatus } from '../../../src/raft/core-types.ts';
 import type { PersistEffect } from '../../../src/raft/effects.ts';
 import type { EntryDesc } from '../../../src/raft/entry.ts';
+import type { RaftCore } from '../../../src/raft/raft-core.ts';
 import type { CommitHistory } from './commit-history.ts';
 import { isSameEntry, show } from './entry-registry.ts';
 import type { LogBook } from './log-book.ts';
@@ -124,7 +126,11 @@ export function toldLogChecker(
         for (let index = log.base.last.index + 1; index <= log.lastIndex; index++) {
           const told = log.entryAt(index);
           const own = node.core.entryAt(index as LogIndex);
-          const isSame = own !== null && told !== undefined && isSameEntry(own, told);
+          // Of an old entry the core keeps the term only, and it must be committed.
+          const isOld = own === null && index <= node.core.commitIndex;
+          const isSame = isOld
+            ? node.core.termAt(index as LogIndex) === told?.term
+            : own !== null && told !== undefined && isSameEntry(own, told);
           judge.require(isSame, 'N4', () => {
             return `${node.id} knows ${show(own ?? undefined)}, told was ${show(told)}`;
           });
@@ -135,7 +141,7 @@ export function toldLogChecker(
 }
 
 interface CoreHolder {
-  readonly core: { entryAt(index: LogIndex): EntryDesc | null };
+  readonly core: Pick<RaftCore, 'entryAt' | 'termAt' | 'commitIndex'>;
 }
 
 /** N3: a cut needs a conflict in hand and never touches what is committed. */

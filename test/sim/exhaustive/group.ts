@@ -67,6 +67,7 @@ export function configOf(self: NodeId, setup: GroupSetup): CoreConfig {
     describeMembership: () => ({ payloadSizeBytes: PAYLOAD_SIZE_BYTES, payloadCrc: 0 }),
     progressTimeoutTicks: NEVER_TICKS,
     extentPollTicks: NEVER_TICKS,
+    recentSizeBytes: Number.MAX_SAFE_INTEGER,
     handoverLagBytesMax: SEGMENT_SIZE_BYTES,
     preferenceTicks: NEVER_TICKS,
   };

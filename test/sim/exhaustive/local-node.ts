@@ -256,6 +256,8 @@ export class LocalNode {
           this.#breach({ invariant: 'H23', message: 'a leader believes that an honest disk lied' });
         }
         return;
+      case 'readEntries':
+        throw new Error('No entry is old in these short logs');
       case 'apply':
       case 'proposeResult':
       case 'sendSnapshot':

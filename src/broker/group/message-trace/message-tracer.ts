@@ -64,12 +64,12 @@ async function pageOf(context: GroupContext, request: MessageTraceRequest): Prom
   const cursor = request.cursor ?? (await startOf(context, first, request.fromMs ?? 0));
   const commands = new CommandEvents(state, copies, cursor);
   const { scannedBytes, index } = await scan(context, commands, cursor.index);
-  const found = commands.events.filter((event) => !isPartOfDeath(context, event, known));
+  const found = await withoutAcksOfDeaths(context, commands.events, known);
   const events = request.cursor === undefined ? [...known, ...found] : found;
   const queued = copies.findLast((copy) => copy.topic === first.topic && !isHeld(copy));
   const isGone = queued !== undefined && isPurged(state, queued);
   return {
-    events: events.sort((a, b) => a.physicalOffset - b.physicalOffset),
+    events: events.toSorted((a, b) => a.physicalOffset - b.physicalOffset),
     groups: queued === undefined || isGone ? [] : groupsOf(state, queued),
     isPurged: isGone,
     scannedBytes,
@@ -78,15 +78,22 @@ async function pageOf(context: GroupContext, request: MessageTraceRequest): Prom
 }
 
 /** The entry that stores a dead letter also acknowledges the original. No consumer did that. */
-function isPartOfDeath(
+async function withoutAcksOfDeaths(
   { replica: { log } }: GroupContext,
-  ack: TraceEvent,
+  events: readonly TraceEvent[],
   known: readonly TraceEvent[],
-): boolean {
-  if (ack.event !== 'acknowledged') return false;
-  return known
-    .filter(({ event, group }) => event === 'dead' && group === ack.group)
-    .some((death) => log.entryAt(death.physicalOffset) === log.entryAt(ack.physicalOffset));
+): Promise<readonly TraceEvent[]> {
+  let kept = events;
+  for (const death of known.filter(({ event }) => event === 'dead')) {
+    const entry = await log.readEntryAt(death.physicalOffset);
+    if (entry === null) continue;
+    const { physicalOffset: start, sizeBytes } = entry.desc;
+    kept = kept.filter(({ event, group, physicalOffset }) => {
+      const isInEntry = physicalOffset >= start && physicalOffset < start + sizeBytes;
+      return !(isInEntry && event === 'acknowledged' && group === death.group);
+    });
+  }
+  return kept;
 }
 
 /** The entry of the message, or, by binary search, the one after the last message stored before `fromMs`. */
@@ -95,7 +102,7 @@ async function startOf(
   first: StoredMessage,
   fromMs: number,
 ): Promise<TraceCursor> {
-  const start = log.entryAt(first.physicalOffset) ?? state.logStart.index;
+  const start = (await log.readEntryAt(first.physicalOffset))?.desc.index ?? state.logStart.index;
   // Only messages are indexed by time, so the commands after the newest one are always read.
   const targetMs = Math.min(fromMs, state.storeTimeFrom(PAST_THE_LOG) ?? 0);
   let low = start;

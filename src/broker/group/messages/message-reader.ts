@@ -51,24 +51,17 @@ export async function findMessageAt(
   { log, state }: Pick<Replica, 'log' | 'state'>,
   physicalOffset: PhysicalOffset,
 ): Promise<StoredMessage | null> {
-  const index = log.entryAt(physicalOffset);
-  if (index === null || index > state.appliedIndex) return null;
-  try {
-    const [entry] = await log.readEntries(index, index, 1);
-    if (entry?.desc.type !== 'data') return null;
-    const end = ENTRY_HEADER_SIZE_BYTES + entry.desc.payloadSizeBytes;
-    const view = viewOf(entry.bytes.subarray(0, end));
-    const wanted = physicalOffset - entry.desc.physicalOffset;
-    for (let at: number = ENTRY_HEADER_SIZE_BYTES; at < end && at <= wanted; ) {
-      const { kind, sizeBytes } = recordPlaceAt(view, at);
-      if (at === wanted) return kind === 'message' ? decodeMessageRecord(entry.bytes, at) : null;
-      at += sizeBytes;
-    }
-    return null;
-  } catch (error) {
-    if (!(error instanceof EntriesGone)) throw error;
-    return null;
+  const entry = await log.readEntryAt(physicalOffset);
+  if (entry?.desc.type !== 'data' || entry.desc.index > state.appliedIndex) return null;
+  const end = ENTRY_HEADER_SIZE_BYTES + entry.desc.payloadSizeBytes;
+  const view = viewOf(entry.bytes.subarray(0, end));
+  const wanted = physicalOffset - entry.desc.physicalOffset;
+  for (let at: number = ENTRY_HEADER_SIZE_BYTES; at < end && at <= wanted; ) {
+    const { kind, sizeBytes } = recordPlaceAt(view, at);
+    if (at === wanted) return kind === 'message' ? decodeMessageRecord(entry.bytes, at) : null;
+    at += sizeBytes;
   }
+  return null;
 }
 
 export async function readRecordUnlessGone(

@@ -129,22 +129,23 @@ export class SendBack {
       const isOpen =
         topic === retryTopicOf(group)
           ? state.holds.nameOf(topic, place) !== null
-          : this.#isRecentLetter(copy, group);
+          : await this.#isRecentLetter(copy, group);
       if (isOpen) return true;
     }
     return false;
   }
 
   /** A new leader knows no resets. At worst a message that died twice within a minute then has one dead letter. */
-  #isRecentLetter(letter: StoredMessage, group: string): boolean {
+  async #isRecentLetter(letter: StoredMessage, group: string): Promise<boolean> {
     const { replica, time } = this.#context;
     const { log, state } = replica;
+    const entry = await log.readEntryAt(letter.physicalOffset);
     const { topic, queueId, queueOffset } = letter;
     const place = { topicNumber: state.topicNumber(topic), queueId, queueOffset };
     return (
       parseDeath(letter.properties.get(MESSAGE_PROPERTY.death))?.group === group &&
       Math.abs(time.nowMs() - letter.storeTimestampMs) <= SEND_BACK.repeatMsMax &&
-      (log.entryAt(letter.physicalOffset) ?? 0) > (this.#resets.get(group) ?? 0) &&
+      (entry?.desc.index ?? 0) > (this.#resets.get(group) ?? 0) &&
       queueOffset >= state.queueRange(topic, queueId).min &&
       state.rows(replays).get(place) === null
     );

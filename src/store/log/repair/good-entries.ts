@@ -1,16 +1,15 @@
 /**
- * Reads the good entries of a damaged log: from its intact prefix, where every position is known, and from the runs
- * after its holes, where only some are.
+ * Reads the good entries of a damaged log: from its intact prefix, and from the runs after its holes.
  */
 import { CorruptionError } from '../../../base/errors.ts';
 import { advance, LogIndex, type PhysicalOffset } from '../../../base/units.ts';
 import type { Disk } from '../../../io/disk.ts';
 import { skipSegmentHeader } from '../../../raft/entry.ts';
 import type { StoredEntry } from '../commit-log.ts';
+import type { EntryLocator } from '../index/entry-locator.ts';
 import type { EntryTable } from '../segments/entry-table.ts';
 import { type LogPaths, segmentStartOf } from '../segments/log-paths.ts';
 import type { Mark, Region } from '../startup/region.ts';
-import type { ScanFindings } from '../startup/scan.ts';
 import { examineEntry } from '../walk/examine-entry.ts';
 import { SegmentReader } from '../walk/segment-reader.ts';
 import { wholeSource } from '../walk/segment-source.ts';
@@ -25,6 +24,8 @@ export interface GoodEntriesParts {
   readonly disk: Pick<Disk, 'read'>;
   readonly paths: LogPaths;
   readonly segmentSizeBytes: number;
+  /** The intact prefix. */
+  readonly locator: EntryLocator;
 }
 
 export class GoodEntries {
@@ -36,11 +37,11 @@ export class GoodEntries {
 
   /** Answers a peer. A run after a hole may be stale, so the peer must check it by its chain. */
   async answer(
-    { table, provenCommitIndex }: Pick<ScanFindings, 'table' | 'provenCommitIndex'>,
+    provenCommitIndex: LogIndex,
     regions: readonly Region[],
     range: RepairRange,
   ): Promise<RepairAnswer> {
-    const { firstIndex } = table;
+    const { table, firstIndex } = this.#parts.locator;
     const anchor = range.anchor === 'first' ? range.from : range.to;
     if (anchor > table.lastIndex) {
       const region = regions.find(({ tip }) => tip.index >= anchor);
@@ -51,20 +52,26 @@ export class GoodEntries {
     }
     const index = LogIndex(Math.min(provenCommitIndex, table.lastIndex));
     const committed = { index, term: table.termOf(index) };
-    const entries = await unlessRotten(() => this.#ofPrefix(table, range));
+    const entries = await unlessRotten(() => this.#ofPrefix(range));
     return { entries, committed, firstIndex };
   }
 
-  async #ofPrefix(table: EntryTable, range: RepairRange): Promise<readonly StoredEntry[]> {
-    let from = LogIndex(Math.max(range.from, table.firstIndex));
+  async #ofPrefix(range: RepairRange): Promise<readonly StoredEntry[]> {
+    const { locator } = this.#parts;
+    const { table } = locator;
+    let from = LogIndex(Math.max(range.from, locator.firstIndex));
     if (range.anchor === 'first' && from !== range.from) return [];
     const to = LogIndex(Math.min(range.to, table.lastIndex));
+    if (from > to || (range.anchor === 'last' && to !== range.to)) return [];
     if (range.anchor === 'last') {
-      if (to !== range.to || to < from) return [];
-      from = firstWithin(table, from, to, range.sizeBytesMax);
+      const firstRecent = LogIndex(Math.max(from, table.firstIndex));
+      from = table.has(to) ? firstWithin(table, firstRecent, to, range.sizeBytesMax) : from;
     }
-    if (from > to) return [];
-    const mark = { index: from, physicalOffset: table.offsetOf(from) };
+    // An answer that ends with an old entry begins with that entry's span.
+    const isOldAnchor = range.anchor === 'last' && !table.has(to);
+    const [span] = await locator.spans({ index: isOldAnchor ? to : from }, () => false);
+    if (span === undefined) return [];
+    const mark = { index: advance(span.before.index, 1), physicalOffset: span.offset };
     return this.#walk(mark, { ...range, from, to });
   }
 

@@ -20,6 +20,7 @@ import type { DirectoryLock, Disk } from '../../../io/disk.ts';
 import type { EntryDesc, EntryId } from '../../../raft/entry.ts';
 import type { LoggedMembership } from '../../../raft/membership.ts';
 import type { CommitLog, LogBase, StoreIdentity, Tip } from '../commit-log.ts';
+import type { EntryLocator } from '../index/entry-locator.ts';
 import { REPAIR_READ_SIZE_BYTES_MAX } from '../limits.ts';
 import { type BaseRecord, encodeBaseFile, tipOfBase } from '../segments/log-base.ts';
 import type { LogPaths } from '../segments/log-paths.ts';
@@ -56,6 +57,8 @@ export interface RepairerParts {
   readonly superblock: Superblock;
   readonly note: DurableNote | null;
   readonly findings: ScanFindings;
+  /** Holds the table of `findings`, and the index of the older entries. */
+  readonly locator: EntryLocator;
   readonly verdict: HolesFound<'repair'> | HolesFound<'ambiguous'>;
   /** Bytes cut by earlier repairs. */
   readonly tornBytes: number;
@@ -91,7 +94,7 @@ export class LogRepairer implements RepairSource {
     this.isAmbiguous = verdict.kind === 'ambiguous';
     this.problem = verdict.problem;
     const { segmentSizeBytes } = superblock.identity;
-    this.#good = new GoodEntries({ disk, paths, segmentSizeBytes });
+    this.#good = new GoodEntries({ disk, paths, segmentSizeBytes, locator: parts.locator });
     const label = `boot-${superblock.bootCount + 1}-repair`;
     this.#writer = new RepairWriter({ disk, paths, segmentSizeBytes, label });
     this.#regions = findings.remains?.regions ?? [];
@@ -208,7 +211,7 @@ export class LogRepairer implements RepairSource {
   }
 
   read(range: RepairRange): Promise<RepairAnswer> {
-    return this.#good.answer(this.#parts.findings, this.#regions, range);
+    return this.#good.answer(this.#parts.findings.provenCommitIndex, this.#regions, range);
   }
 
   /** @throws LogNeedsRepair with another repairer when something is still missing. */

@@ -39,7 +39,7 @@ export interface RepairSource {
 
 export const NOTHING_COMMITTED: EntryId = { index: LogIndex(0), term: Term(0) };
 
-type Readable = Pick<CommitLog, 'identity' | 'base' | 'readEntries' | 'headerCrcAt' | 'repairs'>;
+type Readable = Pick<CommitLog, 'identity' | 'base' | 'readEntries' | 'lastIndex' | 'repairs'>;
 
 /** Two replicas that waited for their own repairs could not supply each other. */
 const AT_ONCE = { waitsForRepair: false };
@@ -123,9 +123,8 @@ async function unlessGone(
 
 async function readForth(log: Readable, range: RepairRange): Promise<readonly StoredEntry[]> {
   const { from, sizeBytesMax } = range;
-  if (log.headerCrcAt(from) === null) return [];
-  let to = Math.min(range.to, from + REPAIR_READ_ENTRIES_MAX - 1);
-  while (log.headerCrcAt(LogIndex(to)) === null) to = from + Math.floor((to - from) / 2);
+  if (from > log.lastIndex) return [];
+  const to = Math.min(range.to, from + REPAIR_READ_ENTRIES_MAX - 1, log.lastIndex);
   return log.readEntries(from, LogIndex(to), sizeBytesMax, AT_ONCE);
 }
 
@@ -134,12 +133,8 @@ async function readBack(log: Readable, range: RepairRange): Promise<readonly Sto
   const { to, sizeBytesMax } = range;
   let count = Math.min(to - range.from + 1, REPAIR_READ_ENTRIES_MAX);
   assert(count >= 1, 'a range has an entry', () => ({ from: range.from, to }));
-  while (log.headerCrcAt(to) !== null) {
-    const from = LogIndex(to - count + 1);
-    if (log.headerCrcAt(from) === null) {
-      count = Math.ceil(count / 2);
-      continue;
-    }
+  while (to <= log.lastIndex && to >= firstIndexOf(log)) {
+    const from = LogIndex(Math.max(to - count + 1, firstIndexOf(log)));
     const entries = await log.readEntries(from, to, sizeBytesMax, AT_ONCE);
     if (entries.at(-1)?.desc.index === to || count === 1) return entries;
     count = Math.max(1, Math.min(Math.floor(count / 2), entries.length));

@@ -1,7 +1,6 @@
 /**
- * What the commit log remembers of every entry behind its base, in columns: where it is and the CRC of its
- * header, which identifies its content and all before it. 25 bytes per entry, so that finding and checking
- * an entry needs no second file (H6).
+ * The recent entries of the commit log, in columns of 25 bytes per entry: where each one is and the CRC of its
+ * header, which identifies its content and all before it. Older entries are in the sparse index (index/).
  *
  * It grows and shrinks by chunks, so nothing is ever copied. For the base, the entry before the first one, it keeps
  * only the `Tip`.
@@ -12,7 +11,7 @@ import { ENTRY_HEADER_SIZE_BYTES, type EntryDesc } from '../../../raft/entry.ts'
 import type { Tip } from '../commit-log.ts';
 import { ORIGIN_TIP } from './log-base.ts';
 
-/** 25 KiB per chunk: small for a test's short log, and a thousand chunks for a million entries. */
+/** 25 KiB per chunk. */
 const CHUNK_ENTRY_COUNT = 1024;
 
 interface Chunk {

@@ -60,8 +60,8 @@ test('a compacted log begins behind its base, now and after the next start', asy
   const { index } = desc.last;
   const kept = chain.entries.slice(index);
   assert.deepEqual(log.base, base);
-  assert.equal(log.headerCrcAt(index), base.headerCrc);
-  assert.equal(log.headerCrcAt(LogIndex(index - 1)), null);
+  assert.equal(log.recentHeaderCrcAt(index), base.headerCrc);
+  assert.equal(log.recentHeaderCrcAt(LogIndex(index - 1)), null);
   assert.equal(log.cachedEntries(index, LogIndex(index + 1)), null);
   await assert.rejects(log.readEntries(index, index, 1), EntriesGone);
   await assert.rejects(log.readRecord(PhysicalOffset(2 * SMALL - 100), 10), EntriesGone);

@@ -4,6 +4,9 @@ import { segmentFileName } from './segment.ts';
 
 const DATA_NAME = /^data(?:-([1-9]\d{0,14}))?$/;
 
+/** Appended to the name of a segment. */
+export const INDEX_SUFFIX = '.index';
+
 export class LogPaths {
   readonly directory: string;
   /** Each installed snapshot starts a new generation of the log, in a directory of its own (H8). */
@@ -40,6 +43,9 @@ export class LogPaths {
   }
   segment(startOffset: PhysicalOffset): string {
     return `${this.data}/${segmentFileName(startOffset)}`;
+  }
+  index(startOffset: PhysicalOffset): string {
+    return `${this.segment(startOffset)}${INDEX_SUFFIX}`;
   }
 }
 

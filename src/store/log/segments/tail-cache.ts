@@ -81,6 +81,19 @@ export class TailCache {
     return this.#entries.slice(start, start + (to - from) + 1) as StoredEntry[];
   }
 
+  /** Entry `from`, and as many up to `to` as fit the bound with it; null if `from` is not here. */
+  within(from: LogIndex, to: LogIndex, sizeBytesMax: number): readonly StoredEntry[] | null {
+    const entries: StoredEntry[] = [];
+    let sizeBytes = 0;
+    for (let entry = this.at(from); entry !== null && entry.desc.index <= to; ) {
+      sizeBytes += entry.bytes.length;
+      if (entries.length > 0 && sizeBytes > sizeBytesMax) break;
+      entries.push(entry);
+      entry = this.at(LogIndex(from + entries.length));
+    }
+    return entries.length === 0 ? null : entries;
+  }
+
   /** @returns false when there is none */
   #dropOldest(): boolean {
     const oldest = this.#entries[this.#dropped];

@@ -1,17 +1,18 @@
 /**
- * What start-up found. Its lists are as long as the log and are needed only to build the Raft core. They are
- * released afterwards, so that memory follows the retained log and not the one read at the start.
+ * The result of start-up. Its lists describe every recent entry and are needed only to build the Raft core, so they
+ * are released afterwards.
  */
 import { assert } from '../../../base/assert.ts';
 import type { LogIndex } from '../../../base/units.ts';
 import type { HardState } from '../../../raft/effects.ts';
-import type { EntryDesc } from '../../../raft/entry.ts';
+import type { EntryDesc, LogOutline } from '../../../raft/entry.ts';
 import type { LoggedMembership } from '../../../raft/membership.ts';
 import type { LogBase, RecoveredLog } from '../commit-log.ts';
 
 export class RecoveredOnce implements RecoveredLog {
   readonly hardState: HardState;
   readonly base: LogBase;
+  readonly outline: LogOutline;
   readonly provenCommitIndex: LogIndex;
   readonly bootCount: number;
   readonly bootIds: readonly string[];
@@ -24,6 +25,7 @@ export class RecoveredOnce implements RecoveredLog {
     const { entries, memberships } = found;
     this.hardState = found.hardState;
     this.base = found.base;
+    this.outline = found.outline;
     this.provenCommitIndex = found.provenCommitIndex;
     this.bootCount = found.bootCount;
     this.bootIds = found.bootIds;

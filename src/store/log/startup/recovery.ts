@@ -129,7 +129,7 @@ export function decideRecovery(
 /**
  * From where on accepted bytes may be in the page cache only, and must be written and synced again.
  *
- * @param base where the log begins
+ * @param base where the recent entries begin
  */
 export function rewriteStart(
   { base, end }: { readonly base: PhysicalOffset; readonly end: PhysicalOffset },

@@ -1,6 +1,6 @@
 /**
  * The start-up scan: walks the log up to the first entry that is not good, and records what lies beyond it.
- * It changes nothing; recovery.ts decides what the findings mean.
+ * It writes nothing but index files (scan-index.ts); recovery.ts decides what the findings mean.
  *
  * An entry is good if it passes every check of the walker, including its place and its chain CRC, so that
  * neither a stale nor a misdirected write can pass for it (H5).
@@ -17,6 +17,7 @@ import { type SegmentHeader, segmentHeaderAfter } from '../segments/segment.ts';
 import type { Finding, FoundEntry, Misfit } from '../walk/examine-entry.ts';
 import { LogWalker } from '../walk/log-walker.ts';
 import type { SegmentSource } from '../walk/segment-source.ts';
+import type { ScanIndex } from './scan-index.ts';
 import { type ScanOptions, sourceOf } from './scan-options.ts';
 import { type Remains, scanRemains } from './scan-remains.ts';
 
@@ -30,24 +31,29 @@ export interface ScanStop {
 }
 
 export interface ScanFindings {
+  /** The recent entries. To recovery, its base is where the log begins: nothing before it can be torn. */
   readonly table: EntryTable;
   readonly entries: readonly EntryDesc[];
-  /** The memberships in the config entries among them. */
+  /** The memberships in all config entries, recent or old. */
   readonly memberships: readonly LoggedMembership[];
-  /** Highest leader commit in the headers of `entries`; at least the base. */
+  /** Highest leader commit in the scanned headers; at least the table's base. */
   readonly provenCommitIndex: LogIndex;
   /** null: only zeros follow the last entry, as after every orderly end. */
   readonly stop: ScanStop | null;
-  /** What is not zero behind the stop; null when nothing is. */
+  /** The bytes after the stop that are not zero; null if there are none. */
   readonly remains: Remains | null;
   /** The correct headers of the segments in which one or both copies are damaged. */
   readonly damagedHeaders: readonly SegmentHeader[];
 }
 
-/** @throws CorruptionError if a config entry with valid checksums holds an invalid membership */
-export async function scanLog(options: ScanOptions): Promise<ScanFindings> {
-  const scan = new Scan(options);
+/**
+ * @param index without it, the whole log is read and every entry counts as recent
+ * @throws CorruptionError if a config entry with valid checksums holds an invalid membership
+ */
+export async function scanLog(options: ScanOptions, index?: ScanIndex): Promise<ScanFindings> {
+  const scan = new Scan(options, index);
   const stop = await scan.run();
+  if (index?.dropUnconfirmed() === true) return scanLog(options, index);
   const { table, entries, memberships, provenCommitIndex, damagedHeaders } = scan;
   const findings = { table, entries, memberships, provenCommitIndex, damagedHeaders };
   const endsCleanly = stop.found === ZEROS && table.end === options.cleanEnd;
@@ -61,19 +67,27 @@ const ZEROS = 'zeros';
 
 class Scan {
   readonly table: EntryTable;
-  readonly entries: EntryDesc[] = [];
   readonly memberships: LoggedMembership[] = [];
   readonly damagedHeaders: SegmentHeader[] = [];
   provenCommitIndex: LogIndex;
   readonly #options: ScanOptions;
+  readonly #index: ScanIndex | undefined;
   readonly #walker: LogWalker;
+  /** The table's entries, after some that have become old. */
+  #entries: EntryDesc[] = [];
+  #skippedSizeBytes = 0;
   #reportAt = 0;
 
-  constructor(options: ScanOptions) {
+  constructor(options: ScanOptions, index: ScanIndex | undefined) {
     this.#options = options;
+    this.#index = index;
     this.#walker = new LogWalker(options.identity, options.base);
-    this.table = new EntryTable(options.base);
+    this.table = index?.locator.table ?? new EntryTable(options.base);
     this.provenCommitIndex = options.base.index;
+  }
+
+  get entries(): EntryDesc[] {
+    return this.#entries.filter(({ index }) => this.table.has(index));
   }
 
   async run(): Promise<ScanStop> {
@@ -81,7 +95,8 @@ class Scan {
     this.#report();
     for (const start of segments) {
       const source = sourceOf(this.#options, start);
-      const stop = (await this.#enter(source)) ?? (await this.#readEntries(source));
+      const badStart = this.#skipIndexed(source) ? null : await this.#enter(source);
+      const stop = badStart ?? (await this.#readEntries(source));
       if (stop !== null) return stop;
     }
     const end = this.table.end;
@@ -92,6 +107,19 @@ class Scan {
       expected: '',
       found: ZEROS,
     };
+  }
+
+  /** @returns whether the walker stands at the end of the segment's stored index */
+  #skipIndexed(source: SegmentSource): boolean {
+    const memberships = this.#index?.adopt(source.startOffset) ?? null;
+    if (memberships === null) return false;
+    const { base: last } = this.table;
+    this.memberships.push(...memberships);
+    this.provenCommitIndex = last.index;
+    this.#skippedSizeBytes += last.end - source.startOffset;
+    this.#walker.open(source);
+    this.#walker.moveTo(last.end - source.startOffset, last);
+    return true;
   }
 
   async #enter(source: SegmentSource): Promise<ScanStop | null> {
@@ -135,6 +163,10 @@ class Scan {
       assert(finding.kind === 'entry', 'only an entry has no problem');
       this.#accept(finding, path);
       walker.pass(finding);
+      if (this.#index?.age(this.provenCommitIndex) === true) {
+        await this.#index.locator.index.save();
+        this.#entries = this.entries;
+      }
       if (this.table.end >= this.#reportAt) this.#report();
     }
     return null;
@@ -144,7 +176,9 @@ class Scan {
     const { base, cleanEnd, identity, segments, onProgress } = this.#options;
     const { end } = this.table;
     const lastEnd = cleanEnd ?? base.end + segments.length * identity.segmentSizeBytes;
-    onProgress?.(end - base.end, Math.max(end, lastEnd) - base.end);
+    const doneBytes = end - base.end - this.#skippedSizeBytes;
+    const leftBytes = lastEnd - end - (this.#index?.coveredSizeBytesFrom(end) ?? 0);
+    onProgress?.(doneBytes, doneBytes + Math.max(0, leftBytes));
     this.#reportAt = end + SCAN_WINDOW_SIZE_BYTES;
   }
 
@@ -182,8 +216,8 @@ class Scan {
       }
       this.memberships.push(...decoded.memberships);
     }
-    this.table.append(desc, header.headerCrc);
-    this.entries.push(desc);
+    (this.#index?.locator ?? this.table).append(desc, header.headerCrc, bytes);
+    this.#entries.push(desc);
     if (header.leaderCommit > this.provenCommitIndex) this.provenCommitIndex = header.leaderCommit;
   }
 }

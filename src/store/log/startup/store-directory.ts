@@ -13,8 +13,8 @@ import type { Disk } from '../../../io/disk.ts';
 import type { StoreIdentity } from '../commit-log.ts';
 import { MISSING_SEGMENTS_MAX, SEGMENT_SIZE_BYTES_MAX, SEGMENT_SIZE_BYTES_MIN } from '../limits.ts';
 import { type BaseRecord, encodeBaseFile, originRecord, tipOfBase } from '../segments/log-base.ts';
-import type { LogPaths } from '../segments/log-paths.ts';
-import { isStorableName } from '../segments/segment.ts';
+import { INDEX_SUFFIX, type LogPaths } from '../segments/log-paths.ts';
+import { isStorableName, parseSegmentFileName } from '../segments/segment.ts';
 import {
   encodeSuperblock,
   newestSuperblock,
@@ -45,6 +45,8 @@ export interface StoreDirectory {
   readonly segments: readonly PhysicalOffset[];
   /** Actual sizes of the segments that are missing or too short. */
   readonly shortages: ReadonlyMap<PhysicalOffset, number>;
+  /** The paths of all index files, in use or not. */
+  readonly indexFiles: ReadonlySet<string>;
 }
 
 /** Files and directories that the base excludes. */
@@ -108,14 +110,17 @@ export async function openStore(
   await disk.makeDirectory(current.data);
   await disk.syncDirectory(current.data);
   const start = tipOfBase(base.base).end;
-  const present = await segmentsIn(disk, current);
+  const names = await disk.list(current.data);
+  const present = names.map(parseSegmentFileName).filter((segment) => segment !== null);
+  const indexNames = names.filter((name) => name.endsWith(INDEX_SUFFIX));
+  const indexFiles = new Set(indexNames.map((name) => `${current.data}/${name}`));
   const own = present.filter((segment) => segment >= start);
   const leftovers = {
     generations: evidence.generations.filter((generation) => generation !== base.generation),
     segments: present.filter((segment) => segment < start),
   };
   const survey = await surveySegments(disk, current, { start, found: own, segmentSizeBytes });
-  return { superblock, base, isBaseDamaged, paths: current, leftovers, ...survey };
+  return { superblock, base, isBaseDamaged, paths: current, leftovers, indexFiles, ...survey };
 }
 
 /** Front to back, as a compaction does. */
@@ -151,7 +156,7 @@ async function newStore(
   const superblock = await createStore(disk, paths, request);
   const base = originRecord(superblock.identity.storeUuid);
   const leftovers = { generations: [], segments: [] };
-  const nothing = { leftovers, segments: [], shortages: new Map() };
+  const nothing = { leftovers, segments: [], shortages: new Map(), indexFiles: new Set<string>() };
   return { superblock, base, isBaseDamaged: false, paths, ...nothing };
 }
 
