@@ -7,6 +7,9 @@ import { plural, printable } from '../output/text.ts';
 export function startupText(verdict: StartupVerdict): string {
   if (verdict.kind === 'refuses') {
     const { reason, problem } = verdict;
+    if (verdict.isIndexed) {
+      return `would not read this old entry; the node repairs it from a peer when it is read or scrubbed: ${printable(problem)}`;
+    }
     return `would refuse with exit code ${EXIT_CODE[reason]} (${reason}): ${printable(problem)}`;
   }
   const { lastIndex, cut, rewriteFrom, end, damagedHeaders } = verdict;
@@ -29,8 +32,9 @@ export function startupText(verdict: StartupVerdict): string {
 
 export function startupJson(verdict: StartupVerdict): object {
   if (verdict.kind === 'refuses') {
-    const { reason, problem } = verdict;
-    return { verdict: 'refuses', reason, exitCode: EXIT_CODE[reason], problem };
+    const { reason, problem, isIndexed } = verdict;
+    const refusal = { verdict: 'refuses', reason, exitCode: EXIT_CODE[reason], problem };
+    return isIndexed ? { ...refusal, isIndexed } : refusal;
   }
   const { lastIndex, end, cut, rewriteFrom, damagedHeaders } = verdict;
   return {

@@ -1,6 +1,6 @@
 /**
- * What start-up would decide about a store: the same checks in the same order as open-commit-log.ts, on
- * what the walk has seen up to the first thing that does not follow. A test compares the two.
+ * The decision of a start that reads the whole log: the same checks in the same order as open-commit-log.ts, on the
+ * entries that the walk accepted. A test compares the two.
  */
 import { assert } from '../../../base/assert.ts';
 import { CorruptionError, type FatalReason } from '../../../base/errors.ts';
@@ -8,12 +8,15 @@ import { advance, LogIndex, type PhysicalOffset, type Term } from '../../../base
 import { DiskError } from '../../../io/disk.ts';
 import type { EntryHeader } from '../../../protocol/log/entry-codec.ts';
 import type { Tip } from '../../log/commit-log.ts';
+import { decodeHead } from '../../log/index/index-file.ts';
+import { type LogPaths, segmentStartOf } from '../../log/segments/log-paths.ts';
 import type { Superblock } from '../../log/segments/superblock.ts';
 import type { DurableNote } from '../../log/segments/sync-watermark.ts';
 import { decideRecovery, type RecoveryFindings, rewriteStart } from '../../log/startup/recovery.ts';
 import { tipOf } from '../../log/startup/region.ts';
 import type { ScanStop } from '../../log/startup/scan.ts';
 import { type ByteRange, type Remains, scanRemains } from '../../log/startup/scan-remains.ts';
+import { readOrEmpty } from '../../log/startup/store-directory.ts';
 import type { ReadDisk } from './read-disk.ts';
 import type { StoreView } from './store-view.ts';
 
@@ -29,7 +32,13 @@ export type StartupVerdict =
       /** The number of segment headers of which one copy would be rewritten. */
       readonly damagedHeaders: number;
     }
-  | { readonly kind: 'refuses'; readonly reason: FatalReason; readonly problem: string };
+  | {
+      readonly kind: 'refuses';
+      readonly reason: FatalReason;
+      readonly problem: string;
+      /** The first damage is among old entries, so a start that has their index file does not read it (ADR-21). */
+      readonly isIndexed: boolean;
+    };
 
 /** The part of the log that start-up accepts. Fed by the walk in order of the log. */
 export class AcceptedLog {
@@ -131,7 +140,15 @@ export async function startupVerdict(
     const stop = endsInZeros ? null : accepted.stop;
     const verdict = decideRecovery({ table, provenCommitIndex, stop, remains }, evidence);
     const isOpen = verdict.kind === 'intact' || verdict.kind === 'cut';
-    if (!isOpen) return refuses('logDamaged', verdict.problem);
+    if (!isOpen) {
+      const isIndexed = await isIndexedAt(
+        disk,
+        view.paths,
+        superblock,
+        stop?.physicalOffset ?? end,
+      );
+      return { ...refuses('logDamaged', verdict.problem), isIndexed };
+    }
     const cut = verdict.kind === 'cut' ? verdict.ranges : [];
     const rewriteFrom = rewriteStart({ base: table.base.end, end }, evidence);
     return { kind: 'opens', lastIndex, end, cut, rewriteFrom, damagedHeaders };
@@ -140,6 +157,17 @@ export async function startupVerdict(
     if (error instanceof CorruptionError) return refuses('logDamaged', error.message);
     throw error;
   }
+}
+
+async function isIndexedAt(
+  disk: ReadDisk,
+  paths: LogPaths,
+  { identity }: Superblock,
+  offset: PhysicalOffset,
+): Promise<boolean> {
+  const path = paths.index(segmentStartOf(offset, identity.segmentSizeBytes));
+  const head = decodeHead(await readOrEmpty(disk, path));
+  return head !== null && offset < head.last.end;
 }
 
 async function remainsBehind(
@@ -181,5 +209,5 @@ function segmentFilesRefusal(
 }
 
 function refuses(reason: FatalReason, problem: string): StartupVerdict & { kind: 'refuses' } {
-  return { kind: 'refuses', reason, problem };
+  return { kind: 'refuses', reason, problem, isIndexed: false };
 }

@@ -8,7 +8,7 @@ import { SEGMENT_HEADER_SIZE_BYTES } from '../../../raft/entry.ts';
 import type { Tip } from '../../log/commit-log.ts';
 import { SEGMENT_SIZE_BYTES_MAX, SEGMENT_SIZE_BYTES_MIN } from '../../log/limits.ts';
 import { ORIGIN_TIP, tipOfBase } from '../../log/segments/log-base.ts';
-import { LogPaths } from '../../log/segments/log-paths.ts';
+import { INDEX_SUFFIX, LogPaths } from '../../log/segments/log-paths.ts';
 import {
   decodeSegmentHeader,
   type LogNames,
@@ -113,7 +113,9 @@ export async function viewStore(disk: ReadDisk, directory: string): Promise<Stor
     note: noteIn(ring, base),
     segments,
     names: superblock.newest?.identity ?? (await namesIn(disk, segments)),
-    strays: names.filter((name) => parseSegmentFileName(name) === null),
+    strays: names.filter(
+      (name) => parseSegmentFileName(name) === null && !name.endsWith(INDEX_SUFFIX),
+    ),
     leftovers,
     quarantine: await disk.list(paths.quarantine),
     derived: await viewDerived(disk, directory),
