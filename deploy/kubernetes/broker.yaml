@@ -104,9 +104,9 @@ spec:
             - { name: remoting, containerPort: 10911 }
             - { name: raft, containerPort: 10912 }
             - { name: http, containerPort: 9910 }
-          # After a crash the log is read before it serves.
-          startupProbe: { httpGet: { path: /livez, port: http }, periodSeconds: 5, failureThreshold: 120 }
-          livenessProbe: { httpGet: { path: /livez, port: http }, periodSeconds: 10, failureThreshold: 6 }
+          # /livez answers during a start of any length. It is closed only while a new node joins its group.
+          startupProbe: { httpGet: { path: /livez, port: http }, periodSeconds: 5, timeoutSeconds: 5, failureThreshold: 120 }
+          livenessProbe: { httpGet: { path: /livez, port: http }, periodSeconds: 10, timeoutSeconds: 5, failureThreshold: 6 }
           readinessProbe: { httpGet: { path: /readyz, port: http }, periodSeconds: 5 }
           # Move clients away before a stop and back after a start. Both commands need a majority, so their
           # failure must not block the pod.

@@ -1,5 +1,7 @@
 /** Collects refusals and uses of old secrets. Each node knows only its own. */
+
 import type { AccessMode, AccessRefusal } from '../protocol/broker-api.ts';
+import { BrokerError } from '../protocol/broker-error.ts';
 import type { OldSecretUse } from '../protocol/requests/access.ts';
 import type { MqClient } from './mq-client.ts';
 
@@ -22,8 +24,8 @@ export async function accessReports(
     nodes.map(async (known) => {
       const node = known.nodeId ?? known.raft;
       const answer = await client.askNode(known, { kind: 'accessReport' }, signal);
-      if (typeof answer === 'string')
-        return { node, mode: null, refusals: [], oldSecretUses: [], why: answer };
+      if (answer instanceof BrokerError)
+        return { node, mode: null, refusals: [], oldSecretUses: [], why: answer.message };
       const { mode, refusals, oldSecretUses } = answer;
       return { node, mode, refusals, oldSecretUses, why: '' };
     }),

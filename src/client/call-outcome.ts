@@ -1,6 +1,7 @@
 /** What a broker's reply, or the lack of one, means for a call: an answer, another attempt, or an error. */
 
 import { unreachable } from '../base/assert.ts';
+import type { TaskReport } from '../base/task-progress.ts';
 import {
   BrokerError,
   type BrokerReply,
@@ -9,6 +10,15 @@ import {
 } from '../protocol/broker-api.ts';
 import { SERVES_NOBODY } from '../protocol/requests/security.ts';
 import { type AttemptOutcome, attemptsText, type FailedAttempt } from './rounds.ts';
+
+/** The refusal of a node that is starting, with what it is doing. */
+export class NodeStarting extends BrokerError {
+  readonly tasks: readonly TaskReport[];
+  constructor(message: string, tasks: readonly TaskReport[]) {
+    super('busy', message);
+    this.tasks = tasks;
+  }
+}
 
 export function unknownOutcome({ kind }: BrokerRequest): BrokerError {
   const why = 'No answer came, and whether it took effect is unknown: look before you ask again';
@@ -23,6 +33,8 @@ export function outcomeOf(reply: BrokerReply): AttemptOutcome<BrokerResponse, Br
     case 'notLeader':
       return troubled('busy', `It does not lead term ${reply.term}`);
     case 'failure':
+      if (reply.tasks !== undefined)
+        return { kind: 'trouble', trouble: new NodeStarting(reply.message, reply.tasks) };
       if (reply.message.startsWith(SERVES_NOBODY)) return troubled('busy', reply.message);
       if (reply.code !== 'timeout' && reply.code !== 'busy' && reply.code !== 'quotaExceeded') {
         throw new BrokerError(reply.code, reply.message);

@@ -1,4 +1,5 @@
 /** The newest audit records of a whole cluster. Each node keeps its own trail, so all of them are asked. */
+import { BrokerError } from '../protocol/broker-error.ts';
 import { AUDIT_RECORDS_MAX, type AuditEntry, type AuditQuery } from '../protocol/requests/audit.ts';
 import type { MqClient } from './mq-client.ts';
 import type { KnownNode } from './node-directory.ts';
@@ -21,8 +22,8 @@ export async function clusterAudit(
     nodes.map(async (known): Promise<ClusterAudit> => {
       const node = known.nodeId ?? known.raft;
       const answer = await client.askNode(known, { kind: 'auditSearch', ...query }, signal);
-      if (typeof answer === 'string')
-        return { records: [], hasOlder: false, problems: [{ node, why: answer }] };
+      if (answer instanceof BrokerError)
+        return { records: [], hasOlder: false, problems: [{ node, why: answer.message }] };
       const { damagedCount, hasOlder, records } = answer;
       const why = `damaged or altered records: ${damagedCount}. Run mq-raft audit verify there`;
       return {

@@ -3,7 +3,10 @@
  * (never started, or silent for long) are found through the peers of those that answer, so that a
  * node which is down is shown as down instead of missing.
  */
-import type { NodeReport } from '../protocol/broker-api.ts';
+
+import type { TaskReport } from '../base/task-progress.ts';
+import { BrokerError, type NodeReport } from '../protocol/broker-api.ts';
+import { NodeStarting } from './call-outcome.ts';
 import type { MqClient } from './mq-client.ts';
 import type { KnownGroup, KnownNode, NameServerReport } from './node-directory.ts';
 
@@ -28,6 +31,8 @@ export interface MemberStatus {
   /** null: the node did not answer; see `why`. */
   readonly report: NodeReport | null;
   readonly why: string;
+  /** Its long tasks, also while it is starting and has no report. */
+  readonly tasks?: readonly TaskReport[] | undefined;
 }
 
 /** @throws NoNodesKnown */
@@ -61,7 +66,7 @@ async function groupStatus(
   };
 }
 
-async function memberStatus(
+export async function memberStatus(
   client: MqClient,
   node: KnownNode,
   signal?: AbortSignal,
@@ -71,11 +76,14 @@ async function memberStatus(
     const why = 'It has never connected to another node, so its address is unknown';
     return { nodeId: node.nodeId ?? '', raft, grpc, http, report: null, why };
   }
-  const answer = await client.nodeReport(node, signal);
-  if (typeof answer === 'string') {
-    return { nodeId: node.nodeId ?? raft, raft, grpc, http, report: null, why: answer };
+  const answer = await client.askNode(node, { kind: 'status' }, signal);
+  if (answer instanceof BrokerError) {
+    const [nodeId, why] = [node.nodeId ?? raft, answer.message];
+    const tasks = answer instanceof NodeStarting ? answer.tasks : undefined;
+    return { nodeId, raft, grpc, http, report: null, why, tasks };
   }
-  return { nodeId: answer.nodeId, raft, grpc, http, report: answer, why: '' };
+  const { status: report } = answer;
+  return { nodeId: report.nodeId, raft, grpc, http, report, why: '', tasks: report.tasks };
 }
 
 function peersBeyond(asked: readonly MemberStatus[]): readonly KnownNode[] {

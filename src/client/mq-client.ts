@@ -29,7 +29,6 @@ import {
   type MessageBrowseRequest,
   type MessageFindRequest,
   type MessageTraceRequest,
-  type NodeReport,
   type OutgoingMessage,
   type PurgePlan,
   type QueueReset,
@@ -354,22 +353,16 @@ export class MqClient {
   }
 
   /** Asks only this node. @returns the reason if it does not answer */
-  async nodeReport(node: KnownNode, signal?: AbortSignal): Promise<NodeReport | string> {
-    const answer = await this.askNode(node, STATUS, signal);
-    return typeof answer === 'string' ? answer : answer.status;
-  }
-
-  /** Asks only this node. @returns the reason if it does not answer */
   async askNode<R extends BrokerRequest>(
     node: KnownNode,
     request: R,
     signal: AbortSignal = new AbortController().signal,
     leftMs = STATUS_TIMEOUT_MS,
-  ): Promise<AnswerTo<R> | string> {
+  ): Promise<AnswerTo<R> | BrokerError> {
     const outcome = await this.#attempt(node, request, { leftMs, isRetry: false }, signal);
     if (outcome.kind === 'answer') return checkedAnswer(request, outcome.answer);
     signal.throwIfAborted();
-    return outcome.trouble.message;
+    return outcome.trouble;
   }
 
   close(): void {
@@ -480,5 +473,3 @@ export class MqClient {
     }
   }
 }
-
-const STATUS = { kind: 'status' } as const;

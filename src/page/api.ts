@@ -5,6 +5,7 @@
  * The API is private to the page of the same version. Programs should use `-o json` of the command line.
  */
 
+import type { TaskReport } from '../base/task-progress.ts';
 import type { ClusterAudit } from '../client/cluster-audit.ts';
 import type { ClusterStatus } from '../client/cluster-status.ts';
 import type { Located } from '../client/every-group.ts';
@@ -130,6 +131,7 @@ export interface NodeRow {
   readonly state: NodeState;
   /** Why the node does not answer or is unhealthy; empty if it is fine. */
   readonly why: string;
+  readonly tasks: readonly TaskReport[];
   /** What other machines can do there without credentials; null if nothing. */
   readonly exposure: string | null;
   /** Set only when its TLS certificate expires soon. */

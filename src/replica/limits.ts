@@ -30,6 +30,8 @@ export const APPLY_TURN_MS_MAX = 10;
 export const APPLY_READ_SIZE_BYTES_MAX = 4 * MIB;
 /** A follower puts off applying until it has received this much, or until the next tick. */
 export const APPLY_DEFERRED_SIZE_BYTES_MAX = 64 * KIB;
+/** Committed entries that wait this long to be copied or applied are reported as a task. */
+export const BACKLOG_AGE_MS_MIN = 1_000;
 /**
  * Derived state is committed to its database after this many entries, bytes or milliseconds. At most two batches are
  * in memory: one being committed and one growing.

@@ -9,7 +9,7 @@
  * Sources: Raft thesis 10.2.1 (the leader writes and sends in parallel); hazards H14, H29.
  */
 import { assert, unreachable } from '../base/assert.ts';
-import type { NodeId } from '../base/units.ts';
+import { LogIndex, type NodeId } from '../base/units.ts';
 import { chainCrcOf } from '../protocol/log/entry-codec.ts';
 import type { ReceivedEntry } from '../protocol/nodes/peer-codec.ts';
 import type {
@@ -74,6 +74,8 @@ export class RaftLoop {
   readonly packer: Packer;
   /** null: this replica has no snapshots, and its log is never compacted. */
   readonly snapshots: SnapshotCoordinator | null;
+  /** The highest that a leader has announced; for progress reports only. */
+  leaderCommitIndex = LogIndex(0);
   readonly #rebuilder: StateRebuilder | null;
   readonly #options: RaftLoopOptions;
   readonly #core: RaftCore;
@@ -323,6 +325,8 @@ export class RaftLoop {
 
   #onMessage(from: NodeId, message: Message, received: readonly ReceivedEntry[]): void {
     this.snapshots?.onHeard(from);
+    if (message.kind === 'appendRequest' && message.commitIndex > this.leaderCommitIndex)
+      this.leaderCommitIndex = message.commitIndex;
     this.feed({ kind: 'receive', from, message }, { received });
   }
 

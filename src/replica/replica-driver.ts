@@ -9,7 +9,9 @@
  *
  * Sources: hazards H11, H26, H29.
  */
+
 import { CorruptionError, FatalError } from '../base/errors.ts';
+import type { TaskProgress } from '../base/task-progress.ts';
 import type { LogIndex, NodeId, Term } from '../base/units.ts';
 import type { Timer } from '../io/clock.ts';
 import { payloadSizeBytesMax } from '../raft/entry.ts';
@@ -42,6 +44,7 @@ import type {
 } from './replica.ts';
 import type { ReplicaMetrics, ReplicaParts, RunningReplica } from './replica-options.ts';
 import { logExtentOf, replicaStatus } from './replica-status.ts';
+import { ReplicaTasks } from './replica-tasks.ts';
 import type { SnapshotAnswers } from './snapshot/snapshot-port.ts';
 import type { SnapshotKeeper } from './snapshot/snapshot-taker.ts';
 import { Ticker } from './ticker.ts';
@@ -69,6 +72,7 @@ export class ReplicaDriver implements RunningReplica {
   readonly #roleListeners: ((status: ReplicaStatus) => void)[] = [];
   readonly #timers = new Set<Timer>();
   readonly #backups: BackupSource | null;
+  readonly #tasks: ReplicaTasks;
   #packScheduled = false;
   #halted = false;
   #closing: Promise<void> | null = null;
@@ -110,6 +114,7 @@ export class ReplicaDriver implements RunningReplica {
         onFatal: (error) => this.#fail(error),
       },
     });
+    this.#tasks = new ReplicaTasks(clock);
     this.#backups = this.#createBackups();
     this.#watchdog = new DiskWatchdog(log.diskStats, options.onEvent);
     const linkOf = (peer: NodeId) => options.transport.linkOf(peer);
@@ -157,6 +162,12 @@ export class ReplicaDriver implements RunningReplica {
     const linkOf = (peer: NodeId) => transport.linkOf(peer);
     const { isRemoved } = this.#removal;
     return replicaStatus({ core: this.#core.status(), log, state, install, linkOf, isRemoved });
+  }
+
+  tasks(): readonly TaskProgress[] {
+    const { snapshots, leaderCommitIndex } = this.#raftLoop;
+    const backlogs = this.#tasks.look(this.status(), leaderCommitIndex);
+    return [...(snapshots?.tasks ?? []), ...this.repair.tasks, ...backlogs];
   }
 
   metrics(): ReplicaMetrics {

@@ -1,5 +1,6 @@
 /** What a replica is started from, and what it offers beyond the contract in replica.ts. */
 import type { RandomSource } from '../base/random-source.ts';
+import type { TaskProgress } from '../base/task-progress.ts';
 import type { LogIndex, NodeId } from '../base/units.ts';
 import type { Clock } from '../io/clock.ts';
 import type { AlarmId } from '../raft/effects.ts';
@@ -58,6 +59,8 @@ export interface ReplicaOptions {
   /** Called at most once. The replica has halted; the owner ends the process. */
   readonly onFatal: (error: Error) => void;
   readonly onEvent: (event: ReplicaEvent) => void;
+  /** Progress of the work before `startReplica` resolves. Later work is in `RunningReplica.tasks`. */
+  readonly onStartProgress?: (progress: TaskProgress) => void;
 }
 
 /** The options with derived state that can be replaced. */
@@ -118,6 +121,8 @@ export interface ReplicaMetrics {
 
 export interface RunningReplica extends Replica {
   metrics(): ReplicaMetrics;
+  /** The long tasks that run now. Call it regularly: a backlog is noticed by comparing calls. */
+  tasks(): readonly TaskProgress[];
   readonly repair: LiveRepair;
   /** null for a replica without snapshots. */
   readonly snapshotAnswers: SnapshotAnswers | null;

@@ -127,6 +127,7 @@ async function rebuild(options: ReplicaParts, commitIndex: LogIndex): Promise<vo
     files,
     beforeSwitch: async () => {},
     onRebuilt: ({ appliedIndex }) => onEvent({ kind: 'stateRebuilt', index: appliedIndex }),
+    onProgress: options.onStartProgress,
     onFatal: (error) => failures.push(error),
   });
   rebuilder.commitTo(commitIndex);
@@ -136,11 +137,14 @@ async function rebuild(options: ReplicaParts, commitIndex: LogIndex): Promise<vo
 
 /** Resolves when everything up to `target` is applied and in the database. */
 function replay(options: ReplicaParts, target: LogIndex): Promise<void> {
-  const { log, state, clock } = options;
+  const { log, state, clock, onStartProgress } = options;
+  const from = state.appliedIndex;
   return new Promise((resolve, reject) => {
     const onReady = () => {
       try {
         applyLoop.runSlice();
+        const done = state.appliedIndex - from;
+        onStartProgress?.({ kind: 'replay', unit: 'entries', done, total: target - from });
         if (state.appliedIndex === target) resolve(applyLoop.close());
       } catch (error) {
         // Every error goes to the caller of `startReplica`.

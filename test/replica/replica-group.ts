@@ -1,7 +1,9 @@
 /** A group of replicas in one process: production code on stores, network and clock in memory. */
+
 import assert from 'node:assert/strict';
 import { concatBytes } from '../../src/base/bytes.ts';
 import { KIB } from '../../src/base/sizes.ts';
+import type { TaskProgress } from '../../src/base/task-progress.ts';
 import { LogIndex, NodeId } from '../../src/base/units.ts';
 import { isJoint, type Membership, type MembershipStep } from '../../src/raft/membership.ts';
 import type { PeerEvent } from '../../src/replica/peers/peer-transport.ts';
@@ -45,6 +47,7 @@ export interface RunningNode {
   readonly transport: MemoryPeers;
   readonly replica: RunningReplica;
   readonly events: ReplicaEvent[];
+  readonly startProgress: TaskProgress[];
   readonly peerEvents: PeerEvent[];
   readonly failures: Error[];
   readonly snapshots: SnapshotFiles;
@@ -130,6 +133,7 @@ export class ReplicaGroup {
       nodeId,
       log,
       events: [],
+      startProgress: [],
       peerEvents: [],
       failures: [],
       snapshots,
@@ -166,6 +170,7 @@ export class ReplicaGroup {
       random: new Prng(this.#options.seed ?? 1, `${nodeId}-${log.recovered.bootCount}`),
       onFatal,
       onEvent: (event) => node.events.push(event),
+      onStartProgress: (progress) => node.startProgress.push(progress),
     });
     const running = Object.assign(node, { replica, transport });
     if (replica.snapshotAnswers !== null) this.transfers.join(nodeId, replica.snapshotAnswers);

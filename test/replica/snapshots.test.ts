@@ -107,6 +107,8 @@ test('a replica with a compacted log starts again, with its database and without
     if (isLost) await group.kvs.get(NodeId('n1'))!.clear();
     const node = await group.start(NodeId('n1'));
     assert.equal(kindsOf(node).includes('stateRebuilt'), isLost);
+    const steps = [...new Set(node.startProgress.map(({ kind }) => kind))];
+    assert.deepEqual(steps, isLost ? ['snapshot-install', 'rebuild', 'replay'] : ['replay']);
     assert.equal(statusOf(node).firstIndex, first);
     await assertSame(group);
   }
@@ -137,6 +139,37 @@ test('a follower that was away while the log was compacted catches up by a snaps
   assert.equal(statusOf(node).install, null);
   await send(group, 30);
   await assertSame(group);
+  await group.stopAll();
+});
+
+test('a follower shows its catch-up itself, until it has what the leader has committed', async () => {
+  const group = await startedGroup();
+  const node = group.node(group.nodeIds.find((id) => id !== group.serving!.nodeId)!);
+  await group.allApplied();
+  node.log.holding = true;
+  await send(group, 5);
+  await group.until('it reports a task', () => node.replica.tasks().length > 0);
+  // The last entry came before it was committed.
+  assert.deepEqual(node.replica.tasks(), [
+    { kind: 'catch-up', unit: 'entries', done: 0, total: 4 },
+  ]);
+  node.log.release();
+  await group.allApplied();
+  assert.deepEqual(node.replica.tasks(), []);
+  await group.stopAll();
+});
+
+test('a follower shows the download of a snapshot, and no task once it is installed', async () => {
+  const group = await startedGroup();
+  const node = await group.start(await withLaggard(group));
+  const kinds = new Set<string>();
+  node.events.push = (...events) => {
+    for (const { kind } of node.replica.tasks()) kinds.add(kind);
+    return Array.prototype.push.apply(node.events, events);
+  };
+  await assertSame(group);
+  assert.ok(kinds.has('snapshot-download') && kinds.has('rebuild'), [...kinds].join());
+  assert.deepEqual(node.replica.tasks(), []);
   await group.stopAll();
 });
 

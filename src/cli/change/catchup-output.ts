@@ -1,4 +1,5 @@
 /** Catch-up progress of a new member. */
+import { remainingText } from '../../base/task-progress.ts';
 import type { CatchupReport } from '../../protocol/admin/admin-report.ts';
 import { jsonLine } from '../output/json.ts';
 import { sizeText } from '../output/log-words.ts';
@@ -39,14 +40,4 @@ export function catchupJson(report: CatchupReport): object {
     bytesPerSecond,
     remainingMs,
   };
-}
-
-/** `8 s`, `12 min`, `2 h 18 min`. */
-export function remainingText(ms: number): string {
-  const seconds = Math.ceil(ms / 1000);
-  if (seconds < 120) return `${seconds} s`;
-  const minutes = Math.ceil(seconds / 60);
-  if (minutes < 120) return `${minutes} min`;
-  const hours = `${Math.floor(minutes / 60)} h`;
-  return minutes % 60 === 0 ? hours : `${hours} ${minutes % 60} min`;
 }

@@ -1,4 +1,5 @@
 /** A plan and its checks. Each step shows its quorums and how many failures the group survives while it runs. */
+import { remainingText } from '../../base/task-progress.ts';
 import type { ChangedResponse, JoinTicket } from '../../protocol/admin/admin.ts';
 import type { Check, Plan, PlanStep, QuorumArithmetic } from '../../protocol/admin/admin-plan.ts';
 import { jsonLine } from '../output/json.ts';
@@ -17,7 +18,7 @@ import {
 import type { WrittenMachine } from '../production/production-directory.ts';
 import { neededFiles, protectionOfNode, securityFlags } from '../production/security-flags.ts';
 import { ADD_NAME_SERVERS, servingFlags } from '../production/serving-flags.ts';
-import { catchupJson, remainingText } from './catchup-output.ts';
+import { catchupJson } from './catchup-output.ts';
 
 const STEP_COLUMNS: readonly Column[] = [
   { title: '', align: 'right' },

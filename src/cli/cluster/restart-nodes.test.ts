@@ -1,5 +1,6 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
+import { reportOf } from '../../../test/cli/memory-environment.ts';
 import {
   aChanged,
   aCheck,
@@ -10,6 +11,7 @@ import {
 } from '../../../test/cli/memory-group.ts';
 import { NodeId } from '../../base/units.ts';
 import type { AdminRequest, AdminResponse } from '../../protocol/admin/admin.ts';
+import { CLI_EXIT } from '../invocation/exit-codes.ts';
 
 const IDS = ['n1', 'n2', 'n3'].map(NodeId);
 const UPTIME_MS = 86_400_000;
@@ -31,6 +33,8 @@ class Restartable {
     const { clock } = this.group.terminal;
     for (const id of IDS) this.#boots.set(id, { count: 7, atMs: clock.wallMs() - UPTIME_MS });
     this.group.answerQuestion = (request, address) => this.#answer(request, address);
+    this.group.terminal.cluster.answer = (_, address) =>
+      reportOf(address.replace(/^10\.0\.0\.(\d).*/, 'n$1:raft'));
   }
 
   restart(id: NodeId): void {
@@ -109,6 +113,40 @@ test('with a command, each node is drained, restarted and undrained, the leader 
   match(terminal.stdout.text, /done: n2, n3, n1 restarted/);
   match(nodes.text, /drained: no client needs it\nn2: restart n2 at/);
 });
+
+const START_MINUTES = 25;
+
+for (const [what, doneAt, exit] of [
+  ['waits for a node whose start advances', (minute: number) => minute, 0],
+  ['gives up a node whose start stands still', () => 1, CLI_EXIT.pending],
+  ['gives up a node whose start begins again and again', (at: number) => at % 3, CLI_EXIT.pending],
+] as const) {
+  test(`it ${what}`, async () => {
+    const nodes = new Restartable();
+    const { terminal } = nodes.group;
+    const { clock, cluster } = terminal;
+    const { answer, answerAdmin } = cluster;
+    let startedAtMs = Number.NEGATIVE_INFINITY;
+    const refusalAt = (address: string) => {
+      const minute = Math.floor((clock.monotonicMs() - startedAtMs) / 60_000);
+      if (!address.startsWith('10.0.0.2') || minute >= START_MINUTES) return null;
+      const task = { kind: 'replay', unit: 'entries', done: doneAt(minute), total: START_MINUTES };
+      const tasks = [{ ...task, perSecond: 0, remainingMs: null }];
+      return { kind: 'failure', code: 'busy', message: 'Starting', tasks } as const;
+    };
+    cluster.answer = (request, address) => refusalAt(address) ?? answer(request, address);
+    cluster.answerAdmin = (call, address) => refusalAt(address) ?? answerAdmin(call, address);
+    terminal.onCommand = ([, node = '']) => {
+      if (node === 'n2') startedAtMs = clock.monotonicMs();
+      nodes.restart(NodeId(node));
+      return null;
+    };
+    const running = nodes.group.run('rolling-restart', ...COMMAND);
+    await clock.advanceSettling((START_MINUTES + 1) * 60_000);
+    equal(await running, exit);
+    match(nodes.text, /^n2: replay: 1 of 25 entries/m);
+  });
+}
 
 test('without one, it says which process, and notices its restart by itself', async () => {
   const nodes = new Restartable();

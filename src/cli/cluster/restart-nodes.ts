@@ -5,7 +5,12 @@
  * Progress is derived from the group: which nodes are drained, and when their processes started. An interrupted run
  * therefore resumes from its start time alone.
  */
+
+import { taskText } from '../../base/task-progress.ts';
 import type { NodeId } from '../../base/units.ts';
+import { memberStatus } from '../../client/cluster-status.ts';
+import type { KnownNode } from '../../client/node-directory.ts';
+import { TaskWatch } from '../../client/task-watch.ts';
 import { delay } from '../../io/pause.ts';
 import {
   type AdminChange,
@@ -26,7 +31,7 @@ import { hasStarted, missingWithout, nextToRestart } from './restart-order.ts';
 const LOOK_INTERVAL_MS = 1_000;
 /** Polls may fail during an election or after a lost connection. */
 const FAILURES_MAX = 30;
-/** Time for a restarted process to answer; it reads part of its log at startup. */
+/** Time for a restarted process to answer. Like the next one, it begins anew whenever a task of the node advances. */
 const RESTART_MS_MAX = 10 * 60_000;
 /** Time for a restarted node to catch up. */
 const GATE_MS_MAX = 60 * 60_000;
@@ -86,7 +91,7 @@ export class RollingRestart {
       if (nodeId === null) return;
       const isBack = hasStarted(startedAt(nodeId), this.#sinceMs);
       if (!isBack) await this.#restart(memberOf(report, nodeId));
-      await this.#untilWhole(nodeId);
+      await this.#untilWhole(memberOf(report, nodeId));
       await this.#change({ kind: 'undrain', nodeId }, `undraining ${nodeId}`);
       this.#progress.say(`${nodeId}: undrained`);
     }
@@ -99,7 +104,8 @@ export class RollingRestart {
     const { sentence } = await this.#change({ kind: 'drain', nodeId }, `draining ${nodeId}`);
     this.#progress.say(`drained: ${sentence}`);
     // Draining takes time, and another node may have failed meanwhile.
-    await this.#until(`the group to have a quorum without ${nodeId}`, GATE_MS_MAX, async () =>
+    const quorum = `the group to have a quorum without ${nodeId}`;
+    await this.#until(quorum, GATE_MS_MAX, null, async () =>
       missingWithout(await this.#members(), nodeId),
     );
     const leftAtMs = clock.monotonicMs();
@@ -138,7 +144,7 @@ export class RollingRestart {
     patienceMs: number,
   ): Promise<void> {
     const { nodeId } = member;
-    await this.#until(`${nodeId} to be started again`, patienceMs, async () => {
+    await this.#until(`${nodeId} to be started again`, patienceMs, member, async () => {
       const health = await this.#health(member);
       if (health === null) return `${nodeId} is down, waiting for its process`;
       const isNew = before === null || health.bootCount !== before.bootCount;
@@ -147,8 +153,9 @@ export class RollingRestart {
   }
 
   /** Waits until the checks of a rolling restart pass, so that any voter can be stopped next. */
-  async #untilWhole(nodeId: NodeId): Promise<void> {
-    await this.#until(`the group to be healthy with ${nodeId}`, GATE_MS_MAX, async () => {
+  async #untilWhole(member: MemberReport): Promise<void> {
+    const { nodeId } = member;
+    await this.#until(`the group to be healthy with ${nodeId}`, GATE_MS_MAX, member, async () => {
       const failed = await this.#failedChecks();
       return failed[0] === undefined
         ? null
@@ -156,23 +163,34 @@ export class RollingRestart {
     });
   }
 
-  /** @param look describes what is still missing; null when the wait is over */
+  /**
+   * @param watched the node whose long tasks are shown, and extend the wait while they advance
+   * @param look describes what is still missing; null when the wait is over
+   */
   async #until(
     what: string,
     patienceMs: number,
+    watched: MemberReport | null,
     look: () => Promise<string | null>,
   ): Promise<void> {
     const { environment, signal } = this.#invocation;
-    const untilMs = environment.clock.monotonicMs() + patienceMs;
+    const watch = new TaskWatch();
+    let untilMs = environment.clock.monotonicMs() + patienceMs;
     for (;;) {
       const missing = await this.#asking(look);
       if (missing === null) return;
-      this.#doing = missing;
+      const nodes =
+        watched === null
+          ? []
+          : [await memberStatus(this.#invocation.client(), nodeOf(watched), signal)];
+      if (watch.hasAdvanced(nodes)) untilMs = environment.clock.monotonicMs() + patienceMs;
+      const tasks = nodes.flatMap((node) => node.tasks ?? []).map(taskText);
+      this.#doing = tasks.length === 0 ? missing : `${watched?.nodeId}: ${tasks.join('; ')}`;
       if (environment.clock.monotonicMs() >= untilMs) {
         throw new CliError({
           exit: CLI_EXIT.pending,
           what: `rolling-restart: timed out after ${Math.round(patienceMs / 60_000)} min waiting for ${what}`,
-          why: missing,
+          why: this.#doing,
           todo: 'find the cause, then resume',
         });
       }
@@ -246,9 +264,9 @@ export class RollingRestart {
     return times;
   }
 
-  async #health({ nodeId, raftAddress }: MemberReport): Promise<NodeHealth | null> {
-    const node = { nodeId, raft: raftAddress, grpc: null, http: null };
-    const health = await this.#invocation.admin().nodeHealth(node, this.#invocation.signal);
+  async #health(member: MemberReport): Promise<NodeHealth | null> {
+    const { signal } = this.#invocation;
+    const health = await this.#invocation.admin().nodeHealth(nodeOf(member), signal);
     return typeof health === 'string' ? null : health;
   }
 
@@ -287,6 +305,10 @@ export class RollingRestart {
   get #since(): string {
     return new Date(this.#sinceMs).toISOString();
   }
+}
+
+function nodeOf({ nodeId, raftAddress }: MemberReport): KnownNode {
+  return { nodeId, raft: raftAddress, grpc: null, http: null };
 }
 
 function memberOf({ members }: MembersReport, nodeId: NodeId): MemberReport {

@@ -1,8 +1,9 @@
 /** The state of a cluster as text and as JSON. */
 
+import { type TaskReport, taskText } from '../../base/task-progress.ts';
 import type { ClusterStatus, GroupStatus, MemberStatus } from '../../client/cluster-status.ts';
 import { failuresSurvived } from '../../client/failures-survived.ts';
-import { lagOf, leaderOf, type NodeState, shownState } from '../../client/node-state.ts';
+import { lagOf, leaderOf, type NodeState, shownState, stateOf } from '../../client/node-state.ts';
 import type { MembersReport } from '../../protocol/admin/admin-report.ts';
 import type {
   CertificateReport,
@@ -81,10 +82,10 @@ function groupLines(
     leader === null
       ? paint('no leader: nothing can be sent or received', 'bad')
       : `leader ${leader.nodeId} in term ${leader.term}`;
-  const away = group.nodes
-    .filter(({ report }) => report === null)
-    .map(({ nodeId, why }) => `  ${nodeId}: ${why}`);
-  const troubles = [...away, ...group.nodes.flatMap((node) => integrityLines(node, paint))];
+  const troubles = [
+    ...group.nodes.flatMap(activityLines),
+    ...group.nodes.flatMap((node) => integrityLines(node, paint)),
+  ];
   const parkedCount = leader?.transactions?.parkedCount ?? 0;
   if (parkedCount > 0) troubles.push(paint(`  ${parkedText(parkedCount)}`, 'bad'));
   troubles.push(
@@ -103,6 +104,15 @@ function groupLines(
     ...requiredLines(group, columns),
     ...(troubles.length > 0 ? ['', ...troubles] : []),
   ];
+}
+
+/** Why a node does not answer, and its long tasks. */
+function activityLines(node: MemberStatus): readonly string[] {
+  const { nodeId, report, why, tasks = [] } = node;
+  // The reason of a starting node names its task too.
+  const isRepeated = tasks.length > 0 && stateOf(node, null) === 'starting';
+  const reasons = report === null && !isRepeated ? [why] : [];
+  return [...reasons, ...tasks.map(taskText)].map((line) => `  ${nodeId}: ${line}`);
 }
 
 /** The newest requirement that any node reports. */
@@ -248,7 +258,8 @@ function configJson(members: MembersReport): object {
 
 function nodeJson(node: MemberStatus, leader: NodeReport | null): object {
   const { report, raft, grpc, http } = node;
-  const base = { id: node.nodeId, state: shownState(node, leader), raft, grpc, http };
+  const tasks = (node.tasks ?? []).map(taskJson);
+  const base = { id: node.nodeId, state: shownState(node, leader), raft, grpc, http, tasks };
   if (report === null) return { ...base, why: node.why };
   const lag = lagOf(report, leader);
   return {
@@ -276,6 +287,11 @@ function nodeJson(node: MemberStatus, leader: NodeReport | null): object {
     nameConflict: report.nameConflict ?? null,
     certificate: report.certificate ? { expiresAt: isoTime(report.certificate) } : null,
   };
+}
+
+function taskJson({ kind, unit, done, total, perSecond, remainingMs }: TaskReport): object {
+  const counts = { done: String(done), total: total === null ? null : String(total) };
+  return { kind, unit, ...counts, perSecond, remainingMs };
 }
 
 function checkpointsJson({ lastIndex, agreedIndex, divergence }: CheckpointReport): object {

@@ -33,6 +33,29 @@ test('status shows a node that does not answer, and why', async () => {
   match(terminal.stdout.text, /\n {2}n3: n3:raft refused the connection\n/);
 });
 
+test('status shows the tasks of a starting node and of a running one', async () => {
+  const pace = { perSecond: 1, remainingMs: 40_000 };
+  const scan = { kind: 'log-scan', unit: 'bytes', done: 1024, total: 2048, ...pace };
+  const copy = { kind: 'catch-up', unit: 'entries', done: 5, total: 50, ...pace };
+  const terminal = new MemoryTerminal((_, address) => {
+    if (address === 'n1:raft') return reportOf(address);
+    if (address === 'n3:raft')
+      return { kind: 'failure', code: 'busy', message: 'Starting, log-scan', tasks: [scan] };
+    return answered({ kind: 'status', status: aNodeReport('n2', { tasks: [copy] }) });
+  });
+  equal(await terminal.run('status'), 0);
+  const lines = `- {2}starting
+
+  n2: catch-up: 5 of 50 entries \\(10 %\\), 40 s left
+  n3: log-scan: 1.00 KiB of 2.00 KiB \\(50 %\\), 40 s left
+`;
+  match(terminal.stdout.text, new RegExp(lines));
+  await terminal.run('status', '-o', 'json');
+  const { nodes } = JSON.parse(terminal.stdout.text.trim().split('\n').at(-1) ?? '').groups[0];
+  deepEqual(nodes[0].tasks, []);
+  deepEqual(nodes[2].tasks, [{ ...scan, done: '1024', total: '2048' }]);
+});
+
 test('status leaves out the sync times where the line would wrap', async () => {
   const terminal = new MemoryTerminal((_, address) => reportOf(address));
   terminal.cluster.down.add('n3:raft');
@@ -115,6 +138,7 @@ test('status -o json has the version and 64-bit numbers as strings', async () =>
     raft: 'n2:raft',
     grpc: 'n2:grpc',
     http: 'n2:http',
+    tasks: [],
     role: 'follower',
     serving: false,
     storeUuid: 'uuid-n2',

@@ -1,10 +1,10 @@
 /** The survivors, plan and possible loss of `unsafe-recover`. */
+import { remainingText } from '../../base/task-progress.ts';
 import type {
   LossBound,
   RecoveryPlan,
 } from '../../store/offline/disaster-recovery/recovery-plan.ts';
 import type { Survivor } from '../../store/offline/disaster-recovery/survivor.ts';
-import { remainingText } from '../change/catchup-output.ts';
 import { labelled } from '../output/log-words.ts';
 import { type Column, cell, type Paint, plural, printable, tableLines } from '../output/text.ts';
 

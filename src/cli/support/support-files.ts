@@ -92,11 +92,10 @@ async function nodeFiles(
   node: MemberStatus,
 ): Promise<readonly DiagnosticFile[]> {
   const { signal, timeoutMs } = invocation;
-  const answer =
-    node.report === null
-      ? node.why
-      : await invocation.client().askNode(node, { kind: 'diagnostics' }, signal, timeoutMs);
-  if (typeof answer === 'string') throw new BrokerError('timeout', answer);
+  if (node.report === null) throw new BrokerError('timeout', node.why);
+  const request = { kind: 'diagnostics' } as const;
+  const answer = await invocation.client().askNode(node, request, signal, timeoutMs);
+  if (answer instanceof BrokerError) throw new BrokerError('timeout', answer.message);
   return answer.files;
 }
 

@@ -1,8 +1,10 @@
 /** The data of `mq-raft top`: samples of the leaders' counters, and the rates between two of them. */
+
 import { joinActivities } from '../../client/activity.ts';
 import { clusterStatus, type GroupStatus } from '../../client/cluster-status.ts';
 import type { MqClient } from '../../client/mq-client.ts';
 import type { AnswerTo } from '../../protocol/broker-api.ts';
+import { BrokerError } from '../../protocol/broker-error.ts';
 import type { GroupActivity } from '../../protocol/requests/activity.ts';
 
 const REQUEST = { kind: 'activity', withTopics: true } as const;
@@ -42,7 +44,8 @@ export async function takeSample(client: MqClient, signal: AbortSignal): Promise
       const leader = status.nodes.find(({ nodeId }) => nodeId === status.leader);
       if (leader === undefined)
         return { status, activity: 'no leader: nothing can be sent or received' };
-      return { status, activity: await client.askNode(leader, REQUEST, signal) };
+      const answer = await client.askNode(leader, REQUEST, signal);
+      return { status, activity: answer instanceof BrokerError ? answer.message : answer };
     }),
   );
 }

@@ -1,8 +1,8 @@
 /**
- * Starts a broker from the bottom up: configuration, security, log, replica, and then the services (serving.ts).
- * It prints one JSON line on standard output when all listeners are open, and logs JSON lines on standard error.
+ * Starts a broker from the bottom up: configuration, security, the HTTP port, log, replica, and then the services
+ * (serving.ts). It prints one JSON line on standard output when all listeners are open, and logs JSON lines on
+ * standard error.
  */
-
 import { randomBytes, randomInt, randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { FatalError } from '../../base/errors.ts';
@@ -33,6 +33,7 @@ import {
   openDerivedState,
 } from '../../store/state/open-derived-state.ts';
 import { SnapshotFiles } from '../../store/state/snapshot/snapshot-files.ts';
+import type { TaskTracker } from '../monitoring/task-tracker.ts';
 import { saveCodeCacheSoon } from '../process/code-cache.ts';
 import { endWith, exitOnUncaught, exitWith, onStopSignal } from '../process/exit.ts';
 import { createLogger, type Logger } from '../process/logger.ts';
@@ -53,6 +54,7 @@ import { checkAdvertised } from './ports/advertised.ts';
 import { exposureOf, logExposure, openNodeAccess } from './security/node-access.ts';
 import { keepRequirement, openSecurity } from './security/open-security.ts';
 import { startServing } from './serving.ts';
+import { StartStage } from './start-stage.ts';
 import { type DiskCare, startDiskCare } from './storage/disk-care.ts';
 import { requireNoDivergence } from './storage/divergence-note.ts';
 import { repairFirst } from './storage/repair-stage.ts';
@@ -63,6 +65,7 @@ interface Tools {
   readonly clock: NodeClock;
   readonly logger: Logger;
   readonly care: DiskCare;
+  readonly tasks: TaskTracker;
 }
 
 /** Resolves when all listeners are open. The process then runs until a signal stops it. */
@@ -77,6 +80,7 @@ export async function runBroker(): Promise<void> {
   );
   const starting = new AbortController();
   const { signal } = starting;
+  // A stop during the start exits at once: every step of a start survives a crash.
   let stop = async (): Promise<void> => starting.abort();
   onStopSignal(asked.supervised, (why) => {
     logger.info({ event: 'process.stopping', why }, 'Stopping');
@@ -85,13 +89,18 @@ export async function runBroker(): Promise<void> {
 
   const clock = new NodeClock();
   const { options, tls, security, access } = await enterGroup(asked, clock, logger, signal);
-  const tools = { clock, logger, care: startDiskCare(options, clock, logger) };
+  const care = startDiskCare(options, clock, logger);
   await requireNoDivergence(new NodeDisk(), options.directory);
+  const copy = new StateCopy();
+  const gate = access.gate(copy);
+  const stage = new StartStage(options, { clock, logger, door: tls.door, access: gate, security });
+  const endpoint = await stage.begin();
+  const tools = { clock, logger, care, tasks: stage.tasks };
   const log = await openLog(options, tools).catch((error: unknown) => {
     if (!(error instanceof LogNeedsRepair)) throw error;
-    const repairTools = { options, clock, logger, signal, door: tls.door };
-    return repairFirst(error.repairer, { ...repairTools, access: access.gate(new StateCopy()) });
+    return repairFirst(error.repairer, { options, clock, logger, signal, access: gate, stage });
   });
+  stage.tasks.note(null);
   tls.keep();
   logger.info({ event: 'log.opened', ...recoveredFields(log) }, 'Opened the commit log');
   // The probe blocks, so it runs before Raft's timers start.
@@ -99,11 +108,10 @@ export async function runBroker(): Promise<void> {
   const transport = openTransport(options, log, tools);
   const onFatal = (error: Error): void => endWith(error, logger, () => stop());
   const replica = await startReplicaOf(options, log, transport, onFatal, tools);
+  stage.tasks.follow(() => replica.tasks());
   logRoles(logger, replica);
   security.follow(replica);
   logExposure(logger, exposureOf(options, security));
-  const copy = new StateCopy();
-  const gate = access.gate(copy);
   const serving = await startServing(options, {
     ...tools,
     replica,
@@ -112,6 +120,8 @@ export async function runBroker(): Promise<void> {
     security,
     access: gate,
     copy,
+    stage,
+    http: endpoint,
   });
 
   stop = () => {
@@ -152,7 +162,10 @@ async function enterGroup(
   return { options, tls, security, access };
 }
 
-async function openLog(options: BrokerOptions, { care, clock, logger }: Tools): Promise<CommitLog> {
+async function openLog(
+  options: BrokerOptions,
+  { care, clock, logger, tasks }: Tools,
+): Promise<CommitLog> {
   await refuseUnfinishedRecovery(care.logDisk, options.directory);
   const { clusterId, groupId, nodeId, segmentSizeBytes } = options;
   return openCommitLog(care.logDisk, {
@@ -167,6 +180,7 @@ async function openLog(options: BrokerOptions, { care, clock, logger }: Tools): 
         'a log index is damaged: reads are slower until the next start rebuilds it',
       ),
     mayAskPeers: options.members.some((member) => member.nodeId !== nodeId),
+    onScanProgress: (done, total) => tasks.note({ kind: 'log-scan', unit: 'bytes', done, total }),
     onFatal: exitWith,
   });
 }
@@ -200,7 +214,7 @@ async function startReplicaOf(
   log: CommitLog,
   transport: GrpcPeerTransport,
   onFatal: (error: Error) => void,
-  { clock, logger, care }: Tools,
+  { clock, logger, care, tasks }: Tools,
 ): Promise<RunningReplica> {
   const { clusterId, groupId, nodeId, directory } = options;
   const disk = care.stateDisk;
@@ -212,7 +226,7 @@ async function startReplicaOf(
     onEvent: (event) => onDerivedEvent(logger, event),
     roomWait: care.roomWait,
   };
-  const state = await openDerivedState(stateOptions);
+  const state = await openDerivedState({ ...stateOptions, onProgress: tasks.note });
   const files = await SnapshotFiles.open({
     disk,
     replicaDirectory: directory,
@@ -239,6 +253,7 @@ async function startReplicaOf(
     version: VERSION,
     onFatal,
     onEvent: (event) => logReplicaEvent(logger, event),
+    onStartProgress: tasks.note,
   });
 }
 

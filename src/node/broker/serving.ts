@@ -1,4 +1,5 @@
 /** Wires everything above the replica, opens the listeners, and stops them from the top down. */
+
 import { linkFront } from '../../broker/cluster/front-link.ts';
 import { type RunningRegistration, startRegistration } from '../../broker/cluster/registration.ts';
 import { createGrpcForwardTransport } from '../../broker/common/forward-transport.ts';
@@ -13,6 +14,7 @@ import type { NodeClock } from '../../io/node/node-clock.ts';
 import type { Departure } from '../../protocol/admin/admin-report.ts';
 import type { GrpcPeerTransport } from '../../replica/peers/grpc-peer-transport.ts';
 import type { RunningReplica } from '../../replica/replica-options.ts';
+import type { HttpEndpoint } from '../monitoring/endpoint.ts';
 import type { Logger } from '../process/logger.ts';
 import type { NodeTls } from '../process/node-tls.ts';
 import { type BrokerOptions, delaysOf, retentionOf } from './broker-options.ts';
@@ -27,11 +29,12 @@ import {
 } from './logging/leader-logging.ts';
 import { startAdmin } from './node-admin.ts';
 import { storeHostOf } from './ports/advertised.ts';
-import { openHttpPort } from './ports/http-port.ts';
+import { serveHttpPort } from './ports/http-port.ts';
 import { openEndpoints, openFront } from './ports/open-front.ts';
 import { openGateway } from './ports/open-gateway.ts';
 import { listenForPeers, peerServices } from './ports/peer-port.ts';
 import { exposureOf } from './security/node-access.ts';
+import type { StartStage } from './start-stage.ts';
 import type { DiskCare } from './storage/disk-care.ts';
 import { startIntegrity } from './storage/integrity.ts';
 
@@ -55,6 +58,8 @@ interface ServingTools {
   readonly access: AccessGate;
   /** Empty until serving starts. */
   readonly copy: StateCopy;
+  readonly stage: StartStage;
+  readonly http: HttpEndpoint;
 }
 
 /** Parts that start after their users. Each member holds a placeholder until then. */
@@ -80,14 +85,16 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
 
   const peers = peerServices(replica, integrity.verify, clock, logger);
   const parts = { ...doors, addresses: options.advertised, admin, broker, front, gateway, replica };
+  await tools.stage.end();
   const raftServer = await listenForPeers(options.raft, transport, gateway, peers, parts);
   const { messaging, remoting } = await openEndpoints(options, { ...parts, gateway: linked });
   late.departure = () => messaging.departure();
   let isStopping = false;
   lags.record();
-  const http = await openHttpPort(options, {
+  const http = serveHttpPort(tools.http, options, {
     ...services.clusterAccess,
-    ...doors,
+    clock,
+    security,
     admin,
     addresses: options.advertised,
     bodies,
@@ -110,6 +117,7 @@ export async function startServing(options: BrokerOptions, tools: ServingTools):
       raftServer.forceShutdown();
       care.stopWaiting();
       await integrity.stop();
+      tools.stage.tasks.close();
       await replica.close();
       await http.close();
       await care.close();
@@ -138,6 +146,7 @@ async function startServices(options: BrokerOptions, tools: ServingTools, late: 
     nameConflict: nameConflict(),
     exposure: exposureOf(options, security),
     security: security.report(),
+    tasks: tools.stage.tasks.reports(),
   });
   const forwards = createGrpcForwardTransport();
   const { front, nodes } = openFront(options, new GroupNodes(replica, forwards), tools);

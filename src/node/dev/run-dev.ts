@@ -2,6 +2,7 @@
  * `mq-raft dev`: runs a local cluster until Ctrl-C. Events go to standard error, one line each; only the banner or its
  * JSON goes to standard output.
  */
+
 import { resolve } from 'node:path';
 import { type DevView, devBanner, devJson, statusChanges } from '../../cli/dev/dev-banner.ts';
 import { CliError } from '../../cli/invocation/cli-error.ts';
@@ -13,6 +14,7 @@ import { type ClusterStatus, clusterStatus } from '../../client/cluster-status.t
 import type { MqClient } from '../../client/mq-client.ts';
 import type { KnownNode } from '../../client/node-directory.ts';
 import { stateOf } from '../../client/node-state.ts';
+import { TaskWatch } from '../../client/task-watch.ts';
 import type { Clock } from '../../io/clock.ts';
 import { choosePorts } from '../../io/node/ports.ts';
 import type { Child, ChildExit } from '../../io/node/process/child-processes.ts';
@@ -28,6 +30,7 @@ import {
   shownDirectory,
 } from './plan.ts';
 
+/** Begins anew whenever a long task of a node advances. */
 const READY_TIMEOUT_MS = 60_000;
 const READY_POLL_MS = 50;
 const WATCH_POLL_MS = 500;
@@ -226,12 +229,14 @@ class Dev {
   /** Waits until each broker group has a serving leader and every node answers. */
   async #ready(): Promise<ClusterStatus | null> {
     const { clock, interrupted } = this.#world;
-    const deadlineAtMs = clock.monotonicMs() + READY_TIMEOUT_MS;
+    const watch = new TaskWatch();
+    let deadlineAtMs = clock.monotonicMs() + READY_TIMEOUT_MS;
     while (!interrupted.aborted) {
       const status = await this.#status();
       if (status.groups.every(isSettled)) return status;
+      const nodes = status.groups.flatMap((group) => group.nodes);
+      if (watch.hasAdvanced(nodes)) deadlineAtMs = clock.monotonicMs() + READY_TIMEOUT_MS;
       if (clock.monotonicMs() > deadlineAtMs) {
-        const nodes = status.groups.flatMap((group) => group.nodes);
         const states = nodes.map((node) => `${node.nodeId} ${stateOf(node, null)}`);
         this.#say(`not ready after ${READY_TIMEOUT_MS / 1000} s: ${states.join(', ')}`);
         this.#say(`the logs are in ${this.#directory.logFolder}`);

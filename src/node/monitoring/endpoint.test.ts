@@ -161,9 +161,13 @@ async function setUp(t: TestContext): Promise<TestBed> {
   const start = async (listenAddress: string) => {
     const endpoint = await startHttpEndpoint({
       listenAddress,
+      access: openGate(),
+      tasks: () => node.integrity.tasks ?? [],
+      repair: () => null,
+    });
+    endpoint.serve({
       replica: node,
       isDraining: () => node.isDraining,
-      access: openGate(),
       sources: {
         counters,
         messaging: {
@@ -238,6 +242,24 @@ test('a healthy node is live and ready', async (t) => {
     const response = await get(path);
     deepEqual([response.status, await response.text()], [200, 'ok\n']);
   }
+});
+
+test('a task is in the metrics and beside the checks, and changes no verdict', async (t) => {
+  const { node, get } = await setUp(t);
+  const task = { kind: 'catch-up', unit: 'entries', done: 30, total: 120, perSecond: 10 };
+  node.integrity = { ...node.integrity, tasks: [{ ...task, remainingMs: 9_000 }] };
+  const line = '[~] catch-up: 30 of 120 entries (25 %), 9 s left\n';
+  equal(await (await get('/readyz')).text(), 'ok\n');
+  ok((await (await get('/readyz?verbose')).text()).endsWith(`${line}ok\n`));
+  node.lead(null);
+  equal(await (await get('/readyz')).text(), `[-] leader: no leader is known\n${line}failed\n`);
+  const metrics = await (await get('/metrics')).text();
+  deepEqual(metrics.match(/^mqraft_(task|starting).*/gm), [
+    'mqraft_starting 0',
+    'mqraft_task_done{task="catch-up",unit="entries"} 30',
+    'mqraft_task_size{task="catch-up",unit="entries"} 120',
+    'mqraft_task_remaining_seconds{task="catch-up",unit="entries"} 9',
+  ]);
 });
 
 const TROUBLES: readonly {

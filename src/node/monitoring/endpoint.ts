@@ -1,11 +1,13 @@
 /**
  * The HTTP endpoint for operators: the web page and its API below /api/, and /livez, /readyz and /metrics. Every
- * request gets an answer, and slow connections are closed.
+ * request gets an answer, and slow connections are closed. It opens before the log does; until `serve` it has only
+ * the probes and the metrics of the start.
  */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { FatalError } from '../../base/errors.ts';
+import type { TaskReport } from '../../base/task-progress.ts';
 import { BrokerError } from '../../broker/common/broker-api.ts';
 import type { AccessGate } from '../../broker/front/access/access-gate.ts';
 import { type EndpointLogger, SILENT_LOGGER } from '../../broker/front/endpoint-logger.ts';
@@ -20,7 +22,15 @@ import {
 } from '../../broker/front/http/http-access.ts';
 import { type ConnectionDoor, putInFront } from '../../io/grpc-server.ts';
 import { isLoopback } from '../../protocol/security/address-range.ts';
-import { type Check, healthText, liveChecks, type NodeView, readyChecks } from './health.ts';
+import {
+  type Check,
+  healthText,
+  liveChecks,
+  type NodeView,
+  type RepairState,
+  readyChecks,
+  startingCheck,
+} from './health.ts';
 import {
   CONNECTION_CHECK_MS,
   CONNECTION_COUNT_MAX,
@@ -33,6 +43,7 @@ import {
 } from './limits.ts';
 import { METRICS_CONTENT_TYPE } from './metrics-text.ts';
 import { type MetricsSources, NodeMetrics } from './node-metrics.ts';
+import { startingMetrics } from './task-metrics.ts';
 
 const TEXT_CONTENT_TYPE = 'text/plain; charset=utf-8';
 /** A base for parsing the path of a request; no host is looked at. */
@@ -41,29 +52,42 @@ const ANY_ORIGIN = 'http://node';
 export interface HttpEndpointOptions {
   /** `host:port`; port 0 picks one. */
   readonly listenAddress: string;
+  readonly tasks: () => readonly TaskReport[];
+  /** null unless the start is repairing the log. */
+  readonly repair: () => RepairState | null;
+  readonly logger?: EndpointLogger;
+  readonly access: AccessGate;
+  /** Adds HTTPS on the same port. */
+  readonly door?: ConnectionDoor | null;
+  /** Other machines get the page only over HTTPS. Read for each request. */
+  readonly requiresTls?: boolean;
+}
+
+/** A node that has started. */
+export interface ServedNode {
   readonly replica: NodeView;
   readonly sources: MetricsSources;
   /** True while the node is stopping. */
   readonly isDraining: () => boolean;
-  readonly logger?: EndpointLogger;
   /** Left out: there is no page. */
   readonly page?: PageSources;
-  readonly access: AccessGate;
-  /** Adds HTTPS on the same port. */
-  readonly door?: ConnectionDoor | null;
-  /** Other machines get the page only over HTTPS. */
-  readonly requiresTls?: boolean;
-  /** Why this node refuses all clients; null or absent if it serves. Read for each request, like `requiresTls`. */
+  /** Why this node refuses all clients; null or absent if it serves. Read for each request. */
   readonly refusal?: string | null;
 }
 
 export interface HttpEndpoint {
   /** `host:port` with the real port. */
   readonly address: string;
-  /** The text of `/metrics`. */
-  readonly metrics: () => Promise<string>;
+  /** Ends the start. Call it once. @returns a function that renders `/metrics` */
+  serve(node: ServedNode): () => Promise<string>;
   /** Cuts open connections. Idempotent. */
   close(): Promise<void>;
+}
+
+interface Served {
+  readonly node: ServedNode;
+  readonly api: PageApi | null;
+  readonly metrics: NodeMetrics;
 }
 
 /** @throws FatalError when the address cannot be listened on. */
@@ -77,8 +101,7 @@ export async function startHttpEndpoint(options: HttpEndpointOptions): Promise<H
   }
   const logger = options.logger ?? SILENT_LOGGER;
   const { access, door = null } = options;
-  const api = options.page === undefined ? null : new PageApi(options.page, access);
-  const metrics = new NodeMetrics(options.replica, options.sources);
+  let served: Served | null = null;
   const server = createServer(
     {
       maxHeaderSize: HEADER_SIZE_BYTES_MAX,
@@ -89,15 +112,7 @@ export async function startHttpEndpoint(options: HttpEndpointOptions): Promise<H
     },
     (request, response) => {
       const url = urlOf(request);
-      const serve = async (): Promise<void> => {
-        const redirect = options.requiresTls === true ? httpsRedirect(request, url) : null;
-        if (redirect !== null) return respond(request, response, redirect);
-        if (api !== null && url?.pathname.startsWith(API_PREFIX) === true)
-          return api.respond(request, response, url);
-        const refusal = access.isOn ? refusalPage(access, request, url?.pathname ?? '') : null;
-        respond(request, response, refusal ?? (await pageOf(request, url, options, metrics)));
-      };
-      serve().catch((err: unknown) => {
+      answer(request, response, url, { options, served }).catch((err: unknown) => {
         // A bug in a view must not end the broker.
         logger.error({ event: 'http.page_failed', err, path: url?.pathname }, 'Could not answer');
         response.destroy();
@@ -108,12 +123,7 @@ export async function startHttpEndpoint(options: HttpEndpointOptions): Promise<H
   server.maxConnections = CONNECTION_COUNT_MAX;
   server.maxRequestsPerSocket = REQUESTS_PER_CONNECTION_MAX;
   server.on('clientError', (_error: Error, socket: Socket) => refuseGarbage(socket));
-  try {
-    await listening(server, listen.host, listen.port, options.listenAddress);
-  } catch (error) {
-    metrics.close();
-    throw error;
-  }
+  await listening(server, listen.host, listen.port, options.listenAddress);
   // Accepting one connection failed, for example for lack of file descriptors. The server keeps listening.
   server.on('error', (err) => logger.warn({ event: 'http.accept', err }, 'Lost a connection'));
   const { port } = server.address() as AddressInfo;
@@ -121,9 +131,15 @@ export async function startHttpEndpoint(options: HttpEndpointOptions): Promise<H
   let closed: Promise<void> | null = null;
   return {
     address: `${host}:${port}`,
-    metrics: () => metrics.render(METRICS_SERIES_MAX),
+    serve: (node) => {
+      const api = node.page === undefined ? null : new PageApi(node.page, access);
+      const metrics = new NodeMetrics(node.replica, node.sources);
+      served = { node, api, metrics };
+      return () => metrics.render(METRICS_SERIES_MAX);
+    },
     close: () => {
-      closed ??= closeServer(server, metrics);
+      served?.metrics.close();
+      closed ??= closeServer(server);
       return closed;
     },
   };
@@ -141,25 +157,66 @@ function urlOf({ url = '' }: IncomingMessage): URL | null {
   return URL.canParse(url, ANY_ORIGIN) ? new URL(url, ANY_ORIGIN) : null;
 }
 
-async function pageOf(
+async function answer(
   request: IncomingMessage,
+  response: ServerResponse,
   url: URL | null,
-  options: HttpEndpointOptions,
-  metrics: NodeMetrics,
+  { options, served }: { readonly options: HttpEndpointOptions; readonly served: Served | null },
+): Promise<void> {
+  const { access } = options;
+  const send = (page: Page): void => respond(request, response, page);
+  const redirect = options.requiresTls === true ? httpsRedirect(request, url) : null;
+  if (redirect !== null) return send(redirect);
+  if (served?.api != null && url?.pathname.startsWith(API_PREFIX) === true)
+    return served.api.respond(request, response, url);
+  const isGuarded = served !== null && access.isOn;
+  const refusal = isGuarded ? refusalPage(access, request, url?.pathname ?? '') : null;
+  if (refusal !== null) return send(refusal);
+  const { method } = request;
+  if (method !== 'GET' && method !== 'HEAD')
+    return send(textPage(405, 'Only GET is served here\n'));
+  if (url === null) return send(textPage(400, 'Not a path\n'));
+  send(served === null ? startingPage(request, url, options) : await pageOf(url, options, served));
+}
+
+function startingPage(request: IncomingMessage, url: URL, options: HttpEndpointOptions): Page {
+  const { access, repair, tasks } = options;
+  switch (url.pathname) {
+    case '/livez':
+    case '/healthz':
+      return healthPage([], [], false);
+    case '/readyz':
+      return healthPage([startingCheck(repair())], tasks(), false);
+    case '/metrics':
+    case '/metrics/detailed': {
+      // No user is known yet, so only the cluster key passes. The refusal of a valid user must not be audited.
+      const needs = needsOfPage('GET', url.pathname);
+      const isOpen = access.mode !== 'enforce';
+      if (isOpen || access.objectionTo(askerOfRequest(access, request), needs) === null)
+        return metricsPage(startingMetrics(tasks(), repair()));
+      return textPage(503, 'The node is starting, and knows no users yet. Try /readyz\n');
+    }
+    default:
+      return textPage(503, 'The node is starting. Try /livez, /readyz or /metrics\n');
+  }
+}
+
+async function pageOf(
+  url: URL,
+  { tasks }: HttpEndpointOptions,
+  { node, metrics }: Served,
 ): Promise<Page> {
-  const method = request.method ?? '';
-  if (method !== 'GET' && method !== 'HEAD') return textPage(405, 'Only GET is served here\n');
-  if (url === null) return textPage(400, 'Not a path\n');
-  const file = options.page?.files.get(url.pathname);
+  const file = node.page?.files.get(url.pathname);
   if (file !== undefined) return filePage(file);
   const verbose = url.searchParams.has('verbose');
   switch (url.pathname) {
     case '/livez':
     case '/healthz':
-      return healthPage(liveChecks(options.replica), verbose);
+      return healthPage(liveChecks(node.replica), [], verbose);
     case '/readyz':
       return healthPage(
-        readyChecks(options.replica, options.isDraining(), options.refusal),
+        readyChecks(node.replica, node.isDraining(), node.refusal),
+        tasks(),
         verbose,
       );
     case '/metrics':
@@ -175,9 +232,13 @@ function metricsPage(body: string): Page {
   return { statusCode: 200, contentType: METRICS_CONTENT_TYPE, body };
 }
 
-function healthPage(checks: readonly Check[], verbose: boolean): Page {
+function healthPage(
+  checks: readonly Check[],
+  tasks: readonly TaskReport[],
+  verbose: boolean,
+): Page {
   const statusCode = checks.every(({ ok }) => ok) ? 200 : 503;
-  return textPage(statusCode, healthText(checks, verbose));
+  return textPage(statusCode, healthText(checks, tasks, verbose));
 }
 
 /** Forbids external resources, inline scripts and framing. */
@@ -261,8 +322,7 @@ function listening(server: Server, host: string, port: number, asked: string): P
   });
 }
 
-function closeServer(server: Server, metrics: NodeMetrics): Promise<void> {
-  metrics.close();
+function closeServer(server: Server): Promise<void> {
   return new Promise((resolve) => {
     server.close(() => resolve());
     server.closeAllConnections();

@@ -4,6 +4,7 @@
  */
 
 import { unreachable } from '../../base/assert.ts';
+import { type TaskReport, taskText } from '../../base/task-progress.ts';
 import type { Replica, ReplicaStatus } from '../../replica/replica.ts';
 import type { InstallStatus } from '../../replica/snapshot/snapshot-status.ts';
 import type { DiskStats } from '../../store/log/commit-log.ts';
@@ -16,6 +17,21 @@ export interface Check {
   readonly ok: boolean;
   /** The observed value, in words. */
   readonly detail: string;
+}
+
+/** What a log under repair lacks. */
+export interface RepairState {
+  /** In words: `entries 4 to 9`. */
+  readonly missing: string;
+  readonly missingCount: number;
+  /** null: unknown. */
+  readonly missingBytes: number | null;
+}
+
+/** The readiness of a node that has not opened all its ports yet. */
+export function startingCheck(repair: RepairState | null): Check {
+  if (repair === null) return { name: 'serving', ok: false, detail: 'the node is starting' };
+  return { name: 'log', ok: false, detail: `under repair, ${repair.missing} missing` };
 }
 
 /** Any answer already proves that the event loop runs. */
@@ -90,11 +106,16 @@ function diskCheck(replica: NodeView, stallMsMax: number): Check {
   };
 }
 
-/** One line per failed check, or per check. */
-export function healthText(checks: readonly Check[], verbose: boolean): string {
+/** One line per failed check, or per check, and one per task. A plain success is only `ok`: scripts compare it. */
+export function healthText(
+  checks: readonly Check[],
+  tasks: readonly TaskReport[],
+  verbose: boolean,
+): string {
   const failed = checks.filter(({ ok }) => !ok);
   const shown = verbose ? checks : failed;
   const lines = shown.map(({ name, ok, detail }) => `[${ok ? '+' : '-'}] ${name}: ${detail}`);
+  if (lines.length > 0) lines.push(...tasks.map((task) => `[~] ${taskText(task)}`));
   return `${[...lines, failed.length === 0 ? 'ok' : 'failed'].join('\n')}\n`;
 }
 

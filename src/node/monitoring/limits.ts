@@ -23,3 +23,10 @@ export const EVENT_LOOP_RESOLUTION_MS = 10;
 export const METRICS_SERIES_MAX = 500;
 /** The same at /metrics/detailed. */
 export const DETAILED_SERIES_MAX = 20_000;
+
+export const TASK_SAMPLE_MS = 1_000;
+/** The rate of a task is averaged over the last 10 s. */
+export const TASK_RATE_SAMPLE_COUNT = 11;
+/** A task that ends sooner is not logged. */
+export const TASK_LOG_GAP_MS_MIN = 2_000;
+export const TASK_LOG_GAP_MS_MAX = 60_000;

@@ -31,6 +31,7 @@ import {
 } from './message-metrics.ts';
 import { MetricsText, type Sample } from './metrics-text.ts';
 import { writeQuotas } from './quota-metrics.ts';
+import { writeTasks } from './task-metrics.ts';
 import { writeTraffic } from './traffic-metrics.ts';
 
 export interface MetricsSources {
@@ -84,8 +85,10 @@ export class NodeMetrics {
     this.#writeSnapshots(text, this.#sources.snapshots(), status);
     this.#writeDisk(text);
     this.#writeRoom(text, this.#sources.diskRoom());
-    this.#writeIntegrity(text, this.#sources.integrity());
-    writeHistory(text, this.#replica.state.admin.paused, this.#sources.integrity().nameConflict);
+    const integrity = this.#sources.integrity();
+    this.#writeIntegrity(text, integrity);
+    writeTasks(text, integrity.tasks ?? [], false);
+    writeHistory(text, this.#replica.state.admin.paused, integrity.nameConflict);
     const { counters, messaging } = this.#sources;
     writeMessages(text, counters, this.#replica);
     writeTransactions(text, counters, this.#replica);

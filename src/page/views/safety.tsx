@@ -1,9 +1,11 @@
 /** The home view: one sentence on the safety of each broker group. */
+
 import type { VNode } from 'preact';
+import { percentOf, type TaskReport } from '../../base/task-progress.ts';
 import type { BrokerGroupView, NodeRow, Overview } from '../api.ts';
 import { useAnswer } from '../ask.ts';
 import { Chart, type Point } from '../chart.tsx';
-import { countText, msText, rateText, sizeText, timeText } from '../format.ts';
+import { countText, durationText, msText, rateText, sizeText, timeText } from '../format.ts';
 import { useWords } from '../language.ts';
 import { Answered, type Column, Figure, Foreign, Mark, Table, type Tone } from '../parts.tsx';
 import { linkTo } from '../place.ts';
@@ -256,8 +258,9 @@ function nodeColumns(words: Words): readonly Column<NodeRow>[] {
 
 function NodeMark({ node }: { readonly node: NodeRow }): VNode {
   const { safety } = useWords();
-  const { isDrained, state, why } = node;
-  const tone = state === 'ready' ? 'good' : state === 'catching up' ? 'warn' : 'bad';
+  const { isDrained, state, tasks, why } = node;
+  const isPassing = state === 'catching up' || state === 'starting';
+  const tone = state === 'ready' ? 'good' : isPassing ? 'warn' : 'bad';
   const drained = isDrained ? `, ${safety.drained}` : '';
   return (
     <>
@@ -267,6 +270,18 @@ function NodeMark({ node }: { readonly node: NodeRow }): VNode {
           <Foreign text={why} />
         </span>
       )}
+      {tasks.map((task) => (
+        <TaskDetail key={task.kind} task={task} />
+      ))}
     </>
   );
+}
+
+function TaskDetail({ task }: { readonly task: TaskReport }): VNode {
+  const words = useWords();
+  const { kind, done, total, remainingMs } = task;
+  const parts = [words.safety.tasks[kind] ?? kind];
+  if (total !== null) parts.push(`${percentOf(done, total)} %`);
+  if (remainingMs !== null) parts.push(words.safety.timeLeft(durationText(remainingMs, words)));
+  return <span class="detail">{parts.join(', ')}</span>;
 }

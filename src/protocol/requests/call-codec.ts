@@ -5,8 +5,10 @@
  * A request that takes a feature level above the first has another number for each: `number + 100 * (level - 1)`.
  * So a program that does not know a field of it refuses the call, and does not overlook the field.
  */
+
 import { assert } from '../../base/assert.ts';
 import { CorruptionError } from '../../base/errors.ts';
+import type { TaskReport } from '../../base/task-progress.ts';
 import type { NodeId, Term } from '../../base/units.ts';
 import { CodecError, type MethodDefinition } from '../schema.ts';
 import { ByteReader, ByteWriter, SIZED } from '../wire/protobuf-bytes.ts';
@@ -23,6 +25,7 @@ import {
 } from '../wire/record-fields.ts';
 import { orNull, term, word } from './call-fields.ts';
 import { type AnyMessage, answer, type MessageForm, type RequestForm } from './define-request.ts';
+import { taskReports } from './task-report.ts';
 
 /** Also bounds the numbers of answers, of which 1 and 2 are `failure` and `notLeader`. */
 const NUMBERS_PER_LEVEL = 100;
@@ -31,7 +34,13 @@ export type CallOf<Envelope extends Fields, R> = ValueOf<Envelope> & { readonly 
 
 export type ReplyOf<A, Code extends string> =
   | { readonly kind: 'answer'; readonly response: A }
-  | { readonly kind: 'failure'; readonly code: Code; readonly message: string }
+  | {
+      readonly kind: 'failure';
+      readonly code: Code;
+      readonly message: string;
+      /** Only from a node that is still starting. */
+      readonly tasks?: readonly TaskReport[];
+    }
   /** The asked node does not lead; it reports its term and the leader that it knows. */
   | { readonly kind: 'notLeader'; readonly term: Term; readonly leader: NodeId | null };
 
@@ -73,6 +82,7 @@ export class CallCodec<
     const failure = answer('failure', 1, {
       code: field(1, word(failureCodes, otherFailure)),
       message: field(2, text),
+      tasks: field(3, taskReports),
     });
     const notLeader = answer('notLeader', 2, {
       term: field(1, term),
@@ -115,6 +125,9 @@ export class CallCodec<
   /** @throws CodecError when the bytes are no reply that this program knows */
   decodeReply(bytes: Uint8Array): ReplyOf<A, Code> {
     const { reply } = decode(this.#reply, bytes, 'reply') as { readonly reply: AnyMessage };
+    // Nearly every failure is without tasks, and then has no such member.
+    if (reply.kind === 'failure' && Reflect.get(reply, 'tasks') === undefined)
+      Reflect.deleteProperty(reply, 'tasks');
     const isAnswer = reply.kind !== 'failure' && reply.kind !== 'notLeader';
     // The shape made it from one of the forms above.
     return (isAnswer ? { kind: 'answer', response: reply } : reply) as ReplyOf<A, Code>;

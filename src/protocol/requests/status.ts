@@ -1,5 +1,4 @@
 /** How a node sees itself and its group. */
-
 import type { Role } from '../../raft/effects.ts';
 import {
   field,
@@ -15,6 +14,7 @@ import {
 import { decimal, optional, orNull, term, word } from './call-fields.ts';
 import { answerWith, defineRequest } from './define-request.ts';
 import { securityReport } from './security.ts';
+import { taskReports } from './task-report.ts';
 
 const ROLES = ['follower', 'preCandidate', 'candidate', 'leader'] as const satisfies Role[];
 
@@ -174,6 +174,7 @@ const node = {
   nameConflict: field(35, optional(message(nameConflict))),
   /** What waits for `mq-raft resume`, in words; absent: nothing. */
   paused: field(36, optional(text)),
+  tasks: field(40, taskReports),
   /** Absent until damage is found, and from older versions. */
   repair: field(81, optional(message(repair))),
 };

@@ -29,8 +29,6 @@ export const REPAIR_AHEAD_SIZE_BYTES_MAX = 8 * MIB;
 export const REPAIR_HANDED_SIZE_BYTES_MAX = REPAIR_BATCH_SIZE_BYTES_MAX;
 /** Reads aim at this share of the size limit: entries vary, and one that does not fit costs another read. */
 export const REPAIR_GUESS_SHARE = 0.9;
-/** The reported rate is averaged over this time. */
-export const REPAIR_RATE_WINDOW_MS = 10_000;
 
 /** The timeout of one read. */
 export const REPAIR_ASK_MS_MAX = 15_000;

@@ -28,6 +28,7 @@ function readVictim(logs: RepairingLogs, { log }: RepairingLog): Promise<Uint8Ar
 function assertWhole(logs: RepairingLogs, own: RepairingLog, right: Buffer): void {
   assert.ok(logs.bytesOf(own).equals(right), 'the bytes are those that were written');
   assert.deepEqual([own.repair.status.damage, own.repair.status.blockCount], [null, 0]);
+  assert.deepEqual(own.repair.tasks, []);
   assert.deepEqual(own.failures, []);
 }
 
@@ -183,6 +184,7 @@ test('the only member fails the read at once, and keeps its log', async () => {
   await assert.rejects(readVictim(logs, own), DamagedEntries);
   await settled();
   assert.match(own.repair.status.damage ?? '', /only member of its group$/);
+  assert.deepEqual(own.repair.tasks, [{ kind: 'repair', unit: 'blocks', done: 0, total: 1 }]);
   assert.equal(own.log.durable.last.index, logs.chain.lastIndex);
   assert.deepEqual(own.failures, []);
 });

@@ -7,7 +7,9 @@
  *
  * Not here: what is written, and why it is right (store/log/repair/repair-in-place.ts).
  */
+
 import { CorruptionError, FatalError } from '../../base/errors.ts';
+import type { TaskProgress } from '../../base/task-progress.ts';
 import type { LogIndex, PhysicalOffset } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
 import { DiskError } from '../../io/disk.ts';
@@ -83,6 +85,8 @@ export class LiveRepair {
   #resting = new AbortController();
   #members: () => readonly GroupMember[];
   #isWorking = false;
+  /** Blocks that have left the list since it was last empty. */
+  #finishedCount = 0;
   #restored = { restoredCount: 0, restoredBytes: 0, lastRestored: null as string | null };
   /** It is asked first. */
   #lastHelper: string | undefined;
@@ -97,6 +101,13 @@ export class LiveRepair {
   get status(): LiveRepairStatus {
     const damage = [...this.#blocks.values()].find(({ text }) => text !== null)?.text ?? null;
     return { ...this.#restored, blockCount: this.#blocks.size, damage };
+  }
+
+  get tasks(): readonly TaskProgress[] {
+    const [done, leftCount] = [this.#finishedCount, this.#blocks.size];
+    return leftCount === 0
+      ? []
+      : [{ kind: 'repair', unit: 'blocks', done, total: done + leftCount }];
   }
 
   follow(members: () => readonly GroupMember[]): void {
@@ -164,6 +175,7 @@ export class LiveRepair {
   async #work(): Promise<void> {
     const { clock } = this.#options;
     this.#isWorking = true;
+    this.#finishedCount = 0;
     // Ends when the list is empty, or the owner stops.
     while (this.#blocks.size > 0 && !this.#stopping.signal.aborted) {
       const nowMs = clock.monotonicMs();
@@ -191,6 +203,7 @@ export class LiveRepair {
     if (restored !== null) this.#noteRestored(restored);
     if (left === null) {
       this.#blocks.delete(block);
+      this.#finishedCount++;
       damaged.over.abort();
       if (damaged.isReportedAgain) this.#list(block, null);
       return;

@@ -4,7 +4,9 @@
  *
  * Invariant (H18): a snapshot replaces the log only if it is durable here, whole and verified.
  */
+
 import { assert } from '../../base/assert.ts';
+import type { TaskProgress } from '../../base/task-progress.ts';
 import { LogIndex, NodeId } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { SnapshotAsk, SnapshotOffer, SnapshotRead } from '../../protocol/nodes/snapshots.ts';
@@ -29,7 +31,12 @@ import type { SnapshotEvent } from './snapshot-event.ts';
 import type { Answer, PeerAddress, SnapshotAnswers, SnapshotPort } from './snapshot-port.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
-import { type InstallStatus, installStatus, type SnapshotMetrics } from './snapshot-status.ts';
+import {
+  type InstallStatus,
+  installStatus,
+  installTasks,
+  type SnapshotMetrics,
+} from './snapshot-status.ts';
 import { type SnapshotKeeper, SnapshotTaker, type TakeOutcome } from './snapshot-taker.ts';
 import { baseIndexOf, type StateRebuilder } from './state-rebuilder.ts';
 
@@ -258,6 +265,10 @@ export class SnapshotCoordinator implements SnapshotAnswers, SnapshotKeeper {
 
   get install(): InstallStatus | null {
     return installStatus(this.#options.rebuilder, this.#receiver.progress);
+  }
+
+  get tasks(): readonly TaskProgress[] {
+    return installTasks(this.#options.rebuilder, this.#receiver.progress);
   }
 
   get metrics(): SnapshotMetrics {

@@ -1,4 +1,5 @@
 /** Status and metrics of snapshots. */
+import type { TaskProgress } from '../../base/task-progress.ts';
 import type { LogIndex } from '../../base/units.ts';
 import type { InstallReport } from '../../protocol/broker-api.ts';
 import type { PullProgress } from './snapshot-receiver.ts';
@@ -34,4 +35,14 @@ export function installStatus(
   if (subject === null) return { phase: 'missing', index: null, percent: 0 };
   const phase = rebuilder.isRebuilding ? 'building' : 'waiting';
   return { phase, index: subject.appliedIndex, percent: 100 };
+}
+
+export function installTasks(
+  { progress }: Pick<StateRebuilder, 'progress'>,
+  pull: PullProgress | null,
+): readonly TaskProgress[] {
+  const tasks = progress === null ? [] : [progress];
+  if (pull === null) return tasks;
+  const { chunksHere: done, info } = pull;
+  return [...tasks, { kind: 'snapshot-download', unit: 'chunks', done, total: info.chunkCount }];
 }

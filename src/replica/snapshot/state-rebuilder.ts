@@ -6,8 +6,10 @@
  * No progress is stored: the log's base, the snapshots and the applied index always determine the next step. So a
  * crash, a second snapshot or a change of leader costs only time.
  */
+
 import { assert } from '../../base/assert.ts';
 import { CorruptionError, FatalError } from '../../base/errors.ts';
+import type { TaskProgress } from '../../base/task-progress.ts';
 import { advance, LogIndex } from '../../base/units.ts';
 import { type CommitLog, EntriesGone } from '../../store/log/commit-log.ts';
 import type { DerivedHome } from '../../store/state/derived-home.ts';
@@ -26,6 +28,7 @@ export interface StateRebuilderOptions {
   /** Resolves when the present state is read only through `state`. */
   readonly beforeSwitch: () => Promise<void>;
   readonly onRebuilt: (info: SnapshotInfo) => void;
+  readonly onProgress?: ((progress: TaskProgress) => void) | undefined;
   readonly onFatal: (error: unknown) => void;
 }
 
@@ -33,6 +36,7 @@ export class StateRebuilder {
   readonly #options: StateRebuilderOptions;
   #committedIndex = LogIndex(0);
   #rebuilding: { readonly done: Promise<void>; readonly info: SnapshotInfo } | null = null;
+  #progress: TaskProgress | null = null;
   #closed = false;
 
   constructor(options: StateRebuilderOptions) {
@@ -59,6 +63,11 @@ export class StateRebuilder {
     return this.#rebuilding !== null;
   }
 
+  /** null unless a rebuild runs. */
+  get progress(): TaskProgress | null {
+    return this.#progress;
+  }
+
   /** Entries up to here are committed and durable. */
   commitTo(index: LogIndex): void {
     this.#committedIndex = LogIndex(Math.max(this.#committedIndex, index));
@@ -74,6 +83,7 @@ export class StateRebuilder {
       .catch(this.#options.onFatal)
       .finally(() => {
         this.#rebuilding = null;
+        this.#progress = null;
         // Continue with what arrived meanwhile, or with the next snapshot if this one was damaged.
         this.check();
       });
@@ -101,7 +111,7 @@ export class StateRebuilder {
     const release = files.hold(info.appliedIndex);
     try {
       const staged = await home.stage({
-        chunks: () => files.chunks(info.appliedIndex),
+        chunks: () => this.#chunks(info),
         entries: (from, to) => this.#entries(from, to),
       });
       await beforeSwitch();
@@ -120,9 +130,24 @@ export class StateRebuilder {
     }
   }
 
+  async *#chunks({ appliedIndex, chunkCount: total }: SnapshotInfo): AsyncGenerator<Uint8Array> {
+    let done = 0;
+    for await (const chunk of this.#options.files.chunks(appliedIndex)) {
+      if (this.#closed) throw new EntriesGone('A state that is being closed', appliedIndex);
+      this.#report({ kind: 'snapshot-install', unit: 'chunks', done: done++, total });
+      yield chunk;
+    }
+  }
+
+  #report(progress: TaskProgress): void {
+    this.#progress = progress;
+    this.#options.onProgress?.(progress);
+  }
+
   async *#entries(from: LogIndex, to: LogIndex): AsyncGenerator<CommittedEntry> {
     for (let next = from; next <= to; ) {
       if (this.#closed) throw new EntriesGone('A state that is being closed', next);
+      this.#report({ kind: 'rebuild', unit: 'entries', done: next - from, total: to - from + 1 });
       for (const stored of await this.#read(next, to)) {
         yield committedEntryOf(stored);
         next = advance(stored.desc.index, 1);

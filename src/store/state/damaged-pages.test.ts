@@ -1,4 +1,5 @@
 /** Real LMDB files with damaged pages. */
+
 import { deepEqual, equal, match, notEqual, rejects, throws } from 'node:assert/strict';
 import { mkdtempSync, rmSync, statSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,6 +8,7 @@ import { type TestContext, test } from 'node:test';
 import { extent } from '../../../test/extent.ts';
 import { DatabaseFile } from '../../../test/store/damaged-database.ts';
 import { FatalError } from '../../base/errors.ts';
+import type { TaskProgress } from '../../base/task-progress.ts';
 import { NodeDisk } from '../../io/node/disk/node-disk.ts';
 import { DatabaseGuard } from './kv/database-guard.ts';
 import { LmdbKvStore } from './kv/lmdb-kv-store.ts';
@@ -44,6 +46,15 @@ function check(directory: string): Promise<string | null> {
   const path = join(directory, 'data.mdb');
   return checkPages({ disk, path, sizeBytes: statSync(path).size });
 }
+
+test('the check reports its progress leaf by leaf, up to all rows', async (t) => {
+  const { directory, file } = await aDatabase(t);
+  const path = join(directory, 'data.mdb');
+  const left: number[] = [];
+  const onProgress = ({ done, total }: TaskProgress): void => void left.push((total ?? -1) - done);
+  equal(await checkPages({ disk, path, sizeBytes: statSync(path).size, onProgress }), null);
+  deepEqual([left.length >= file.leaves.length, Math.min(...left), left.at(-1)], [true, 0, 0]);
+});
 
 test('a read of a zeroed page reports damage once, and nothing is read or written after it', async (t) => {
   const { file, leaf, found, open } = await aDatabase(t);

@@ -6,8 +6,10 @@
  * used is left where it is, for diagnosis, and the next number begins empty. Whether the log
  * still has the next entry that it needs is not asked here: see derived-home.ts.
  */
+
 import { assert } from '../../base/assert.ts';
 import { FatalError } from '../../base/errors.ts';
+import type { TaskProgress } from '../../base/task-progress.ts';
 import type { LogIndex } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
 import type { Disk } from '../../io/disk.ts';
@@ -61,6 +63,8 @@ interface CommonOptions {
   readonly roomWait?: RoomWait;
   /** Left out: a crash loop does not lead to a check of the database (database-guard.ts). */
   readonly clock?: Pick<Clock, 'wallMs'>;
+  /** Progress of the check of the database, if there is one. */
+  readonly onProgress?: (progress: TaskProgress) => void;
   /** For tests: production leaves it out. */
   readonly rules?: ApplyRules;
 }
@@ -108,7 +112,7 @@ async function openIn(
     return { kind: 'unusable', why: 'diverged', details: condemned, store: null };
   const path = directory.pathOf(number);
   const guard = new DatabaseGuard(disk, path, options.clock ?? null);
-  const refusal = (await directory.whyDamaged(number)) ?? (await guard.begin());
+  const refusal = (await directory.whyDamaged(number)) ?? (await guard.begin(options.onProgress));
   if (refusal !== null)
     return { kind: 'unusable', why: 'unreadable', details: refusal, store: null };
   // Damage that is met while opening sets the database aside at once.

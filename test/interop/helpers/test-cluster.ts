@@ -138,6 +138,11 @@ export class TestCluster {
     await this.#startBroker(name, node, this.#founding());
   }
 
+  /** One more process with the directory and the ports of `nodeId`. */
+  startTwin(nodeId: string): Promise<void> {
+    return this.#startBroker(`${nodeId}-twin`, this.node(nodeId), this.#founding());
+  }
+
   /** A place for a node that joins later: ports and an empty directory. */
   async addNode(nodeId: string): Promise<NodePlan> {
     const ports = await reservePorts(PORTS_PER_NODE);

@@ -44,8 +44,14 @@ suite('repair of damaged logs', { timeout: 290_000 }, () => {
       const victim = entriesOf(cluster, 'n1')[3]!;
       flipIn(cluster, 'n1', victim);
       const starting = cluster.startNode('n1');
-      const said = await waitFor('an answer', () => readiness(cluster, 'n1'));
-      equal(said, `503 [-] log: under repair, entry ${victim.index} missing\nfailed\n`);
+      const said = await waitFor('the repair', async () => {
+        const answer = await readiness(cluster, 'n1');
+        return answer?.includes('[~] repair') === true ? answer : null;
+      });
+      const [check, task, ...rest] = said.split('\n');
+      equal(check, `503 [-] log: under repair, entry ${victim.index} missing`);
+      match(task ?? '', /^\[~\] repair: 0 bytes of /);
+      deepEqual(rest, ['failed', '']);
       const signal = AbortSignal.timeout(ANSWER_TIMEOUT_MS);
       equal((await fetch(`http://${cluster.node('n1').http}/livez`, { signal })).status, 200);
       const metrics = await cluster.metrics('n1');

@@ -8,6 +8,7 @@
  * A damaged page can also end a running process, by a signal that leaves no trace. So the pages are checked:
  * those of a small database always, those of a large one only in a crash loop.
  */
+import type { TaskProgress } from '../../../base/task-progress.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { Disk } from '../../../io/disk.ts';
 import {
@@ -44,8 +45,8 @@ export class DatabaseGuard {
   }
 
   /** @returns why the database must not be opened, or null after noting that it is being opened. */
-  async begin(): Promise<string | null> {
-    const damage = await this.#damage();
+  async begin(onProgress?: (progress: TaskProgress) => void): Promise<string | null> {
+    const damage = await this.#damage(onProgress);
     if (damage !== null) return damage;
     const attemptCount = (await this.#disk.sizeOf(this.#markPath)) ?? 0;
     if (attemptCount >= OPEN_ATTEMPTS_MAX) return 'the last attempts to open it did not end';
@@ -64,7 +65,7 @@ export class DatabaseGuard {
     if ((await this.#disk.sizeOf(this.#runsPath)) !== null) await this.#disk.remove(this.#runsPath);
   }
 
-  async #damage(): Promise<string | null> {
+  async #damage(onProgress?: (progress: TaskProgress) => void): Promise<string | null> {
     const sizeBytes = await this.#disk.sizeOf(this.#dataPath);
     // An empty file is what a crash leaves when the environment had just been created.
     if (sizeBytes === null || sizeBytes === 0) return null;
@@ -72,7 +73,8 @@ export class DatabaseGuard {
     const header = await this.#disk.read(this.#dataPath, 0, META_SIZE_BYTES);
     if (!hasSignature(header)) return 'the file is not one of LMDB';
     const isChecked = sizeBytes <= ALWAYS_CHECKED_SIZE_BYTES_MAX || (await this.#countRun());
-    return isChecked ? checkPages({ disk: this.#disk, path: this.#dataPath, sizeBytes }) : null;
+    if (!isChecked) return null;
+    return checkPages({ disk: this.#disk, path: this.#dataPath, sizeBytes, onProgress });
   }
 
   /**

@@ -4,8 +4,10 @@
  *
  * Pages have no checksums, so other bytes inside a value pass. `mq-raft verify` finds those.
  */
+
 import { viewOf } from '../../../base/bytes.ts';
 import { CorruptionError } from '../../../base/errors.ts';
+import type { TaskProgress } from '../../../base/task-progress.ts';
 import { type Disk, DiskError } from '../../../io/disk.ts';
 import { CHECKED_PAGES_AT_ONCE } from '../limits.ts';
 import {
@@ -29,11 +31,13 @@ interface DatabaseFile {
   readonly disk: Pick<Disk, 'read'>;
   readonly path: string;
   readonly sizeBytes: number;
+  readonly onProgress?: ((progress: TaskProgress) => void) | undefined;
 }
 
 interface Walk extends DatabaseFile {
   readonly meta: LmdbMeta;
   readonly tree: 'rows' | 'free';
+  readonly onLeaf: (rowCount: number) => void;
 }
 
 /** A page, and what its parent says about it. */
@@ -51,9 +55,15 @@ export async function checkPages(file: DatabaseFile): Promise<string | null> {
   try {
     const meta = await syncedMeta(file);
     if (meta === null) return null;
+    const total = meta.rows.rowCount + meta.free.rowCount;
+    let done = 0;
+    const onLeaf = (rowCount: number): void => {
+      done += rowCount;
+      file.onProgress?.({ kind: 'database-check', unit: 'rows', done, total });
+    };
     for (const tree of ['rows', 'free'] as const) {
       const { root: number, depth: height, rowCount } = meta[tree];
-      const walk = { ...file, meta, tree };
+      const walk = { ...file, meta, tree, onLeaf };
       const found =
         number === null ? 0 : await rowsIn(walk, { number, height, from: null, to: null });
       if (found !== rowCount) return `${found} of ${rowCount} rows are in its tree`;
@@ -101,6 +111,7 @@ async function rowsIn(walk: Walk, { number, height, from, to }: Subtree): Promis
       const start = isPlain ? held : await overflowStart(walk, node, held);
       demand(walk.tree === 'rows' || isPageList(node, start), number, 'lists too many free pages');
     }
+    walk.onLeaf(nodes.length);
     return nodes.length;
   }
   const children = nodes.map(({ child, key }, i) => ({

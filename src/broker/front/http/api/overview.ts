@@ -106,14 +106,18 @@ function nodeRow(
   const isLearner = member?.role === 'learner' && report?.role !== 'leader';
   const trouble =
     report?.checkpoints.divergence ?? report?.repair?.damage ?? report?.scrub?.damage ?? '';
+  const state = shownState(node, leader);
+  // The reason of a starting node only repeats its state and its task.
+  const reason = state === 'starting' ? '' : node.why;
   return {
     grpc,
     http,
     nodeId,
     raft,
     role: isLearner ? 'learner' : (report?.role ?? member?.role ?? ''),
-    state: shownState(node, leader),
-    why: report === null ? node.why : trouble,
+    state,
+    why: report === null ? reason : trouble,
+    tasks: node.tasks ?? [],
     exposure: report?.exposure ?? null,
     certificateEndsAtMs:
       report?.certificate?.isEnding === true ? report.certificate.expiresAtMs : null,

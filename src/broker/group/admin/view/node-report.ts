@@ -1,4 +1,6 @@
 /** How this node sees itself and its group; needs no leader. */
+
+import type { TaskReport } from '../../../../base/task-progress.ts';
 import { pausedText } from '../../../../protocol/admin/pause.ts';
 import type { SecurityReport } from '../../../../protocol/requests/security.ts';
 import type { NameConflict } from '../../../../protocol/requests/status.ts';
@@ -26,6 +28,7 @@ export interface IntegrityReport {
   readonly exposure?: string | undefined;
   readonly security?: SecurityReport;
   readonly nameConflict?: NameConflict | undefined;
+  readonly tasks?: readonly TaskReport[];
 }
 
 /** Counts the undecided transactions, and those of them that wait for an operator. */
@@ -41,16 +44,10 @@ export function transactionCounts({
 export function nodeReport(
   replica: Replica,
   room: RoomReport | null,
-  {
-    scrub,
-    repair,
-    checkpoints,
-    certificate = null,
-    exposure,
-    security,
-    nameConflict,
-  }: IntegrityReport,
+  integrity: IntegrityReport,
 ): NodeReport {
+  const { scrub, repair, checkpoints, certificate = null, tasks = [] } = integrity;
+  const { exposure, security, nameConflict } = integrity;
   const { peers, firstIndex, keptBytes, install, ...own } = replica.status();
   const { paused } = replica.state.admin;
   const { diskStats } = replica.log;
@@ -84,5 +81,6 @@ export function nodeReport(
     ...(repair !== undefined && repair.restoredCount + repair.blockCount > 0 && { repair }),
     ...(exposure !== undefined && { exposure }),
     ...(security !== undefined && { security }),
+    ...(tasks.length > 0 && { tasks }),
   };
 }

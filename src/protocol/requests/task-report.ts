@@ -1,0 +1,19 @@
+/** The long tasks of a node, in its status and in the refusals of a node that is still starting. */
+import type { TaskReport } from '../../base/task-progress.ts';
+import { type FieldType, field, list, text, u64 } from '../wire/record-fields.ts';
+import { optional, orNull } from './call-fields.ts';
+
+/** Begins the message with which a starting node refuses a call. */
+export const STARTING = 'Starting';
+
+/** Absent if no task runs, and from older versions. */
+export const taskReports: FieldType<readonly TaskReport[] | undefined> = optional(
+  list({
+    kind: field(1, text),
+    unit: field(2, text),
+    done: field(3, u64),
+    total: field(4, orNull(u64)),
+    perSecond: field(5, u64),
+    remainingMs: field(6, orNull(u64)),
+  }),
+);
