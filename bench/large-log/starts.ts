@@ -4,12 +4,12 @@ import { readdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { MIB } from '../../src/base/sizes.ts';
-import { runLoad } from '../load.ts';
 import { cpuSecondsOf, ownBytesOf, readBytesOf, residentBytesOf } from '../process-stats.ts';
 import { type BenchNode, printHead, printRow } from './node.ts';
 
-/** Leaves entries behind that the database does not have. */
-const LOAD_BEFORE_KILL = { inFlight: 32, seconds: 2, warmUpSeconds: 0, messagesPerRequest: 1 };
+/** The sends before a kill leave entries behind that the database does not have. */
+const SENDER_COUNT = 32;
+const SENDS_EACH = 50;
 
 export async function measureStarts(node: BenchNode, idleSeconds: number): Promise<void> {
   const measure = async (how: string): Promise<void> => {
@@ -23,7 +23,10 @@ export async function measureStarts(node: BenchNode, idleSeconds: number): Promi
     printRow([how, await node.metric('raft_last_index'), logMib, ...work, ...memory]);
   };
   const killUnderLoad = async (): Promise<void> => {
-    await runLoad(LOAD_BEFORE_KILL, () => node.send());
+    const sender = async (): Promise<void> => {
+      for (let i = 0; i < SENDS_EACH; i++) await node.send();
+    };
+    await Promise.all(Array.from({ length: SENDER_COUNT }, sender));
     await node.stop('SIGKILL');
   };
   printHead([

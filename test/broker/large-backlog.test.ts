@@ -111,6 +111,23 @@ test('the last chunk of a queue is read again after an append, and reads keep no
   equal(backlog.kv.readsOf(readAll), queueCount);
 });
 
+test('the progress of a queue without open deliveries is one row', async () => {
+  const backlog = new Backlog(1);
+  const first = await backlog.open();
+  await backlog.add(first, 2);
+  const queue = { group: GROUP, topic: TOPIC, queueId: 0 };
+  backlog.log.append(
+    { kind: 'groupPut', group: GROUP, fifo: false, maxAttempts: 3, atMs: 0 },
+    { kind: 'offsetSave', ...queue, queueOffset: QueueOffset(1) },
+  );
+  await backlog.add(first, 0);
+  const state = await backlog.open();
+  equal(
+    backlog.kv.readsOf(() => equal(state.progress(GROUP, TOPIC, 0).consumerOffset, 1)),
+    1,
+  );
+});
+
 /** @returns the calls of the method before the first pause, when each call is slow */
 async function slowCallsInFirstSlice(
   t: TestContext,

@@ -448,8 +448,11 @@ export class ConsumerOffsetTable {
     const reader = new RowReader(progressRow);
     const nextOffset = QueueOffset(reader.u64());
     reader.end();
-    const prefix = TABLE.inFlight + suffix;
     const inFlight = new Deliveries();
+    const state = { suffix, stored: true, nextOffset, inFlight, order, published: null };
+    // The two ranges cost several times as much as the row, and a scan of lag loads every queue.
+    if (!this.#open.has(suffix)) return state;
+    const prefix = TABLE.inFlight + suffix;
     const key = keyOf(suffix);
     for (const row of this.#overlay.range(prefix, prefixEnd(prefix))) {
       const queueOffset = QueueOffset(readU64Key(row.key, prefix.length));
@@ -460,7 +463,7 @@ export class ConsumerOffsetTable {
     for (const { orderKey, firstOffset, messageCount } of this.#waiting.rows(key)) {
       order.setWaiting({ orderKey, firstOffset: QueueOffset(firstOffset), messageCount });
     }
-    return { suffix, stored: true, nextOffset, inFlight, order, published: null };
+    return state;
   }
 }
 

@@ -34,6 +34,10 @@ export class OpenQueues {
     if (suffixes?.delete(suffix) === true && suffixes.size === 0) this.#topics.delete(topicNumber);
   }
 
+  has(suffix: string): boolean {
+    return this.#topics.get(readU32Key(suffix, 0))?.has(suffix) === true;
+  }
+
   /** In the order of their rows, because the digest covers the order of changes. */
   among(topicNumber: number, queueIds: Pick<ReadonlySet<number>, 'has'>): readonly string[] {
     return [...(this.#topics.get(topicNumber) ?? [])]
