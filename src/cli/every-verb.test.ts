@@ -289,6 +289,12 @@ const ROWS: Readonly<Record<string, Row>> = {
     kind: 'groupDeleted',
     leaderless: OUTCOME_UNKNOWN,
   },
+  'group prune': {
+    args: ['--unused-for', '30d', '--yes'],
+    table: /^1 group deleted, giving up a backlog of 7 messages$/m,
+    kind: 'groupsPruned',
+    leaderless: OUTCOME_UNKNOWN,
+  },
   'group reset-offset': {
     args: ['billing', '--topic', 'orders', '--to', 'earliest'],
     table: /^group billing resumes/,

@@ -2,6 +2,7 @@
  * Requests drawn from their declarations. A text whose field has no list here is any name of the scene, so that a new
  * field is tried with the topics, groups, handles and ids of both tenants.
  */
+
 import { ByteBuilder } from '../../src/base/byte-builder.ts';
 import { viewOf } from '../../src/base/bytes.ts';
 import { intBelow, type RandomSource } from '../../src/base/random-source.ts';
@@ -9,12 +10,14 @@ import type { BrokerRequest } from '../../src/broker/common/broker-api.ts';
 import { draftsOf } from '../../src/broker/common/drafts.ts';
 import { draftHeadOf, draftSizeOf, writeDraft } from '../../src/protocol/message-draft.ts';
 import type { AnyMessage, RequestForm } from '../../src/protocol/requests/define-request.ts';
+import { UNUSED_MS_MIN } from '../../src/protocol/requests/unused-groups.ts';
 import type { FieldType } from '../../src/protocol/wire/record-fields.ts';
 import { outgoing } from './broker-fixture.ts';
 import { type Names, TENANTS } from './tenant-scene.ts';
 
 export type Form = RequestForm<AnyMessage, AnyMessage>;
 
+export const ABSENT_GROUP = 'absent';
 const GROUPS = TENANTS.map(({ group }) => group);
 const PLAIN_TOPICS = TENANTS.map(({ topic }) => topic);
 const RESERVED_TOPICS = TENANTS.flatMap(({ group, topic }) => [
@@ -53,6 +56,7 @@ export class RequestDrawer {
       cursor: () => undefined,
       queueId: () => 0,
       waitMs: () => 0,
+      unusedForMs: () => UNUSED_MS_MIN,
       invisibleMs: () => 30_000,
       // The delays are valid only together.
       firstDelayMs: () => 0,
@@ -70,6 +74,8 @@ export class RequestDrawer {
     ]);
     // The plain sends of the classic port have no `sends`.
     if (kind === 'sendDrafts' && this.#one([true, false])) values.push(['sends', []]);
+    // The groups of the scene are in use, so only this one is not refused.
+    if (kind === 'groupPrune' && this.#one([true, false])) values.push(['group', ABSENT_GROUP]);
     return { ...Object.fromEntries(values), kind };
   }
 

@@ -101,8 +101,8 @@ export class MemoryReplica implements Replica {
   }
 
   /** As the leader does when every member is able. */
-  raiseLevel(level: number): Promise<void> {
-    return this.#administer({ kind: 'setFeatureLevel', level });
+  raiseLevel(level: number, atMs?: number): Promise<void> {
+    return this.#administer({ kind: 'setFeatureLevel', level }, atMs);
   }
 
   /** As a restore does, or `resume`. */
@@ -110,11 +110,11 @@ export class MemoryReplica implements Replica {
     return this.#administer(pauseOperation(pause, isPaused));
   }
 
-  async #administer(deed: AdminOperation): Promise<void> {
+  async #administer(deed: AdminOperation, atMs = 1): Promise<void> {
     const words = { actor: 'n1', action: 'raise', phase: 'done', planHash: '', details: '' };
     const records = encodeCommandRecord({
       kind: 'admin',
-      line: { ...words, atMs: 1, configIndex: LogIndex(0) },
+      line: { ...words, atMs, configIndex: LogIndex(0) },
       deed,
     });
     await this.propose({ records, messageRecordAt: [] });

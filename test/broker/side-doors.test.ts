@@ -14,7 +14,7 @@ import { ACTIONS, type Action, type ResourceKind } from '../../src/protocol/secu
 import { decodeCommandRecord } from '../../src/store/state/features/commands.ts';
 import { extent } from '../extent.ts';
 import { Prng } from '../prng.ts';
-import { type Form, RequestDrawer } from './drawn-requests.ts';
+import { ABSENT_GROUP, type Form, RequestDrawer } from './drawn-requests.ts';
 import {
   ALICE,
   asAlice,
@@ -31,7 +31,12 @@ const DRAWS_PER_FIELD = extent(10, 30);
 
 const all = (resource: ResourceKind, name: string) =>
   ACTIONS.map((action): Right => [resource, name, action]);
-const OWN = [...all('topic', 'orders'), ...all('group', 'billing'), ...all('cluster', '*')];
+const OWN = [
+  ...all('topic', 'orders'),
+  ...all('group', 'billing'),
+  ...all('group', ABSENT_GROUP),
+  ...all('cluster', '*'),
+];
 const OTHERS = [...all('topic', 'payroll'), ...all('group', 'hr')];
 /** Alice may do everything with her own tenant. With the other one: nothing, all but read, or only be in its group. */
 const PROFILES: readonly (readonly Right[])[] = [

@@ -195,6 +195,13 @@ function brokerAnswer(request: BrokerRequest, address: string): BrokerReply {
       return answered({ kind: 'topicPurged' });
     case 'groupDelete':
       return answered({ kind: 'groupDeleted', existed: true });
+    case 'groupUsages': {
+      const usage = { verdict: 'unused', unusedMs: 3_000_000_000, isAutomatic: true } as const;
+      const groups = [{ group: 'billing', ...usage, backlog: [{ topic: 'orders', lag: 7 }] }];
+      return answered({ kind: 'groupUsages', groups });
+    }
+    case 'groupPrune':
+      return answered({ kind: 'groupPruned', existed: true });
     case 'groupPut':
       return answered({ kind: 'groupPut', created: true });
     case 'groupDetails':

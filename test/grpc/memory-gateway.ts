@@ -137,6 +137,8 @@ export class MemoryGateway implements BrokerGateway {
       case 'groupChange':
       case 'groupDelete':
       case 'groupList':
+      case 'groupUsages':
+      case 'groupPrune':
       case 'topicChange':
       case 'topicPurgePlan':
       case 'topicPurge':

@@ -60,6 +60,14 @@ export const CAPACITY = {
   tellPeriodMs: 60_000,
 } as const;
 
+/** Tracking the use of automatically created consumer groups. */
+export const GROUP_USE = {
+  /** A group in use writes one record in this time, even if it gets no message. */
+  markPeriodMs: 24 * 60 * 60 * 1_000,
+  /** A new leader deletes no group for this long: after an outage, clients need up to a minute to come back. */
+  leadingMsMin: 2 * 60 * 1_000,
+} as const;
+
 export const DEFAULT_QUEUE_COUNT = 4;
 /** 16 retries. */
 export const DEFAULT_MAX_ATTEMPTS = 17;

@@ -54,12 +54,13 @@ import { Proposer } from './leader/proposer.ts';
 import { QueueAppender } from './leader/queue-appender.ts';
 import { RoomGate } from './leader/room-gate.ts';
 import { LiteTopics } from './lite/lite-topics.ts';
-import { metadataHandlers } from './management/handlers.ts';
+import { metadataHandlers, withGroupUses } from './management/handlers.ts';
 import { describeIfKnown } from './management/topics.ts';
 import { traceHandlers } from './message-trace/message-tracer.ts';
 import { DELAY_LIMITS, type DelayLimits } from './messages/delivery-time.ts';
 import { TRANSACTION_SETTINGS, type TransactionSettings } from './messages/transaction-limits.ts';
 import { Capacity, type CapacityRefusal } from './metadata/capacity.ts';
+import { GroupUses } from './metadata/group-uses.ts';
 import { Metadata } from './metadata/metadata.ts';
 import { consumeHandlers } from './pop/handlers.ts';
 import { InvisibilityRenewer } from './pop/invisibility-renewer.ts';
@@ -182,7 +183,7 @@ export class Broker {
       ...metadataHandlers(context),
       ...purger.handlers(),
     });
-    this.#handlers = withListedBodies(this.bodies, handlers);
+    this.#handlers = withListedBodies(this.bodies, withGroupUses(context, handlers));
     replica.onLeadership((leadership) => this.#onLeadership(leadership));
     replica.onApplied((entry, results) => this.#onApplied(entry, results));
     this.#onLeadership(replica.leadership());
@@ -268,6 +269,7 @@ export class Broker {
   #onLeadership(leadership: Leadership | null): void {
     if (this.#closed) return;
     this.#context.clients.reset();
+    this.#context.uses.reset();
     this.#context.subscriptions.reset();
     this.#pulling.reset();
     if (leadership === null) this.#stopLeading();
@@ -326,7 +328,8 @@ function openContext(
   const gate = new RoomGate(options.diskRoom ?? (() => null));
   const { capacities = DEFAULT_CAPACITIES, onCapacityRefusal = () => undefined } = options;
   const capacity = new Capacity({ state, clock, capacities, onRefusal: onCapacityRefusal });
-  const metadata = new Metadata({ state, proposer, time, gate, capacity, autoCreateTopics });
+  const uses = new GroupUses({ state, clock, time, proposer });
+  const metadata = new Metadata({ state, proposer, time, gate, capacity, uses, autoCreateTopics });
   const locks = new MessageLocks();
   const onEvent = options.onSubscriptionEvent ?? (() => undefined);
   return {
@@ -338,6 +341,7 @@ function openContext(
     appender: new QueueAppender(state, proposer, time),
     metadata,
     capacity,
+    uses,
     gate,
     locks,
     clients: new ClientTable(clock),

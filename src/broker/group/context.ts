@@ -19,6 +19,7 @@ import type { RoomGate } from './leader/room-gate.ts';
 import type { DelayLimits } from './messages/delivery-time.ts';
 import type { TransactionSettings } from './messages/transaction-limits.ts';
 import type { Capacity } from './metadata/capacity.ts';
+import type { GroupUses } from './metadata/group-uses.ts';
 import type { Metadata } from './metadata/metadata.ts';
 
 export interface GroupContext extends GroupSettings, WaitingConsumers {
@@ -30,6 +31,7 @@ export interface GroupContext extends GroupSettings, WaitingConsumers {
   readonly appender: QueueAppender;
   readonly metadata: Metadata;
   readonly capacity: Capacity;
+  readonly uses: GroupUses;
   readonly gate: RoomGate;
   readonly locks: MessageLocks;
   readonly clients: ClientTable;

@@ -1,4 +1,5 @@
-/** `mq-raft group create|set|list|describe|delete|reset-offset`: retry policy and offsets of consumer groups. */
+/** `mq-raft group create|set|list|describe|delete|prune|reset-offset`: retry policy and offsets of consumer groups. */
+
 import { type Command, Option } from 'commander';
 import { ambiguityOf, parseDuration, parseTime } from '../../base/quantities.ts';
 import { groupActivities, groupDetails } from '../../client/activity.ts';
@@ -23,6 +24,12 @@ import {
   lagListJson,
   lagListText,
 } from './group-state-output.ts';
+import {
+  addPruneCommand,
+  listUnused,
+  type UnusedOptions,
+  unusedForOption,
+} from './unused-groups.ts';
 
 const QUEUE_ID_MAX = 1_023;
 
@@ -49,22 +56,7 @@ export function addGroupCommand(program: Command, run: Run): Command {
     .action((name: string, options: PolicyOptions, command: Command) =>
       run(command, (invocation) => change(invocation, name, options, false), 'write'),
     );
-  groupCommand
-    .command('list')
-    .description('list consumer groups with their members and lag')
-    .option(...MATCH_OPTION)
-    .addOption(
-      new Option('--sort <order>', 'order of the groups')
-        .choices(Object.keys(ORDERS))
-        .default('name'),
-    )
-    .addHelpText(
-      'after',
-      '\nExamples:\n  mq-raft group list\n  mq-raft group list --match pay --sort age',
-    )
-    .action((options: ListOptions, command: Command) =>
-      run(command, (invocation) => list(invocation, options)),
-    );
+  addListCommand(groupCommand, run);
   groupCommand
     .command('describe')
     .description('show lag by queue, members and what they hold, and the retry policy')
@@ -83,6 +75,7 @@ export function addGroupCommand(program: Command, run: Run): Command {
     .action((name: string, options: DeleteOptions, command: Command) =>
       run(command, (invocation) => deleteGroup(invocation, name, options), 'write'),
     );
+  addPruneCommand(groupCommand, run);
   groupCommand
     .command('reset-offset')
     .description('move a consumer group to another position in a topic')
@@ -100,6 +93,28 @@ export function addGroupCommand(program: Command, run: Run): Command {
       run(command, (invocation) => reset(invocation, name, options), 'write'),
     );
   return groupCommand;
+}
+
+function addListCommand(groupCommand: Command, run: Run): void {
+  groupCommand
+    .command('list')
+    .description('list consumer groups with their members and lag')
+    .option(...MATCH_OPTION)
+    .addOption(
+      new Option('--sort <order>', 'order of the groups')
+        .choices(Object.keys(ORDERS))
+        .default('name'),
+    )
+    .addOption(unusedForOption().conflicts('sort'))
+    .addHelpText(
+      'after',
+      '\nExamples:\n  mq-raft group list\n  mq-raft group list --match pay --sort age\n  mq-raft group list --unused-for 30d',
+    )
+    .action((options: ListOptions | UnusedOptions, command: Command) =>
+      run(command, (invocation) =>
+        'unusedFor' in options ? listUnused(invocation, options) : list(invocation, options),
+      ),
+    );
 }
 
 interface PolicyOptions {

@@ -82,6 +82,7 @@ import {
   transactionList,
   transactionProducers,
 } from './transactions.ts';
+import { groupPrune, groupUsages } from './unused-groups.ts';
 
 /** A reply to a message whose producer waits for it. It is passed on to that client, and not stored. */
 const reply = defineRequest('reply', 70, {
@@ -140,6 +141,8 @@ const REQUESTS = [
   groupChange,
   groupDelete,
   groupList,
+  groupUsages,
+  groupPrune,
   pull,
   offsetGet,
   offsetPut,

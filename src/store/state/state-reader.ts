@@ -17,6 +17,7 @@ import type { RowTableView } from './tables/row-table.ts';
 import type { Tables } from './tables/tables.ts';
 import type {
   GroupConfig,
+  GroupUse,
   MessagePlace,
   QueueOfGroup,
   QueueProgress,
@@ -81,6 +82,10 @@ export abstract class StateReader {
 
   group(name: string): GroupConfig | null {
     return this.tables.groups.get(name);
+  }
+
+  groupUse(name: string): GroupUse | null {
+    return this.tables.groups.useOf(name);
   }
 
   groups(): readonly GroupConfig[] {

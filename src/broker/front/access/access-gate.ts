@@ -397,6 +397,7 @@ const TOLD = [
   'transactionId',
   'deadLetterTopic',
   'copyTo',
+  'unusedForMs',
 ];
 
 function eventOf(

@@ -15,6 +15,7 @@ import { decided, type Handlers, read } from '../leader/handlers.ts';
 import { topicsConsumedBy } from '../metadata/group-topics.ts';
 import type { LagWatch } from '../query/lag-watch.ts';
 import { mergeMembers, type Poller } from './merge-members.ts';
+import { askAllNodes } from './node-consumers.ts';
 
 /** What only the broker knows about consumers and about this node. */
 export interface ActivitySources {
@@ -37,16 +38,6 @@ export function activityHandlers(
       monotonicMs: Math.round(context.clock.monotonicMs()),
     })),
     diagnostics: decided(async () => ({ kind: 'diagnostics', files: await sources.diagnostics() })),
-  };
-}
-
-async function askAllNodes(context: GroupContext, group: string | null) {
-  const others = context.nodes.others();
-  const request = { kind: 'nodeConsumers', group } as const;
-  const answers = await Promise.all(others.map((nodeId) => context.nodes.ask(nodeId, request)));
-  return {
-    answers: [...answers.filter((answer) => answer !== null), await context.askFront(request)],
-    silentNodes: others.filter((_, i) => answers[i] === null),
   };
 }
 

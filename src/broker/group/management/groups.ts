@@ -10,17 +10,12 @@ import {
   type GroupDescription,
 } from '../../common/broker-api.ts';
 import { CONSUME_LIMITS, DEFAULT_MAX_ATTEMPTS, METADATA_LIMITS } from '../../common/limits.ts';
-import {
-  checkGroupName,
-  checkTopicName,
-  deadLetterTopicOf,
-  retryTopicOf,
-} from '../../common/names.ts';
+import { checkGroupName, checkTopicName, deadLetterTopicOf } from '../../common/names.ts';
 import { forEachInSlices } from '../../common/slices.ts';
 import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { describeGroup, describeQueues } from '../metadata/group-description.ts';
-import { topicsConsumedBy } from '../metadata/group-topics.ts';
+import { ownTopicsOf, topicsConsumedBy } from '../metadata/group-topics.ts';
 import { groupNotFound } from '../metadata/metadata.ts';
 import type { Topics } from './topics.ts';
 
@@ -33,11 +28,13 @@ export class Groups {
 
   /** @returns whether it is new */
   async put(group: string, maxAttempts: number): Promise<boolean> {
-    const { proposer, metadata, gate } = this.#context;
+    const { proposer, metadata, gate, locks } = this.#context;
     checkGroupName(group);
     checkMaxAttempts(maxAttempts);
     gate.requireRoom();
-    return metadata.putGroup(proposer.requireTerm(), group, maxAttempts);
+    return locks.withLock(group, () =>
+      metadata.putGroup(proposer.requireTerm(), group, maxAttempts),
+    );
   }
 
   /**
@@ -74,12 +71,15 @@ export class Groups {
     checkGroupName(group);
     return this.#context.locks.withLock(group, async () => {
       this.#requireNoConsumer(group);
-      if (withTopics) for (const topic of this.#ownTopics(group)) await topics.delete(topic);
-      const { proposer, state } = this.#context;
+      if (withTopics)
+        for (const topic of ownTopicsOf(this.#context.state, group)) await topics.delete(topic);
+      const { proposer, state, uses } = this.#context;
       const isNothingLeft = !withOffsets || state.topicsOf(group).length === 0;
       if (state.group(group) === null && isNothingLeft) return false;
       const command = { kind: 'groupDelete', group, withOffsets } as const;
-      const result = await proposer.proposeCommand(proposer.requireTerm(), command);
+      const result = await uses.deleting(group, () =>
+        proposer.proposeCommand(proposer.requireTerm(), command),
+      );
       assert(result.kind === 'groupDeleted', 'a deletion has its own result');
       return result.existed;
     });
@@ -95,14 +95,6 @@ export class Groups {
       'forbidden',
       `Consumer group "${group}" has consumers: ${first}${others}. Stop them, then delete it.`,
     );
-  }
-
-  #ownTopics(group: string): readonly string[] {
-    const letters = deadLetterTopicOf({ group, deadLetterTopic: null });
-    const isShared = this.#context.state
-      .groups()
-      .some((other) => other.group !== group && deadLetterTopicOf(other) === letters);
-    return [retryTopicOf(group), ...(isShared ? [] : [letters])];
   }
 
   #commandsFor(change: GroupChangeRequest, before: GroupConfig | null): readonly Command[] {

@@ -1,11 +1,19 @@
 /** The requests about topics and consumer groups. */
 
 import type { GroupContext } from '../context.ts';
-import { changed, decided, type Handlers, read } from '../leader/handlers.ts';
+import { changed, decided, type Handler, type Handlers, read } from '../leader/handlers.ts';
 import { Groups } from './groups.ts';
 import { describeIfKnown, Topics } from './topics.ts';
+import { UnusedGroups } from './unused-groups.ts';
 
-type GroupKind = 'groupPut' | 'groupChange' | 'groupDelete' | 'groupDescribe' | 'groupList';
+type GroupKind =
+  | 'groupPut'
+  | 'groupChange'
+  | 'groupDelete'
+  | 'groupDescribe'
+  | 'groupList'
+  | 'groupUsages'
+  | 'groupPrune';
 type TopicKind =
   | 'topicChange'
   | 'topicPut'
@@ -72,9 +80,46 @@ export function metadataHandlers(
       ({ existed }) => existed,
     ),
     groupList: read(async () => ({ kind: 'groupList', groups: await groups.list() })),
+    ...unusedGroupHandlers(new UnusedGroups(context)),
     groupDescribe: read(async ({ group }) => ({
       kind: 'group',
       group: await groups.describe(group),
     })),
+  };
+}
+
+function unusedGroupHandlers(unused: UnusedGroups): Handlers<'groupUsages' | 'groupPrune'> {
+  return {
+    groupUsages: read(async (request) => ({
+      kind: 'groupUsages',
+      groups: await unused.list(request),
+    })),
+    groupPrune: changed(
+      async (request) => ({ kind: 'groupPruned', existed: await unused.prune(request) }),
+      ({ existed }) => existed,
+    ),
+  };
+}
+
+/** Adds the uses of a consumer group that do not pass `Metadata.groupForReceive`. */
+export function withGroupUses({ uses }: GroupContext, all: Handlers): Handlers {
+  const using = <R extends { readonly group: string; readonly dryRun?: boolean }, A>(
+    handler: Handler<R, A>,
+  ): Handler<R, A> => ({
+    isOnlyRead: (answer) => handler.isOnlyRead(answer),
+    answer: (request, call) => {
+      const marking = request.dryRun === true ? null : uses.touch(request.group);
+      const answer = () => handler.answer(request, call);
+      return marking === null ? answer() : marking.then(answer);
+    },
+  });
+  return {
+    ...all,
+    offsetPut: using(all.offsetPut),
+    queueLock: using(all.queueLock),
+    popMode: using(all.popMode),
+    resetOffset: using(all.resetOffset),
+    importOffsets: using(all.importOffsets),
+    deadLetterReplay: using(all.deadLetterReplay),
   };
 }

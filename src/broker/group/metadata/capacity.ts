@@ -34,8 +34,11 @@ export interface CapacityOptions {
 }
 
 export const CAPACITY_WORDS = {
-  'topics-max': { noun: 'topic', remedy: 'delete unused topics' },
-  'consumer-groups-max': { noun: 'consumer group', remedy: 'delete unused consumer groups' },
+  'topics-max': { noun: 'topic', remedy: 'delete unused ones' },
+  'consumer-groups-max': {
+    noun: 'consumer group',
+    remedy: 'delete unused ones: mq-raft group prune --unused-for 30d',
+  },
 } as const;
 
 interface Tally {

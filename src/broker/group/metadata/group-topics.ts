@@ -1,7 +1,7 @@
 /** The topics that a consumer group consumes. They determine its lag and what retention by size keeps for it. */
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { subscribedTopics } from '../../../store/state/tables/consumers/subscriber-table.ts';
-import { groupOfRetryTopic, retryTopicOf } from '../../common/names.ts';
+import { deadLetterTopicOf, groupOfRetryTopic, retryTopicOf } from '../../common/names.ts';
 
 /** Topics in which it has an offset, a subscription or retries, except those that it consumes by broadcast. */
 export function topicsConsumedBy(state: DerivedState, group: string): readonly string[] {
@@ -27,6 +27,18 @@ export function groupsReading(state: DerivedState, topic: string): readonly stri
   const owner = groupOfRetryTopic(topic);
   if (owner !== null && state.queueRange(topic, 0).next > 0) groups.add(owner);
   return [...groups].filter((group) => state.group(group) !== null).sort();
+}
+
+/** Its retry topic, and its default dead-letter topic unless another group writes there. Only those that exist. */
+export function ownTopicsOf(state: DerivedState, group: string): readonly string[] {
+  const [retries, letters] = [
+    retryTopicOf(group),
+    deadLetterTopicOf({ group, deadLetterTopic: null }),
+  ];
+  const hasLetters =
+    state.topic(letters) !== null &&
+    !state.groups().some((other) => other.group !== group && other.deadLetterTopic === letters);
+  return [...(state.topic(retries) === null ? [] : [retries]), ...(hasLetters ? [letters] : [])];
 }
 
 export function topicsBroadcastTo(state: DerivedState, group: string): readonly string[] {

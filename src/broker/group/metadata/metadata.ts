@@ -8,6 +8,7 @@ import type { Term } from '../../../base/units.ts';
 import { MESSAGE_TYPES } from '../../../protocol/message/message-types.ts';
 import type { DerivedState, GroupConfig, TopicConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
+import { GROUP_USE_LEVEL } from '../../../store/state/tables/groups/group-table.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import {
   CAPACITY,
@@ -20,6 +21,7 @@ import type { LeaderTime } from '../leader/leader-time.ts';
 import type { Proposer } from '../leader/proposer.ts';
 import type { RoomGate } from '../leader/room-gate.ts';
 import type { Capacity } from './capacity.ts';
+import type { GroupUses } from './group-uses.ts';
 
 /** RocketMQ permission bits. */
 export const PERMISSION = { read: 4, write: 2 } as const;
@@ -32,6 +34,7 @@ export interface MetadataOptions {
   readonly time: LeaderTime;
   readonly gate: RoomGate;
   readonly capacity: Capacity;
+  readonly uses: GroupUses;
   readonly autoCreateTopics: boolean;
 }
 
@@ -41,6 +44,7 @@ export class Metadata {
   readonly #time: LeaderTime;
   readonly #gate: RoomGate;
   readonly #capacity: Capacity;
+  readonly #uses: GroupUses;
   readonly #autoCreateTopics: boolean;
   /** Creations in progress, keyed by a letter for their kind and the name. */
   readonly #creating = new Map<string, Promise<void>>();
@@ -51,6 +55,7 @@ export class Metadata {
     this.#time = options.time;
     this.#gate = options.gate;
     this.#capacity = options.capacity;
+    this.#uses = options.uses;
     this.#autoCreateTopics = options.autoCreateTopics;
   }
 
@@ -125,10 +130,15 @@ export class Metadata {
     });
   }
 
+  /** Counts as a use of the group, and creates it if necessary. */
   async groupForReceive(group: string): Promise<GroupConfig> {
+    const marking = this.#uses.touch(group);
+    if (marking !== null) await marking;
     const known = this.#state.group(group);
     if (known !== null) return known;
-    await this.#createOnce(`g${group}`, (term) => this.putGroup(term, group, DEFAULT_MAX_ATTEMPTS));
+    await this.#createOnce(`g${group}`, (term) =>
+      this.putGroup(term, group, DEFAULT_MAX_ATTEMPTS, true),
+    );
     const created = this.#state.group(group);
     assert(created !== null, 'a created group is there');
     return created;
@@ -168,19 +178,28 @@ export class Metadata {
   }
 
   /** @returns whether it is new */
-  async putGroup(term: Term, group: string, maxAttempts: number): Promise<boolean> {
-    const command = this.groupPut(group, maxAttempts);
+  async putGroup(
+    term: Term,
+    group: string,
+    maxAttempts: number,
+    isAutomatic = false,
+  ): Promise<boolean> {
+    const command = this.groupPut(group, maxAttempts, isAutomatic);
     if (command === null) return false;
     return this.#capacity.holding('consumer-groups-max', group, () => this.#put(term, command));
   }
 
-  /** @returns null if nothing would change */
-  groupPut(group: string, maxAttempts: number): Command | null {
+  /**
+   * @param isAutomatic false: the group counts as configured from now on, even with the same settings
+   * @returns null if nothing would change
+   */
+  groupPut(group: string, maxAttempts: number, isAutomatic = false): Command | null {
     const known = this.#state.group(group);
     if (known === null) this.#capacity.requireRoom('consumer-groups-max', group);
-    if (known?.maxAttempts === maxAttempts) return null;
+    if (known?.maxAttempts === maxAttempts && this.#state.groupUse(group) === null) return null;
     const [fifo, atMs] = [known?.fifo ?? false, this.#time.nowMs()];
-    return { kind: 'groupPut', group, maxAttempts, fifo, atMs };
+    const origin = isAutomatic && this.#state.featureLevel >= GROUP_USE_LEVEL && { isAutomatic };
+    return { kind: 'groupPut', group, maxAttempts, fifo, atMs, ...origin };
   }
 
   async #put(term: Term, command: Command): Promise<boolean> {

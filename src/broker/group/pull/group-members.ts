@@ -62,8 +62,9 @@ export class GroupMemberTable {
 
   /** Members subscribe to the retry topic from the start, and tools list groups by it. */
   #prepare(group: string): void {
-    const { metadata, replica } = this.#context;
-    const { state } = replica;
+    const { metadata, state, uses } = this.#context;
+    const marking = uses.touch(group);
+    if (marking !== null) runInBackground(() => marking);
     if (state.group(group) !== null && state.topic(retryTopicOf(group)) !== null) return;
     runInBackground(async () => {
       checkGroupName(group);

@@ -65,6 +65,7 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
       maxAttempts: aU32,
       fifo: fc.boolean(),
       atMs: aTimeMs,
+      isAutomatic: fc.constantFrom(true, undefined),
     },
     PLAIN,
   ),

@@ -20,7 +20,7 @@ import { subscriptionPut } from './consumers/subscribed-topics.ts';
 import { deadLetterCopied, redeliver } from './dead-letters/commands.ts';
 import type { CommandDeclaration } from './define-command.ts';
 import { FEATURE_LEVEL_MAX } from './feature-levels.ts';
-import { groupDelete, groupPolicyPut, groupPut } from './groups/commands.ts';
+import { groupDelete, groupPolicyPut, groupPut, groupUse } from './groups/commands.ts';
 import { hold, holdEnd, holdMove, holdPark, holdPostpone } from './holds/commands.ts';
 import { importAdvance } from './imports/import-progress.ts';
 import { liteBegin, liteForget, liteMove, liteSubscribe } from './lite/commands.ts';
@@ -65,6 +65,7 @@ const DECLARATIONS = [
   subscriptionPut,
   groupPolicyPut,
   groupDelete,
+  groupUse,
   redeliver,
   deadLetterCopied,
   liteBegin,

@@ -84,7 +84,8 @@ const FIRST_TABLES: readonly TableForm[] = [
     isCompared: true,
     topicAt: null,
     key: 'text group',
-    value: 'text group, max attempts u32, fifo u8, created at u64',
+    value:
+      'text group, max attempts u32, fifo u8, created at u64; since level 3, omitted for a configured group: last mark of use u64, u8 1 if created automatically',
   },
   {
     letter: TABLE.catalogMeta,

@@ -42,6 +42,14 @@ export interface GroupConfig {
   readonly deadLetterTopic: string | null;
 }
 
+/** The record of a consumer group that nobody is known to have configured. */
+export interface GroupUse {
+  /** A recent use, its creation, or the start of tracking. The leader renews it rarely. */
+  readonly markedAtMs: number;
+  /** false: the group is older than the tracking, so its origin is unknown. */
+  readonly isAutomatic: boolean;
+}
+
 /** Pause before the second delivery, doubled before each next one up to the last; null: RocketMQ's own. */
 export interface RetryDelays {
   readonly firstMs: number;

@@ -6,6 +6,7 @@
 import { NewerRecord } from '../../../../protocol/wire/newer-record.ts';
 import type { AdminOutcome } from '../../tables/admin/admin-view.ts';
 import { adminFormat } from '../../tables/admin/formats.ts';
+import { GROUP_USE_LEVEL } from '../../tables/groups/group-table.ts';
 import { defineCommand } from '../define-command.ts';
 
 const OUTCOME_CODE: Readonly<Record<AdminOutcome, number>> = {
@@ -36,7 +37,12 @@ export const admin = defineCommand(adminFormat, {
       throw new NewerRecord(deed.level, 'the feature level of the group');
     }
     tables.changes.push({ kind: 'admin' });
-    return { kind: 'adminApplied', ...tables.admin.apply(command, index) };
+    const wasTracking = tables.admin.featureLevel >= GROUP_USE_LEVEL;
+    const applied = tables.admin.apply(command, index);
+    if (!wasTracking && tables.admin.featureLevel >= GROUP_USE_LEVEL) {
+      tables.groups.beginTracking(command.line.atMs);
+    }
+    return { kind: 'adminApplied', ...applied };
   },
   digest: (words, { outcome, sequence }) => {
     words.u32(20);

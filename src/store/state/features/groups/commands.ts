@@ -1,8 +1,12 @@
 /** Settings of consumer groups. */
 
-import { field, flag, text } from '../../../../protocol/wire/record-fields.ts';
+import { field, flag, text, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
-import { groupPolicyPutFormat, groupPutFormat } from '../../tables/groups/group-table.ts';
+import {
+  GROUP_USE_LEVEL,
+  groupPolicyPutFormat,
+  groupPutFormat,
+} from '../../tables/groups/group-table.ts';
 import { formerQueues } from '../consumers/former-queues.ts';
 import { popModes } from '../consumers/pop-modes.ts';
 import { pulledQueues } from '../consumers/pulled-queues.ts';
@@ -35,6 +39,22 @@ export const groupPolicyPut = defineCommand(groupPolicyPutFormat, {
     return { kind: 'groupPolicyPut', existed: tables.groups.putPolicy(command) };
   },
   digest: (words, { existed }) => words.u32(existed ? 35 : 34),
+});
+
+const groupUseFormat = commandFormat(
+  'groupUse',
+  172,
+  { group: field(1, text), atMs: field(2, u64) },
+  { since: GROUP_USE_LEVEL },
+);
+
+export const groupUse = defineCommand(groupUseFormat, {
+  summary: 'records that a consumer group that nobody has configured is still in use',
+  apply: (tables, { group, atMs }): { readonly kind: 'groupUse' } => {
+    tables.groups.markUse(group, atMs);
+    return { kind: 'groupUse' };
+  },
+  digest: (words) => words.u32(172),
 });
 
 const groupDeleteFormat = commandFormat(

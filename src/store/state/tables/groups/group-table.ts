@@ -1,5 +1,6 @@
 /** The consumer groups, all in memory. */
 
+import { optional } from '../../../../protocol/requests/call-fields.ts';
 import { field, flag, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { prefixEnd, TABLE, textKey } from '../../kv/key-codec.ts';
 import type { Overlay } from '../../kv/overlay.ts';
@@ -8,7 +9,7 @@ import { type CommandOf, commandFormat } from '../command-format.ts';
 import { defineTable, textColumn, u64Column } from '../define-table.ts';
 import { RowTable } from '../row-table.ts';
 import { compareNames, SortedList } from '../sorted-list.ts';
-import type { Change, GroupConfig } from '../values.ts';
+import type { Change, GroupConfig, GroupUse } from '../values.ts';
 
 /** The retry policy of a consumer group. Without a row, RocketMQ's defaults apply. */
 export const groupPolicies = defineTable({
@@ -24,12 +25,17 @@ export const groupPolicies = defineTable({
   },
 });
 
+/** From this level on, the use of automatically created consumer groups is recorded. */
+export const GROUP_USE_LEVEL = 3;
+
 export const groupPutFormat = commandFormat('groupPut', 3, {
   group: field(1, text),
   /** Deliveries before a message goes to the dead-letter topic. */
   maxAttempts: field(2, u32),
   fifo: field(3, flag),
   atMs: field(4, u64),
+  /** A client's first use creates the group; an existing one stays as it is. Absent: the group counts as configured. */
+  isAutomatic: field(5, optional(flag), { since: GROUP_USE_LEVEL }),
 });
 
 type GroupPutCommand = CommandOf<typeof groupPutFormat>;
@@ -51,12 +57,14 @@ export const groupPolicyPutFormat = commandFormat(
 type GroupPolicyPutCommand = CommandOf<typeof groupPolicyPutFormat>;
 
 const FIXED_SIZE_BYTES = 4 + 1 + 8;
+const USE_SIZE_BYTES = 8 + 1;
 
 export class GroupTable {
   readonly #overlay: Overlay;
   readonly #rows: RowWriter;
   readonly #policies: RowTable<typeof groupPolicies.keyColumns, typeof groupPolicies.valueColumns>;
   readonly #byName = new Map<string, GroupConfig>();
+  readonly #uses = new Map<string, GroupUse>();
   readonly #names = new SortedList(compareNames);
   readonly #changes: Change[];
 
@@ -66,7 +74,8 @@ export class GroupTable {
     this.#rows = rows;
     this.#policies = new RowTable(groupPolicies, overlay, rows);
     for (const { value } of overlay.range(TABLE.group, prefixEnd(TABLE.group))) {
-      const config = decodeGroup(value);
+      const { config, use } = decodeGroup(value);
+      if (use !== null) this.#uses.set(config.group, use);
       const policy = this.#policies.get(config);
       this.#names.add(config.group);
       this.#byName.set(config.group, policy === null ? config : { ...config, ...policyOf(policy) });
@@ -81,6 +90,11 @@ export class GroupTable {
     return this.#byName.get(name) ?? null;
   }
 
+  /** null: the group is configured, does not exist, or the feature level is too low. */
+  useOf(name: string): GroupUse | null {
+    return this.#uses.get(name) ?? null;
+  }
+
   /** By name. */
   all(): readonly GroupConfig[] {
     return this.#names.map((name) => this.#byName.get(name)!); // both have the same names
@@ -88,6 +102,8 @@ export class GroupTable {
 
   put(command: GroupPutCommand): { readonly created: boolean } {
     const before = this.get(command.group);
+    const { isAutomatic = false, atMs: markedAtMs } = command;
+    if (isAutomatic && before !== null) return { created: false };
     const config: GroupConfig = {
       group: command.group,
       maxAttempts: command.maxAttempts,
@@ -99,14 +115,7 @@ export class GroupTable {
     if (before === null) this.#names.add(config.group);
     this.#byName.set(config.group, config);
     this.#changes.push({ kind: 'group', name: config.group });
-    const value = this.#rows
-      .begin(FIXED_SIZE_BYTES, config.group)
-      .text(config.group)
-      .u32(config.maxAttempts)
-      .u8(config.fifo ? 1 : 0)
-      .u64(config.createdAtMs)
-      .finish();
-    this.#overlay.put(TABLE.group + textKey(config.group), value);
+    this.#store(config, isAutomatic ? { markedAtMs, isAutomatic } : null);
     return { created: before === null };
   }
 
@@ -114,6 +123,7 @@ export class GroupTable {
   delete(group: string): boolean {
     if (!this.#byName.delete(group)) return false;
     this.#names.remove(group);
+    this.#uses.delete(group);
     this.#overlay.delete(TABLE.group + textKey(group));
     this.#policies.delete({ group });
     this.#changes.push({ kind: 'group', name: group });
@@ -129,6 +139,33 @@ export class GroupTable {
     this.#byName.set(config.group, { ...config, ...policyOf(command) });
     return true;
   }
+
+  /** Older groups may have been created either way, and their last use is unknown. */
+  beginTracking(atMs: number): void {
+    for (const config of this.all()) this.#store(config, { markedAtMs: atMs, isAutomatic: false });
+  }
+
+  /** A mark never moves back. */
+  markUse(group: string, atMs: number): void {
+    const [config, use] = [this.get(group), this.useOf(group)];
+    if (config === null || use === null || atMs <= use.markedAtMs) return;
+    this.#store(config, { ...use, markedAtMs: atMs });
+  }
+
+  #store(config: GroupConfig, use: GroupUse | null): void {
+    const row = this.#rows
+      .begin(FIXED_SIZE_BYTES + (use === null ? 0 : USE_SIZE_BYTES), config.group)
+      .text(config.group)
+      .u32(config.maxAttempts)
+      .u8(config.fifo ? 1 : 0)
+      .u64(config.createdAtMs);
+    if (use === null) this.#uses.delete(config.group);
+    else {
+      this.#uses.set(config.group, use);
+      row.u64(use.markedAtMs).u8(use.isAutomatic ? 1 : 0);
+    }
+    this.#overlay.put(TABLE.group + textKey(config.group), row.finish());
+  }
 }
 
 function policyOf(
@@ -141,7 +178,7 @@ function policyOf(
   };
 }
 
-function decodeGroup(value: Uint8Array): GroupConfig {
+function decodeGroup(value: Uint8Array): { config: GroupConfig; use: GroupUse | null } {
   const row = new RowReader(value);
   const config = {
     group: row.text(),
@@ -151,6 +188,7 @@ function decodeGroup(value: Uint8Array): GroupConfig {
     retry: null,
     deadLetterTopic: null,
   };
+  const use = row.isAtEnd ? null : { markedAtMs: row.u64(), isAutomatic: row.u8() === 1 };
   row.end();
-  return config;
+  return { config, use };
 }
