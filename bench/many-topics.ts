@@ -29,6 +29,7 @@ const COMMANDS = [
   'topic describe topic-7',
   'group list',
   'group list -o json',
+  'group list --unused-for 10m',
   'group describe group-7',
   'group describe wide',
   'group reset-offset group-7 --topic topic-7 --to latest --dry-run',

@@ -46,8 +46,8 @@ export const STOP_GRACE_SECONDS_DEFAULT = 10;
 const STOP_GRACE_SECONDS_MAX = 3_600;
 /** A sanity bound. */
 const FEATURE_LEVEL_LIMIT = 1_000;
-const MEMBER_COUNT_MAX = 9;
-const NAME_SERVER_COUNT_MAX = 16;
+export const FOUNDER_COUNT_MAX = 9;
+export const NAME_SERVER_COUNT_MAX = 16;
 
 const isLiteral = (text: string): boolean => parseHostAddress(text) !== null;
 
@@ -86,7 +86,7 @@ const table = {
     value: 'n1=host:port,...',
     schema: z
       .array(z.object({ nodeId: word, raftAddress: peerAddress }))
-      .max(MEMBER_COUNT_MAX, `must name at most ${MEMBER_COUNT_MAX} replicas`),
+      .max(FOUNDER_COUNT_MAX, `must name at most ${FOUNDER_COUNT_MAX} replicas`),
     standard: [],
     standardText: 'none: the node joins, or has joined',
     help: 'founding members of the group, including this node',
@@ -98,7 +98,7 @@ const table = {
     value: 'host:port,...',
     schema: z
       .array(peerAddress)
-      .max(MEMBER_COUNT_MAX, `must name at most ${MEMBER_COUNT_MAX} members`),
+      .max(FOUNDER_COUNT_MAX, `must name at most ${FOUNDER_COUNT_MAX} members`),
     standard: [],
     standardText: 'none',
     help: 'members to contact when joining; needs an empty directory and a token',

@@ -13,7 +13,7 @@ import { forEachFrame } from './frame-sequence.ts';
 export const ZSTD_MAGIC = [0x28, 0xb5, 0x2f, 0xfd] as const;
 
 /** What decoders have to support at least; encoders stay below unless they are told not to. */
-const WINDOW_BYTES_MAX = 8 * MIB;
+export const WINDOW_BYTES_MAX = 8 * MIB;
 /** An 8 MiB body with the largest window needs half of this. */
 const MOVED_BYTES_MAX = GIB;
 /** Ten times what the largest body needs, and less than the 3 s that clients wait for an answer. */

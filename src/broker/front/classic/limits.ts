@@ -20,7 +20,9 @@ export const REMOTING_LIMITS = {
   lockMs: 900,
   /** RocketMQ's: how long a consumer may take to answer a relayed request. */
   relayMs: 10_000,
-  /** Topics or groups in one request. */
+  /** Base64 characters in one batch of acknowledgements. */
+  ackBitmapsLengthMax: 8_192,
+  /** Topics, groups or access rules in one request. */
   listLengthMax: 1_000,
   /** Consumer groups whose offsets are read together, so that they share a round of heartbeats. */
   groupsAskedAtOnce: 32,

@@ -21,7 +21,7 @@ export interface AuditLimits {
 }
 
 /** 1 GiB in total: years of changes, or weeks of frequent refusals. */
-const LIMITS: AuditLimits = { fileSizeBytesMax: 16 * 1024 * 1024, fileCountMax: 64 };
+export const AUDIT_LIMITS: AuditLimits = { fileSizeBytesMax: 16 * 1024 * 1024, fileCountMax: 64 };
 
 interface Waiting {
   readonly event: AccessEvent;
@@ -86,7 +86,7 @@ export class AuditTrail {
   }
 
   async #openFile(): Promise<LineFile> {
-    const { directory, disk, limits = LIMITS } = this.#options;
+    const { directory, disk, limits = AUDIT_LIMITS } = this.#options;
     const [before, own] = [this.#file, `${directory}/${AUDIT_DIRECTORY}`];
     if (before !== null && before.sizeBytes < limits.fileSizeBytesMax) return before;
     await disk.makeDirectory(own);

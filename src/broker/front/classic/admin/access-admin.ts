@@ -32,8 +32,6 @@ const ACL_FILTER = {
   resource: extText('resourceFilter', ''),
 };
 const SUBJECT_PREFIX = 'User:';
-/** Limit per request. */
-const ENTRIES_MAX = 1_000;
 
 export const createUser: Handler = (frame, peer, environment) =>
   changeUser(frame, peer, environment, true);
@@ -90,7 +88,7 @@ export const putRules: Handler = async ({ fields, body }, peer, environment) => 
   if (named !== '' && named !== subject) {
     throw invalid(`The request is for "${quoted(subject)}", its body for "${quoted(named)}".`);
   }
-  const rules = objects(acl['policies'], ENTRIES_MAX).flatMap(rulesOf);
+  const rules = objects(acl['policies'], LIMITS.listLengthMax).flatMap(rulesOf);
   if (rules.length === 0) throw invalid('The request has no rule. To remove rules, use deleteAcl.');
   const request = { kind: 'accessPut', user, rules, isReplaced: true } as const;
   await ask(environment.gateway, request, within(environment, peer, LIMITS.callMs));
@@ -152,7 +150,7 @@ function userOf(subject: string): string {
 function rulesOf(policy: Json): readonly AccessRuleDescription[] {
   checkMembers(policy, ['policyType', 'entries']);
   checkPolicyType(text(policy, 'policyType'));
-  return objects(policy['entries'], ENTRIES_MAX).map(ruleOf);
+  return objects(policy['entries'], LIMITS.listLengthMax).map(ruleOf);
 }
 
 /** RocketMQ consults a `Default` policy only if no other matches. Here it would overrule a wider denial, so it is refused. */

@@ -33,8 +33,6 @@ import { REMOTING_LIMITS as LIMITS } from '../limits.ts';
 const IS_NO_RETRY = 0;
 const PROPERTY = 'POP_CK';
 const BYTE_BITS = 8;
-/** Base64 characters per request. */
-const BITMAPS_LENGTH_MAX = 8_192;
 
 interface Popped {
   readonly group: string;
@@ -122,10 +120,10 @@ export const acknowledge: Handler = async ({ fields }, peer, environment) => {
 export const acknowledgeBatch: Handler = async ({ body }, peer, environment) => {
   const rows = objects(parsed(body)['acks'], CONSUME_LIMITS.handlesPerAckMax);
   const length = rows.reduce((sum, row) => sum + text(row, 'b').length, 0);
-  if (length > BITMAPS_LENGTH_MAX) {
+  if (length > LIMITS.ackBitmapsLengthMax) {
     throw new Refusal(
       CODE.invalidParameter,
-      `The bitmaps have ${length} characters, the most is ${BITMAPS_LENGTH_MAX}. Acknowledge in parts.`,
+      `The bitmaps have ${length} characters, the most is ${LIMITS.ackBitmapsLengthMax}. Acknowledge in parts.`,
     );
   }
   const popped = rows.flatMap((row) => {

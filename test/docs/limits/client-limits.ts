@@ -1,0 +1,307 @@
+/** The limits that applications meet. */
+import {
+  capacity,
+  classic,
+  common,
+  compressed,
+  delay,
+  frames,
+  grpc,
+  remoting,
+  sql,
+  state,
+  transaction,
+  zstd,
+} from './constants.ts';
+import { count, type Section, size, time } from './page.ts';
+
+const {
+  AUTO_RENEW,
+  CAPACITY,
+  CONSUME_LIMITS: CONSUME,
+  EXPANDING,
+  GRPC_MESSAGE_LIMITS: GRPC,
+  LITE_LIMITS: LITE,
+  MESSAGE_LIMITS: MESSAGE,
+  METADATA_LIMITS: METADATA,
+  NAME_LIMITS: NAME,
+  PULL_LIMITS: PULL,
+  SUBSCRIPTIONS,
+} = common;
+const { REMOTING_LIMITS: CLASSIC } = classic;
+const { FRAME_LIMITS: FRAME } = remoting;
+const { SQL_FILTER_LIMITS: SQL } = sql;
+
+export const CLIENT_SECTIONS: readonly Section[] = [
+  {
+    title: 'Topics and consumer groups',
+    rows: [
+      [
+        'Topics, with retry and dead-letter topics and one more for each topic that has lite topics',
+        count(capacity.DEFAULT_CAPACITIES['topics-max']),
+        'a new one is [refused](operations/groups.md#many-topics-and-consumer-groups)',
+        'topics-max',
+      ],
+      [
+        'Dead-letter topics beyond that setting',
+        count(CAPACITY.deadLetterTopicsMax),
+        'the failed message stays with its group',
+      ],
+      [
+        'Consumer groups',
+        count(capacity.DEFAULT_CAPACITIES['consumer-groups-max']),
+        'a new one is refused, and so are its polls',
+        'consumer-groups-max',
+      ],
+      ['Either of the two settings', count(capacity.CAPACITY_MAX), 'the broker does not start'],
+      ['Name of a topic', `${count(NAME.topicLengthMax)} characters`, 'refused'],
+      ['Name of a consumer group', `${count(NAME.groupLengthMax)} characters`, 'refused'],
+      ['Queues of a topic', count(METADATA.queueCountMax), 'refused'],
+      [
+        'Different priorities in a topic',
+        count(METADATA.prioritiesMax),
+        'a message with a new one is refused',
+      ],
+      ['Attempts of a message', count(METADATA.maxAttemptsMax), 'the policy is refused'],
+      [
+        'Delay before a retry',
+        `${time(METADATA.retryDelayMsMin)} to ${time(CONSUME.invisibleMsMax)}`,
+        'the policy is refused',
+      ],
+    ],
+  },
+  {
+    title: 'Messages',
+    rows: [
+      ['Body', size(MESSAGE.bodySizeBytesMax), 'refused', 'body-size-bytes-max'],
+      [
+        'Bodies of one batch, and the highest value of that setting',
+        size(MESSAGE.sendSizeBytesMax),
+        'refused',
+      ],
+      [
+        'Messages in a batch',
+        `${count(GRPC.messagesPerSendMax)} over gRPC, otherwise ${count(MESSAGE.messagesPerSendMax)}`,
+        'refused',
+      ],
+      [
+        'Tag, keys and properties over gRPC',
+        `${size(GRPC.propertiesSizeBytesMax)}, ${count(GRPC.propertyCountMax)} properties`,
+        'refused',
+      ],
+      [
+        'The same from classic producers and `mq-raft send`, with a byte for each separator',
+        size(MESSAGE.separatedSizeBytesMax),
+        'refused',
+      ],
+      ['Properties of an imported message', size(MESSAGE.storedPropertiesSizeBytesMax), 'refused'],
+      ['Trace context over gRPC', size(GRPC.traceContextSizeBytesMax), 'refused'],
+      ['Message id', `${count(MESSAGE.messageIdLengthMax)} characters`, 'refused'],
+      ['Name of a message group', size(MESSAGE.messageGroupSizeBytesMax), 'refused'],
+      [
+        'Producer group, or a part of a reply address',
+        size(MESSAGE.clientTextSizeBytesMax),
+        'refused',
+      ],
+      [
+        '[De-duplication window](messages.md#repeated-sends)',
+        `${count(state.DEDUP_WINDOW_COUNT_MAX)} messages or ${time(state.DEDUP_WINDOW_MS)}, and always the last ${count(state.DEDUP_WINDOW_COUNT_MIN)}`,
+        'a retry is stored again',
+      ],
+      [
+        'Age',
+        time(common.RETENTION.ageMsDefault),
+        '[deleted](failure-modes.md#retention)',
+        'retention-hours',
+      ],
+      ['Size of the log', 'none', 'the oldest consumed messages are deleted', 'retention-bytes'],
+      ['Delay', time(delay.DELAY_LIMITS.aheadMsMax), 'refused', 'delay-days-max'],
+      [
+        'Delayed messages that wait',
+        String(delay.DELAY_LIMITS.waitingCountMax ?? 'none'),
+        'a new one is refused',
+        'delayed-messages-max',
+      ],
+      ['Time until the first check of a transaction', time(MESSAGE.firstCheckMsMax), 'refused'],
+      [
+        'Checks of an undecided transaction',
+        count(transaction.TRANSACTION_SETTINGS.checksMax),
+        'it is parked for an operator',
+        'transaction-checks',
+      ],
+    ],
+  },
+  {
+    title: 'Compressed bodies',
+    rows: [
+      [
+        'Expanded body for a gRPC consumer',
+        size(EXPANDING.grpcBodySizeBytesMax),
+        'it is sent as gzip, because several clients read no larger message',
+      ],
+      [
+        'Expanded body',
+        `${size(compressed.EXPANDED_SIZE_BYTES_MAX)}; ${count(frames.FRAME_COUNT_MAX)} frames, except in gzip; a ZSTD window of ${size(zstd.WINDOW_BYTES_MAX)}; ${time(EXPANDING.bodyCpuMsMax)} of CPU`,
+        'it [cannot be expanded](protocol/compression.md#a-body-that-cannot-be-expanded)',
+      ],
+      ['Bodies that wait to be expanded', size(EXPANDING.waitingSizeBytesMax), 'busy'],
+    ],
+  },
+  {
+    title: 'Consumers',
+    rows: [
+      [
+        'Messages in one answer',
+        `${count(CONSUME.batchSizeMax)} to a receive or POP, ${count(PULL.countMax)} to a pull`,
+        'the rest comes with the next answer',
+      ],
+      [
+        'Size of one answer, after expansion',
+        `${size(CONSUME.batchSizeBytesMax)}, or one message`,
+        'the same, and no attempt is lost',
+      ],
+      [
+        'Wait of a long poll',
+        `${time(grpc.LONG_POLL_MS_MAX)} over gRPC, ${time(CLASSIC.pullWaitMsMax)} for a classic pull, otherwise ${time(CONSUME.waitMsMax)}`,
+        'an empty answer',
+      ],
+      ['Long polls that wait at the leader', count(CONSUME.pollsMax), 'busy'],
+      [
+        'Invisible time',
+        `${time(CONSUME.invisibleMsMin)} to ${time(CONSUME.invisibleMsMax)}`,
+        'refused',
+      ],
+      [
+        'Time that a push consumer holds a message',
+        time(AUTO_RENEW.totalMsMax),
+        'it is delivered again',
+      ],
+      [
+        'Silence of a push consumer',
+        time(AUTO_RENEW.clientSilenceMsMax),
+        'its messages are no longer renewed',
+      ],
+      [
+        'Messages in one acknowledgement',
+        `${count(CONSUME.handlesPerAckMax)}; classic bitmaps of ${count(CLASSIC.ackBitmapsLengthMax)} characters`,
+        'refused',
+      ],
+      ['Client id', `${count(NAME.clientIdLengthMax)} characters`, 'refused'],
+      [
+        'Silence of a pulling member',
+        time(PULL.silenceMsMax),
+        'receiving members take over its queues',
+      ],
+      [
+        'Absence of the only member with a tag',
+        time(SUBSCRIPTIONS.absenceMsMax),
+        'unacknowledged messages with that tag become dead letters',
+      ],
+      [
+        'Queue lock without renewal',
+        time(common.QUEUE_LOCKS.lockMs),
+        'another member can take the queue',
+      ],
+      ['Queues in one lock request', count(CLASSIC.queuesPerLockMax), 'refused'],
+      [
+        'Consumer groups, or producer groups, of one classic client',
+        count(CLASSIC.groupsPerClientMax),
+        'its heartbeat is refused',
+      ],
+      [
+        'Topics that a classic client subscribes to in one group',
+        count(CLASSIC.subscriptionsPerGroupMax),
+        'its heartbeat is refused',
+      ],
+      [
+        'Pairs of broadcasting member and queue',
+        count(PULL.broadcastQueuesMax),
+        'retention by size does not wait for the least recent',
+      ],
+    ],
+  },
+  {
+    title: 'Filters',
+    rows: [
+      ['Tags in a filter', count(CONSUME.tagsPerFilterMax), 'refused'],
+      [
+        'SQL filter',
+        `${count(SQL.lengthMax)} characters, ${count(SQL.depthMax)} levels of parentheses`,
+        'refused',
+      ],
+      [
+        'Comparisons in it; a list after IN is one',
+        `${count(SQL.comparisonsMax)}, of which ${count(SQL.searchesMax)} with CONTAINS`,
+        'refused',
+      ],
+      ['Characters of a number', count(SQL.numberLengthMax), 'it does not count as a number'],
+      [
+        'Filters that the leader compares',
+        `${count(SUBSCRIPTIONS.filtersMax)} for each of ${count(SUBSCRIPTIONS.watchesMax)} pairs of group and topic`,
+        'differing filters may go unreported',
+      ],
+    ],
+  },
+  {
+    title: 'Lite topics',
+    rows: [
+      ['Name', size(LITE.nameSizeBytesMax), 'refused'],
+      ['Lite topics of one topic', count(LITE.topicsMax), 'a new one is refused'],
+      [
+        'Subscriptions in one topic',
+        `${count(LITE.subscriptionsMax)}, and ${count(LITE.subscriptionsPerClientMax)} for one consumer`,
+        'refused',
+      ],
+      ['Expiry', `${time(LITE.expiryMsMin)} to ${time(LITE.expiryMsMax)}`, 'refused'],
+      [
+        'Age of messages without a subscriber, if no expiry is set',
+        time(LITE.unwantedMsMax),
+        'they expire',
+      ],
+    ],
+  },
+  {
+    title: 'Connections and load',
+    rows: [
+      [
+        'gRPC clients',
+        count(grpc.CLIENT_COUNT_MAX),
+        'busy, unless one without a stream can be forgotten',
+      ],
+      [
+        'Classic connections',
+        count(CLASSIC.connectionCountMax),
+        'busy; the client tries another node',
+      ],
+      [
+        'Open requests on a classic connection',
+        count(CLASSIC.openCallsMax),
+        'the node stops reading from it',
+      ],
+      [
+        'Silence of a client',
+        `${time(grpc.CLIENT_SILENCE_MS_MAX)} over gRPC, ${time(CLASSIC.silenceMsMax)} on a classic connection`,
+        'it counts as gone',
+      ],
+      ['gRPC request', size(grpc.REQUEST_SIZE_BYTES_MAX), '`RESOURCE_EXHAUSTED`'],
+      [
+        'Classic frame',
+        `${size(FRAME.sizeBytesMax)}; a header of ${size(FRAME.headerSizeBytesMax)} with ${count(FRAME.fieldCountMax)} fields`,
+        "a request closes the connection; an answer becomes an error. mqadmin's full lists fit up to the default numbers of topics and groups",
+      ],
+      [
+        'Incomplete classic frames on one port',
+        size(FRAME.unfinishedBytesMax),
+        'connections are closed',
+      ],
+      ['Calls that wait for a leader', count(common.GATEWAY_LIMITS.waitingCallsMax), 'busy'],
+      [
+        'Wait of a gRPC call for a leader',
+        `${time(grpc.WORK_MS_MAX)}, or its deadline`,
+        'a timeout',
+      ],
+      ['Bodies of all calls in progress', size(common.GATEWAY_LIMITS.heldBytesMax), 'busy'],
+      ['Messages that wait for one queue', size(common.LANE_WAITING_BYTES_MAX), 'busy'],
+    ],
+  },
+];

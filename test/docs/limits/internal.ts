@@ -1,0 +1,35 @@
+/**
+ * Bounds that are not on the page: batches, caches, timers and formats that no request can exceed, or whose effect a user
+ * cannot see. By file in src/. The name of an object covers all its members.
+ */
+export const INTERNAL: Readonly<Record<string, string>> = {
+  'broker/common/limits.ts': `CLASSIC_REPEATS CLOCKS HOLDS JOINT_CALLS LAG_WATCH LOST_ANSWERS MATCHERS OTHER_GROUPS
+    RECENT_SENDS RESET RETENTION RETRY_HAND_OVER SCAN SEND_BACK
+    CLIENTS_MAX DEAD_LETTERS_PER_SWEEP_MAX LANE_BATCH_BYTES_MAX LANE_OPEN_MAX
+    AUTO_RENEW.renewalsPerProposalMax CONSUME_LIMITS.scannedUnitsMax DEAD_LETTERS.readPerPageMax
+    EXPANDING.answerMsMax FOUND.sameQuestionsMax GATEWAY_LIMITS.callMsMax LITE_LIMITS.clientsKnownMax
+    LITE_LIMITS.lookedAtPerSweepMax LITE_LIMITS.movesPerEntryMax LITE_LIMITS.numbersLeftMin
+    METADATA_LIMITS.sizeSamplesMax METADATA_LIMITS.sliceMsMax PULL_LIMITS.rememberedMax
+    PULL_LIMITS.reportSilenceMsMax SUBSCRIPTIONS.pollGapMsMax SUBSCRIPTIONS.silenceMsMax TRAFFIC.flowsMax`,
+  'broker/common/names.ts': 'QUOTED_LENGTH_MAX',
+  'broker/common/quota-meters.ts': 'QUOTA_LIMITS.repeatDebtMsMax',
+  'broker/front/access/limits.ts': `ACCESS_LIMITS.brokerAddressAgeMsMax ACCESS_LIMITS.brokerLookupMsMax
+    ACCESS_LIMITS.delayedRefusalsBytesMax ACCESS_LIMITS.failingConnectionsMax ACCESS_LIMITS.verdictsPerUserMax`,
+  'broker/front/classic/limits.ts': 'REMOTING_LIMITS.commitsRememberedMax',
+  'broker/front/grpc/limits.ts': `BACKGROUND_CALLS_MAX BACKGROUND_QUEUE_MAX CLIENTS_ALIKE_MS_MAX
+    CLIENT_REPORT_INTERVAL_MS_MAX CLIENT_REPORT_INTERVAL_MS_MIN LEAVE_LIMITS.activeClientCountMax`,
+  'broker/front/http/limits.ts':
+    'API_LIMITS.sharedMax API_LIMITS.sharedMsMax API_LIMITS.sharedMsMin API_LIMITS.staleMsMax',
+  'broker/group/admin/limits.ts': `ACTOR_LENGTH_MAX ADMIN_CALL_MS_MAX CATCHUP_SAMPLES_MAX CATCHUP_SAMPLE_MS_MIN
+    DRAIN_HEARD_MS_MAX EVENTS_PER_ANSWER_MAX MIXED_SUBSCRIPTIONS_TOLD_MAX STEP_MS_MAX STORE_UUID_LENGTH_MAX
+    UNDER_WAY_MS_MAX`,
+  'broker/group/admin/plan/voters-checks.ts': 'VOTERS_MIN',
+  'broker/group/message-trace/limits.ts': `TRACE_LIMITS.eventsMax TRACE_LIMITS.pageMsMax TRACE_LIMITS.scannedBytesMax
+    TRACE_LIMITS.sliceMsMax`,
+  'broker/group/messages/transaction-limits.ts': `TRANSACTIONS.checksOpenMax TRANSACTIONS.checksPerScanMax
+    TRANSACTIONS.passedPerScanMax`,
+  'protocol/log/membership-codec.ts': 'MEMBERSHIP_SIZE_BYTES_MAX',
+  'protocol/message/message-record.ts': 'MESSAGE_RECORD_LIMITS',
+  'protocol/nodes/name-server.ts': 'NAME_LENGTH_MAX',
+  'protocol/wire/protobuf-bytes.ts': 'RECORD_TEXT_SIZE_BYTES_MAX',
+};

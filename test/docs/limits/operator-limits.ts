@@ -1,0 +1,260 @@
+/** The limits that operators meet. */
+import {
+  access,
+  admin,
+  audit,
+  backup,
+  call,
+  classic,
+  common,
+  grpc,
+  http,
+  membership,
+  monitoring,
+  namesrv,
+  quota,
+  raft,
+  replica,
+  settings,
+  signature,
+  state,
+  token,
+  trace,
+  transaction,
+  unused,
+} from './constants.ts';
+import { count, type Section, size, time } from './page.ts';
+
+const { DEAD_LETTERS, FOUND, IMPORT_LIMITS: IMPORT, LAG_WATCH, USER_LIMITS: USER } = common;
+const { ACCESS_LIMITS: ACCESS } = access;
+const { API_LIMITS: API, SESSION_LIMITS: SESSION } = http;
+const { AUDIT_LIMITS: AUDIT } = audit;
+const { QUOTA_LIMITS: QUOTA } = quota;
+const { TRACE_LIMITS: TRACE } = trace;
+
+export const OPERATOR_SECTIONS: readonly Section[] = [
+  {
+    title: 'Users and quotas',
+    rows: [
+      ['Users', count(USER.userCountMax), 'refused'],
+      ['Name of a user', `${count(USER.userLengthMax)} characters`, 'refused'],
+      [
+        'Secret',
+        `${count(USER.secretLengthMin)} to ${count(USER.secretLengthMax)} characters`,
+        'refused',
+      ],
+      [
+        'Old secrets of a user that are still valid',
+        count(USER.oldSecretsPerUserMax),
+        'keeping another is refused',
+      ],
+      ['Validity of a token or an old secret', time(token.TOKEN_VALIDITY_MS_MAX), 'refused'],
+      ['Rules of a user', count(USER.rulesPerUserMax), 'refused'],
+      ['Sources of a rule', count(USER.sourcesPerRuleMax), 'refused'],
+      [
+        'Cluster key',
+        `at least ${count(signature.CLUSTER_KEY_LENGTH_MIN)} characters`,
+        'the server does not start',
+      ],
+      [
+        'Failed authentications',
+        `${count(ACCESS.promptRefusalsPerConnection)} on a connection, ${count(ACCESS.promptRefusalsPerSecond)} a second on a node`,
+        `refusals are delayed by ${time(ACCESS.refusalDelayMsMin)} to ${time(ACCESS.refusalDelayMsMax)}`,
+      ],
+      [
+        'Refusals in the audit trail',
+        `${count(ACCESS.refusalsLoggedMax)} in ${time(ACCESS.refusalLogPeriodMs)}`,
+        'only counted',
+      ],
+      [
+        'Refusals, and uses of old secrets, that a node reports',
+        `${count(ACCESS.refusalsKeptMax)} and ${count(ACCESS.oldSecretUsesMax)}`,
+        'the oldest is dropped',
+      ],
+      ['Field of an audit record', `${count(ACCESS.auditTextLengthMax)} characters`, 'cut'],
+      [
+        'Audit trail of a node',
+        size(AUDIT.fileCountMax * AUDIT.fileSizeBytesMax),
+        'the oldest file is deleted',
+      ],
+      [
+        'Session on the page',
+        `${time(SESSION.ageMsMax)}, or ${time(SESSION.idleMsMax)} idle`,
+        'it ends',
+      ],
+      ['Sessions of a user', count(SESSION.perUserMax), 'the oldest ends'],
+      [
+        'Quotas',
+        `${count(QUOTA.countMax)}, and ${count(QUOTA.perRequestMax)} in one request`,
+        'refused',
+      ],
+      ['Names that default quotas meter', count(QUOTA.metersMax), 'the oldest meter starts again'],
+    ],
+  },
+  {
+    title: 'Nodes and the log',
+    rows: [
+      ['Founding members', count(settings.FOUNDER_COUNT_MAX), 'the broker does not start'],
+      ['Members, with learners', count(membership.MEMBER_COUNT_MAX), 'the change is refused'],
+      [
+        'Removed nodes in the life of a group',
+        count(membership.NODE_IDS_REMOVED_MAX),
+        'the change is refused',
+      ],
+      ['Address of a member', `${count(admin.ADDRESS_LENGTH_MAX)} characters`, 'refused'],
+      ['Lifetime of a join token', time(admin.TOKEN_LIFETIME_MS), 'repeat `mq-raft add`'],
+      [
+        'Wait for clients to leave a drained node',
+        time(grpc.LEAVE_LIMITS.leaveMsMax),
+        'those that remain are reported',
+      ],
+      ['Administrative calls at once', count(admin.ADMIN_CALLS_MAX), 'busy'],
+      ["Changes in the group's history", count(state.AUDIT_LINES_MAX), 'the oldest is dropped'],
+      [
+        'Name servers of a broker',
+        count(settings.NAME_SERVER_COUNT_MAX),
+        'the broker does not start',
+      ],
+      ['Nodes at a name server', count(namesrv.NODE_COUNT_MAX), 'the registration is refused'],
+      [
+        'One registration',
+        `${count(namesrv.TOPIC_COUNT_MAX)} topics, ${size(namesrv.REQUEST_SIZE_BYTES_MAX)}`,
+        'refused; the settings of a broker cannot reach this',
+      ],
+      [
+        'Silence of a node towards a name server',
+        time(namesrv.SILENCE_MS_MAX),
+        'it leaves the routes',
+      ],
+      [
+        'Classic connection to a name server',
+        `${count(namesrv.CLASSIC_OPEN_MAX)} open requests; ${time(namesrv.CLASSIC_SILENCE_MS_MAX)} of silence`,
+        'reading pauses; it is closed',
+      ],
+      ['Free disk space', 'see the setting', 'new messages are refused', 'disk-reserve-bytes'],
+      [
+        'One request in the log',
+        `${size(replica.PROPOSAL_SIZE_BYTES_MAX)}, and less than a segment`,
+        'refused',
+      ],
+      [
+        'Requests that wait for the log',
+        `${count(replica.QUEUED_COUNT_MAX)} or ${size(replica.QUEUED_SIZE_BYTES_MAX)}, and ${size(raft.UNCOMMITTED_SIZE_BYTES_MAX)} uncommitted`,
+        'busy',
+      ],
+      [
+        'Duration of a write to the log',
+        `${time(replica.DISK_STALLED_MS)}; ${time(replica.DISK_FAILED_MS)}`,
+        'a leader steps down; the process exits',
+      ],
+      [
+        'Backups from one node at once',
+        `${count(backup.BACKUP_HOLDERS_MAX)}, together ${size(backup.BACKUP_BYTES_PER_SECOND_MAX)} a second`,
+        'refused; slowed',
+      ],
+      [
+        'Duration of a backup',
+        time(backup.BACKUP_HELD_MS_MAX),
+        'it no longer holds back retention',
+      ],
+    ],
+  },
+  {
+    title: 'Tools, the page and metrics',
+    rows: [
+      ['Answer to `mq-raft`, such as a list', size(call.REPLY_SIZE_BYTES_MAX), 'the command fails'],
+      [
+        'Topics, groups or rules in one request of mqadmin',
+        count(classic.REMOTING_LIMITS.listLengthMax),
+        'refused',
+      ],
+      [
+        'Messages from one search or page of a queue',
+        `${count(FOUND.countMax)} or ${size(FOUND.sizeBytesMax)}, out of ${count(FOUND.lookedAtMax)} with the key; ${count(classic.REMOTING_LIMITS.idQueryCountMax)} by id for mqadmin`,
+        'the rest is left out',
+      ],
+      [
+        'Dead letters in one request',
+        `${count(DEAD_LETTERS.perPageMax)} or ${size(DEAD_LETTERS.pageSizeBytesMax)} to list, ${count(DEAD_LETTERS.perReplayMax)} to replay`,
+        '`mq-raft` makes several requests',
+      ],
+      [
+        'Replayed dead letters that are counted for a topic',
+        count(DEAD_LETTERS.countedReplaysMax),
+        'the others count as not replayed',
+      ],
+      ['Transactions in a list', count(transaction.TRANSACTIONS.listedMax), 'the rest is left out'],
+      ['Message traces at once', count(TRACE.concurrentMax), 'busy'],
+      ['Retries and dead letters in one trace', count(TRACE.copiesMax), 'the oldest are left out'],
+      [
+        'One import request',
+        `${count(IMPORT.messagesMax)} messages; a source name of ${count(IMPORT.sourceLengthMax)} characters`,
+        'refused',
+      ],
+      ['`--unused-for`', `at least ${time(unused.UNUSED_MS_MIN)}`, 'refused'],
+      [
+        'Time as leader before `group prune`',
+        `at least ${time(common.GROUP_USE.leadingMsMin)}`,
+        'refused',
+      ],
+      [
+        'Lists on the page',
+        `${count(API.rowsMax)} rows, ${count(API.messagesMax)} messages, ${count(API.lettersMax)} dead letters, ${count(API.transactionsMax)} transactions, ${count(API.eventsMax)} changes`,
+        'the rest is on the next page or left out',
+      ],
+      [
+        'Body shown on the page',
+        `${size(API.shownBodyBytesMax)} of text, ${size(API.shownHexBytesMax)} of binary data`,
+        'cut',
+      ],
+      [
+        'Log that the page reads for a trace',
+        size(API.tracedBytesMax),
+        '`mq-raft message trace` reads further',
+      ],
+      [
+        'History of the lag',
+        `${time(LAG_WATCH.samplesMax * LAG_WATCH.samplePeriodMs)}, for the ${count(LAG_WATCH.sampledGroupsMax)} groups with the largest`,
+        'not kept',
+      ],
+      [
+        'Topics, and pairs of group and topic, whose traffic is counted',
+        count(common.TRAFFIC.countedMax),
+        'the oldest starts again from zero',
+      ],
+      [
+        'Series in a family of metrics',
+        `${count(monitoring.METRICS_SERIES_MAX)}; ${count(monitoring.DETAILED_SERIES_MAX)} at \`/metrics/detailed\``,
+        'the smallest are left out',
+      ],
+      ['HTTP connections', count(monitoring.CONNECTION_COUNT_MAX), 'closed'],
+      [
+        'HTTP request',
+        `a header of ${size(monitoring.HEADER_SIZE_BYTES_MAX)}, a body of ${size(API.bodySizeBytesMax)}, ${time(monitoring.REQUEST_MS_MAX)} to arrive`,
+        'refused',
+      ],
+    ],
+  },
+  {
+    title: 'What `mq-raft check` expects',
+    rows: [
+      [
+        'Topics and consumer groups',
+        `below ${100 * common.CAPACITY.warningShare} % of their settings`,
+        'a warning',
+      ],
+      ['Answer of a member', time(admin.HEALTH_ASK_MS_MAX), 'it counts as silent'],
+      ['Lag of a member', size(admin.WELL_LAG_SIZE_BYTES_MAX), 'it does not count as live'],
+      ['Sync of the log, p99', time(admin.SYNC_MS_P99_MAX), 'the check fails'],
+      ['Delay of the event loop, p99', time(admin.LOOP_DELAY_MS_P99_MAX), 'the check fails'],
+      [
+        'Free disk space',
+        `at least ${size(admin.DISK_FREE_SIZE_BYTES_MIN)}, or ${100 * admin.DISK_FREE_SHARE_MIN} % of a small disk`,
+        'the check fails',
+      ],
+      ['Difference of a clock', time(admin.CLOCK_SKEW_MS_MAX), 'a warning'],
+      ['Swapped memory', size(admin.SWAP_SIZE_BYTES_MAX), 'a warning'],
+      ['Time since the last scrub', time(admin.SCRUB_AGE_MS_MAX), 'a warning'],
+    ],
+  },
+];
