@@ -10,7 +10,7 @@ import { ByteBuilder } from '../../../base/byte-builder.ts';
 import { AUTO_FLUSH_CHANGES } from '../limits.ts';
 import { keyHash } from './key-hash.ts';
 import type { KvChange, KvChanges, KvKey, KvRow, KvStore } from './kv-store.ts';
-import { byKey, PendingChanges } from './pending-changes.ts';
+import { PendingChanges } from './pending-changes.ts';
 
 /** The memory of a larger commit is given back. */
 const REUSED_CHANGES_MAX = 4 * AUTO_FLUSH_CHANGES;
@@ -87,20 +87,25 @@ export class Overlay {
     }
   }
 
-  /** Rows with from <= key < to, ascending, both of one table. Write nothing while iterating. */
+  /**
+   * Rows with from <= key < to, ascending, both of one table. Write nothing while iterating. A reader that stops early
+   * pays only for the rows and pending deletions that it has passed.
+   */
   *range(from: KvKey, to: KvKey): Generator<KvRow> {
-    const pending = this.#pendingIn(from, to);
-    let next = 0;
+    const active = this.#active.range(from, to);
+    const pending = this.#frozen === null ? active : over(active, this.#frozen.range(from, to));
+    let change = pending.next().value;
     for (const row of this.#store.range(from, to)) {
-      for (; next < pending.length; next++) {
-        const [key, value] = pending[next]!; // below the length
-        if (key >= row.key) break;
+      let isChanged = false;
+      for (; change !== undefined && change[0] <= row.key; change = pending.next().value) {
+        const [key, value] = change;
+        isChanged = key === row.key;
         if (value !== null) yield { key, value };
       }
-      if (pending[next]?.[0] !== row.key) yield row;
+      if (!isChanged) yield row;
     }
-    for (; next < pending.length; next++) {
-      const [key, value] = pending[next]!; // below the length
+    for (; change !== undefined; change = pending.next().value) {
+      const [key, value] = change;
       if (value !== null) yield { key, value };
     }
   }
@@ -132,10 +137,18 @@ export class Overlay {
     const active = this.#active.get(key, hash);
     return active === undefined ? this.#frozen?.get(key, hash) : active;
   }
+}
 
-  #pendingIn(from: KvKey, to: KvKey): readonly KvChange[] {
-    const active = this.#active.range(from, to);
-    const frozen = this.#frozen?.range(from, to) ?? [];
-    return frozen.length === 0 ? active : [...new Map([...frozen, ...active])].sort(byKey);
+type Changes = Generator<KvChange, undefined>;
+
+/** Merges two ascending ranges. The newer change of a key hides the older. */
+function* over(newer: Changes, older: Changes): Changes {
+  let old = older.next().value;
+  for (const change of newer) {
+    for (; old !== undefined && old[0] <= change[0]; old = older.next().value) {
+      if (old[0] !== change[0]) yield old;
+    }
+    yield change;
   }
+  for (; old !== undefined; old = older.next().value) yield old;
 }

@@ -10,9 +10,12 @@ const FIRST_CAPACITY = 64;
 /** A slot holds a hash and a row number plus one; 0 marks it as free. At most half of the slots are taken. */
 const SLOT_WORDS = 2;
 
+type KeyedRow = readonly [KvKey, number];
+
 /** The keys of one table, made when a range asks for them. */
 interface SortedRows {
-  readonly rows: (readonly [KvKey, number])[];
+  /** Replaced and never changed, because a range may still be reading it. */
+  rows: readonly KeyedRow[];
   /** Rows of all tables below this number have been looked at. */
   seenCount: number;
 }
@@ -62,10 +65,12 @@ export class PendingChanges implements KvChanges {
   }
 
   /** Changes with from <= key < to, ascending, both of one table. */
-  range(from: KvKey, to: KvKey): KvChange[] {
+  *range(from: KvKey, to: KvKey): Generator<KvChange, undefined> {
     const { rows } = this.#sorted(from.charCodeAt(0));
-    const found = rows.slice(lowerBound(rows, from), lowerBound(rows, to));
-    return found.map(([key, row]) => [key, this.#lastingValueOf(row)]);
+    for (let at = lowerBound(rows, from), end = lowerBound(rows, to); at < end; at++) {
+      const [key, row] = rows[at]!;
+      yield [key, this.#lastingValueOf(row)];
+    }
   }
 
   forEach(visit: (value: Uint8Array | null, key: ByteBuilder) => void): void {
@@ -123,23 +128,34 @@ export class PendingChanges implements KvChanges {
   #sorted(letter: number): SortedRows {
     const table = this.#tables.get(letter) ?? { rows: [], seenCount: 0 };
     this.#tables.set(letter, table);
-    const countBefore = table.rows.length;
+    const added: KeyedRow[] = [];
     for (let row = table.seenCount; row < this.size; row++) {
       const isOfTable = this.#keys.bytes[this.#keyAt[row]!] === letter;
-      if (isOfTable) table.rows.push([this.#keyOf(row).toString(), row]);
+      if (isOfTable) added.push([this.#keyOf(row).toString(), row]);
     }
     table.seenCount = this.size;
-    if (table.rows.length > countBefore) table.rows.sort(byKey);
+    if (added.length > 0) table.rows = merged(table.rows, added.sort(byKey));
     return table;
   }
 }
 
-/** For pairs whose keys all differ. */
-export function byKey(a: readonly [KvKey, unknown], b: readonly [KvKey, unknown]): number {
+/** The keys of rows all differ. */
+function byKey(a: KeyedRow, b: KeyedRow): number {
   return a[0] < b[0] ? -1 : 1;
 }
 
-function lowerBound(rows: SortedRows['rows'], key: KvKey): number {
+/** Both are sorted. A few rows are usually added to many, so their places are searched. */
+function merged(rows: readonly KeyedRow[], added: readonly KeyedRow[]): readonly KeyedRow[] {
+  const all: KeyedRow[] = [];
+  let at = 0;
+  for (const row of added) {
+    for (const end = lowerBound(rows, row[0]); at < end; at++) all.push(rows[at]!);
+    all.push(row);
+  }
+  return all.concat(rows.slice(at));
+}
+
+function lowerBound(rows: readonly KeyedRow[], key: KvKey): number {
   let low = 0;
   let high = rows.length;
   while (low < high) {

@@ -98,6 +98,7 @@ export class RowReader {
   text(): string {
     const from = this.#at + 2;
     this.#at = from + 256 * byteAt(this.#bytes, this.#at) + byteAt(this.#bytes, this.#at + 1);
+    if (this.#at === from) return '';
     const { buffer, byteOffset } = this.#bytes;
     return Buffer.from(buffer, byteOffset + from, this.#at - from).toString();
   }

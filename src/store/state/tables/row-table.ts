@@ -48,7 +48,7 @@ export class RowTable<Key extends Columns, Value extends Columns>
 
   get(key: RowOf<Key>): RowOf<Value> | null {
     const value = this.#overlay.get(this.#keyOf(key));
-    return value === null ? null : this.#valueOf(value);
+    return value === null ? null : this.#valueOf(value, {});
   }
 
   put(row: RowOf<Key> & RowOf<Value>): void {
@@ -70,7 +70,7 @@ export class RowTable<Key extends Columns, Value extends Columns>
     const prefix = this.#keyOf(first);
     const start = from === undefined ? prefix : this.#keyOf(from);
     for (const { key, value } of this.#overlay.range(start, prefixEnd(prefix))) {
-      yield { ...this.#columnsOf(key), ...this.#valueOf(value) };
+      yield this.#valueOf(value, this.#columnsOf(key));
     }
   }
 
@@ -105,15 +105,16 @@ export class RowTable<Key extends Columns, Value extends Columns>
     return this.#rows.finish();
   }
 
-  #valueOf(value: KvRow['value']): RowOf<Value> {
-    const columns: Record<string, unknown> = {};
-    const entries = this.#valueColumns;
-    if (entries.length === 0) return columns as RowOf<Value>;
-    const row = new RowReader(value);
-    for (const [name, column] of entries) columns[name] = column.read(row);
-    row.end();
+  /** Adds the columns to `into`: spreading two objects into a third costs more than reading the row. */
+  #valueOf<Into extends object>(value: KvRow['value'], into: Into): Into & RowOf<Value> {
+    if (this.#valueColumns.length > 0) {
+      const columns = into as Record<string, unknown>;
+      const row = new RowReader(value);
+      for (const [name, column] of this.#valueColumns) columns[name] = column.read(row);
+      row.end();
+    }
     // Each was read by its column.
-    return columns as RowOf<Value>;
+    return into as Into & RowOf<Value>;
   }
 }
 
