@@ -33,6 +33,7 @@ import type { Capacities } from '../../src/protocol/capacity.ts';
 import type { AnyMessage, MessageForm } from '../../src/protocol/requests/define-request.ts';
 import { clusterKeysOf } from '../../src/protocol/security/signature.ts';
 import { ByteReader, ByteWriter, SIZED } from '../../src/protocol/wire/protobuf-bytes.ts';
+import type { KvStore } from '../../src/store/state/kv/kv-store.ts';
 import type { DedupWindowBounds } from '../../src/store/state/tables/messages/dedup-window.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { LogWatcher } from './log-watcher.ts';
@@ -78,6 +79,7 @@ export async function openBroker(
     readonly onSubscriptionEvent?: (event: SubscriptionEvent) => void;
     readonly onTransactionParked?: (parked: TransactionParked) => void;
     readonly windowBounds?: DedupWindowBounds;
+    readonly kv?: KvStore;
     readonly bodySizeBytesMax?: number;
     readonly capacities?: Capacities;
     readonly onCapacityRefusal?: (refusal: CapacityRefusal) => void;
@@ -92,7 +94,7 @@ export async function openBroker(
     readonly featureLevel?: number;
   } = {},
 ): Promise<Fixture> {
-  const replica = await MemoryReplica.open(options.windowBounds);
+  const replica = await MemoryReplica.open(options.windowBounds, options.kv);
   const watcher = new LogWatcher(replica);
   const clock = new ManualClock();
   const accessEvents: AccessEvent[] = [];

@@ -27,6 +27,7 @@ import type {
   RecordResult,
 } from '../../src/store/state/derived-state.ts';
 import { encodeCommandRecord } from '../../src/store/state/features/commands.ts';
+import type { KvStore } from '../../src/store/state/kv/kv-store.ts';
 import { openDerivedState } from '../../src/store/state/open-derived-state.ts';
 import { pauseOperation } from '../../src/store/state/tables/admin/admin-table.ts';
 import type { AdminOperation } from '../../src/store/state/tables/admin/formats.ts';
@@ -75,10 +76,13 @@ export class MemoryReplica implements Replica {
   readonly #onRoleChange: ((status: ReplicaStatus) => void)[] = [];
   readonly #onApplied: ((entry: CommittedEntry, results: readonly RecordResult[]) => void)[] = [];
 
-  static async open(windowBounds = DEDUP_WINDOW_BOUNDS): Promise<MemoryReplica> {
+  static async open(
+    windowBounds = DEDUP_WINDOW_BOUNDS,
+    kv: KvStore = new MemoryKvStore(),
+  ): Promise<MemoryReplica> {
     const state = await openDerivedState({
       windowBounds,
-      kv: new MemoryKvStore(),
+      kv,
       durableIndexMax: LogIndex(0),
       onEvent: () => {},
     });

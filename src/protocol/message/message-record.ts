@@ -231,18 +231,16 @@ export function writeStoreTimestamp(record: Uint8Array, storeTimestampMs: number
   writeU64(view, messageLayoutAt(view, 0).storeTimestampAt, storeTimestampMs);
 }
 
-/** A copy of a held record for its place in a queue; all else stays as it is. */
-export function queuedRecordOf(
-  record: Uint8Array,
+/** Gives the copy of a held record at `at` its place in a queue; all else stays as it is. */
+export function placeHeldRecord(
+  view: DataView,
+  at: number,
   place: Pick<StoredMessage, 'queueId' | 'queueOffset' | 'storeTimestampMs'>,
-): Uint8Array {
-  const copy = record.slice();
-  const view = viewOf(copy);
-  view.setUint32(QUEUE_ID_AT, place.queueId);
-  writeU64(view, QUEUE_OFFSET_AT, place.queueOffset);
-  view.setInt32(SYS_FLAG_AT, view.getInt32(SYS_FLAG_AT) & ~SYS_FLAG.held);
-  writeStoreTimestamp(copy, place.storeTimestampMs);
-  return copy;
+): void {
+  view.setUint32(at + QUEUE_ID_AT, place.queueId);
+  writeU64(view, at + QUEUE_OFFSET_AT, place.queueOffset);
+  view.setInt32(at + SYS_FLAG_AT, view.getInt32(at + SYS_FLAG_AT) & ~SYS_FLAG.held);
+  writeU64(view, messageLayoutAt(view, at).storeTimestampAt, place.storeTimestampMs);
 }
 
 /** Where the parts of a record lie; all absolute in the bytes. */

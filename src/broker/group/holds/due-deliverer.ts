@@ -11,10 +11,9 @@ import {
   messageLayoutAt,
   QUEUE_ID_AT,
   QUEUE_OFFSET_AT,
-  queuedRecordOf,
   verifyBody,
 } from '../../../protocol/message/message-record.ts';
-import { type CommitLog, EntriesGone } from '../../../store/log/commit-log.ts';
+import { EntriesGone } from '../../../store/log/commit-log.ts';
 import type { TopicConfig } from '../../../store/state/derived-state.ts';
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
 import { isExpected } from '../../common/leadership-lost.ts';
@@ -24,10 +23,14 @@ import { holdKey, type ReleaseLock } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { queueOfHeld } from '../messages/hold-records.ts';
 import { plainQueueOf } from '../messages/queue-choice.ts';
+import { allOutcomes, firstEntryOf, sizeBytesOf } from './hold-batch.ts';
 
 interface DueMessage {
   readonly hold: Hold;
   readonly record: Uint8Array;
+  /** As in the held record; `queueOfHeld` interprets them. */
+  readonly queueId: number;
+  readonly queueOffset: number;
 }
 
 export class DueDeliverer {
@@ -41,33 +44,52 @@ export class DueDeliverer {
   /** Delivers one batch per topic. Fails only if no topic made progress, so a stuck topic slows no other. */
   async deliver(): Promise<'done' | 'failed'> {
     const { replica, time } = this.#context;
+    const nowMs = time.nowMs();
+    const topics = replica.state.holds.topicsDue(HOLD_KIND.delivery, nowMs);
     let outcome: 'done' | 'failed' = 'failed';
-    for (const topic of replica.state.holds.topicsDue(HOLD_KIND.delivery, time.nowMs())) {
-      try {
-        if (await this.#deliverFirst(topic)) outcome = 'done';
-      } catch (error) {
-        if (!isExpected(error)) throw error;
-      }
+    for (let at = 0; at < topics.length; ) {
+      // Topics with few due messages go together, or each would wait for a commit of its own.
+      const deliveries: Promise<boolean>[] = [];
+      let [count, sizeBytes] = [0, 0];
+      do {
+        const topic = topics[at++]!; // below the length
+        const due = this.#nextBatch(topic, nowMs, null);
+        count += due.length;
+        sizeBytes += sizeBytesOf(due);
+        deliveries.push(this.#deliverFirst(topic, nowMs, due));
+      } while (
+        at < topics.length &&
+        count < HOLDS.batchCountMax &&
+        sizeBytes < HOLDS.batchSizeBytesMax
+      );
+      if ((await Promise.all(deliveries)).includes(true)) outcome = 'done';
     }
     return outcome;
+  }
+
+  #nextBatch(topic: string, nowMs: number, after: Hold | null): readonly Hold[] {
+    const { holds } = this.#context.replica.state;
+    return firstEntryOf(holds.due(topic, HOLD_KIND.delivery, nowMs, HOLDS.batchCountMax, after));
   }
 
   /**
    * Delivers the first batch that has a deliverable message.
    * @returns false if there is none
    */
-  async #deliverFirst(topic: string): Promise<boolean> {
-    const { replica, time } = this.#context;
-    const nowMs = time.nowMs();
-    // Terminates: each batch starts after the previous one.
-    for (let after: Hold | null = null; ; ) {
-      const due = firstEntryOf(
-        replica.state.holds.due(topic, HOLD_KIND.delivery, nowMs, HOLDS.batchCountMax, after),
-      );
-      after = due.at(-1) ?? null;
-      if (after === null) return false;
-      if (await this.#deliverOf(topic, due)) return true;
+  async #deliverFirst(topic: string, nowMs: number, first: readonly Hold[]): Promise<boolean> {
+    try {
+      // Terminates: each batch starts after the previous one.
+      for (
+        let due = first;
+        due.length > 0;
+        due = this.#nextBatch(topic, nowMs, due.at(-1) ?? null)
+      ) {
+        if (await this.#deliverOf(topic, due)) return true;
+      }
+    } catch (error) {
+      if (!isExpected(error)) throw error;
     }
+    return false;
   }
 
   /** @returns false when nothing could be delivered */
@@ -96,22 +118,14 @@ export class DueDeliverer {
     const anyQueueId = plainQueueOf(config, this.#nextQueue++);
     const byQueue = new Map<number, DueMessage[]>();
     for (const message of due) {
-      const view = viewOf(message.record);
-      const place = {
-        queueId: view.getUint32(QUEUE_ID_AT),
-        queueOffset: readU64(view, QUEUE_OFFSET_AT),
-      };
-      const queueId = queueOfHeld(config, place) ?? anyQueueId;
+      const queueId = queueOfHeld(config, message) ?? anyQueueId;
       const messages = byQueue.get(queueId) ?? [];
       messages.push(message);
       byQueue.set(queueId, messages);
     }
-    const appends = [...byQueue].map(([queueId, each]) =>
-      this.#appendTo(term, config, queueId, each),
+    await allOutcomes(
+      [...byQueue].map(([queueId, each]) => this.#appendTo(term, config, queueId, each)),
     );
-    // The holds stay locked until every outcome is known.
-    await Promise.allSettled(appends);
-    await Promise.all(appends);
   }
 
   async #appendTo(
@@ -124,56 +138,47 @@ export class DueDeliverer {
     const { topic } = config;
     const holds = due.map(({ hold: { holdId } }) => ({ holdId }));
     const end = { kind: 'holdEnd', topic, holds, outcome: 'delivered', knownUntilMs: 0 } as const;
+    const command = commandRecord(end);
     await appender.append(topic, queueId, {
       term,
-      messages: due.map(
-        ({ record }) =>
-          (place) =>
-            queuedRecordOf(record, place),
-      ),
-      commands: [commandRecord(end)],
-      sizeBytes: due.reduce((sum, { hold }) => sum + hold.sizeBytes, 0),
+      messages: due.map(({ record }) => record),
+      commands: [command],
+      sizeBytes: due.reduce((sum, { hold }) => sum + hold.sizeBytes, command.bytes.length),
     });
     counters.deliveredLater += due.length;
     const earliestMs = Math.min(...due.map(({ hold: { dueMs } }) => dueMs));
     counters.deliveryLateMs = time.nowMs() - earliestMs;
   }
 
-  /** Returns the messages in the order of their due times. */
+  /** Returns the readable messages in the order of their due times. */
   async #read(batch: readonly Hold[]): Promise<readonly DueMessage[]> {
     const { log } = this.#context.replica;
     // Reading in log order needs fewer reads.
-    const places = [...batch].sort((a, b) => a.physicalOffset - b.physicalOffset);
-    const reading = places.map(async (hold) => [hold, await readRecordOf(log, hold)] as const);
-    const recordOf = new Map(await Promise.all(reading));
-    return batch.flatMap((hold) => {
-      const record = recordOf.get(hold) ?? null;
-      return record === null ? [] : [{ hold, record }];
-    });
+    const reads = batch
+      .map((hold, at) => ({ hold, at }))
+      .sort((a, b) => a.hold.physicalOffset - b.hold.physicalOffset);
+    const messages = batch.map((): DueMessage | null => null);
+    await Promise.all(
+      reads.map(async ({ hold, at }) => {
+        try {
+          messages[at] = dueMessageOf(
+            hold,
+            await log.readRecord(hold.physicalOffset, hold.sizeBytes),
+          );
+        } catch (error) {
+          // The record cannot be read here, or its topic was deleted meanwhile.
+          if (!(error instanceof CorruptionError || error instanceof EntriesGone)) throw error;
+        }
+      }),
+    );
+    return messages.filter((message) => message !== null);
   }
 }
 
-/** As many as fit in one entry. */
-function firstEntryOf(holds: readonly Hold[]): readonly Hold[] {
-  let sizeBytes = 0;
-  return holds.filter((hold, at) => {
-    sizeBytes += hold.sizeBytes;
-    return at === 0 || sizeBytes <= HOLDS.batchSizeBytesMax;
-  });
-}
-
-/** @returns null if the record cannot be read here, or its topic was deleted meanwhile */
-async function readRecordOf(
-  log: Pick<CommitLog, 'readRecord'>,
-  { physicalOffset, sizeBytes }: Hold,
-): Promise<Uint8Array | null> {
-  try {
-    const record = await log.readRecord(physicalOffset, sizeBytes);
-    const view = viewOf(record);
-    verifyBody(record, view, messageLayoutAt(view, 0));
-    return record;
-  } catch (error) {
-    if (!(error instanceof CorruptionError || error instanceof EntriesGone)) throw error;
-    return null;
-  }
+/** @throws CorruptionError */
+function dueMessageOf(hold: Hold, record: Uint8Array): DueMessage {
+  const view = viewOf(record);
+  verifyBody(record, view, messageLayoutAt(view, 0));
+  const queueId = view.getUint32(QUEUE_ID_AT);
+  return { hold, record, queueId, queueOffset: readU64(view, QUEUE_OFFSET_AT) };
 }

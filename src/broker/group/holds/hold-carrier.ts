@@ -10,6 +10,7 @@ import type { GroupContext } from '../context.ts';
 import type { ReleaseLock } from '../leader/message-locks.ts';
 import { holdKey } from '../leader/message-locks.ts';
 import { commandRecord, type EncodedRecord } from '../leader/proposer.ts';
+import { allOutcomes, firstEntryOf } from './hold-batch.ts';
 
 export class HoldCarrier {
   readonly #context: GroupContext;
@@ -28,7 +29,10 @@ export class HoldCarrier {
     while (leftBytes > 0) {
       const found = holds.before(offset, HOLDS.batchCountMax);
       if (found.length === 0) return true;
-      const sizeBytes = await this.#carry(found);
+      const batch = firstEntryOf(found);
+      const topics = [...new Set(batch.map(({ topic }) => topic))];
+      const sizes = await allOutcomes(topics.map((topic) => this.#carry(topic, batch)));
+      const sizeBytes = sizes.reduce((sum, each) => sum + each, 0);
       // All of them are locked right now.
       if (sizeBytes === 0) return false;
       leftBytes -= sizeBytes;
@@ -36,17 +40,16 @@ export class HoldCarrier {
     return false;
   }
 
-  /** Rewrites as many messages of one topic as fit in one entry. */
-  async #carry(found: readonly HoldOfTopic[]): Promise<number> {
+  /** Rewrites the topic's messages of the batch. @returns their bytes */
+  async #carry(topic: string, batch: readonly HoldOfTopic[]): Promise<number> {
     const { appender, locks, proposer } = this.#context;
     const term = proposer.requireTerm();
-    const topic = found[0]?.topic ?? '';
     const releases: ReleaseLock[] = [];
     const commands: EncodedRecord[] = [];
     let sizeBytes = 0;
     try {
-      for (const hold of found) {
-        if (hold.topic !== topic || (sizeBytes > 0 && isFull(sizeBytes, hold))) break;
+      for (const hold of batch) {
+        if (hold.topic !== topic) continue;
         const release = locks.tryLock(holdKey(hold));
         if (release === null) continue;
         releases.push(release);
@@ -72,8 +75,4 @@ export class HoldCarrier {
     writeStoreTimestamp(bytes, this.#context.time.nowMs());
     return [commandRecord({ kind: 'holdMove', topic, holdId }), { kind: 'message', bytes }];
   }
-}
-
-function isFull(sizeBytes: number, next: HoldOfTopic): boolean {
-  return sizeBytes + next.sizeBytes > HOLDS.batchSizeBytesMax;
 }

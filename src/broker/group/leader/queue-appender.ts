@@ -32,7 +32,8 @@ export interface Drafts {
 export interface AppendJob {
   /** The leadership in which it was decided that these messages are new. */
   readonly term: Term;
-  readonly messages: readonly ((place: QueuePlace) => StoredMessage | Uint8Array)[];
+  /** Bytes are the record of a held message. */
+  readonly messages: readonly (((place: QueuePlace) => StoredMessage) | Uint8Array)[];
   /** Appended after `messages`. */
   readonly drafts?: Drafts;
   readonly commands: readonly EncodedRecord[];
@@ -186,10 +187,10 @@ export class QueueAppender {
     const storeTimestampMs = Math.max(this.#time.nowMs(), tail.storeTimestampMs);
     const records = new RecordBatch(jobs.reduce((sum, job) => sum + job.sizeBytes, 0));
     for (const job of jobs) {
-      for (const messageAt of job.messages) {
-        const message = messageAt({ queueId, queueOffset: nextOffset, storeTimestampMs });
-        if (message instanceof Uint8Array) records.add({ kind: 'message', bytes: message });
-        else records.addMessage(message);
+      for (const message of job.messages) {
+        const place = { queueId, queueOffset: nextOffset, storeTimestampMs };
+        if (message instanceof Uint8Array) records.addHeld(message, place);
+        else records.addMessage(message(place));
         nextOffset = advance(nextOffset, 1);
       }
       if (job.drafts !== undefined) {

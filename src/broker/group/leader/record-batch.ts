@@ -5,6 +5,7 @@ import { Slab } from '../../../base/slab.ts';
 import {
   MESSAGE_OVERHEAD_BYTES,
   type MessageLayout,
+  placeHeldRecord,
   recordFormOf,
   type StoredMessage,
   writeMessageRecord,
@@ -16,7 +17,7 @@ import {
 } from '../../../protocol/message-draft.ts';
 import type { RecordsProposal } from '../../../replica/replica.ts';
 import type { OutgoingMessage } from '../../common/broker-api.ts';
-import { textsLengthOf } from '../../common/message-contents.ts';
+import { type QueuePlace, textsLengthOf } from '../../common/message-contents.ts';
 
 /** Allowance for the properties that the broker adds. */
 const PROPERTIES_ROUGH_SIZE_BYTES = 256;
@@ -73,6 +74,13 @@ export class RecordBatch {
     this.#messageRecordAt.push(this.#at);
     this.#at += sizeBytes;
     this.#count++;
+  }
+
+  /** Adds a copy of a held record, with its place in a queue. */
+  addHeld(record: Uint8Array, place: QueuePlace): void {
+    const at = this.#at;
+    this.add({ kind: 'message', bytes: record });
+    placeHeldRecord(this.#view, at, place);
   }
 
   add({ kind, bytes }: EncodedRecord): void {

@@ -27,7 +27,17 @@ export const heldMessages = defineTable({
     outcome: textColumn,
   },
 });
-export type HeldRow = RowOf<typeof heldMessages.keyColumns & typeof heldMessages.valueColumns>;
+type HeldRow = RowOf<typeof heldMessages.keyColumns & typeof heldMessages.valueColumns>;
+
+/**
+ * `holdId` is where the message was first written: its name for ever. `physicalOffset` is where it lies. `dueMs` is
+ * when the leader has to do something about it, `rounds` how often that was put off. `outcome` is empty while it
+ * waits; then it is a word of its service.
+ */
+export type Hold = Omit<HeldRow, 'topicNumber'>;
+
+/** Where a hold is in the order of time. */
+export type DuePlace = Pick<Hold, 'dueMs' | 'holdId'>;
 
 export const holdsByTime = defineTable({
   letter: 'F',

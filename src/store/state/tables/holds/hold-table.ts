@@ -5,17 +5,26 @@
  *
  * Invariants:
  * - As long as a hold waits, its message is at or behind the start of the log (log-start/commands.ts).
- * - Only the next time of each topic and kind is in memory: a million holds cost what ten do.
+ * - Memory has the next time of each topic and kind, and the batch that is being delivered: a million holds cost what ten do.
+ * - Searches start at remembered fronts, so they do not pass deleted or ended rows again. The fronts change no result.
  * - Outside `apply` the rows of counts are right: an entry that changes a thousand holds writes them once.
  */
 import { assert } from '../../../../base/assert.ts';
-import { advance, type PhysicalOffset } from '../../../../base/units.ts';
+import { advance, PhysicalOffset } from '../../../../base/units.ts';
 import type { Overlay } from '../../kv/overlay.ts';
 import type { RowWriter } from '../../kv/row-codec.ts';
 import { DueOrder } from '../due-order.ts';
 import { RowTable } from '../row-table.ts';
 import type { TopicTable } from '../topics/topic-table.ts';
-import { type HeldRow, heldMessages, holdCounts, holdsByTime, movedHolds } from './hold-forms.ts';
+import { DueFront } from './due-front.ts';
+import {
+  type DuePlace,
+  type Hold,
+  heldMessages,
+  holdCounts,
+  holdsByTime,
+  movedHolds,
+} from './hold-forms.ts';
 
 /** What a hold waits for. The numbers are stored in the log and never change. */
 export const HOLD_KIND = {
@@ -30,15 +39,14 @@ export const HOLD_KIND = {
 } as const;
 export type HoldKind = (typeof HOLD_KIND)[keyof typeof HOLD_KIND];
 
-/**
- * `holdId` is where the message was first written: its name for ever. `physicalOffset` is where it lies. `dueMs` is
- * when the leader has to do something about it, `rounds` how often that was put off. `outcome` is empty while it
- * waits; then it is a word of its service.
- */
-export type Hold = Omit<HeldRow, 'topicNumber'>;
+export type { DuePlace, Hold };
 
-/** Where a hold is in the order of time. */
-export type DuePlace = Pick<Hold, 'dueMs' | 'holdId'>;
+/** Where the searches in one topic start. */
+interface Fronts {
+  readonly byKind: Map<number, DueFront>;
+  /** No open hold lies before it. New and moved holds lie at the end of the log. */
+  openFrom: PhysicalOffset;
+}
 
 interface CountChange {
   readonly topicNumber: number;
@@ -55,6 +63,8 @@ export class HoldTable {
   readonly #next = new Map<number, DueOrder>();
   /** By kind; without deleted topics. */
   readonly #totals = new Map<number, number>();
+  /** By number of the topic. */
+  readonly #fronts = new Map<number, Fronts>();
   /** Changes by the entry that is being applied, until `settle` writes them. */
   #countChanges: CountChange[] = [];
 
@@ -71,14 +81,16 @@ export class HoldTable {
   }
 
   get(topicNumber: number, holdId: PhysicalOffset): Hold | null {
+    const listed = this.#knownFront(topicNumber, HOLD_KIND.delivery)?.get(holdId);
+    if (listed !== undefined) return listed;
     // What lies there may be another message, which was carried there.
     const first = this.#held.get({ topicNumber, physicalOffset: holdId });
-    if (first?.holdId === holdId) return { ...first, physicalOffset: holdId };
+    if (first?.holdId === holdId) return holdOf(first, holdId);
     const physicalOffset = this.#moved.get({ topicNumber, holdId })?.physicalOffset;
     if (physicalOffset === undefined) return null;
     const row = this.#held.get({ topicNumber, physicalOffset });
     assert(row?.holdId === holdId, 'a moved hold is where it was moved to');
-    return { ...row, physicalOffset };
+    return holdOf(row, physicalOffset);
   }
 
   nameAt(topicNumber: number, physicalOffset: PhysicalOffset): PhysicalOffset | null {
@@ -103,6 +115,7 @@ export class HoldTable {
     this.#held.put({ topicNumber, ...hold });
     const { holdId, holdKind, dueMs } = hold;
     this.#byTime.put({ topicNumber, holdKind, dueMs, holdId });
+    this.#knownFront(topicNumber, holdKind)?.onAdded(hold);
     this.#countBy(topicNumber, holdKind, 1);
     this.#orderOf(holdKind).expect(String(topicNumber), dueMs);
   }
@@ -112,6 +125,7 @@ export class HoldTable {
     this.#held.delete({ topicNumber, physicalOffset: hold.physicalOffset });
     this.#held.put({ topicNumber, ...hold, physicalOffset });
     this.#moved.put({ topicNumber, holdId: hold.holdId, physicalOffset });
+    this.#knownFront(topicNumber, hold.holdKind)?.onMoved(holdOf(hold, physicalOffset));
   }
 
   /** It waits for something else, or for another time. */
@@ -128,8 +142,10 @@ export class HoldTable {
   }
 
   nextDueMs(topicNumber: number, holdKind: number): number | null {
-    for (const { dueMs } of this.#byTime.rows({ topicNumber, holdKind })) return dueMs;
-    return null;
+    const front = this.#frontOf(topicNumber, holdKind);
+    const [first] = this.#placesFrom(topicNumber, holdKind, front.from);
+    front.onFirstFound(first);
+    return first?.dueMs ?? null;
   }
 
   /** Nothing of any topic is due earlier; null: nothing waits. */
@@ -156,25 +172,32 @@ export class HoldTable {
     after: DuePlace | null = null,
   ): readonly Hold[] {
     const ids: PhysicalOffset[] = [];
-    const first = { topicNumber, holdKind };
-    const from = after && { ...first, dueMs: after.dueMs, holdId: advance(after.holdId, 1) };
-    for (const { dueMs, holdId } of this.#byTime.rows(first, from ?? undefined)) {
+    const front = this.#frontOf(topicNumber, holdKind);
+    const from =
+      after === null ? front.from : { dueMs: after.dueMs, holdId: advance(after.holdId, 1) };
+    for (const { dueMs, holdId } of this.#placesFrom(topicNumber, holdKind, from)) {
       if (dueMs > atMs || ids.length === countMax) break;
       ids.push(holdId);
     }
-    return ids.map((holdId) => {
+    const holds = ids.map((holdId) => {
       const hold = this.get(topicNumber, holdId);
       assert(hold !== null, 'what has a time is held', () => ({ topicNumber, holdId }));
       return hold;
     });
+    // Other kinds are also listed without being removed, and would stay in memory.
+    if (after === null && holdKind === HOLD_KIND.delivery) front.onBatchFound(holds);
+    return holds;
   }
 
   /** Open holds whose message lies before the offset, in log order. */
   before(topicNumber: number, offset: number, countMax: number): readonly Hold[] {
     const found: Hold[] = [];
-    for (const { topicNumber: _, ...hold } of this.#held.rows({ topicNumber })) {
-      if (hold.physicalOffset >= offset || found.length === countMax) break;
-      if (hold.holdKind !== HOLD_KIND.ended) found.push(hold);
+    const fronts = this.#frontsOf(topicNumber);
+    const from = { topicNumber, physicalOffset: fronts.openFrom };
+    for (const row of this.#held.rows({ topicNumber }, from)) {
+      if (found.length === 0) fronts.openFrom = row.physicalOffset;
+      if (row.physicalOffset >= offset || found.length === countMax) break;
+      if (row.holdKind !== HOLD_KIND.ended) found.push(holdOf(row, row.physicalOffset));
     }
     return found;
   }
@@ -187,6 +210,7 @@ export class HoldTable {
   /** The topic is deleted; its rows are purged like all others. */
   drop(topicNumber: number): void {
     this.settle();
+    this.#fronts.delete(topicNumber);
     for (const order of this.#next.values()) order.set(String(topicNumber), null);
     for (const { holdKind, count } of this.#counts.rows({ topicNumber })) {
       this.#addTotal(holdKind, -count);
@@ -204,8 +228,34 @@ export class HoldTable {
     this.#countChanges = [];
   }
 
+  #placesFrom(topicNumber: number, holdKind: number, from: DuePlace): Iterable<DuePlace> {
+    const { dueMs, holdId } = from;
+    return this.#byTime.rows({ topicNumber, holdKind }, { topicNumber, holdKind, dueMs, holdId });
+  }
+
+  #frontsOf(topicNumber: number): Fronts {
+    const fronts = this.#fronts.get(topicNumber) ?? {
+      byKind: new Map(),
+      openFrom: PhysicalOffset(0),
+    };
+    this.#fronts.set(topicNumber, fronts);
+    return fronts;
+  }
+
+  #frontOf(topicNumber: number, holdKind: number): DueFront {
+    const { byKind } = this.#frontsOf(topicNumber);
+    const front = byKind.get(holdKind) ?? new DueFront();
+    byKind.set(holdKind, front);
+    return front;
+  }
+
+  #knownFront(topicNumber: number, holdKind: number): DueFront | undefined {
+    return this.#fronts.get(topicNumber)?.byKind.get(holdKind);
+  }
+
   #leave(topicNumber: number, { holdId, holdKind, dueMs }: Hold): void {
     this.#byTime.delete({ topicNumber, holdKind, dueMs, holdId });
+    this.#knownFront(topicNumber, holdKind)?.onRemoved(holdId);
     this.#countBy(topicNumber, holdKind, -1);
   }
 
@@ -227,4 +277,10 @@ export class HoldTable {
     this.#next.set(holdKind, order);
     return order;
   }
+}
+
+/** Names each field, because a spread that adds one takes microseconds. */
+function holdOf(row: Omit<Hold, 'physicalOffset'>, physicalOffset: PhysicalOffset): Hold {
+  const { holdId, sizeBytes, holdKind, dueMs, rounds, outcome } = row;
+  return { holdId, physicalOffset, sizeBytes, holdKind, dueMs, rounds, outcome };
 }
