@@ -53,6 +53,7 @@ import {
   routeOf,
   splitHandle,
 } from '../protocol/requests/broker-requests.ts';
+import { isUnconfirmed } from '../protocol/requests/follower-reads.ts';
 import { GroupUnclear } from './admin-client.ts';
 import { type BrokerCallClient, BrokerCallFailure } from './broker-call-client.ts';
 import { outcomeOf, summaryOf, troubled, unknownOutcome } from './call-outcome.ts';
@@ -81,6 +82,8 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
   /** A wait after which a refused call starts over, or null to retry as usual. */
   readonly waitOut?: (refusal: BrokerError) => Promise<void> | null;
+  /** Allows a node without a leader to answer a read, and is called if one does. Newer data may then be missing. */
+  readonly onUnconfirmed?: () => void;
 }
 
 export interface SendOptions extends CallOptions {
@@ -430,8 +433,8 @@ export class MqClient {
     options: CallOptions,
     brokerGroup?: string,
   ): Promise<BrokerResponse> {
-    const { clock } = this.#options;
-    const { directory } = this;
+    const { clock, directory } = this.#options;
+    const asked = options.onUnconfirmed ? { ...request, allowsFollower: true } : request;
     const timeoutMs = options.timeoutMs ?? this.#options.timeoutMs;
     const signal = options.signal ?? new AbortController().signal;
     const outcome = await inRounds<BrokerResponse, BrokerError>({
@@ -441,10 +444,11 @@ export class MqClient {
       signal,
       findGroup,
       ...(options.waitOut && { waitOut: options.waitOut }),
-      attempt: (node, how) => this.#attempt(node, request, how, signal, brokerGroup),
+      attempt: (node, how) => this.#attempt(node, asked, how, signal, brokerGroup),
     });
-    if (outcome.kind === 'answer') return outcome.answer;
-    throw summaryOf(request, timeoutMs, outcome.attempts);
+    if (outcome.kind !== 'answer') throw summaryOf(request, timeoutMs, outcome.attempts);
+    if (isUnconfirmed(outcome.answer)) options.onUnconfirmed?.();
+    return outcome.answer;
   }
 
   async #attempt(

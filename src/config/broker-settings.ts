@@ -18,6 +18,7 @@ import {
 } from './common-settings.ts';
 import { delaySettings } from './delay-settings.ts';
 import { diskSettings } from './disk-settings.ts';
+import { followerSettings } from './follower-settings.ts';
 import { messageSettings } from './message-settings.ts';
 import { type Problem, problem } from './problem.ts';
 import { REMOTING_PORT, remotingSettings } from './remoting-settings.ts';
@@ -253,6 +254,7 @@ const table = {
     example: '107374182400',
   }),
   ...remotingSettings,
+  ...followerSettings,
   ...messageSettings,
   ...capacitySettings,
   ...delaySettings,

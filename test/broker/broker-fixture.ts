@@ -24,6 +24,7 @@ import type { Sessions } from '../../src/broker/front/sessions/sessions.ts';
 import { StateCopy } from '../../src/broker/front/state-copy.ts';
 import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
 import type { SubscriptionEvent } from '../../src/broker/group/consume/subscriptions.ts';
+import type { FollowerReadSettings } from '../../src/broker/group/context.ts';
 import type { DelayLimits } from '../../src/broker/group/messages/delivery-time.ts';
 import type { CapacityRefusal } from '../../src/broker/group/metadata/capacity.ts';
 import type { RetentionBounds } from '../../src/broker/group/retention/retention.ts';
@@ -84,6 +85,7 @@ export async function openBroker(
     readonly capacities?: Capacities;
     readonly onCapacityRefusal?: (refusal: CapacityRefusal) => void;
     readonly delays?: DelayLimits;
+    readonly followerReads?: FollowerReadSettings;
     readonly expander?: Expander;
     readonly retention?: RetentionLimits;
     readonly retentionBounds?: RetentionBounds;

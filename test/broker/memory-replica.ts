@@ -63,6 +63,7 @@ export class MemoryReplica implements Replica {
   /** Of this node's present start, and of those of its peers. */
   bootId = 'boot-n1';
   readonly bootIds = new Map<NodeId, string>();
+  readonly applied: CommittedEntry[] = [];
   readonly #payloads: Payload[] = [];
   #open: OpenProposal[] = [];
   #end = PhysicalOffset(4096);
@@ -143,6 +144,16 @@ export class MemoryReplica implements Replica {
       this.#nextIndex = open[0].entry.index;
       this.#end = advance(open[0].entry.payloadOffset, -ENTRY_HEADER_SIZE_BYTES);
     }
+  }
+
+  /** Applies an entry that another replica has committed. */
+  follow(entry: CommittedEntry): void {
+    this.#nextIndex = advance(entry.index, 1);
+    this.#end = advance(
+      entry.payloadOffset,
+      entrySizeBytes(entry.payload.length) - ENTRY_HEADER_SIZE_BYTES,
+    );
+    this.#apply(entry);
   }
 
   setLeader(leader: NodeId | null): void {
@@ -228,7 +239,7 @@ export class MemoryReplica implements Replica {
         addresses,
         matchIndex: null,
         lagBytes: null,
-        isActive: null,
+        isActive: this.#leadership === null ? null : this.connected.has(nodeId),
         isDiskStalled: false,
       })),
       refusedBy: [],
@@ -300,6 +311,7 @@ export class MemoryReplica implements Replica {
   #apply(entry: CommittedEntry): readonly RecordResult[] {
     const { index, payloadOffset: at, payload: bytes } = entry;
     this.#payloads.push({ index, at, bytes });
+    this.applied.push(entry);
     const results = this.state.apply(entry);
     for (const listener of this.#onApplied) listener(entry, results);
     return results;

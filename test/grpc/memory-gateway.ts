@@ -159,6 +159,8 @@ export class MemoryGateway implements BrokerGateway {
       case 'status':
       case 'pull':
       case 'subscribe':
+      case 'readPosition':
+      case 'pullPermit':
       case 'offsetGet':
       case 'offsetPut':
       case 'offsetAtTime':

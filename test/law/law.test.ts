@@ -5,7 +5,7 @@ import { MARKS } from './features/all.ts';
 import { reportOf, runSeed } from './run.ts';
 
 /** Together they reach every mark. If a change moves the runs, add a seed that has what is missing. */
-const SEEDS = [23, 24, 28, 32, 36];
+const SEEDS = [23, 24, 28, 32, 36, 2];
 
 test('the law holds in a sample that reaches every feature, fault and fate', async () => {
   const missing = new Set(MARKS);

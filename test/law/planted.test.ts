@@ -6,8 +6,10 @@ import type { Violation } from './model/facts.ts';
 import {
   forgetsFormerQueues,
   guessesRepetitions,
+  ignoresTopicNumbers,
   keepsOnlyPolledTopics,
   repeatsRolledBackReceipts,
+  skipsWhatItLacks,
   takesOldCopiesForItsOwn,
 } from './planted.ts';
 import { reportOf, runSeed } from './run.ts';
@@ -83,6 +85,18 @@ const CANARIES: readonly Canary[] = [
     plant: forgetsFormerQueues,
     only: ['classic sends', 'push', 'topic made anew'],
     fromSeed: 5,
+  },
+  {
+    bug: 'a follower moves a consumer past the messages that it lacks',
+    plant: skipsWhatItLacks,
+    only: ['push', 'follower reads'],
+    fromSeed: 1,
+  },
+  {
+    bug: 'a follower serves a deleted topic at the offsets of the next one',
+    plant: ignoresTopicNumbers,
+    only: ['push', 'follower reads', 'topic made anew'],
+    fromSeed: 10,
   },
 ];
 

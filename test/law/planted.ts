@@ -1,4 +1,5 @@
-/** The six ways in which release 0.2.0 lost acknowledged messages, planted around today's broker. */
+/** Ways to lose acknowledged messages, planted around today's broker. Release 0.2.0 had the first six. */
+import { assert } from '../../src/base/assert.ts';
 import { viewOf } from '../../src/base/bytes.ts';
 import { QueueOffset } from '../../src/base/units.ts';
 import type { BrokerResponse, SendRequest } from '../../src/broker/common/broker-api.ts';
@@ -109,6 +110,37 @@ export function forgetsFormerQueues(): Plant {
       },
     }),
   }));
+}
+
+/** A follower moves a consumer to the end of the queue that the leader has named, past the messages that it lacks. */
+export function skipsWhatItLacks(): Plant {
+  return (options) => {
+    const broker = createBroker(options);
+    const serve: Broker['serve'] = async (request, context) => {
+      const answer = await broker.serve(request, context);
+      if (request.kind !== 'pull' || answer.kind !== 'pulled') return answer;
+      const { next } = options.replica.state.queueRange(request.topic, request.queueId);
+      return answer.nextOffset === next ? { ...answer, nextOffset: answer.queueEnd } : answer;
+    };
+    return withOverrides(broker, { serve });
+  };
+}
+
+/** A follower takes a permit for its own topic of that name, also if it has missed the deletion. */
+export function ignoresTopicNumbers(): Plant {
+  return (options) => {
+    const { replica, transport } = options;
+    assert(transport !== undefined, 'a node of the simulation has peers');
+    const call: typeof transport.call = async (address, asked, signal) => {
+      const [{ request }, reply] = [asked, await transport.call(address, asked, signal)];
+      if (request.kind !== 'pullPermit' || reply.kind !== 'answer') return reply;
+      const { response } = reply;
+      if (response.kind !== 'pullPermit' || response.topicNumber === null) return reply;
+      const topicNumber = replica.state.topicNumber(request.topic);
+      return { ...reply, response: { ...response, topicNumber } };
+    };
+    return createBroker({ ...options, transport: { ...transport, call } });
+  };
 }
 
 function withState(overridesOf: (state: DerivedState) => Partial<DerivedState>): Plant {

@@ -28,6 +28,7 @@ export interface StageOptions {
 
 export async function openStage({ seed, features, plant, saw }: StageOptions): Promise<Stage> {
   const log = await MemoryReplica.open();
+  const copy = features.has('follower reads') ? await MemoryReplica.open() : null;
   log.lead();
   await log.raiseLevel(log.state.featureLevelMax);
   const [timeline, random] = [new Timeline(), new Prng(seed, 'world')];
@@ -43,7 +44,7 @@ export async function openStage({ seed, features, plant, saw }: StageOptions): P
     programs: new Set(),
     troubleMs: new Map(),
     isCalm: false,
-    brokers: new BrokerGroup({ timeline, random, log, autoCreateTopics, plant, saw, onBug }),
+    brokers: new BrokerGroup({ timeline, random, log, copy, autoCreateTopics, plant, saw, onBug }),
     calmMs: CALM_MS,
     has: (feature) => features.has(feature),
     spawn: (work) => void work().catch(onBug),

@@ -1,6 +1,7 @@
 /**
  * A node's entry point for its broker group: serves here when this node leads, forwards to the leader
- * when another does, and waits for one when there is none, all within the caller's deadline.
+ * when another does, and waits for one when there is none, all within the caller's deadline. Some reads are
+ * first tried on this node's own state (group/follower/).
  *
  * Asking again is safe: sends are recognised (produce/recent-sends.ts), acknowledgements and dead letters
  * find their message gone, a repeated change or poll finds its own effect (`retried`). So a try that ended without
@@ -13,7 +14,7 @@ import { InFlightMap } from '../../base/in-flight-map.ts';
 import type { NodeId, Term } from '../../base/units.ts';
 import { BrokerCallFailure } from '../../client/broker-call-client.ts';
 import type { Clock } from '../../io/clock.ts';
-import { BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
+import { allowsFollower, BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
 import type { NodeAddresses, Replica } from '../../replica/replica.ts';
 import {
   type AckRequest,
@@ -34,7 +35,7 @@ import type { BrokerCounters } from '../common/counters.ts';
 import type { ForwardTransport } from '../common/forward-transport.ts';
 import { HeldBodies } from '../common/held-bodies.ts';
 import { LeadershipLost } from '../common/leadership-lost.ts';
-import { GATEWAY_LIMITS } from '../common/limits.ts';
+import { FOLLOWER_READS, GATEWAY_LIMITS } from '../common/limits.ts';
 import { checkNumbers, checkRequestBounds } from '../common/request-bounds.ts';
 import { asBrokerError, ignoreExpected, noLeader, tooOld } from './gateway-errors.ts';
 import { JOINT_ACKS, JOINT_DRAFTS, JOINT_SENDS, JointCalls } from './joint-calls.ts';
@@ -86,6 +87,8 @@ interface Attempt {
   /** 0: from a client or the command line; 1: forwarded to us. */
   readonly hops: number;
   retried: boolean;
+  /** The next try is on this node's own state, if it does not lead. */
+  triesFollower: boolean;
 }
 
 /** `again`: retry at once. `pause`: our view of the leader is stale; wait briefly for a change. */
@@ -223,6 +226,7 @@ class GroupGateway implements Gateway {
         startedAtMs: this.#options.clock.monotonicMs(),
         hops: origin.hops,
         retried: origin.retried,
+        triesFollower: origin.hops === 0 && allowsFollower(request),
       }),
     );
   }
@@ -255,6 +259,11 @@ class GroupGateway implements Gateway {
     if (answeredBy === 'askedNode' || leadership !== null) {
       return this.#serveHere(attempt, leadership?.term ?? null);
     }
+    if (attempt.triesFollower) {
+      attempt.triesFollower = false;
+      return this.#serveHere(attempt, null);
+    }
+    attempt.triesFollower = attempt.hops === 0 && allowsFollower(attempt.request);
     const leader = replica.leader();
     // This node has won the election; requests wait until its no-op is applied.
     if (leader === this.#nodeId) return { kind: 'noLeader' };
@@ -288,6 +297,8 @@ class GroupGateway implements Gateway {
     } catch (error) {
       if (!(error instanceof LeadershipLost)) throw error;
       if (attempt.hops > 0) throw error;
+      // This node could not answer as a follower, and has done nothing.
+      if (term === null && allowsFollower(attempt.request)) return { kind: 'again' };
       noteTry(attempt);
       return { kind: isStillRight() ? 'pause' : 'again' };
     } finally {
@@ -367,7 +378,7 @@ class GroupGateway implements Gateway {
     }
     this.#waiting++;
     try {
-      await this.#untilChange(attempt, null);
+      await this.#untilChange(attempt, attempt.triesFollower ? FOLLOWER_READS.retryPeriodMs : null);
     } finally {
       this.#waiting--;
     }

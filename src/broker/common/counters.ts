@@ -37,6 +37,8 @@ export interface BrokerCounters {
   transactionChecks: number;
   /** Calls this node passed to the leader. */
   forwarded: number;
+  /** Reads that this node answered without leading: confirmed by the leader, or while it knew of none. */
+  readonly followerReads: Record<'confirmed' | 'unconfirmed', number>;
   /** Calls that came in at this node and failed. */
   readonly rejected: Record<BrokerErrorCode, number>;
   readonly traffic: Traffic;
@@ -63,6 +65,7 @@ export function newBrokerCounters(): BrokerCounters {
     rolledBack: 0,
     transactionChecks: 0,
     forwarded: 0,
+    followerReads: { confirmed: 0, unconfirmed: 0 },
     rejected: Object.fromEntries(BROKER_ERROR_CODES.map((code) => [code, 0])) as Record<
       BrokerErrorCode,
       number

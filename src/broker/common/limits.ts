@@ -105,6 +105,32 @@ export const PULL_LIMITS = {
   reportSilenceMsMax: 12_000,
 } as const;
 
+/** Pulls of messages that are far behind the end of the log (pull/cold-reads.ts). */
+export const COLD_READS = {
+  /** Live consumers stay well within this distance. */
+  behindBytesMin: 64 * MIB,
+  /** About a millisecond of a fast disk, which log writes share. */
+  inFlightBytesMax: MIB,
+  /** Each queue of a consumer group has one pull at a time. */
+  waitingMax: 20_000,
+} as const;
+
+/** Reads that a node answers although it does not lead (ADR-22). */
+export const FOLLOWER_READS = {
+  /** How often a node has the leader confirm that its state is current. */
+  confirmPeriodMs: 5_000,
+  /** A follower applies entries within 50 ms. If it takes longer than this, the leader answers instead. */
+  catchUpMsMax: 250,
+  /** The lifetime of a pull permit, and so the delay until a reset reaches a lagging follower's consumers. */
+  permitMs: 1_000,
+  /** Queues with a permit. */
+  permitsMax: 20_000,
+  /** An ordinary election is over sooner, and reads wait for it. The command line waits 3 s for one node. */
+  leaderlessAfterMs: 2_000,
+  /** How often a read that waits for a leader tries this node again. */
+  retryPeriodMs: 500,
+} as const;
+
 /** Messages that are looked up by their key. */
 export const FOUND = {
   countMax: 64,

@@ -38,6 +38,8 @@ interface MeteredState {
 /** The names that a request counts against. */
 export type Subjects = { readonly [Scope in QuotaScope]?: string | undefined };
 
+export const RECEIVING: readonly QuotaMeasure[] = ['receive-messages', 'receive-bytes'];
+
 export interface Meter extends QuotaKey {
   limit: number;
   /** Messages or bytes that were stored or delivered. */

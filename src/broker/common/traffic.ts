@@ -23,6 +23,8 @@ export interface GroupVolume extends TopicVolume {
   readonly topic: string;
 }
 
+type DeliveredVolume = Volume & Pick<GroupVolume, 'group' | 'topic'>;
+
 export class Traffic {
   readonly recent = new RecentTraffic();
   readonly #topics = new Map<string, TopicVolume>();
@@ -48,6 +50,12 @@ export class Traffic {
     }));
     add(volume, messageCount, sizeBytes, nowMs);
     this.recent.add({ kind: 'delivered', group, topic }, messageCount, sizeBytes, nowMs);
+  }
+
+  /** Deliveries that a follower has made. */
+  deliverAll(volumes: readonly DeliveredVolume[], nowMs: number): void {
+    for (const { group, topic, messageCount, sizeBytes } of volumes)
+      this.deliver(group, topic, messageCount, sizeBytes, nowMs);
   }
 
   /** Messages a second that the topic gets. */

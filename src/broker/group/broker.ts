@@ -1,6 +1,7 @@
 /**
  * The broker of one replica: wires the services behind the requests to one GroupContext, and runs the leader tasks. It
- * serves only while the replica leads; at other times requests fail with LeadershipLost, and the gateway forwards them.
+ * serves while the replica leads. At other times all but some reads (follower/) fail with LeadershipLost, and the
+ * gateway forwards them.
  *
  * Invariant: no state of one leadership reaches into the next. Claims, queues and locks empty themselves as their
  * proposals end; the rest is reset here.
@@ -10,7 +11,7 @@ import { FatalError } from '../../base/errors.ts';
 import type { Clock } from '../../io/clock.ts';
 import { type Capacities, DEFAULT_CAPACITIES } from '../../protocol/capacity.ts';
 import { parseHostAddress } from '../../protocol/message/host-address.ts';
-import { BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
+import { allowsFollower, BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
 import type { ClusterKeys } from '../../protocol/security/signature.ts';
 import type { Leadership, Replica } from '../../replica/replica.ts';
 import type { CommittedEntry, RecordResult } from '../../store/state/derived-state.ts';
@@ -38,9 +39,15 @@ import {
   type SubscriptionEvent,
   Subscriptions,
 } from './consume/subscriptions.ts';
-import type { GroupContext, LeaderTask, WaitingConsumers } from './context.ts';
+import type {
+  FollowerReadSettings,
+  GroupContext,
+  LeaderTask,
+  WaitingConsumers,
+} from './context.ts';
 import { DeadLetterMover } from './dead-letters/dead-letter-mover.ts';
 import { DeadLetters } from './dead-letters/dead-letters.ts';
+import { FollowerReads } from './follower/follower-reads.ts';
 import { HoldCarrier } from './holds/hold-carrier.ts';
 import { Holding } from './holds/holding.ts';
 import { holdHandlers } from './holds/recall-message.ts';
@@ -100,6 +107,8 @@ export interface BrokerOptions {
   readonly capacities?: Capacities;
   readonly delays?: DelayLimits;
   readonly transactions?: TransactionSettings;
+  /** Default: no consumer is sent to a follower, and no read is served without a leader. */
+  readonly followerReads?: FollowerReadSettings;
   /** Reaches clients that are connected to other nodes. Default: only those at this node. */
   readonly transport?: ForwardTransport;
   /** Default: bodies are decompressed on this thread. */
@@ -136,6 +145,7 @@ export class Broker {
   readonly #context: GroupContext;
   readonly #receive: ReceiveMessage;
   readonly #pulling: Pulling;
+  readonly #followerReads: FollowerReads;
   readonly #holding: Holding;
   readonly #tasks: readonly LeaderTask[];
   readonly #handlers: Handlers;
@@ -154,8 +164,9 @@ export class Broker {
     const onParked = options.onTransactionParked ?? (() => undefined);
     const checker = new TransactionChecker(context, onParked);
     const lite = new LiteTopics(context);
-    const pulling = new Pulling(context);
+    const pulling = new Pulling(context, this.meters);
     this.#pulling = pulling;
+    this.#followerReads = new FollowerReads(context, pulling);
     const { retries, turns } = pulling;
     const deadLetterMover = new DeadLetterMover(context);
     const receiving = new ReceiveMessage(context, { turns, retries, lite, deadLetterMover });
@@ -175,6 +186,7 @@ export class Broker {
       ...transactionHandlers(context),
       ...consumeHandlers(context, { receiving, pulling, deadLetterMover, deadLetters, renewer }),
       ...pulling.handlers(),
+      ...this.#followerReads.handlers(),
       ...this.#monitoringHandlers(options),
       ...findHandlers(context),
       ...traceHandlers(context),
@@ -246,6 +258,12 @@ export class Broker {
     const handler: AnyHandler = this.#handlers[request.kind];
     const { answeredBy } = BROKER_CALLS.formOf(request);
     if (answeredBy === 'askedNode') return handler.answer(request, context);
+    if (this.#context.replica.leadership() === null && !this.#closed && allowsFollower(request)) {
+      const here = () => handler.answer(request, context);
+      const answer = await this.#followerReads.answer(request, here);
+      if (answer === null) throw new LeadershipLost();
+      return answer;
+    }
     if (!this.time.isKnown && this.#context.replica.leadership() !== null) {
       await new Promise<void>((resolve) => this.time.whenKnown(resolve));
     }
@@ -262,6 +280,7 @@ export class Broker {
     if (this.#closed) return;
     this.#closed = true;
     this.lags.close();
+    this.#followerReads.close();
     this.#context.nodes.close();
     this.#stopLeading();
   }
@@ -356,6 +375,7 @@ function openContext(
     bodySizeBytesMax: options.bodySizeBytesMax ?? MESSAGE_LIMITS.bodySizeBytesMax,
     delays: options.delays ?? DELAY_LIMITS,
     transactions: options.transactions ?? TRANSACTION_SETTINGS,
+    followerReads: options.followerReads ?? { behindBytesMin: null, unconfirmedMsMax: 0 },
     ...waiting,
   };
 }

@@ -51,6 +51,14 @@ export interface GroupSettings {
   readonly bodySizeBytesMax: number;
   readonly delays: DelayLimits;
   readonly transactions: TransactionSettings;
+  readonly followerReads: FollowerReadSettings;
+}
+
+export interface FollowerReadSettings {
+  /** A consumer is sent to a follower if this much of the log follows its next message; null: never. */
+  readonly behindBytesMin: number | null;
+  /** How long a node serves reads after a leader last confirmed its state; 0: not without a leader. */
+  readonly unconfirmedMsMax: number;
 }
 
 /** Lets any service reach the waiting polls and pulls without depending on pop/ and pull/. */

@@ -58,9 +58,9 @@ export async function latestLetters(
   consumerGroup: string,
   limit: number,
 ): Promise<readonly DeadLetter[]> {
-  const { brokerGroup, signal } = invocation;
+  const { brokerGroup, reading } = invocation;
   const first = { group: consumerGroup, from: QueueOffset(0), countMax: 1, ...brokerGroup };
-  let to = (await invocation.client().deadLetters(first, { signal })).end;
+  let to = (await invocation.client().deadLetters(first, reading)).end;
   let letters: readonly DeadLetter[] = [];
   for (let size = limit; to > 0 && letters.length < limit; size *= 2) {
     const from = QueueOffset(Math.max(0, to - size));
@@ -97,7 +97,7 @@ export async function* lettersOf(
     while (from < Math.min(range.to, end)) {
       const countMax = Math.min(PER_PAGE, range.to - from);
       const asked = { group: consumerGroup, from, countMax, ...invocation.brokerGroup };
-      const page = await invocation.client().deadLetters(asked, { signal: invocation.signal });
+      const page = await invocation.client().deadLetters(asked, invocation.reading);
       end = Math.min(end, page.end);
       const letters = page.letters.filter((letter) => letter.letterOffset < end);
       const chosen = letters.filter(isChosen);

@@ -6,6 +6,7 @@ import { CliError } from '../invocation/cli-error.ts';
 import { Interrupted } from '../invocation/environment.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
+import { requireConfirmed } from '../invocation/unconfirmed.ts';
 import { plural } from '../output/text.ts';
 import { type LetterChoice, latestLetters, lettersOf, parseLetters } from './dead-letters.ts';
 import { letterJson, letterMember, lettersText, letterText } from './dlq-output.ts';
@@ -153,6 +154,8 @@ async function list(
 ): Promise<CliExit> {
   const { output, paint, environment } = invocation;
   const letters = await latestLetters(invocation, consumerGroup, limit);
+  if (letters.length === 0)
+    requireConfirmed(invocation, 'Cannot tell whether there are dead letters');
   if (output === 'json') {
     for (const letter of letters) invocation.print(letterJson(consumerGroup, letter));
     return CLI_EXIT.ok;
@@ -189,6 +192,7 @@ async function show(
     }
   }
   if (count > 0) return CLI_EXIT.ok;
+  requireConfirmed(invocation, 'Cannot tell whether there is such a dead letter');
   throw new CliError({
     exit: CLI_EXIT.notFound,
     what: `Group ${consumerGroup} has no such dead letter`,
@@ -225,5 +229,6 @@ async function exportAll(
   }
   if (isDocument) invocation.print('\n]\n');
   invocation.note(`${plural(count, 'dead letter')} of group ${consumerGroup}`);
+  requireConfirmed(invocation, 'The export may be incomplete');
   return CLI_EXIT.ok;
 }

@@ -91,7 +91,9 @@ class ReplayRun {
     const batchSize = Math.max(1, Math.min(BATCH_MAX, Math.floor(rate / BATCHES_PER_SECOND)));
     const chosen = choice.isEmpty ? undefined : choice;
     const missing = new Set(choice.names);
-    const pages = lettersOf(this.#invocation, this.#consumerGroup, chosen?.ranges, chosen?.ids);
+    // A replay needs the leader, so it takes no list from a node that has none.
+    const invocation = { ...this.#invocation, reading: { signal: this.#invocation.signal } };
+    const pages = lettersOf(invocation, this.#consumerGroup, chosen?.ranges, chosen?.ids);
     for await (const page of pages) {
       for (const { letterOffset, messageId } of page) {
         missing.delete(String(letterOffset));

@@ -8,7 +8,7 @@ import {
   parseTime,
 } from '../../base/quantities.ts';
 import type { AdminClient } from '../../client/admin-client.ts';
-import type { MqClient } from '../../client/mq-client.ts';
+import type { CallOptions, MqClient } from '../../client/mq-client.ts';
 import { type Paint, paintFor, wrap } from '../output/text.ts';
 import { usageError } from './cli-error.ts';
 import { shellWord } from './command-words.ts';
@@ -21,6 +21,9 @@ import { chosenTls, type TlsFlags } from './tls-choice.ts';
 export const DEFAULT_TIMEOUT_MS = 5_000;
 /** A change of the group takes several entries, and may span an election. */
 const ADMIN_TIMEOUT_MS = 15_000;
+
+const UNCONFIRMED_WARNING =
+  'warning: the broker group has no leader; these results come from one node and may be incomplete';
 
 export interface Invocation {
   readonly environment: CliEnvironment;
@@ -51,6 +54,10 @@ export interface Invocation {
   /** Opened when first asked for, closed at the end of the command. */
   client(): MqClient;
   admin(): AdminClient;
+  /** Options for reads that a node without a leader may answer. The first such answer prints a warning. */
+  readonly reading: CallOptions;
+  /** Whether such an answer came: the results may be incomplete. */
+  readonly isUnconfirmed: boolean;
   print(text: string): void;
   note(text: string): void;
 }
@@ -88,6 +95,11 @@ export function openInvocation(
   let client: MqClient | null = null;
   let admin: AdminClient | null = null;
   let reach: Reach | null = null;
+  let isUnconfirmed = false;
+  const onUnconfirmed = (): void => {
+    if (!isUnconfirmed) invocation.note(UNCONFIRMED_WARNING);
+    isUnconfirmed = true;
+  };
   // Resolved lazily, so that an offline command does not fail on an invalid address.
   const target = (): Reach => {
     reach ??= reachOf(options, environment, invocation.note);
@@ -121,6 +133,10 @@ export function openInvocation(
     timeoutMs,
     hasTimeout: options.timeout !== undefined,
     signal: environment.interrupted,
+    reading: { signal: environment.interrupted, onUnconfirmed },
+    get isUnconfirmed() {
+      return isUnconfirmed;
+    },
     client: () => {
       client ??= environment.openClient(target().target, timeoutMs);
       return client;

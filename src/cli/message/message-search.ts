@@ -9,6 +9,7 @@ import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
 import { parsePastTime } from '../invocation/past-time.ts';
+import { requireConfirmed } from '../invocation/unconfirmed.ts';
 import { printable } from '../output/text.ts';
 import { foundMessageJson, foundMessageText } from './found-message-output.ts';
 import { traceJson, traceText } from './message-trace-output.ts';
@@ -179,12 +180,13 @@ function rangeOf(text: string, nowMs: number): Pick<Query, 'fromMs' | 'toMs'> {
 
 /** @throws CliError if nothing is found */
 async function search(
-  { client, signal }: Invocation,
+  invocation: Invocation,
   query: Query,
   countMax: number,
 ): Promise<readonly Located<FoundMessage>[]> {
-  const found = await client().findMessages({ ...query, countMax }, { signal });
+  const found = await invocation.client().findMessages({ ...query, countMax }, invocation.reading);
   if (found.length > 0) return found;
+  requireConfirmed(invocation, 'Cannot tell whether there is such a message');
   const { by = 'id or key', id, topic } = query;
   const exit = CLI_EXIT.notFound;
   if (id === '') {

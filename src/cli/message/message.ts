@@ -10,6 +10,7 @@ import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../invocation/dry-
 import { Interrupted } from '../invocation/environment.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
+import { requireConfirmed } from '../invocation/unconfirmed.ts';
 import { jsonLine } from '../output/json.ts';
 import { expandedBody } from './body.ts';
 import { messageJson, messageText } from './message-output.ts';
@@ -144,8 +145,7 @@ async function peek(
   if (typeof from === 'object' && 'offset' in from && queue === undefined) {
     throw usageError(`--from ${from.offset} is an offset and needs a queue`, 'give --queue too');
   }
-  const { signal } = invocation;
-  const { queues } = await invocation.client().topicDescribe(topic, { signal });
+  const { queues } = await invocation.client().topicDescribe(topic, invocation.reading);
   const wanted = queues.filter(({ queueId }) => queue === undefined || queueId === queue);
   if (wanted.length === 0) {
     throw usageError(
@@ -162,7 +162,7 @@ async function peek(
   if (from === 'latest') {
     const all = await Promise.all(cursors.map((cursor) => restOf(invocation, topic, cursor)));
     for (const message of byTime(all.flat()).slice(-limit)) show(invocation, message);
-    if (all.flat().length === 0) invocation.note(`topic ${topic} is empty`);
+    if (all.flat().length === 0) noteNone(invocation, `topic ${topic} is empty`);
     return CLI_EXIT.ok;
   }
   let count = 0;
@@ -171,8 +171,13 @@ async function peek(
     await invocation.environment.stdout.drained();
     if (++count >= limit) break;
   }
-  if (count === 0) invocation.note('no message at or after that position');
+  if (count === 0) noteNone(invocation, 'no message at or after that position');
   return CLI_EXIT.ok;
+}
+
+function noteNone(invocation: Invocation, text: string): void {
+  requireConfirmed(invocation, 'Cannot tell whether there is such a message');
+  invocation.note(text);
 }
 
 async function startOf(
@@ -186,10 +191,9 @@ async function startOf(
   if (from === 'earliest') return minOffset;
   if (from === 'latest') return Math.max(minOffset, nextOffset - Math.min(limit, LATEST_MAX));
   if ('offset' in from) return from.offset;
-  const { signal } = invocation;
   return invocation
     .client()
-    .offsetAtTime({ topic, ...placeOf(queue), atMs: from.atMs }, { signal });
+    .offsetAtTime({ topic, ...placeOf(queue), atMs: from.atMs }, invocation.reading);
 }
 
 /** Per queue, because `latest` keeps the messages of all queues in memory to sort them. */
@@ -213,9 +217,9 @@ async function nextPage(
   topic: string,
   cursor: Cursor,
 ): Promise<readonly DeliveredMessage[]> {
-  const { signal } = invocation;
+  const { reading } = invocation;
   const place = { topic, ...placeOf(cursor), queueOffset: QueueOffset(cursor.next) };
-  const page = await invocation.client().browse({ ...place, countMax: PAGE_MAX }, { signal });
+  const page = await invocation.client().browse({ ...place, countMax: PAGE_MAX }, reading);
   cursor.next = page.next;
   return page.messages;
 }
@@ -263,7 +267,12 @@ async function tail(invocation: Invocation, topic: string, { max }: TailOptions)
         const start = isFirst ? Math.max(minOffset, nextOffset - PEEKED_DEFAULT) : minOffset;
         const cursor = cursors.get(name) ?? { ...place, next: start };
         cursors.set(name, cursor);
-        while (cursor.next < nextOffset) found.push(...(await nextPage(invocation, topic, cursor)));
+        while (cursor.next < nextOffset) {
+          const page = await nextPage(invocation, topic, cursor);
+          // A node without a leader may lack the rest.
+          if (page.length === 0) break;
+          found.push(...page);
+        }
       }
       for (const message of byTime(found).slice(isFirst ? -PEEKED_DEFAULT : 0)) {
         show(invocation, message);

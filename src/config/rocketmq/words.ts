@@ -76,7 +76,7 @@ const POINTLESS: readonly (readonly [says: string, words: string])[] = [
     syncMasterFlushOffsetWhenStartup inBrokerContainer`,
   ],
   [
-    'every node serves every request, and reads never come from a lagging node',
+    'every node serves every request, and a follower serves consumers that are far behind: `follower-read-bytes`',
     `slaveReadEnable forwardTimeout accessMessageInMemoryMaxRatio accessMessageInMemoryHotRatio`,
   ],
   [

@@ -1,6 +1,7 @@
 /** The settings of a broker, in the form that its parts take. */
 
 import { NodeId } from '../../base/units.ts';
+import type { FollowerReadSettings } from '../../broker/group/context.ts';
 import type { DelayLimits } from '../../broker/group/messages/delivery-time.ts';
 import type { TransactionSettings } from '../../broker/group/messages/transaction-limits.ts';
 import type { RetentionLimits } from '../../broker/group/retention/retention-decision.ts';
@@ -78,6 +79,7 @@ export interface AskedOptions {
   readonly settings: BrokerValues;
   /** When producers are asked about transactions that they left without a decision. */
   readonly transactions: TransactionSettings;
+  readonly followerReads: FollowerReadSettings;
   /** Retention stops waiting for a member that has been silent for longer. */
   readonly memberGraceSeconds: number;
   /** The scrubber's maximum read rate per second; 0 turns it off. */
@@ -130,6 +132,10 @@ export function brokerOptionsOf(values: BrokerValues): AskedOptions {
       firstCheckMs: values['transaction-check-after-seconds'] * MS_PER_SECOND,
       checkIntervalMs: values['transaction-check-interval-seconds'] * MS_PER_SECOND,
       checksMax: values['transaction-checks'],
+    },
+    followerReads: {
+      behindBytesMin: values['follower-read-bytes'] || null,
+      unconfirmedMsMax: values['leaderless-read-seconds'] * MS_PER_SECOND,
     },
     memberGraceSeconds: values['member-grace-seconds'],
     scrubRateBytes: values['scrub-rate-bytes'],

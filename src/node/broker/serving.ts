@@ -223,7 +223,7 @@ function brokerLogging(logger: Logger) {
 }
 
 function brokerSettings(options: BrokerOptions, storeHost: string) {
-  const { autoCreateTopics, bodySizeBytesMax, capacities, transactions } = options;
+  const { autoCreateTopics, bodySizeBytesMax, capacities, followerReads, transactions } = options;
   const [retention, delays] = [retentionOf(options), delaysOf(options)];
   return {
     autoCreateTopics,
@@ -233,5 +233,6 @@ function brokerSettings(options: BrokerOptions, storeHost: string) {
     retention,
     delays,
     transactions,
+    followerReads,
   };
 }

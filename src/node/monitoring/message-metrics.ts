@@ -73,6 +73,11 @@ export function writeCalls(
     'Calls passed on to the leader.',
     counters.forwarded,
   );
+  text.counter(
+    'mqraft_follower_reads_total',
+    'Pulls and searches that this node answered without leading; unconfirmed while it knew of no leader.',
+    Object.entries(counters.followerReads).map(([kind, value]) => ({ labels: { kind }, value })),
+  );
   text.counter('mqraft_rejected_total', 'Calls that failed, by reason.', rejections(counters));
   const { clientCount, streamCount } = messaging.clients();
   text.gauge('mqraft_grpc_clients', 'Recently active gRPC clients.', clientCount);

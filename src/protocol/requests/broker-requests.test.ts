@@ -70,6 +70,13 @@ const request = fc.oneof(
     attemptId: word,
   }),
   kinded('subscribe', { group: word, topics: fc.array(word, { maxLength: 3 }) }),
+  kinded('readPosition', {
+    delivered: fc.array(
+      fc.record({ group: word, topic: word, messageCount: big, sizeBytes: big }, plain),
+      { maxLength: 3 },
+    ),
+  }),
+  kinded('pullPermit', { group: word, topic: word, queueId: small }),
   kinded('popMode', { group: word, topic: word, wanted: maybe(flag) }),
   kinded('ack', { group: word, topic: word, handles: fc.array(word, { maxLength: 3 }) }),
   kinded('changeInvisible', { group: word, topic: word, handle: word, invisibleMs: big }),

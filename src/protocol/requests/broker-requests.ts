@@ -40,6 +40,7 @@ import {
   type RequestOf,
 } from './define-request.ts';
 import { findByKey, findByPlace, groupsOfTopic, queueProgress } from './find.ts';
+import { pullPermit, readPosition } from './follower-reads.ts';
 import { importMessages, importOffsets, importProgress } from './imports.ts';
 import { groupLags, lagHistory } from './lag.ts';
 import { liteLost, liteSync } from './lite.ts';
@@ -152,6 +153,8 @@ const REQUESTS = [
   queueLock,
   popMode,
   subscribe,
+  readPosition,
+  pullPermit,
   findByKey,
   findByPlace,
   queueProgress,
@@ -225,6 +228,12 @@ export const BROKER_CALLS = new CallCodec<
   failureCodes: BROKER_ERROR_CODES,
   otherFailure: 'internal',
 });
+
+/** Whether a node that does not lead may try to answer from its own state. */
+export function allowsFollower(request: BrokerRequest): boolean {
+  const isAllowed = 'allowsFollower' in request && request.allowsFollower === true;
+  return isAllowed && BROKER_CALLS.formOf(request).answeredBy === 'replica';
+}
 
 export function routeOf(request: BrokerRequest): Route<BrokerRequest> {
   return BROKER_CALLS.formOf(request).routing.routeOf(request);

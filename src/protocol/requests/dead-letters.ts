@@ -14,6 +14,7 @@ import {
 import { listOf, orNull, word } from './call-fields.ts';
 import { contents } from './contents.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
+import { followerOption, unconfirmedMark } from './follower-reads.ts';
 
 /**
  * Why a message died. `failed`: the consumer said so after the last attempt. `expired`: nobody acknowledged the last
@@ -49,12 +50,19 @@ export type DeadLetter = ValueOf<typeof deadLetter>;
 export const deadLetterList = defineRequest('deadLetterList', 40, {
   needs: ({ group }) => [onGroup(group, 'sub')],
   since: 2,
-  fields: { group: field(1, text), from: field(2, queueOffset), countMax: field(3, u32) },
+  answeredBy: 'replica',
+  fields: {
+    group: field(1, text),
+    from: field(2, queueOffset),
+    countMax: field(3, u32),
+    ...followerOption,
+  },
   answer: answer('deadLetters', 40, {
     letters: field(1, list(deadLetter)),
     /** Where the next page begins; `end` after the last one. */
     next: field(2, queueOffset),
     end: field(3, queueOffset),
+    ...unconfirmedMark,
   }),
   routeBy: 'namedGroup',
 });

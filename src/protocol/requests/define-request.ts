@@ -22,6 +22,12 @@ import {
 } from '../wire/record-fields.ts';
 import { type RouteDeclaration, type Routing, routingOf } from './route-by.ts';
 
+/**
+ * `askedNode`: never forwarded, and needs no leader.
+ * `replica`: the leader, or a follower from its applied state if the caller allows that (follower-reads.ts).
+ */
+export type AnsweredBy = 'leader' | 'askedNode' | 'replica';
+
 export interface AnyMessage {
   readonly kind: string;
 }
@@ -48,8 +54,7 @@ export interface RequestForm<
   readonly kind: Kind;
   readonly answers: readonly MessageForm<A>[];
   readonly since: number;
-  /** `askedNode`: never forwarded, and needs no leader. */
-  readonly answeredBy: 'leader' | 'askedNode';
+  readonly answeredBy: AnsweredBy;
   /** `never`: when a try ends without an answer, the caller hears that the outcome is unknown. */
   readonly repeat: 'safe' | 'never';
   /** The stream on which nodes forward it; null: as a gRPC call of its own. */
@@ -75,7 +80,7 @@ export function defineRequest<const Kind extends string, F extends Fields, A ext
     /** The feature level of the request; a later field declares its own. Default: 1. */
     readonly since?: number;
     /** Left out: the leader. */
-    readonly answeredBy?: 'leader' | 'askedNode';
+    readonly answeredBy?: AnsweredBy;
     /**
      * Default: `safe`. Clients and nodes repeat such a request when its answer is lost, so its handler must recognise
      * the effect of an earlier try.

@@ -13,14 +13,16 @@ import {
 } from '../wire/record-fields.ts';
 import { body, listOf, optional, orNull } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
+import { followerOption, unconfirmedMark } from './follower-reads.ts';
 
 /** Message records as they are in the log, one after the other. */
-const records = { records: field(1, body) };
+const records = { records: field(1, body), ...unconfirmedMark };
 
 /** By message id, or a word of the keys; the newest ones first. */
 export const findByKey = defineRequest('findByKey', 67, {
   needs: ({ topic }) => [onTopic(topic, 'sub')],
   since: 2,
+  answeredBy: 'replica',
   fields: {
     topic: field(1, text),
     key: field(2, text),
@@ -31,6 +33,7 @@ export const findByKey = defineRequest('findByKey', 67, {
     /** With `askedNode`, recognises one query that a client sends to several nodes at once. */
     client: field(6, optional(text)),
     askedNode: field(7, optional(text)),
+    ...followerOption,
   },
   answer: answer('found', 67, records),
   routeBy: 'askedGroup',
@@ -40,7 +43,8 @@ export const findByKey = defineRequest('findByKey', 67, {
 export const findByPlace = defineRequest('findByPlace', 68, {
   needs: 'operator',
   since: 2,
-  fields: { physicalOffset: field(1, physicalOffset) },
+  answeredBy: 'replica',
+  fields: { physicalOffset: field(1, physicalOffset), ...followerOption },
   answer: answer('foundAt', 68, records),
   routeBy: 'askedGroup',
 });

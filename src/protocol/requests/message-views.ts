@@ -14,6 +14,7 @@ import {
 import { optional, orNull, word } from './call-fields.ts';
 import { delivered } from './consume.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
+import { followerOption, unconfirmedMark } from './follower-reads.ts';
 
 /** `passed`: acknowledged, or left out by the filter of the group, or a dead letter. */
 export const MESSAGE_STATES = ['waiting', 'inFlight', 'passed'] as const;
@@ -38,6 +39,7 @@ const foundMessage = {
 export const messageFind = defineRequest('messageFind', 90, {
   needs: ({ topic }) => (topic === '' ? 'operator' : [onTopic(topic, 'sub')]),
   since: 2,
+  answeredBy: 'replica',
   fields: {
     /** Empty: all topics, those of dead letters too. */
     topic: field(1, text),
@@ -51,10 +53,14 @@ export const messageFind = defineRequest('messageFind', 90, {
     toMs: field(6, optional(u64)),
     /** Also purged, recalled and rolled back messages, without their contents: they can still be traced. */
     withRemoved: field(7, optional(flag)),
+    ...followerOption,
   },
-  answer: answer('messagesFound', 90, { messages: field(1, list(foundMessage)) }),
+  answer: answer('messagesFound', 90, {
+    messages: field(1, list(foundMessage)),
+    ...unconfirmedMark,
+  }),
   routeBy: 'everyGroup',
-  merge: (a, b) => ({ ...a, messages: [...a.messages, ...b.messages].sort(newestFirst) }),
+  merge: (a, b) => ({ ...a, ...b, messages: [...a.messages, ...b.messages].sort(newestFirst) }),
   locate: (part, mark) => ({ ...part, messages: mark(part.messages) }),
 });
 
@@ -62,16 +68,19 @@ export const messageFind = defineRequest('messageFind', 90, {
 export const messageBrowse = defineRequest('messageBrowse', 91, {
   needs: ({ topic }) => [onTopic(topic, 'sub')],
   since: 2,
+  answeredBy: 'replica',
   fields: {
     topic: field(1, text),
     queueId: field(2, u32),
     queueOffset: field(3, queueOffset),
     countMax: field(4, u32),
+    ...followerOption,
   },
   answer: answer('messagesBrowsed', 91, {
     messages: field(1, list(delivered)),
     /** The offset of the next page. */
     next: field(2, queueOffset),
+    ...unconfirmedMark,
   }),
   routeBy: 'namedGroup',
 });

@@ -15,6 +15,7 @@ import {
 } from '../wire/record-fields.ts';
 import { optional, orNull } from './call-fields.ts';
 import { answer, answerWith, defineRequest, type RequestOf } from './define-request.ts';
+import { followerOption } from './follower-reads.ts';
 import { createdInAny, existedInAny, type Mark, mergeByName } from './route-by.ts';
 
 export const topic = {
@@ -116,9 +117,11 @@ export const topicDelete = defineRequest('topicDelete', 16, {
   merge: existedInAny,
 });
 
+/** The answer has no `unconfirmedMark`: allow a follower only to find where to begin reading the queues. */
 export const topicDescribe = defineRequest('topicDescribe', 17, {
   needs: ({ topic }) => [onTopic(topic, 'get', 'pub', 'sub')],
-  fields: { topic: field(1, text) },
+  answeredBy: 'replica',
+  fields: { topic: field(1, text), ...followerOption },
   answer: described,
   routeBy: 'everyGroup',
   merge: (a, b) => ({ ...a, topic: mergeTopics(a.topic, b.topic) }),

@@ -16,6 +16,7 @@ import { body, listOf, optional, orNull, word } from './call-fields.ts';
 import { messageFilter } from './consume.ts';
 import { contents } from './contents.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
+import { followerOption, nextPullAt, unconfirmedMark } from './follower-reads.ts';
 
 const queue = { group: field(1, text), topic: field(2, text), queueId: field(4, u32) };
 
@@ -27,6 +28,7 @@ const PULL_OUTCOMES = ['found', 'passed', 'nothingNew', 'moved'] as const;
 
 export const pull = defineRequest('pull', 60, {
   stream: 'polls',
+  answeredBy: 'replica',
   needs: consumes,
   since: 2,
   fields: {
@@ -40,6 +42,7 @@ export const pull = defineRequest('pull', 60, {
     broadcaster: field(8, optional(text)),
     /** With `broadcaster`: the `topicNumber` of the answer that gave it its offset. */
     topicNumber: field(9, optional(u32)),
+    ...followerOption,
     /** The user whose quotas apply. Set by the node that authenticated the caller. */
     quotaUser: field(15, optional(text)),
   },
@@ -54,6 +57,8 @@ export const pull = defineRequest('pull', 60, {
     records: field(5, body),
     /** For a `broadcaster`. A topic that is deleted and created again has another number. */
     topicNumber: field(7, optional(u32)),
+    nextPullAt: field(8, nextPullAt),
+    ...unconfirmedMark,
   }),
   routeBy: 'askedGroup',
 });
@@ -93,8 +98,9 @@ export const offsetPut = defineRequest('offsetPut', 62, {
 export const offsetAtTime = defineRequest('offsetAtTime', 63, {
   needs: ({ topic }) => [onTopic(topic, 'get', 'sub')],
   since: 2,
-  fields: { topic: field(1, text), queueId: field(2, u32), atMs: field(3, u64) },
-  answer: answer('offsetOfTime', 63, { queueOffset: field(1, queueOffset) }),
+  answeredBy: 'replica',
+  fields: { topic: field(1, text), queueId: field(2, u32), atMs: field(3, u64), ...followerOption },
+  answer: answer('offsetOfTime', 63, { queueOffset: field(1, queueOffset), ...unconfirmedMark }),
   routeBy: 'namedGroup',
 });
 

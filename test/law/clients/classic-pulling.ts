@@ -25,6 +25,9 @@ const FAILURE_PAUSE_MS = 3_000;
 /** Into the calm, until the last faults are over. */
 const REPEATING_MS = 40_000;
 const MOVE_PAUSE_MS = 2_000;
+/** So that a short backlog takes several pulls. */
+const SMALL_BATCH = 1;
+const BACKLOG_PAUSE_MS_MAX = 12_000;
 
 interface Queue {
   readonly topic: string;
@@ -46,6 +49,8 @@ export class ClassicPulling {
   readonly #style: PullStyle;
   readonly #listener: ClassicListener;
   readonly #queues = new Map<string, Queue>();
+  /** Queues whose last answer named a slave. The client keeps this when it drops a queue. */
+  readonly #atSlave = new Set<string>();
   #rebalancing = Promise.resolve();
   /** A rebalance is still to begin. */
   #isAwaited = false;
@@ -117,10 +122,20 @@ export class ClassicPulling {
     };
     this.#queues.set(key, queue);
     const { program } = this.#member;
+    const { random } = program.world;
     program.world.spawn(async () => {
-      while (!queue.isDropped)
+      while (!queue.isDropped) {
         if (!(await this.#pull(queue))) await program.sleep(FAILURE_PAUSE_MS);
+        else if (this.#fallsBehind()) await program.sleep(random.below(BACKLOG_PAUSE_MS_MAX));
+      }
     });
+  }
+
+  /** The client pauses a queue while its application is slow. Only a backlog is read at a follower. */
+  #fallsBehind(): boolean {
+    const { program, reader } = this.#member;
+    const { has, isCalm, random } = program.world;
+    return has('follower reads') && !isCalm && !reader.isBroadcasting && random.chance(1, 2);
   }
 
   #drop(queue: Queue): void {
@@ -168,14 +183,18 @@ export class ClassicPulling {
     const { topic, queueId } = queue;
     if (reader.isBroadcasting) this.#forgetFormerOffset(queue);
     const isLite = this.#style === 'litePull';
-    const commitOffset = reader.isBroadcasting || isLite ? 0 : consumedOf(queue);
+    const { wire } = this.#listener;
+    const { brokers, has } = program.world;
+    const isAtSlave = this.#atSlave.has(keyOf(queue));
+    const to = isAtSlave ? wire.relay : wire.master;
+    const commitOffset = reader.isBroadcasting || isLite || isAtSlave ? 0 : consumedOf(queue);
     const flags = isLite ? PULL_FLAG.subscription : commitOffset > 0 ? PULL_FLAG.commitOffset : 0;
     const fields = {
       consumerGroup: reader.group,
       topic,
       queueId,
       queueOffset: queue.next,
-      maxMsgNums: 32,
+      maxMsgNums: has('follower reads') ? SMALL_BATCH : 32,
       sysFlag: PULL_FLAG.suspend | flags,
       commitOffset,
       suspendTimeoutMillis: SUSPEND_MS,
@@ -185,11 +204,15 @@ export class ClassicPulling {
     };
     const askedMs = program.nowMs;
     const code = isLite ? REQUEST.litePullMessage : REQUEST.pullMessage;
-    const answer = await this.#listener.wire.ask(code, fields, { timeoutMs: PULL_MS });
+    const wasLagging = brokers.lagging?.node.nodeId === to;
+    const answer = await wire.ask(code, fields, { to, timeoutMs: PULL_MS });
     const next = answer?.fields.get('nextBeginOffset');
     if (answer === null || next === undefined || queue.isDropped) return false;
     queue.next = Number(next);
-    const isFromLeader = answer.code === CODE.success || program.world.brokers.leader !== null;
+    if (answer.fields.get('suggestWhichBrokerId') === '0') this.#atSlave.delete(keyOf(queue));
+    else this.#atSlave.add(keyOf(queue));
+    const isStale = wasLagging || brokers.lagging?.node.nodeId === to;
+    const isFromLeader = !isStale && (answer.code === CODE.success || brokers.leader !== null);
     if (isFromLeader) queue.link = this.#listener.wire.linkToMaster;
     if (isFromLeader && fields.queueOffset <= Number(answer.fields.get('minOffset')))
       this.#member.rewoundMs.set(keyOf(queue), program.nowMs);

@@ -36,6 +36,7 @@ export class ClassicWire {
   /** By request code: what the broker asks. */
   readonly handlers = new Map<number, (request: Frame) => void>();
   master: NodeId = NODE_IDS[0]!;
+  /** Also the first slave. */
   relay: NodeId = NODE_IDS[1]!;
   readonly #queueCounts = new Map<string, number>();
   readonly #connections = new Map<NodeId, Connection>();
@@ -106,7 +107,9 @@ export class ClassicWire {
   #refreshRoutes(): void {
     const { leader, nodes } = this.program.world.brokers;
     this.master = leader?.nodeId ?? this.master;
-    this.relay = [...nodes.keys()].find((nodeId) => nodeId !== this.master) ?? this.relay;
+    const others = [...nodes.keys()].filter((nodeId) => nodeId !== this.master);
+    const { has, random } = this.program.world;
+    this.relay = (has('follower reads') ? random.pick(others) : others[0]) ?? this.relay;
     for (const topic of this.#queueCounts.keys()) this.#refreshRoute(topic);
   }
 

@@ -7,6 +7,7 @@ import {
   type DeadLetter,
   isAnswerTo,
 } from '../../../src/broker/common/broker-api.ts';
+import { isUnconfirmed } from '../../../src/protocol/requests/follower-reads.ts';
 import type { Letter, Send } from '../model/facts.ts';
 import type { World } from '../world/world.ts';
 import { tokenOf } from './bodies.ts';
@@ -39,8 +40,9 @@ export class Operator {
       const link = node.accept();
       const reply = await node.call(link, call, new AbortController().signal);
       link.cut();
-      if (reply?.kind === 'answer' && isAnswerTo(request, reply.response))
-        return reply.response as AnswerTo<Request>;
+      const answer = reply?.kind === 'answer' ? reply.response : null;
+      if (answer !== null && isAnswerTo(request, answer) && !isUnconfirmed(answer))
+        return answer as AnswerTo<Request>;
       if (reply?.kind === 'failure' && reply.code === 'internal') throw new Error(reply.message);
       if (reply?.kind === 'failure' && reply.code !== 'timeout') return null;
       this.repeatedMs = timeline.monotonicMs();
@@ -59,10 +61,11 @@ export class Operator {
   }
 
   async listLetters({ name: group, reader }: ConsumerGroup): Promise<readonly KnownLetter[]> {
-    const { ledger, timeline } = this.#world;
+    const { has, ledger, timeline } = this.#world;
+    const asked = { group, countMax: 256, ...(has('follower reads') && { allowsFollower: true }) };
     const known: KnownLetter[] = [];
     for (let from = QueueOffset(0); ; ) {
-      const page = await this.ask({ kind: 'deadLetterList', group, from, countMax: 256 });
+      const page = await this.ask({ kind: 'deadLetterList', ...asked, from });
       for (const letter of page?.letters ?? []) {
         const token = tokenOf(letter.body, letter.bodyEncoding === 'gzip' ? 'gzip' : 'none');
         // Lite topics are stored beside the topic that clients name.

@@ -4,9 +4,16 @@ import { CONSUMER_KINDS, CONSUMING } from './consumers.ts';
 import { DECISIONS } from './decisions.ts';
 import { FAULTS } from './faults.ts';
 import type { Feature } from './feature.ts';
+import { FOLLOWER_READS } from './follower-reads.ts';
 import { SENDS } from './sends.ts';
 
-export const FEATURES: readonly Feature[] = [...SENDS, ...CONSUMING, ...DECISIONS, ...FAULTS];
+export const FEATURES: readonly Feature[] = [
+  ...SENDS,
+  ...CONSUMING,
+  ...DECISIONS,
+  ...FAULTS,
+  FOLLOWER_READS,
+];
 
 export const NAMES = [...FEATURES, ...CONSUMER_KINDS].map(({ name }) => name);
 

@@ -42,6 +42,17 @@ function retain(stage: Stage, subject: Subject, limit: Partial<Stage['brokers'][
   });
 }
 
+export async function makeTopicAnew(stage: Stage): Promise<boolean> {
+  const { operator, random, timeline } = stage;
+  const topic = random.pick(TOPICS);
+  await decide(stage, { kind: 'topicDeletion', topic }, () =>
+    operator.ask({ kind: 'topicDelete', topic }),
+  );
+  await timeline.sleep(random.pick([0, 500, 5_000]));
+  await operator.createTopic(topic);
+  return true;
+}
+
 export const DECISIONS: readonly Feature[] = [
   {
     name: 'reset',
@@ -117,16 +128,7 @@ export const DECISIONS: readonly Feature[] = [
   {
     name: 'topic made anew',
     perMinute: 0.5,
-    act: async (stage) => {
-      const { operator, random, timeline } = stage;
-      const topic = random.pick(TOPICS);
-      await decide(stage, { kind: 'topicDeletion', topic }, () =>
-        operator.ask({ kind: 'topicDelete', topic }),
-      );
-      await timeline.sleep(random.pick([0, 500, 5_000]));
-      await operator.createTopic(topic);
-      return true;
-    },
+    act: makeTopicAnew,
   },
   {
     name: 'more queues',

@@ -9,7 +9,7 @@ const DOWN_MS_MAX = 20_000;
 /** A leader is lost at a moment when it has open entries, if one comes within this time. */
 const AIM_MS = 2_000;
 
-function trouble({ ledger, troubleMs }: Stage, text: string): void {
+export function trouble({ ledger, troubleMs }: Stage, text: string): void {
   troubleMs.set('brokers', ledger.nowMs());
   ledger.tell(null, text);
 }

@@ -17,6 +17,7 @@ import type { Feature, Stage } from './feature.ts';
 const DELAYS_MS = [1_000, 5_000, 10_000, 30_000];
 /** Up to beyond the first check of a transaction. */
 const PAUSES_MS = [0, 0, 20, 1_000, 4_000, 9_000];
+const BURST_COUNT = 6;
 
 function newContents({ ledger, random }: Stage, at = 0): Contents {
   const token = `m${ledger.sends.length + at}`;
@@ -73,6 +74,11 @@ async function sendGrpc(stage: Stage, system: object, prepare?: (send: Send) => 
   mayLoseAnswer(stage, producer.wire.program);
   const entry = await producer.send(sends, system, random.chance(1, 5) ? 'gzip' : 'none');
   return { producer, send: sends[0]!, entry };
+}
+
+/** A backlog: several messages at once. */
+export async function sendBurst(stage: Stage): Promise<void> {
+  await sendGrpc(stage, {}, undefined, BURST_COUNT);
 }
 
 function grpcKind(

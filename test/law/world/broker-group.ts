@@ -1,6 +1,7 @@
 /**
  * Three brokers on one ideal log: consensus is the subject of test/sim/ and test/stack/. Entries commit after a moment, or
- * late, and those of a lost leader survive or vanish. All nodes read the same derived state.
+ * late, and those of a lost leader survive or vanish. All nodes read the same derived state, but for one follower
+ * that may lag.
  */
 
 import { KIB } from '../../../src/base/sizes.ts';
@@ -24,6 +25,8 @@ export interface BrokerGroupOptions {
   readonly timeline: Timeline;
   readonly random: Prng;
   readonly log: MemoryReplica;
+  /** The log and state of the follower that lags. null: no consumer is sent to a follower. */
+  readonly copy: MemoryReplica | null;
   readonly autoCreateTopics: boolean;
   readonly plant: Plant;
   readonly saw: (mark: string) => void;
@@ -39,6 +42,8 @@ export class BrokerGroup {
     sizeBytesMax: null,
   };
   leader: BrokerNode | null = null;
+  /** It applies nothing. If cut off, it also knows no leader and reaches no peer; clients still reach it. */
+  lagging: { readonly node: BrokerNode; readonly isCutOff: boolean } | null = null;
   /** Nothing commits before. */
   stalledUntilMs = 0;
   readonly #segments: SegmentExtent[] = [];
@@ -76,6 +81,19 @@ export class BrokerGroup {
     compareClocks(this, node);
   }
 
+  /** @param lagging null: the follower that lagged is current again */
+  setLagging(lagging: BrokerGroup['lagging']): void {
+    const node = (lagging ?? this.lagging)?.node;
+    const { copy, log } = this.options;
+    for (const entry of log.applied.slice(copy?.applied.length)) copy?.follow(entry);
+    this.lagging = lagging;
+    if (node !== undefined && this.nodes.get(node.nodeId) === node) node.view.tellRole();
+  }
+
+  isCutOff(view: BrokerNode['view']): boolean {
+    return this.lagging?.node.view === view && this.lagging.isCutOff;
+  }
+
   /** Depose a leader first. */
   kill(node: BrokerNode): void {
     this.nodes.delete(node.nodeId);
@@ -91,7 +109,8 @@ export class BrokerGroup {
   }
 
   elect(): BrokerNode {
-    const leader = this.options.random.pick([...this.nodes.values()]);
+    const current = [...this.nodes.values()].filter((node) => node !== this.lagging?.node);
+    const leader = this.options.random.pick(current);
     this.options.log.lead();
     this.leader = leader;
     for (const node of this.nodes.values()) node.view.tellRole();

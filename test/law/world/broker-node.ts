@@ -16,7 +16,8 @@ import { GroupNodes } from '../../../src/broker/group/leader/group-nodes.ts';
 import { TRANSACTION_SETTINGS } from '../../../src/broker/group/messages/transaction-limits.ts';
 import { BrokerCallFailure } from '../../../src/client/broker-call-client.ts';
 import type { Clock } from '../../../src/io/clock.ts';
-import { BROKER_CALLS } from '../../../src/protocol/requests/broker-requests.ts';
+import { allowsFollower, BROKER_CALLS } from '../../../src/protocol/requests/broker-requests.ts';
+import { isUnconfirmed } from '../../../src/protocol/requests/follower-reads.ts';
 import { NodeClock } from '../../stack/node-clock.ts';
 import { withOverrides } from '../../stack/planted/with-overrides.ts';
 import type { BrokerGroup } from './broker-group.ts';
@@ -27,6 +28,8 @@ export const BROKER_NAME = 'broker-a';
 const SKEW_MS_MAX = 200;
 const RETENTION_PERIOD_MS = 2_000;
 const CHECK_INTERVAL_MS = 10_000;
+/** Any consumer with a backlog is far behind. */
+const FOLLOWER_READS = { behindBytesMin: 1, unconfirmedMsMax: 20_000 };
 
 /** Makes the broker of a node. A planted bug changes its options or its answers. */
 export type Plant = (options: BrokerOptions) => Broker;
@@ -76,12 +79,18 @@ export class BrokerNode {
       retention: group.retention,
       retentionBounds: () => group.extent,
       retentionPeriodMs: RETENTION_PERIOD_MS,
+      ...(group.options.copy !== null && { followerReads: FOLLOWER_READS }),
       transactions: { ...TRANSACTION_SETTINGS, checkIntervalMs: CHECK_INTERVAL_MS },
     });
     this.time = broker.time;
     const serve: Broker['serve'] = (request, context) => {
       saw(`request ${request.kind}`);
-      return broker.serve(request, context);
+      const serving = broker.serve(request, context);
+      if (replica.leadership() !== null || !allowsFollower(request)) return serving;
+      return serving.then((answer) => {
+        saw(`${isUnconfirmed(answer) ? 'unconfirmed' : 'confirmed'} ${request.kind} at a follower`);
+        return answer;
+      });
     };
     this.gateway = createGateway({
       replica,
@@ -164,7 +173,8 @@ export class BrokerNode {
 
   async #forward(address: string, call: BrokerCall, signal: AbortSignal): Promise<BrokerReply> {
     const peer = this.#group.nodes.get(address as NodeId);
-    if (peer !== undefined && !this.#isDead && !signal.aborted) {
+    const isApart = [this, peer ?? this].some(({ view }) => this.#group.isCutOff(view));
+    if (peer !== undefined && !isApart && !this.#isDead && !signal.aborted) {
       const link = this.#toPeers.get(peer) ?? peer.accept();
       this.#toPeers.set(peer, link);
       const reply = await peer.call(link, call, signal);

@@ -3,6 +3,7 @@ import { NodeId } from '../../../src/base/units.ts';
 import { bootstrapMembership } from '../../../src/raft/membership.ts';
 import type { NodeAddresses, Replica, ReplicaStatus } from '../../../src/replica/replica.ts';
 import type { BrokerGroup } from './broker-group.ts';
+import { switching } from './switching.ts';
 
 export const NODE_IDS = ['n1', 'n2', 'n3'].map(NodeId);
 const MEMBERS = bootstrapMembership(NODE_IDS.map((nodeId) => ({ nodeId, raftAddress: nodeId })));
@@ -32,8 +33,10 @@ export class ReplicaView implements Replica {
     this.#inner = group.options.log;
     this.#nodeId = nodeId;
     this.bootId = bootId;
-    this.state = this.#inner.state;
-    this.log = this.#inner.log;
+    const { copy, log } = group.options;
+    const own = () => (copy !== null && group.lagging?.node.view === this ? copy : log);
+    this.state = copy === null ? log.state : switching(() => own().state);
+    this.log = copy === null ? log.log : switching(() => own().log);
   }
 
   readonly propose: Replica['propose'] = (proposal, onQueued) =>
@@ -47,7 +50,8 @@ export class ReplicaView implements Replica {
       : Promise.resolve({ kind: 'rejected', why: 'notLeader' });
 
   readonly leadership = () => (this.#isLeader ? this.#inner.leadership() : null);
-  readonly leader = () => this.#group.leader?.nodeId ?? null;
+  readonly leader = () =>
+    this.#group.isCutOff(this) ? null : (this.#group.leader?.nodeId ?? null);
   readonly term = () => this.#inner.leadership()?.term ?? this.#inner.term();
   readonly transferLeadership: Replica['transferLeadership'] = (...args) =>
     this.#inner.transferLeadership(...args);
@@ -70,7 +74,7 @@ export class ReplicaView implements Replica {
         addresses: addressesOf(nodeId),
         connected: true,
         isReachable: true,
-        isActive: true,
+        isActive: !this.#group.isCutOff(view),
         isDiskStalled: false,
         matchIndex: null,
         lagBytes: null,

@@ -9,6 +9,8 @@ import { type Environment, type Handler, type Peer, within } from './environment
 import { REMOTING_LIMITS as LIMITS } from './limits.ts';
 import { foundRecords } from './readable-records.ts';
 
+const NO_LEADER = 'The broker group has no leader.';
+
 export const queryMessage: Handler = async ({ fields }, peer, environment) => {
   const header = readExt(QUERY_MESSAGE, fields);
   const toMs = Math.min(Number(header.toMs || Number.MAX_SAFE_INTEGER), Number.MAX_SAFE_INTEGER);
@@ -21,15 +23,25 @@ export const queryMessage: Handler = async ({ fields }, peer, environment) => {
     toMs,
     client: peer.address.replace(/:\d+$/, ''),
     askedNode: environment.storeHost,
+    allowsFollower: true,
   };
   const context = within(environment, peer, LIMITS.callMs);
-  const { records } = await ask(environment.gateway, request, context);
+  const { records, isUnconfirmed } = await ask(environment.gateway, request, context);
   if (records.length === 0) {
+    if (isUnconfirmed === true) throw notFoundHere();
     const remark = `No message of topic "${header.topic}" has the key "${header.key}".`;
     throw new Refusal(CODE.queryNotFound, remark);
   }
   const fieldsOfIndex = { indexLastUpdateTimestamp: 0, indexLastUpdatePhyoffset: 0 };
-  return { ...OK, fields: fieldsOfIndex, body: await foundRecords(records, environment) };
+  const remark = isUnconfirmed === true && {
+    remark: `${NO_LEADER} Newer messages may be missing.`,
+  };
+  return {
+    ...OK,
+    ...remark,
+    fields: fieldsOfIndex,
+    body: await foundRecords(records, environment),
+  };
 };
 
 export const viewMessageById: Handler = async ({ fields }, peer, environment) => {
@@ -44,11 +56,14 @@ export async function recordAt(
   environment: Environment,
 ): Promise<Uint8Array> {
   const context = within(environment, peer, LIMITS.callMs);
-  const { records } = await ask(
-    environment.gateway,
-    { kind: 'findByPlace', physicalOffset },
-    context,
-  );
+  const request = { kind: 'findByPlace', physicalOffset, allowsFollower: true } as const;
+  const { records, isUnconfirmed } = await ask(environment.gateway, request, context);
   if (records.length > 0) return foundRecords(records, environment);
+  if (isUnconfirmed === true) throw notFoundHere();
   throw new Refusal(CODE.systemError, `No message is at ${physicalOffset} in the log.`);
+}
+
+function notFoundHere(): Refusal {
+  const remark = `${NO_LEADER} This node does not have the message, but another one may.`;
+  return new Refusal(CODE.serviceNotAvailable, remark);
 }

@@ -7,36 +7,35 @@ import { assert } from '../../../base/assert.ts';
 import { joinBytes } from '../../../base/bytes.ts';
 import type { QueueOffset } from '../../../base/units.ts';
 import type { AnswerTo } from '../../../protocol/broker-api.ts';
-import {
-  decodeMessageRecord,
-  encodePlacedRecord,
-} from '../../../protocol/message/message-record.ts';
 import { BrokerError, type PullOutcome, type PullRequest } from '../../common/broker-api.ts';
 import { CONSUME_LIMITS, PULL_LIMITS as LIMITS } from '../../common/limits.ts';
 import { checkGroupName } from '../../common/names.ts';
-import { type Matcher, Matchers } from '../consume/matcher.ts';
 import { TOOLS_GROUP } from '../consume/subscribers.ts';
 import type { GroupContext } from '../context.ts';
 import type { ServeContext } from '../leader/handlers.ts';
-import { readRecordsUnlessGone } from '../messages/message-reader.ts';
 import { queueOf } from '../messages/queues.ts';
 import { PERMISSION, topicNotReadable } from '../metadata/metadata.ts';
-import { type FoundUnit, resetOf, scanQueue } from './pull-scan.ts';
+import type { PullPlaces } from './pull-places.ts';
+import { resetOf } from './pull-scan.ts';
 import type { PullTurns } from './pull-turns.ts';
+import type { QueueReader } from './queue-reader.ts';
 
 type Pulled = AnswerTo<PullRequest>;
 
 export class PullMessages {
   readonly #context: GroupContext;
   readonly #turns: PullTurns;
-  readonly #matchers = new Matchers();
+  readonly #reader: QueueReader;
+  readonly #places: PullPlaces;
   /** By topic: the waiting pulls, each with a test of whether its queue has grown. */
   readonly #waiting = new Map<string, Map<(error?: Error) => void, () => boolean>>();
   #waitingCount = 0;
 
-  constructor(context: GroupContext, turns: PullTurns) {
+  constructor(context: GroupContext, turns: PullTurns, reader: QueueReader, places: PullPlaces) {
     this.#context = context;
     this.#turns = turns;
+    this.#reader = reader;
+    this.#places = places;
   }
 
   get waitingCount(): number {
@@ -45,7 +44,7 @@ export class PullMessages {
 
   async pull(request: PullRequest, call: ServeContext): Promise<Pulled> {
     const { clock, metadata, replica } = this.#context;
-    const matcher = this.#matchers.of(request);
+    const matcher = this.#reader.matchers.of(request);
     checkGroupName(request.group);
     if (request.group !== TOOLS_GROUP) await metadata.groupForReceive(request.group);
     const waitMs = Math.min(request.waitMs, call.remainingMs - CONSUME_LIMITS.answerMarginMs);
@@ -58,7 +57,11 @@ export class PullMessages {
       }
       const elsewhere = await this.#redirect(request, from);
       if (elsewhere !== null) return elsewhere;
-      const { nextOffset, records, invisibleUntilMs } = await this.#look(request, matcher, from);
+      const { nextOffset, records, invisibleUntilMs } = await this.#reader.read(
+        request,
+        matcher,
+        from,
+      );
       if (records.length > 0) return this.#answer(request, 'found', nextOffset, records);
       from = nextOffset;
       // No await between this read and the wait below, so no new message is missed.
@@ -119,36 +122,14 @@ export class PullMessages {
     return to === from ? null : this.#answer(request, 'moved', to);
   }
 
-  async #look(request: PullRequest, matcher: Matcher, from: QueueOffset) {
-    const { replica, time } = this.#context;
-    const scan = scanQueue({
-      state: replica.state,
-      queue: request,
-      from,
-      nowMs: time.nowMs(),
-      countMax: Math.max(1, Math.min(request.countMax, LIMITS.countMax)),
-      mayMatch: (unit) => matcher.glance(unit) !== false,
-    });
-    const read = await readRecordsUnlessGone(
-      replica.log,
-      scan.units.map(({ unit }) => unit),
-    );
-    const records: Uint8Array[] = [];
-    scan.units.forEach((found, at) => {
-      const record = read[at] ?? null;
-      if (record === null || !isMatch(matcher, found, record)) return;
-      records.push(found.attempts === 0 ? record : withAttempts(record, found.attempts));
-    });
-    return { records, nextOffset: scan.nextOffset, invisibleUntilMs: scan.invisibleUntilMs };
-  }
-
   #answer(
-    { broadcaster, group, topic, queueId }: PullRequest,
+    request: PullRequest,
     outcome: PullOutcome,
     nextOffset: QueueOffset,
     records: readonly Uint8Array[] = [],
   ): Pulled {
     const { clock, counters, replica } = this.#context;
+    const { broadcaster, group, topic, queueId } = request;
     const { min, next } = replica.state.queueRange(topic, queueId);
     const bytes = joinBytes(records);
     if (records.length > 0) {
@@ -157,7 +138,9 @@ export class PullMessages {
     }
     const range = { queueMin: min, queueEnd: next };
     const numbered = broadcaster !== undefined && { topicNumber: replica.state.topicNumber(topic) };
-    return { kind: 'pulled', outcome, nextOffset, ...range, ...numbered, records: bytes };
+    const nextPullAt = outcome === 'moved' ? undefined : this.#places.after(request, nextOffset);
+    const place = nextPullAt !== undefined && { nextPullAt };
+    return { kind: 'pulled', outcome, nextOffset, ...range, ...numbered, ...place, records: bytes };
   }
 
   /** Resolves on a new message in the queue, on timeout, or if the client has gone. */
@@ -193,18 +176,4 @@ export class PullMessages {
       waiting.set(wake, () => endOf() !== end);
     });
   }
-}
-
-function isMatch(matcher: Matcher, { unit }: FoundUnit, record: Uint8Array): boolean {
-  if (matcher.glance(unit) === true) return true;
-  const matches = matcher.matches(decodeMessageRecord(record));
-  matcher.learn(unit, matches);
-  return matches;
-}
-
-/** Writes the attempts that pop consumers have made into the record. */
-function withAttempts(record: Uint8Array, attempts: number): Uint8Array {
-  const message = decodeMessageRecord(record);
-  const reconsumeTimes = message.reconsumeTimes + attempts;
-  return encodePlacedRecord({ ...message, reconsumeTimes });
 }

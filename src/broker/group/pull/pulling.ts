@@ -3,6 +3,7 @@
 import { popModes } from '../../../store/state/features/consumers/pop-modes.ts';
 import type { PopModeRequest } from '../../common/broker-api.ts';
 import { checkGroupName, groupOfRetryTopic } from '../../common/names.ts';
+import type { Meters } from '../../common/quota-meters.ts';
 import type { GroupContext } from '../context.ts';
 import { decided, type Handlers, read } from '../leader/handlers.ts';
 import { firstStoredFrom, queueOf } from '../messages/queues.ts';
@@ -10,8 +11,10 @@ import { topicNotFound } from '../metadata/metadata.ts';
 import { GroupMemberTable } from './group-members.ts';
 import { GroupOffsets } from './group-offsets.ts';
 import { PullMessages } from './pull-messages.ts';
+import { PullPlaces } from './pull-places.ts';
 import { PullTurns } from './pull-turns.ts';
 import { lockQueues } from './queue-locks.ts';
+import { QueueReader } from './queue-reader.ts';
 import { RetryHandOver } from './retry-hand-over.ts';
 import { SendBack } from './send-back.ts';
 
@@ -31,11 +34,13 @@ export class Pulling {
   readonly retries: RetryHandOver;
   readonly sendingBack: SendBack;
   readonly offsets: GroupOffsets;
+  readonly reader: QueueReader;
+  readonly places: PullPlaces;
   readonly #context: GroupContext;
   readonly #pulls: PullMessages;
   readonly #members: GroupMemberTable;
 
-  constructor(context: GroupContext) {
+  constructor(context: GroupContext, meters: Meters) {
     this.#context = context;
     this.turns = new PullTurns(context, (group, topic) => {
       context.wake(group, topic);
@@ -44,7 +49,9 @@ export class Pulling {
     this.retries = new RetryHandOver(context, this.turns);
     this.sendingBack = new SendBack(context);
     this.offsets = new GroupOffsets(context, this.turns);
-    this.#pulls = new PullMessages(context, this.turns);
+    this.reader = new QueueReader(context);
+    this.places = new PullPlaces(context, this.reader, meters);
+    this.#pulls = new PullMessages(context, this.turns, this.reader, this.places);
     this.#members = new GroupMemberTable(context);
   }
 

@@ -23,6 +23,7 @@ import {
   type Meter,
   type Meters,
   quotaExceeded,
+  RECEIVING,
   type Subjects,
 } from '../../common/quota-meters.ts';
 import type { Volume } from '../../common/traffic.ts';
@@ -53,7 +54,6 @@ type Poll = ReceiveRequest | PullRequest;
 
 const NO_METERS: readonly Meter[] = [];
 const SENDING: readonly QuotaMeasure[] = ['send-messages', 'send-bytes'];
-const RECEIVING: readonly QuotaMeasure[] = ['receive-messages', 'receive-bytes'];
 
 export class RateLimiter {
   readonly #options: RateLimiterOptions;

@@ -23,7 +23,7 @@ function configOf({ group, maxAttempts, retry }: GroupDescription): object {
     consumeFromMinEnable: true,
     notifyConsumerIdsChangedEnable: true,
     brokerId: 0,
-    whichBrokerWhenConsumeSlowly: 0,
+    whichBrokerWhenConsumeSlowly: 1,
     ...(retry !== null && {
       groupRetryPolicy: {
         type: 'EXPONENTIAL',

@@ -17,6 +17,8 @@ const QUEUE_ID_MAX = 0xffff;
 export class LastPulls {
   readonly #clock: Clock;
   readonly #topicNumbers = new WeakMap<object, Map<string, number>>();
+  /** The offset of the next pull, for queues whose last answer named a follower. */
+  readonly #atFollower = new WeakMap<object, Map<string, number>>();
   readonly #pulledAtMs = new WeakMap<object, Map<string, number>>();
 
   constructor(clock: Clock) {
@@ -45,6 +47,26 @@ export class LastPulls {
     if (numbers.size >= LIMITS.commitsRememberedMax) numbers.clear();
     numbers.set(`${queueId} ${group} ${topic}`, pulled.topicNumber);
     this.#topicNumbers.set(connection, numbers);
+  }
+
+  /**
+   * Whether the answer names a follower for the next pull. A node cannot see under which id the client knows it, so
+   * `same` repeats what the previous answer said.
+   */
+  suggestsFollower(
+    connection: object,
+    { group, topic, queueId, queueOffset }: PullRequest,
+    { nextOffset, nextPullAt }: AnswerTo<PullRequest>,
+  ): boolean {
+    const key = `${queueId} ${group} ${topic}`;
+    const known = this.#atFollower.get(connection);
+    const stays = nextPullAt === 'same' && known?.get(key) === queueOffset;
+    known?.delete(key);
+    if (nextPullAt !== 'follower' && !stays) return false;
+    const offsets = known ?? new Map<string, number>();
+    if (offsets.size >= LIMITS.commitsRememberedMax) offsets.clear();
+    this.#atFollower.set(connection, offsets.set(key, nextOffset));
+    return true;
   }
 
   queuesOf(connection: object, wanted: string): ConnectedConsumer['queues'] {

@@ -20,6 +20,9 @@ import { putOffset } from './offsets.ts';
 
 type PullHeader = ExtValues<typeof PULL>;
 
+/** In routes. The first slave is the follower that the name server has heard from last (namesrv/classic-routes.ts). */
+const BROKER_ID = { master: 0, firstSlave: 1 } as const;
+
 const CODE_OF: Readonly<Record<PullOutcome, number>> = {
   found: CODE.success,
   passed: CODE.pullRetryImmediately,
@@ -46,6 +49,7 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
     queueOffset,
     waitMs,
     countMax: Math.min(countMax, 0xffff),
+    allowsFollower: true,
     ...broadcastFields(header, peer, environment),
   };
   try {
@@ -56,8 +60,11 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
     const pulled = await ask(environment.gateway, request, context);
     const { records, restOffset } = await pulledRecords(pulled.records, environment);
     const sent = { ...pulled, records, nextOffset: restOffset ?? pulled.nextOffset };
-    environment.members.pulls.answered(peer, request, sent);
-    return answerOf(sent);
+    const { gateway, members } = environment;
+    members.pulls.answered(peer, request, sent);
+    const isForFollower =
+      members.pulls.suggestsFollower(peer, request, sent) && !gateway.local.isLeaving();
+    return answerOf(sent, isForFollower ? BROKER_ID.firstSlave : BROKER_ID.master);
   } catch (error) {
     // There is no leader at the moment. After an error the client would back off for several more seconds.
     if (!(error instanceof BrokerError) || error.code !== 'timeout') throw error;
@@ -74,11 +81,11 @@ export const pullMessage: Handler = async ({ fields }, peer, environment) => {
 
 const NOTHING = new Uint8Array(0);
 
-function answerOf(pulled: AnswerTo<PullRequest>): Answer {
+function answerOf(pulled: AnswerTo<PullRequest>, brokerId: number = BROKER_ID.master): Answer {
   return {
     code: CODE_OF[pulled.outcome],
     fields: {
-      suggestWhichBrokerId: 0,
+      suggestWhichBrokerId: brokerId,
       nextBeginOffset: pulled.nextOffset,
       minOffset: pulled.queueMin,
       maxOffset: pulled.queueEnd,

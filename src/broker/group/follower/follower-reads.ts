@@ -1,0 +1,97 @@
+/**
+ * Answers requests that declare `answeredBy: 'replica'` on a node that does not lead (ADR-22).
+ *
+ * - While a leader is known, it confirms the read, and the answer is as current as its own.
+ * - Without one, the answer is marked as unconfirmed, and is given only for a limited time.
+ * - A refusal is never given here, because this node may only lack something. The leader gets the request instead.
+ */
+import { CorruptionError } from '../../../base/errors.ts';
+import { FOLLOWER_READS_LEVEL } from '../../../protocol/requests/follower-reads.ts';
+import { BrokerError, type BrokerRequest, type BrokerResponse } from '../../common/broker-api.ts';
+import type { GroupContext } from '../context.ts';
+import { type Handlers, read } from '../leader/handlers.ts';
+import type { Pulling } from '../pull/pulling.ts';
+import { FollowerPulls } from './follower-pulls.ts';
+import { LeaderContact } from './leader-contact.ts';
+
+/** Runs the request's handler on this node's state. */
+type ReadHere = () => Promise<BrokerResponse> | BrokerResponse;
+
+const UNCONFIRMED = { isUnconfirmed: true } as const;
+
+export class FollowerReads {
+  readonly #context: GroupContext;
+  readonly #pulling: Pulling;
+  readonly #contact: LeaderContact;
+  readonly #pulls: FollowerPulls;
+
+  constructor(context: GroupContext, pulling: Pulling) {
+    this.#context = context;
+    this.#pulling = pulling;
+    this.#contact = new LeaderContact(context);
+    this.#pulls = new FollowerPulls(context, pulling, this.#contact);
+  }
+
+  /** null: the leader must answer. */
+  async answer(request: BrokerRequest, readHere: ReadHere): Promise<BrokerResponse | null> {
+    const { counters, replica, state } = this.#context;
+    const isAlone = replica.leader() === null;
+    if (state.featureLevel < FOLLOWER_READS_LEVEL || !this.#isSound()) return null;
+    try {
+      const answer = await (isAlone
+        ? this.#unconfirmed(request, readHere)
+        : this.#confirmed(request, readHere));
+      if (answer === null || !this.#isSound()) return null;
+      counters.followerReads[isAlone ? 'unconfirmed' : 'confirmed']++;
+      return answer;
+    } catch (error) {
+      // The leader has its own copy of a damaged record.
+      if (error instanceof BrokerError || error instanceof CorruptionError) return null;
+      throw error;
+    }
+  }
+
+  /** The leader's side. A majority confirms both answers. */
+  handlers(): Handlers<'readPosition' | 'pullPermit'> {
+    const { clock, counters, state } = this.#context;
+    const { places, turns } = this.#pulling;
+    return {
+      readPosition: read(({ delivered }) => {
+        counters.traffic.deliverAll(delivered, clock.monotonicMs());
+        return { kind: 'readPosition', appliedIndex: state.appliedIndex };
+      }),
+      pullPermit: read((queue) => {
+        const isPlain = places.isPlain(queue);
+        if (isPlain) turns.note(queue);
+        const topicNumber = isPlain ? state.topicNumber(queue.topic) : null;
+        const { min: queueMin, next: queueEnd } = state.queueRange(queue.topic, queue.queueId);
+        const nextPullAt = places.forBacklog();
+        const place = nextPullAt !== undefined && { nextPullAt };
+        return { kind: 'pullPermit', topicNumber, queueMin, queueEnd, ...place };
+      }),
+    };
+  }
+
+  close(): void {
+    this.#contact.close();
+  }
+
+  async #confirmed(request: BrokerRequest, readHere: ReadHere): Promise<BrokerResponse | null> {
+    if (request.kind === 'pull') return this.#pulls.confirmed(request);
+    // Only the leader can tell that two nodes got the same query (query/find-messages.ts).
+    if (request.kind === 'findByKey' && request.askedNode !== undefined) return null;
+    return (await this.#contact.confirm()) ? readHere() : null;
+  }
+
+  async #unconfirmed(request: BrokerRequest, readHere: ReadHere): Promise<BrokerResponse | null> {
+    if (!this.#contact.mayServeAlone) return null;
+    const answer = await (request.kind === 'pull' ? this.#pulls.unconfirmed(request) : readHere());
+    return answer && { ...answer, ...UNCONFIRMED };
+  }
+
+  /** While a snapshot is installed, the state does not match the log. A removed node learns of no change. */
+  #isSound(): boolean {
+    const { install, isRemoved } = this.#context.replica.status();
+    return install === null && !isRemoved;
+  }
+}

@@ -1,0 +1,82 @@
+/** Decides which pulls a follower may serve, and when a consumer is sent to one (ADR-22). */
+import type { QueueOffset } from '../../../base/units.ts';
+import { FOLLOWER_READS_LEVEL } from '../../../protocol/requests/follower-reads.ts';
+import type { AnswerTo, PullRequest } from '../../common/broker-api.ts';
+import { groupOfRetryTopic } from '../../common/names.ts';
+import { type Meters, RECEIVING } from '../../common/quota-meters.ts';
+import { TOOLS_GROUP } from '../consume/subscribers.ts';
+import type { GroupContext } from '../context.ts';
+import type { GroupQueue } from '../messages/queues.ts';
+import { PERMISSION } from '../metadata/metadata.ts';
+import { firstLeftOf } from './pull-scan.ts';
+import type { QueueReader } from './queue-reader.ts';
+
+export type NextPullAt = AnswerTo<PullRequest>['nextPullAt'];
+
+export class PullPlaces {
+  readonly #context: GroupContext;
+  readonly #reader: QueueReader;
+  readonly #meters: Meters;
+
+  constructor(context: GroupContext, reader: QueueReader, meters: Meters) {
+    this.#context = context;
+    this.#reader = reader;
+    this.#meters = meters;
+  }
+
+  /**
+   * Whether, by this node's state, a pull only reads the queue: it writes nothing, is not redirected, and skips no
+   * message because of the consumer group's progress.
+   */
+  isPlain(queue: GroupQueue): boolean {
+    const { state } = this.#context;
+    const { group, topic, queueId } = queue;
+    const config = state.topic(topic);
+    if (config === null || queueId >= config.queueCount) return false;
+    if ((config.permission & PERMISSION.read) === 0) return false;
+    // A reset makes pulls skip some retries.
+    if (groupOfRetryTopic(topic) !== null) return false;
+    if (group === TOOLS_GROUP) return true;
+    if (!state.pulling.isPulled(queue) || state.pulling.reset(queue) !== null) return false;
+    const inFlight = state.inFlightOf(group, topic, queueId);
+    return firstLeftOf(state, queue, inFlight) === Number.POSITIVE_INFINITY;
+  }
+
+  /** Quotas are counted by the leader alone. A broadcasting member's offset is valid only on its connection. */
+  isForFollower(request: PullRequest): boolean {
+    const { allowsFollower, broadcaster, group, quotaUser: user, topic } = request;
+    if (allowsFollower !== true || broadcaster !== undefined) return false;
+    const meters = this.#meters;
+    if (meters.isOn && meters.of({ user, topic, group }, RECEIVING).length > 0) return false;
+    return this.isPlain(request);
+  }
+
+  isFarBehind(queue: GroupQueue, at: QueueOffset): boolean {
+    const { behindBytesMin } = this.#context.followerReads;
+    return behindBytesMin !== null && this.#reader.behindBytes(queue, at) >= behindBytesMin;
+  }
+
+  /** Leader only: where the consumer should make the pull that starts at `nextOffset`. */
+  after(request: PullRequest, nextOffset: QueueOffset): NextPullAt {
+    const mayLeave = this.isFarBehind(request, nextOffset) && this.isForFollower(request);
+    return mayLeave ? this.forBacklog() : undefined;
+  }
+
+  /**
+   * Leader only. The client chooses among the followers, so all of them must be current. A consumer is therefore never
+   * sent to a node that has missed the deletion of its topic.
+   */
+  forBacklog(): NextPullAt {
+    const { followerReads, replica, state } = this.#context;
+    if (state.featureLevel < FOLLOWER_READS_LEVEL || state.admin.drained.length > 0)
+      return undefined;
+    const { peers } = replica.status();
+    const areCurrent = peers.every(
+      ({ isActive, isDiskStalled, lagBytes }) =>
+        isActive === true &&
+        !isDiskStalled &&
+        (lagBytes ?? 0) < (followerReads.behindBytesMin ?? 0),
+    );
+    return peers.length > 0 && areCurrent ? 'follower' : 'same';
+  }
+}

@@ -1,0 +1,67 @@
+/**
+ * Reads that a follower may answer from its applied state (ADR-22). Such a request declares `answeredBy: 'replica'` and
+ * has the fields of `followerOption`; its answer has those of `unconfirmedMark`.
+ */
+import { field, flag, list, queueOffset, text, u32, u64 } from '../wire/record-fields.ts';
+import { optional, orNull, word } from './call-fields.ts';
+import { answer, defineRequest, type RequestOf } from './define-request.ts';
+
+/** No follower reads before this level: an older node could neither confirm a read nor serve one. */
+export const FOLLOWER_READS_LEVEL = 3;
+
+export const followerOption = {
+  /** The caller can handle an unconfirmed answer. Absent: the leader answers. */
+  allowsFollower: field(14, optional(flag)),
+};
+
+export const unconfirmedMark = {
+  /** No leader has confirmed the answer. All of it was committed, but newer data may be missing. */
+  isUnconfirmed: field(14, optional(flag)),
+};
+
+export function isUnconfirmed(response: object): boolean {
+  return 'isUnconfirmed' in response && response.isUnconfirmed === true;
+}
+
+/**
+ * Where a consumer that is far behind should pull next. `follower`: at a follower. `same`: at the node that it has
+ * asked, because some node is down. Absent: at the leader.
+ */
+export const nextPullAt = optional(word(['follower', 'same']));
+
+const delivered = {
+  group: field(1, text),
+  topic: field(2, text),
+  messageCount: field(3, u64),
+  sizeBytes: field(4, u64),
+};
+
+/** A state with this applied index has everything that was acknowledged before the request. */
+export const readPosition = defineRequest('readPosition', 46, {
+  stream: 'writes',
+  needs: 'operator',
+  since: FOLLOWER_READS_LEVEL,
+  /** Pulls that the follower has served since its last report, for the leader's statistics. */
+  fields: { delivered: field(1, list(delivered)) },
+  answer: answer('readPosition', 46, { appliedIndex: field(1, u64) }),
+  routeBy: 'askedGroup',
+});
+
+/** Whether a follower may serve the consumer group's pulls from a queue. For the leader it counts as a pull. */
+export const pullPermit = defineRequest('pullPermit', 47, {
+  stream: 'writes',
+  needs: 'operator',
+  since: FOLLOWER_READS_LEVEL,
+  fields: { group: field(1, text), topic: field(2, text), queueId: field(3, u32) },
+  answer: answer('pullPermit', 47, {
+    /** The topic that the permit is for; null: the leader must serve the pull. */
+    topicNumber: field(1, orNull(u32)),
+    queueMin: field(2, queueOffset),
+    queueEnd: field(3, queueOffset),
+    nextPullAt: field(4, nextPullAt),
+  }),
+  routeBy: 'askedGroup',
+});
+
+export type ReadPositionRequest = RequestOf<typeof readPosition>;
+export type PullPermitRequest = RequestOf<typeof pullPermit>;

@@ -1,0 +1,33 @@
+/** Consumers with a backlog read at followers, of which one lags or is cut off while the others go on. */
+import { makeTopicAnew } from './decisions.ts';
+import { trouble } from './faults.ts';
+import type { Feature } from './feature.ts';
+import { sendBurst } from './sends.ts';
+
+const LAG_MS_MAX = 25_000;
+
+export const FOLLOWER_READS: Feature = {
+  name: 'follower reads',
+  perMinute: 6,
+  marks: [
+    'confirmed pull at a follower',
+    'unconfirmed pull at a follower',
+    'confirmed deadLetterList at a follower',
+    'unconfirmed deadLetterList at a follower',
+  ],
+  act: async (stage) => {
+    const { brokers, random, timeline } = stage;
+    await sendBurst(stage);
+    const node = random.pick([...brokers.nodes.values()]);
+    if (node === brokers.leader || brokers.lagging !== null) return false;
+    const isCutOff = random.chance(1, 3);
+    trouble(stage, `follower ${node.nodeId} ${isCutOff ? 'is cut off' : 'applies nothing'}`);
+    brokers.setLagging({ node, isCutOff });
+    if (stage.has('topic made anew') && random.chance(1, 4)) await makeTopicAnew(stage);
+    await sendBurst(stage);
+    await timeline.sleep(random.below(LAG_MS_MAX));
+    brokers.setLagging(null);
+    trouble(stage, `follower ${node.nodeId} is current again`);
+    return true;
+  },
+};
