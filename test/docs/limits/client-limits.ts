@@ -300,6 +300,7 @@ export const CLIENT_SECTIONS: readonly Section[] = [
         `${time(grpc.WORK_MS_MAX)}, or its deadline`,
         'a timeout',
       ],
+      ['Pulls of old messages that wait for the disk', count(common.COLD_READS.waitingMax), 'busy'],
       ['Bodies of all calls in progress', size(common.GATEWAY_LIMITS.heldBytesMax), 'busy'],
       ['Messages that wait for one queue', size(common.LANE_WAITING_BYTES_MAX), 'busy'],
     ],

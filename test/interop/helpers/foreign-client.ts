@@ -22,7 +22,8 @@
  * `ready`, and send each line of their input. What begins with `bad` they fail to consume.
  * `kinds`, of Java and Python, sends messages with priorities and consumes them, then to lite topics, of which it subscribes to
  * one; writes `stopped`, and ends with its input.
- * `admin` runs commands of mqadmin (java/AdminShell.java), and `steps` those of java/ClassicSituations.java.
+ * `admin` runs commands of mqadmin (java/AdminShell.java), and `steps` those of java/ClassicSituations.java. java/BacklogReader.java
+ * also takes `steps`.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { ForeignProgram } from './foreign-programs.ts';

@@ -147,6 +147,7 @@ export function classicJavaProgram(
     | 'ClassicFeatures'
     | 'ClassicSituations'
     | 'GroupMember'
+    | 'BacklogReader'
     | 'AdminShell' = 'ClassicClient',
 ): Promise<Prepared> {
   return prepared(async () => {
