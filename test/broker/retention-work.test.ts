@@ -186,7 +186,7 @@ for (const [name, [limits, settingsOf]] of Object.entries(PASSES)) {
       assert.equal(stage.broker.counters.expired, QUEUES.length);
       assert.ok(Math.max(...turns) <= 10 * RETENTION.stepsPerTurnMax, `${turns}`);
       const rows = await stage.rowsOnFollower(from);
-      assert.ok(Math.max(...rows) <= 4 * RETENTION.queuesPerEntryMax, `${rows}`);
+      assert.ok(Math.max(...rows) <= 5 * RETENTION.queuesPerEntryMax, `${rows}`);
       stage.broker.close();
       return sumOf(turns) + sumOf(rows);
     };

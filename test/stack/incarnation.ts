@@ -297,6 +297,7 @@ function serve(node: StackNode, running: Incarnation, watched: Watched): void {
       return world.isRetentionHeld ? { ...extent, removableBefore: LogIndex(0) } : extent;
     },
     retentionPeriodMs: RETENTION_PERIOD_MS,
+    retentionQueuesPerEntryMax: 3,
   });
   const producers = {
     producersOf: (topic: string) => (world.transactions ? { topic, isProven: true } : null),

@@ -266,7 +266,7 @@ export const RETENTION = {
   /** A segment is deleted at most this long after it has expired. */
   checkPeriodMs: 10_000,
   /** Queues that lose messages by one entry. Each reads and rewrites a page of the database that may not be cached. */
-  queuesPerEntryMax: 64,
+  queuesPerEntryMax: 32,
   /** The pause after such an entry, so that one commit of the database takes the rows of at most 25 of them. */
   entryPauseMs: 20,
   /** Queues, topics and consumer groups that the leader looks at in one turn of the event loop. */

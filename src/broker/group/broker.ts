@@ -103,6 +103,8 @@ export interface BrokerOptions {
   /** Default: no segment may be removed, whatever the limits say. */
   readonly retentionBounds?: RetentionBounds;
   readonly retentionPeriodMs?: number;
+  /** For simulations, which have few queues. */
+  readonly retentionQueuesPerEntryMax?: number;
   readonly bodySizeBytesMax?: number;
   readonly capacities?: Capacities;
   readonly delays?: DelayLimits;
@@ -391,6 +393,7 @@ function retentionOf(
     limits: options.retention ?? { ageMsMax: RETENTION.ageMsDefault, sizeBytesMax: null },
     bounds: options.retentionBounds ?? NOTHING_MAY_GO,
     periodMs: options.retentionPeriodMs ?? RETENTION.checkPeriodMs,
+    queuesPerEntryMax: options.retentionQueuesPerEntryMax ?? RETENTION.queuesPerEntryMax,
   });
 }
 

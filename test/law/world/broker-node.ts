@@ -1,5 +1,4 @@
 /** One broker process: the production services, gateway and both endpoints, without sockets. */
-
 import type { NodeId } from '../../../src/base/units.ts';
 import { createGateway, type Gateway } from '../../../src/broker/cluster/gateway.ts';
 import type { BrokerCall, BrokerReply } from '../../../src/broker/common/broker-api.ts';
@@ -80,6 +79,7 @@ export class BrokerNode {
       retentionBounds: () => group.extent,
       retentionPeriodMs: RETENTION_PERIOD_MS,
       ...(group.options.copy !== null && { followerReads: FOLLOWER_READS }),
+      retentionQueuesPerEntryMax: 3,
       transactions: { ...TRANSACTION_SETTINGS, checkIntervalMs: CHECK_INTERVAL_MS },
     });
     this.time = broker.time;

@@ -2,7 +2,6 @@
 import type { PhysicalOffset } from '../../../base/units.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import { PARTIAL_PURGE_LEVEL } from '../../../store/state/features/topics/topic-start.ts';
-import { RETENTION } from '../../common/limits.ts';
 
 /** The fields of a `topicPurge` command. */
 export interface Cut {
@@ -14,10 +13,12 @@ export interface Cut {
 
 export class CutBatches {
   readonly #state: DerivedState;
+  readonly #queueCountMax: number;
   readonly #cuts: Cut[] = [];
   #queueCount = 0;
 
-  constructor(state: DerivedState) {
+  constructor(state: DerivedState, queueCountMax: number) {
+    this.#queueCountMax = queueCountMax;
     this.#state = state;
   }
 
@@ -39,7 +40,7 @@ export class CutBatches {
     for (let toQueueId = 1; toQueueId <= queueCount; toQueueId++) {
       const { min, next } = state.queueRange(topic, toQueueId - 1);
       if (min < next) this.#queueCount++;
-      const isFull = this.#queueCount >= RETENTION.queuesPerEntryMax;
+      const isFull = this.#queueCount >= this.#queueCountMax;
       const isLast = toQueueId === queueCount;
       const isEnd = isLast || (isFull && state.featureLevel >= PARTIAL_PURGE_LEVEL);
       if (!isEnd || this.#queueCount === countBefore) continue;

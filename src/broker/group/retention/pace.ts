@@ -8,10 +8,12 @@ import { RETENTION } from '../../common/limits.ts';
 export type Step = () => Promise<void>;
 
 export class Pace {
+  readonly queuesPerEntryMax: number;
   readonly #pauses: Pauses;
   #stepCount = 0;
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, queuesPerEntryMax: number) {
+    this.queuesPerEntryMax = queuesPerEntryMax;
     this.#pauses = new Pauses(clock);
   }
 

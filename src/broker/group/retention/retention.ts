@@ -45,6 +45,7 @@ export interface RetentionOptions {
   readonly limits: RetentionLimits;
   readonly bounds: RetentionBounds;
   readonly periodMs: number;
+  readonly queuesPerEntryMax: number;
 }
 
 export class Retention implements LeaderTask {
@@ -68,7 +69,7 @@ export class Retention implements LeaderTask {
   start(): void {
     const { clock, time } = this.#context;
     this.#wallAheadMs = time.nowMs() - clock.monotonicMs();
-    this.#pace = new Pace(clock);
+    this.#pace = new Pace(clock, this.#options.queuesPerEntryMax);
     this.#checkLater(this.#pace);
   }
 
@@ -155,7 +156,7 @@ export class Retention implements LeaderTask {
   async *#cutsBefore(beforeOffset: PhysicalOffset, pace: Pace): AsyncGenerator<readonly Cut[]> {
     const { state } = this.#context;
     if (state.featureLevel < PURGE_LEVEL) return;
-    const batches = new CutBatches(state);
+    const batches = new CutBatches(state, pace.queuesPerEntryMax);
     for (const { topic } of state.topics()) {
       yield* batches.add({ topic, beforeOffset });
       await pace.step();

@@ -171,7 +171,7 @@ async function* expiredCuts(
   nowMs: number,
   pace: Pace,
 ): AsyncGenerator<readonly Cut[]> {
-  const batches = new CutBatches(state);
+  const batches = new CutBatches(state, pace.queuesPerEntryMax);
   for (const { topic: parent } of state.topics()) {
     await pace.step();
     const row = state.rows(maxRetentions).get({ topicNumber: state.topicNumber(parent) });

@@ -64,9 +64,10 @@ export async function checkSnapshot(
       stateDigest = new ApplyDigest(high, low).toString();
       continue;
     }
-    for (const row of part.rows) security?.onRow(row);
-    topicCount += part.rows.filter(({ key }) => key.startsWith(TABLE.topic)).length;
-    groupCount += part.rows.filter(({ key }) => key.startsWith(TABLE.group)).length;
+    const rows = part.rows.decode();
+    for (const row of rows) security?.onRow(row);
+    topicCount += rows.filter(({ key }) => key.startsWith(TABLE.topic)).length;
+    groupCount += rows.filter(({ key }) => key.startsWith(TABLE.group)).length;
   }
   if (sizeBytes !== (await disk.sizeOf(path)))
     throw new CorruptionError(`${path} has another size`);

@@ -216,7 +216,7 @@ async function catalogIn(
 ): Promise<ReturnType<typeof decodeCatalogMeta>> {
   for await (const part of readSnapshot(chunksOf(disk, snapshot))) {
     const row =
-      part.kind === 'rows' ? part.rows.find(({ key }) => key === TABLE.catalogMeta) : null;
+      part.kind === 'rows' ? part.rows.decode().find(({ key }) => key === TABLE.catalogMeta) : null;
     if (row !== null && row !== undefined) return decodeCatalogMeta(row.value);
   }
   return { next: 0, newestStoreTimestampMs: 0, first: 0, floorStoreTimestampMs: 0 };

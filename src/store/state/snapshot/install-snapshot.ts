@@ -146,7 +146,7 @@ async function loadRows(
       header = part.header;
       continue;
     }
-    for (const { key, value } of part.rows) {
+    for (const { key, value } of part.rows.decode()) {
       const form = tables.of(key);
       // The chunk is whole: a newer program has a table more.
       if (form === null) throw new NewerRecord(null, 'a table in a snapshot');

@@ -1,18 +1,17 @@
 /** Reads a snapshot chunk by chunk, verifying all its checksums. */
 import { createHash } from 'node:crypto';
 import { concatBytes } from '../../../base/bytes.ts';
-import type { KvRow } from '../kv/kv-store.ts';
 import {
   checkedChunk,
   decodeSnapshotHeader,
   refuseUnless,
   type SnapshotHeader,
 } from './snapshot-format.ts';
-import { RowParser } from './snapshot-rows.ts';
+import { RowParser, type WholeRows } from './snapshot-rows.ts';
 
 export type SnapshotPart =
   | { readonly kind: 'header'; readonly header: SnapshotHeader }
-  | { readonly kind: 'rows'; readonly rows: readonly KvRow[] };
+  | { readonly kind: 'rows'; readonly rows: WholeRows };
 
 /**
  * The header first, then rows. What comes is true only if the iteration ends without an error: the last
@@ -51,8 +50,8 @@ export async function* readSnapshot(
       head = null;
     }
     const rows = parser.push(body);
-    rowCount += rows.length;
-    if (rows.length > 0) yield { kind: 'rows', rows };
+    rowCount += rows.count;
+    if (rows.count > 0) yield { kind: 'rows', rows };
   }
   refuseUnless(isEnded, 'the last chunk is missing');
 }

@@ -19,6 +19,12 @@ export function encodeRow({ key, value }: KvRow): Uint8Array {
   return bytes;
 }
 
+export interface WholeRows {
+  readonly count: number;
+  /** Takes ten milliseconds or more for a chunk of small rows, which a verification does not need. */
+  readonly decode: () => readonly KvRow[];
+}
+
 /** Takes the stream in parts; gives rows as they become whole. */
 export class RowParser {
   #rest: Uint8Array = new Uint8Array(0);
@@ -29,25 +35,38 @@ export class RowParser {
   }
 
   /** @throws CorruptionError for what cannot be a row */
-  push(part: Uint8Array): readonly KvRow[] {
+  push(part: Uint8Array): WholeRows {
     const bytes = this.#rest.length === 0 ? part : concatBytes([this.#rest, part]);
     const view = viewOf(bytes);
-    const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-    const rows: KvRow[] = [];
+    let count = 0;
     let at = 0;
     while (bytes.length - at >= KEY_AT) {
-      const keyEnd = at + KEY_AT + view.getUint16(at);
-      const end = keyEnd + view.getUint32(at + VALUE_SIZE_AT);
+      const end = endOf(view, at);
       refuseUnless(
-        keyEnd > at + KEY_AT && end - at <= SNAPSHOT_ROW_SIZE_BYTES_MAX,
+        view.getUint16(at) > 0 && end - at <= SNAPSHOT_ROW_SIZE_BYTES_MAX,
         'a row that cannot be',
       );
       if (end > bytes.length) break;
-      const key = text.toString('latin1', at + KEY_AT, keyEnd);
-      rows.push({ key, value: bytes.slice(keyEnd, end) });
+      count++;
       at = end;
     }
     this.#rest = bytes.slice(at);
-    return rows;
+    return { count, decode: () => decodeRows(bytes.subarray(0, at)) };
   }
+}
+
+function decodeRows(bytes: Uint8Array): readonly KvRow[] {
+  const view = viewOf(bytes);
+  const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const rows: KvRow[] = [];
+  for (let at = 0; at < bytes.length; at = endOf(view, at)) {
+    const keyEnd = at + KEY_AT + view.getUint16(at);
+    const key = text.toString('latin1', at + KEY_AT, keyEnd);
+    rows.push({ key, value: bytes.slice(keyEnd, endOf(view, at)) });
+  }
+  return rows;
+}
+
+function endOf(view: DataView, at: number): number {
+  return at + KEY_AT + view.getUint16(at) + view.getUint32(at + VALUE_SIZE_AT);
 }

@@ -193,6 +193,8 @@ export class HoldTable {
   before(topicNumber: number, offset: number, countMax: number): readonly Hold[] {
     const found: Hold[] = [];
     const fronts = this.#frontsOf(topicNumber);
+    // Retention asks this of every topic in one turn.
+    if (fronts.openFrom >= offset) return found;
     const from = { topicNumber, physicalOffset: fronts.openFrom };
     for (const row of this.#held.rows({ topicNumber }, from)) {
       if (found.length === 0) fronts.openFrom = row.physicalOffset;

@@ -85,6 +85,8 @@ export class ConsumeQueues {
   readonly #rows: RowWriter;
   /** By topic number, then queue id; only queues that ever had a message. */
   readonly #topics = new Map<number, Map<number, Queue>>();
+  /** By topic number: none of its messages lies before this physical offset. Later messages lie later. */
+  readonly #keptFrom = new Map<number, number>();
   readonly #dirty = new Set<Queue>();
   readonly #readChunks = new LruCache<string, Uint8Array>(CHUNK_CACHE_MAX);
   readonly #hotTails = new Set<Queue>();
@@ -155,6 +157,7 @@ export class ConsumeQueues {
       this.#forgetTail(queue);
     }
     this.#topics.delete(topicNumber);
+    this.#keptFrom.delete(topicNumber);
   }
 
   /**
@@ -166,19 +169,18 @@ export class ConsumeQueues {
     logStart: PhysicalOffset,
     ids?: QueueIds,
   ): readonly AdvancedQueue[] {
+    if ((this.#keptFrom.get(topicNumber) ?? 0) >= logStart) return [];
     const advanced: AdvancedQueue[] = [];
+    let keptFrom = Number.POSITIVE_INFINITY;
     for (const queue of this.#topics.get(topicNumber)?.values() ?? []) {
-      const { queueId } = queue;
-      if (queue.min === queue.next || queue.firstPhysicalOffset >= logStart) continue;
-      if (ids !== undefined && (queueId < ids.from || queueId >= ids.to)) continue;
-      const offsetOf = (at: number) =>
-        this.unit(topicNumber, queueId, QueueOffset(at))?.physicalOffset ?? 0;
-      const min = QueueOffset(firstWhere(queue.min, queue.next, (at) => offsetOf(at) >= logStart));
-      queue.firstPhysicalOffset = offsetOf(min);
-      if (min === queue.min) continue;
-      advanced.push({ queueId, min, messageCount: min - queue.min });
-      this.#setMin(queue, min);
+      const { queueId, min } = queue;
+      const isChosen = ids === undefined || (queueId >= ids.from && queueId < ids.to);
+      if (isChosen && queue.firstPhysicalOffset < logStart) this.#advance(queue, logStart);
+      if (queue.min > min)
+        advanced.push({ queueId, min: queue.min, messageCount: queue.min - min });
+      if (queue.min < queue.next) keptFrom = Math.min(keptFrom, queue.firstPhysicalOffset);
     }
+    if (Number.isFinite(keptFrom)) this.#keptFrom.set(topicNumber, keptFrom);
     return advanced;
   }
 
@@ -223,6 +225,14 @@ export class ConsumeQueues {
     const isLast = chunkNumber === Math.floor(queue.next / UNITS_PER_CHUNK);
     // A read does not load the tail: only a flush releases tails, and an idle broker would keep those of all queues.
     return isLast && queue.tail !== null ? queue.tail.bytes : this.#storedChunk(queue, chunkNumber);
+  }
+
+  #advance(queue: Queue, logStart: PhysicalOffset): void {
+    const offsetOf = (at: number) =>
+      this.unit(queue.topicNumber, queue.queueId, QueueOffset(at))?.physicalOffset ?? 0;
+    const min = QueueOffset(firstWhere(queue.min, queue.next, (at) => offsetOf(at) >= logStart));
+    queue.firstPhysicalOffset = offsetOf(min);
+    if (min > queue.min) this.#setMin(queue, min);
   }
 
   #setMin(queue: Queue, min: QueueOffset): void {
