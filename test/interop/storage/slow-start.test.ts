@@ -1,6 +1,7 @@
 /** A real broker whose start is held: it is live, shows its progress everywhere, and stops without harm. */
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { rmSync, writeFileSync } from 'node:fs';
+import { get } from 'node:https';
 import { join } from 'node:path';
 import { suite, test } from 'node:test';
 import { EXIT_CODE } from '../../../src/base/errors.ts';
@@ -52,6 +53,15 @@ async function statusOf(cluster: TestCluster, path: string, headers = {}): Promi
   const response = await fetch(`http://${cluster.node('n1').http}${path}`, { headers });
   await response.text();
   return response.status;
+}
+
+/** The node has made its own certificate. */
+function secureStatusOf(cluster: TestCluster, path: string): Promise<number | undefined> {
+  return new Promise((resolve, reject) => {
+    const options = { rejectUnauthorized: false, agent: false };
+    const url = `https://${cluster.node('n1').http}${path}`;
+    get(url, options, (response) => resolve(response.resume().statusCode)).on('error', reject);
+  });
 }
 
 suite('a slow start', { timeout: 240_000 }, () => {
@@ -110,12 +120,19 @@ suite('a slow start', { timeout: 240_000 }, () => {
     });
   });
 
-  test('keeps its metrics from strangers under access control', async () => {
+  test('speaks TLS, and keeps its metrics from strangers under access control', async () => {
     await owning(async (owner) => {
       const { cluster, cwd } = await stoppedNode(owner);
       const keyPath = join(cwd, 'cluster.key');
       writeFileSync(keyPath, CLUSTER_KEY, { mode: 0o600 });
-      cluster.brokerArgs = ['--access-mode', 'enforce', '--access-key-file', keyPath];
+      cluster.brokerArgs = [
+        '--access-mode',
+        'enforce',
+        '--access-key-file',
+        keyPath,
+        '--tls-mode',
+        'permissive',
+      ];
       const ended = rejects(startHeld(cluster), /exited with 0/);
       await heldAt(cluster, 'log-scan');
       const paths = ['/livez', '/metrics', '/metrics/detailed', '/api/overview'];
@@ -124,6 +141,7 @@ suite('a slow start', { timeout: 240_000 }, () => {
         [200, 503, 503, 503],
       );
       equal(await statusOf(cluster, '/metrics', OPERATOR_HEADERS), 200);
+      equal(await secureStatusOf(cluster, '/livez'), 200);
       await cluster.kill('n1', 'SIGTERM');
       await ended;
     });
