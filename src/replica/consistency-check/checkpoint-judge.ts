@@ -18,6 +18,7 @@ import {
   type Hearing,
   isOutvoted,
   isSame,
+  ownHeaderCrc,
   type Standing,
   verdictOf,
 } from './divergence.ts';
@@ -111,7 +112,7 @@ export class CheckpointJudge {
     const { log, state } = this.#options.replica;
     const own = state.checkpoints().find((each) => each.index === index);
     if (own === undefined) return null;
-    const headerCrc = await log.readHeaderCrc(index);
+    const headerCrc = await ownHeaderCrc(log, index);
     return headerCrc === null ? null : { headerCrc, digest: own.digest };
   }
 
@@ -141,7 +142,7 @@ export class CheckpointJudge {
   async #compare(index: LogIndex): Promise<boolean> {
     const checkpoint = this.#checkpointAt(index);
     if (checkpoint === null) return false;
-    const headerCrc = await this.#options.replica.log.readHeaderCrc(index);
+    const headerCrc = await ownHeaderCrc(this.#options.replica.log, index);
     if (this.#stopping.signal.aborted) return false;
     const divergence = divergenceOf(checkpoint, headerCrc);
     if (divergence === null) {

@@ -14,6 +14,7 @@ import type { CommittedEntry, RecordResult } from '../../store/state/derived-sta
 import { type Command, encodeCommandRecord } from '../../store/state/features/commands.ts';
 import type { Checkpoint } from '../../store/state/tables/checkpoints/checkpoint-table.ts';
 import type { Replica } from '../replica.ts';
+import { ownHeaderCrc } from './divergence.ts';
 import { CLAIM_BYTES_PER_SECOND_MAX, CLAIM_RANGE_SIZE_BYTES_MAX } from './limits.ts';
 
 export interface CheckpointLimits {
@@ -104,7 +105,7 @@ export class CheckpointProposer {
   async #claim(index: LogIndex): Promise<void> {
     const { replica, clock, onDamage, onRangeRead, onClaimed } = this.#options;
     const { signal } = this.#stopping;
-    const headerCrc = await replica.log.readHeaderCrc(index);
+    const headerCrc = await ownHeaderCrc(replica.log, index);
     const all = replica.state.checkpoints();
     const own = all.find((each) => each.index === index);
     // The checkpoint was dropped or claimed meanwhile, or its entry has been compacted.

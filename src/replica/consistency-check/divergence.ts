@@ -6,8 +6,10 @@
  * operator notices a stopped replica at once, but one that serves wrong data only too late.
  */
 import { unreachable } from '../../base/assert.ts';
+import { CorruptionError } from '../../base/errors.ts';
 import type { LogIndex, NodeId } from '../../base/units.ts';
 import { type DecidingSets, holdsMajority } from '../../raft/quorum.ts';
+import type { CommitLog } from '../../store/log/commit-log.ts';
 import type { Checkpoint } from '../../store/state/tables/checkpoints/checkpoint-table.ts';
 
 export interface Divergence {
@@ -102,4 +104,17 @@ export function divergenceText({ kind, index, own, claimed }: Divergence): strin
 
 function hex(crc: number): string {
   return crc.toString(16).padStart(8, '0');
+}
+
+/** null also for a damaged entry, which the read has reported for repair. Only the state is compared then. */
+export async function ownHeaderCrc(
+  log: Pick<CommitLog, 'readHeaderCrc'>,
+  index: LogIndex,
+): Promise<number | null> {
+  try {
+    return await log.readHeaderCrc(index);
+  } catch (error) {
+    if (!(error instanceof CorruptionError)) throw error;
+    return null;
+  }
 }

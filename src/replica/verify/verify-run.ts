@@ -1,6 +1,6 @@
 /**
  * Verifies one replica while it serves: reads its whole log from the device, reports its state at the last
- * checkpoints, and derives its state again to compare it. It only reports; damage-response.ts acts on damage.
+ * checkpoints, and derives its state again to compare it. It only reports; repair/live-repair.ts acts on damage.
  */
 import { CorruptionError } from '../../base/errors.ts';
 import { advance, LogIndex } from '../../base/units.ts';
