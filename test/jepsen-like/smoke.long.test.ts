@@ -44,6 +44,14 @@ suite('fault suite', { timeout: 280_000 }, () => {
     equal(readEvidence(folder).faults.filter(({ skipped }) => skipped === null).length, 2);
   });
 
+  test('rot in a different place of every running node', async () => {
+    const rot = { kind: 'damageLog', damage: 'bitFlip', isHelix: true, isLive: true } as const;
+    const step: Step = { ...rot, target: { pick: 'all' }, salt: 3, downMs: 200 };
+    const options = cell([[4_000, step]], { workloads: ['queue', 'large'], seconds: 6 });
+    deepEqual(await anomaliesOf(options, folder), []);
+    equal(readEvidence(folder).faults.filter(({ skipped }) => skipped === null).length, 1);
+  });
+
   test('a planted bug is found: a message that is sent again is stored again', async () => {
     const { finds } = canaryNamed('resend-is-new');
     const found = await anomaliesOf(runOf(canaryNamed('resend-is-new'), true), folder);

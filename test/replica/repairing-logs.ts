@@ -1,5 +1,6 @@
 /** Three open logs with the same entries, on disks in memory, each with a repair that asks the other two. */
 import assert from 'node:assert/strict';
+import { MIB } from '../../src/base/sizes.ts';
 import { LogIndex, NodeId, Term } from '../../src/base/units.ts';
 import { type Disk, DiskError } from '../../src/io/disk.ts';
 import { LiveRepair, type LiveRepairEvent } from '../../src/replica/repair/live-repair.ts';
@@ -20,9 +21,18 @@ import {
   persisted,
   segmentPathAt,
   TEST_IDENTITY,
+  TINY_INDEX_SIZES,
   term,
 } from '../store/log-fixture.ts';
 import { memoryRepairClient } from './memory-repair-client.ts';
+
+/** Several entries between two marks. */
+const INDEX_SIZES = {
+  ...TINY_INDEX_SIZES,
+  strideSizeBytes: 3_000,
+  pageSpanSizeBytes: 6_000,
+  saveStepSizeBytes: MIB,
+};
 
 type Answering = (range: RepairRange) => Promise<RepairAnswer | null>;
 
@@ -43,6 +53,8 @@ export interface RepairingOptions {
   readonly segmentCount?: number;
   /** Further entries, without a payload. */
   readonly smallCount?: number;
+  /** Most entries are known only by the marks of the sparse index. Default: true. */
+  readonly hasOldEntries?: boolean;
   readonly memberCount?: number;
   /** For the first log, as is the next. */
   readonly rules?: StoreRules;
@@ -70,7 +82,8 @@ export class RepairingLogs {
   static async opened(options: RepairingOptions = {}): Promise<RepairingLogs> {
     const logs = new RepairingLogs(options);
     const ids = ['n1', 'n2', 'n3'].slice(0, options.memberCount).map(NodeId);
-    for (const id of ids) logs.all.push(await logs.#open(id, ids, id === 'n1' ? options : {}));
+    const shared = { hasOldEntries: options.hasOldEntries ?? true };
+    for (const id of ids) logs.all.push(await logs.#open(id, ids, id === 'n1' ? options : shared));
     return logs;
   }
 
@@ -131,6 +144,7 @@ export class RepairingLogs {
     const log = await openTestLog(losing(disk, lostPages), {
       identity: { ...TEST_IDENTITY, nodeId, segmentSizeBytes },
       tailCacheSizeBytes: 1,
+      ...(options.hasOldEntries !== false && { indexSizes: INDEX_SIZES }),
       onFatal,
       ...(options.rules && { rules: options.rules }),
     });

@@ -120,6 +120,12 @@ export const STACK_CANARIES: readonly StackCanary[] = [
     witnesses: [witness('disk', ['N6', 'F3'], 1), witness('disk', ['F1', 'F2'], 11, ['N6', 'F3'])],
   },
   {
+    id: 'repair-unlinked',
+    bug: 'A repair writes an entry without checking that it links to the chain',
+    bugs: storeRules({ mayRestore: () => true }),
+    witnesses: [witness('live-rot', ['I3', 'F1', 'L1', 'L2'], 1)],
+  },
+  {
     id: 'C11',
     bug: 'A failed sync is treated as successful',
     bugs: { ...NO_BUGS, ignoresSyncErrors: true },

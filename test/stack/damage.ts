@@ -1,4 +1,4 @@
-/** Damage to the directory of a node that is down. What is hit was durable, or must not matter. */
+/** Damage to the directory of a node. What is hit was durable, or must not matter. */
 import { assert } from '../../src/base/assert.ts';
 import { type NodeId, PhysicalOffset } from '../../src/base/units.ts';
 import { SECTOR_SIZE_BYTES } from '../../src/io/disk.ts';
@@ -19,9 +19,11 @@ import {
 import { newestNote } from '../../src/store/log/segments/sync-watermark.ts';
 import type { MemoryDisk } from '../memory/memory-disk.ts';
 import type { Prng } from '../prng.ts';
-import type { RotKind } from './fault-script.ts';
+import { staleTwinOf } from '../replica/memory-repair-client.ts';
+import type { LiveRotKind, RotKind } from './fault-script.ts';
 import { STORE_DIRECTORY } from './incarnation.ts';
 
+const RECENT_COUNT = 30;
 const top = new LogPaths(STORE_DIRECTORY);
 
 /** Of the log that the directory holds now. */
@@ -45,10 +47,46 @@ interface Place {
   readonly sizeBytes: number;
 }
 
-export function rot(disk: MemoryDisk, how: RotKind, random: Prng): DamageOutcome {
+interface EntryPlace extends Place {
+  readonly index: number;
+}
+
+/** Strikes a node that is down. `rottenIndex` is an entry that it changed. */
+export function rot(disk: MemoryDisk, how: RotKind, random: Prng) {
   const places = durableEntries(disk);
-  if (places.length === 0) return null;
+  if (places.length === 0) return { outcome: null };
   const victim = random.pick(places);
+  return { outcome: rotAt(disk, { places, victim }, how, random), rottenIndex: victim.index };
+}
+
+/** Strikes a running node, in one entry before `commitIndex` or in a segment header. */
+export function liveRot(
+  disk: MemoryDisk,
+  how: LiveRotKind,
+  commitIndex: number,
+  random: Prng,
+): boolean {
+  const places = durableEntries(disk).filter(({ index }) => index < commitIndex);
+  if (places.length === 0) return false;
+  // Recent entries are read more often.
+  const victim = random.pick(random.chance(1, 2) ? places : places.slice(-RECENT_COUNT));
+  const { path, position, sizeBytes } = victim;
+  const bytes = bytesAt(disk, victim);
+  const decoded = decodeEntryHeader(bytes);
+  if (how === 'zeros') disk.rot(path, position, new Uint8Array(sizeBytes));
+  else if (how === 'header') disk.rot(path, 0, new Uint8Array(SEGMENT_HEADER_SIZE_BYTES));
+  else if (how === 'stale' && decoded.kind === 'header' && decoded.header.desc.type === 'data') {
+    disk.rot(path, position, staleTwinOf({ desc: decoded.header.desc, bytes }).bytes);
+  } else flipBit(disk, victim, random);
+  return true;
+}
+
+function rotAt(
+  disk: MemoryDisk,
+  { places, victim }: { readonly places: readonly Place[]; readonly victim: Place },
+  how: RotKind,
+  random: Prng,
+): DamageOutcome {
   switch (how) {
     case 'bit':
       flipBit(disk, victim, random);
@@ -115,7 +153,7 @@ export function peerBootIn(disk: MemoryDisk, peer: NodeId): number {
 }
 
 /** The entries of which the directory itself can prove that they were durable here. */
-function durableEntries(disk: MemoryDisk): readonly Place[] {
+function durableEntries(disk: MemoryDisk): readonly EntryPlace[] {
   const paths = pathsIn(disk);
   const ring = disk.paths.includes(paths.durableRing) ? disk.contentOf(paths.durableRing) : null;
   const file = disk.paths.includes(paths.superblock) ? disk.contentOf(paths.superblock) : null;
@@ -123,7 +161,7 @@ function durableEntries(disk: MemoryDisk): readonly Place[] {
   const superblock = file === null ? null : newestSuperblock(file);
   const { commitHint = 0, cleanEnd = null } = superblock ?? {};
   const lastIndex = Math.max(note?.index ?? 0, commitHint, cleanEnd?.index ?? 0);
-  const places: Place[] = [];
+  const places: EntryPlace[] = [];
   const baseIndex = baseIn(disk)?.base.desc?.last.index ?? 0;
   for (const path of disk.paths) {
     if (!path.startsWith(`${paths.data}/`)) continue;
@@ -133,7 +171,8 @@ function durableEntries(disk: MemoryDisk): readonly Place[] {
       const decoded = decodeEntryHeader(bytes, position);
       if (decoded.kind !== 'header' || decoded.header.desc.index > lastIndex) break;
       const { desc } = decoded.header;
-      if (desc.index > baseIndex) places.push({ path, position, sizeBytes: storedSizeBytes(desc) });
+      if (desc.index > baseIndex)
+        places.push({ path, position, sizeBytes: storedSizeBytes(desc), index: desc.index });
       position += desc.sizeBytes;
     }
   }

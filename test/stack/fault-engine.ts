@@ -4,9 +4,11 @@
  */
 import { unreachable } from '../../src/base/assert.ts';
 import { Prng } from '../prng.ts';
-import type { StackFault, StackFaultKind, Target } from './fault-script.ts';
+import { liveRot } from './damage.ts';
+import type { LiveRotKind, StackFault, StackFaultKind, Target } from './fault-script.ts';
 import { EAGERNESS_DEFAULT, type Edge } from './faulty-network.ts';
 import { IdentityFaults } from './identity-faults.ts';
+import { scrub } from './rot-watch.ts';
 import { DISK_SPEED_DEFAULT, type StackNode } from './stack-node.ts';
 import { ROUNDS_PER_STEP, STEP_MS, type StackWorld } from './stack-world.ts';
 
@@ -171,6 +173,8 @@ export class FaultEngine {
         });
         return true;
       }
+      case 'liveRot':
+        return this.#rot(this.#node(fault.target), fault.how, random);
       case 'loseDisk':
         return this.#loseDisk(this.#node(fault.target));
       case 'superblock':
@@ -205,6 +209,16 @@ export class FaultEngine {
       if (node.isStopping) await node.kill();
       node.start();
     });
+    return true;
+  }
+
+  #rot(node: StackNode, how: LiveRotKind, random: Prng): boolean {
+    const { running } = node;
+    if (running?.replica == null || node.isStopping || node.isLost) return false;
+    const { commitIndex, durableIndex } = running.replica.status();
+    if (!liveRot(node.disk, how, Math.min(commitIndex, durableIndex), random)) return false;
+    node.hasRot = true;
+    scrub(node, running);
     return true;
   }
 

@@ -62,6 +62,8 @@ export type StackFault =
       /** Of what, and how: damage.ts says what each must lead to. */
       readonly how: RotKind;
     })
+  /** The node keeps running. */
+  | (OnWeakNode & { readonly kind: 'liveRot'; readonly how: LiveRotKind })
   /** Its time passes at another rate, in tenths. */
   | (OnNode & { readonly kind: 'clockRate'; readonly tenths: number; readonly forMs: number })
   /** A machine is off for long, and when the group can spare it, it comes back with an empty disk. */
@@ -91,12 +93,16 @@ export type Moment =
   /** A snapshot is taken; the log begins later; one is got; takes the place of the log; of the state. */
   | ('snapshots' | 'compacts' | 'pulls' | 'installs' | 'rebuilds')
   /** A membership goes to its disk; the group has taken it in. */
-  | ('decides' | 'joins');
+  | ('decides' | 'joins')
+  /** A read has found damage. */
+  | 'repairs';
 
 export type StackFaultKind = StackFault['kind'];
 
 export const ROT_KINDS = ['bit', 'staleSector', 'misdirected', 'headerCopy', 'beyondEnd'] as const;
 export type RotKind = (typeof ROT_KINDS)[number];
+export const LIVE_ROT_KINDS = ['bit', 'zeros', 'stale', 'header'] as const;
+export type LiveRotKind = (typeof LIVE_ROT_KINDS)[number];
 
 const STALL_MS_MAX = 5_000;
 /** Damage comes when the nodes have met: before that there is nothing to damage. */
@@ -182,6 +188,8 @@ function drawFault(
       return { kind, ...onWeak, copies: random.pick([[0], [1], [0, 1]]) };
     case 'rot':
       return { kind, ...onWeak, how: random.pick(ROT_KINDS) };
+    case 'liveRot':
+      return { kind, ...onWeak, how: random.pick(LIVE_ROT_KINDS) };
     case 'wipe': {
       const remountAfterMs = random.chance(1, 2) ? 100 + random.below(2_000) : null;
       return { kind, ...onWeak, remountAfterMs };

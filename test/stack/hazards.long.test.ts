@@ -5,7 +5,7 @@
 import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { KIB } from '../../src/base/sizes.ts';
-import { ROT_KINDS } from './fault-script.ts';
+import { LIVE_ROT_KINDS, ROT_KINDS } from './fault-script.ts';
 import { finds, type PlannedFault, type Stage, survives, times } from './hazard-run.ts';
 import { withOverrides } from './planted/with-overrides.ts';
 import { NO_BUGS } from './stack-bugs.ts';
@@ -73,6 +73,15 @@ test('H4: a bit rots in what was durable: the log is not shortened, and the node
   ];
   await survives(storm);
   await finds('C10', storm);
+});
+
+test('H4: a running node rots again and again: it repairs itself, and checks what its peers send', async () => {
+  const storm = times(12, 250, (atMs, i) => {
+    const how = LIVE_ROT_KINDS[i % LIVE_ROT_KINDS.length]!;
+    return { kind: 'liveRot', atMs, target: 0, downMs: 0, how };
+  });
+  for (const { restores } of await survives(storm)) ok(restores > 0, 'it was repaired in place');
+  await finds('repair-unlinked', storm);
 });
 
 for (const how of ROT_KINDS) {

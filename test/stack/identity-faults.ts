@@ -119,12 +119,12 @@ export class IdentityFaults {
     random: Prng,
   ): Promise<boolean> {
     await this.#end(node, random);
-    const outcome = damageOf(fault, node, random);
+    const { outcome, ...where } = damageOf(fault, node, random);
     this.#later(fault.downMs, () => node.start());
     if (outcome !== 'mustRefuse') return outcome !== null;
     node.isLost = true;
     const reason = fault.kind === 'superblock' ? 'identityRefused' : 'logDamaged';
-    node.standing = { kind: 'refusesToStart', reason };
+    node.standing = { kind: 'refusesToStart', reason, ...where };
     return true;
   }
 
@@ -271,13 +271,13 @@ function damageOf(
   fault: Extract<IdentityFault, { kind: 'superblock' | 'base' | 'rot' }>,
   { disk }: StackNode,
   random: Prng,
-): DamageOutcome {
+): { readonly outcome: DamageOutcome; readonly rottenIndex?: number } {
   switch (fault.kind) {
     case 'rot':
       return rot(disk, fault.how, random);
     case 'superblock':
-      return damageSuperblock(disk, fault.slots, random);
+      return { outcome: damageSuperblock(disk, fault.slots, random) };
     case 'base':
-      return damageBase(disk, fault.copies, random);
+      return { outcome: damageBase(disk, fault.copies, random) };
   }
 }

@@ -1,5 +1,4 @@
 /** A process of a node, from its start to its end, and how it boots: as bin/ does it. */
-
 import { advance, LogIndex, Term } from '../../src/base/units.ts';
 import { createGateway, type Gateway } from '../../src/broker/cluster/gateway.ts';
 import type { TransactionCheckRequest } from '../../src/broker/common/broker-api.ts';
@@ -26,6 +25,7 @@ import {
 } from '../../src/replica/start-replica.ts';
 import { type CommitLog, EntriesGone } from '../../src/store/log/commit-log.ts';
 import { openCommitLog } from '../../src/store/log/open-commit-log.ts';
+import type { Scrubber } from '../../src/store/log/scrub/scrubber.ts';
 import type { DerivedState } from '../../src/store/state/derived-state.ts';
 import {
   type OpenDerivedStateOptions,
@@ -42,6 +42,7 @@ import { MemoryForwarder } from './memory-forwarder.ts';
 import type { NodeClock } from './node-clock.ts';
 import { withOverrides } from './planted/with-overrides.ts';
 import { MEMBER_GRACE_MS, RetentionWatch } from './retention-watch.ts';
+import { repairClientOf, repairFirst, scrub } from './rot-watch.ts';
 import { addressOf, type StackNode } from './stack-node.ts';
 import { QUICK_CHECKS } from './transactions.ts';
 
@@ -75,6 +76,8 @@ export interface Incarnation {
   gateway: Gateway | null;
   forwarder: MemoryForwarder | null;
   admin: Admin | null;
+  /** Only a node with rot has one. */
+  scrubber?: Scrubber;
 }
 
 export async function bootNode(node: StackNode, running: Incarnation): Promise<void> {
@@ -95,12 +98,14 @@ export async function bootNode(node: StackNode, running: Incarnation): Promise<v
     rules: bugs.storeRules,
     indexSizes: node.world.indexSizes,
     onIndexDamage: (path) => observer.violation('F3', `${nodeId} found ${path} damaged`),
+    mayAskPeers: node.hasRot && node.standing.kind === 'member',
     onFatal: (error: unknown) => node.onFatal(running, error),
-  });
+  }).catch((error: unknown) => repairFirst(node, running, founded.members, error));
   if (!running.isAlive) return;
   const log = bugs.wrapLog(watched(node, opened));
   running.log = log;
   observer.onBoot(node.storeName, log.recovered);
+  node.onLogOpened(log);
   const kv = await node.openKv();
   if (!running.isAlive) return;
   const { base, entries } = log.recovered;
@@ -197,6 +202,7 @@ async function join(
     snapshots,
     clock,
     onFatal,
+    repairClient: repairClientOf(node, running),
     transport: spied(node, peers, watch),
     random: node.raftRandom(),
     timing: TIMING,
@@ -215,6 +221,7 @@ async function join(
   if (!running.isAlive) return;
   running.replica = replica;
   running.state = replica.state;
+  if (node.hasRot) scrub(node, running);
   if (!node.isClone && replica.snapshotAnswers !== null) {
     world.snapshots.join(nodeId, replica.snapshotAnswers);
   }
@@ -341,6 +348,7 @@ const MOMENTS: Partial<Record<ReplicaEvent['kind'], Moment>> = {
   snapshotPulling: 'pulls',
   snapshotInstalled: 'installs',
   stateRebuilt: 'rebuilds',
+  readFoundDamage: 'repairs',
 };
 
 function onSnapshotEvent(node: StackNode, event: ReplicaEvent): void {
@@ -348,6 +356,7 @@ function onSnapshotEvent(node: StackNode, event: ReplicaEvent): void {
   const moment = MOMENTS[event.kind];
   if (event.kind === 'logCompacted') observer.compactionCount++;
   if (event.kind === 'snapshotInstalled') observer.installCount++;
+  if (event.kind === 'logRestored') observer.restoreCount++;
   if (moment === undefined) return;
   observer.note(moment, node.nodeId);
   node.onMoment?.(moment);

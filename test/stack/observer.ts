@@ -59,6 +59,7 @@ export class Observer {
   eventCount = 0;
   compactionCount = 0;
   installCount = 0;
+  restoreCount = 0;
   /** Highest applied entry. */
   appliedMax = 0;
   /** Checks that were made: facts about single things that could have been wrong. */

@@ -146,6 +146,18 @@ const MEMBERSHIP = {
   gapMsMax: 2_000,
 } as const;
 
+/** One node rots while it runs or in entries that its start skips, and sometimes loses power during the repair. */
+const LIVE_ROT = {
+  kinds: ['liveRot', 'rot', 'trap', 'deleteDerived'],
+  enabledPer10: 10,
+  moments: ['repairs', 'repairs', 'cuts', 'boots'],
+  gapMsMin: 200,
+  gapMsMax: 400,
+  downMsMax: 600,
+  producersMax: 5,
+  hasOldEntries: true,
+} as const;
+
 export const STACK_PROFILES: readonly StackProfile[] = [
   { ...BASE, name: 'crash', kinds: CRASH_KINDS },
   { ...BASE, name: 'order', kinds: CRASH_KINDS, inOrder: true, producersMax: 6, consumers: 4 },
@@ -284,11 +296,19 @@ export const STACK_PROFILES: readonly StackProfile[] = [
     producersMax: 6,
     chaosMs: 6_000,
   },
+  { ...BASE, ...LIVE_ROT, name: 'live-rot' },
+  {
+    ...RETENTION,
+    ...LIVE_ROT,
+    name: 'live-rot-retention',
+    kinds: ['liveRot', 'stop', 'isolate'],
+    chaosMs: 8_000,
+  },
   { ...BASE, name: 'plain-sends', kinds: [...CRASH_KINDS, ...DISK_KINDS], sendsDrafts: true },
   {
     ...BASE,
     name: 'old-entries',
-    kinds: [...CRASH_KINDS, ...DISK_KINDS.filter((kind) => kind !== 'rot')],
+    kinds: [...CRASH_KINDS, ...DISK_KINDS],
     hasOldEntries: true,
     inTransactions: true,
   },

@@ -29,6 +29,7 @@ import type { StackProfile } from './profiles.ts';
 import { raiseLevel } from './raise-level.ts';
 import { setRealTimeTrap } from './real-time-trap.ts';
 import { Reminders } from './reminders.ts';
+import { expectRepaired } from './rot-watch.ts';
 import { type StackScript, scriptOf } from './script.ts';
 import { NO_BUGS, type StackBugs } from './stack-bugs.ts';
 import type { StackNode } from './stack-node.ts';
@@ -70,6 +71,8 @@ export interface RunResult {
   /** How often a log lost its beginning, and how often one was replaced by a snapshot. */
   readonly compactions: number;
   readonly installs: number;
+  /** Blocks that were repaired in place. */
+  readonly restores: number;
   readonly faults: ReadonlyMap<StackFaultKind, number>;
   /** Memberships that came into force, and what became of commands. */
   readonly configs: number;
@@ -175,6 +178,7 @@ class Run {
       leaders: observer.leaderCount,
       compactions: observer.compactionCount,
       installs: observer.installCount,
+      restores: observer.restoreCount,
       faults: this.#faults.counts,
       configs: this.#world.group?.ledger.configs.length ?? 0,
       commands: this.#operators?.counts ?? this.#loss?.counts ?? new Map(),
@@ -212,7 +216,8 @@ class Run {
   }
 
   async #healCore(): Promise<readonly StackNode[]> {
-    const core = shuffled(this.#world.soundNodes, this.#random).slice(0, MAJORITY);
+    const whole = this.#world.soundNodes.filter(({ hasRot }) => !hasRot);
+    const core = shuffled(whole, this.#random).slice(0, MAJORITY);
     await this.#faults.healOnly(core);
     return core;
   }
@@ -253,6 +258,9 @@ class Run {
     await this.#faults.healAll();
     await this.#untilAgreed();
     if (!observer.isBroken) await this.#expectRefusals();
+    if (observer.isBroken || !this.#world.soundNodes.some(({ hasRot }) => hasRot)) return;
+    await expectRepaired(this.#world);
+    await this.#untilAgreed();
   }
 
   async #untilAgreed(): Promise<void> {
@@ -278,7 +286,7 @@ class Run {
       if (standing.kind === 'member') continue;
       const isRefused = () =>
         standing.kind === 'refusesToStart'
-          ? node.hasRefused
+          ? node.hasRefused || node.standing.kind === 'member'
           : standing.refusedAs.some((code) => (refusals.get(code) ?? 0) > 0);
       if (await this.#world.until(isRefused, REFUSAL_TIMEOUT_MS)) continue;
       if (standing.kind === 'impostor') {

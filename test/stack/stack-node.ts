@@ -27,6 +27,7 @@ const CLOCK_SKEW_MS = [0, 700, -400];
 export const CLOCK_AHEAD_MS_MAX = 700;
 export const CLOCK_SKEW_MS_MAX = 1_100;
 export const DISK_SPEED_DEFAULT = 6;
+const UNREPAIRED = /^Cannot go on with a damaged log: .* fetches what is lost/;
 
 /** What the node must be when it is started on the directory it has now. */
 export type Standing =
@@ -34,7 +35,12 @@ export type Standing =
   /** It starts, and its peers send it away for one of these reasons. */
   | { readonly kind: 'impostor'; readonly refusedAs: readonly RefusalCode[] }
   /** It says why and ends. */
-  | { readonly kind: 'refusesToStart'; readonly reason: FatalReason };
+  | {
+      readonly kind: 'refusesToStart';
+      readonly reason: FatalReason;
+      /** An entry with rot. If it is older than all that a start reads, the node is a member after all. */
+      readonly rottenIndex?: number;
+    };
 
 export const MEMBER: Standing = { kind: 'member' };
 
@@ -74,6 +80,8 @@ export class StackNode {
   clusterId = 'c';
   /** It can never again be what it was: repair and replacement are the operator's. */
   isLost = false;
+  /** Its log may have damage that it repairs from its peers, so it cannot be counted on for a majority. */
+  hasRot = false;
   /** Switched off, and nobody switches it on for now. */
   isHeld = false;
   /** An operator has taken it away. */
@@ -209,6 +217,7 @@ export class StackNode {
     const running = this.#running;
     if (running?.replica == null || running.isStopping) return;
     running.isStopping = true;
+    void running.scrubber?.stop(); // Its failures go to `onFatal`.
     running.gateway?.close();
     running.broker?.close();
     running.replica.close().then(
@@ -252,11 +261,23 @@ export class StackNode {
     this.#diskSteps.push(step);
   };
 
+  onLogOpened({ recovered }: CommitLog): void {
+    const { standing } = this;
+    if (standing.kind !== 'refusesToStart' || standing.rottenIndex === undefined) return;
+    if (standing.rottenIndex >= (recovered.entries[0]?.index ?? 0)) return;
+    this.standing = MEMBER;
+    this.hasRot = true;
+    this.isLost = false;
+  }
+
   onFatal(running: Incarnation, error: unknown): void {
     if (!running.isAlive) return;
     const reason = error instanceof FatalError ? error.reason : null;
     const isDiskError = reason === 'diskFailed' || error instanceof DiskError;
-    if (this.#isDiskBad && isDiskError) {
+    // It had to apply or to replicate an entry that no peer supplied in time.
+    const isUnrepaired =
+      this.hasRot && error instanceof FatalError && UNREPAIRED.test(error.message);
+    if (isUnrepaired || (this.#isDiskBad && isDiskError)) {
       void this.kill().then(() => this.start()); // Its failures are found by `start`.
       return;
     }

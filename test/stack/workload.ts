@@ -10,6 +10,7 @@ import {
   type OutgoingMessage,
   type SendReceipt,
 } from '../../src/broker/common/broker-api.ts';
+import { DamagedEntries } from '../../src/store/log/log-repairs.ts';
 import { Prng } from '../prng.ts';
 import { sendPlainly } from './classic-port.ts';
 import { OrderWatch } from './order-watch.ts';
@@ -391,6 +392,8 @@ export class Workload {
     const expected = ['timeout', 'busy', 'topicNotFound'];
     // The group has not agreed on order yet.
     if (this.#messageGroups !== null || this.replayer !== null) expected.push('unsupported');
+    const isDamaged = error instanceof BrokerError && error.cause instanceof DamagedEntries;
+    if (isDamaged && this.#world.nodes.some(({ hasRot }) => hasRot)) return;
     if (error instanceof BrokerError && expected.includes(error.code)) return;
     const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
     this.#world.observer.violation('C1', `a good request failed: ${text}`);

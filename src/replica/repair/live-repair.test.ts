@@ -67,8 +67,8 @@ async function harm(logs: RepairingLogs, own: RepairingLog, { kind, share }: Har
 test('whatever is damaged, reads give the right bytes, and one pass restores every byte', async () => {
   const harms = fc.array(aHarm, { minLength: 1, maxLength: 4 });
   await fc.assert(
-    fc.asyncProperty(harms, fc.boolean(), async (all, readsFirst) => {
-      const logs = await RepairingLogs.opened();
+    fc.asyncProperty(harms, fc.boolean(), fc.boolean(), async (all, readsFirst, hasOldEntries) => {
+      const logs = await RepairingLogs.opened({ hasOldEntries });
       const own = logs.at(0);
       const right = logs.bytesOf(own);
       for (const each of all) await harm(logs, own, each);
@@ -128,11 +128,24 @@ test('damage is found behind thousands of small entries in one block', async () 
     segmentSizeBytes: MIB,
     segmentCount: 0,
     smallCount: 3_000,
+    hasOldEntries: false,
   });
   const own = logs.at(0);
   const right = logs.bytesOf(own);
   logs.flip(own, logs.chain.end - 1);
   await logs.scrub(own);
+  assertWhole(logs, own, right);
+});
+
+test('damage is repaired although the index of its segment is damaged too', async () => {
+  const logs = await RepairingLogs.opened();
+  const own = logs.at(0);
+  const right = logs.bytesOf(own);
+  await settled();
+  const index = `${logs.pathAt(0)}.index`;
+  own.disk.rot(index, 0, new Uint8Array(own.disk.contentOf(index).length));
+  spoil(logs, own);
+  assert.deepEqual(await readVictim(logs, own), logs.chain.at(VICTIM).bytes);
   assertWhole(logs, own, right);
 });
 

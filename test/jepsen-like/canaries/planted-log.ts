@@ -23,7 +23,12 @@ export function openCommitLog(disk: Disk, options: OpenLogOptions): Promise<Comm
 function rulesFor(canary: string | undefined): StoreRules {
   switch (canary) {
     case 'checksum-ignored':
-      return { ...standardStoreRules, forgives: (problem) => problem === 'badPayloadCrc' };
+      return {
+        ...standardStoreRules,
+        forgives: (problem) => problem === 'badPayloadCrc',
+        // Or the scrubber, which has no such rule, would have the entry repaired.
+        mayRestore: () => false,
+      };
     case 'rot-as-torn':
       return {
         ...standardStoreRules,

@@ -43,6 +43,7 @@ export class Cluster {
   readonly program: Program;
   /** An older build, in runs that begin with it. */
   readonly older: Program | null;
+  readonly hasRetention: boolean;
   readonly #nameServerProcesses: ChildProcess[] = [];
   readonly #everybody: readonly BrokerNode[];
   #nodes: readonly BrokerNode[];
@@ -61,6 +62,7 @@ export class Cluster {
     );
     this.program = programOf(plan.canary);
     this.older = plan.upgradeFrom === null ? null : olderProgram(plan.upgradeFrom);
+    this.hasRetention = storageOf(plan).retentionBytes > 0;
     const names = [...plan.nodes, ...plan.spares];
     this.#everybody = names.map(
       (nodeId, i) =>

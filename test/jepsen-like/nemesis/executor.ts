@@ -222,7 +222,7 @@ function describe(step: Step): string {
     case 'powerCut':
       return `powerCut ${step.target.pick}`;
     case 'damageLog':
-      return step.isHelix ? 'damageLog helix' : `damageLog ${step.damage}`;
+      return `damageLog ${step.isHelix ? 'helix' : step.damage}${step.isLive === true ? ' live' : ''}`;
     case 'damageSuperblock':
       return `damageSuperblock ${step.slots.join('+')}`;
     case 'forgottenByAll':

@@ -1,8 +1,11 @@
-/** Damage to the files of a node while it is down: log, superblock, derived state. */
+/** Damage to the files of a node while it is down, or to its log while it runs: log, superblock, derived state. */
 import { closeSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { createVerifyClient } from '../../../src/client/verify-client.ts';
 import { Prng } from '../../prng.ts';
 import type { BrokerNode } from '../harness/broker-node.ts';
+import type { Cluster } from '../harness/cluster.ts';
 import { type FaultContext, FaultImpossible, untilWhole } from './fault.ts';
 import {
   applyDamage,
@@ -17,6 +20,9 @@ const SLOT_SIZE_BYTES = 4096;
 const SLOT_BYTE = 20;
 /** For each node: longer than an entry of most workloads, so that no two are hurt in the same one. */
 const HELIX_PART_SIZE_BYTES_MIN = 32 * 1024;
+const REPAIRED_TIMEOUT_MS = 20_000;
+/** A node acts on its findings half a second after its verdict. */
+const VERIFY_PAUSE_MS = 700;
 
 export async function damageLog(context: FaultContext<'damageLog'>): Promise<string> {
   const { cluster, step, targets, lasting } = context;
@@ -25,7 +31,9 @@ export async function damageLog(context: FaultContext<'damageLog'>): Promise<str
     spanSizeBytes(span) >= targets.length * HELIX_PART_SIZE_BYTES_MIN;
   if (step.isHelix && !isLong(sharedSpan(await logsOf(targets))))
     throw new FaultImpossible('the log is short');
-  await Promise.all(targets.map((node) => node.kill('killed, to damage its log')));
+  // An older program ends when it finds rot. Retention would remove files meanwhile.
+  const isLive = step.isLive === true && cluster.older === null && !cluster.hasRetention;
+  if (!isLive) await Promise.all(targets.map((node) => node.kill('killed, to damage its log')));
   const notes: string[] = [];
   try {
     const logs = await logsOf(targets);
@@ -46,7 +54,35 @@ export async function damageLog(context: FaultContext<'damageLog'>): Promise<str
   } finally {
     await Promise.all(targets.map((node) => node.start()));
   }
-  return `${notes.join('; ')} ${await untilWhole(cluster, targets)}`.trim();
+  const whole = await untilWhole(cluster, targets);
+  const left = await Promise.all(targets.map((node) => untilRepaired(cluster, node)));
+  return [notes.join('; '), whole, ...left].filter((note) => note !== '').join(' ');
+}
+
+/**
+ * A start does not read old entries, so the node is asked to verify its log, which also starts the repair.
+ * @returns a note: '' or the damage that is left
+ */
+async function untilRepaired(
+  { network }: Cluster,
+  { nodeId, program }: BrokerNode,
+): Promise<string> {
+  if (program.flags !== null) return '';
+  const signal = AbortSignal.timeout(REPAIRED_TIMEOUT_MS);
+  const run = { bytesPerSecond: null, skipsDerived: true, checkpointIndex: null };
+  let left = '';
+  while (!signal.aborted) {
+    const verdict = await createVerifyClient().run(
+      network.forClients(nodeId).raft,
+      run,
+      () => {},
+      signal,
+    );
+    if (typeof verdict !== 'string' && verdict.log.damageCount === 0) return '';
+    left = typeof verdict === 'string' ? left || verdict : verdict.log.damages.join('; ');
+    await delay(VERIFY_PAUSE_MS);
+  }
+  return `NOT REPAIRED on ${nodeId}: ${left}`;
 }
 
 type Span = Pick<LogFiles, 'begin' | 'end'>;

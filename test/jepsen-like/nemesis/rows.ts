@@ -176,16 +176,15 @@ const ROT: RowMaker = {
   gapMsMax: 5_000,
   make: (context) => {
     const isHelix = context.random.chance(1, 4);
-    return {
-      kind: 'damageLog',
-      target: isHelix ? { pick: 'all' } : anyone(context),
-      damage: isHelix
-        ? 'bitFlip'
-        : context.random.pick(['bitFlip', 'bitFlip', 'truncate', 'chunkCopy'] as const),
-      isHelix,
-      salt: context.random.nextU32(),
-      downMs: lasting(context, 200, 2_000),
-    };
+    const target = isHelix ? ({ pick: 'all' } as const) : anyone(context);
+    const damage = isHelix
+      ? 'bitFlip'
+      : context.random.pick(['bitFlip', 'bitFlip', 'truncate', 'chunkCopy'] as const);
+    const salt = context.random.nextU32();
+    // The other kinds would hit bytes that are being written, which is no rot.
+    const isLive = damage === 'bitFlip' && salt % 2 === 0;
+    const downMs = lasting(context, 200, 2_000);
+    return { kind: 'damageLog', target, damage, isHelix, isLive, salt, downMs };
   },
 };
 

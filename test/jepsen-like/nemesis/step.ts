@@ -78,12 +78,13 @@ export type Step =
       readonly leaveBytes: number;
       readonly lastsMs: number;
     }
-  /** While down. `helix`: all nodes, each at a place of its own. */
+  /** While down, unless `isLive`. `helix`: all nodes, each at a place of its own. */
   | {
       readonly kind: 'damageLog';
       readonly target: Target;
       readonly damage: LogDamage;
       readonly isHelix: boolean;
+      readonly isLive?: boolean;
       readonly salt: number;
       readonly downMs: number;
     }
