@@ -55,11 +55,12 @@ import {
 } from '../protocol/requests/broker-requests.ts';
 import { isUnconfirmed } from '../protocol/requests/follower-reads.ts';
 import { GroupUnclear } from './admin-client.ts';
+import { attemptMsOf } from './attempt-time.ts';
 import { type BrokerCallClient, BrokerCallFailure } from './broker-call-client.ts';
 import { outcomeOf, summaryOf, troubled, unknownOutcome } from './call-outcome.ts';
 import { Connections } from './connections.ts';
 import { askEvery, type Located } from './every-group.ts';
-import { ATTEMPT_TIMEOUT_MS, LONG_POLL_SLACK_MS, STATUS_TIMEOUT_MS } from './limits.ts';
+import { STATUS_TIMEOUT_MS } from './limits.ts';
 import {
   type KnownGroup,
   type KnownNode,
@@ -459,9 +460,7 @@ export class MqClient {
     brokerGroup?: string,
   ): Promise<AttemptOutcome<BrokerResponse, BrokerError>> {
     if (retried && BROKER_CALLS.formOf(request).repeat === 'never') throw unknownOutcome(request);
-    const waitMs = request.kind === 'receive' ? request.waitMs : 0;
-    const attemptMs = waitMs > 0 ? waitMs + LONG_POLL_SLACK_MS : ATTEMPT_TIMEOUT_MS;
-    const remainingMs = Math.ceil(Math.min(leftMs, attemptMs));
+    const remainingMs = Math.ceil(Math.min(leftMs, attemptMsOf(request, leftMs)));
     const chosen = brokerGroup === undefined ? {} : { group: brokerGroup };
     const call = { remainingMs, hops: 0, leaderTerm: Term(0), retried, request, ...chosen };
     try {

@@ -1,7 +1,13 @@
-import { deepEqual, equal } from 'node:assert/strict';
+import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
+import { METADATA_LIMITS } from '../../src/broker/common/limits.ts';
+import { forEachInSlices } from '../../src/broker/common/slices.ts';
+import { attemptMsOf } from '../../src/client/attempt-time.ts';
+import { ATTEMPT_TIMEOUT_MS } from '../../src/client/limits.ts';
+import type { Clock } from '../../src/io/clock.ts';
 import { Overlay } from '../../src/store/state/kv/overlay.ts';
 import { ClusterTerminal } from '../cli/cluster-terminal.ts';
+import { ManualClock } from '../memory/manual-clock.ts';
 import { GROUP, openBroker } from './broker-fixture.ts';
 
 test('creating a topic or a group does not list the others', async (t) => {
@@ -44,4 +50,28 @@ test('a topic that is deleted or asked about, and a client that leaves, read no 
     return count;
   };
   equal(await rowsReadWith(100), await rowsReadWith(1));
+});
+
+test("a long list gets half of the caller's time, and ends when the caller gives up", async () => {
+  equal(attemptMsOf({ kind: 'topicList' }, 60_000), 30_000);
+  equal(attemptMsOf({ kind: 'topicList' }, 4_000), ATTEMPT_TIMEOUT_MS);
+  const clock = new ManualClock();
+  const caller = new AbortController();
+  const visited: number[] = [];
+  const slow: Clock = {
+    monotonicMs: () => visited.length * METADATA_LIMITS.sliceMsMax,
+    wallMs: () => 0,
+    setTimer: (delayMs, onFire) => clock.setTimer(delayMs, onFire),
+  };
+  const listing = forEachInSlices(
+    slow,
+    [1, 2, 3],
+    (item) => void visited.push(item),
+    caller.signal,
+  );
+  const refused = rejects(listing, { code: 'timeout' });
+  caller.abort();
+  await clock.advanceSettling(0);
+  await refused;
+  deepEqual(visited, [1]);
 });

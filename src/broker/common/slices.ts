@@ -1,18 +1,25 @@
 /** Long reads yield to the event loop, so that messages do not wait for them. */
+
 import type { Clock } from '../../io/clock.ts';
+import { BrokerError } from './broker-api.ts';
 import { METADATA_LIMITS } from './limits.ts';
 
-/** Derived state may change between two items. */
+/**
+ * Derived state may change between two items.
+ * @throws BrokerError timeout once the signal is aborted: abandoned reads would slow down their own repeats
+ */
 export async function forEachInSlices<T>(
   clock: Clock,
   items: Iterable<T>,
   visit: (item: T) => void,
+  signal?: AbortSignal,
 ): Promise<void> {
   let sliceAtMs = clock.monotonicMs();
   for (const item of items) {
     visit(item);
     if (clock.monotonicMs() - sliceAtMs < METADATA_LIMITS.sliceMsMax) continue;
     await new Promise<void>((resolve) => void clock.setTimer(0, resolve));
+    if (signal?.aborted === true) throw new BrokerError('timeout', 'The caller has given up.');
     sliceAtMs = clock.monotonicMs();
   }
 }

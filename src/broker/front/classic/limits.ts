@@ -16,6 +16,8 @@ export const REMOTING_LIMITS = {
   sendMs: 2_700,
   /** Clients wait 3 s for most answers. */
   callMs: 2_700,
+  /** For all topics or all consumer groups. Tools choose how long they wait for those. */
+  listMs: 10_000,
   /** Clients wait 1 s for a lock. */
   lockMs: 900,
   /** RocketMQ's: how long a consumer may take to answer a relayed request. */

@@ -151,12 +151,11 @@ export class Groups {
   }
 
   /** Sorted by name, without their queues. */
-  async list(): Promise<readonly GroupDescription[]> {
+  async list(signal: AbortSignal): Promise<readonly GroupDescription[]> {
     const { clock, state } = this.#context;
     const groups: GroupDescription[] = [];
-    await forEachInSlices(clock, state.groups(), (config) => {
-      groups.push(describeGroup(state, config));
-    });
+    const visit = (config: GroupConfig) => void groups.push(describeGroup(state, config));
+    await forEachInSlices(clock, state.groups(), visit, signal);
     return groups;
   }
 

@@ -25,7 +25,7 @@ type TopicKind =
 export function metadataHandlers(
   context: GroupContext,
 ): Handlers<TopicKind | GroupKind | 'topicRoute'> {
-  const [topics, groups] = [new Topics(context), new Groups(context)];
+  const topics = new Topics(context);
   return {
     topicPut: changed(
       async ({ topic, queueCount }) => ({
@@ -59,7 +59,17 @@ export function metadataHandlers(
         hasLeader: context.replica.leader() !== null,
       },
     })),
-    topicList: read(async () => ({ kind: 'topicList', topics: await topics.list() })),
+    topicList: read(async (_, { signal }) => ({
+      kind: 'topicList',
+      topics: await topics.list(signal),
+    })),
+    ...groupHandlers(context, topics),
+  };
+}
+
+function groupHandlers(context: GroupContext, topics: Topics): Handlers<GroupKind> {
+  const [groups, unused] = [new Groups(context), new UnusedGroups(context)];
+  return {
     groupPut: changed(
       async ({ group, maxAttempts }) => ({
         kind: 'groupPut',
@@ -79,17 +89,14 @@ export function metadataHandlers(
       }),
       ({ existed }) => existed,
     ),
-    groupList: read(async () => ({ kind: 'groupList', groups: await groups.list() })),
-    ...unusedGroupHandlers(new UnusedGroups(context)),
+    groupList: read(async (_, { signal }) => ({
+      kind: 'groupList',
+      groups: await groups.list(signal),
+    })),
     groupDescribe: read(async ({ group }) => ({
       kind: 'group',
       group: await groups.describe(group),
     })),
-  };
-}
-
-function unusedGroupHandlers(unused: UnusedGroups): Handlers<'groupUsages' | 'groupPrune'> {
-  return {
     groupUsages: read(async (request) => ({
       kind: 'groupUsages',
       groups: await unused.list(request),

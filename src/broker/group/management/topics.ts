@@ -16,6 +16,7 @@ import {
 } from '../../common/broker-api.ts';
 import { DEFAULT_QUEUE_COUNT, LITE_LIMITS, METADATA_LIMITS } from '../../common/limits.ts';
 import { checkTopicName, liteHomeOf } from '../../common/names.ts';
+import { forEachInSlices } from '../../common/slices.ts';
 import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { PERMISSION, topicNotFound } from '../metadata/metadata.ts';
@@ -202,18 +203,15 @@ export class Topics {
   }
 
   /** Reads in slices, so that thousands of topics do not delay messages. */
-  async list(): Promise<readonly TopicDescription[]> {
+  async list(signal: AbortSignal): Promise<readonly TopicDescription[]> {
     const { clock, state } = this.#context;
     const topics: TopicDescription[] = [];
-    let sliceAtMs = clock.monotonicMs();
-    for (const { topic } of state.topics()) {
+    const visit = ({ topic }: TopicConfig): void => {
       // It may have been changed or deleted between two slices.
       const config = state.topic(topic);
       if (config !== null) topics.push(describeTopic(state, config));
-      if (clock.monotonicMs() - sliceAtMs < METADATA_LIMITS.sliceMsMax) continue;
-      await new Promise<void>((resolve) => void clock.setTimer(0, resolve));
-      sliceAtMs = clock.monotonicMs();
-    }
+    };
+    await forEachInSlices(clock, state.topics(), visit, signal);
     return topics;
   }
 }

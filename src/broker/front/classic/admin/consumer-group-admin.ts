@@ -34,7 +34,7 @@ export const getConsumeStats: Handler = async ({ fields }, peer, environment) =>
 
 /** The offsets of all groups. */
 export const getBrokerConsumeStats: Handler = async (_, peer, environment) => {
-  const context = within(environment, peer, LIMITS.callMs);
+  const context = within(environment, peer, LIMITS.listMs);
   const { groups: consumerGroups } = await ask(environment.gateway, { kind: 'groupList' }, context);
   const entries: string[] = [];
   let totalDiff = 0;

@@ -38,7 +38,7 @@ function configOf({ group, maxAttempts, retry }: GroupDescription): object {
 }
 
 export const getAllGroupConfig: Handler = async (_, peer, environment) => {
-  const context = within(environment, peer, LIMITS.callMs);
+  const context = within(environment, peer, LIMITS.listMs);
   const { groups } = await ask(environment.gateway, { kind: 'groupList' }, context);
   const table = Object.fromEntries(groups.map((each) => [each.group, configOf(each)]));
   const dataVersion = { counter: 0, stateVersion: 0, timestamp: 0 };

@@ -37,7 +37,7 @@ export const getTopicConfig: Handler = async ({ fields }, peer, environment) => 
 };
 
 export const getAllTopicConfig: Handler = async (_, peer, environment) => {
-  const context = within(environment, peer, LIMITS.callMs);
+  const context = within(environment, peer, LIMITS.listMs);
   const { topics } = await ask(environment.gateway, { kind: 'topicList' }, context);
   const topicConfigTable = Object.fromEntries(topics.map((each) => [each.topic, configOf(each)]));
   const dataVersion = { counter: 0, stateVersion: 0, timestamp: 0 };
