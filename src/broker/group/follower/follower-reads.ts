@@ -6,6 +6,7 @@
  * - A refusal is never given here, because this node may only lack something. The leader gets the request instead.
  */
 import { CorruptionError } from '../../../base/errors.ts';
+import { QueueOffset } from '../../../base/units.ts';
 import { FOLLOWER_READS_LEVEL } from '../../../protocol/requests/follower-reads.ts';
 import { BrokerError, type BrokerRequest, type BrokerResponse } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
@@ -18,6 +19,12 @@ import { LeaderContact } from './leader-contact.ts';
 type ReadHere = () => Promise<BrokerResponse> | BrokerResponse;
 
 const UNCONFIRMED = { isUnconfirmed: true } as const;
+const NO_PERMIT = {
+  kind: 'pullPermit',
+  topicNumber: null,
+  queueMin: QueueOffset(0),
+  queueEnd: QueueOffset(0),
+} as const;
 
 export class FollowerReads {
   readonly #context: GroupContext;
@@ -61,9 +68,9 @@ export class FollowerReads {
         return { kind: 'readPosition', appliedIndex: state.appliedIndex };
       }),
       pullPermit: read((queue) => {
-        const isPlain = places.isPlain(queue);
-        if (isPlain) turns.note(queue);
-        const topicNumber = isPlain ? state.topicNumber(queue.topic) : null;
+        if (!places.isPlain(queue)) return NO_PERMIT;
+        turns.note(queue);
+        const topicNumber = state.topicNumber(queue.topic);
         const { min: queueMin, next: queueEnd } = state.queueRange(queue.topic, queue.queueId);
         const nextPullAt = places.forBacklog();
         const place = nextPullAt !== undefined && { nextPullAt };

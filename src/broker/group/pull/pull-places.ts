@@ -37,6 +37,7 @@ export class PullPlaces {
     // A reset makes pulls skip some retries.
     if (groupOfRetryTopic(topic) !== null) return false;
     if (group === TOOLS_GROUP) return true;
+    if (state.group(group) === null) return false;
     if (!state.pulling.isPulled(queue) || state.pulling.reset(queue) !== null) return false;
     const inFlight = state.inFlightOf(group, topic, queueId);
     return firstLeftOf(state, queue, inFlight) === Number.POSITIVE_INFINITY;

@@ -8,6 +8,8 @@ import org.apache.rocketmq.client.consumer.DefaultLitePullConsumer;
 import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
 import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
+import org.apache.rocketmq.client.exception.MQClientException;
+import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.message.MessageExt;
 
@@ -24,6 +26,7 @@ public final class BacklogReader {
   public static void main(String[] args) throws Exception {
     String nameServers = args[1];
     String topic = args[3];
+    awaitRoute(nameServers, topic);
     Semaphore pushed = new Semaphore(0);
     DefaultMQPushConsumer push = new DefaultMQPushConsumer(topic + "-push");
     push.setNamesrvAddr(nameServers);
@@ -56,6 +59,22 @@ public final class BacklogReader {
     }
     // Threads of the client live on.
     System.exit(0);
+  }
+
+  /** The client loads its classes within the 3 s of its first call, which may not be enough on a busy machine. */
+  private static void awaitRoute(String nameServers, String topic) throws Exception {
+    DefaultMQProducer producer = new DefaultMQProducer(topic + "-producer");
+    producer.setNamesrvAddr(nameServers);
+    producer.start();
+    while (true) {
+      try {
+        producer.fetchPublishMessageQueues(topic);
+        break;
+      } catch (MQClientException e) {
+        Thread.sleep(POLL_MS);
+      }
+    }
+    producer.shutdown();
   }
 
   private static void consume(String way, Semaphore allowed, MessageExt message) {
