@@ -2,14 +2,16 @@ import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { CorruptionError } from '../../src/base/errors.ts';
 import { NodeId, QueueOffset } from '../../src/base/units.ts';
-import type { PullRequest } from '../../src/broker/common/broker-api.ts';
+import type { BrokerGateway, PullRequest } from '../../src/broker/common/broker-api.ts';
 import { FOLLOWER_READS, PULL_LIMITS } from '../../src/broker/common/limits.ts';
 import { LastPulls } from '../../src/broker/front/classic/clients/last-pulls.ts';
 import { CLI_EXIT } from '../../src/cli/invocation/exit-codes.ts';
 import { messageIdOf } from '../../src/protocol/message/message-record.ts';
+import { REQUEST_CODE, RESPONSE_CODE } from '../../src/protocol/remoting/codes.ts';
 import { ManualClock } from '../memory/manual-clock.ts';
 import { GROUP, TOPIC } from './broker-fixture.ts';
 import { runAt } from './broker-terminal.ts';
+import { openClassic } from './classic-client.ts';
 import {
   type FollowerScene,
   LEADER,
@@ -249,4 +251,23 @@ test('without a leader the command line shows what it finds, warns, and claims n
     match(stdout, shown);
     match(stderr, /no leader.*may be incomplete/s);
   }
+});
+
+test('an unconfirmed classic query returns what the node has, and never the code for "not found"', async (t) => {
+  const around = (gateway: BrokerGateway): BrokerGateway => ({
+    ...gateway,
+    call: async (...asked) => Object.assign(await gateway.call(...asked), { isUnconfirmed: true }),
+  });
+  const classic = await openClassic(t, { around });
+  await classic.send({ keys: ['k'] });
+  const client = await classic.connect();
+  const range = { topic: TOPIC, maxNum: 9, beginTimestamp: 0, endTimestamp: 0 };
+  const found = await client.ask(REQUEST_CODE.queryMessage, { ...range, key: 'k' });
+  equal(found.code, RESPONSE_CODE.success);
+  match(found.remark ?? '', /may be missing/);
+  const absent = [
+    await client.ask(REQUEST_CODE.queryMessage, { ...range, key: 'other' }),
+    await client.ask(REQUEST_CODE.viewMessageById, { offset: 1 }),
+  ];
+  for (const { code } of absent) equal(code, RESPONSE_CODE.serviceNotAvailable);
 });
