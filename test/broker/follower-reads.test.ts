@@ -261,7 +261,12 @@ test('an unconfirmed classic query returns what the node has, and never the code
   const classic = await openClassic(t, { around });
   await classic.send({ keys: ['k'] });
   const client = await classic.connect();
-  const range = { topic: TOPIC, maxNum: 9, beginTimestamp: 0, endTimestamp: 0 };
+  const range = {
+    topic: TOPIC,
+    maxNum: 9,
+    beginTimestamp: 0,
+    endTimestamp: Number.MAX_SAFE_INTEGER,
+  };
   const found = await client.ask(REQUEST_CODE.queryMessage, { ...range, key: 'k' });
   equal(found.code, RESPONSE_CODE.success);
   match(found.remark ?? '', /may be missing/);
