@@ -1,9 +1,10 @@
 /**
  * Messages for a given time, on three real brokers: `node dist/bench/delayed.js [--due 100000] [--waiting 1000000]`.
  *
- * - What such a message costs to send, beside a normal one.
- * - How late the last one is when many are due in one second, and what eight clients that send meanwhile feel of it.
- * - What waiting ones cost, beside as many normal ones: memory, and the time of a start.
+ * `--parts` chooses among:
+ * - `sends`: the cost of sending such a message, beside a normal one.
+ * - `due`: the lateness of the last one when many are due within `--spread-ms`, and the latency of eight other senders.
+ * - `empty`, `normal`, `waiting`: idle CPU, metrics, a start, memory and a leader change, with no, normal or delayed messages.
  */
 
 import { resolve } from 'node:path';
@@ -22,7 +23,11 @@ const BODY_SIZE_BYTES = 1024;
 const SMALL_BODY_SIZE_BYTES = 100;
 const PLAN = { inFlight: 64, messagesPerRequest: 1, warmUpSeconds: 2, seconds: 6 };
 const MESSAGES_PER_REQUEST = 64;
-const LANES = 16;
+/** More requests in flight only wait in the leader, and pass their deadline on a busy machine. */
+const LANES = 4;
+const FILL_ATTEMPTS_MAX = 10;
+const PROGRESS_COUNT = 1_600 * MESSAGES_PER_REQUEST;
+const IDLE_MS = 20_000;
 const CLIENTS = 8;
 /** Of the sends without a delivery beside them. */
 const QUIET_MS = 3_000;
@@ -35,6 +40,8 @@ const { values } = parseArgs({
   options: {
     due: { type: 'string', default: '100000' },
     waiting: { type: 'string', default: '1000000' },
+    parts: { type: 'string', default: 'sends,due,empty,normal,waiting' },
+    'spread-ms': { type: 'string', default: '1000' },
     /** `dist/src/bin` of another build. */
     program: { type: 'string' },
     /** CPU profiles of the brokers while messages fall due go into this folder. */
@@ -44,24 +51,23 @@ const { values } = parseArgs({
 if (values.profile !== undefined) prepareProfiles(values.profile);
 const { program } = values;
 const [dueCount, waitingCount] = [Number(values.due), Number(values.waiting)];
+const spreadMs = Number(values['spread-ms']);
+const parts = values.parts.split(',');
 const say = (text: string): void => void process.stdout.write(`${text}\n`);
 
-if (dueCount > 0) {
-  await onCluster(async (cluster, leader) => {
-    await compareSends(cluster.node(leader).grpc);
-    await fallDue(cluster, leader);
-  });
+if (parts.includes('sends')) {
+  await onCluster((cluster, leader) => compareSends(cluster.node(leader).grpc));
 }
-if (waitingCount > 0) {
-  say(`empty: ${await onCluster(restart)}`);
-  for (const kind of ['normal', 'waiting'] as const) {
-    const seen = await onCluster(async (cluster, leader) => {
-      const timeOf = (i: number) => (kind === 'normal' ? null : Date.now() + MONTH_MS + i);
-      await fill(cluster.node(leader).grpc, waitingCount, timeOf);
-      return restart(cluster, leader);
-    });
-    say(`${waitingCount} ${kind} messages: ${seen}`);
-  }
+if (parts.includes('due') && dueCount > 0) await onCluster(fallDue);
+for (const kind of ['empty', 'normal', 'waiting']) {
+  if (!parts.includes(kind) || waitingCount === 0) continue;
+  await onCluster(async (cluster, leader) => {
+    const timeOf = (i: number) => (kind === 'normal' ? null : Date.now() + MONTH_MS + i);
+    if (kind !== 'empty') await fill(cluster.node(leader).grpc, waitingCount, timeOf);
+    for (const measure of [idle, restart, changeLeader]) {
+      say(`${kind}: ${await measure(cluster, await cluster.leader())}`);
+    }
+  });
 }
 
 async function onCluster<T>(use: (cluster: TestCluster, leader: string) => Promise<T>): Promise<T> {
@@ -109,7 +115,11 @@ async function fill(
       const from = sent;
       const size = Math.min(MESSAGES_PER_REQUEST, count - from);
       sent += size;
-      await sender.send(size, atMs(from));
+      for (let attempt = 1; !(await sender.trySend(size, atMs(from))); attempt++) {
+        if (attempt === FILL_ATTEMPTS_MAX) throw new Error(`Message ${from} was refused`);
+        say(`message ${from} is sent again`);
+      }
+      if (from > 0 && from % PROGRESS_COUNT === 0) say(`${from} of ${count} sent`);
     }
   };
   await Promise.all(Array.from({ length: LANES }, lane));
@@ -125,7 +135,7 @@ async function fallDue(cluster: TestCluster, leader: string): Promise<void> {
   await fill(grpc, probeCount, () => Date.now() + MONTH_MS);
   const perMessageMs = (Date.now() - beforeMs) / probeCount;
   const firstAtMs = Date.now() + 2 * perMessageMs * dueCount + QUIET_MS;
-  await fill(grpc, dueCount, (i) => Math.floor(firstAtMs + (i / dueCount) * 1_000));
+  await fill(grpc, dueCount, (i) => Math.floor(firstAtMs + (i / dueCount) * spreadMs));
   if (Date.now() > firstAtMs - QUIET_MS) throw new Error('Sending took too long');
   await delay(firstAtMs - QUIET_MS - Date.now());
   say(`sends of ${CLIENTS} clients: ${await sendUntil(grpc, delay(QUIET_MS))}`);
@@ -134,15 +144,15 @@ async function fallDue(cluster: TestCluster, leader: string): Promise<void> {
     async () => ((await delivered()) >= dueCount ? true : null),
     DELIVERY_MS_MAX,
   );
-  const pids = cluster.nodes.map(({ nodeId }) => cluster.pidOf(nodeId));
-  const cpuSeconds = () => pids.reduce((sum, pid) => sum + cpuSecondsOf(pid), 0);
-  const cpuBefore = cpuSeconds();
+  const cpuBefore = cpuSecondsOfAll(cluster);
   const meanwhile = sendUntil(grpc, all);
   if (values.profile !== undefined) await switchProfiles(cluster);
   await all;
-  const cpuMicros = Math.round(((cpuSeconds() - cpuBefore) * 1e6) / dueCount);
-  const lateMs = Math.round(Date.now() - firstAtMs - 1_000);
-  say(`${dueCount} due in one second: the last is ${lateMs} ms late, ${cpuMicros} us of CPU each`);
+  const cpuMicros = Math.round(((cpuSecondsOfAll(cluster) - cpuBefore) * 1e6) / dueCount);
+  const lateMs = Math.round(Date.now() - firstAtMs - spreadMs);
+  say(
+    `${dueCount} due within ${spreadMs} ms: the last is ${lateMs} ms late, ${cpuMicros} us of CPU each`,
+  );
   say(`sends meanwhile: ${await meanwhile}`);
   if (values.profile !== undefined) await switchProfiles(cluster);
 }
@@ -183,4 +193,32 @@ async function restart(cluster: TestCluster, leader: string): Promise<string> {
   await cluster.converged();
   await delay(SETTLING_MS);
   return `ready after ${tookMs} ms, ${Math.round(ownBytesOf(cluster.pidOf(follower)) / MIB)} MiB of own memory`;
+}
+
+function cpuSecondsOfAll(cluster: TestCluster): number {
+  return cluster.nodes.reduce((sum, { nodeId }) => sum + cpuSecondsOf(cluster.pidOf(nodeId)), 0);
+}
+
+async function idle(cluster: TestCluster, leader: string): Promise<string> {
+  await cluster.converged();
+  await delay(SETTLING_MS);
+  const cpuBefore = cpuSecondsOfAll(cluster);
+  await delay(IDLE_MS);
+  const percent = ((cpuSecondsOfAll(cluster) - cpuBefore) * 100_000) / IDLE_MS;
+  const startMs = performance.now();
+  await cluster.metrics(leader);
+  const tookMs = Math.round(performance.now() - startMs);
+  return `three idle brokers use ${percent.toFixed(1)} % of a core, metrics take ${tookMs} ms`;
+}
+
+/** The leader stops in order. */
+async function changeLeader(cluster: TestCluster, leader: string): Promise<string> {
+  const other = cluster.nodes.find(({ nodeId }) => nodeId !== leader)!; // one of three
+  const sender = new RawSender(other.grpc, SMALL_BODY_SIZE_BYTES);
+  await sender.trySend(1);
+  const startMs = performance.now();
+  await cluster.kill(leader, 'SIGTERM');
+  await waitFor('a send', async () => ((await sender.trySend(1)) ? true : null));
+  sender.close();
+  return `the next leader serves ${Math.round(performance.now() - startMs)} ms after the signal`;
 }

@@ -2,9 +2,9 @@
 import { createHistogram } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
 import { TestCluster, waitFor } from '../../test/interop/helpers/test-cluster.ts';
-import { peakResidentBytesOf } from '../process-stats.ts';
+import { cpuSecondsOf, peakResidentBytesOf } from '../process-stats.ts';
 import { RawSender } from '../raw-sender.ts';
-import { fillLog } from './fill-log.ts';
+import { type EntryShape, fillLog } from './fill-log.ts';
 import { appliedUpTo, mibPerSecond } from './recovery.ts';
 
 const MIB = 1024 * 1024;
@@ -25,6 +25,9 @@ export interface CatchUpReport {
   readonly sizeBytes: number;
   readonly toCaughtUpMs: number;
   readonly mibPerSecond: number;
+  readonly entriesPerSecond: number;
+  /** Until it has caught up, with the live sends and the start of the replica. */
+  readonly cpuSeconds: { readonly replica: number; readonly leader: number };
   /** Of the replica that caught up, and of the leader that served it. */
   readonly peakResidentMib: { readonly replica: number; readonly leader: number };
   readonly sends: { readonly without: SendLatency; readonly meanwhile: SendLatency };
@@ -34,6 +37,7 @@ export async function measureCatchUp(
   sizeBytes: number,
   segmentSizeBytes: number,
   calmSeconds: number,
+  { shape, senderCount }: { readonly shape: EntryShape; readonly senderCount: number },
 ): Promise<CatchUpReport> {
   const cluster = await TestCluster.plan({ segmentSizeBytes, readyTimeoutMs: TIMEOUT_MS });
   try {
@@ -43,7 +47,7 @@ export async function measureCatchUp(
     const atMs = Date.now();
     let lastIndex = 0;
     for (const { nodeId, directory } of full) {
-      const filled = await fillLog(directory, nodeId, segmentSizeBytes, sizeBytes, atMs);
+      const filled = await fillLog(directory, nodeId, segmentSizeBytes, sizeBytes, atMs, shape);
       lastIndex = filled.lastIndex;
     }
     await Promise.all(full.map(({ nodeId }) => cluster.startNode(nodeId)));
@@ -52,17 +56,23 @@ export async function measureCatchUp(
     const sender = new RawSender(cluster.node(leader).grpc, BODY_SIZE_BYTES);
     await waitFor('the first send', async () => ((await sender.trySend(1)) ? true : null));
     // Compilers and caches settle.
-    await sendWhile(sender, delay(calmSeconds * 500));
-    const without = await sendWhile(sender, delay(calmSeconds * 1000));
+    await sendWhile(sender, delay(calmSeconds * 500), senderCount);
+    const without = await sendWhile(sender, delay(calmSeconds * 1000), senderCount);
+    const leaderCpuBefore = cpuSecondsOf(cluster.pidOf(leader));
     const beganMs = performance.now();
     const catchingUp = catchUp(cluster, empty!.nodeId, lastIndex);
-    const meanwhile = await sendWhile(sender, catchingUp);
+    const meanwhile = await sendWhile(sender, catchingUp, senderCount);
     const toCaughtUpMs = performance.now() - beganMs;
     sender.close();
     return {
       sizeBytes,
       toCaughtUpMs,
       mibPerSecond: mibPerSecond(sizeBytes, toCaughtUpMs),
+      entriesPerSecond: (lastIndex * 1000) / toCaughtUpMs,
+      cpuSeconds: {
+        replica: cpuSecondsOf(cluster.pidOf(empty!.nodeId)),
+        leader: cpuSecondsOf(cluster.pidOf(leader)) - leaderCpuBefore,
+      },
       peakResidentMib: {
         replica: peakResidentBytesOf(cluster.pidOf(empty!.nodeId)) / MIB,
         leader: peakResidentBytesOf(cluster.pidOf(leader)) / MIB,

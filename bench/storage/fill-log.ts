@@ -14,7 +14,9 @@ export interface EntryShape {
 }
 
 /** What a leader under load packs: 800 messages of 1 KiB, about 1 MiB. */
-const LARGE_ENTRIES: EntryShape = { bodySizeBytes: 1024, messageCount: 800 };
+export const LARGE_ENTRIES: EntryShape = { bodySizeBytes: 1024, messageCount: 800 };
+/** Ordinary traffic: each send is an entry. */
+export const SMALL_ENTRIES: EntryShape = { bodySizeBytes: 200, messageCount: 1 };
 const QUEUE_COUNT = 8;
 /** One write of this size is on its way to the disk while the next is encoded. */
 const WRITE_SIZE_BYTES = 3 * MIB;

@@ -10,6 +10,7 @@ import { dirname } from 'node:path';
 import { parseArgs } from 'node:util';
 import { probe } from '../probes.ts';
 import { measureCatchUp } from './catch-up.ts';
+import { LARGE_ENTRIES, SMALL_ENTRIES } from './fill-log.ts';
 import { measureRecovery } from './recovery.ts';
 import { measureRepair, type RepairReport } from './repair.ts';
 import { storageTable } from './report.ts';
@@ -23,6 +24,9 @@ const { values } = parseArgs({
   options: {
     gib: { type: 'string', default: '1' },
     'catch-up-gib': { type: 'string', default: '1' },
+    /** One message of 200 bytes in each entry of that log. */
+    'catch-up-small': { type: 'boolean', default: false },
+    'catch-up-senders': { type: 'string', default: '8' },
     /** Sizes of the segment that is lost. */
     'repair-mib': { type: 'string', default: '64' },
     'repair-entry-kib': { type: 'string', default: '1,64' },
@@ -43,11 +47,17 @@ const segmentSizeBytes = number('segment-mib') * MIB;
 const calmSeconds = number('calm-seconds');
 const gib = number('gib');
 const catchUpGib = number('catch-up-gib');
+const catchUpLoad = {
+  shape: values['catch-up-small'] ? SMALL_ENTRIES : LARGE_ENTRIES,
+  senderCount: number('catch-up-senders'),
+};
 
 const loadAtStart = loadavg();
 const recovery = gib === 0 ? null : await measureRecovery(gib * GIB, segmentSizeBytes);
 const catchUp =
-  catchUpGib === 0 ? null : await measureCatchUp(catchUpGib * GIB, segmentSizeBytes, calmSeconds);
+  catchUpGib === 0
+    ? null
+    : await measureCatchUp(catchUpGib * GIB, segmentSizeBytes, calmSeconds, catchUpLoad);
 const repairs: RepairReport[] = [];
 for (const lostMib of numbers('repair-mib').filter((value) => value > 0)) {
   for (const entryKib of numbers('repair-entry-kib')) {

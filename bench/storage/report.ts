@@ -34,9 +34,10 @@ function recoveryLines(recovery: RecoveryReport): readonly string[] {
 function catchUpLines(catchUp: CatchUpReport): readonly string[] {
   const { replica, leader } = catchUp.peakResidentMib;
   const peaks = `peak ${Math.round(replica)} MiB, leader ${Math.round(leader)} MiB`;
-  const { toCaughtUpMs, mibPerSecond, sends } = catchUp;
+  const { toCaughtUpMs, mibPerSecond, entriesPerSecond, cpuSeconds, sends } = catchUp;
   return [
     row(`catch-up of ${gib(catchUp.sizeBytes)} GiB`, toCaughtUpMs, mibPerSecond, peaks),
+    `  ${Math.round(entriesPerSecond)} entries/s; CPU seconds: replica ${cpuSeconds.replica.toFixed(1)}, leader ${cpuSeconds.leader.toFixed(1)}`,
     `sends without    ${sentence(sends.without)}`,
     `sends meanwhile  ${sentence(sends.meanwhile)}`,
   ];
