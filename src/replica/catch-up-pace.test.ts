@@ -168,6 +168,19 @@ test('the baseline does not drift under the load of catch-up, even if latency gr
   fc.assert(law, { numRuns: 5 });
 });
 
+test('stalls that have another cause leave most of the rate', () => {
+  const law = fc.property(linkRate, fc.integer({ min: 5, max: 10 }), (linkRate, roundCount) => {
+    // After the baseline is known, the leader stalls for 100 ms in every few rounds.
+    let nowMs = 0;
+    const isStalled = () => nowMs++ % (roundCount * CATCH_UP_PACE.roundMs) < 100;
+    const calm = { writeRate: 1, linkRate, latencyMsAt: () => 2 };
+    const latencyMsAt = () => (isStalled() ? 100 : 2);
+    const { rate } = leaderIn(calm).run(15, { ...calm, latencyMsAt });
+    assert.ok(rate > 0.6 * linkRate, `${rate}`);
+  });
+  fc.assert(law, RUNS);
+});
+
 test('a baseline from a time of heavier load is forgotten', () => {
   const light = { writeRate: 1, linkRate: 2000, latencyMsAt: withKnee(2, 200) };
   const leader = leaderIn({ ...light, latencyMsAt: () => 40 });
