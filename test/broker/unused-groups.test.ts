@@ -276,9 +276,11 @@ test('a poll beside a deletion keeps the group, or waits and gets a whole new on
     const fixture = await used(await openBroker(NO_EXPIRY));
     const { clock, receive, replica, send } = fixture;
     await send({ messageId: 'new' });
-    await later(fixture, 3 * DAY_MS);
+    // After an hour the poll needs no new mark, so only the deletion makes it wait.
+    await later(fixture, turnCount % 2 === 0 ? HOUR_MS : 3 * DAY_MS);
+    await clock.advanceSettling(600_000);
     replica.commitMode = 'held';
-    const pruning = prune(fixture).then(
+    const pruning = prune(fixture, 600_000).then(
       () => 'deleted',
       () => 'kept',
     );
