@@ -176,8 +176,8 @@ async function openLog(
     clock,
     onIndexDamage: (path) =>
       logger.warn(
-        { path },
-        'a log index is damaged: reads are slower until the next start rebuilds it',
+        { event: 'log.index_damaged', path },
+        'An index file is damaged: reads are slower until the next start rebuilds it',
       ),
     mayAskPeers: options.members.some((member) => member.nodeId !== nodeId),
     onScanProgress: (done, total) => tasks.note({ kind: 'log-scan', unit: 'bytes', done, total }),
