@@ -65,6 +65,12 @@ export const SCAN_WINDOW_SIZE_BYTES = 4 * MIB;
  */
 export const UNSYNCED_SPAN_SIZE_BYTES_MAX = 64 * MIB;
 
+/**
+ * A start that has found every noted entry takes this many zeros for the end of the log. Unfinished writes and
+ * unfinished cuts each lie within 64 MiB and some fillers, so neither leaves such a gap.
+ */
+export const END_ZEROS_SIZE_BYTES = 4 * UNSYNCED_SPAN_SIZE_BYTES_MAX;
+
 /** The most of a torn tail that is kept as evidence. */
 export const QUARANTINE_SIZE_BYTES_MAX = 64 * MIB;
 

@@ -22,6 +22,7 @@ import { DiskTimes } from './disk-times.ts';
 import type { EntryLocator } from './index/entry-locator.ts';
 import {
   BOOT_IDS_KEPT_MAX,
+  END_ZEROS_SIZE_BYTES,
   INDEX_SIZES,
   type IndexSizes,
   TAIL_CACHE_SIZE_BYTES_DEFAULT,
@@ -212,6 +213,8 @@ async function scanStore(
   const parts = { disk, segmentSizeBytes: identity.segmentSizeBytes, sizes, onDamage };
   const durableIndex = note?.index ?? base.index;
   const index = await ScanIndex.read({ parts, paths, base, durableIndex, isDoubted, rules }, store);
+  const { commitHint, cleanEnd } = superblock;
+  const notedIndex = LogIndex(Math.max(durableIndex, commitHint, cleanEnd?.index ?? 0));
   const scan = {
     disk: isDoubted ? fromDevice(disk) : disk,
     paths,
@@ -220,7 +223,8 @@ async function scanStore(
     segments,
     shortages,
     unreadable: new UnreadablePlaces(),
-    cleanEnd: superblock.cleanEnd?.physicalOffset ?? null,
+    cleanEnd: cleanEnd?.physicalOffset ?? null,
+    end: note === null ? undefined : { notedIndex, zerosSizeBytes: END_ZEROS_SIZE_BYTES },
     forgives: rules.forgives,
     onProgress: options.onScanProgress,
   };

@@ -1,5 +1,5 @@
 /** The input of the start-up scan. */
-import type { PhysicalOffset } from '../../../base/units.ts';
+import type { LogIndex, PhysicalOffset } from '../../../base/units.ts';
 import type { Disk } from '../../../io/disk.ts';
 import type { EntryProblem } from '../../../protocol/log/entry-codec.ts';
 import type { StoreIdentity, Tip } from '../commit-log.ts';
@@ -20,6 +20,11 @@ export interface ScanOptions {
   readonly unreadable?: UnreadablePlaces;
   /** Where an orderly close left the log: its zeros need not be read again. */
   readonly cleanEnd: PhysicalOffset | null;
+  /**
+   * Once the good entries reach this index, the search behind them ends after so many zeros. Without it, every
+   * segment is read to its end.
+   */
+  readonly end?: { readonly notedIndex: LogIndex; readonly zerosSizeBytes: number } | undefined;
   /** May an entry with this problem count as good (store-rules.ts)? Without it none may. */
   readonly forgives?: (problem: EntryProblem) => boolean;
   /** Called first with nothing done, then about once for each window that is read. The scan may end early. */

@@ -34,13 +34,14 @@ export interface ByteRange {
   readonly to: PhysicalOffset;
 }
 
-/** @returns null when every byte from `from` to the end of the last segment is zero. */
+/** @returns null if there are only zeros from `from` on, to the end of the last segment or to the bound */
 export async function scanRemains(
   options: ScanOptions,
   from: PhysicalOffset,
+  zerosSizeBytesMax = Number.POSITIVE_INFINITY,
 ): Promise<Remains | null> {
   const { segmentSizeBytes } = options.identity;
-  const search = new Search(segmentSizeBytes);
+  const search = new Search(segmentSizeBytes, zerosSizeBytesMax);
   for (const start of options.segments) {
     if (start < segmentStartOf(from, segmentSizeBytes)) continue;
     await search.examine(new SegmentReader(sourceOf(options, start)), Math.max(0, from - start));
@@ -56,8 +57,12 @@ class Search {
   provenCommitIndex = LogIndex(0);
   membership: LoggedMembership | null = null;
   readonly #list: RegionList;
+  readonly #zerosSizeBytesMax: number;
+  /** Zeros since the last window that had anything else. */
+  #zerosSizeBytes = 0;
 
-  constructor(segmentSizeBytes: number) {
+  constructor(segmentSizeBytes: number, zerosSizeBytesMax: number) {
+    this.#zerosSizeBytesMax = zerosSizeBytesMax;
     this.#list = new RegionList(segmentSizeBytes);
   }
 
@@ -71,11 +76,12 @@ class Search {
     let firstAt: number | null = null;
     let endAt = 0;
     let position = from;
-    while (position < reader.sizeBytes) {
+    while (position < reader.sizeBytes && this.#zerosSizeBytes < this.#zerosSizeBytesMax) {
       const sizeBytes = Math.min(SCAN_WINDOW_SIZE_BYTES, reader.sizeBytes - position);
       await reader.load(position, sizeBytes);
       const bytes = reader.bytes(position, sizeBytes);
       const first = indexOfNonZero(bytes);
+      this.#zerosSizeBytes = first === null ? this.#zerosSizeBytes + sizeBytes : 0;
       if (first !== null) {
         firstAt ??= position + first;
         endAt = Math.max(endAt, position + endOfNonZero(bytes));

@@ -58,7 +58,10 @@ export async function scanLog(options: ScanOptions, index?: ScanIndex): Promise<
   const findings = { table, entries, memberships, provenCommitIndex, damagedHeaders };
   const endsCleanly = stop.found === ZEROS && table.end === options.cleanEnd;
   if (endsCleanly) return { ...findings, stop: null, remains: null };
-  const remains = await scanRemains(options, stop.physicalOffset);
+  const { end } = options;
+  const hasAllNoted = end !== undefined && table.lastIndex >= end.notedIndex;
+  const zerosSizeBytesMax = hasAllNoted ? end.zerosSizeBytes : Number.POSITIVE_INFINITY;
+  const remains = await scanRemains(options, stop.physicalOffset, zerosSizeBytesMax);
   if (stop.found === ZEROS && remains === null) return { ...findings, stop: null, remains };
   return { ...findings, stop, remains };
 }
