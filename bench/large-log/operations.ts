@@ -129,7 +129,7 @@ async function takeSnapshot({ client: { directory } }: BenchNode): Promise<void>
     group: null,
   });
   const { signal } = new AbortController();
-  await admin.change({ kind: 'snapshot', nodeId: NodeId(NODE) }, NO_OPTIONS, { signal });
+  await admin.change({ kind: 'snapshot', nodeId: NodeId(NODE) }, { ...NO_OPTIONS, actor: 'bench' }, { signal });
   admin.close();
 }
 
