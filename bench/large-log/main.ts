@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { MIB } from '../../src/base/sizes.ts';
-import { fill } from './fill.ts';
+import { fill, NODE } from './fill.ts';
 import { BenchNode } from './node.ts';
 import { measureOperations, measureRetention } from './operations.ts';
 import { measureRebuild, measureStarts, printDiskUse } from './starts.ts';
@@ -51,11 +51,14 @@ const plan = {
   bodySizeBytes: Number(values['body-bytes']),
 };
 
+if (!values['no-fill']) await fill(plan);
+printDiskUse(plan.directory);
 const node = await BenchNode.plan(plan);
 try {
-  if (!values['no-fill']) await fill(plan);
-  printDiskUse(plan.directory);
   for (const measure of measures) await measure(node, Number(values.seconds));
+} catch (error) {
+  console.error(node.cluster.logOf(NODE).slice(-4_000));
+  throw error;
 } finally {
   await node.close();
   if (values.dir === undefined) rmSync(plan.directory, { recursive: true });

@@ -62,7 +62,9 @@ export async function measureRebuild(node: BenchNode, seconds: number): Promise<
       await delay(500);
       last = await sample();
     }
-    const count = last.index - first.index;
+    // After retention, a rebuild begins with a snapshot, and the applied index moves only at its end.
+    const count = last.index - Math.max(first.index, await node.metric('log_first_index'));
+    if (count <= 0) throw new Error('The rebuild from a snapshot needs more --seconds');
     const microsEach = ((last.cpuSeconds - first.cpuSeconds) * 1e6) / count;
     printHead(['Rebuild', 'Entries', 'Entries/s', 'CPU us/entry']);
     printRow(['from the log', count, (count * 1000) / (last.atMs - first.atMs), microsEach]);
