@@ -6,7 +6,7 @@
  * - `--measure`: some of starts, operations, rebuild and retention, or none. Retention deletes the oldest messages.
  * - `--only send,search`: the operations whose names begin so. Reset, lag and delete need receive.
  * - `--per-entry 1`, `--body-bytes 16`, `--segment-mib 64`: the shape of the log.
- * - `--seconds 20`: from a start until memory is read, and how long a rebuild is watched.
+ * - `--seconds 20`: from a start until memory is read.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -31,8 +31,8 @@ const { values } = parseArgs({
     seconds: { type: 'string', default: '20' },
   },
 });
-const MEASURES: Readonly<Record<string, (node: BenchNode, seconds: number) => Promise<void>>> = {
-  starts: measureStarts,
+const MEASURES: Readonly<Record<string, (node: BenchNode) => Promise<void>>> = {
+  starts: (node) => measureStarts(node, Number(values.seconds)),
   operations: (node) => measureOperations(node, values.only.split(',')),
   rebuild: measureRebuild,
   retention: measureRetention,
@@ -55,7 +55,7 @@ if (!values['no-fill']) await fill(plan);
 printDiskUse(plan.directory);
 const node = await BenchNode.plan(plan);
 try {
-  for (const measure of measures) await measure(node, Number(values.seconds));
+  for (const measure of measures) await measure(node);
 } catch (error) {
   console.error(node.cluster.logOf(NODE).slice(-4_000));
   throw error;

@@ -6,8 +6,8 @@ import { TestCluster, waitFor } from '../../test/interop/helpers/test-cluster.ts
 import { type FillPlan, NODE } from './fill.ts';
 import { QUEUE_COUNT, topicOf } from './messages.ts';
 
-/** Long enough to index a directory of an older version. */
-export const TIMEOUT_MS = 3_600_000;
+/** Long enough for the rebuild of a hundred million entries. */
+export const TIMEOUT_MS = 4 * 3_600_000;
 
 export class BenchNode {
   readonly plan: FillPlan;
@@ -35,14 +35,10 @@ export class BenchNode {
     return this.cluster.pidOf(NODE);
   }
 
-  /** Resolves when the listeners are open. The scrubber is off, because its reads would count. */
-  spawn(retentionHours = 0): Promise<void> {
-    this.cluster.brokerArgs = ['--retention-hours', `${retentionHours}`, '--scrub-rate-bytes', '0'];
-    return this.cluster.startNode(NODE);
-  }
-
+  /** Resolves when the node is ready. The scrubber is off, because its reads would count. */
   async start(retentionHours = 0): Promise<void> {
-    await this.spawn(retentionHours);
+    this.cluster.brokerArgs = ['--retention-hours', `${retentionHours}`, '--scrub-rate-bytes', '0'];
+    await this.cluster.startNode(NODE);
     const isReady = async () => ((await this.get('/readyz')) === 200 ? true : null);
     await waitFor('the node to be ready', isReady, TIMEOUT_MS);
   }

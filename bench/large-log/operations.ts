@@ -3,6 +3,8 @@
  * `/livez` waited, so other processes on the machine do not lengthen it. Waits for the disk show in the latency only.
  */
 import { randomInt, randomUUID } from 'node:crypto';
+import { existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { NodeId, QueueOffset } from '../../src/base/units.ts';
 import { AdminClient, createAdminCallClient } from '../../src/client/admin-client.ts';
@@ -42,13 +44,12 @@ export async function measureRetention(node: BenchNode): Promise<void> {
   const [oldest] = (await node.client.browse(place)).messages;
   const keptShare = 1 - (1.1 * node.plan.segmentSizeBytes) / (await node.metric('log_kept_bytes'));
   if (oldest === undefined || keptShare <= 0) throw new Error('Retention needs two segments');
-  const firstIndex = await node.metric('log_first_index');
+  const folder = join(node.plan.directory, 'data');
+  const [firstSegment = ''] = readdirSync(folder).sort();
   await node.stop('SIGTERM');
   await node.start(((Date.now() - oldest.storeTimestampMs) * keptShare) / HOUR_MS);
-  const isDeleted = async () => {
-    await delay(1000);
-    return (await node.metric('log_first_index')) > firstIndex ? true : null;
-  };
+  // Not by metrics, because a scrape is a stall of its own.
+  const isDeleted = async () => (existsSync(join(folder, firstSegment)) ? null : true);
   printHead(HEAD);
   const act = () => waitFor('retention', isDeleted, TIMEOUT_MS);
   await measure(node, 'retention pass, with the wait for it', { count: 1, act });
@@ -129,7 +130,11 @@ async function takeSnapshot({ client: { directory } }: BenchNode): Promise<void>
     group: null,
   });
   const { signal } = new AbortController();
-  await admin.change({ kind: 'snapshot', nodeId: NodeId(NODE) }, { ...NO_OPTIONS, actor: 'bench' }, { signal });
+  await admin.change(
+    { kind: 'snapshot', nodeId: NodeId(NODE) },
+    { ...NO_OPTIONS, actor: 'bench' },
+    { signal },
+  );
   admin.close();
 }
 

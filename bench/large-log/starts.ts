@@ -44,30 +44,20 @@ export async function measureStarts(node: BenchNode, idleSeconds: number): Promi
   await node.stop('SIGTERM');
 }
 
-/** Starts without derived state, watches for a while, and puts the old database back. */
-export async function measureRebuild(node: BenchNode, seconds: number): Promise<void> {
+/** Starts without derived state, and puts the old database back. After retention, the rebuild begins with a snapshot. */
+export async function measureRebuild(node: BenchNode): Promise<void> {
   const derived = join(node.plan.directory, 'derived');
   renameSync(derived, `${derived}.kept`);
   try {
-    await node.spawn();
-    const sample = async () => ({
-      index: await node.metric('raft_applied_index'),
-      atMs: performance.now(),
-      cpuSeconds: cpuSecondsOf(node.pid),
-    });
-    const lastIndex = await node.metric('raft_last_index');
-    const first = await sample();
-    let last = first;
-    while (last.index < lastIndex && last.atMs < first.atMs + seconds * 1000) {
-      await delay(500);
-      last = await sample();
-    }
-    // After retention, a rebuild begins with a snapshot, and the applied index moves only at its end.
-    const count = last.index - Math.max(first.index, await node.metric('log_first_index'));
-    if (count <= 0) throw new Error('The rebuild from a snapshot needs more --seconds');
-    const microsEach = ((last.cpuSeconds - first.cpuSeconds) * 1e6) / count;
-    printHead(['Rebuild', 'Entries', 'Entries/s', 'CPU us/entry']);
-    printRow(['from the log', count, (count * 1000) / (last.atMs - first.atMs), microsEach]);
+    const beganMs = performance.now();
+    await node.start();
+    const seconds = (performance.now() - beganMs) / 1000;
+    const cpuSeconds = cpuSecondsOf(node.pid);
+    const firstIndex = await node.metric('log_first_index');
+    const count = (await node.metric('raft_last_index')) - firstIndex + 1;
+    const how = firstIndex > 1 ? 'from a snapshot and the log' : 'from the log';
+    printHead(['Rebuild', 'Entries', 'Ready s', 'Entries/s', 'CPU us/entry']);
+    printRow([how, count, seconds, count / seconds, (cpuSeconds * 1e6) / count]);
   } finally {
     await node.stop('SIGKILL');
     rmSync(derived, { recursive: true, force: true });
