@@ -35,6 +35,19 @@ export interface CommittedMessage {
   readonly storeTimestampMs: number;
 }
 
+interface StoredAt {
+  readonly index: LogIndex;
+  readonly queueId: number;
+  readonly physicalOffset: number;
+}
+
+interface Purge {
+  readonly topic: string;
+  readonly beforeOffset: number;
+  readonly fromQueueId?: number | undefined;
+  readonly toQueueId?: number | undefined;
+}
+
 const encoder = new TextEncoder();
 
 export class Observer {
@@ -49,8 +62,10 @@ export class Observer {
   /** What these do is not part of the history any more. */
   readonly outcasts = new Set<NodeId>();
   readonly #nextOffsets = new Map<string, number>();
-  /** By topic and id: entry of the newest message. */
-  readonly #entryOf = new Map<string, number>();
+  /** By topic and id: the newest message. */
+  readonly #newest = new Map<string, StoredAt>();
+  /** Retention empties some queues before it moves the log start. */
+  readonly #purges: Purge[] = [];
   /** Sent again when retention had taken them: nobody could tell any more that they had been there. */
   readonly renewed = new Set<string>();
   /** First entry that the group keeps. */
@@ -173,7 +188,7 @@ export class Observer {
   forgetAfter(index: number, term: Term): void {
     for (const each of [...this.#leaders.keys()]) if (each >= term) this.#leaders.delete(each);
     for (const each of [...this.#applied.keys()]) if (each > index) this.#applied.delete(each);
-    for (const [id, at] of [...this.#entryOf]) if (at > index) this.#entryOf.delete(id);
+    for (const [id, at] of [...this.#newest]) if (at.index > index) this.#newest.delete(id);
     this.appliedMax = Math.min(this.appliedMax, index);
   }
 
@@ -181,6 +196,7 @@ export class Observer {
     for (const record of recordsOf(payload)) {
       if (record.kind === 'command') {
         const { command } = record;
+        if (command.kind === 'topicPurge' && isFirst) this.#purges.push(command);
         if (command.kind !== 'advanceLogStart') continue;
         this.#logStart = Math.max(this.#logStart, command.firstIndex);
         continue;
@@ -188,7 +204,7 @@ export class Observer {
       const { topic, queueId, queueOffset, physicalOffset, storeTimestampMs } = record.message;
       const messageId = record.message.properties.get('UNIQ_KEY') ?? '';
       if (isFirst) {
-        this.#noteStored(topic, messageId, index);
+        this.#noteStored(topic, messageId, { index, queueId, physicalOffset });
         this.messages.push({ index, messageId, physicalOffset, storeTimestampMs });
       }
       const next = Math.max(this.nextOffset(topic, queueId), queueOffset + 1);
@@ -196,11 +212,20 @@ export class Observer {
     }
   }
 
-  #noteStored(topic: string, messageId: string, index: LogIndex): void {
+  #noteStored(topic: string, messageId: string, at: StoredAt): void {
     const key = `${topic} ${messageId}`;
-    const before = this.#entryOf.get(key);
-    if (before !== undefined && before < this.#logStart) this.renewed.add(messageId);
-    this.#entryOf.set(key, index);
+    const before = this.#newest.get(key);
+    if (before !== undefined && this.#hasExpired(topic, before)) this.renewed.add(messageId);
+    this.#newest.set(key, at);
+  }
+
+  #hasExpired(topic: string, { index, queueId, physicalOffset }: StoredAt): boolean {
+    const takes = ({ fromQueueId = 0, toQueueId = Infinity, ...purge }: Purge): boolean =>
+      purge.topic === topic &&
+      physicalOffset < purge.beforeOffset &&
+      queueId >= fromQueueId &&
+      queueId < toQueueId;
+    return index < this.#logStart || this.#purges.some(takes);
   }
 
   #onVote(from: StoreName, term: Term, candidate: NodeId): void {

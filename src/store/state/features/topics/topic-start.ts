@@ -32,10 +32,7 @@ export interface TopicPurgedResult {
   readonly deliveryCount: number;
 }
 
-/**
- * Does for one topic what `advanceLogStart` does for all. The records stay in the log and in the key index, so a
- * producer's retry of a purged message is still recognized as a duplicate.
- */
+/** Does for one topic what `advanceLogStart` does for all. The records stay in the log and in the key index. */
 export const topicPurge = defineCommand(topicPurgeFormat, {
   summary: 'removes the messages before a physical offset from the queues of a topic',
   apply: (tables, command): TopicPurgedResult => {
