@@ -119,14 +119,39 @@ for (const [name, prepare] of Object.entries(FOR_THE_LEADER)) {
   });
 }
 
-test('a follower that has missed the deletion of a topic serves nothing of the old one', async () => {
+async function withTopicCreatedAgain(): Promise<FollowerScene> {
   const scene = await withBacklog();
   const { leader } = scene;
   await leader.serve({ kind: 'topicDelete', topic: TOPIC }, 'topicDeleted');
   await leader.serve({ kind: 'topicPut', topic: TOPIC, queueCount: 1 }, 'topicPut');
   await sendNumbered(leader, COUNT, 'b');
-  await leader.serve(pullAt(0), 'pulled');
+  return scene;
+}
+
+test('a follower that has missed the deletion of a topic serves nothing of the old one', async () => {
+  const scene = await withTopicCreatedAgain();
+  await scene.clock.advanceSettling(UNCONFIRMED_MS_MAX);
+  await scene.leader.serve(pullAt(0), 'pulled');
   deepEqual(await idsAt(scene, 2), ['b2', 'b3']);
+});
+
+test('no consumer enters a new topic while a cut-off node can serve it the old one of that name', async () => {
+  const scene = await withTopicCreatedAgain();
+  const { clock, leader } = scene;
+  await scene.loseLeader();
+  await rejects(leader.serve(pullAt(0), 'pulled'), { code: 'busy', message: /n3 may still serve/ });
+  deepEqual(await idsAt(scene, 2), ['a2', 'a3']);
+  await clock.advanceSettling(UNCONFIRMED_MS_MAX - FOLLOWER_READS.leaderlessAfterMs);
+  await rejects(scene.call(pullAt(4)), { code: 'timeout' });
+  const { outcome, nextOffset } = await leader.serve(pullAt(4), 'pulled');
+  deepEqual([outcome, nextOffset], ['moved', 0]);
+});
+
+test('consumers enter it as soon as every node has applied the deletion', async () => {
+  const { catchUp, clock, leader } = await withTopicCreatedAgain();
+  catchUp();
+  await clock.advanceSettling(0);
+  deepEqual(messagesIn(await leader.serve(pullAt(0), 'pulled')).map(messageIdOf), ['b0', 'b1']);
 });
 
 test('a reset reaches the consumer of a lagging follower when its permit ends', async () => {

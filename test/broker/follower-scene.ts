@@ -47,7 +47,7 @@ export async function openFollowerScene(featureLevel?: number) {
     },
     close: () => {},
   };
-  const status: Partial<ReplicaStatus> = {};
+  const status: Partial<ReplicaStatus> = { nodeId: NodeId('n3') };
   const follower: Broker = createBroker({
     replica: withOverrides(replica, { status: () => ({ ...replica.status(), ...status }) }),
     clock,

@@ -71,6 +71,8 @@ const request = fc.oneof(
   }),
   kinded('subscribe', { group: word, topics: fc.array(word, { maxLength: 3 }) }),
   kinded('readPosition', {
+    nodeId: word,
+    appliedIndex: big,
     delivered: fc.array(
       fc.record({ group: word, topic: word, messageCount: big, sizeBytes: big }, plain),
       { maxLength: 3 },

@@ -41,8 +41,13 @@ export const readPosition = defineRequest('readPosition', 46, {
   stream: 'writes',
   needs: 'operator',
   since: FOLLOWER_READS_LEVEL,
-  /** Pulls that the follower has served since its last report, for the leader's statistics. */
-  fields: { delivered: field(1, list(delivered)) },
+  fields: {
+    /** Pulls that the follower has served since its last report, for the leader's statistics. */
+    delivered: field(1, list(delivered)),
+    nodeId: field(2, text),
+    /** The follower's own. */
+    appliedIndex: field(3, u64),
+  },
   answer: answer('readPosition', 46, { appliedIndex: field(1, u64) }),
   routeBy: 'askedGroup',
 });

@@ -6,7 +6,7 @@
  * - A refusal is never given here, because this node may only lack something. The leader gets the request instead.
  */
 import { CorruptionError } from '../../../base/errors.ts';
-import { QueueOffset } from '../../../base/units.ts';
+import { NodeId, QueueOffset } from '../../../base/units.ts';
 import { FOLLOWER_READS_LEVEL } from '../../../protocol/requests/follower-reads.ts';
 import { BrokerError, type BrokerRequest, type BrokerResponse } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
@@ -36,6 +36,7 @@ export class FollowerReads {
     this.#context = context;
     this.#pulling = pulling;
     this.#contact = new LeaderContact(context);
+    pulling.places.deletedTopics.onDeleted(() => this.#contact.reportNow());
     this.#pulls = new FollowerPulls(context, pulling, this.#contact);
   }
 
@@ -63,7 +64,8 @@ export class FollowerReads {
     const { clock, counters, state } = this.#context;
     const { places, turns } = this.#pulling;
     return {
-      readPosition: read(({ delivered }) => {
+      readPosition: read(({ delivered, nodeId, appliedIndex }) => {
+        places.deletedTopics.noteApplied(NodeId(nodeId), appliedIndex);
         counters.traffic.deliverAll(delivered, clock.monotonicMs());
         return { kind: 'readPosition', appliedIndex: state.appliedIndex };
       }),

@@ -80,6 +80,11 @@ export class LeaderContact {
     return true;
   }
 
+  /** Tells the leader this node's applied index without waiting for the next period. */
+  reportNow(): void {
+    this.#confirmIn(0);
+  }
+
   /** Adds to the next report for the leader's statistics. */
   noteDelivered({ group, topic, messageCount, sizeBytes }: Delivered): void {
     const key = `${group} ${topic}`;
@@ -104,8 +109,10 @@ export class LeaderContact {
     if (replica.leader() === null) return null;
     const delivered = [...this.#delivered.values()];
     this.#delivered.clear();
-    if (replica.leader() !== this.#nodeId)
-      return (await this.ask({ kind: 'readPosition', delivered }))?.appliedIndex ?? null;
+    if (replica.leader() !== this.#nodeId) {
+      const own = { delivered, nodeId: this.#nodeId, appliedIndex: replica.state.appliedIndex };
+      return (await this.ask({ kind: 'readPosition', ...own }))?.appliedIndex ?? null;
+    }
     counters.traffic.deliverAll(delivered, clock.monotonicMs());
     const outcome = await replica.readBarrier();
     return outcome.kind === 'ok' ? outcome.index : null;

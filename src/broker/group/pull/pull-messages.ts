@@ -110,6 +110,7 @@ export class PullMessages {
       if (isOfFormerTopic) return this.#answer(request, 'passed', min);
       await subscribers.broadcast(broadcaster, request, from);
     }
+    this.#places.deletedTopics.requireGoneEverywhere(request);
     const [reset, sentTo] = [state.pulling.reset(request), resetOf(state, request)];
     if (sentTo === null && from > next) return this.#answer(request, 'moved', next);
     this.#turns.note(request);

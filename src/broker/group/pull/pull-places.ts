@@ -8,17 +8,20 @@ import { TOOLS_GROUP } from '../consume/subscribers.ts';
 import type { GroupContext } from '../context.ts';
 import type { GroupQueue } from '../messages/queues.ts';
 import { PERMISSION } from '../metadata/metadata.ts';
+import { DeletedTopics } from './deleted-topics.ts';
 import { firstLeftOf } from './pull-scan.ts';
 import type { QueueReader } from './queue-reader.ts';
 
 export type NextPullAt = AnswerTo<PullRequest>['nextPullAt'];
 
 export class PullPlaces {
+  readonly deletedTopics: DeletedTopics;
   readonly #context: GroupContext;
   readonly #reader: QueueReader;
   readonly #meters: Meters;
 
   constructor(context: GroupContext, reader: QueueReader, meters: Meters) {
+    this.deletedTopics = new DeletedTopics(context);
     this.#context = context;
     this.#reader = reader;
     this.#meters = meters;

@@ -68,6 +68,11 @@ export class PullingView {
     );
   }
 
+  /** Whether the group's members may still have their offsets in a deleted topic of this name. */
+  isFormer(queue: QueueOfGroup): boolean {
+    return this.#stateOf(queue).isFormer;
+  }
+
   /** The offset of a pending reset; null if there is none. Retention may have passed it. */
   reset(queue: QueueOfGroup): QueueOffset | null {
     const { reset, isFormer } = this.#stateOf(queue);
