@@ -78,6 +78,8 @@ async function addMessages(appender: LogAppender, state: DerivedState, plan: Fil
     const durable = await writing;
     writing = appender.persist();
     await apply(state, durable);
+    // The log indexes only what it knows to be committed.
+    appender.log.noteCommitIndex(state.appliedIndex);
     report(number);
   }
   await apply(state, await writing);
