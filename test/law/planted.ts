@@ -139,7 +139,9 @@ export function ignoresTopicNumbers(): Plant {
       const topicNumber = replica.state.topicNumber(request.topic);
       return { ...reply, response: { ...response, topicNumber } };
     };
-    return createBroker({ ...options, transport: { ...transport, call } });
+    // Without leaderless reads the leader does not wait for a lagging follower, so only the permit protects.
+    const followerReads = { behindBytesMin: 1, unconfirmedMsMax: 0 };
+    return createBroker({ ...options, followerReads, transport: { ...transport, call } });
   };
 }
 

@@ -167,7 +167,8 @@ export class Ledger {
     const untilMs = okMs ?? lastTryMs + ANSWER_MS_MAX;
     if (transaction !== null && untilMs - firstTryMs >= HALF_RETRY_MS - SKEW_MS_MAX) return false;
     return !this.decisions.some((each) => {
-      const takesNew = each.kind === 'purge' || each.kind === 'topicDeletion';
+      // The size limit takes a message as soon as it is consumed, which can be before the retry.
+      const takesNew = ['purge', 'topicDeletion', 'sizeLimit'].includes(each.kind);
       return takesNew && each.untilMs >= firstTryMs && each.fromMs <= untilMs;
     });
   }
