@@ -3,7 +3,9 @@
  * without a replay, with one that follows the broker's suggestion to a follower, and with one that stays at the leader.
  * Before each turn, GNU dd drops the segments from the page cache. Prints a line for each turn, and the median ratios.
  *
- * `node dist/bench/cold-replay.js [--mib 1024] [--rounds 7] [--seconds 4] [--in-flight 16]`
+ * `node dist/bench/cold-replay.js [--mib 1024] [--rounds 7] [--seconds 4] [--in-flight 16] [--apart]`
+ *
+ * `--apart` gives the replaying consumer and its follower core 1, and everything else core 0, as if they had machines of their own.
  */
 import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -31,6 +33,7 @@ const { values } = parseArgs({
     rounds: { type: 'string', default: '7' },
     seconds: { type: 'string', default: '4' },
     'in-flight': { type: 'string', default: '16' },
+    apart: { type: 'boolean', default: false },
   },
 });
 const seconds = Number(values.seconds);
@@ -40,14 +43,28 @@ const thread = new Worker(new URL('./replay-thread.js', import.meta.url));
 try {
   const leaderId = await cluster.leader();
   const leader = cluster.node(leaderId).remoting;
-  const follower = cluster.nodes.find(({ nodeId }) => nodeId !== leaderId)!.remoting;
+  const { nodeId: followerId, remoting: follower } = cluster.nodes.find(
+    ({ nodeId }) => nodeId !== leaderId,
+  )!;
   (await filled(leader, BACKLOG_TOPIC, Number(values.mib))).close();
   const live = await filled(leader, 'live', AFTER_BACKLOG_MIB);
   await cluster.converged();
+  if (values.apart) {
+    const pin = (pid: number, core: number) =>
+      execFileSync('taskset', ['-apc', `${core}`, `${pid}`]);
+    pin(process.pid, 0);
+    for (const { nodeId } of cluster.nodes)
+      pin(cluster.pidOf(nodeId), nodeId === followerId ? 1 : 0);
+  }
   const turn = async (way: Way) => {
     dropCachedSegments(cluster);
     const addresses = [leader, way === 'follower' ? follower : leader];
-    const plan: ReplayPlan = { addresses, topic: BACKLOG_TOPIC, seconds };
+    const plan: ReplayPlan = {
+      addresses,
+      topic: BACKLOG_TOPIC,
+      seconds,
+      core: values.apart ? 1 : null,
+    };
     if (way !== 'none') thread.postMessage(plan);
     const [load, [replayedBytes]] = await Promise.all([
       live.run(Number(values['in-flight']), seconds),

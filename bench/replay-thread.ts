@@ -2,6 +2,9 @@
  * Replays a topic for cold-replay.ts, on a thread of its own so that it does not delay the sender's measurements. Like the
  * Java client it has one pull of 32 messages open for each queue. Answers each plan with the bytes that it has read.
  */
+import { execFileSync } from 'node:child_process';
+import { readlinkSync } from 'node:fs';
+import { basename } from 'node:path';
 import { parentPort } from 'node:worker_threads';
 import { REQUEST_CODE, RESPONSE_CODE } from '../src/protocol/remoting/codes.ts';
 import { PULL_FLAG } from '../src/protocol/remoting/requests.ts';
@@ -12,6 +15,8 @@ export interface ReplayPlan {
   readonly addresses: readonly string[];
   readonly topic: string;
   readonly seconds: number;
+  /** The only core that this thread may use; null: any. */
+  readonly core: number | null;
 }
 
 /** Those of classic-sender.ts. */
@@ -21,7 +26,9 @@ const PULL = { consumerGroup: 'replay', maxMsgNums: 32, sysFlag: PULL_FLAG.subsc
 // A rejection ends the benchmark.
 parentPort?.on('message', async (plan: ReplayPlan) => parentPort?.postMessage(await replay(plan)));
 
-async function replay({ addresses, topic, seconds }: ReplayPlan): Promise<number> {
+async function replay({ addresses, topic, seconds, core }: ReplayPlan): Promise<number> {
+  const threadId = basename(readlinkSync('/proc/thread-self'));
+  if (core !== null) execFileSync('taskset', ['-pc', `${core}`, threadId]);
   const clients = await Promise.all(
     addresses.map((address) => ClassicClient.connect(Number(address.split(':')[1]))),
   );
