@@ -44,7 +44,7 @@ export interface CoreStart {
   readonly outline?: LogOutline;
   /** All later entries. */
   readonly entries: readonly EntryDesc[];
-  /** What the config entries after the base say. */
+  /** The memberships in the config entries after the base. */
   readonly memberships: readonly LoggedMembership[];
   /** Proven committed; the true commit index may be higher. */
   readonly commitIndex: LogIndex;

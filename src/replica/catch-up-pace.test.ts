@@ -20,7 +20,7 @@ const RUNS = { numRuns: 25 };
 interface World {
   /** 0: no live sends. */
   readonly writeRate: number;
-  /** What disks and network allow; 0: no peer lags. */
+  /** The rate that disks and network allow; 0 if no peer lags. */
   readonly linkRate: number;
   readonly latencyMsAt: (catchUpRate: number) => number;
   readonly isNeeded?: boolean;

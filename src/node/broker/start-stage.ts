@@ -1,5 +1,5 @@
 /**
- * What a broker answers until it serves. The HTTP port opens before the log does and stays open. If the start is slow,
+ * Answers on a broker's ports while it starts. The HTTP port opens before the log does and stays open. If the start is slow,
  * the Raft port refuses every call with the progress, which `mq-raft status` shows.
  *
  * Users are stored in the log, so no caller can be identified yet. Both ports tell only what `/readyz` tells anybody.

@@ -19,7 +19,7 @@ export interface Check {
   readonly detail: string;
 }
 
-/** What a log under repair lacks. */
+/** The entries that a log under repair is missing. */
 export interface RepairState {
   /** In words: `entries 4 to 9`. */
   readonly missing: string;

@@ -1,5 +1,5 @@
 /**
- * What the log knows of its durable entries without reading a segment. A tip's header CRC covers every entry before
+ * The tips of durable entries that the log can give without reading a segment. A tip's header CRC covers every entry before
  * it, so two tips prove all bytes between them (H5). The scrubber and the repair of an open log rely on this alone.
  */
 import type { LogIndex } from '../../base/units.ts';

@@ -126,7 +126,7 @@ export function toldLogChecker(
         for (let index = log.base.last.index + 1; index <= log.lastIndex; index++) {
           const told = log.entryAt(index);
           const own = node.core.entryAt(index as LogIndex);
-          // Of an old entry the core keeps the term only, and it must be committed.
+          // The core keeps only the term of an old entry, and such an entry must be committed.
           const isOld = own === null && index <= node.core.commitIndex;
           const isSame = isOld
             ? node.core.termAt(index as LogIndex) === told?.term

@@ -1,4 +1,4 @@
-/** What can still be read of a damaged stretch, and the writes that turn it into the right bytes. */
+/** Reads the intact parts of a damaged stretch, and plans the writes that restore it. */
 import { type Disk, DiskError } from '../../../io/disk.ts';
 import { decodeEntryHeader, storedSizeBytes } from '../../../protocol/log/entry-codec.ts';
 import { DISK_PAGE_SIZE_BYTES as PAGE } from '../limits.ts';

@@ -1,5 +1,5 @@
 /**
- * What is known about the front of one topic's holds of one kind, in the order of time. Deleted rows stay in the
+ * Remembers where the earliest holds of one topic and kind begin, ordered by due time. Deleted rows stay in the
  * database until its next commit, and a search from the start would pass them again for every batch.
  *
  * It is a cache, filled by the reads of this replica, so it must never change a result. Invariants:
