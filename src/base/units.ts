@@ -33,8 +33,11 @@ export const LogIndex = (value: number): LogIndex => checked(value) as LogIndex;
 export const PhysicalOffset = (value: number): PhysicalOffset => checked(value) as PhysicalOffset;
 export const QueueOffset = (value: number): QueueOffset => checked(value) as QueueOffset;
 
+/** `NodeId()` asserts this rule, so a text from outside the process must be tested first. */
+export const NODE_ID = /^[A-Za-z0-9_-]{1,64}$/;
+
 export function NodeId(value: string): NodeId {
-  assert(/^[A-Za-z0-9_-]{1,64}$/.test(value), 'a node id is a short plain word', () => ({ value }));
+  assert(NODE_ID.test(value), 'a node id is a short plain word', () => ({ value }));
   return value as NodeId;
 }
 

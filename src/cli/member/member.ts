@@ -1,6 +1,6 @@
 /** `mq-raft member`: lists and changes the members of a broker group. */
 import type { Command } from 'commander';
-import { NodeId } from '../../base/units.ts';
+import { NODE_ID, NodeId } from '../../base/units.ts';
 import { ALLOWANCES, type Allowance } from '../../protocol/admin/admin-plan.ts';
 import { addStaleOption, askGroup, type StaleFlag } from '../change/admin-question.ts';
 import { catchupJsonLine, catchupText } from '../change/catchup-output.ts';
@@ -298,8 +298,6 @@ function nodesArgument(command: Command, what: string): Command {
 export function nodeArgument(command: Command, what: string): Command {
   return command.argument('<node>', what);
 }
-
-const NODE_ID = /^[A-Za-z0-9_-]{1,64}$/;
 
 export function nodeIdOf(name: string): NodeId {
   if (!NODE_ID.test(name)) {

@@ -11,7 +11,7 @@
 import { assert } from '../../base/assert.ts';
 import { crc32 } from '../../base/crc32.ts';
 import { KIB } from '../../base/sizes.ts';
-import { NodeId } from '../../base/units.ts';
+import { NODE_ID, NodeId } from '../../base/units.ts';
 import type { MembershipPayload } from '../../raft/core-types.ts';
 import { ENTRY_HEADER_SIZE_BYTES, type EntryDesc } from '../../raft/entry.ts';
 import {
@@ -163,7 +163,7 @@ function membershipOf({
 }
 
 function checkedNodeId(value: string, field: string): NodeId {
-  if (/^[A-Za-z0-9_-]{1,64}$/.test(value)) return NodeId(value);
+  if (NODE_ID.test(value)) return NodeId(value);
   throw new CodecError(`${field} is not a node id`);
 }
 

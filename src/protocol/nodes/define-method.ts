@@ -18,8 +18,6 @@ import {
 
 /** Names are repeated in logs and refusals. */
 const SHORT_TEXT_LENGTH_MAX = 256;
-/** The rule of `NodeId()`, which asserts and so cannot judge what others send. */
-export const NODE_ID = /^[A-Za-z0-9_-]{1,64}$/;
 
 /** A message that is well-formed, but has a value that is not allowed. */
 export class InvalidValue extends CodecError {}

@@ -1,6 +1,6 @@
 /** What brokers register with a name server, and the routes that it returns. */
 import { unreachable } from '../../base/assert.ts';
-import { NodeId, Term } from '../../base/units.ts';
+import { NODE_ID, NodeId, Term } from '../../base/units.ts';
 import { listOf, optional, term } from '../requests/call-fields.ts';
 import {
   type FieldType,
@@ -15,7 +15,6 @@ import {
 } from '../wire/record-fields.ts';
 import {
   InvalidValue,
-  NODE_ID,
   NOTHING,
   requireValid,
   single,

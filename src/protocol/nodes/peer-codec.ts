@@ -8,7 +8,7 @@ import { unreachable } from '../../base/assert.ts';
 import { totalSizeBytes } from '../../base/bytes.ts';
 import { crc32OfRange, crc32OfU32 } from '../../base/crc32.ts';
 import { CorruptionError } from '../../base/errors.ts';
-import { LogIndex, Term } from '../../base/units.ts';
+import { LogIndex, NODE_ID, Term } from '../../base/units.ts';
 import type { EntryDesc, EntryId } from '../../raft/entry.ts';
 import type { Message } from '../../raft/messages.ts';
 import {
@@ -22,7 +22,7 @@ import { membershipsIn } from '../log/membership-codec.ts';
 import { CodecError } from '../schema.ts';
 import { ByteReader, ByteWriter, FIXED_32, SIZED, VARINT } from '../wire/protobuf-bytes.ts';
 import { MessageShape, type ValueOf } from '../wire/record-fields.ts';
-import { NODE_ID, requireValid } from './define-method.ts';
+import { requireValid } from './define-method.ts';
 import { BODY_FIELDS, type IDENTITY_FIELDS } from './peer-messages.ts';
 
 export const PEER_PROTOCOL_VERSION = 2;

@@ -9,7 +9,7 @@
  */
 import { assert } from '../../base/assert.ts';
 import { BadField, CorruptionError } from '../../base/errors.ts';
-import { LogIndex, NodeId, PhysicalOffset, QueueOffset } from '../../base/units.ts';
+import { LogIndex, NODE_ID, NodeId, PhysicalOffset, QueueOffset } from '../../base/units.ts';
 import { NewerRecord } from './newer-record.ts';
 import {
   type ByteReader,
@@ -148,7 +148,7 @@ export const nodeId: FieldType<NodeId> = {
     (writer, value) => writer.text(value),
     (reader) => {
       const value = reader.text();
-      if (/^[A-Za-z0-9_-]{1,64}$/.test(value)) return NodeId(value);
+      if (NODE_ID.test(value)) return NodeId(value);
       throw new CorruptionError('Record: not a node id');
     },
   ),

@@ -2,8 +2,7 @@
  * Checks the callers of the snapshot service (H21 to H23). An offer must come from the process that passed the peer
  * handshake: same store, same start. A read may also come from a member under repair, which has done no handshake.
  */
-import { NodeId } from '../../base/units.ts';
-import { NODE_ID } from '../../protocol/nodes/define-method.ts';
+import { NODE_ID, NodeId } from '../../base/units.ts';
 import type { SnapshotCaller } from '../../protocol/nodes/snapshots.ts';
 import type { CommitLog } from '../../store/log/commit-log.ts';
 import type { PeerLink } from '../peers/peer-transport.ts';

@@ -3,7 +3,7 @@
  * browser is validated here.
  */
 import * as z from 'zod';
-import { NodeId, QueueOffset } from '../../../../base/units.ts';
+import { NODE_ID, NodeId, QueueOffset } from '../../../../base/units.ts';
 import type { Changes } from '../../../../page/api.ts';
 import { ALLOWANCES } from '../../../../protocol/admin/admin-plan.ts';
 import { readHandle } from '../../../../protocol/message/named-handle.ts';
@@ -17,10 +17,7 @@ export type AnyChange = (order: unknown, actor: string) => Promise<object>;
 const QUEUES_MAX = 1_024;
 const REPLAYED_MAX = 64;
 
-const nodeId = z
-  .string()
-  .regex(/^[A-Za-z0-9_-]{1,64}$/)
-  .transform(NodeId);
+const nodeId = z.string().regex(NODE_ID).transform(NodeId);
 const count = z.number().int().nonnegative();
 const offset = count.transform(QueueOffset);
 const aboutNode = (kind: 'drain' | 'undrain' | 'snapshot' | 'scrub') =>
