@@ -125,6 +125,7 @@ test('four commits in a row run every long test at full size, and the gate at ea
   const gate = [
     'interop/deployment/install',
     'interop/storage/power-cut',
+    'interop/messages/odd-values',
     'jepsen-like/smoke',
     'upgrade/a',
   ];

@@ -9,6 +9,7 @@ const ALWAYS: readonly string[] = [
   'dist/test/interop/deployment/install.long.',
   'dist/test/upgrade/',
   'dist/test/interop/storage/power-cut.long.',
+  'dist/test/interop/messages/odd-values.long.',
   'dist/test/jepsen-like/smoke.long.',
 ];
 

@@ -71,7 +71,7 @@ const request = fc.oneof(
   }),
   kinded('subscribe', { group: word, topics: fc.array(word, { maxLength: 3 }) }),
   kinded('readPosition', {
-    nodeId: word,
+    nodeId: node,
     appliedIndex: big,
     delivered: fc.array(
       fc.record({ group: word, topic: word, messageCount: big, sizeBytes: big }, plain),
@@ -412,4 +412,13 @@ test('arbitrary bytes are refused as such or decoded, never anything else', () =
 test('a call without a request and a reply without an answer are refused', () => {
   throws(() => BROKER_CALLS.decodeCall(new Uint8Array()), CodecError);
   throws(() => BROKER_CALLS.decodeReply(new Uint8Array()), CodecError);
+});
+
+test('a follower that reports under an invalid node id is refused before any handler runs', () => {
+  for (const nodeId of ['a b', 'x'.repeat(65)] as NodeId[]) {
+    const request = { kind: 'readPosition', nodeId, appliedIndex: 1, delivered: [] } as const;
+    const call = { remainingMs: 1, hops: 0, leaderTerm: Term(0), retried: false, request };
+    const bytes = BROKER_CALLS.encodeCall(call);
+    throws(() => BROKER_CALLS.decodeCall(bytes), CodecError);
+  }
 });

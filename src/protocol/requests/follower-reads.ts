@@ -2,7 +2,7 @@
  * Reads that a follower may answer from its applied state (ADR-22). Such a request declares `answeredBy: 'replica'` and
  * has the fields of `followerOption`; its answer has those of `unconfirmedMark`.
  */
-import { field, flag, list, queueOffset, text, u32, u64 } from '../wire/record-fields.ts';
+import { field, flag, list, nodeId, queueOffset, text, u32, u64 } from '../wire/record-fields.ts';
 import { optional, orNull, word } from './call-fields.ts';
 import { answer, defineRequest, type RequestOf } from './define-request.ts';
 
@@ -44,7 +44,7 @@ export const readPosition = defineRequest('readPosition', 46, {
   fields: {
     /** Pulls that the follower has served since its last report, for the leader's statistics. */
     delivered: field(1, list(delivered)),
-    nodeId: field(2, text),
+    nodeId: field(2, nodeId),
     /** The follower's own. */
     appliedIndex: field(3, u64),
   },

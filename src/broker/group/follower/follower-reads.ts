@@ -6,7 +6,7 @@
  * - A refusal is never given here, because this node may only lack something. The leader gets the request instead.
  */
 import { CorruptionError } from '../../../base/errors.ts';
-import { NodeId, QueueOffset } from '../../../base/units.ts';
+import { QueueOffset } from '../../../base/units.ts';
 import { FOLLOWER_READS_LEVEL } from '../../../protocol/requests/follower-reads.ts';
 import { BrokerError, type BrokerRequest, type BrokerResponse } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
@@ -65,7 +65,7 @@ export class FollowerReads {
     const { places, turns } = this.#pulling;
     return {
       readPosition: read(({ delivered, nodeId, appliedIndex }) => {
-        places.deletedTopics.noteApplied(NodeId(nodeId), appliedIndex);
+        places.deletedTopics.noteApplied(nodeId, appliedIndex);
         counters.traffic.deliverAll(delivered, clock.monotonicMs());
         return { kind: 'readPosition', appliedIndex: state.appliedIndex };
       }),

@@ -44,7 +44,7 @@ export class DeletedTopics {
   }
 
   noteApplied(nodeId: NodeId, appliedIndex: number): void {
-    this.#reported.set(nodeId, appliedIndex);
+    if (this.#recentMembers().includes(nodeId)) this.#reported.set(nodeId, appliedIndex);
   }
 
   /** @throws BrokerError busy while another node may serve this consumer group the old topic */

@@ -1,8 +1,12 @@
 /** A plausible request of each kind of the raft port, made from its declaration. */
 
+import { ok } from 'node:assert/strict';
 import { BROKER_CALLS } from '../../../../src/protocol/requests/broker-requests.ts';
 import type { FieldType } from '../../../../src/protocol/wire/record-fields.ts';
 import type { Scene } from './variants.ts';
+
+/** The gRPC port covers `liteSync`. */
+const LEFT_OUT = ['transactionCheck', 'accessExplain', 'liteSync'];
 
 export function messageTo(topic: string, messageId = 'id') {
   return {
@@ -23,6 +27,7 @@ export function brokerRequests(scene: Scene): (readonly [string, object])[] {
   const known: Record<string, unknown> = {
     ...scene,
     handles: [scene.handle],
+    nodeId: 'n2',
     queueId: 0,
     queueIds: [0],
     queueOffset: 0,
@@ -48,8 +53,8 @@ export function brokerRequests(scene: Scene): (readonly [string, object])[] {
   return BROKER_CALLS.requests.flatMap(({ kind, fields }) => {
     const required = Object.entries(fields).filter(([, { type }]) => !type.isOptional);
     const values = required.map(([name, { type }]) => [name, known[name] ?? valueFor(type)]);
-    // Left out: transactionCheck, accessExplain, and liteSync, which the gRPC port covers.
-    if (values.some(([, value]) => value === undefined)) return [];
+    if (LEFT_OUT.includes(kind)) return [];
+    for (const [name, value] of values) ok(value !== undefined, `no value for ${name} of ${kind}`);
     const all = Object.entries(fields).map(([name, { type }]) => [
       name,
       known[name] ?? valueFor(type),
