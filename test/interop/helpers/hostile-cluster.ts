@@ -1,11 +1,13 @@
 /**
  * A cluster under attack: what its processes were before, and the proof that they are unharmed
- * afterwards. Memory and descriptors are compared with a generous bound, because a collector frees
- * when it likes; a leak per connection or request grows far beyond it.
+ * afterwards. Memory and descriptors are compared with a generous bound, which a leak per connection
+ * or request exceeds by far. Garbage and mapped database pages are not leaks, and do not count.
  */
-import { deepEqual, equal } from 'node:assert/strict';
+
+import { deepEqual, equal, ok } from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { OPEN_WRITER_SEGMENTS_MAX } from '../../../src/store/log/limits.ts';
 import { RawClient } from '../../grpc/raw-client.ts';
 import { clientOf, readWholeTopic } from './audit.ts';
 import { sendRaw } from './raw-calls.ts';
@@ -14,13 +16,17 @@ import { TestCluster, type TestClusterOptions, waitFor } from './test-cluster.ts
 const KIB = 1024;
 const MIB = 1024 * KIB;
 const DESCRIPTORS_MORE_MAX = 24;
+/** The cache of read handles (node-disk.ts) and the segments that are open for writing. */
+const LOG_FILES_OPEN_MAX = 64 + OPEN_WRITER_SEGMENTS_MAX;
 const MEMORY_MORE_BYTES_MAX = 256 * MIB;
 const RECOVERY_TIMEOUT_MS = 20_000;
 const NAME_SERVER = 'namesrv';
 
 interface Vitals {
   readonly pid: number;
+  /** Without the files of the log, whose number follows its size up to a bound. */
   readonly descriptorCount: number;
+  readonly logFileCount: number;
   readonly memoryBytes: number;
 }
 
@@ -34,7 +40,12 @@ export class HostileCluster {
   }
 
   static async start(options: TestClusterOptions = {}): Promise<HostileCluster> {
-    const cluster = await TestCluster.start(options);
+    const { NODE_OPTIONS: before = '' } = process.env;
+    const preload = new URL('./collect-on-signal.js', import.meta.url);
+    process.env['NODE_OPTIONS'] = `${before} --import ${preload}`;
+    const cluster = await TestCluster.start(options).finally(() => {
+      process.env['NODE_OPTIONS'] = before;
+    });
     await Promise.all(cluster.nodes.map(({ nodeId }) => readyz(cluster, nodeId)));
     return new HostileCluster(cluster);
   }
@@ -68,7 +79,11 @@ export class HostileCluster {
     await this.#serves(topic);
     await waitFor(
       'descriptors and memory to come back',
-      async () => (this.#excesses().length === 0 ? true : null),
+      async () => {
+        if (this.#excesses().length === 0) return true;
+        for (const { pid } of this.#before.values()) process.kill(pid, 'SIGUSR2');
+        return null;
+      },
       RECOVERY_TIMEOUT_MS,
     ).catch((error: unknown) => {
       throw new Error(this.#excesses().join('; '), { cause: error });
@@ -106,6 +121,8 @@ export class HostileCluster {
       const memory = now.memoryBytes - before.memoryBytes;
       const excesses: string[] = [];
       if (descriptors > DESCRIPTORS_MORE_MAX) excesses.push(`${name}: ${descriptors} descriptors`);
+      if (now.logFileCount > LOG_FILES_OPEN_MAX)
+        excesses.push(`${name}: ${now.logFileCount} log files`);
       if (memory > MEMORY_MORE_BYTES_MAX) excesses.push(`${name}: ${memory / MIB} MiB more`);
       return excesses;
     });
@@ -113,12 +130,24 @@ export class HostileCluster {
 
   #vitalsOf(name: string): Vitals {
     const pid = this.cluster.pidOf(name);
-    const resident = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'));
-    return {
-      pid,
-      descriptorCount: readdirSync(`/proc/${pid}/fd`).length,
-      memoryBytes: Number(resident?.[1] ?? 0) * KIB,
-    };
+    const resident = /RssAnon:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'));
+    ok(resident);
+    const targets = readdirSync(`/proc/${pid}/fd`).flatMap((fd) =>
+      targetOf(`/proc/${pid}/fd/${fd}`),
+    );
+    const logFileCount = targets.filter((target) => /\.seg(\.index)?$/.test(target)).length;
+    const descriptorCount = targets.length - logFileCount;
+    return { pid, descriptorCount, logFileCount, memoryBytes: Number(resident[1]) * KIB };
+  }
+}
+
+/** Empty if the descriptor was closed after the listing. */
+function targetOf(link: string): readonly string[] {
+  try {
+    return [readlinkSync(link)];
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return [];
+    throw error;
   }
 }
 

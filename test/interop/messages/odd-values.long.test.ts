@@ -73,7 +73,7 @@ async function newScene({ broker, rpcs }: Clients): Promise<Scene> {
   ok(sent.kind === 'answer' && sent.response.kind === 'sent', JSON.stringify(sent));
   const polled = await pollOnce(rpcs, pollRequest(topic, group, { batchSize: 1 }));
   const handle = polled.messages[0]?.systemProperties?.receiptHandle;
-  ok(handle);
+  ok(handle, JSON.stringify(polled));
   return { topic, group, handle, physicalOffset: sent.response.receipts[0]!.physicalOffset };
 }
 

@@ -1,0 +1,11 @@
+/** Preloaded into a server: SIGUSR2 collects garbage, which an idle process may otherwise keep for minutes. */
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+import { isMainThread } from 'node:worker_threads';
+
+if (isMainThread) {
+  process.on('SIGUSR2', () => {
+    setFlagsFromString('--expose-gc');
+    runInNewContext('gc')();
+  });
+}
