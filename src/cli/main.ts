@@ -16,6 +16,7 @@ import {
 import { type CliEnvironment, Interrupted } from './invocation/environment.ts';
 import { CLI_EXIT, type CliExit, EXIT_MEANINGS } from './invocation/exit-codes.ts';
 import { type Effect, openInvocation, parseDurationMs, type Run } from './invocation/invocation.ts';
+import { requireAllGroups } from './invocation/silent-groups.ts';
 import { findTodoOf } from './invocation/target.ts';
 
 /** @param args without the program's own name. Rejects only for bugs. */
@@ -59,7 +60,9 @@ async function runCommand(
 ): Promise<number> {
   const { invocation, close } = openInvocation(command, environment);
   try {
-    return await work(invocation);
+    const exit = await work(invocation);
+    requireAllGroups(invocation, doingOf(command, environment, effect));
+    return exit;
   } catch (error) {
     const doing = doingOf(command, environment, effect);
     if (error instanceof Interrupted) {

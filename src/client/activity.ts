@@ -1,6 +1,6 @@
 /** Lag and members of consumer groups, added up over the broker groups of a cluster. */
 import type { GroupActivity, GroupMember, QueueHead } from '../protocol/requests/activity.ts';
-import type { Located } from './every-group.ts';
+import { type Located, partsOf } from './every-group.ts';
 import type { CallOptions, MqClient } from './mq-client.ts';
 
 export interface Member extends GroupMember {
@@ -28,11 +28,20 @@ export async function groupActivities(
   options: CallOptions,
 ): Promise<ReadonlyMap<string, GroupActivity>> {
   const request = { kind: 'activity', withTopics: false } as const;
-  const brokerGroups = await client.directory.groups();
-  const parts = await Promise.all(
-    brokerGroups.map(({ group: brokerGroup }) => client.askGroup(brokerGroup, request, options)),
+  const parts = await fromEveryGroup(client, options, (brokerGroup) =>
+    client.askGroup(brokerGroup, request, options),
   );
   return joinActivities(parts.flatMap(({ groups: consumerGroups }) => consumerGroups));
+}
+
+async function fromEveryGroup<Part>(
+  client: MqClient,
+  { onSilentGroup }: CallOptions,
+  ask: (brokerGroup: string, isOnly: boolean) => Promise<Part>,
+): Promise<readonly Part[]> {
+  const names = (await client.directory.groups()).map(({ group: brokerGroup }) => brokerGroup);
+  if (names.length < 2) return Promise.all(names.map((name) => ask(name, true)));
+  return partsOf(names, (name) => ask(name, false), onSilentGroup);
 }
 
 export function joinActivities(
@@ -63,20 +72,14 @@ export async function groupDetails(
   consumerGroup: string,
   options: CallOptions,
 ): Promise<GroupDetails> {
-  const brokerGroups = await client.directory.groups();
-  const parts = await Promise.all(
-    brokerGroups.map(async ({ group: brokerGroup }): Promise<GroupDetails> => {
-      const part = await client.askGroup(
-        brokerGroup,
-        { kind: 'groupDetails', group: consumerGroup },
-        options,
-      );
-      if (brokerGroups.length === 1) return part;
-      const locate = <T>(queue: T): Located<T> => ({ ...queue, brokerGroup });
-      const members = part.members.map((each) => ({ ...each, queues: each.queues.map(locate) }));
-      return { ...part, members, heads: part.heads.map(locate) };
-    }),
-  );
+  const request = { kind: 'groupDetails', group: consumerGroup } as const;
+  const parts = await fromEveryGroup<GroupDetails>(client, options, async (brokerGroup, isOnly) => {
+    const part = await client.askGroup(brokerGroup, request, options);
+    if (isOnly) return part;
+    const locate = <T>(queue: T): Located<T> => ({ ...queue, brokerGroup });
+    const members = part.members.map((each) => ({ ...each, queues: each.queues.map(locate) }));
+    return { ...part, members, heads: part.heads.map(locate) };
+  });
   const members = new Map<string, Member>();
   for (const member of parts.flatMap((part) => part.members)) {
     const known = members.get(member.clientId);

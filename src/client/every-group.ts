@@ -15,38 +15,70 @@ import {
 /** An item with the broker group that has it. Absent: the cluster has one group. */
 export type Located<Item> = Item & { readonly brokerGroup?: string };
 
+/** Is told of a broker group whose part is missing from an answer. */
+export type OnSilentGroup = (brokerGroup: string, error: BrokerError) => void;
+
 /** The broker group does not have the topic or consumer group, and is left out of the merged answer. */
-export function isAbsence({ code }: BrokerError): boolean {
+function isAbsence({ code }: BrokerError): boolean {
   return code === 'topicNotFound' || code === 'groupNotFound';
 }
 
-/** @throws BrokerError of the first broker group that fails; changes in the others are not undone */
-export async function askEvery<R extends BrokerRequest>(
+/**
+ * At least one answer, in the order of the groups. Changes in some groups are not undone when another fails.
+ *
+ * @param onSilentGroup allows a partial result. Absent: a group that fails ends the call
+ * @throws BrokerError an absence only if every group reports one
+ */
+export async function partsOf<Part>(
   brokerGroups: readonly string[],
-  request: R,
-  ask: (brokerGroup: string) => Promise<BrokerResponse>,
-): Promise<AnswerTo<R>> {
-  const { merge, locate } = BROKER_CALLS.formOf(request).routing;
-  assert(merge !== undefined, 'a request to every group declares its merge');
-  const absences: BrokerError[] = [];
+  ask: (brokerGroup: string) => Promise<Part>,
+  onSilentGroup?: OnSilentGroup,
+): Promise<readonly [Part, ...Part[]]> {
+  const errors = new Map<string, BrokerError>();
   const parts = await Promise.all(
-    brokerGroups.map(async (brokerGroup): Promise<readonly BrokerResponse[]> => {
+    brokerGroups.map(async (brokerGroup): Promise<readonly Part[]> => {
       try {
-        const part = withNamedHandles(request, await ask(brokerGroup), brokerGroup);
-        return [locate?.(part, (items) => items.map((item) => ({ ...item, brokerGroup }))) ?? part];
+        return [await ask(brokerGroup)];
       } catch (error) {
         if (!(error instanceof BrokerError)) throw error;
-        if (!isAbsence(error)) {
-          throw new BrokerError(error.code, `Broker group ${brokerGroup}: ${error.message}`);
-        }
-        absences.push(error);
+        if (!isAbsence(error) && onSilentGroup === undefined) throw failureOf(brokerGroup, error);
+        errors.set(brokerGroup, error);
         return [];
       }
     }),
   );
+  const silent = brokerGroups.flatMap((brokerGroup) => {
+    const error = errors.get(brokerGroup);
+    return error === undefined || isAbsence(error) ? [] : [[brokerGroup, error] as const];
+  });
   const [first, ...others] = parts.flat();
-  if (first !== undefined) return checkedAnswer(request, others.reduce(merge, first));
-  const [absence] = absences;
+  if (first !== undefined) {
+    for (const each of silent) onSilentGroup?.(...each);
+    return [first, ...others];
+  }
+  if (silent[0] !== undefined) throw failureOf(...silent[0]);
+  const [absence] = errors.values();
   assert(absence !== undefined, 'a group answers or fails');
   throw absence;
+}
+
+function failureOf(brokerGroup: string, { code, message }: BrokerError): BrokerError {
+  return new BrokerError(code, `Broker group ${brokerGroup}: ${message}`);
+}
+
+/** Merges the answers of `partsOf`. */
+export async function askEvery<R extends BrokerRequest>(
+  brokerGroups: readonly string[],
+  request: R,
+  ask: (brokerGroup: string) => Promise<BrokerResponse>,
+  onSilentGroup?: OnSilentGroup,
+): Promise<AnswerTo<R>> {
+  const { merge, locate } = BROKER_CALLS.formOf(request).routing;
+  assert(merge !== undefined, 'a request to every group declares its merge');
+  const askLocated = async (brokerGroup: string): Promise<BrokerResponse> => {
+    const part = withNamedHandles(request, await ask(brokerGroup), brokerGroup);
+    return locate?.(part, (items) => items.map((item) => ({ ...item, brokerGroup }))) ?? part;
+  };
+  const [first, ...others] = await partsOf(brokerGroups, askLocated, onSilentGroup);
+  return checkedAnswer(request, others.reduce(merge, first));
 }

@@ -59,7 +59,7 @@ import { attemptMsOf } from './attempt-time.ts';
 import { type BrokerCallClient, BrokerCallFailure } from './broker-call-client.ts';
 import { outcomeOf, summaryOf, troubled, unknownOutcome } from './call-outcome.ts';
 import { Connections } from './connections.ts';
-import { askEvery, type Located } from './every-group.ts';
+import { askEvery, type Located, type OnSilentGroup } from './every-group.ts';
 import { STATUS_TIMEOUT_MS } from './limits.ts';
 import {
   type KnownGroup,
@@ -85,6 +85,8 @@ export interface CallOptions {
   readonly waitOut?: (refusal: BrokerError) => Promise<void> | null;
   /** Allows a node without a leader to answer a read, and is called if one does. Newer data may then be missing. */
   readonly onUnconfirmed?: () => void;
+  /** For reads from all broker groups: allows an answer without those that fail, and is called for each. */
+  readonly onSilentGroup?: OnSilentGroup;
 }
 
 export interface SendOptions extends CallOptions {
@@ -393,7 +395,7 @@ export class MqClient {
         const { issuer, bare } = splitHandle(request, names);
         if (issuer === null && names.length < 2) break;
         const ask = (name: string) => this.askGroup(name, bare, options);
-        return askEvery(issuer === null ? names : [issuer], bare, ask);
+        return askEvery(issuer === null ? names : [issuer], bare, ask, options.onSilentGroup);
       }
       case 'namedGroup': {
         const names = await this.#brokerGroupNames();

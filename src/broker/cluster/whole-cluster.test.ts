@@ -82,6 +82,14 @@ test('what no broker group has is not there, and a group without it is not silen
   deepEqual((await somewhere.askAll(request, 1_000)).silent, []);
 });
 
+test('nothing is called absent while a broker group that may have it is silent', async () => {
+  const cluster = aCluster({ a: 'timeout', b: 'groupNotFound' });
+  await rejects(cluster.askAll({ kind: 'groupDescribe', group: 'x' }, 1_000), {
+    code: 'timeout',
+    message: 'Broker group a: It is timeout',
+  });
+});
+
 test('a broker group that there is not is refused by name', async () => {
   await rejects(aCluster({ b: lags() }).ask('z', ask, 1_000), /There is no broker group z/);
 });

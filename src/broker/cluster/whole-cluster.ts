@@ -3,15 +3,10 @@
  * name servers. Groups that do not answer are listed beside the merged answer of the others.
  */
 import { Term } from '../../base/units.ts';
-import { askEvery, isAbsence } from '../../client/every-group.ts';
+import { askEvery } from '../../client/every-group.ts';
 import type { Clock } from '../../io/clock.ts';
 import { checkedAnswer } from '../../protocol/requests/broker-requests.ts';
-import {
-  type AnswerTo,
-  BrokerError,
-  type BrokerRequest,
-  type BrokerResponse,
-} from '../common/broker-api.ts';
+import { type AnswerTo, BrokerError, type BrokerRequest } from '../common/broker-api.ts';
 import type { Gateway } from './gateway.ts';
 import type { OtherGroups } from './other-groups.ts';
 
@@ -77,32 +72,12 @@ export class WholeCluster {
     if (only !== undefined && more.length === 0) {
       return { answer: await this.ask(only, request, timeoutMs), silent: [] };
     }
-    const outcomes = new Map<string, BrokerResponse | BrokerError>();
-    const ask = async (brokerGroup: string): Promise<void> => {
-      try {
-        outcomes.set(brokerGroup, await this.ask(brokerGroup, request, timeoutMs));
-      } catch (error) {
-        if (!(error instanceof BrokerError)) throw error;
-        outcomes.set(brokerGroup, error);
-      }
-    };
-    await Promise.all(brokerGroups.map(ask));
-    const silent = [...outcomes].flatMap(([brokerGroup, outcome]) =>
-      outcome instanceof BrokerError && !isAbsence(outcome)
-        ? [{ group: brokerGroup, why: outcome.message }]
-        : [],
-    );
-    const asked = brokerGroups.filter(
-      (brokerGroup) => !silent.some((each) => each.group === brokerGroup),
-    );
+    const silent: SilentGroup[] = [];
     const answer = await askEvery(
-      asked.length > 0 ? asked : brokerGroups,
+      brokerGroups,
       request,
-      async (brokerGroup) => {
-        const outcome = outcomes.get(brokerGroup);
-        if (outcome === undefined || outcome instanceof BrokerError) throw outcome;
-        return outcome;
-      },
+      (brokerGroup) => this.ask(brokerGroup, request, timeoutMs),
+      (brokerGroup, { message }) => silent.push({ group: brokerGroup, why: message }),
     );
     return { answer, silent };
   }

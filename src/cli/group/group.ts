@@ -3,8 +3,10 @@
 import { type Command, Option } from 'commander';
 import { ambiguityOf, parseDuration, parseTime } from '../../base/quantities.ts';
 import { groupActivities, groupDetails } from '../../client/activity.ts';
+import { GroupUnclear } from '../../client/admin-client.ts';
 import type { Located } from '../../client/every-group.ts';
 import { BrokerError, type QueueReset, type ResetTarget } from '../../protocol/broker-api.ts';
+import { brokerGroupOption } from '../change/change.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import {
@@ -14,6 +16,7 @@ import {
   type Run,
 } from '../invocation/invocation.ts';
 import { MATCH_OPTION, nameMatcher } from '../invocation/name-pattern.ts';
+import { noteAbsence } from '../invocation/silent-groups.ts';
 import { typedConfirmation } from '../invocation/typed-confirmation.ts';
 import { resetJson, resetText } from './group-output.ts';
 import { groupDeletedJson, groupJson, ownText, policyLines } from './group-policy-output.ts';
@@ -87,6 +90,7 @@ export function addGroupCommand(program: Command, run: Run): Command {
       parseTarget,
     )
     .option('--queue <n>', 'only this queue', parseCount('--queue', 0, QUEUE_ID_MAX))
+    .addOption(brokerGroupOption())
     .option('--dry-run', 'print the new offset of each queue, and change nothing')
     .addHelpText('after', HELP)
     .action((name: string, options: ResetOptions, command: Command) =>
@@ -238,10 +242,10 @@ interface ListOptions {
 const NO_ACTIVITY = { memberCount: 0, lag: 0, lagMs: 0, inFlightCount: 0 };
 
 async function list(invocation: Invocation, { match, sort }: ListOptions): Promise<CliExit> {
-  const { environment, note, output, paint, print, signal } = invocation;
+  const { environment, output, paint, print, viewing } = invocation;
   const client = invocation.client();
-  const all = await client.groupList({ signal });
-  const activities = await groupActivities(client, { signal });
+  const all = await client.groupList(viewing);
+  const activities = await groupActivities(client, viewing);
   const matches = nameMatcher(match);
   const consumerGroups = all
     .filter(({ group: consumerGroup }) => matches(consumerGroup))
@@ -253,16 +257,16 @@ async function list(invocation: Invocation, { match, sort }: ListOptions): Promi
   if (output === 'json') print(lagListJson(consumerGroups));
   else if (consumerGroups.length > 0)
     print(lagListText(consumerGroups, environment.stdout.columns, paint));
-  else if (all.length > 0) note(`no consumer group matches '${match}'`);
-  else note('no consumer group yet; the first poll of one creates it');
+  else if (all.length > 0) noteAbsence(invocation, `no consumer group matches '${match}'`);
+  else noteAbsence(invocation, 'no consumer group yet; the first poll of one creates it');
   return CLI_EXIT.ok;
 }
 
 async function describe(invocation: Invocation, name: string): Promise<CliExit> {
-  const { environment, note, output, paint, print, signal } = invocation;
+  const { environment, note, output, paint, print, viewing } = invocation;
   const client = invocation.client();
-  const consumerGroup = await client.groupDescribe(name, { signal });
-  const details = await groupDetails(client, name, { signal }).catch((error: unknown) => {
+  const consumerGroup = await client.groupDescribe(name, viewing);
+  const details = await groupDetails(client, name, viewing).catch((error: unknown) => {
     if (!(error instanceof BrokerError) || error.code !== 'unsupported') throw error;
     note(`members are not shown: ${error.message}`);
     return null;
@@ -314,6 +318,7 @@ const HELP = `
 Messages from there on are delivered as if for the first time, also those that
 were acknowledged. A reset forward, or to latest, also skips earlier messages
 that are in flight or wait for a retry. A reset back leaves them alone.
+If several broker groups have the topic, --queue also needs --group.
 
 Examples:
   mq-raft group reset-offset billing --topic orders --to earliest --dry-run
@@ -345,13 +350,17 @@ async function reset(
   consumerGroup: string,
   { topic, to: wanted, queue = null, dryRun = false }: ResetOptions,
 ): Promise<CliExit> {
-  const { signal, output, paint } = invocation;
+  const { brokerGroup: named, signal, output, paint } = invocation;
   const client = invocation.client();
   const nowMs = invocation.environment.clock.wallMs();
   const to: ResetTarget =
     wanted.kind === 'ago' ? { kind: 'time', atMs: Math.max(0, nowMs - wanted.agoMs) } : wanted;
   const request = { group: consumerGroup, topic, queueId: queue, to, dryRun: true };
-  const queues = await client.resetOffset(request, { signal });
+  const planned = await client.resetOffset({ ...request, ...named }, { signal });
+  const queues = planned.map((each) => ({ ...each, ...named }));
+  // Each broker group numbers its own queues from 0.
+  const holders = queues.flatMap(({ brokerGroup }) => brokerGroup ?? []);
+  if (queue !== null && holders.length > 1) throw new GroupUnclear(null, holders);
   // Reset each queue to an explicit offset, so that a retry after a lost answer is idempotent.
   const done: Located<QueueReset>[] = [];
   for (const { queueId, to: offset, brokerGroup } of dryRun ? [] : queues) {

@@ -1,4 +1,5 @@
 /** One run of a command: turns the global options into clients, output and settings. */
+
 import type { Command } from 'commander';
 import {
   ambiguityOf,
@@ -8,7 +9,9 @@ import {
   parseTime,
 } from '../../base/quantities.ts';
 import type { AdminClient } from '../../client/admin-client.ts';
+import type { OnSilentGroup } from '../../client/every-group.ts';
 import type { CallOptions, MqClient } from '../../client/mq-client.ts';
+import type { BrokerError } from '../../protocol/broker-api.ts';
 import { type Paint, paintFor, wrap } from '../output/text.ts';
 import { usageError } from './cli-error.ts';
 import { shellWord } from './command-words.ts';
@@ -57,7 +60,11 @@ export interface Invocation {
   /** Options for reads that a node without a leader may answer. The first such answer prints a warning. */
   readonly reading: CallOptions;
   /** Whether such an answer came: the results may be incomplete. */
-  readonly isUnconfirmed: boolean;
+  isUnconfirmed(): boolean;
+  /** Options for reads that only show something, and can do without some broker groups. */
+  readonly viewing: CallOptions;
+  /** The broker groups that such reads lack, with the cause. The command then ends with an error (silent-groups.ts). */
+  readonly silentGroups: ReadonlyMap<string, BrokerError>;
   print(text: string): void;
   note(text: string): void;
 }
@@ -95,11 +102,7 @@ export function openInvocation(
   let client: MqClient | null = null;
   let admin: AdminClient | null = null;
   let reach: Reach | null = null;
-  let isUnconfirmed = false;
-  const onUnconfirmed = (): void => {
-    if (!isUnconfirmed) invocation.note(UNCONFIRMED_WARNING);
-    isUnconfirmed = true;
-  };
+  const gaps = gapsOf(environment.interrupted, (text) => invocation.note(text));
   // Resolved lazily, so that an offline command does not fail on an invalid address.
   const target = (): Reach => {
     reach ??= reachOf(options, environment, invocation.note);
@@ -133,10 +136,7 @@ export function openInvocation(
     timeoutMs,
     hasTimeout: options.timeout !== undefined,
     signal: environment.interrupted,
-    reading: { signal: environment.interrupted, onUnconfirmed },
-    get isUnconfirmed() {
-      return isUnconfirmed;
-    },
+    ...gaps,
     client: () => {
       client ??= environment.openClient(target().target, timeoutMs);
       return client;
@@ -156,6 +156,27 @@ export function openInvocation(
     client?.close();
     admin?.close();
   }
+}
+
+/** Read options that accept incomplete answers, and the record of those that came. */
+function gapsOf(signal: AbortSignal, note: Invocation['note']) {
+  const silentGroups = new Map<string, BrokerError>();
+  let isUnconfirmed = false;
+  const onUnconfirmed = (): void => {
+    if (!isUnconfirmed) note(UNCONFIRMED_WARNING);
+    isUnconfirmed = true;
+  };
+  const onSilentGroup: OnSilentGroup = (brokerGroup, error) => {
+    // A group of an older version has answered. The command decides whether it can do without that part.
+    if (error.code === 'unsupported') throw error;
+    silentGroups.set(brokerGroup, error);
+  };
+  return {
+    reading: { signal, onUnconfirmed },
+    isUnconfirmed: () => isUnconfirmed,
+    viewing: { signal, onSilentGroup },
+    silentGroups,
+  };
 }
 
 interface Reach extends ChosenTarget {

@@ -5,7 +5,7 @@ import type { Invocation } from './invocation.ts';
 
 /** Call it before claiming either. @throws CliError */
 export function requireConfirmed({ environment, isUnconfirmed }: Invocation, what: string): void {
-  if (!isUnconfirmed) return;
+  if (!isUnconfirmed()) return;
   throw new CliError({
     exit: CLI_EXIT.unavailable,
     what,

@@ -178,14 +178,15 @@ function rangeOf(text: string, nowMs: number): Pick<Query, 'fromMs' | 'toMs'> {
   throw usageError(`--time '${text}' ends before it begins`, 'give the earlier time first: 2h..1h');
 }
 
-/** @throws CliError if nothing is found */
+/** @throws CliError if every broker group has answered and nothing is found */
 async function search(
   invocation: Invocation,
   query: Query,
   countMax: number,
 ): Promise<readonly Located<FoundMessage>[]> {
-  const found = await invocation.client().findMessages({ ...query, countMax }, invocation.reading);
-  if (found.length > 0) return found;
+  const { client, reading, silentGroups, viewing } = invocation;
+  const found = await client().findMessages({ ...query, countMax }, { ...reading, ...viewing });
+  if (found.length > 0 || silentGroups.size > 0) return found;
   requireConfirmed(invocation, 'Cannot tell whether there is such a message');
   const { by = 'id or key', id, topic } = query;
   const exit = CLI_EXIT.notFound;

@@ -1,4 +1,5 @@
 /** `mq-raft quota set|list|delete`. */
+
 import { type Command, Option } from 'commander';
 import { ambiguityOf, parseNumber, parseSize } from '../../base/quantities.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
@@ -14,6 +15,7 @@ import {
 import { usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, Run } from '../invocation/invocation.ts';
+import { noteAbsence } from '../invocation/silent-groups.ts';
 import { quotaChangeJson, quotaChangeText, quotaListJson, quotaListText } from './quota-output.ts';
 
 type QuotaOptions = Readonly<Partial<Record<QuotaScope, string>>> & { readonly dryRun?: boolean };
@@ -159,11 +161,11 @@ async function exists(
 }
 
 async function list(invocation: Invocation): Promise<CliExit> {
-  const { environment, output, paint, signal } = invocation;
-  const quotas = await invocation.client().quotas({ signal });
+  const { environment, output, paint, viewing } = invocation;
+  const quotas = await invocation.client().quotas(viewing);
   if (output === 'json') invocation.print(quotaListJson(quotas));
   else if (quotas.length > 0)
     invocation.print(quotaListText(quotas, environment.stdout.columns, paint));
-  else invocation.note(`no quota yet; see: ${environment.program} quota set --help`);
+  else noteAbsence(invocation, `no quota yet; see: ${environment.program} quota set --help`);
   return CLI_EXIT.ok;
 }

@@ -1,4 +1,5 @@
 /** `mq-raft topic create|set|list|describe|delete|purge`. */
+
 import { type Command, Option } from 'commander';
 import { ambiguityOf, parseDuration } from '../../base/quantities.ts';
 import { BrokerError, type TopicDescription } from '../../protocol/broker-api.ts';
@@ -7,6 +8,7 @@ import { usageError } from '../invocation/cli-error.ts';
 import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../invocation/dry-run.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
+import { noteAbsence } from '../invocation/silent-groups.ts';
 import { typedConfirmation } from '../invocation/typed-confirmation.ts';
 import { plural } from '../output/text.ts';
 import {
@@ -396,18 +398,22 @@ function settingsText(topic: TopicDescription, given: Settings): string {
 }
 
 async function listTopics(invocation: Invocation): Promise<CliExit> {
-  const { signal, output, paint, environment } = invocation;
-  const topics = await invocation.client().topicList({ signal });
+  const { viewing, output, paint, environment } = invocation;
+  const topics = await invocation.client().topicList(viewing);
   if (output === 'json') invocation.print(topicListJson(topics));
   else if (topics.length > 0)
     invocation.print(topicListText(topics, environment.stdout.columns, paint));
-  else invocation.note(`no topic yet; create one with: ${environment.program} topic create orders`);
+  else
+    noteAbsence(
+      invocation,
+      `no topic yet; create one with: ${environment.program} topic create orders`,
+    );
   return CLI_EXIT.ok;
 }
 
 async function describeTopic(invocation: Invocation, name: string): Promise<CliExit> {
-  const { signal, output, paint } = invocation;
-  const topic = await invocation.client().topicDescribe(name, { signal });
+  const { viewing, output, paint } = invocation;
+  const topic = await invocation.client().topicDescribe(name, viewing);
   invocation.print(output === 'json' ? topicJson(topic) : topicText(topic, paint));
   return CLI_EXIT.ok;
 }

@@ -1,9 +1,11 @@
 /** `mq-raft transaction list|show|commit|rollback`: messages whose producers have not decided about them. */
+
 import type { Command } from 'commander';
 import type { Decision, OpenTransaction } from '../../protocol/broker-api.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
+import { noteAbsence } from '../invocation/silent-groups.ts';
 import {
   decidedJson,
   decidedText,
@@ -109,13 +111,13 @@ async function list(
   invocation: Invocation,
   { topic = '', parked = false, max }: ListOptions,
 ): Promise<CliExit> {
-  const { signal, output, paint } = invocation;
+  const { viewing, output, paint } = invocation;
   const request = { topic, id: '', onlyParked: parked, countMax: max };
-  const found = await invocation.client().transactionList(request, { signal });
+  const found = await invocation.client().transactionList(request, viewing);
   if (output === 'json') invocation.print(transactionListJson(found));
   else if (found.transactions.length > 0)
     invocation.print(transactionListText(found, invocation.environment.stdout.columns, paint));
-  else invocation.note(parked ? 'no transaction is parked' : 'no transaction is undecided');
+  else noteAbsence(invocation, parked ? 'no transaction is parked' : 'no transaction is undecided');
   return CLI_EXIT.ok;
 }
 

@@ -1,0 +1,71 @@
+import { deepEqual, doesNotMatch, equal, match } from 'node:assert/strict';
+import { test } from 'node:test';
+import { aGroupRoute, MemoryNameServer } from '../../../test/cli/memory-cluster.ts';
+import { answered, failed, MemoryTerminal } from '../../../test/cli/memory-environment.ts';
+import { QueueOffset } from '../../base/units.ts';
+import type { BrokerReply, BrokerRequest } from '../../protocol/broker-api.ts';
+
+type Answer = (request: BrokerRequest) => BrokerReply;
+
+/** Broker group `a` gives the answer, and by default `b` times out. */
+function withSilentGroup(ofA: Answer, ofB: Answer = () => failed('timeout', 'no leader')) {
+  const terminal = new MemoryTerminal((request, address) =>
+    address.startsWith('a') ? ofA(request) : ofB(request),
+  );
+  const routes = ['a', 'b'].map((group) => aGroupRoute([group], { group }));
+  terminal.nameServers[0] = new MemoryNameServer('127.0.0.1:9876', routes);
+  return terminal;
+}
+
+const queues = [{ queueId: 0, minOffset: QueueOffset(0), nextOffset: QueueOffset(3) }];
+const settings = { permission: 6, messageTypes: [1], createdAtMs: 0, minRetentionMs: 0 };
+const topic = { topic: 'orders', queueCount: 1, ...settings, queues };
+
+test('a view shows the groups that answer, names the other, and does not exit with 0', async () => {
+  const terminal = withSilentGroup(() => answered({ kind: 'topicList', topics: [topic] }));
+  equal(await terminal.run('topic', 'list', '-o', 'json'), 6);
+  equal(JSON.parse(terminal.stdout.text).topics.length, 1);
+  match(terminal.stderr.text, /topic list: incomplete, without broker group b\n.*b: .*no leader/s);
+});
+
+const ABSENCES: readonly (readonly [string, BrokerReply])[] = [
+  ['topic list', answered({ kind: 'topicList', topics: [] })],
+  ['topic describe orders', failed('topicNotFound', 'there is none')],
+  ['group describe billing', failed('groupNotFound', 'there is none')],
+  ['message find A-1', answered({ kind: 'messagesFound', messages: [] })],
+  ['message trace A-1', answered({ kind: 'messagesFound', messages: [] })],
+  ['quota list', answered({ kind: 'quotas', quotas: [] })],
+];
+
+for (const [words, reply] of ABSENCES) {
+  test(`${words} claims no absence while a group is silent`, async () => {
+    const terminal = withSilentGroup(() => reply);
+    equal(await terminal.run(...words.split(' ')), 6);
+    equal(terminal.stdout.text, '');
+    match(terminal.stderr.text, /roker group b/);
+    doesNotMatch(terminal.stderr.text, /does not exist|there is none|No message|no \w+ yet/);
+  });
+}
+
+test('a change that depends on a description is not made from a partial one', async () => {
+  const asked = new Set<string>();
+  const terminal = withSilentGroup(({ kind }) => {
+    asked.add(kind);
+    return answered({ kind: 'topic', topic });
+  });
+  equal(await terminal.run('topic', 'delete', 'orders', '--yes'), 6);
+  deepEqual([...asked], ['topicDescribe']);
+});
+
+test('a group that is too old to list members is not a silent one', async () => {
+  const policy = { maxAttempts: 17, fifo: false, createdAtMs: 0, retry: null };
+  const group = { group: 'x', ...policy, queues: [], deadLetterTopic: null, deadLetters: null };
+  const described = answered({ kind: 'group', group });
+  const details = answered({ kind: 'groupDetails', members: [], heads: [], silentNodes: [] });
+  const terminal = withSilentGroup(
+    ({ kind }) => (kind === 'groupDetails' ? details : described),
+    ({ kind }) => (kind === 'groupDetails' ? failed('unsupported', 'too old') : described),
+  );
+  equal(await terminal.run('group', 'describe', 'x'), 0);
+  match(terminal.stderr.text, /^members are not shown: .*too old/);
+});

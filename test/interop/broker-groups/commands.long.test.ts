@@ -1,0 +1,59 @@
+/** The command line on two broker groups, while both work and after one has lost its majority. */
+import { deepEqual, equal, match } from 'node:assert/strict';
+import { test } from 'node:test';
+import { aWorkingDirectory, mqRaft } from '../helpers/dev-process.ts';
+import { owning } from '../helpers/owner.ts';
+import { CODE_OK, rawClient, rawMessage, trySend } from '../helpers/raw-calls.ts';
+import { TwoGroups } from '../helpers/two-groups.ts';
+
+test('commands reach the named group only, and show what remains', { timeout: 170_000 }, () =>
+  owning(async (owner) => {
+    const { a, b, client } = await TwoGroups.start(owner, ['orders']);
+    const cwd = aWorkingDirectory(owner);
+    const run = async (line: string, code: number) => {
+      const end = await mqRaft(owner, cwd, ...line.split(' '), '--namesrv', a.nameServer);
+      equal(end.code, code, `${line}: ${end.stdout}${end.stderr}`);
+      return end;
+    };
+    for (const [name, cluster] of Object.entries({ a, b })) {
+      const raw = rawClient(owner, cluster.nodes[0]!.grpc);
+      for (let at = 0; at < 4; at++) {
+        const message = rawMessage('orders', { messageId: `${name}${at}`, queueId: 0 });
+        equal((await trySend(raw, message)).status?.code, CODE_OK);
+      }
+    }
+    await run('group create billing', 0);
+    const reset = 'group reset-offset billing --topic orders';
+    const moved = async () => {
+      const { queues } = await client.groupDescribe('billing');
+      return queues
+        .filter(({ consumerOffset }) => consumerOffset > 0)
+        .map((queue) => [Reflect.get(queue, 'brokerGroup'), queue.queueId]);
+    };
+
+    const unclear = await run(`${reset} --queue 0 --to latest`, 2);
+    match(unclear.stderr, /there are broker-a, broker-b\n.*--group/);
+    const unknown = await run(`${reset} --queue 0 --to latest --group broker-c`, 11);
+    match(unknown.stderr, /No node of broker group broker-c/);
+    deepEqual(await moved(), []);
+    await run(`${reset} --queue 0 --to latest --group broker-b`, 0);
+    deepEqual(await moved(), [['broker-b', 0]]);
+    await run(`${reset} --queue 0 --to 1 --group broker-a`, 0);
+
+    for (const { nodeId } of b.nodes) await b.kill(nodeId);
+    for (const [line, shown] of [
+      ['topic list', /orders/],
+      ['topic describe orders', /broker-a/],
+      ['group list', /billing/],
+      ['group describe billing', /3 messages to consume/],
+      ['message find a1', /a1/],
+      ['message trace a1', /a1/],
+      ['message find b1', /^$/],
+      ['transaction list', /^$/],
+    ] as const) {
+      const { stdout, stderr } = await run(`${line} --timeout 2s`, 6);
+      match(stdout, shown);
+      match(stderr, /^error: .*: incomplete, without broker group broker-b\n/);
+    }
+  }),
+);
