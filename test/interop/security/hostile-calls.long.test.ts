@@ -53,7 +53,7 @@ suite('hostile calls', { timeout: 120_000 }, () => {
       },
       { name: 'mqraft.Broker', address: raft, requestSizeBytesMax: 32 * MIB },
       { name: 'mqraft.Peer', address: raft, requestSizeBytesMax: 32 * MIB },
-      { name: 'mqraft.NameServer', address: nameServer, requestSizeBytesMax: 4 * MIB },
+      { name: 'mqraft.NameServer', address: nameServer, requestSizeBytesMax: 16 * MIB },
     ];
   });
   after(async () => {
@@ -245,12 +245,12 @@ suite('hostile calls', { timeout: 120_000 }, () => {
       const client = rawClient(owner, nameServer);
       const { register, routes } = serviceDefinition('mqraft.NameServer');
       const node = { cluster: 'evil', group: 'evil', nodeId: 'evil', term: 1, sequence: 1 };
-      const topics = Array.from({ length: 30_001 }, (_, i) => `t${i}`);
+      const topics = Array.from({ length: 120_001 }, (_, i) => `t${i}`);
       const registrations: readonly (readonly [object, number, RegExp])[] = [
         [{ ...node, cluster: '' }, GRPC.INVALID_ARGUMENT, /cluster: 0 characters, not 1 to 512/],
         [{ ...node, nodeId: '../x' }, GRPC.INVALID_ARGUMENT, /'..\/x' is not a short plain word/],
         [{ ...node, storeUuid: 'x'.repeat(513) }, GRPC.INVALID_ARGUMENT, /store_uuid: 513 char/],
-        [{ ...node, topics }, GRPC.RESOURCE_EXHAUSTED, /30001 topics: the limit is 30000/],
+        [{ ...node, topics }, GRPC.RESOURCE_EXHAUSTED, /120001 topics: the limit is 120000/],
       ];
       for (const [registration, code, words] of registrations) {
         const bytes = register!.requestSerialize(registration);
@@ -260,7 +260,7 @@ suite('hostile calls', { timeout: 120_000 }, () => {
       }
       const question = routes!.requestSerialize({ topics });
       const error = await client.callWithBytes(routes!.path, question);
-      match(error?.details ?? '', /30001 topics: the limit is 30000/);
+      match(error?.details ?? '', /120001 topics: the limit is 120000/);
       ok(!hostile.cluster.logOf('namesrv').includes('evil'));
     });
   });
