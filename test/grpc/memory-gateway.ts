@@ -139,6 +139,8 @@ export class MemoryGateway implements BrokerGateway {
       case 'groupList':
       case 'groupUsages':
       case 'groupPrune':
+      case 'queueSeal':
+      case 'queueAdopt':
       case 'topicChange':
       case 'topicPurgePlan':
       case 'topicPurge':

@@ -144,6 +144,13 @@ export class Model {
       case 'groupUse':
         // test/broker/true-lag.test.ts looks at what follows from it.
         return { kind: command.kind };
+      case 'placementPut':
+      case 'brokerGroupPut':
+        return { kind: command.kind };
+      case 'queueSeal':
+        return { kind: 'queuesSealed' };
+      case 'queueAdopt':
+        return { kind: 'queuesAdopted' };
       case 'importAdvance':
         // test/broker/import.test.ts has the model of its rows.
         return { kind: 'importAdvanced' };

@@ -22,6 +22,7 @@ import type {
   RoomReport,
   TopicDescription,
 } from '../common/broker-api.ts';
+import { type BrokerGroups, NO_BROKER_GROUPS } from '../common/broker-groups.ts';
 import { type BrokerCounters, newBrokerCounters } from '../common/counters.ts';
 import type { ForwardTransport } from '../common/forward-transport.ts';
 import type { AskFront, FrontKind } from '../common/front-requests.ts';
@@ -69,6 +70,7 @@ import { TRANSACTION_SETTINGS, type TransactionSettings } from './messages/trans
 import { Capacity, type CapacityRefusal } from './metadata/capacity.ts';
 import { GroupUses } from './metadata/group-uses.ts';
 import { Metadata } from './metadata/metadata.ts';
+import { handOverHandlers } from './placement/hand-over.ts';
 import { consumeHandlers } from './pop/handlers.ts';
 import { InvisibilityRenewer } from './pop/invisibility-renewer.ts';
 import { ReceiveMessage } from './pop/receive-message.ts';
@@ -93,6 +95,8 @@ export interface BrokerOptions {
   /** The `ip:port` written into stored messages. */
   readonly storeHost: string;
   readonly askFront: AskFront;
+  /** Default: no broker group can be reached. */
+  readonly brokerGroups?: () => BrokerGroups;
   /** Seals the secrets of users and signs their tokens. Default: users cannot have secrets. */
   readonly keys?: ClusterKeys | null;
   /** Default: the disk is never full. */
@@ -196,6 +200,7 @@ export class Broker {
       ...accessHandlers(context, options.keys ?? null),
       ...metadataHandlers(context),
       ...purger.handlers(),
+      ...handOverHandlers(context),
     });
     this.#handlers = withListedBodies(this.bodies, withGroupUses(context, handlers));
     replica.onLeadership((leadership) => this.#onLeadership(leadership));
@@ -370,6 +375,7 @@ function openContext(
     subscriptions: new Subscriptions({ clock, counters, onEvent }),
     nodes: new GroupNodes(replica, options.transport ?? null),
     askFront: options.askFront,
+    brokerGroups: options.brokerGroups ?? (() => NO_BROKER_GROUPS),
     bodies: new ReadableBodies(options.expander),
     counters,
     liveNodes: options.liveNodes ?? (() => []),

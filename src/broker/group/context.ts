@@ -4,6 +4,7 @@ import type { Clock } from '../../io/clock.ts';
 import type { Replica } from '../../replica/replica.ts';
 import type { DerivedState } from '../../store/state/derived-state.ts';
 import type { LiveNode } from '../common/broker-api.ts';
+import type { BrokerGroups } from '../common/broker-groups.ts';
 import type { BrokerCounters } from '../common/counters.ts';
 import type { AskFront } from '../common/front-requests.ts';
 import type { ReadableBodies } from '../common/readable-bodies.ts';
@@ -39,6 +40,8 @@ export interface GroupContext extends GroupSettings, WaitingConsumers {
   readonly subscriptions: Subscriptions;
   readonly nodes: GroupNodes;
   readonly askFront: AskFront;
+  /** A function, because the gateway to other broker groups is made after the broker. */
+  readonly brokerGroups: () => BrokerGroups;
   readonly bodies: ReadableBodies;
   readonly counters: BrokerCounters;
   /** The nodes of this broker group that accept clients. */

@@ -2,6 +2,7 @@
 
 import { linkFront } from '../../broker/cluster/front-link.ts';
 import { type RunningRegistration, startRegistration } from '../../broker/cluster/registration.ts';
+import { NO_BROKER_GROUPS } from '../../broker/common/broker-groups.ts';
 import { createGrpcForwardTransport } from '../../broker/common/forward-transport.ts';
 import type { AccessGate } from '../../broker/front/access/access-gate.ts';
 import type { NodeSecurity } from '../../broker/front/access/node-security.ts';
@@ -150,6 +151,7 @@ async function startServices(options: BrokerOptions, tools: ServingTools, late: 
   });
   const forwards = createGrpcForwardTransport();
   const { front, nodes } = openFront(options, new GroupNodes(replica, forwards), tools);
+  let brokerGroups = NO_BROKER_GROUPS;
   const broker = createBroker({
     ...brokerSettings(options, await storeHostOf(options)),
     ...brokerLogging(logger),
@@ -159,6 +161,7 @@ async function startServices(options: BrokerOptions, tools: ServingTools, late: 
     integrity: report,
     transport: forwards,
     askFront: front.answer,
+    brokerGroups: () => brokerGroups,
     keys: access.keys,
     expander: threadExpander(logger),
     liveNodes: () => gateway.local.liveNodes(),
@@ -174,6 +177,7 @@ async function startServices(options: BrokerOptions, tools: ServingTools, late: 
     access,
     peerLinks: tools.transport,
   });
+  brokerGroups = clusterAccess.cluster;
   const admin = startAdmin(options, {
     replica,
     clock,

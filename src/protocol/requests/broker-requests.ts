@@ -61,6 +61,7 @@ import {
   topicPut,
   topicSet,
 } from './metadata.ts';
+import { queueAdopt, queueSeal } from './placement.ts';
 import { recall, receiptHeard, send, sendDrafts, sendEach } from './produce.ts';
 import {
   membersReport,
@@ -144,6 +145,8 @@ const REQUESTS = [
   groupList,
   groupUsages,
   groupPrune,
+  queueSeal,
+  queueAdopt,
   pull,
   offsetGet,
   offsetPut,

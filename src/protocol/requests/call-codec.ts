@@ -29,6 +29,8 @@ import { taskReports } from './task-report.ts';
 
 /** Also bounds the numbers of answers, of which 1 and 2 are `failure` and `notLeader`. */
 const NUMBERS_PER_LEVEL = 100;
+/** Numbers continue at 1000, 2000 and so on, which leaves room for ten levels. */
+const NUMBERS_PER_BLOCK = 1_000;
 
 export type CallOf<Envelope extends Fields, R> = ValueOf<Envelope> & { readonly request: R };
 
@@ -215,6 +217,6 @@ function oneMessage<M extends AnyMessage>(
 }
 
 function tagOf({ number }: { readonly number: number }, level: number): number {
-  assert(number < NUMBERS_PER_LEVEL, 'the numbers above are those of later levels');
+  assert(number % NUMBERS_PER_BLOCK < NUMBERS_PER_LEVEL, 'the others are those of later levels');
   return (number + NUMBERS_PER_LEVEL * (level - FIRST_LEVEL)) * 8 + SIZED;
 }

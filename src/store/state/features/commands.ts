@@ -26,6 +26,9 @@ import { importAdvance } from './imports/import-progress.ts';
 import { liteBegin, liteForget, liteMove, liteSubscribe } from './lite/commands.ts';
 import { groupExclusivePut, topicExpiryPut } from './lite/lite-choices.ts';
 import { advanceLogStart } from './log-start/commands.ts';
+import { brokerGroupPut } from './placement/broker-groups.ts';
+import { queueAdopt, queueSeal } from './placement/own-spans.ts';
+import { placementPut } from './placement/placements.ts';
 import { quotaPut } from './quotas/commands.ts';
 import {
   priorityBegin,
@@ -84,6 +87,10 @@ const DECLARATIONS = [
   userDelete,
   accessRulePut,
   accessRuleTake,
+  placementPut,
+  queueSeal,
+  queueAdopt,
+  brokerGroupPut,
 ] as const;
 
 type Declaration = (typeof DECLARATIONS)[number];

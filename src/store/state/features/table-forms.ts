@@ -30,6 +30,9 @@ import { queueResets } from './consumers/queue-resets.ts';
 import { replays } from './dead-letters/replay-table.ts';
 import { importProgress } from './imports/import-progress.ts';
 import { exclusiveGroups, liteExpiries } from './lite/lite-choices.ts';
+import { brokerGroups } from './placement/broker-groups.ts';
+import { ownSpans } from './placement/own-spans.ts';
+import { closedGroups, placedSpans, placements } from './placement/placements.ts';
 import { orderedTopics } from './topics/ordered-topics.ts';
 import { maxRetentions } from './topics/topic-start.ts';
 
@@ -268,6 +271,11 @@ export const TABLE_FORMS: readonly TableForm[] = [
   hashRuns,
   formerQueues,
   subscribedTopics,
+  placements,
+  placedSpans,
+  closedGroups,
+  ownSpans,
+  brokerGroups,
 ];
 
 export const TABLES = new TableSet(TABLE_FORMS);

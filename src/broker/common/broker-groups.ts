@@ -1,0 +1,20 @@
+/** How the services of one broker group reach the others. */
+import { type AnswerTo, BrokerError, type BrokerRequest } from './broker-api.ts';
+
+export interface BrokerGroups {
+  /** Sorted by name, with this node's own. */
+  readonly groups: readonly string[];
+  /** Only the named broker group answers. @throws BrokerError */
+  ask<R extends BrokerRequest>(
+    brokerGroup: string,
+    request: R,
+    timeoutMs: number,
+  ): Promise<AnswerTo<R>>;
+}
+
+export const NO_BROKER_GROUPS: BrokerGroups = {
+  groups: [],
+  ask: async (brokerGroup) => {
+    throw new BrokerError('timeout', `This node cannot reach broker group ${brokerGroup} yet.`);
+  },
+};

@@ -1,0 +1,78 @@
+/**
+ * Where a topic's queues are (ADR-23).
+ *
+ * A spread topic has queues 0 to n-1 in each broker group. A fixed topic has n queues in the whole cluster. A fixed
+ * queue is a chain of spans, each stored by one broker group; a move ends one span and begins the next.
+ */
+import { field, list, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
+import { listOf } from './call-fields.ts';
+import { answer, defineRequest, type RequestOf } from './define-request.ts';
+
+export const PLACEMENT_LEVEL = 3;
+
+/** It ends where the queue's next span begins. The last one is open, and its broker group owns the queue. */
+export const span = {
+  queueId: field(1, u32),
+  /** Counts the moves of the queue, from 0. */
+  epoch: field(2, u32),
+  brokerGroup: field(3, text),
+  /** The cluster offset of its first message: the offset that clients see, dense over all spans of the queue. */
+  first: field(4, u64),
+};
+
+export const placement = {
+  topic: field(1, text),
+  /** Tells the topic from an earlier one with the same name. Topic numbers cannot: each broker group has its own. */
+  topicId: field(2, text),
+  /** 0: the topic is spread. */
+  fixedCount: field(3, u32),
+  /** The broker name under which classic clients see a fixed topic's queues. It never changes. */
+  home: field(4, text),
+  /** By queue, then by epoch. */
+  spans: field(5, list(span)),
+  /** Broker groups that take no new messages of a spread topic, and pass them on. Sorted. */
+  closed: field(6, listOf(text)),
+};
+
+/** A queue between two owners. */
+export const handOver = {
+  queueId: field(1, u32),
+  /** The epoch of the span that begins. */
+  epoch: field(2, u32),
+  /** The cluster offset at which it begins. */
+  first: field(3, u64),
+};
+
+/** Ends the open spans that have these epochs. A repetition gets the same answer. */
+export const queueSeal = defineRequest('queueSeal', 1010, {
+  needs: 'operator',
+  since: PLACEMENT_LEVEL,
+  fields: {
+    topic: field(1, text),
+    topicId: field(2, text),
+    queues: field(3, list({ queueId: field(1, u32), epoch: field(2, u32) })),
+    to: field(4, text),
+  },
+  answer: answer('queuesSealed', 1010, { handOvers: field(1, list(handOver)) }),
+  routeBy: 'namedGroup',
+});
+
+/** Begins spans with the answer to `queueSeal`. A repetition changes nothing. */
+export const queueAdopt = defineRequest('queueAdopt', 1011, {
+  needs: 'operator',
+  since: PLACEMENT_LEVEL,
+  fields: {
+    topic: field(1, text),
+    topicId: field(2, text),
+    handOvers: field(3, list(handOver)),
+    from: field(4, text),
+  },
+  answer: answer('queuesAdopted', 1011, {}),
+  routeBy: 'namedGroup',
+});
+
+export type Span = ValueOf<typeof span>;
+export type TopicPlacement = ValueOf<typeof placement>;
+export type HandOver = ValueOf<typeof handOver>;
+export type QueueSealRequest = RequestOf<typeof queueSeal>;
+export type QueueAdoptRequest = RequestOf<typeof queueAdopt>;

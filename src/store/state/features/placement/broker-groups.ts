@@ -1,0 +1,43 @@
+/** The catalogue's list of the cluster's broker groups. A retired one keeps its row, so its name and number are never reused. */
+import { PLACEMENT_LEVEL } from '../../../../protocol/requests/placement.ts';
+import { field, flag, text, u32 } from '../../../../protocol/wire/record-fields.ts';
+import { commandFormat } from '../../tables/command-format.ts';
+import { defineTable, flagColumn, textColumn, u32Column } from '../../tables/define-table.ts';
+import { defineCommand } from '../define-command.ts';
+
+export const brokerGroups = defineTable({
+  letter: '4',
+  name: 'broker groups',
+  since: PLACEMENT_LEVEL,
+  topicAt: null,
+  keyColumns: { brokerGroup: textColumn },
+  valueColumns: { number: u32Column, isLeaving: flagColumn, heir: textColumn },
+});
+
+const brokerGroupPutFormat = commandFormat(
+  'brokerGroupPut',
+  183,
+  {
+    brokerGroup: field(1, text),
+    /** From 1. Physical offsets that classic clients see carry it. */
+    number: field(2, u32),
+    /** It is being retired, or has been: nothing new is placed there. */
+    isLeaving: field(3, flag),
+    /** Set when it is retired: the broker group whose nodes answer to its name. */
+    heir: field(4, text),
+  },
+  { since: PLACEMENT_LEVEL },
+);
+
+export interface BrokerGroupPutResult {
+  readonly kind: 'brokerGroupPut';
+}
+
+export const brokerGroupPut = defineCommand(brokerGroupPutFormat, {
+  summary: 'adds a broker group to the cluster, or changes its state',
+  apply: (tables, { brokerGroup, number, isLeaving, heir }): BrokerGroupPutResult => {
+    tables.of(brokerGroups).put({ brokerGroup, number, isLeaving, heir });
+    return { kind: 'brokerGroupPut' };
+  },
+  digest: (words) => words.u32(183),
+});

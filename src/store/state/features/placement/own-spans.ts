@@ -1,0 +1,137 @@
+/**
+ * The spans of fixed queues that this broker group stores. They lie one after the other in the local queue with the same
+ * id, whose offsets stay dense when the queue moves away and back. So only what clients see needs translating.
+ *
+ * Invariant: a queue has at most one open span in the cluster. A span with epoch n + 1 begins only with the hand-over
+ * that the seal of epoch n produced.
+ */
+import { handOver, PLACEMENT_LEVEL, type Span } from '../../../../protocol/requests/placement.ts';
+import { field, list, text, u32 } from '../../../../protocol/wire/record-fields.ts';
+import { commandFormat } from '../../tables/command-format.ts';
+import { defineTable, textColumn, u32Column, u64Column } from '../../tables/define-table.ts';
+import type { Tables } from '../../tables/tables.ts';
+import { defineCommand } from '../define-command.ts';
+
+/** The `localEnd` of an open span. */
+export const OPEN = Number.MAX_SAFE_INTEGER;
+
+export const ownSpans = defineTable({
+  letter: '3',
+  name: 'own spans',
+  since: PLACEMENT_LEVEL,
+  topicAt: 'first',
+  keyColumns: { topicNumber: u32Column, queueId: u32Column, epoch: u32Column },
+  valueColumns: {
+    first: u64Column,
+    localFirst: u64Column,
+    localEnd: u64Column,
+    from: textColumn,
+    to: textColumn,
+  },
+});
+
+export interface OwnSpan {
+  readonly epoch: number;
+  /** The cluster offset of the message at `localFirst`. */
+  readonly first: number;
+  readonly localFirst: number;
+  readonly localEnd: number;
+  /** The broker groups of the spans before and after it. Empty: there is none. */
+  readonly from: string;
+  readonly to: string;
+}
+
+/** By epoch. */
+export function ownSpansOf(tables: Tables, topic: string, queueId: number): readonly OwnSpan[] {
+  const topicNumber = tables.topics.get(topic)?.number ?? 0;
+  return [...tables.of(ownSpans).rows({ topicNumber, queueId })];
+}
+
+/** A local offset before the first span, or in a queue without spans, stays as it is. */
+export function clusterOffsetOf(spans: readonly OwnSpan[], localOffset: number): number {
+  const span = spans.findLast(({ localFirst }) => localFirst <= localOffset);
+  return span === undefined ? localOffset : span.first + localOffset - span.localFirst;
+}
+
+/** The local offset of the first own message at or after the cluster offset. */
+export function localOffsetOf(spans: readonly OwnSpan[], clusterOffset: number): number {
+  const span = spans.findLast(({ first }) => first <= clusterOffset);
+  if (span === undefined) return spans[0]?.localFirst ?? clusterOffset;
+  return Math.min(span.localFirst + clusterOffset - span.first, span.localEnd);
+}
+
+/** A first span takes over what its local queue has, so a topic becomes fixed without a change of offsets. */
+export function beginFirstSpans(
+  tables: Tables,
+  topicNumber: number,
+  spans: readonly Span[],
+  here: string,
+): void {
+  const rows = tables.of(ownSpans);
+  for (const { queueId, epoch, brokerGroup } of spans) {
+    const key = { topicNumber, queueId, epoch };
+    if (epoch > 0 || brokerGroup !== here || rows.get(key) !== null) continue;
+    rows.put({ ...key, first: 0, localFirst: 0, localEnd: OPEN, from: '', to: '' });
+  }
+}
+
+const queueSealFormat = commandFormat(
+  'queueSeal',
+  181,
+  {
+    topic: field(1, text),
+    queues: field(2, list({ queueId: field(1, u32), epoch: field(2, u32) })),
+    to: field(3, text),
+  },
+  { since: PLACEMENT_LEVEL },
+);
+
+export interface QueuesSealedResult {
+  readonly kind: 'queuesSealed';
+}
+
+export const queueSeal = defineCommand(queueSealFormat, {
+  summary: 'ends the open spans of fixed queues at their current offsets',
+  apply: (tables, { topic, queues, to }): QueuesSealedResult => {
+    const topicNumber = tables.topics.get(topic)?.number ?? 0;
+    const rows = tables.of(ownSpans);
+    for (const { queueId, epoch } of queues) {
+      const key = { topicNumber, queueId, epoch };
+      const span = rows.get(key);
+      if (span?.localEnd !== OPEN) continue;
+      rows.put({ ...key, ...span, localEnd: tables.queues.range(topicNumber, queueId).next, to });
+      tables.changes.push({ kind: 'topic', name: topic });
+    }
+    return { kind: 'queuesSealed' };
+  },
+  digest: (words) => words.u32(181),
+});
+
+const queueAdoptFormat = commandFormat(
+  'queueAdopt',
+  182,
+  { topic: field(1, text), handOvers: field(2, list(handOver)), from: field(3, text) },
+  { since: PLACEMENT_LEVEL },
+);
+
+export interface QueuesAdoptedResult {
+  readonly kind: 'queuesAdopted';
+}
+
+export const queueAdopt = defineCommand(queueAdoptFormat, {
+  summary: 'begins spans of fixed queues, unless this broker group has that epoch or a later one',
+  apply: (tables, { topic, handOvers, from }): QueuesAdoptedResult => {
+    const topicNumber = tables.topics.get(topic)?.number;
+    if (topicNumber === undefined) return { kind: 'queuesAdopted' };
+    for (const { queueId, epoch, first } of handOvers) {
+      const last = ownSpansOf(tables, topic, queueId).at(-1);
+      if (last !== undefined && (last.epoch >= epoch || last.localEnd === OPEN)) continue;
+      const localFirst = tables.queues.range(topicNumber, queueId).next;
+      const span = { first, localFirst, localEnd: OPEN, from, to: '' };
+      tables.of(ownSpans).put({ topicNumber, queueId, epoch, ...span });
+      tables.changes.push({ kind: 'topic', name: topic });
+    }
+    return { kind: 'queuesAdopted' };
+  },
+  digest: (words) => words.u32(182),
+});
