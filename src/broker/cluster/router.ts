@@ -8,20 +8,18 @@ import {
   splitHandle,
   withNamedHandles,
 } from '../../protocol/requests/broker-requests.ts';
-import {
-  type AckOutcome,
-  type AckRequest,
-  type AnswerTo,
-  BrokerError,
-  type BrokerErrorCode,
-  type BrokerRequest,
-  type BrokerResponse,
-  type CallContext,
-  type ReceiveRequest,
+import type {
+  AckOutcome,
+  AckRequest,
+  AnswerTo,
+  BrokerRequest,
+  BrokerResponse,
+  CallContext,
+  ReceiveRequest,
 } from '../common/broker-api.ts';
-import { OTHER_GROUPS } from '../common/limits.ts';
 import type { OtherGroups } from './other-groups.ts';
 import { Placement, type PlacementOptions } from './placement.ts';
+import { type PollOptions, pollHolders } from './polls.ts';
 
 /** Asks the broker group of this node. */
 export type AskOwn = (request: BrokerRequest, context: CallContext) => Promise<BrokerResponse>;
@@ -32,9 +30,6 @@ export interface RouterOptions extends PlacementOptions {
   /** Counts polls, so that each begins with a different broker group. */
   readonly nextTurn: () => number;
 }
-
-/** A poll skips a broker group that fails with one of these, and tries the next. */
-const SKIPPED: readonly BrokerErrorCode[] = ['timeout', 'busy', 'quotaExceeded', 'topicNotFound'];
 
 export class Router {
   readonly #options: RouterOptions;
@@ -92,52 +87,9 @@ export class Router {
     });
   }
 
-  /**
-   * A push consumer polls every node that its assignments name. Other consumers may poll one node at a time, and would
-   * wait there while their messages are in another broker group.
-   */
-  async #receive(request: ReceiveRequest, context: CallContext): Promise<BrokerResponse> {
-    const { clock, groupId, nextTurn } = this.#options;
-    if (request.autoRenew && this.#placement.isHere(request.topic))
-      return this.#ask(groupId, request, context);
-    const holders = await this.#placement.holders(request.topic);
-    if (holders.length < 2) return this.#ask(holders[0] ?? groupId, request, context);
-    const turn = nextTurn();
-    const firstAt = turn % holders.length;
-    const inTurn = [...holders.slice(firstAt), ...holders.slice(0, firstAt)];
-    const attemptId = request.attemptId || `${groupId}.${clock.wallMs()}.${turn}`;
-    const endMs = Math.min(clock.monotonicMs() + request.waitMs, context.deadlineAtMonotonicMs);
-    for (let waitMs = 0; ; waitMs = OTHER_GROUPS.pollMs) {
-      const failures: BrokerError[] = [];
-      for (const brokerGroup of inTurn) {
-        const leftMs = Math.max(0, endMs - clock.monotonicMs());
-        const poll = { ...request, attemptId, waitMs: Math.min(waitMs, leftMs) };
-        const found = await this.#poll(brokerGroup, poll, context);
-        if (found instanceof BrokerError) failures.push(found);
-        else if (found.messages.length > 0) return found;
-      }
-      const [failure] = failures;
-      if (failure !== undefined && failures.length === inTurn.length) throw failure;
-      if (clock.monotonicMs() >= endMs) return { kind: 'received', messages: [] };
-    }
-  }
-
-  /** @returns the error, if the poll should go on with the next broker group */
-  async #poll(
-    brokerGroup: string,
-    request: ReceiveRequest,
-    { deadlineAtMonotonicMs, signal }: CallContext,
-  ): Promise<AnswerTo<ReceiveRequest> | BrokerError> {
-    const patienceMs = request.waitMs + OTHER_GROUPS.pollSlackMs;
-    const untilMs = this.#options.clock.monotonicMs() + patienceMs;
-    const context = { signal, deadlineAtMonotonicMs: Math.min(deadlineAtMonotonicMs, untilMs) };
-    try {
-      return await this.#ask(brokerGroup, request, context);
-    } catch (error) {
-      const isSkipped = error instanceof BrokerError && SKIPPED.includes(error.code);
-      if (!isSkipped || signal.aborted) throw error;
-      return error;
-    }
+  #receive(request: ReceiveRequest, context: CallContext): Promise<BrokerResponse> {
+    const ask: PollOptions['ask'] = (...asked) => this.#ask(...asked);
+    return pollHolders({ ...this.#options, placement: this.#placement, ask }, request, context);
   }
 
   async #acknowledge(request: AckRequest, context: CallContext): Promise<BrokerResponse> {
