@@ -12,6 +12,7 @@ import type {
   RoomReport,
   SendReceipt,
 } from '../../src/broker/common/broker-api.ts';
+import type { BrokerGroups } from '../../src/broker/common/broker-groups.ts';
 import type { Meters } from '../../src/broker/common/quota-meters.ts';
 import type { Expander } from '../../src/broker/common/readable-bodies.ts';
 import { stateUpdate } from '../../src/broker/common/views.ts';
@@ -75,6 +76,9 @@ export interface Fixture {
 
 export async function openBroker(
   options: {
+    readonly clock?: ManualClock;
+    readonly groupId?: string;
+    readonly brokerGroups?: () => BrokerGroups;
     readonly autoCreateTopics?: boolean;
     readonly diskRoom?: () => RoomReport;
     readonly onSubscriptionEvent?: (event: SubscriptionEvent) => void;
@@ -98,7 +102,8 @@ export async function openBroker(
 ): Promise<Fixture> {
   const replica = await MemoryReplica.open(options.windowBounds, options.kv);
   const watcher = new LogWatcher(replica);
-  const clock = new ManualClock();
+  replica.groupId = options.groupId ?? replica.groupId;
+  const { clock = new ManualClock() } = options;
   const accessEvents: AccessEvent[] = [];
   const copy = new StateCopy();
   const access = new AccessGate({

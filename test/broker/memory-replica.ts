@@ -49,6 +49,7 @@ export class MemoryReplica implements Replica {
   readonly state: DerivedState;
   readonly log: CommitLog;
   readonly nodeId = NodeId('n1');
+  groupId = 'g';
   /** `auto`: proposals commit at the end of the turn. `held`: when the test says so. */
   commitMode: 'auto' | 'held' = 'auto';
   /** Others lead by now, and this node has not heard of it: nobody confirms its reads. */
@@ -211,7 +212,7 @@ export class MemoryReplica implements Replica {
     return {
       nodeId: this.nodeId,
       clusterId: 'c',
-      groupId: 'g',
+      groupId: this.groupId,
       storeUuid: 'u',
       bootId: this.bootId,
       role: this.#leader === this.nodeId ? 'leader' : 'follower',

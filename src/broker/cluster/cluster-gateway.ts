@@ -5,6 +5,7 @@
 import { assert } from '../../base/assert.ts';
 import type { Clock } from '../../io/clock.ts';
 import { routeOf } from '../../protocol/requests/broker-requests.ts';
+import type { TopicLayout } from '../../protocol/topic-layout.ts';
 import {
   type BrokerCall,
   BrokerError,
@@ -40,6 +41,10 @@ export class ClusterGateway implements Gateway {
 
   get local(): Gateway['local'] {
     return this.#options.own.local;
+  }
+
+  layout(topic: string): TopicLayout | null {
+    return this.#options.own.layout(topic);
   }
 
   get waitingCount(): number {

@@ -15,6 +15,7 @@ import type { NodeId, Term } from '../../base/units.ts';
 import { BrokerCallFailure } from '../../client/broker-call-client.ts';
 import type { Clock } from '../../io/clock.ts';
 import { allowsFollower, BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
+import type { TopicLayout } from '../../protocol/topic-layout.ts';
 import type { NodeAddresses, Replica } from '../../replica/replica.ts';
 import {
   type AckRequest,
@@ -65,6 +66,8 @@ export interface GatewayOptions {
 
 export interface Gateway extends BrokerGateway {
   local: LocalView<TopicDescription>;
+  /** As far as this node has applied its log. */
+  layout(topic: string): TopicLayout | null;
   /** A call that came in over the port for peers and administration. */
   answer(call: BrokerCall, signal: AbortSignal): Promise<BrokerReply>;
   /** Calls that wait for a leader. */
@@ -156,6 +159,10 @@ class GroupGateway implements Gateway {
       takesDrafts: (withAllFields) =>
         replica.state.featureLevel >= (withAllFields ? ALL_DRAFTS_LEVEL : JOINT_LEVEL),
     };
+  }
+
+  layout(topic: string): TopicLayout | null {
+    return this.#options.replica.state.layout(topic);
   }
 
   async makeTopic(topic: string, queueCount: number, context: CallContext): Promise<void> {

@@ -32,6 +32,8 @@ export const placement = {
   spans: field(5, list(span)),
   /** Broker groups that take no new messages of a spread topic, and pass them on. Sorted. */
   closed: field(6, listOf(text)),
+  /** Message groups use this many of the first fixed queues, as they did before the topic became fixed. 0: all. */
+  orderedCount: field(7, u32),
 };
 
 /** A queue between two owners. */

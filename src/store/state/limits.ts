@@ -82,3 +82,6 @@ export const COMPARED_ROWS_PER_TURN = 256;
 export const DIFFERENCES_TOLD_MAX = 10;
 /** Log bytes applied in one turn of the event loop when state is derived again: some milliseconds. */
 export const REDERIVE_READ_SIZE_BYTES = 256 * KIB;
+
+/** Topics whose placement and spans are kept in memory. One with 64 fixed queues takes about 20 KiB. */
+export const LAYOUTS_MAX = 16_384;

@@ -1,8 +1,10 @@
 /** What services read of derived state, by the names of topics and consumer groups. */
 import type { PhysicalOffset, QueueOffset } from '../../base/units.ts';
+import type { TopicLayout } from '../../protocol/topic-layout.ts';
 import { FIRST_LEVEL } from '../../protocol/wire/record-fields.ts';
 import type { PullingView } from './features/consumers/pulling-view.ts';
 import type { HoldsView } from './features/holds/holds-view.ts';
+import { Layouts } from './features/placement/layouts.ts';
 import { orderedTopics } from './features/topics/ordered-topics.ts';
 import { binaryOf, indexedKey } from './kv/key-codec.ts';
 import type { LogStart } from './meta-row.ts';
@@ -32,6 +34,7 @@ export abstract class StateReader {
   abstract readonly holds: HoldsView;
   /** State of consumers that pull. */
   abstract readonly pulling: PullingView;
+  #layouts: Layouts | null = null;
 
   /** Where the broker group has decided that the log begins. */
   get logStart(): LogStart {
@@ -74,6 +77,13 @@ export abstract class StateReader {
 
   topic(name: string): TopicConfig | null {
     return this.tables.topics.get(name)?.config ?? null;
+  }
+
+  /** Cheap enough for each request. null: the topic has no placement, so it is spread and open, or does not exist. */
+  layout(topic: string): TopicLayout | null {
+    const { tables } = this;
+    if (this.#layouts?.tables !== tables) this.#layouts = new Layouts(tables);
+    return this.#layouts.get(topic);
   }
 
   topics(): readonly TopicConfig[] {

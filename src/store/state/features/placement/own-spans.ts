@@ -6,6 +6,7 @@
  * that the seal of epoch n produced.
  */
 import { handOver, PLACEMENT_LEVEL, type Span } from '../../../../protocol/requests/placement.ts';
+import type { OwnSpan } from '../../../../protocol/topic-layout.ts';
 import { field, list, text, u32 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../../tables/define-table.ts';
@@ -30,16 +31,7 @@ export const ownSpans = defineTable({
   },
 });
 
-export interface OwnSpan {
-  readonly epoch: number;
-  /** The cluster offset of the message at `localFirst`. */
-  readonly first: number;
-  readonly localFirst: number;
-  readonly localEnd: number;
-  /** The broker groups of the spans before and after it. Empty: there is none. */
-  readonly from: string;
-  readonly to: string;
-}
+export type { OwnSpan };
 
 /** By epoch. */
 export function ownSpansOf(tables: Tables, topic: string, queueId: number): readonly OwnSpan[] {

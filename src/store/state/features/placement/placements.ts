@@ -21,7 +21,12 @@ export const placements = defineTable({
   since: PLACEMENT_LEVEL,
   topicAt: 'first',
   keyColumns: { topicNumber: u32Column },
-  valueColumns: { topicId: textColumn, fixedCount: u32Column, home: textColumn },
+  valueColumns: {
+    topicId: textColumn,
+    fixedCount: u32Column,
+    orderedCount: u32Column,
+    home: textColumn,
+  },
 });
 
 export const placedSpans = defineTable({
@@ -46,7 +51,7 @@ const placementPutFormat = commandFormat(
   'placementPut',
   180,
   /** `here` names the broker group of this log, which `apply` has no other way to know. */
-  { ...placement, here: field(7, text) },
+  { ...placement, here: field(8, text) },
   { since: PLACEMENT_LEVEL },
 );
 
@@ -59,11 +64,11 @@ export const placementPut = defineCommand(placementPutFormat, {
     'replaces the placement of a topic, and begins the spans of epoch 0 that are placed here',
   apply: (
     tables,
-    { topic, topicId, fixedCount, home, spans, closed, here },
+    { topic, topicId, fixedCount, orderedCount, home, spans, closed, here },
   ): PlacementPutResult => {
     const topicNumber = tables.topics.get(topic)?.number;
     if (topicNumber === undefined) return { kind: 'placementPut' };
-    tables.of(placements).put({ topicNumber, topicId, fixedCount, home });
+    tables.of(placements).put({ topicNumber, topicId, fixedCount, orderedCount, home });
     tables.of(placedSpans).clear({ topicNumber });
     for (const span of spans) tables.of(placedSpans).put({ topicNumber, ...span });
     tables.of(closedGroups).clear({ topicNumber });
