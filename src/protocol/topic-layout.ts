@@ -11,6 +11,8 @@ export interface OwnSpan {
   /** The broker groups of the spans before and after it. Empty: there is none. */
   readonly from: string;
   readonly to: string;
+  /** When it was adopted; 0: it was not, or the time is unknown. */
+  readonly adoptedAtMs: number;
 }
 
 export interface QueueLayout {

@@ -125,7 +125,7 @@ export class Groups {
   }
 
   placementOf(topic: string): TopicPlacement {
-    const spread = { fixedCount: 0, orderedCount: 0, home: '', spans: [], closed: [] };
+    const spread = { fixedCount: 0, orderedCount: 0, home: '', spans: [], closed: [], stopped: [] };
     return this.#placements.get(topic) ?? { topic, topicId: `${topic}.1`, ...spread };
   }
 

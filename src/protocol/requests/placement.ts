@@ -34,6 +34,11 @@ export const placement = {
   closed: field(6, listOf(text)),
   /** Message groups use this many of the first fixed queues, as they did before the topic became fixed. 0: all. */
   orderedCount: field(7, u32),
+  /**
+   * Broker groups that stored messages of the spread topic until this time, when they were closed or the topic became
+   * fixed. For one de-duplication window the others ask them about retries.
+   */
+  stopped: field(8, list({ brokerGroup: field(1, text), atMs: field(2, u64) })),
 };
 
 /** A queue between two owners. */

@@ -29,6 +29,8 @@ const receipt = {
   recallHandle: field(6, optional(text)),
   /** For a duplicate: the born time of the first send. Absent: same time and same connection. */
   firstBornTimestampMs: field(7, optional(u64)),
+  /** Where it is stored, if that is not the broker group that was asked. `recallHandle` then names it already. */
+  brokerGroup: field(9, optional(text)),
 };
 
 /** The receipts of a send, or why it was refused. */
@@ -91,7 +93,9 @@ function withNamedHandles<A extends { readonly receipts: readonly SendReceipt[] 
   name: (handle: string) => string,
 ): A {
   const receipts = sent.receipts.map((each) =>
-    each.recallHandle === undefined ? each : { ...each, recallHandle: name(each.recallHandle) },
+    each.recallHandle === undefined || each.brokerGroup !== undefined
+      ? each
+      : { ...each, recallHandle: name(each.recallHandle) },
   );
   return { ...sent, receipts };
 }

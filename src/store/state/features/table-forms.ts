@@ -32,7 +32,7 @@ import { importProgress } from './imports/import-progress.ts';
 import { exclusiveGroups, liteExpiries } from './lite/lite-choices.ts';
 import { brokerGroups } from './placement/broker-groups.ts';
 import { ownSpans } from './placement/own-spans.ts';
-import { closedGroups, placedSpans, placements } from './placement/placements.ts';
+import { closedGroups, placedSpans, placements, stoppedGroups } from './placement/placements.ts';
 import { orderedTopics } from './topics/ordered-topics.ts';
 import { maxRetentions } from './topics/topic-start.ts';
 
@@ -274,6 +274,7 @@ export const TABLE_FORMS: readonly TableForm[] = [
   placements,
   placedSpans,
   closedGroups,
+  stoppedGroups,
   ownSpans,
   brokerGroups,
 ];

@@ -5,9 +5,10 @@
  * Invariant: a queue has at most one open span in the cluster. A span with epoch n + 1 begins only with the hand-over
  * that the seal of epoch n produced.
  */
+import { optional } from '../../../../protocol/requests/call-fields.ts';
 import { handOver, PLACEMENT_LEVEL, type Span } from '../../../../protocol/requests/placement.ts';
 import type { OwnSpan } from '../../../../protocol/topic-layout.ts';
-import { field, list, text, u32 } from '../../../../protocol/wire/record-fields.ts';
+import { field, list, text, u32, u64 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, textColumn, u32Column, u64Column } from '../../tables/define-table.ts';
 import type { Tables } from '../../tables/tables.ts';
@@ -28,6 +29,7 @@ export const ownSpans = defineTable({
     localEnd: u64Column,
     from: textColumn,
     to: textColumn,
+    adoptedAtMs: u64Column,
   },
 });
 
@@ -52,7 +54,10 @@ export function localOffsetOf(spans: readonly OwnSpan[], clusterOffset: number):
   return Math.min(span.localFirst + clusterOffset - span.first, span.localEnd);
 }
 
-/** A first span takes over what its local queue has, so a topic becomes fixed without a change of offsets. */
+/**
+ * A first span takes over what its local queue has, so a topic becomes fixed without a change of offsets. If the queue
+ * has moved on already, this log was restored to an earlier time, and the span is sealed at once.
+ */
 export function beginFirstSpans(
   tables: Tables,
   topicNumber: number,
@@ -60,10 +65,13 @@ export function beginFirstSpans(
   here: string,
 ): void {
   const rows = tables.of(ownSpans);
-  for (const { queueId, epoch, brokerGroup } of spans) {
-    const key = { topicNumber, queueId, epoch };
-    if (epoch > 0 || brokerGroup !== here || rows.get(key) !== null) continue;
-    rows.put({ ...key, first: 0, localFirst: 0, localEnd: OPEN, from: '', to: '' });
+  for (const [at, { queueId, epoch, brokerGroup }] of spans.entries()) {
+    if (epoch > 0 || brokerGroup !== here) continue;
+    if ([...rows.rows({ topicNumber, queueId })].length > 0) continue;
+    const next = spans[at + 1]?.queueId === queueId ? spans[at + 1] : undefined;
+    const localEnd = next === undefined ? OPEN : tables.queues.range(topicNumber, queueId).next;
+    const span = { first: 0, localFirst: 0, localEnd, from: '', to: next?.brokerGroup ?? '' };
+    rows.put({ topicNumber, queueId, epoch, ...span, adoptedAtMs: 0 });
   }
 }
 
@@ -102,7 +110,12 @@ export const queueSeal = defineCommand(queueSealFormat, {
 const queueAdoptFormat = commandFormat(
   'queueAdopt',
   182,
-  { topic: field(1, text), handOvers: field(2, list(handOver)), from: field(3, text) },
+  {
+    topic: field(1, text),
+    handOvers: field(2, list(handOver)),
+    from: field(3, text),
+    atMs: field(4, optional(u64)),
+  },
   { since: PLACEMENT_LEVEL },
 );
 
@@ -112,14 +125,14 @@ export interface QueuesAdoptedResult {
 
 export const queueAdopt = defineCommand(queueAdoptFormat, {
   summary: 'begins spans of fixed queues, unless this broker group has that epoch or a later one',
-  apply: (tables, { topic, handOvers, from }): QueuesAdoptedResult => {
+  apply: (tables, { topic, handOvers, from, atMs = 0 }): QueuesAdoptedResult => {
     const topicNumber = tables.topics.get(topic)?.number;
     if (topicNumber === undefined) return { kind: 'queuesAdopted' };
     for (const { queueId, epoch, first } of handOvers) {
       const last = ownSpansOf(tables, topic, queueId).at(-1);
       if (last !== undefined && (last.epoch >= epoch || last.localEnd === OPEN)) continue;
       const localFirst = tables.queues.range(topicNumber, queueId).next;
-      const span = { first, localFirst, localEnd: OPEN, from, to: '' };
+      const span = { first, localFirst, localEnd: OPEN, from, to: '', adoptedAtMs: atMs };
       tables.of(ownSpans).put({ topicNumber, queueId, epoch, ...span });
       tables.changes.push({ kind: 'topic', name: topic });
     }

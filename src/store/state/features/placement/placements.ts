@@ -47,11 +47,20 @@ export const closedGroups = defineTable({
   valueColumns: {},
 });
 
+export const stoppedGroups = defineTable({
+  letter: '8',
+  name: 'stopped broker groups',
+  since: PLACEMENT_LEVEL,
+  topicAt: 'first',
+  keyColumns: { topicNumber: u32Column, brokerGroup: textColumn },
+  valueColumns: { atMs: u64Column },
+});
+
 const placementPutFormat = commandFormat(
   'placementPut',
   180,
   /** `here` names the broker group of this log, which `apply` has no other way to know. */
-  { ...placement, here: field(8, text) },
+  { ...placement, here: field(9, text) },
   { since: PLACEMENT_LEVEL },
 );
 
@@ -64,7 +73,7 @@ export const placementPut = defineCommand(placementPutFormat, {
     'replaces the placement of a topic, and begins the spans of epoch 0 that are placed here',
   apply: (
     tables,
-    { topic, topicId, fixedCount, orderedCount, home, spans, closed, here },
+    { topic, topicId, fixedCount, orderedCount, home, spans, closed, stopped, here },
   ): PlacementPutResult => {
     const topicNumber = tables.topics.get(topic)?.number;
     if (topicNumber === undefined) return { kind: 'placementPut' };
@@ -73,6 +82,8 @@ export const placementPut = defineCommand(placementPutFormat, {
     for (const span of spans) tables.of(placedSpans).put({ topicNumber, ...span });
     tables.of(closedGroups).clear({ topicNumber });
     for (const brokerGroup of closed) tables.of(closedGroups).put({ topicNumber, brokerGroup });
+    tables.of(stoppedGroups).clear({ topicNumber });
+    for (const each of stopped) tables.of(stoppedGroups).put({ topicNumber, ...each });
     beginFirstSpans(tables, topicNumber, spans, here);
     tables.changes.push({ kind: 'topic', name: topic });
     return { kind: 'placementPut' };
@@ -89,5 +100,8 @@ export function placementOf(tables: Tables, topic: string): TopicPlacement | nul
     ({ queueId, epoch, brokerGroup, first }) => ({ queueId, epoch, brokerGroup, first }),
   );
   const closed = [...tables.of(closedGroups).rows({ topicNumber })].map((each) => each.brokerGroup);
-  return { topic, ...row, spans, closed: closed.sort() };
+  const stopped = [...tables.of(stoppedGroups).rows({ topicNumber })].map(
+    ({ brokerGroup, atMs }) => ({ brokerGroup, atMs }),
+  );
+  return { topic, ...row, spans, closed: closed.sort(), stopped };
 }
