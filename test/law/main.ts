@@ -4,10 +4,13 @@
  *     node dist/test/law/main.js [--minutes N] [--from S] [--keep-going]   until the time is up
  *     node dist/test/law/main.js --seed S                                  the replay line of a failure
  *
+ * Each seed runs with one broker group and with several, unless --groups is `one` or `several`.
  * --only and --without take names of features, with commas between them. Exit code 1 after a violation.
  */
 import { parseArgs } from 'node:util';
-import { MARKS, NAMES } from './features/all.ts';
+import { CLUSTER_MARKS, CLUSTER_NAMES, MARKS, NAMES } from './features/all.ts';
+import { SEVERAL_GROUPS } from './features/several-groups.ts';
+import { linesAbout } from './model/story.ts';
 import { featuresOf, reportOf, runSeed } from './run.ts';
 
 const MINUTE_MS = 60_000;
@@ -17,6 +20,8 @@ const { values: options } = parseArgs({
     minutes: { type: 'string', default: '1' },
     from: { type: 'string' },
     seed: { type: 'string' },
+    groups: { type: 'string' },
+    story: { type: 'string' },
     only: { type: 'string' },
     without: { type: 'string' },
     'keep-going': { type: 'boolean', default: false },
@@ -27,9 +32,17 @@ process.exitCode = await main();
 
 async function main(): Promise<number> {
   const [only, without] = [options.only?.split(','), options.without?.split(',')];
-  const unknown = [...(only ?? []), ...(without ?? [])].find((name) => !NAMES.includes(name));
+  const names = [...NAMES, ...CLUSTER_NAMES];
+  const unknown = [...(only ?? []), ...(without ?? [])].find((name) => !names.includes(name));
   if (unknown !== undefined) {
-    console.error(`There is no feature "${unknown}". Choose among: ${NAMES.join(',')}`);
+    console.error(`There is no feature "${unknown}". Choose among: ${names.join(',')}`);
+    return 2;
+  }
+  const groups =
+    only === undefined ? options.groups : only.includes(SEVERAL_GROUPS) ? 'several' : 'one';
+  const sizes = ['one', 'several'].filter((each) => (groups ?? each) === each);
+  if (sizes.length === 0) {
+    console.error('--groups is "one" or "several".');
     return 2;
   }
   // Another stretch of seeds in every run; the number is printed and can be given with --from.
@@ -39,24 +52,26 @@ async function main(): Promise<number> {
   const failedRuns = new Map<string, number>();
   let [seed, sendCount] = [firstSeed, 0];
   for (; ; seed++) {
-    const chosen =
-      without === undefined
-        ? only
-        : (only ?? featuresOf(seed)).filter((name) => !without.includes(name));
-    const result = await runSeed(seed, chosen === undefined ? {} : { only: chosen });
-    const kinds = new Set(result.ledger.violations.map(({ kind }) => kind));
-    sendCount += result.ledger.sends.length;
-    for (const mark of result.marks.keys()) reached.add(mark);
-    for (const kind of kinds) failedRuns.set(kind, (failedRuns.get(kind) ?? 0) + 1);
-    if (kinds.size > 0) console.log(reportOf(result, chosen));
-    if (options.seed !== undefined)
-      console.log(`digest ${result.digest}, features: ${chosen ?? featuresOf(seed)}`);
-    const isStopped = options.seed !== undefined || (kinds.size > 0 && !options['keep-going']);
+    for (const size of sizes) {
+      const all = only ?? featuresOf(seed, size === 'several');
+      const features = all.filter((name) => without?.includes(name) !== true);
+      const result = await runSeed(seed, { only: features });
+      const kinds = new Set(result.ledger.violations.map(({ kind }) => kind));
+      sendCount += result.ledger.sends.length;
+      for (const mark of result.marks.keys()) reached.add(mark);
+      for (const kind of kinds) failedRuns.set(kind, (failedRuns.get(kind) ?? 0) + 1);
+      if (kinds.size > 0) console.log(reportOf(result, (only ?? without) && features));
+      if (options.story !== undefined) console.log(linesAbout(result.ledger, options.story));
+      if (options.seed !== undefined)
+        console.log(`digest ${result.digest}, ${result.eventCount} events, features: ${features}`);
+    }
+    const isStopped = options.seed !== undefined || (failedRuns.size > 0 && !options['keep-going']);
     if (isStopped || performance.now() >= untilMs) break;
   }
   console.log(`seeds ${firstSeed} to ${seed}: ${sendCount} messages`);
   for (const [kind, count] of failedRuns) console.log(`${kind} in ${count} runs`);
-  const missed = MARKS.filter((mark) => !reached.has(mark));
+  const wanted = [...MARKS, ...(sizes.includes('several') ? CLUSTER_MARKS : [])];
+  const missed = wanted.filter((mark) => !reached.has(mark));
   if (options.seed === undefined && missed.length > 0)
     console.log(`not reached: ${missed.join(', ')}`);
   return failedRuns.size === 0 ? 0 : 1;

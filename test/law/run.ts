@@ -1,13 +1,18 @@
 /** One run: features act at random, then faults stop and consumers work until nothing is owed, then the law is checked. */
 import { createHash } from 'node:crypto';
+import { OTHER_GROUPS } from '../../src/broker/common/limits.ts';
 import { Prng } from '../prng.ts';
 import { setRealTimeTrap } from '../stack/real-time-trap.ts';
-import { FEATURES, NAMES } from './features/all.ts';
+import { CLUSTER_NAMES, FEATURES, NAMES } from './features/all.ts';
 import type { Feature, Stage } from './features/feature.ts';
+import { SEVERAL_GROUPS } from './features/several-groups.ts';
 import type { Violation } from './model/facts.ts';
+import { judgeFixedQueues } from './model/fixed-queues.ts';
 import { judgeLag } from './model/lag.ts';
 import { entriesOf, judgeMessages } from './model/law.ts';
 import type { Ledger } from './model/ledger.ts';
+import { judgeOrder } from './model/order.ts';
+import { judgeRefusals } from './model/refusals.ts';
 import { storyOf } from './model/story.ts';
 import { openStage } from './stage.ts';
 import { NO_BUG, type Plant } from './world/broker-node.ts';
@@ -20,15 +25,20 @@ const QUIET_MS_MAX = 200_000;
 const DRAIN_MS_MAX = 10 * MINUTE_MS;
 /** What was excluded, and must not come, has this time to come. */
 const DRAIN_MS_MIN = 40_000;
+/** Several times what a run needs. */
+const EVENTS_MAX = { one: 40_000, several: 400_000 };
 
 export interface RunOptions {
   /** Left out: the seed chooses. */
   readonly only?: readonly string[];
+  /** Counts only where the seed chooses. */
+  readonly hasSeveral?: boolean;
   readonly plant?: Plant;
 }
 
 export interface RunResult {
   readonly seed: number;
+  readonly hasSeveral: boolean;
   readonly ledger: Ledger;
   readonly marks: ReadonlyMap<string, number>;
   /** Equal for equal runs. */
@@ -37,22 +47,27 @@ export interface RunResult {
 }
 
 /** Every fourth seed has everything. The others leave things out, so that a fault or a decision does not hide a loss. */
-export function featuresOf(seed: number): readonly string[] {
+export function featuresOf(seed: number, hasSeveral = false): readonly string[] {
   const share = [4, 3, 2, 3][seed % 4]!;
-  return NAMES.filter((name) => new Prng(seed, name).chance(share, 4));
+  return [...NAMES, ...(hasSeveral ? CLUSTER_NAMES : [])].filter(
+    (name) => name === SEVERAL_GROUPS || new Prng(seed, name).chance(share, 4),
+  );
 }
 
 export async function runSeed(seed: number, options: RunOptions = {}): Promise<RunResult> {
   const marks = new Map<string, number>();
   const saw = (mark: string): void => void marks.set(mark, (marks.get(mark) ?? 0) + 1);
-  const features = new Set(options.only ?? featuresOf(seed));
+  const features = new Set(options.only ?? featuresOf(seed, options.hasSeveral));
   const stage = await openStage({ seed, features, saw, plant: options.plant ?? NO_BUG });
-  const { ledger, brokers } = stage;
-  const { onBug } = brokers.options;
+  const { cluster, ledger } = stage;
+  const {
+    hasSeveral,
+    options: { onBug },
+  } = cluster;
   process.on('unhandledRejection', onBug);
   const removeTrap = setRealTimeTrap(onBug);
   try {
-    await stage.timeline.runUntil(play(stage, seed));
+    await stage.timeline.runUntil(play(stage, seed), EVENTS_MAX[hasSeveral ? 'several' : 'one']);
   } catch (error) {
     onBug(error);
   } finally {
@@ -63,6 +78,7 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
   const told = JSON.stringify([ledger.events, ledger.sends.map(({ story }) => story)]);
   return {
     seed,
+    hasSeveral,
     ledger,
     marks,
     eventCount: stage.timeline.eventCount,
@@ -72,6 +88,8 @@ export async function runSeed(seed: number, options: RunOptions = {}): Promise<R
 
 async function play(stage: Stage, seed: number): Promise<void> {
   const { groups, ledger, operator, random, timeline } = stage;
+  // The broker groups find each other.
+  if (stage.cluster.hasSeveral) await timeline.sleep(OTHER_GROUPS.lookPeriodMs + 1_000);
   for (const topic of TOPICS) await operator.createTopic(topic);
   for (const group of groups) await operator.createGroup(group);
   for (const group of groups) {
@@ -106,6 +124,9 @@ async function play(stage: Stage, seed: number): Promise<void> {
     if (ledger.nowMs() - fromMs < (isDone ? DRAIN_MS_MIN : patienceMs)) continue;
     judgeMessages(ledger, listedMs);
     judgeLag(ledger);
+    judgeOrder(ledger);
+    judgeFixedQueues(ledger);
+    judgeRefusals(ledger);
     return;
   }
 }
@@ -143,10 +164,16 @@ async function audit({ groups, ledger, operator, timeline }: Stage) {
 }
 
 /** The first violation of each kind, and the command that shows them again. */
-export function reportOf({ ledger, seed }: RunResult, only?: readonly string[]): string {
+export function reportOf(
+  { hasSeveral, ledger, seed }: RunResult,
+  only?: readonly string[],
+): string {
   const firsts = new Map<Violation['kind'], Violation>();
   for (const each of ledger.violations.toReversed()) firsts.set(each.kind, each);
-  const chosen = only === undefined ? '' : ` --only '${only.join(',')}'`;
+  const chosen =
+    only === undefined
+      ? ` --groups ${hasSeveral ? 'several' : 'one'}`
+      : ` --only '${only.join(',')}'`;
   return [
     ...[...firsts.values()].map((violation) => storyOf(ledger, violation)),
     `FAILED ${[...firsts.keys()].join(' ')}: npm run sim:law -- --seed ${seed}${chosen}`,

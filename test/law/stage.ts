@@ -10,9 +10,11 @@ import { Operator } from './clients/operator.ts';
 import { Program } from './clients/program.ts';
 import { CONSUMER_KINDS } from './features/consumers.ts';
 import type { Stage } from './features/feature.ts';
+import { SEVERAL_GROUPS } from './features/several-groups.ts';
 import { Ledger } from './model/ledger.ts';
-import { BrokerGroup } from './world/broker-group.ts';
 import type { Plant } from './world/broker-node.ts';
+import { Cluster, type GroupLogs } from './world/cluster.ts';
+import { GROUP_NAMES } from './world/names.ts';
 import { Timeline } from './world/timeline.ts';
 import type { World } from './world/world.ts';
 
@@ -27,15 +29,19 @@ export interface StageOptions {
 }
 
 export async function openStage({ seed, features, plant, saw }: StageOptions): Promise<Stage> {
-  const log = await MemoryReplica.open();
-  const copy = features.has('follower reads') ? await MemoryReplica.open() : null;
-  log.lead();
-  await log.raiseLevel(log.state.featureLevelMax);
+  const hasSeveral = features.has(SEVERAL_GROUPS);
+  const logs: GroupLogs[] = [];
+  while (logs.length < (hasSeveral ? GROUP_NAMES.length : 1))
+    logs.push(await openLogs(features.has('follower reads')));
   const [timeline, random] = [new Timeline(), new Prng(seed, 'world')];
   const ledger = new Ledger(() => timeline.monotonicMs());
   const onBug = (error: unknown): void =>
     ledger.violate('crash', String(error instanceof Error ? error.stack : error), null, null);
   const autoCreateTopics = random.chance(1, 2);
+  const cluster = new Cluster({ timeline, random, logs, autoCreateTopics, plant, saw, onBug });
+  // A cluster that grows may begin as a lone group.
+  const firstCount = hasSeveral ? (features.has('group added') ? 1 : 2) + random.below(2) : 1;
+  while (cluster.groups.length < firstCount) cluster.add();
   const world: World = {
     timeline,
     random,
@@ -44,7 +50,7 @@ export async function openStage({ seed, features, plant, saw }: StageOptions): P
     programs: new Set(),
     troubleMs: new Map(),
     isCalm: false,
-    brokers: new BrokerGroup({ timeline, random, log, copy, autoCreateTopics, plant, saw, onBug }),
+    cluster,
     calmMs: CALM_MS,
     has: (feature) => features.has(feature),
     spawn: (work) => void work().catch(onBug),
@@ -61,6 +67,14 @@ export async function openStage({ seed, features, plant, saw }: StageOptions): P
     ),
     operator: new Operator(world),
   });
+}
+
+async function openLogs(hasCopy: boolean): Promise<GroupLogs> {
+  const log = await MemoryReplica.open();
+  const copy = hasCopy ? await MemoryReplica.open() : null;
+  log.lead();
+  await log.raiseLevel(log.state.featureLevelMax);
+  return { log, copy };
 }
 
 function kindsOfGroup({ has, random, saw }: World): readonly ConsumerKind[] {

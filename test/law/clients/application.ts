@@ -37,7 +37,9 @@ export function receive(
   const { ledger } = program.world;
   const delivery = ledger.received(reader, stamp, place, askedMs);
   const from =
-    place === null ? 'its retry topic' : `queue ${place.queueId} at ${place.queueOffset}`;
+    place === null
+      ? 'its retry topic'
+      : `queue ${place.queueId} of ${place.brokerGroup} at ${place.queueOffset}`;
   if (delivery !== null)
     ledger.tell(delivery.send, `${reader.name} (${program.host}) gets it from ${from}`);
   return delivery;

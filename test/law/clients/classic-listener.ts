@@ -2,6 +2,7 @@
 import type { StoredMessage } from '../../../src/protocol/message/message-record.ts';
 import type { Send } from '../model/facts.ts';
 import type { Delivery } from '../model/ledger.ts';
+import { groupOfStoreHost } from '../world/names.ts';
 import { TOPICS } from '../world/world.ts';
 import { consume, type Member, receive } from './application.ts';
 import { type ClassicMessage, isRetry, receivedMessage } from './classic-message.ts';
@@ -14,6 +15,8 @@ const LAPS_MAX = 5;
 export const SUBSCRIPTION_VERSION = 1;
 
 export interface Received {
+  /** Of the queue that it came from. */
+  readonly brokerName: string;
   readonly record: StoredMessage;
   readonly message: ClassicMessage;
   readonly delivery: Delivery;
@@ -33,6 +36,8 @@ export class ClassicListener {
     this.producer = new ClassicProducer(this.wire, 'forwarders');
     const hasRetries = !reader.isBroadcasting && consumeType !== 'CONSUME_ACTIVELY';
     this.topics = [...reader.topics, ...(hasRetries ? [`%RETRY%${reader.group}`] : [])];
+    // The client asks for its routes before its first heartbeat.
+    for (const topic of this.topics) this.wire.routes.brokerNames(topic);
     this.wire.consumerData.push({
       groupName: reader.group,
       consumeType,
@@ -47,14 +52,19 @@ export class ClassicListener {
     });
   }
 
-  receive(records: readonly StoredMessage[], askedMs: number): readonly Received[] {
+  receive(
+    records: readonly StoredMessage[],
+    brokerName: string,
+    askedMs: number,
+  ): readonly Received[] {
     return records.flatMap((record) => {
       const { bornTimestampMs: bornMs, queueId, queueOffset } = record;
       const message = receivedMessage(record);
       const stamp = { topic: message.topic, token: message.contents.token, bornMs };
-      const place = isRetry(record) ? null : { queueId, queueOffset };
+      const brokerGroup = groupOfStoreHost(record.storeHost);
+      const place = isRetry(record) ? null : { brokerGroup, queueId, queueOffset };
       const delivery = receive(this.member, stamp, place, askedMs);
-      return delivery === null ? [] : { record, message, delivery };
+      return delivery === null ? [] : { brokerName, record, message, delivery };
     });
   }
 

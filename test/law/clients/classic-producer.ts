@@ -1,8 +1,9 @@
 /** `DefaultMQProducer` and `TransactionMQProducer` of the Java client. */
+import type { NodeId } from '../../../src/base/units.ts';
 import { REQUEST_CODE as REQUEST } from '../../../src/protocol/remoting/codes.ts';
 import type { Frame } from '../../../src/protocol/remoting/frame.ts';
 import type { Send } from '../model/facts.ts';
-import { BROKER_NAME } from '../world/broker-node.ts';
+import { groupOfNode } from '../world/names.ts';
 import { bodyOf, CODECS } from './bodies.ts';
 import {
   batchBody,
@@ -11,6 +12,7 @@ import {
   receivedMessage,
   recordsIn,
 } from './classic-message.ts';
+import type { MessageQueue } from './classic-routes.ts';
 import { CALL_MS, type ClassicWire, type Fields } from './classic-wire.ts';
 import { answerCheck, type Outcome } from './transactions.ts';
 
@@ -21,7 +23,9 @@ const DECISIONS = { commit: 8, rollback: 12, open: 0 } as const;
 
 export interface SendOptions {
   /** `send(message, queue)`: the client does not try again. */
-  readonly queueId?: number;
+  readonly queue?: MessageQueue;
+  /** By which a selector has chosen the queue. */
+  readonly key?: string;
   /** What the application has asked for; the properties say it to the broker. */
   readonly delayMs?: number;
   readonly isTransaction?: boolean;
@@ -31,6 +35,8 @@ export interface Receipt {
   readonly sends: readonly Send[];
   /** null: the application got an exception. */
   readonly answer: Frame | null;
+  /** Of the last try. */
+  readonly brokerName: string;
 }
 
 export class ClassicProducer {
@@ -42,7 +48,7 @@ export class ClassicProducer {
     this.wire = wire;
     this.group = group;
     wire.producerGroups.add(group);
-    wire.handlers.set(REQUEST.checkTransactionState, (request) => this.#check(request));
+    wire.handlers.set(REQUEST.checkTransactionState, (...asked) => this.#check(...asked));
   }
 
   /** Several messages go as a batch. */
@@ -50,7 +56,7 @@ export class ClassicProducer {
     const { host, world } = this.wire.program;
     const { ledger } = world;
     const sends = messages.map((message) => this.#sendOf(message, options));
-    const answer = await this.#tries(messages, sends, options.queueId, {});
+    const { answer, brokerName } = await this.#tries(messages, sends, options.queue, {});
     for (const [at, send] of sends.entries()) {
       const queue = `queue ${answer?.fields.get('queueId')} at ${answer?.fields.get('queueOffset')}`;
       ledger.tell(
@@ -61,27 +67,36 @@ export class ClassicProducer {
       messages[at]!.unanswered = null;
       send.okMs = ledger.nowMs();
       send.mayBeRepetition = this.#mayBeRepetition(send);
+      const [queueId = 0, first = 0] = ['queueId', 'queueOffset'].map((name) =>
+        Number(answer.fields.get(name)),
+      );
+      if (at === 0) send.receipt = { queueId, queueOffset: first };
     }
-    return { sends, answer };
+    return { sends, answer, brokerName };
   }
 
   /** What a consumer does that cannot give a message back, or has used up its attempts. */
   async sendToRetryTopic(message: ClassicMessage, send: Send, counts: Fields): Promise<boolean> {
-    return (await this.#tries([message], [send], undefined, counts)) !== null;
+    return (await this.#tries([message], [send], undefined, counts)).answer !== null;
   }
 
-  endTransaction(topic: string, transactionId: string, outcome: Outcome): void {
+  endTransaction(topic: string, transactionId: string, outcome: Outcome, to: NodeId | null): void {
     const fields = { producerGroup: this.group, topic, transactionId };
     const commitOrRollback = DECISIONS[outcome];
-    void this.wire.ask(REQUEST.endTransaction, { ...fields, commitOrRollback }, { timeoutMs: 0 });
+    void this.wire.ask(
+      REQUEST.endTransaction,
+      { ...fields, commitOrRollback },
+      { to, timeoutMs: 0 },
+    );
   }
 
-  #sendOf(message: ClassicMessage, { delayMs, isTransaction = false }: SendOptions): Send {
+  #sendOf(message: ClassicMessage, { delayMs, isTransaction = false, key }: SendOptions): Send {
     const { host, world } = this.wire.program;
     const send = message.unanswered ?? world.ledger.begin(message.topic, message.contents);
     if (message.unanswered !== null) send.isSingle = false;
     message.unanswered = send;
     SENDERS.set(send, host);
+    if (key !== undefined) send.key = { name: key, by: 'selector' };
     if (delayMs !== undefined) send.dueMs ??= world.ledger.nowMs() + delayMs;
     if (isTransaction) send.transaction = { outcome: 'open', atMs: world.ledger.nowMs() };
     return send;
@@ -100,23 +115,25 @@ export class ClassicProducer {
   async #tries(
     messages: readonly ClassicMessage[],
     sends: readonly Send[],
-    chosenQueueId: number | undefined,
+    chosen: MessageQueue | undefined,
     counts: Fields,
-  ): Promise<Frame | null> {
+  ): Promise<Omit<Receipt, 'sends'>> {
     const { wire } = this;
     const { program } = wire;
     const { ledger, timeline } = program.world;
     const [{ topic, codec, contents, properties }] = messages as [ClassicMessage];
     const isBatch = messages.length > 1;
     const untilMs = program.nowMs + CALL_MS;
-    const queueCount = Math.max(1, wire.queueCount(topic));
-    // The route lists the queues under two names, and a retry takes the other name.
-    let isRelayed = chosenQueueId === undefined && Math.floor(this.#turn / queueCount) % 2 === 1;
+    const queues = wire.routes.queuesToWrite(topic);
+    let brokerName = '';
     for (let count = 0; count < TRIES_MAX && program.nowMs < untilMs; count++) {
+      const queue = chosen ?? this.#nextQueue(queues, brokerName);
+      brokerName = queue.brokerName;
+      const [to, fromMs] = [wire.routes.master(brokerName), program.nowMs];
       const bornMs = ledger.stamp(sends[0]!, timeline.wallMs());
       for (const send of sends) {
         ledger.stamp(send, bornMs);
-        if (send.okMs === null) send.lastTryMs = program.nowMs;
+        if (send.okMs === null) ledger.tried(send, to === null ? '' : groupOfNode(to));
       }
       const prepared = properties.get('TRAN_MSG') === 'true' ? PREPARED : 0;
       const fields = {
@@ -124,7 +141,7 @@ export class ClassicProducer {
         b: topic,
         c: 'TBW102',
         d: 4,
-        e: chosenQueueId ?? this.#turn++ % queueCount,
+        e: queue.queueId,
         f: isBatch ? 0 : CODECS[codec].flags | prepared,
         g: bornMs,
         h: 0,
@@ -133,32 +150,45 @@ export class ClassicProducer {
         k: false,
         ...counts,
         m: isBatch,
-        n: isRelayed ? `${BROKER_NAME}-relay` : BROKER_NAME,
+        n: brokerName,
       };
       const code = isBatch ? REQUEST.sendBatchMessage : REQUEST.sendMessageV2;
       const answer = await wire.ask(code, fields, {
         body: isBatch ? batchBody(messages) : bodyOf(contents.token, codec),
-        to: isRelayed ? wire.relay : wire.master,
+        to,
         timeoutMs: untilMs - program.nowMs,
       });
-      if (answer?.code === 0) return answer;
+      if (answer?.code === 0) return { answer, brokerName };
       program.troubled();
-      for (const send of sends) ledger.tell(send, `a try failed: ${answer?.remark ?? 'no answer'}`);
-      if (chosenQueueId !== undefined) break;
+      const why = `${brokerName} (${to}): ${answer?.remark ?? 'no answer'}`;
+      for (const send of sends) ledger.failed(send, { host: program.host, fromMs, why });
+      if (chosen !== undefined) break;
       if (answer !== null && !RETRIED_CODES.includes(answer.code)) break;
       program.world.saw('classic retry');
-      isRelayed = !isRelayed;
     }
-    return null;
+    return { answer: null, brokerName };
   }
 
-  #check({ body, fields }: Frame): void {
+  /** A retry takes the next broker name. */
+  #nextQueue(queues: readonly MessageQueue[], failedName: string): MessageQueue {
+    const after = queues.findLastIndex(({ brokerName }) => brokerName === failedName) + 1;
+    const { brokerName: name } = queues[after % queues.length]!;
+    const among = failedName === '' ? queues : queues.filter((each) => each.brokerName === name);
+    return among[this.#turn++ % among.length]!;
+  }
+
+  #check({ body, fields }: Frame, from: NodeId): void {
     const [record] = recordsIn(body);
     const { topic, contents } = receivedMessage(record!);
     const stamp = { topic, token: contents.token, bornMs: record!.bornTimestampMs };
     const outcome = answerCheck(this.wire.program, stamp);
     this.wire.program.world.saw(`classic check ${outcome}`);
-    this.endTransaction(topic, fields.get('transactionId') ?? '', outcome);
+    this.endTransaction(topic, fields.get('transactionId') ?? '', outcome, this.#answerTo(from));
+  }
+
+  #answerTo(from: NodeId): NodeId | null {
+    const { program, routes } = this.wire;
+    return program.world.cluster.hasSeveral ? from : routes.master(groupOfNode(from));
   }
 }
 

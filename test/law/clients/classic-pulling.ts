@@ -7,12 +7,13 @@ import {
   REQUEST_CODE as REQUEST,
 } from '../../../src/protocol/remoting/codes.ts';
 import { PULL_FLAG } from '../../../src/protocol/remoting/requests.ts';
-import { BROKER_NAME } from '../world/broker-node.ts';
 import type { Link } from '../world/link.ts';
+import { groupOfNode } from '../world/names.ts';
 import { type Member, notePoll } from './application.ts';
 import { ClassicListener, type Received, SUBSCRIPTION_VERSION } from './classic-listener.ts';
 import { isRetry, recordsIn } from './classic-message.ts';
 import { consumeConcurrently, consumeInOrder } from './classic-retrying.ts';
+import type { MessageQueue } from './classic-routes.ts';
 import { jsonOf } from './classic-wire.ts';
 
 export type PullStyle = 'concurrent' | 'orderly' | 'broadcasting' | 'litePull';
@@ -29,9 +30,7 @@ const MOVE_PAUSE_MS = 2_000;
 const SMALL_BATCH = 1;
 const BACKLOG_PAUSE_MS_MAX = 12_000;
 
-interface Queue {
-  readonly topic: string;
-  readonly queueId: number;
+interface Queue extends MessageQueue {
   /** Of the next pull. */
   next: number;
   /** Offsets that were pulled and are not consumed. */
@@ -86,35 +85,45 @@ export class ClassicPulling {
   }
 
   async #rebalance(): Promise<void> {
-    const { program, reader } = this.#member;
+    const { program } = this.#member;
     const { topics, wire } = this.#listener;
-    let clientIds: readonly string[] | undefined = [program.clientId];
-    if (!reader.isBroadcasting) {
-      const answer = await wire.ask(REQUEST.getConsumerList, { consumerGroup: reader.group });
-      clientIds = jsonOf<{ consumerIdList: string[] }>(answer)?.consumerIdList;
+    // The client asks for the members once for each topic. With one broker group the answers are the same.
+    for (const some of program.world.cluster.hasSeveral ? topics.map((each) => [each]) : [topics]) {
+      const clientIds = await this.#members(some[0]!);
+      if (clientIds === undefined) continue;
+      const [own, memberCount] = [clientIds.indexOf(program.clientId), clientIds.length];
+      const wanted = some.flatMap((topic) =>
+        wire.routes.queues(topic, 'read').filter((_, at) => at % memberCount === own),
+      );
+      for (const [key, queue] of this.#queues) {
+        if (some.includes(queue.topic) && !wanted.some((each) => keyOf(each) === key))
+          this.#drop(queue);
+      }
+      for (const queue of wanted) await this.#take(queue);
     }
-    if (clientIds === undefined) return;
-    const [own, memberCount] = [clientIds.indexOf(program.clientId), clientIds.length];
-    const wanted = topics.flatMap((topic) =>
-      Array.from({ length: wire.queueCount(topic) }, (_, queueId) => ({ topic, queueId })).filter(
-        ({ queueId }) => queueId % memberCount === own,
-      ),
-    );
-    for (const [key, queue] of this.#queues) {
-      if (!wanted.some((each) => keyOf(each) === key)) this.#drop(queue);
-    }
-    for (const { topic, queueId } of wanted) await this.#take(topic, queueId);
   }
 
-  async #take(topic: string, queueId: number): Promise<void> {
-    const key = keyOf({ topic, queueId });
-    const isLocked = await this.#lock(REQUEST.lockQueues, topic, queueId);
+  /** Any broker of the topic's route is asked. */
+  async #members(topic: string): Promise<readonly string[] | undefined> {
+    const { program, reader } = this.#member;
+    if (reader.isBroadcasting) return [program.clientId];
+    const { wire } = this.#listener;
+    const names = wire.routes.brokerNames(topic);
+    const to = wire.routes.master(
+      names.length > 1 ? program.world.random.pick(names) : (names[0] ?? ''),
+    );
+    const answer = await wire.ask(REQUEST.getConsumerList, { consumerGroup: reader.group }, { to });
+    return jsonOf<{ consumerIdList: string[] }>(answer)?.consumerIdList;
+  }
+
+  async #take(wanted: MessageQueue): Promise<void> {
+    const key = keyOf(wanted);
+    const isLocked = await this.#lock(REQUEST.lockQueues, wanted);
     if (!isLocked || this.#queues.has(key)) return;
-    const next = await this.#savedOffset(topic, queueId);
+    const next = await this.#savedOffset(wanted);
     if (next === null) return;
     const queue: Queue = {
-      topic,
-      queueId,
+      ...wanted,
       next,
       open: new Set<number>(),
       work: Promise.resolve(),
@@ -142,15 +151,17 @@ export class ClassicPulling {
     this.#persist(queue);
     queue.isDropped = true;
     this.#queues.delete(keyOf(queue));
-    void this.#lock(REQUEST.unlockQueues, queue.topic, queue.queueId);
+    void this.#lock(REQUEST.unlockQueues, queue);
   }
 
-  async #lock(code: number, topic: string, queueId: number): Promise<boolean> {
+  async #lock(code: number, { brokerName, topic, queueId }: MessageQueue): Promise<boolean> {
     if (this.#style !== 'orderly') return true;
     const { program, reader } = this.#member;
-    const mqSet = [{ brokerName: BROKER_NAME, topic, queueId }];
+    const mqSet = [{ brokerName, topic, queueId }];
     const body = { consumerGroup: reader.group, clientId: program.clientId, mqSet };
-    const answer = await this.#listener.wire.ask(code, {}, { body, timeoutMs: 1_000 });
+    const { wire } = this.#listener;
+    const to = wire.routes.master(brokerName);
+    const answer = await wire.ask(code, {}, { body, to, timeoutMs: 1_000 });
     return (
       code === REQUEST.lockQueues &&
       jsonOf<{ lockOKMQSet: [] }>(answer)?.lockOKMQSet.length !== 0 &&
@@ -158,11 +169,14 @@ export class ClassicPulling {
     );
   }
 
-  async #savedOffset(topic: string, queueId: number): Promise<number | null> {
+  async #savedOffset(queue: MessageQueue): Promise<number | null> {
+    const { brokerName, topic, queueId } = queue;
     const { localOffsets, reader } = this.#member;
-    if (reader.isBroadcasting) return localOffsets.get(keyOf({ topic, queueId })) ?? 0;
+    if (reader.isBroadcasting) return localOffsets.get(keyOf(queue)) ?? 0;
     const fields = { consumerGroup: reader.group, topic, queueId };
-    const answer = await this.#listener.wire.ask(REQUEST.queryConsumerOffset, fields);
+    const { wire } = this.#listener;
+    const to = wire.routes.master(brokerName);
+    const answer = await wire.ask(REQUEST.queryConsumerOffset, fields, { to });
     if (answer === null) return null;
     return answer.code === CODE.success ? Number(answer.fields.get('offset')) : 0;
   }
@@ -173,20 +187,23 @@ export class ClassicPulling {
     const commitOffset = consumedOf(queue);
     const fields = { consumerGroup: reader.group, topic, queueId, commitOffset };
     queue.saved = commitOffset;
+    const { wire } = this.#listener;
+    const to = wire.routes.master(queue.brokerName);
     if (reader.isBroadcasting) localOffsets.set(keyOf(queue), commitOffset);
-    else void this.#listener.wire.ask(REQUEST.updateConsumerOffset, fields, { timeoutMs: 0 });
+    else void wire.ask(REQUEST.updateConsumerOffset, fields, { to, timeoutMs: 0 });
   }
 
   /** @returns false: it failed */
   async #pull(queue: Queue): Promise<boolean> {
     const { filter, program, reader } = this.#member;
-    const { topic, queueId } = queue;
+    const { brokerName, topic, queueId } = queue;
     if (reader.isBroadcasting) this.#forgetFormerOffset(queue);
     const isLite = this.#style === 'litePull';
     const { wire } = this.#listener;
-    const { brokers, has } = program.world;
+    const { cluster, has } = program.world;
     const isAtSlave = this.#atSlave.has(keyOf(queue));
-    const to = isAtSlave ? wire.relay : wire.master;
+    const to = isAtSlave ? wire.routes.slave(brokerName) : wire.routes.master(brokerName);
+    const brokers = to === null ? undefined : cluster.named(groupOfNode(to));
     const commitOffset = reader.isBroadcasting || isLite || isAtSlave ? 0 : consumedOf(queue);
     const flags = isLite ? PULL_FLAG.subscription : commitOffset > 0 ? PULL_FLAG.commitOffset : 0;
     const fields = {
@@ -204,16 +221,16 @@ export class ClassicPulling {
     };
     const askedMs = program.nowMs;
     const code = isLite ? REQUEST.litePullMessage : REQUEST.pullMessage;
-    const wasLagging = brokers.lagging?.node.nodeId === to;
+    const wasLagging = brokers?.lagging?.node.nodeId === to;
     const answer = await wire.ask(code, fields, { to, timeoutMs: PULL_MS });
     const next = answer?.fields.get('nextBeginOffset');
     if (answer === null || next === undefined || queue.isDropped) return false;
     queue.next = Number(next);
     if (answer.fields.get('suggestWhichBrokerId') === '0') this.#atSlave.delete(keyOf(queue));
     else this.#atSlave.add(keyOf(queue));
-    const isStale = wasLagging || brokers.lagging?.node.nodeId === to;
-    const isFromLeader = !isStale && (answer.code === CODE.success || brokers.leader !== null);
-    if (isFromLeader) queue.link = this.#listener.wire.linkToMaster;
+    const isStale = wasLagging || brokers?.lagging?.node.nodeId === to;
+    const isFromLeader = !isStale && (answer.code === CODE.success || brokers?.leader !== null);
+    if (isFromLeader) queue.link = wire.linkToMaster(brokerName);
     if (isFromLeader && fields.queueOffset <= Number(answer.fields.get('minOffset')))
       this.#member.rewoundMs.set(keyOf(queue), program.nowMs);
     if (answer.code === CODE.pullOffsetMoved) {
@@ -228,7 +245,7 @@ export class ClassicPulling {
       return true;
     }
     if (isFromLeader) notePoll(this.#member, topic, askedMs);
-    for (const received of this.#listener.receive(recordsIn(answer.body), askedMs)) {
+    for (const received of this.#listener.receive(recordsIn(answer.body), brokerName, askedMs)) {
       queue.open.add(received.record.queueOffset);
       const before = this.#style === 'orderly' ? queue.work : null;
       queue.work = Promise.resolve(before).then(() => this.#consume(queue, received));
@@ -244,7 +261,7 @@ export class ClassicPulling {
    */
   #forgetFormerOffset(queue: Queue): void {
     const { program, rewoundMs } = this.#member;
-    const link = this.#listener.wire.linkToMaster;
+    const link = this.#listener.wire.linkToMaster(queue.brokerName);
     if (link !== null && link === queue.link) return;
     const sinceMs = rewoundMs.get(keyOf(queue)) ?? 0;
     const isFormer = program.world.ledger.decisions.some(
@@ -268,6 +285,6 @@ function consumedOf({ next, open }: Queue): number {
   return Math.min(next, ...open);
 }
 
-function keyOf({ topic, queueId }: Pick<Queue, 'topic' | 'queueId'>): string {
-  return `${topic}/${queueId}`;
+function keyOf({ brokerName, topic, queueId }: MessageQueue): string {
+  return `${topic}/${brokerName}/${queueId}`;
 }

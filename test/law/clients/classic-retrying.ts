@@ -28,6 +28,7 @@ export async function consumeConcurrently(
       maxReconsumeTimes: RETRIES_DEFAULT,
     };
     const answer = await listener.wire.ask(REQUEST.consumerSendMessageBack, fields, {
+      to: listener.wire.routes.master(received.brokerName),
       timeoutMs: SEND_BACK_MS,
     });
     program.world.ledger.tell(

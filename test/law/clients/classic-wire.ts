@@ -4,15 +4,15 @@ import type { NodeId } from '../../../src/base/units.ts';
 import { REQUEST_CODE as REQUEST } from '../../../src/protocol/remoting/codes.ts';
 import { encodeFrames, type Frame, FrameReader } from '../../../src/protocol/remoting/frame.ts';
 import type { Link } from '../world/link.ts';
-import { NODE_IDS } from '../world/replica-view.ts';
+import { ClassicRoutes } from './classic-routes.ts';
 import type { Program } from './program.ts';
 
 export type Fields = Readonly<Record<string, string | number | boolean>>;
 
 export interface Call {
   readonly body?: Uint8Array | object;
-  /** Left out: the master. */
-  readonly to?: NodeId;
+  /** null: the client has no address for the broker. */
+  readonly to: NodeId | null;
   /** 0: one-way. */
   readonly timeoutMs?: number;
 }
@@ -34,29 +34,22 @@ export class ClassicWire {
   readonly producerGroups = new Set(['CLIENT_INNER_PRODUCER']);
   readonly consumerData: object[] = [];
   /** By request code: what the broker asks. */
-  readonly handlers = new Map<number, (request: Frame) => void>();
-  master: NodeId = NODE_IDS[0]!;
-  /** Also the first slave. */
-  relay: NodeId = NODE_IDS[1]!;
-  readonly #queueCounts = new Map<string, number>();
+  readonly handlers = new Map<number, (request: Frame, from: NodeId) => void>();
+  readonly routes: ClassicRoutes;
   readonly #connections = new Map<NodeId, Connection>();
   #opaque = 0;
 
   constructor(program: Program) {
     this.program = program;
-    program.every(ROUTE_MS, async () => this.#refreshRoutes());
+    this.routes = new ClassicRoutes(program.world);
+    program.every(ROUTE_MS, async () => this.routes.refresh());
     program.after(1, () => program.every(HEARTBEAT_MS, () => this.heartbeat()));
   }
 
-  /** As the name server last said it. 0: no route yet. */
-  queueCount(topic: string): number {
-    if (!this.#queueCounts.get(topic)) this.#refreshRoute(topic);
-    return this.#queueCounts.get(topic) ?? 0;
-  }
-
-  /** null: the next request to the master opens a new connection. */
-  get linkToMaster(): Link | null {
-    const link = this.#connections.get(this.master)?.link;
+  /** null: the next request to that master opens a new connection. */
+  linkToMaster(brokerName: string): Link | null {
+    const master = this.routes.master(brokerName);
+    const link = master === null ? null : this.#connections.get(master)?.link;
     return link?.isCut === false ? link : null;
   }
 
@@ -66,15 +59,15 @@ export class ClassicWire {
       consumerDataSet: this.consumerData,
       producerDataSet: [...this.producerGroups].map((groupName) => ({ groupName })),
     };
-    const nodeIds = this.consumerData.length > 0 ? NODE_IDS : [this.master, this.relay];
+    const nodeIds = this.routes.nodes(this.consumerData.length > 0);
     return Promise.all(nodeIds.map((to) => this.ask(REQUEST.heartbeat, {}, { body, to })));
   }
 
   /** @returns null: no answer */
-  ask(code: number, fields: Fields, call: Call = {}): Promise<Frame | null> {
-    const { body = new Uint8Array(), to = this.master, timeoutMs = CALL_MS } = call;
+  ask(code: number, fields: Fields, call: Call): Promise<Frame | null> {
+    const { body = new Uint8Array(), to, timeoutMs = CALL_MS } = call;
     const { program } = this;
-    const connection = this.#connectionTo(to);
+    const connection = to === null ? null : this.#connectionTo(to);
     if (connection === null) return program.sleep(1).then(() => null);
     const opaque = ++this.#opaque;
     const frame: Frame = {
@@ -104,21 +97,6 @@ export class ClassicWire {
     });
   }
 
-  #refreshRoutes(): void {
-    const { leader, nodes } = this.program.world.brokers;
-    this.master = leader?.nodeId ?? this.master;
-    const others = [...nodes.keys()].filter((nodeId) => nodeId !== this.master);
-    const { has, random } = this.program.world;
-    this.relay = (has('follower reads') ? random.pick(others) : others[0]) ?? this.relay;
-    for (const topic of this.#queueCounts.keys()) this.#refreshRoute(topic);
-  }
-
-  /** Clients keep the last route of a topic that is gone. */
-  #refreshRoute(topic: string): void {
-    const config = this.program.world.brokers.options.log.state.topic(topic);
-    if (config !== null) this.#queueCounts.set(topic, config.queueCount);
-  }
-
   #connectionTo(nodeId: NodeId): Connection | null {
     const known = this.#connections.get(nodeId);
     if (known?.link.isCut === false) return known;
@@ -130,7 +108,7 @@ export class ClassicWire {
     const socket: Socket = serverSocket(link, this.program.host, 1_024 + this.#opaque, (bytes) => {
       for (const frame of reader.push(bytes)) {
         if (frame.isResponse) open.get(frame.opaque)?.(frame);
-        else if (frame.isOneway) this.handlers.get(frame.code)?.(frame);
+        else if (frame.isOneway) this.handlers.get(frame.code)?.(frame, nodeId);
         // The broker asks to learn whether the client is there; any response will do.
         else link.toServer(() => socket.push(bytesOf({ ...frame, isResponse: true, code: 1 })));
       }

@@ -10,6 +10,8 @@ export interface ConsumerKind {
   readonly port: 'classic' | 'grpc';
   readonly keepsOffsets: boolean;
   readonly ignoresRetries?: true;
+  /** It gets one message of a queue at a time. */
+  readonly holdsQueues?: true;
   /** Its groups have members of no other kind. */
   readonly alone?: 'broadcasting' | 'lite' | 'single';
   start(member: Member): void;
@@ -57,6 +59,7 @@ export class ConsumerGroup {
       isLite: alone === 'lite',
       isBroadcasting: alone === 'broadcasting',
       acknowledgesEach: kinds.every(({ keepsOffsets }) => !keepsOffsets),
+      order: orderOf(kinds),
     };
     this.seats = kinds.map((kind, at) => ({
       kind,
@@ -101,4 +104,10 @@ export class ConsumerGroup {
     seat.program?.kill();
     seat.program = null;
   }
+}
+
+function orderOf(kinds: readonly ConsumerKind[]): Reader['order'] {
+  if (kinds.every(({ keepsOffsets }) => keepsOffsets)) return 'offsets';
+  if (kinds.some(({ keepsOffsets }) => keepsOffsets)) return null;
+  return kinds.every(({ holdsQueues }) => holdsQueues) ? 'queues' : 'messageGroups';
 }

@@ -1,11 +1,13 @@
 /** The simple, push and lite push consumers of a RocketMQ 5 client, and one that pulls at offsets of its own. */
+import type { NodeId } from '../../../src/base/units.ts';
 import { CODE } from '../../../src/broker/front/grpc/status-codes.ts';
 import { CLIENT_TYPE, FILTER_TYPE, LITE_ACTION } from '../../../src/protocol/grpc-v2/enums.ts';
-import type { Status, WireMessage } from '../../../src/protocol/grpc-v2/types.ts';
+import type { MessageQueue, Status, WireMessage } from '../../../src/protocol/grpc-v2/types.ts';
 import type { Delivery } from '../model/ledger.ts';
+import { groupOfNode, groupOfStoreHost, nodeIdsOf } from '../world/names.ts';
 import { consume, type Member, notePoll, receive } from './application.ts';
 import { stampOf } from './grpc-producer.ts';
-import { CALL_MS, GrpcWire, OK, resource } from './grpc-wire.ts';
+import { CALL_MS, GrpcWire, nodesOf, OK, resource } from './grpc-wire.ts';
 
 export const LITE_TOPICS = ['session-1', 'session-2'];
 const CLIENT_TYPES = { push: 2, simple: 3, pull: 4, lite: CLIENT_TYPE.litePushConsumer };
@@ -13,6 +15,20 @@ const POLL_SECONDS = 15;
 const POLL_MS = POLL_SECONDS * 1_000 + CALL_MS;
 const PAUSE_MS = 1_000;
 const SYNC_MS = 30_000;
+
+type Style = 'simple' | 'push' | 'lite';
+
+interface Poll {
+  readonly topic: string;
+  readonly style: Style;
+  readonly attemptId: string;
+  readonly nodeId: NodeId;
+}
+
+interface GroupQueue {
+  readonly brokerGroup: string;
+  readonly id: number;
+}
 
 interface Element {
   readonly status: Status | null;
@@ -22,7 +38,7 @@ interface Element {
 
 function openWire({ program, reader }: Member, style: keyof typeof CLIENT_TYPES): GrpcWire {
   const subscription = { group: resource(reader.group) };
-  return new GrpcWire(program, { clientType: CLIENT_TYPES[style], subscription });
+  return new GrpcWire(program, { clientType: CLIENT_TYPES[style], subscription }, reader.topics);
 }
 
 function pollOf({ filter, reader }: Member, topic: string, id = 0) {
@@ -49,47 +65,75 @@ function received(
   return elements.flatMap(({ message }) => {
     if (message === null) return [];
     const system = message.systemProperties!;
-    const place = { queueId: system.queueId, queueOffset: system.queueOffset ?? 0 };
+    const brokerGroup = groupOfStoreHost(system.storeHost);
+    const place = { brokerGroup, queueId: system.queueId, queueOffset: system.queueOffset ?? 0 };
     const delivery = receive(member, stampOf(message), place, askedMs);
     return delivery === null ? [] : { delivery, system };
   });
 }
 
-export function startReceiving(member: Member, style: 'simple' | 'push' | 'lite'): void {
+export function startReceiving(member: Member, style: Style): void {
   const { program, reader } = member;
   const wire = openWire(member, style);
   for (const topic of reader.topics) {
-    const names = { group: resource(reader.group), topic: resource(topic) };
+    const group = resource(reader.group);
     if (style === 'lite') {
+      const names = { group, topic: resource(topic) };
       const request = { ...names, action: LITE_ACTION.completeAdd, liteTopicSet: LITE_TOPICS };
-      program.every(SYNC_MS, () => wire.call('syncLiteSubscription', request));
-    }
-    let attemptCount = 0;
-    program.every(1, async () => {
-      const own =
-        style === 'simple'
-          ? { invisibleDuration: { seconds: 10 } }
-          : { autoRenew: true, attemptId: `${program.clientId} ${topic} ${attemptCount}` };
-      const askedMs = program.nowMs;
-      const elements = await wire.stream<Element>(
-        'receiveMessage',
-        { ...pollOf(member, topic), ...own },
-        POLL_MS,
+      program.every(SYNC_MS, () =>
+        wire.call('syncLiteSubscription', request, wire.next(topic, 'read')),
       );
-      const messages = received(member, topic, elements, askedMs);
+    }
+    const attemptCounts = new Map<string, number>();
+    const poll = async (lane: string, nodeId: NodeId) => {
+      const count = attemptCounts.get(lane) ?? 0;
+      const attemptId = `${program.clientId} ${topic}${lane} ${count}`;
       // After any error a push consumer asks again under the same id.
-      if (messages === null) return program.sleep(PAUSE_MS);
-      attemptCount++;
-      for (const { delivery, system } of messages) {
-        const { deliveryAttempt, messageId, receiptHandle } = system;
-        const isLast = (deliveryAttempt ?? 1) >= member.maxAttempts;
-        const named = { ...names, messageId, receiptHandle };
-        program.world.spawn(() =>
-          settle(member, wire, delivery, named, style === 'simple' ? null : isLast),
-        );
-      }
-    });
+      if (await receiveOnce(member, wire, { topic, style, attemptId, nodeId }))
+        attemptCounts.set(lane, count + 1);
+      else await program.sleep(PAUSE_MS);
+    };
+    if (style === 'simple' || !program.world.cluster.hasSeveral) {
+      program.every(1, () => poll('', wire.next(topic, 'read')));
+      continue;
+    }
+    // A push consumer polls each node of its assignments. One poll in each broker group gives the same with fewer events.
+    const brokerGroups = async () => {
+      type Answer = { assignments: { messageQueue: MessageQueue }[] };
+      const answer = await wire.ask<Answer>('queryAssignment', topic, { group });
+      const queues = answer?.assignments.map(({ messageQueue }) => messageQueue);
+      return queues === undefined ? null : [...new Set(nodesOf(queues).map(groupOfNode))];
+    };
+    program.forEach(brokerGroups, (name) => poll(` ${name}`, wire.among(nodeIdsOf(name))));
   }
+}
+
+/** @returns false: the poll failed */
+async function receiveOnce(
+  member: Member,
+  wire: GrpcWire,
+  { attemptId, nodeId, style, topic }: Poll,
+): Promise<boolean> {
+  const { program, reader } = member;
+  const own =
+    style === 'simple' ? { invisibleDuration: { seconds: 10 } } : { autoRenew: true, attemptId };
+  const [request, askedMs] = [{ ...pollOf(member, topic), ...own }, program.nowMs];
+  const elements = await wire.stream<Element>('receiveMessage', request, POLL_MS, nodeId);
+  const messages = received(member, topic, elements, askedMs);
+  for (const { delivery, system } of messages ?? []) {
+    const { deliveryAttempt, messageId, receiptHandle } = system;
+    const isLast = (deliveryAttempt ?? 1) >= member.maxAttempts;
+    const named = {
+      group: resource(reader.group),
+      topic: resource(topic),
+      messageId,
+      receiptHandle,
+    };
+    program.world.spawn(() =>
+      settle(member, wire, delivery, named, style === 'simple' ? null : isLast),
+    );
+  }
+  return messages !== null;
 }
 
 /** @param isLast null: a simple consumer, which says nothing of a failure and repeats no request */
@@ -107,7 +151,8 @@ async function settle(
   const method = isConsumed ? 'ackMessage' : failure;
   const request = { ...named, entries: [named], invisibleDuration: { seconds: 1 } };
   for (;;) {
-    const code = (await wire.call(method, request))?.status.code;
+    const code = (await wire.call(method, request, wire.next(delivery.send.topic, 'read')))?.status
+      .code;
     if (code !== OK) ledger.tell(delivery.send, `${member.reader.name} asks ${method}: ${code}`);
     if (code === OK && isConsumed) ledger.acknowledged(delivery);
     if (code === OK || code === CODE.invalidReceiptHandle || isLast === null) return;
@@ -119,37 +164,59 @@ async function settle(
 export function startGrpcPulling(member: Member): void {
   const { program, reader } = member;
   const wire = openWire(member, 'pull');
-  const queueCounts = new Map<string, number>();
-  program.every(SYNC_MS, async () => {
+  const known = new Set<string>();
+  program.every(program.world.cluster.hasSeveral ? CALL_MS : SYNC_MS, async () => {
     for (const topic of reader.topics) {
-      const queueCount = program.world.brokers.options.log.state.topic(topic)?.queueCount ?? 0;
-      for (let id = queueCounts.get(topic) ?? 0; id < queueCount; id++) {
-        queueCounts.set(topic, id + 1);
-        pullQueue(member, wire, topic, id);
+      for (const { brokerGroup, id } of queuesOf(wire, topic)) {
+        if (known.has(`${topic} ${brokerGroup} ${id}`)) continue;
+        known.add(`${topic} ${brokerGroup} ${id}`);
+        pullQueue(member, wire, topic, { brokerGroup, id });
       }
     }
   });
 }
 
-function pullQueue(member: Member, wire: GrpcWire, topic: string, id: number): void {
+function queuesOf(wire: GrpcWire, topic: string): readonly GroupQueue[] {
+  const { cluster } = wire.program.world;
+  if (cluster.hasSeveral) {
+    const route = wire.route(topic, 'read');
+    return route.map((each) => ({ brokerGroup: groupOfNode(nodesOf([each])[0]!), id: each.id }));
+  }
+  const { log, name: brokerGroup } = cluster.pick().options;
+  const length = log.state.topic(topic)?.queueCount ?? 0;
+  return Array.from({ length }, (_, id) => ({ brokerGroup, id }));
+}
+
+function pullQueue(
+  member: Member,
+  wire: GrpcWire,
+  topic: string,
+  { brokerGroup, id }: GroupQueue,
+): void {
   const { program } = member;
+  const next = () => wire.among(nodeIdsOf(brokerGroup));
   const poll = pollOf(member, topic, id);
   let offset: number | null = null;
   program.every(1, async () => {
     if (offset === null) {
-      const saved = await wire.call<{ offset: number }>('getOffset', poll);
+      const saved = await wire.call<{ offset: number }>('getOffset', poll, next());
       if (saved?.status.code === OK) offset = saved.offset;
       else if (saved?.status.code === CODE.offsetNotFound) offset = 0;
       else return program.sleep(CALL_MS);
     }
     const askedMs = program.nowMs;
-    const elements = await wire.stream<Element>('pullMessage', { ...poll, offset }, POLL_MS);
+    const elements = await wire.stream<Element>(
+      'pullMessage',
+      { ...poll, offset },
+      POLL_MS,
+      next(),
+    );
     const messages = received(member, topic, elements, askedMs);
     if (messages === null && elements?.[0]?.status?.code !== CODE.illegalOffset)
       return program.sleep(CALL_MS);
     for (const { delivery } of messages ?? []) await consume(member, delivery, false);
     offset = elements?.at(-1)?.nextOffset ?? offset;
-    await wire.call('updateOffset', { ...poll, offset });
+    await wire.call('updateOffset', { ...poll, offset }, next());
     if (messages === null) await program.sleep(PAUSE_MS);
   });
 }

@@ -5,6 +5,7 @@ import { msToWireTime, wireTimeToMs } from '../../../src/protocol/grpc-v2/time.t
 import type { WireMessage } from '../../../src/protocol/grpc-v2/types.ts';
 import type { Send } from '../model/facts.ts';
 import type { Stamp } from '../model/ledger.ts';
+import { groupOfNode } from '../world/names.ts';
 import { TOPICS } from '../world/world.ts';
 import { bodyOf, tokenOf } from './bodies.ts';
 import { GrpcWire, OK, resource } from './grpc-wire.ts';
@@ -19,10 +20,8 @@ export class GrpcProducer {
   readonly wire: GrpcWire;
 
   constructor(program: Program) {
-    this.wire = new GrpcWire(program, {
-      clientType: 1,
-      publishing: { topics: TOPICS.map(resource) },
-    });
+    const settings = { clientType: 1, publishing: { topics: TOPICS.map(resource) } };
+    this.wire = new GrpcWire(program, settings, TOPICS);
     this.wire.onCommand = ({ recoverOrphanedTransactionCommand: asked }) => {
       if (!asked) return;
       const stamp = stampOf(asked.message);
@@ -57,13 +56,21 @@ export class GrpcProducer {
           bornTimestamp: msToWireTime(ledger.stamp(send, timeline.wallMs())),
         },
       }));
-      for (const send of sends) send.lastTryMs = program.nowMs;
-      const answer = await this.wire.call<SendMessageResponse>('sendMessage', { messages });
+      const [to, fromMs] = [this.wire.next(sends[0]!.topic, 'write'), program.nowMs];
+      for (const send of sends) ledger.tried(send, groupOfNode(to));
+      const answer = await this.wire.call<SendMessageResponse>('sendMessage', { messages }, to);
       const isOk = answer?.status.code === OK;
-      for (const send of sends) {
-        const outcome = isOk ? 'OK' : (answer?.status.message ?? 'no answer');
-        ledger.tell(send, `${program.host} sent ${JSON.stringify(system)} over gRPC: ${outcome}`);
-        if (isOk) send.okMs = program.nowMs;
+      for (const [at, send] of sends.entries()) {
+        if (!isOk) {
+          const why = `${to}: ${answer?.status.message ?? 'no answer'}`;
+          ledger.failed(send, { host: program.host, fromMs, why });
+          continue;
+        }
+        const queueOffset = answer.entries[at]?.offset ?? 0;
+        const what = `${JSON.stringify(system)} over gRPC to ${to}`;
+        ledger.tell(send, `${program.host} sent ${what}: OK at ${queueOffset}`);
+        send.okMs = program.nowMs;
+        send.receipt = { queueId: null, queueOffset };
       }
       if (isOk) return answer.entries[0] ?? null;
       program.world.saw('grpc retry');
@@ -74,7 +81,7 @@ export class GrpcProducer {
   async endTransaction(topic: string, transactionId: string, outcome: Outcome): Promise<void> {
     if (outcome === 'open') return;
     const request = { topic: resource(topic), transactionId, resolution: RESOLUTION[outcome] };
-    await this.wire.call('endTransaction', request);
+    await this.wire.call('endTransaction', request, this.wire.next(topic, 'read'));
   }
 }
 

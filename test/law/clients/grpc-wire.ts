@@ -3,16 +3,22 @@ import { EventEmitter } from 'node:events';
 import type { NodeId } from '../../../src/base/units.ts';
 import type { TelemetryReply } from '../../../src/broker/front/grpc/telemetry.ts';
 import type { DirectMethod } from '../../../src/io/grpc-direct-call.ts';
-import type { Status } from '../../../src/protocol/grpc-v2/types.ts';
+import { PERMISSION } from '../../../src/protocol/grpc-v2/enums.ts';
+import type { MessageQueue, Status } from '../../../src/protocol/grpc-v2/types.ts';
 import { serviceDefinition } from '../../../src/protocol/schema.ts';
 import type { BrokerNode } from '../world/broker-node.ts';
-import { NODE_IDS } from '../world/replica-view.ts';
+import { GROUP_NAMES, nodeAt, nodeIdsOf } from '../world/names.ts';
 import type { Program } from './program.ts';
 
 const METHODS = serviceDefinition('apache.rocketmq.v2.MessagingService');
 export const OK = 20_000;
 export const CALL_MS = 3_000;
 const HEARTBEAT_MS = 10_000;
+/** Real clients take 30 s; with less, more happens in a run. */
+const ROUTE_MS = 15_000;
+const NO_ROUTE_PAUSE_MS = 1_000;
+/** With one broker group, all routes have these. */
+const FIRST_NODES = nodeIdsOf(GROUP_NAMES[0]);
 
 type Method = keyof BrokerNode['grpc'];
 type Connection = NonNullable<ReturnType<Program['connect']>>;
@@ -21,31 +27,78 @@ export const resource = (name: string) => ({ resourceNamespace: '', name });
 
 export class GrpcWire {
   readonly program: Program;
-  onCommand: (command: TelemetryReply) => void = () => {};
+  onCommand: (command: TelemetryReply, from: NodeId) => void = () => {};
   readonly #settings: object;
   readonly #connections = new Map<NodeId, Connection>();
+  readonly #routes = new Map<string, readonly MessageQueue[]>();
   #turn = 0;
 
-  constructor(program: Program, settings: object) {
+  constructor(program: Program, settings: object, topics: readonly string[]) {
     this.program = program;
     this.#settings = { ...settings, requestTimeout: { seconds: 3 }, userAgent: { language: 1 } };
-    program.every(HEARTBEAT_MS, () =>
-      Promise.all(NODE_IDS.map((nodeId) => this.stream('heartbeat', {}, CALL_MS, nodeId))),
-    );
+    const { hasSeveral } = program.world.cluster;
+    program.every(HEARTBEAT_MS, () => {
+      const nodeIds = hasSeveral ? nodesOf([...this.#routes.values()].flat()) : FIRST_NODES;
+      return Promise.all(nodeIds.map((nodeId) => this.stream('heartbeat', {}, CALL_MS, nodeId)));
+    });
+    for (const topic of hasSeveral ? topics : []) program.world.spawn(() => this.#keepRoute(topic));
+  }
+
+  /** With several broker groups. Empty: no route yet. */
+  route(topic: string, use: 'read' | 'write'): readonly MessageQueue[] {
+    const permissions: readonly number[] = [PERMISSION[use], PERMISSION.readWrite];
+    return (this.#routes.get(topic) ?? []).filter((each) => permissions.includes(each.permission));
+  }
+
+  /** Each call goes to the next node of the route, and without one to the access point. */
+  next(topic: string, use: 'read' | 'write'): NodeId {
+    const nodeIds = nodesOf(this.route(topic, use));
+    return this.among(nodeIds.length > 0 ? nodeIds : this.#accessPoint);
+  }
+
+  among(nodeIds: readonly NodeId[]): NodeId {
+    return nodeIds[this.#turn++ % nodeIds.length]!;
+  }
+
+  /** A DNS name for the nodes of one broker group, which the operator keeps at a group that runs. */
+  get #accessPoint(): readonly NodeId[] {
+    const { groups } = this.program.world.cluster;
+    const at = Number(this.program.host.split('.').at(-1));
+    return nodeIdsOf(groups[at % Math.min(groups.length, 2)]!.options.name);
+  }
+
+  async #keepRoute(topic: string): Promise<void> {
+    const { program } = this;
+    await program.sleep(1);
+    for (;;) {
+      const answer = await this.ask<{ messageQueues: MessageQueue[] }>('queryRoute', topic);
+      const known = nodesOf([...this.#routes.values()].flat());
+      if (answer !== null) this.#routes.set(topic, answer.messageQueues);
+      // The client sends its settings to each new node of a route.
+      for (const nodeId of nodesOf(answer?.messageQueues ?? []))
+        if (!known.includes(nodeId)) this.#connectionTo(nodeId);
+      await program.sleep(this.#routes.has(topic) ? ROUTE_MS : NO_ROUTE_PAUSE_MS);
+    }
+  }
+
+  /** Asks the access point. @returns null: no OK */
+  async ask<Response>(method: 'queryRoute' | 'queryAssignment', topic: string, more: object = {}) {
+    const request = { topic: resource(topic), ...more };
+    const answer = await this.call<Response>(method, request, this.among(this.#accessPoint));
+    return answer?.status.code === OK ? answer : null;
   }
 
   /** @returns null: no answer */
-  async call<Response>(method: Method, request: object) {
-    const answers = await this.stream<Response & { readonly status: Status }>(method, request);
-    return answers?.[0] ?? null;
+  async call<Response>(method: Method, request: object, nodeId: NodeId) {
+    type Answer = Response & { readonly status: Status };
+    return (await this.stream<Answer>(method, request, CALL_MS, nodeId))?.[0] ?? null;
   }
 
-  /** Each call goes to the next node. */
   stream<Element>(
     method: Method,
     request: object,
-    timeoutMs = CALL_MS,
-    nodeId = NODE_IDS[this.#turn++ % NODE_IDS.length]!,
+    timeoutMs: number,
+    nodeId: NodeId,
   ): Promise<readonly Element[] | null> {
     const { program } = this;
     const connection = this.#connectionTo(nodeId);
@@ -113,7 +166,9 @@ export class GrpcWire {
       getHost: () => `${node.nodeId}:8081`,
       write: (reply: object) => {
         const bytes = codec.responseSerialize(reply);
-        link.toClient(() => this.onCommand(codec.responseDeserialize(bytes) as TelemetryReply));
+        link.toClient(() =>
+          this.onCommand(codec.responseDeserialize(bytes) as TelemetryReply, node.nodeId),
+        );
         return true;
       },
     });
@@ -132,4 +187,9 @@ export class GrpcWire {
 function cancel(call: EventEmitter & { cancelled: boolean }): void {
   call.cancelled = true;
   call.emit('cancelled');
+}
+
+export function nodesOf(queues: readonly MessageQueue[]): readonly NodeId[] {
+  const hosts = queues.map(({ broker }) => broker?.endpoints?.addresses[0]?.host ?? '');
+  return [...new Set(hosts)].map(nodeAt);
 }

@@ -3,12 +3,18 @@
 import { QueueOffset, Term } from '../../../src/base/units.ts';
 import {
   type AnswerTo,
+  BrokerError,
   type BrokerRequest,
   type DeadLetter,
   isAnswerTo,
 } from '../../../src/broker/common/broker-api.ts';
+import { askEvery } from '../../../src/client/every-group.ts';
+import type { MqClient } from '../../../src/client/mq-client.ts';
+import { NoNodesKnown } from '../../../src/client/node-directory.ts';
+import { routeOf } from '../../../src/protocol/requests/broker-requests.ts';
 import { isUnconfirmed } from '../../../src/protocol/requests/follower-reads.ts';
 import type { Letter, Send } from '../model/facts.ts';
+import type { Caller } from '../world/cluster.ts';
 import type { World } from '../world/world.ts';
 import { tokenOf } from './bodies.ts';
 import type { ConsumerGroup } from './consumer-group.ts';
@@ -17,6 +23,7 @@ const CALL_MS = 10_000;
 const PAUSE_MS = 500;
 
 export interface KnownLetter {
+  readonly brokerGroup: string;
   readonly letter: DeadLetter;
   readonly send: Send;
   readonly seen: Letter;
@@ -26,14 +33,67 @@ export class Operator {
   /** When a request last had to be repeated. */
   repeatedMs = -1;
   readonly #world: World;
+  readonly #client: MqClient;
+  readonly #queueCounts = new Map<string, number>();
 
   constructor(world: World) {
     this.#world = world;
+    const { cluster, timeline: clock } = world;
+    const onCall: Caller['onCall'] = ({ retried }) => {
+      if (retried) this.repeatedMs = clock.monotonicMs();
+    };
+    this.#client = cluster.client({ brokerGroup: '', clock, isAlive: () => true, onCall }, CALL_MS);
   }
 
-  /** Asks until the outcome is known. @returns null: it is refused */
-  async ask<Request extends BrokerRequest>(request: Request): Promise<AnswerTo<Request> | null> {
-    const { brokers, random, timeline } = this.#world;
+  /**
+   * Asks until the outcome is known.
+   *
+   * @param brokerGroup left out: as the request declares
+   * @returns null: it is refused
+   */
+  async ask<Request extends BrokerRequest>(
+    request: Request,
+    brokerGroup?: string,
+  ): Promise<AnswerTo<Request> | null> {
+    const { cluster, ledger, timeline } = this.#world;
+    if (!cluster.hasSeveral) return this.#askOnlyGroup(request);
+    for (;;) {
+      if (brokerGroup !== undefined && cluster.named(brokerGroup) === undefined) return null;
+      try {
+        const answer = await this.#askCluster(request, brokerGroup);
+        if (!isUnconfirmed(answer)) return answer;
+      } catch (error) {
+        const code = error instanceof BrokerError ? error.code : null;
+        if (!(error instanceof BrokerError || error instanceof NoNodesKnown) || code === 'internal')
+          throw error;
+        if (!code?.endsWith('NotFound'))
+          ledger.tell(null, `${request.kind} fails: ${error.message}`);
+        if (code !== null && code !== 'timeout' && code !== 'busy') return null;
+      }
+      this.repeatedMs = timeline.monotonicMs();
+      await timeline.sleep(PAUSE_MS);
+    }
+  }
+
+  #askCluster<Request extends BrokerRequest>(
+    request: Request,
+    brokerGroup?: string,
+  ): Promise<AnswerTo<Request>> {
+    const { cluster } = this.#world;
+    // Each command is a new process, which asks the name server.
+    this.#client.directory.forget();
+    const ask = (name: string) => this.#client.askGroup(name, request);
+    if (brokerGroup !== undefined) return ask(brokerGroup);
+    const names = cluster.groups.map(({ options }) => options.name);
+    if (routeOf(request).to === 'everyGroup') return askEvery(names, request, ask);
+    return ask(cluster.pick().options.name);
+  }
+
+  async #askOnlyGroup<Request extends BrokerRequest>(
+    request: Request,
+  ): Promise<AnswerTo<Request> | null> {
+    const { cluster, random, timeline } = this.#world;
+    const brokers = cluster.pick();
     const call = { request, remainingMs: CALL_MS, hops: 0, leaderTerm: Term(0), retried: false };
     for (;;) {
       const node = random.pick([...brokers.nodes.values()]);
@@ -51,8 +111,13 @@ export class Operator {
   }
 
   async createTopic(topic: string): Promise<void> {
-    const queueCount = 1 + this.#world.random.below(4);
-    await this.ask({ kind: 'topicPut', topic, queueCount });
+    this.#queueCounts.set(topic, 1 + this.#world.random.below(4));
+    await this.extendTopic(topic);
+  }
+
+  /** `topic create` again gives a spread topic to the broker groups that lack it. */
+  async extendTopic(topic: string): Promise<void> {
+    await this.ask({ kind: 'topicPut', topic, queueCount: this.#queueCounts.get(topic) ?? 1 });
   }
 
   async createGroup({ name: group, maxAttempts, deadLetterTopic }: ConsumerGroup): Promise<void> {
@@ -60,12 +125,19 @@ export class Operator {
     await this.ask({ kind: 'groupChange', group, mayCreate: true, ...policy });
   }
 
-  async listLetters({ name: group, reader }: ConsumerGroup): Promise<readonly KnownLetter[]> {
+  async listLetters(group: ConsumerGroup): Promise<readonly KnownLetter[]> {
+    const known: KnownLetter[] = [];
+    for (const { options } of [...this.#world.cluster.groups])
+      known.push(...(await this.#lettersIn(options.name, group)));
+    return known;
+  }
+
+  async #lettersIn(brokerGroup: string, { name: group, reader }: ConsumerGroup) {
     const { has, ledger, timeline } = this.#world;
     const asked = { group, countMax: 256, ...(has('follower reads') && { allowsFollower: true }) };
     const known: KnownLetter[] = [];
     for (let from = QueueOffset(0); ; ) {
-      const page = await this.ask({ kind: 'deadLetterList', ...asked, from });
+      const page = await this.ask({ kind: 'deadLetterList', ...asked, from }, brokerGroup);
       for (const letter of page?.letters ?? []) {
         const token = tokenOf(letter.body, letter.bodyEncoding === 'gzip' ? 'gzip' : 'none');
         // Lite topics are stored beside the topic that clients name.
@@ -84,10 +156,10 @@ export class Operator {
         const seen = ledger.letterSeen(
           reader,
           send,
-          `${letter.letterOffset} of ${diedMs} ms`,
+          `${letter.letterOffset} in ${brokerGroup} of ${diedMs} ms`,
           diedMs,
         );
-        known.push({ letter, send, seen });
+        known.push({ brokerGroup, letter, send, seen });
       }
       if (page === null || page.next >= page.end) return known;
       from = page.next;

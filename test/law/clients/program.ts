@@ -2,10 +2,12 @@
 import type { NodeId } from '../../../src/base/units.ts';
 import type { BrokerNode } from '../world/broker-node.ts';
 import type { Link } from '../world/link.ts';
+import { GROUP_NAMES } from '../world/names.ts';
 import type { World } from '../world/world.ts';
 
 /** Longer than clients wait for most answers, and than the time until a transaction is checked. */
 const FREEZE_MS = [3_500, 8_000];
+const ASSIGNMENT_MS = 10_000;
 
 export class Program {
   readonly world: World;
@@ -47,9 +49,37 @@ export class Program {
     });
   }
 
+  /**
+   * Repeats `work` for each name while it is among `names`, which are looked up again as routes are. With one broker group they never change.
+   *
+   * @param names null: they stay as they are
+   */
+  forEach(
+    names: () => Promise<readonly string[] | null>,
+    work: (name: string) => Promise<unknown>,
+  ): void {
+    const { cluster, spawn } = this.world;
+    if (!cluster.hasSeveral) {
+      this.every(1, () => work(GROUP_NAMES[0]));
+      return;
+    }
+    const running = new Set<string>();
+    let wanted: readonly string[] = [];
+    this.every(ASSIGNMENT_MS, async () => {
+      wanted = (await names()) ?? wanted;
+      for (const name of wanted.filter((each) => !running.has(each))) {
+        running.add(name);
+        spawn(async () => {
+          for (; wanted.includes(name); await this.sleep(1)) await work(name);
+          running.delete(name);
+        });
+      }
+    });
+  }
+
   /** null: the node is down. */
   connect(nodeId: NodeId): { readonly node: BrokerNode; readonly link: Link } | null {
-    const node = this.world.brokers.nodes.get(nodeId);
+    const node = this.world.cluster.node(nodeId);
     if (node === undefined || !this.isAlive) return null;
     const link = node.accept();
     this.#links.add(link);
@@ -78,6 +108,7 @@ export class Program {
     world.saw(`answer ${mishap}`);
     world.ledger.tell(null, `a connection of ${this.host} is hit: ${mishap}`);
     this.troubled();
+    world.ledger.faults.push({ host: this.host, fromMs: this.nowMs, untilMs: this.nowMs });
     if (mishap === 'cut') link.cut();
     else link.freeze(world.random.pick(FREEZE_MS));
   }

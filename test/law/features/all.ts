@@ -6,22 +6,28 @@ import { FAULTS } from './faults.ts';
 import type { Feature } from './feature.ts';
 import { FOLLOWER_READS } from './follower-reads.ts';
 import { SENDS } from './sends.ts';
+import { CLUSTER_FEATURES, SEVERAL_GROUPS } from './several-groups.ts';
 
-export const FEATURES: readonly Feature[] = [
+const OF_ANY_RUN: readonly Feature[] = [
   ...SENDS,
   ...CONSUMING,
   ...DECISIONS,
   ...FAULTS,
   FOLLOWER_READS,
 ];
+const OF_SEVERAL: readonly Feature[] = [...CLUSTER_FEATURES];
 
-export const NAMES = [...FEATURES, ...CONSUMER_KINDS].map(({ name }) => name);
+export const FEATURES = [...OF_ANY_RUN, ...OF_SEVERAL];
+
+export const NAMES = [...OF_ANY_RUN, ...CONSUMER_KINDS].map(({ name }) => name);
+export const CLUSTER_NAMES = [SEVERAL_GROUPS, ...OF_SEVERAL.map(({ name }) => name)];
 
 export const MARKS = [
   ...NAMES,
-  ...FEATURES.flatMap(({ marks = [] }) => marks),
+  ...OF_ANY_RUN.flatMap(({ marks = [] }) => marks),
   // The deletion of a group takes a message only in the rare case that a retry waits.
   ...FATES.filter((fate) => fate !== 'open' && fate !== 'groupDeletion').map(
     (fate) => `fate ${fate}`,
   ),
 ];
+export const CLUSTER_MARKS = OF_SEVERAL.flatMap(({ marks = [], name }) => [name, ...marks]);

@@ -29,7 +29,10 @@ export const CONSUMER_KINDS: readonly ConsumerKind[] = [
   { ...pulling('lite pull', 'litePull'), ignoresRetries: true },
   { ...pulling('broadcasting', 'broadcasting'), alone: 'broadcasting' },
   receiving('pop', 'classic', (member) => startPopping(member, false)),
-  receiving('ordered pop', 'classic', (member) => startPopping(member, true)),
+  {
+    ...receiving('ordered pop', 'classic', (member) => startPopping(member, true)),
+    holdsQueues: true,
+  },
   receiving('grpc simple', 'grpc', (member) => startReceiving(member, 'simple')),
   receiving('grpc push', 'grpc', (member) => startReceiving(member, 'push')),
   { ...receiving('grpc lite', 'grpc', (member) => startReceiving(member, 'lite')), alone: 'lite' },

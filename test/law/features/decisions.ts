@@ -1,6 +1,7 @@
 /** What operators decide. Each decision is in the ledger before its first request leaves. */
 import { KIB } from '../../../src/base/sizes.ts';
-import type { ResetTarget } from '../../../src/broker/common/broker-api.ts';
+import type { PurgePlan, QueueReset, ResetTarget } from '../../../src/broker/common/broker-api.ts';
+import type { Located } from '../../../src/client/every-group.ts';
 import type { Decision, Span } from '../model/facts.ts';
 import { TOPICS } from '../world/world.ts';
 import type { Feature, Stage } from './feature.ts';
@@ -26,19 +27,22 @@ async function decide<Result>(
   ledger.tell(null, `${name} begins`);
   const result = await work();
   decision.untilMs = ledger.nowMs();
-  ledger.tell(null, `${name} ends${'to' in subject ? ` at ${[...subject.to.values()]}` : ''}`);
+  ledger.tell(
+    null,
+    `${name} ends${'to' in subject ? ` at ${subject.to.map(({ queueOffset }) => queueOffset)}` : ''}`,
+  );
   return result;
 }
 
 /** The limit is lifted when the calm begins: else everything could expire in the end, and the law would ask nothing. */
-function retain(stage: Stage, subject: Subject, limit: Partial<Stage['brokers']['retention']>) {
-  const { brokers, calmMs, ledger, timeline } = stage;
+function retain(stage: Stage, subject: Subject, limit: Partial<Stage['cluster']['retention']>) {
+  const { calmMs, cluster, ledger, timeline } = stage;
   return decide(stage, subject, async () => {
-    Object.assign(brokers.retention, limit);
+    Object.assign(cluster.retention, limit);
     await timeline.sleep(calmMs - ledger.nowMs());
-    for (const name of Object.keys(limit)) Reflect.set(brokers.retention, name, null);
+    for (const name of Object.keys(limit)) Reflect.set(cluster.retention, name, null);
     await timeline.sleep(SETTLE_MS);
-    return brokers.options.log.state.logStart.offset > 0;
+    return cluster.groups.some(({ options }) => options.log.state.logStart.offset > 0);
   });
 }
 
@@ -69,11 +73,13 @@ export const DECISIONS: readonly Feature[] = [
         [{ kind: 'latest' }, Infinity],
         [{ kind: 'time', atMs: timeline.wallMs() - agoMs }, timeline.monotonicMs() - agoMs],
       ]);
-      const to = new Map<number, number>();
+      const to: Extract<Decision, { kind: 'reset' }>['to'] = [];
       return decide(stage, { kind: 'reset', group, topic, beforeMs, to }, async () => {
         const request = { group, topic, queueId: null, to: target, dryRun: false };
         const answer = await operator.ask({ kind: 'resetOffset', ...request });
-        for (const queue of answer?.queues ?? []) to.set(queue.queueId, queue.to);
+        const queues: readonly Located<QueueReset>[] = answer?.queues ?? [];
+        for (const { brokerGroup, queueId, to: queueOffset } of queues)
+          to.push({ queueId, queueOffset, ...(brokerGroup !== undefined && { brokerGroup }) });
         return answer !== null;
       });
     },
@@ -85,12 +91,14 @@ export const DECISIONS: readonly Feature[] = [
       const { operator, random } = stage;
       const [topic, withDelayed] = [random.pick(TOPICS), random.chance(1, 2)];
       return decide(stage, { kind: 'purge', topic, withDelayed }, async () => {
-        const [plan] = (await operator.ask({ kind: 'topicPurgePlan', topic }))?.plans ?? [];
-        if (plan === undefined) return false;
-        const { beforeOffset } = plan;
-        return (
-          (await operator.ask({ kind: 'topicPurge', topic, beforeOffset, withDelayed })) !== null
-        );
+        const planned = await operator.ask({ kind: 'topicPurgePlan', topic });
+        const plans: readonly Located<PurgePlan>[] = planned?.plans ?? [];
+        let isPurged = false;
+        for (const { beforeOffset, brokerGroup } of plans) {
+          const purge = { kind: 'topicPurge', topic, beforeOffset, withDelayed } as const;
+          if ((await operator.ask(purge, brokerGroup)) !== null) isPurged = true;
+        }
+        return isPurged;
       });
     },
   },
@@ -101,18 +109,21 @@ export const DECISIONS: readonly Feature[] = [
       const group = random.pick(groups);
       const letters = await operator.listLetters(group);
       if (letters.length === 0) return false;
-      const { letter, seen, send } = random.pick(letters);
+      const { brokerGroup, letter, seen, send } = random.pick(letters);
       await timeline.sleep(1);
       const replay = { fromMs: ledger.nowMs(), untilMs: Infinity, isDone: false };
       ledger.accountOf(group.reader, send).replays.push(replay);
-      const answer = await operator.ask({
-        kind: 'deadLetterReplay',
-        group: group.name,
-        offsets: [letter.letterOffset],
-        copyTo: null,
-        isRepeated: random.chance(1, 2),
-        runId: `run ${replay.fromMs}`,
-      });
+      const answer = await operator.ask(
+        {
+          kind: 'deadLetterReplay',
+          group: group.name,
+          offsets: [letter.letterOffset],
+          copyTo: null,
+          isRepeated: random.chance(1, 2),
+          runId: `run ${replay.fromMs}`,
+        },
+        brokerGroup,
+      );
       replay.untilMs = ledger.nowMs();
       replay.isDone = answer?.outcomes[0] === 'replayed';
       // A repeated request finds the letter gone if the size limit took it after the first one.

@@ -1,5 +1,5 @@
 /** What goes wrong. */
-import { NODE_IDS } from '../world/replica-view.ts';
+import type { BrokerGroup } from '../world/broker-group.ts';
 import type { Feature, Stage } from './feature.ts';
 
 const HOUR_MS = 3_600_000;
@@ -14,12 +14,35 @@ export function trouble({ ledger, troubleMs }: Stage, text: string): void {
   ledger.tell(null, text);
 }
 
-async function failOver(stage: Stage, isKilled: boolean): Promise<boolean> {
-  const { brokers, random, timeline } = stage;
+/** Tries of sends may fail while it runs. */
+export async function asFault<Result>(
+  { ledger }: Stage,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  const fault = { host: null, fromMs: ledger.nowMs(), untilMs: Infinity };
+  ledger.faults.push(fault);
+  const result = await work();
+  fault.untilMs = ledger.nowMs();
+  return result;
+}
+
+async function aimAtLeader(stage: Stage, isKilled: boolean): Promise<boolean> {
+  const brokers = stage.cluster.pick();
   const { log } = brokers.options;
-  for (let ms = 0; ms < AIM_MS && log.openCount === 0; ms += 2) await timeline.sleep(2);
-  const { leader, nodes } = brokers;
-  if (leader === null || nodes.size < NODE_IDS.length) return false;
+  for (let ms = 0; ms < AIM_MS && log.openCount === 0; ms += 2) await stage.timeline.sleep(2);
+  return asFault(stage, () => failOver(stage, brokers, isKilled));
+}
+
+/** The leader is lost before this returns its promise. */
+export async function failOver(
+  stage: Stage,
+  brokers: BrokerGroup,
+  isKilled: boolean,
+): Promise<boolean> {
+  const { random, timeline } = stage;
+  const { leader } = brokers;
+  const { log } = brokers.options;
+  if (leader === null || !brokers.isWhole) return false;
   const openEntries = random.pick(['survive', 'vanish'] as const);
   if (log.openCount > 0) stage.saw(`open entries ${openEntries}`);
   trouble(
@@ -42,19 +65,20 @@ export const FAULTS: readonly Feature[] = [
     name: 'leader killed',
     perMinute: 0.7,
     marks: ['open entries survive', 'open entries vanish'],
-    act: (stage) => failOver(stage, true),
+    act: (stage) => aimAtLeader(stage, true),
   },
-  { name: 'leader steps down', perMinute: 0.7, act: (stage) => failOver(stage, false) },
+  { name: 'leader steps down', perMinute: 0.7, act: (stage) => aimAtLeader(stage, false) },
   {
     name: 'follower killed',
     perMinute: 0.5,
     act: async (stage) => {
-      const { brokers, random, timeline } = stage;
+      const { random, timeline } = stage;
+      const brokers = stage.cluster.pick();
       const node = random.pick([...brokers.nodes.values()]);
-      if (node === brokers.leader || brokers.nodes.size < NODE_IDS.length) return false;
+      if (node === brokers.leader || !brokers.isWhole) return false;
       trouble(stage, `follower ${node.nodeId} is killed`);
       brokers.kill(node);
-      await timeline.sleep(random.below(DOWN_MS_MAX));
+      await asFault(stage, () => timeline.sleep(random.below(DOWN_MS_MAX)));
       brokers.start(node.nodeId);
       return true;
     },
@@ -64,9 +88,10 @@ export const FAULTS: readonly Feature[] = [
     perMinute: 0.7,
     act: async (stage) => {
       const forMs = stage.random.pick([300, 4_000]);
-      stage.brokers.stalledUntilMs = stage.ledger.nowMs() + forMs;
-      trouble(stage, `nothing commits for ${forMs} ms`);
-      await stage.timeline.sleep(forMs);
+      const brokers = stage.cluster.pick();
+      brokers.stalledUntilMs = stage.ledger.nowMs() + forMs;
+      trouble(stage, `nothing commits in ${brokers.options.name} for ${forMs} ms`);
+      await asFault(stage, () => stage.timeline.sleep(forMs));
       stage.troubleMs.set('brokers', stage.ledger.nowMs());
       return true;
     },
@@ -83,13 +108,15 @@ export const FAULTS: readonly Feature[] = [
   {
     name: 'clock jumps',
     perMinute: 0.5,
-    act: async ({ brokers, ledger, random, timeline }) => {
+    act: async (stage) => {
+      const { ledger, random, timeline } = stage;
+      const brokers = stage.cluster.pick();
       const nodes = [...brokers.nodes.values()];
       if (nodes.some(({ jumpMs }) => jumpMs !== 0)) return false;
       const node = random.pick([brokers.leader ?? nodes[0]!, random.pick(nodes)]);
       node.jumpMs = random.pick([HOUR_MS, -HOUR_MS]);
       ledger.tell(null, `the clock of ${node.nodeId} jumps by ${node.jumpMs} ms`);
-      await timeline.sleep(random.pick([3_000, 20_000, LASTING_JUMP_MS]));
+      await asFault(stage, () => timeline.sleep(random.pick([3_000, 20_000, LASTING_JUMP_MS])));
       node.jumpMs = 0;
       ledger.tell(null, `the clock of ${node.nodeId} is right again`);
       return true;

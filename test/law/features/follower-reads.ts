@@ -1,6 +1,6 @@
 /** Consumers with a backlog read at followers, of which one lags or is cut off while the others go on. */
 import { makeTopicAnew } from './decisions.ts';
-import { trouble } from './faults.ts';
+import { asFault, trouble } from './faults.ts';
 import type { Feature } from './feature.ts';
 import { sendBurst } from './sends.ts';
 
@@ -16,16 +16,19 @@ export const FOLLOWER_READS: Feature = {
     'unconfirmed deadLetterList at a follower',
   ],
   act: async (stage) => {
-    const { brokers, random, timeline } = stage;
+    const { random, timeline } = stage;
     await sendBurst(stage);
+    const brokers = stage.cluster.pick();
     const node = random.pick([...brokers.nodes.values()]);
     if (node === brokers.leader || brokers.lagging !== null) return false;
     const isCutOff = random.chance(1, 3);
     trouble(stage, `follower ${node.nodeId} ${isCutOff ? 'is cut off' : 'applies nothing'}`);
     brokers.setLagging({ node, isCutOff });
-    if (stage.has('topic made anew') && random.chance(1, 4)) await makeTopicAnew(stage);
-    await sendBurst(stage);
-    await timeline.sleep(random.below(LAG_MS_MAX));
+    await asFault(stage, async () => {
+      if (stage.has('topic made anew') && random.chance(1, 4)) await makeTopicAnew(stage);
+      await sendBurst(stage);
+      await timeline.sleep(random.below(LAG_MS_MAX));
+    });
     brokers.setLagging(null);
     trouble(stage, `follower ${node.nodeId} is current again`);
     return true;

@@ -19,7 +19,7 @@ const DELAYS_MS = [1_000, 5_000, 10_000, 30_000];
 const PAUSES_MS = [0, 0, 20, 1_000, 4_000, 9_000];
 const BURST_COUNT = 6;
 
-function newContents({ ledger, random }: Stage, at = 0): Contents {
+export function newContents({ ledger, random }: Stage, at = 0): Contents {
   const token = `m${ledger.sends.length + at}`;
   return { token, tag: random.pick(['a', 'b', 'c']), amount: random.below(100) };
 }
@@ -34,8 +34,14 @@ function classic(stage: Stage, codec: CodecName = 'none') {
   return { producer, message: newMessage(stage.random.pick(TOPICS), newContents(stage), codec) };
 }
 
+/** Where the end of a transaction and a recall go. With one broker group, the relay is left to sends. */
+function masterOf({ wire }: ClassicProducer, brokerName: string) {
+  const { hasSeveral } = wire.program.world.cluster;
+  return wire.routes.master(hasSeveral ? brokerName : brokerName.replace('-relay', ''));
+}
+
 /** An application that gets an exception sends the same object once more, a while later. */
-async function insist(
+export async function insist(
   stage: Stage,
   producer: ClassicProducer,
   messages: readonly ClassicMessage[],
@@ -64,12 +70,20 @@ async function sendClassic(
   return { producer, ...(await insist(stage, producer, [message], options)) };
 }
 
-async function sendGrpc(stage: Stage, system: object, prepare?: (send: Send) => void, count = 1) {
+export async function sendGrpc(
+  stage: Stage,
+  system: object,
+  prepare?: (send: Send) => void,
+  count = 1,
+  chosenTopic?: string,
+) {
   const { ledger, random } = stage;
-  const [producer, topic] = [random.pick(stage.grpcProducers), random.pick(TOPICS)];
+  const [producer, topic] = [random.pick(stage.grpcProducers), chosenTopic ?? random.pick(TOPICS)];
   const sends = Array.from({ length: count }, () =>
     ledger.begin(topic, newContents(stage), 'liteTopic' in system),
   );
+  const name = 'messageGroup' in system ? String(system.messageGroup) : null;
+  if (name !== null) for (const send of sends) send.key = { name, by: 'messageGroup' };
   if (prepare !== undefined) sends.forEach(prepare);
   mayLoseAnswer(stage, producer.wire.program);
   const entry = await producer.send(sends, system, random.chance(1, 5) ? 'gzip' : 'none');
@@ -155,11 +169,13 @@ export const SENDS: readonly Feature[] = [
     perMinute: 1,
     act: async (stage) => {
       const { producer, message } = classic(stage);
-      const queueCount = producer.wire.queueCount(message.topic);
-      for (let queueId = 0; queueId < queueCount; queueId++) {
-        if ((await insist(stage, producer, [message], { queueId })).answer === null) return false;
+      const queues = producer.wire.routes
+        .queues(message.topic, 'write')
+        .filter(({ brokerName }) => !brokerName.endsWith('-relay'));
+      for (const queue of queues) {
+        if ((await insist(stage, producer, [message], { queue })).answer === null) return false;
       }
-      return queueCount > 1;
+      return queues.length > 1;
     },
   },
   {
@@ -167,7 +183,8 @@ export const SENDS: readonly Feature[] = [
     perMinute: 1,
     act: async (stage) => {
       const { producer, message } = classic(stage);
-      const options = stage.random.pick([{}, { queueId: 0 }]);
+      const queue = producer.wire.routes.queuesToWrite(message.topic)[0]!;
+      const options = stage.random.pick([{}, { queue }]);
       for (let count = 0; count < 3; count++) {
         if ((await insist(stage, producer, [message], options)).answer === null) return false;
         await stage.timeline.sleep(stage.random.pick(PAUSES_MS));
@@ -184,11 +201,18 @@ export const SENDS: readonly Feature[] = [
       const delayMs = DELAYS_MS[level - 1]!;
       const deliverAt = { TIMER_DELIVER_MS: stage.timeline.wallMs() + delayMs };
       const delay = stage.random.pick([{ DELAY: level }, { TIMER_DELAY_MS: delayMs }, deliverAt]);
-      const { answer, producer, sends } = await sendClassic(stage, 'none', delay, { delayMs });
+      const { answer, brokerName, producer, sends } = await sendClassic(stage, 'none', delay, {
+        delayMs,
+      });
       const recallHandle = answer?.fields.get('recallHandle');
       if (recallHandle === undefined) return false;
       const fields = { topic: sends[0]!.topic, recallHandle };
-      const ask = async () => (await producer.wire.ask(REQUEST.recallMessage, fields))?.code === 0;
+      const ask = async () =>
+        (
+          await producer.wire.ask(REQUEST.recallMessage, fields, {
+            to: masterOf(producer, brokerName),
+          })
+        )?.code === 0;
       await mayRecall(stage, sends[0]!, 'classic recall', ask);
       return true;
     },
@@ -200,10 +224,17 @@ export const SENDS: readonly Feature[] = [
     act: async (stage) => {
       const { producer, message } = classic(stage);
       message.properties.set('TRAN_MSG', 'true').set('PGROUP', producer.group);
-      const { answer, sends } = await insist(stage, producer, [message], { isTransaction: true });
+      const { answer, brokerName, sends } = await insist(stage, producer, [message], {
+        isTransaction: true,
+      });
       const transactionId = answer?.fields.get('transactionId') ?? '';
       return transact(stage, producer.wire.program, sends[0]!, (outcome) =>
-        producer.endTransaction(message.topic, transactionId, outcome),
+        producer.endTransaction(
+          message.topic,
+          transactionId,
+          outcome,
+          masterOf(producer, brokerName),
+        ),
       );
     },
   },
@@ -235,7 +266,8 @@ export const SENDS: readonly Feature[] = [
       if (entry === null) return false;
       const request = { topic: resource(send.topic), recallHandle: entry.recallHandle };
       const ask = async () =>
-        (await producer.wire.call('recallMessage', request))?.status.code === OK;
+        (await producer.wire.call('recallMessage', request, producer.wire.next(send.topic, 'read')))
+          ?.status.code === OK;
       await mayRecall(stage, send, 'grpc recall', ask);
       return true;
     },

@@ -28,12 +28,39 @@ export interface Send extends Contents {
   mayBeRepetition: boolean;
   /** The application has called `send` only once with this body, so the broker can tell every retry. */
   isSingle: boolean;
+  /** Messages with the same key keep their order. */
+  key: { readonly name: string; readonly by: 'messageGroup' | 'selector' } | null;
+  /** For each try, the broker group of the node that was asked. */
+  readonly asked: string[];
+  readonly failures: Failure[];
+  /** What the OK said. A gRPC client is not told the queue, and the offset of a held message means nothing. */
+  receipt: { readonly queueId: number | null; readonly queueOffset: number } | null;
   /** Where consumers have found it. */
   readonly places: Place[];
   readonly story: Line[];
 }
 
+/** A try that got no OK. */
+export interface Failure extends Span {
+  readonly host: string;
+  readonly why: string;
+}
+
+export interface Fault extends Span {
+  /** The client that it hit. null: it hit brokers. */
+  readonly host: string | null;
+}
+
+/** From `untilMs` until it is deleted, the topic has a fixed number of queues in the whole cluster. */
+export interface Fixing extends Span {
+  readonly topic: string;
+  /** It was created so, and not converted. */
+  readonly isNew: boolean;
+}
+
 export interface Place {
+  /** The one that stores it. */
+  readonly brokerGroup: string;
   readonly queueId: number;
   readonly queueOffset: number;
 }
@@ -52,6 +79,11 @@ export interface Reader {
   readonly isBroadcasting: boolean;
   /** No member keeps offsets of its own, so the broker knows of each message that was acknowledged. */
   readonly acknowledgesEach: boolean;
+  /**
+   * `offsets`: it reads each queue from front to back. Otherwise a message waits until the one before it in its message group,
+   * or in its queue, is consumed. null: its members differ.
+   */
+  readonly order: 'offsets' | 'messageGroups' | 'queues' | null;
   accepts(contents: Contents): boolean;
 }
 
@@ -60,6 +92,8 @@ export interface Account {
   readonly receivedMs: number[];
   /** When those deliveries arrived that the application consumed. */
   readonly consumedMs: number[];
+  /** When the application had first consumed it. */
+  doneMs: number;
   /** The broker said OK to an acknowledgement. */
   acknowledged: { readonly receivedMs: number; readonly atMs: number } | null;
   /** Until then a retry with a delay that the client chose may wait outside the queues. */
@@ -97,8 +131,8 @@ export type Decision = Span &
         readonly topic: string;
         /** It skips nothing that came into its queue later. */
         readonly beforeMs: number;
-        /** The offset in each queue, from the answer. */
-        readonly to: Map<number, number>;
+        /** The offset in each queue, from the answer. Without a broker group it holds in all. */
+        readonly to: (Omit<Place, 'brokerGroup'> & Partial<Place>)[];
       }
     /** In force for the span. `topic` null: in all topics. */
     | { readonly kind: 'expiry'; readonly topic: string | null; readonly ageMs: number }
@@ -130,6 +164,12 @@ export const VIOLATIONS = {
   notHalf: 'a producer was asked about a message that is in no transaction',
   lagTooLow: 'lag was less than the number of messages that waited',
   lagLeft: 'a group had a lag although it had consumed everything, or broadcasts',
+  keyMoved: 'two messages with the same key were stored in different queues',
+  outOfOrder: 'a message overtook an earlier one with the same key',
+  offsetTwice: 'two messages got the same offset of a fixed queue',
+  offsetGap: 'a fixed queue has offsets that no message got',
+  refused: 'a send failed without any fault',
+  stuck: 'a move or a retirement did not end, although faults had',
   crash: 'a broker or a client failed on a bug',
 } as const;
 
@@ -138,6 +178,8 @@ export interface Violation {
   readonly sentence: string;
   readonly send: Send | null;
   readonly reader: Reader | null;
+  /** The send that it is in conflict with. */
+  readonly other: Send | null;
 }
 
 /** The clocks of healthy nodes differ by less. */

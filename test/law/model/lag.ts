@@ -2,9 +2,7 @@
 import type { LagReport, Reader, Send } from './facts.ts';
 import { knownFromMs } from './law.ts';
 import type { Ledger } from './ledger.ts';
-
-/** The longest time between the choice of a message for a consumer and its arrival. */
-const DELIVERY_MS_MAX = 10_000;
+import { DELIVERY_MS_MAX } from './order.ts';
 
 export function judgeLag(ledger: Ledger): void {
   for (const reader of ledger.readers) {

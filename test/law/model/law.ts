@@ -96,7 +96,14 @@ function lastOpening(ledger: Ledger, reader: Reader, send: Send): Span {
       each.group === reader.group &&
       each.topic === send.topic &&
       !ledger.decisions.some((other) => isDeletedBy(other, send) && other.fromMs <= each.untilMs) &&
-      send.places.some((at) => at.queueOffset >= (each.to.get(at.queueId) ?? Infinity)),
+      send.places.some(({ brokerGroup, queueId, queueOffset }) =>
+        each.to.some(
+          (to) =>
+            (to.brokerGroup ?? brokerGroup) === brokerGroup &&
+            to.queueId === queueId &&
+            to.queueOffset <= queueOffset,
+        ),
+      ),
   );
   const replays = ledger.accountOf(reader, send).replays.filter(({ isDone }) => isDone);
   return [...resets, ...replays].reduce<Span>((a, b) => (b.untilMs > a.fromMs ? b : a), sent);

@@ -3,6 +3,9 @@ import {
   type Account,
   type Contents,
   type Decision,
+  type Failure,
+  type Fault,
+  type Fixing,
   type LagReport,
   type Letter,
   type Line,
@@ -31,6 +34,8 @@ export class Ledger {
   readonly sends: Send[] = [];
   readonly readers: Reader[] = [];
   readonly decisions: Decision[] = [];
+  readonly faults: Fault[] = [];
+  readonly fixings: Fixing[] = [];
   /** When a leader was elected. */
   readonly electionsMs: number[] = [];
   readonly polls: Poll[] = [];
@@ -67,11 +72,46 @@ export class Ledger {
       transaction: null,
       recall: null,
       mayBeRepetition: false,
+      key: null,
+      asked: [],
+      failures: [],
+      receipt: null,
       places: [],
       story: [],
     };
     this.sends.push(send);
     return send;
+  }
+
+  tried(send: Send, brokerGroup: string): void {
+    send.lastTryMs = this.nowMs();
+    send.asked.push(brokerGroup);
+  }
+
+  failed(send: Send, failure: Omit<Failure, 'untilMs'>): void {
+    send.failures.push({ ...failure, untilMs: this.nowMs() });
+    this.tell(send, `a try of ${failure.host} failed at ${failure.why}`);
+  }
+
+  /** @returns the fixing that was in force for the whole time */
+  fixingOf(topic: string, fromMs: number, untilMs: number): Fixing | undefined {
+    return this.fixings.find(
+      (each) =>
+        each.topic === topic &&
+        each.untilMs <= fromMs &&
+        !this.isDeleted(topic, each.untilMs + 1, untilMs),
+    );
+  }
+
+  /** Whether the topic may have been deleted in that time. */
+  isDeleted(topic: string, fromMs: number, untilMs: number): boolean {
+    return this.decisions.some(
+      (each) =>
+        each.kind === 'topicDeletion' &&
+        each.topic === topic &&
+        each.untilMs >= fromMs &&
+        each.fromMs <= untilMs,
+    );
   }
 
   /** @returns the born time for a try or a copy of the send: the given one, unless another send of its body has that */
@@ -92,6 +132,7 @@ export class Ledger {
     const account = accounts.get(send) ?? {
       receivedMs: [],
       consumedMs: [],
+      doneMs: Infinity,
       acknowledged: null,
       heldUntilMs: 0,
       letters: [],
@@ -111,7 +152,9 @@ export class Ledger {
     const receivedMs = this.nowMs();
     this.lastDeliveryMs = receivedMs;
     const isAt = (at: Place) =>
-      at.queueId === place?.queueId && at.queueOffset === place.queueOffset;
+      at.brokerGroup === place?.brokerGroup &&
+      at.queueId === place.queueId &&
+      at.queueOffset === place.queueOffset;
     if (place !== null && !send.places.some(isAt)) send.places.push(place);
     this.accountOf(reader, send).receivedMs.push(receivedMs);
     const problem = this.#problemOf(reader, send, askedMs);
@@ -120,7 +163,9 @@ export class Ledger {
   }
 
   consumed({ reader, send, receivedMs }: Delivery): void {
-    this.accountOf(reader, send).consumedMs.push(receivedMs);
+    const account = this.accountOf(reader, send);
+    account.consumedMs.push(receivedMs);
+    account.doneMs = Math.min(account.doneMs, this.nowMs());
   }
 
   acknowledged({ reader, send, receivedMs }: Delivery): void {
@@ -147,8 +192,14 @@ export class Ledger {
     (send?.story ?? this.events).push({ atMs: this.nowMs(), text });
   }
 
-  violate(kind: Violation['kind'], what: string, send: Send | null, reader: Reader | null): void {
-    this.violations.push({ kind, sentence: `${what} at ${this.nowMs()} ms`, send, reader });
+  violate(
+    kind: Violation['kind'],
+    what: string,
+    send: Send | null,
+    reader: Reader | null,
+    other: Send | null = null,
+  ): void {
+    this.violations.push({ kind, sentence: `${what} at ${this.nowMs()} ms`, send, reader, other });
   }
 
   #problemOf(reader: Reader, send: Send, askedMs: number): Violation['kind'] | null {
@@ -162,9 +213,16 @@ export class Ledger {
   }
 
   /** A retry is a new message if a decision has taken the first one, or a check is soon to come for it. */
-  #isStoredTwice({ firstTryMs, isSingle, lastTryMs, okMs, places, transaction }: Send): boolean {
+  #isStoredTwice(send: Send): boolean {
+    const { asked, firstTryMs, isSingle, key, places, topic, transaction } = send;
     if (!isSingle || places.length < 2) return false;
-    const untilMs = okMs ?? lastTryMs + ANSWER_MS_MAX;
+    const untilMs = storedUntilMs(send);
+    // In a spread topic, each broker group recognises the retries that its own nodes get.
+    const hasOwner =
+      key?.by === 'messageGroup' ||
+      send.isLite ||
+      this.fixingOf(topic, firstTryMs, untilMs) !== undefined;
+    if (!hasOwner && places.length <= new Set(asked).size) return false;
     if (transaction !== null && untilMs - firstTryMs >= HALF_RETRY_MS - SKEW_MS_MAX) return false;
     return !this.decisions.some((each) => {
       // The size limit takes a message as soon as it is consumed, which can be before the retry.
@@ -188,6 +246,11 @@ export class Ledger {
 
 /** An answer is on its way for so long at most. */
 const ANSWER_MS_MAX = 10_000;
+
+/** No try of it was stored later. */
+export function storedUntilMs({ lastTryMs, okMs }: Send): number {
+  return okMs ?? lastTryMs + ANSWER_MS_MAX;
+}
 
 /** Half of the time until the first check of a transaction (docs/messages.md#repeated-sends). */
 const HALF_RETRY_MS = 3_000;

@@ -6,14 +6,14 @@
 
 import { KIB } from '../../../src/base/sizes.ts';
 import { advance, type NodeId, PhysicalOffset } from '../../../src/base/units.ts';
-import type { RetentionLimits } from '../../../src/broker/group/retention/retention-decision.ts';
 import { ENTRY_HEADER_SIZE_BYTES } from '../../../src/raft/entry.ts';
 import type { LogExtent, Replica, SegmentExtent } from '../../../src/replica/replica.ts';
 import type { MemoryReplica } from '../../broker/memory-replica.ts';
 import type { Prng } from '../../prng.ts';
 import { BrokerNode, type Plant } from './broker-node.ts';
 import { compareClocks } from './clock-comparison.ts';
-import { NODE_IDS } from './replica-view.ts';
+import type { Cluster } from './cluster.ts';
+import { NODES_PER_GROUP, nodeIdsOf } from './names.ts';
 import type { Timeline } from './timeline.ts';
 
 const SEGMENT_SIZE_BYTES = 4 * KIB;
@@ -22,6 +22,7 @@ const READ_MS_MAX = 6;
 const FLUSHED_ENTRIES = 64;
 
 export interface BrokerGroupOptions {
+  readonly name: string;
   readonly timeline: Timeline;
   readonly random: Prng;
   readonly log: MemoryReplica;
@@ -34,13 +35,10 @@ export interface BrokerGroupOptions {
 }
 
 export class BrokerGroup {
+  readonly cluster: Cluster;
   readonly options: BrokerGroupOptions;
   /** Those that run. */
   readonly nodes = new Map<NodeId, BrokerNode>();
-  readonly retention: { -readonly [Key in keyof RetentionLimits]: RetentionLimits[Key] } = {
-    ageMsMax: null,
-    sizeBytesMax: null,
-  };
   leader: BrokerNode | null = null;
   /** It applies nothing. If cut off, it also knows no leader and reaches no peer; clients still reach it. */
   lagging: { readonly node: BrokerNode; readonly isCutOff: boolean } | null = null;
@@ -51,7 +49,8 @@ export class BrokerGroup {
   #isCommitting = false;
   #bootCount = 0;
 
-  constructor(options: BrokerGroupOptions) {
+  constructor(cluster: Cluster, options: BrokerGroupOptions) {
+    this.cluster = cluster;
     this.options = options;
     const { log, random, timeline } = options;
     log.commitMode = 'held';
@@ -66,7 +65,7 @@ export class BrokerGroup {
       this.#endOffset = advance(entry.payloadOffset, entry.payload.length);
       for (const node of this.nodes.values()) node.view.tellApplied(entry, results);
     });
-    for (const nodeId of NODE_IDS) this.start(nodeId);
+    for (const nodeId of nodeIdsOf(options.name)) this.start(nodeId);
     this.elect();
   }
 
@@ -75,8 +74,13 @@ export class BrokerGroup {
     return { segments: this.#segments, endOffset: this.#endOffset, removableBefore };
   }
 
+  get isWhole(): boolean {
+    return this.nodes.size === NODES_PER_GROUP;
+  }
+
   start(nodeId: NodeId): void {
-    const node = new BrokerNode(this, nodeId, `boot-${++this.#bootCount}`);
+    const prefix = this.cluster.hasSeveral ? this.options.name : 'boot';
+    const node = new BrokerNode(this, nodeId, `${prefix}-${++this.#bootCount}`);
     this.nodes.set(nodeId, node);
     compareClocks(this, node);
   }
@@ -87,7 +91,9 @@ export class BrokerGroup {
     const { copy, log } = this.options;
     for (const entry of log.applied.slice(copy?.applied.length)) copy?.follow(entry);
     this.lagging = lagging;
-    if (node !== undefined && this.nodes.get(node.nodeId) === node) node.view.tellRole();
+    if (node === undefined || this.nodes.get(node.nodeId) !== node) return;
+    node.view.tellRole();
+    if (lagging === null) node.view.tellCaughtUp();
   }
 
   isCutOff(view: BrokerNode['view']): boolean {

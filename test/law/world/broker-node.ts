@@ -1,7 +1,12 @@
 /** One broker process: the production services, gateway and both endpoints, without sockets. */
 import type { NodeId } from '../../../src/base/units.ts';
 import { createGateway, type Gateway } from '../../../src/broker/cluster/gateway.ts';
-import type { BrokerCall, BrokerReply } from '../../../src/broker/common/broker-api.ts';
+import type {
+  BrokerCall,
+  BrokerGateway,
+  BrokerReply,
+} from '../../../src/broker/common/broker-api.ts';
+import { NO_BROKER_GROUPS } from '../../../src/broker/common/broker-groups.ts';
 import { openGate } from '../../../src/broker/front/access/access-gate.ts';
 import { openRemotingService } from '../../../src/broker/front/classic/endpoint.ts';
 import { type EndpointLogger, SILENT_LOGGER } from '../../../src/broker/front/endpoint-logger.ts';
@@ -20,10 +25,11 @@ import { isUnconfirmed } from '../../../src/protocol/requests/follower-reads.ts'
 import { NodeClock } from '../../stack/node-clock.ts';
 import { withOverrides } from '../../stack/planted/with-overrides.ts';
 import type { BrokerGroup } from './broker-group.ts';
+import { joinCluster, type Membership } from './join-cluster.ts';
 import { Link } from './link.ts';
+import { CLUSTER_NAME, storeHostOf } from './names.ts';
 import { addressesOf, ReplicaView } from './replica-view.ts';
 
-export const BROKER_NAME = 'broker-a';
 const SKEW_MS_MAX = 200;
 const RETENTION_PERIOD_MS = 2_000;
 const CHECK_INTERVAL_MS = 10_000;
@@ -35,6 +41,7 @@ export type Plant = (options: BrokerOptions) => Broker;
 export const NO_BUG: Plant = createBroker;
 
 export class BrokerNode {
+  readonly group: BrokerGroup;
   readonly nodeId: NodeId;
   readonly view: ReplicaView;
   readonly clock: Clock;
@@ -44,15 +51,15 @@ export class BrokerNode {
   readonly grpc: ReturnType<typeof implementation>;
   /** How far its wall clock is set ahead. */
   jumpMs = 0;
-  readonly #group: BrokerGroup;
+  readonly #membership: Membership | null = null;
   readonly #ownClock: NodeClock;
   readonly #links = new Set<Link>();
   readonly #toPeers = new Map<BrokerNode, Link>();
   #isDead = false;
 
   constructor(group: BrokerGroup, nodeId: NodeId, bootId: string) {
-    const { autoCreateTopics, onBug, plant, random, saw, timeline } = group.options;
-    this.#group = group;
+    const { autoCreateTopics, plant, random, timeline } = group.options;
+    this.group = group;
     this.nodeId = nodeId;
     const replica = new ReplicaView(group, nodeId, bootId);
     this.view = replica;
@@ -64,74 +71,102 @@ export class BrokerNode {
       setTimer: (delayMs, onFire) => own.setTimer(delayMs, onFire),
     };
     this.clock = clock;
-    const storeHost = `10.0.0.${nodeId.slice(1)}:10911`;
     const transport = { call: this.#forward.bind(this), close: () => {} };
     const nodes = new GroupNodes(replica, transport);
-    const front = new Front({ access: openGate(), copy: new StateCopy(), nodes, clock });
+    const copy = new StateCopy();
+    const front = new Front({ access: openGate(), copy, nodes, clock });
+    const { cluster } = group;
     const broker = plant({
       askFront: front.answer,
       replica,
       clock,
       autoCreateTopics,
-      storeHost,
+      storeHost: storeHostOf(nodeId),
       transport,
-      retention: group.retention,
+      retention: cluster.retention,
       retentionBounds: () => group.extent,
       retentionPeriodMs: RETENTION_PERIOD_MS,
       ...(group.options.copy !== null && { followerReads: FOLLOWER_READS }),
+      ...(cluster.hasSeveral && {
+        brokerGroups: () => this.#membership?.brokerGroups ?? NO_BROKER_GROUPS,
+        liveNodes: () => this.gateway.local.liveNodes(),
+      }),
       retentionQueuesPerEntryMax: 3,
       transactions: { ...TRANSACTION_SETTINGS, checkIntervalMs: CHECK_INTERVAL_MS },
     });
     this.time = broker.time;
+    const gateway = createGateway({
+      replica,
+      clock,
+      transport,
+      broker: this.#counting(broker),
+      ownAddresses: addressesOf(nodeId),
+      memberRaftAddress: (id) => id,
+    });
+    this.#membership = joinCluster(this, gateway, copy);
+    this.gateway = this.#membership?.gateway ?? gateway;
+    const endpoints = this.#openEndpoints(broker, front, this.#membership?.linked ?? gateway);
+    this.classic = endpoints.classic;
+    this.grpc = endpoints.grpc;
+  }
+
+  get isDead(): boolean {
+    return this.#isDead;
+  }
+
+  async unregister(): Promise<void> {
+    await this.#membership?.registration.close();
+  }
+
+  #counting(broker: Broker): Broker {
+    const { saw } = this.group.options;
     const serve: Broker['serve'] = (request, context) => {
       saw(`request ${request.kind}`);
       const serving = broker.serve(request, context);
-      if (replica.leadership() !== null || !allowsFollower(request)) return serving;
+      if (this.view.leadership() !== null || !allowsFollower(request)) return serving;
       return serving.then((answer) => {
         saw(`${isUnconfirmed(answer) ? 'unconfirmed' : 'confirmed'} ${request.kind} at a follower`);
         return answer;
       });
     };
-    this.gateway = createGateway({
-      replica,
-      clock,
-      transport,
-      broker: withOverrides(broker, { serve }),
-      ownAddresses: addressesOf(nodeId),
-      memberRaftAddress: (id) => id,
-    });
+    return withOverrides(broker, { serve });
+  }
+
+  #openEndpoints({ bodies, counters, meters }: Broker, front: Front, gateway: BrokerGateway) {
+    const { clock, nodeId } = this;
+    const { autoCreateTopics, name, onBug } = this.group.options;
     const error: EndpointLogger['error'] = (fields) => onBug(Reflect.get(fields, 'err'));
-    const { bodies, counters } = broker;
-    const quotas = new QuotaGate(broker.meters, clock);
+    const storeHost = storeHostOf(nodeId);
     const shared = {
-      gateway: this.gateway,
+      gateway,
       clock,
       bodies,
       ...front.sessions,
-      quotas,
-      clusterName: 'law',
+      quotas: new QuotaGate(meters, clock),
+      clusterName: CLUSTER_NAME,
       logger: { ...SILENT_LOGGER, error },
       listenAddress: storeHost,
       door: null,
     };
-    this.classic = openRemotingService({
+    const classic = openRemotingService({
       ...shared,
       counters,
       storeHost,
-      bootId,
+      bootId: this.view.bootId,
       secondPort: null,
       version: '0.0.0',
-      brokerName: BROKER_NAME,
+      brokerName: name,
     });
-    const grpc = { nodeId, autoCreateTopics, groupId: 'g', advertisedAddress: null };
-    this.grpc = implementation(
-      environmentOf({ ...shared, ...grpc }, addressesOf(nodeId).grpc, new OpenConnections()),
+    const own = { nodeId, autoCreateTopics, groupId: name, advertisedAddress: null };
+    const grpc = implementation(
+      environmentOf({ ...shared, ...own }, addressesOf(nodeId).grpc, new OpenConnections()),
     );
+    return { classic, grpc };
   }
 
   /** A connection that ends with this process. */
   accept(): Link {
-    const { random, timeline } = this.#group.options;
+    const { random, timeline } = this.group.options;
     const link = new Link(timeline, random);
     this.#links.add(link);
     link.onCut(() => this.#links.delete(link));
@@ -161,7 +196,7 @@ export class BrokerNode {
         end(null);
       };
       const forget = link.onCut(giveUp);
-      const timer = this.#group.options.timeline.setTimer(call.remainingMs, giveUp);
+      const timer = this.group.options.timeline.setTimer(call.remainingMs, giveUp);
       signal.addEventListener('abort', giveUp);
       link.toServer(async () => {
         const reply = await this.gateway.answer(BROKER_CALLS.decodeCall(bytes), gone.signal);
@@ -172,8 +207,8 @@ export class BrokerNode {
   }
 
   async #forward(address: string, call: BrokerCall, signal: AbortSignal): Promise<BrokerReply> {
-    const peer = this.#group.nodes.get(address as NodeId);
-    const isApart = [this, peer ?? this].some(({ view }) => this.#group.isCutOff(view));
+    const peer = this.group.nodes.get(address as NodeId);
+    const isApart = [this, peer ?? this].some(({ view }) => this.group.isCutOff(view));
     if (peer !== undefined && !isApart && !this.#isDead && !signal.aborted) {
       const link = this.#toPeers.get(peer) ?? peer.accept();
       this.#toPeers.set(peer, link);

@@ -1,16 +1,16 @@
 /** The log of the group as one process sees it. */
-import { NodeId } from '../../../src/base/units.ts';
+import type { NodeId } from '../../../src/base/units.ts';
 import { bootstrapMembership } from '../../../src/raft/membership.ts';
 import type { NodeAddresses, Replica, ReplicaStatus } from '../../../src/replica/replica.ts';
 import type { BrokerGroup } from './broker-group.ts';
+import { CLUSTER_NAME, nodeIdsOf } from './names.ts';
 import { switching } from './switching.ts';
-
-export const NODE_IDS = ['n1', 'n2', 'n3'].map(NodeId);
-const MEMBERS = bootstrapMembership(NODE_IDS.map((nodeId) => ({ nodeId, raftAddress: nodeId })));
 
 type Listener<Name extends 'onLeadership' | 'onRoleChange' | 'onApplied'> = Parameters<
   Replica[Name]
 >[0];
+
+type Watcher = Parameters<Replica['state']['watch']>[0];
 
 export function addressesOf(nodeId: NodeId): NodeAddresses {
   return { raft: nodeId, grpc: `${nodeId}:8081`, http: '' };
@@ -24,6 +24,8 @@ export class ReplicaView implements Replica {
   readonly #group: BrokerGroup;
   readonly #inner: Replica;
   readonly #nodeId: NodeId;
+  readonly #members: ReturnType<typeof bootstrapMembership>;
+  readonly #watchers: Watcher[] = [];
   readonly #onLeadership: Listener<'onLeadership'>[] = [];
   readonly #onRoleChange: Listener<'onRoleChange'>[] = [];
   readonly #onApplied: Listener<'onApplied'>[] = [];
@@ -33,7 +35,10 @@ export class ReplicaView implements Replica {
     this.#inner = group.options.log;
     this.#nodeId = nodeId;
     this.bootId = bootId;
-    const { copy, log } = group.options;
+    const { copy, log, name } = group.options;
+    this.#members = bootstrapMembership(
+      nodeIdsOf(name).map((each) => ({ nodeId: each, raftAddress: each })),
+    );
     const own = () => (copy !== null && group.lagging?.node.view === this ? copy : log);
     this.state = copy === null ? log.state : switching(() => own().state);
     this.log = copy === null ? log.log : switching(() => own().log);
@@ -63,7 +68,9 @@ export class ReplicaView implements Replica {
     const status = this.#inner.status();
     return {
       ...status,
-      membership: { ...status.membership, membership: MEMBERS },
+      membership: { ...status.membership, membership: this.#members },
+      clusterId: CLUSTER_NAME,
+      groupId: this.#group.options.name,
       nodeId: this.#nodeId,
       bootId: this.bootId,
       leader: this.leader(),
@@ -92,6 +99,20 @@ export class ReplicaView implements Replica {
 
   onApplied(listener: Listener<'onApplied'>): void {
     this.#onApplied.push(listener);
+  }
+
+  /** As `state.watch`, but a node that lags or is dead hears nothing. */
+  readonly watch = (watcher: Watcher): void => {
+    const group = this.#group;
+    this.#watchers.push(watcher);
+    group.options.log.state.watch((changes) => {
+      const isRunning = group.nodes.get(this.#nodeId)?.view === this;
+      if (isRunning && group.lagging?.node.view !== this) watcher(changes);
+    });
+  };
+
+  tellCaughtUp(): void {
+    for (const watcher of this.#watchers) watcher(null);
   }
 
   tellLeadership(): void {

@@ -3,8 +3,6 @@ import type { Clock, Timer } from '../../../src/io/clock.ts';
 import { settled } from '../../memory/manual-clock.ts';
 
 const WALL_START_MS = 1_700_000_000_000;
-/** Several times what a run needs. */
-const EVENTS_MAX = 40_000;
 
 interface Waiting {
   readonly dueMs: number;
@@ -45,7 +43,7 @@ export class Timeline implements Clock {
     return new Promise((resolve) => this.setTimer(ms, resolve));
   }
 
-  async runUntil(work: Promise<void>): Promise<void> {
+  async runUntil(work: Promise<void>, eventsMax: number): Promise<void> {
     let isOver = false;
     const end = (): void => {
       isOver = true;
@@ -56,8 +54,8 @@ export class Timeline implements Clock {
       const next = this.#waiting.pop();
       if (next === undefined) throw new Error('The run waits, and no timer is left');
       if (next.onFire === null) continue;
-      if (++this.eventCount > EVENTS_MAX)
-        throw new Error(`The run is in a busy loop after ${EVENTS_MAX} events`);
+      if (++this.eventCount > eventsMax)
+        throw new Error(`The run is in a busy loop after ${eventsMax} events`);
       this.#nowMs = next.dueMs;
       next.onFire();
       await settled();

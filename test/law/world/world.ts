@@ -2,7 +2,7 @@
 import type { Prng } from '../../prng.ts';
 import type { Program } from '../clients/program.ts';
 import type { Ledger } from '../model/ledger.ts';
-import type { BrokerGroup } from './broker-group.ts';
+import type { Cluster } from './cluster.ts';
 import type { Timeline } from './timeline.ts';
 
 export const TOPICS = ['orders', 'payments'] as const;
@@ -10,7 +10,7 @@ export const TOPICS = ['orders', 'payments'] as const;
 export interface World {
   readonly timeline: Timeline;
   readonly random: Prng;
-  readonly brokers: BrokerGroup;
+  readonly cluster: Cluster;
   readonly ledger: Ledger;
   /** The clients that run. */
   readonly programs: Set<Program>;

@@ -1,0 +1,122 @@
+/** The broker groups of a run, their name server and the network between them. A run with one group has neither of the two. */
+import { NodeId } from '../../../src/base/units.ts';
+import type { RetentionLimits } from '../../../src/broker/group/retention/retention-decision.ts';
+import { BrokerCallFailure } from '../../../src/client/broker-call-client.ts';
+import { MqClient, type MqClientOptions } from '../../../src/client/mq-client.ts';
+import { NodeDirectory } from '../../../src/client/node-directory.ts';
+import type { Clock } from '../../../src/io/clock.ts';
+import type { BrokerCall } from '../../../src/protocol/broker-api.ts';
+import { BrokerGroup, type BrokerGroupOptions } from './broker-group.ts';
+import type { BrokerNode } from './broker-node.ts';
+import type { Link } from './link.ts';
+import { openNameServer, type SimulatedNameServer } from './name-server.ts';
+import { GROUP_NAMES, groupOfNode } from './names.ts';
+
+export type GroupLogs = Pick<BrokerGroupOptions, 'log' | 'copy'>;
+
+export interface ClusterOptions extends Omit<BrokerGroupOptions, 'name' | keyof GroupLogs> {
+  /** Of each broker group that the run may have. */
+  readonly logs: readonly GroupLogs[];
+}
+
+/** Says whether a call from one broker group to another is lost on its way. */
+export type Barrier = (from: string, to: string, call: BrokerCall) => boolean;
+
+export interface Caller {
+  /** Empty: an operator. */
+  readonly brokerGroup: string;
+  readonly clock: Clock;
+  isAlive(): boolean;
+  /** Runs before each call. */
+  onCall?(call: BrokerCall): void;
+}
+
+export class Cluster {
+  readonly options: ClusterOptions;
+  /** Those that run. */
+  readonly groups: BrokerGroup[] = [];
+  /** Also those that were stopped. */
+  readonly everStarted: BrokerGroup[] = [];
+  readonly nameServer: SimulatedNameServer | null;
+  /** In force for calls and for their answers. */
+  readonly barriers = new Set<Barrier>();
+  readonly retention: { -readonly [Key in keyof RetentionLimits]: RetentionLimits[Key] } = {
+    ageMsMax: null,
+    sizeBytesMax: null,
+  };
+
+  constructor(options: ClusterOptions) {
+    this.options = options;
+    this.nameServer = options.logs.length > 1 ? openNameServer(options.timeline) : null;
+  }
+
+  get hasSeveral(): boolean {
+    return this.nameServer !== null;
+  }
+
+  /** @returns null: the run has all its groups */
+  add(): BrokerGroup | null {
+    const at = this.everStarted.length;
+    const [logs, name] = [this.options.logs[at], GROUP_NAMES[at]];
+    if (logs === undefined || name === undefined) return null;
+    const group = new BrokerGroup(this, { ...this.options, ...logs, name });
+    this.groups.push(group);
+    this.everStarted.push(group);
+    return group;
+  }
+
+  /** Its nodes leave the name server and end. No fault of the group may be under way. */
+  async stop(group: BrokerGroup): Promise<void> {
+    this.groups.splice(this.groups.indexOf(group), 1);
+    group.depose('vanish');
+    const nodes = [...group.nodes.values()];
+    const left = nodes.map((node) => node.unregister());
+    for (const node of nodes) group.kill(node);
+    await Promise.all(left);
+  }
+
+  pick(): BrokerGroup {
+    return this.hasSeveral ? this.options.random.pick(this.groups) : this.groups[0]!;
+  }
+
+  named(name: string): BrokerGroup | undefined {
+    return this.groups.find((group) => group.options.name === name);
+  }
+
+  node(nodeId: NodeId): BrokerNode | undefined {
+    return this.named(groupOfNode(nodeId))?.nodes.get(nodeId);
+  }
+
+  /** The production client that nodes and the command line call broker groups with. */
+  client(caller: Caller, timeoutMs: number): MqClient {
+    const { clock } = caller;
+    const nameServers = this.nameServer === null ? [] : [this.nameServer];
+    const directory = new NodeDirectory({ nameServers, endpoints: [], clock });
+    const connect = (address: string) => this.#connect(caller, NodeId(address));
+    return new MqClient({ directory, connect, clock, timeoutMs });
+  }
+
+  #connect(caller: Caller, nodeId: NodeId): ReturnType<MqClientOptions['connect']> {
+    const [from, to] = [caller.brokerGroup, groupOfNode(nodeId)];
+    const isLost = (call: BrokerCall) => [...this.barriers].some((each) => each(from, to, call));
+    let link: Link | null = null;
+    return {
+      call: async (call, signal) => {
+        const { clock } = caller;
+        const untilMs = clock.monotonicMs() + call.remainingMs;
+        const peer = this.node(nodeId);
+        caller.onCall?.(call);
+        if (peer !== undefined && caller.isAlive() && !signal.aborted && !isLost(call)) {
+          link = link?.isCut === false ? link : peer.accept();
+          const reply = await peer.call(link, call, signal);
+          if (reply !== null && caller.isAlive() && !isLost(call)) return reply;
+        }
+        // The timers of a dead caller never fire.
+        const silentMs = isLost(call) ? untilMs - clock.monotonicMs() : 0;
+        if (!signal.aborted) await new Promise<void>((end) => clock.setTimer(silentMs, end));
+        throw new BrokerCallFailure('unreachable', 'the connection broke');
+      },
+      close: () => link?.cut(),
+    };
+  }
+}

@@ -1,0 +1,27 @@
+/** Node `n4` is the first one of the second broker group. It listens at `n4:PORT`, and its messages have the store host `10.0.0.4:10911`. */
+import { NodeId } from '../../../src/base/units.ts';
+
+export const CLUSTER_NAME = 'law';
+export const GROUP_NAMES: readonly [string, ...string[]] = ['broker-a', 'broker-b', 'broker-c'];
+export const NODES_PER_GROUP = 3;
+
+export function nodeIdsOf(brokerGroup: string): readonly NodeId[] {
+  const before = GROUP_NAMES.indexOf(brokerGroup) * NODES_PER_GROUP;
+  return Array.from({ length: NODES_PER_GROUP }, (_, at) => NodeId(`n${before + at + 1}`));
+}
+
+export function groupOfNode(nodeId: string): string {
+  return GROUP_NAMES[Math.floor((Number(nodeId.slice(1)) - 1) / NODES_PER_GROUP)]!;
+}
+
+export function nodeAt(address: string): NodeId {
+  return NodeId(address.split(':')[0]!);
+}
+
+export function storeHostOf(nodeId: NodeId): string {
+  return `10.0.0.${nodeId.slice(1)}:10911`;
+}
+
+export function groupOfStoreHost(storeHost: string): string {
+  return groupOfNode(`n${storeHost.split(/[.:]/)[3]}`);
+}
