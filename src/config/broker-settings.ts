@@ -1,5 +1,6 @@
 /** The settings of a broker. Flags, variables, help and docs/configuration.md are generated from this table. */
 
+import { CLUSTER_ID, CLUSTER_ID_RULE } from '../base/cluster-name.ts';
 import * as z from 'zod';
 import { GIB, KIB } from '../base/sizes.ts';
 import { parseHostAddress } from '../protocol/message/host-address.ts';
@@ -65,11 +66,11 @@ const table = {
   'cluster-id': setting({
     form: 'text',
     value: 'name',
-    schema: word.nullable(),
+    schema: z.string('must be a word').regex(CLUSTER_ID, `must be ${CLUSTER_ID_RULE}`).nullable(),
     standard: null,
     standardText: 'learned on joining; required for founders',
     help: 'name of the cluster; peers from other clusters are refused',
-    more: 'Use the same value on all groups that share name servers. A joining node learns it from the group; if set, it must match.',
+    more: 'Use the same value on all groups that share name servers; one that was [restored into the cluster](operations/backup.md#restore-one-group-into-its-cluster) has a dot and a suffix after it. A joining node learns it from the group; if set, it must match.',
     example: 'payments',
   }),
   'group-id': setting({

@@ -9,6 +9,7 @@
  * A client retries within the list of queues that it shows to the application, so with the relay name that list has
  * each queue twice. The operator can turn the relay name off.
  */
+import { clusterNameOf } from '../base/cluster-name.ts';
 import type { ClassicPort, Registration } from '../protocol/nodes/name-server.ts';
 import { type GroupRegistrations, topicPlacesOf } from './route-table.ts';
 
@@ -132,7 +133,7 @@ function classicGroups({ route, registrations }: GroupRegistrations): readonly C
     );
   const [newest] = nodes.toSorted((a, b) => b.topicsVersion - a.topicsVersion);
   if (newest === undefined) return [];
-  return [{ cluster: route.cluster, name: route.group, nodes, newest }];
+  return [{ cluster: clusterNameOf(route.cluster), name: route.group, nodes, newest }];
 }
 
 function shapeOf(node: ClassicNode, topic: string): TopicShape | null {
@@ -143,7 +144,7 @@ function shapeOf(node: ClassicNode, topic: string): TopicShape | null {
   }
   const at = topicPlacesOf(node).get(topic);
   // Tools find the brokers of a cluster by the route of its name.
-  if (at === undefined) return topic === cluster || isMadeByBroker(topic) ? ONE_QUEUE : null;
+  if (at === undefined) return topic === clusterNameOf(cluster) || isMadeByBroker(topic) ? ONE_QUEUE : null;
   return { queueCount: classic.queueCounts[at] ?? 0, permission: classic.permissions[at] ?? 0 };
 }
 

@@ -4,12 +4,13 @@
  * logs. Pure.
  *
  * In this order:
- * 1. The operator's choice counts.
+ * 1. The operator's choice counts. Otherwise a history that its cluster has replaced never does.
  * 2. The served history stays while it has a registered node, unless one of its own nodes comes back recovered.
  * 3. A refused history does not inherit the name: a drill must not take over while the live group restarts.
  * 4. A name server that has just started does not know what it served before. Until every broker has had time to
  *    register, a history of higher rank displaces one that merely registered first.
  */
+import { clusterNameOf } from '../base/cluster-name.ts';
 import type { NodeName, Registration } from '../protocol/nodes/name-server.ts';
 import { NODE_COUNT_MAX, SETTLING_MS, SILENCE_MS_MAX } from './limits.ts';
 import type { RouteTable } from './route-table.ts';
@@ -41,6 +42,8 @@ export class Histories {
   /** By broker name. */
   readonly #served = new Map<string, Served>();
   readonly #refused = new Map<string, NodeName & { readonly heardAtMs: number }>();
+  /** As the brokers report them; the oldest first. */
+  readonly #replaced = new Set<string>();
 
   /** @param chosen cluster ids by broker name */
   constructor(table: RouteTable, chosen: ReadonlyMap<string, string>, startedAtMs: number) {
@@ -52,6 +55,7 @@ export class Histories {
   /** After a `served` verdict the caller must register the node in the table. */
   admit(registration: Registration, nowMs: number): HistoryVerdict {
     const { cluster, group } = registration;
+    this.#noteReplaced(registration);
     const served = this.#servedAs(group);
     if (!this.#counts(registration, served, nowMs))
       return this.#refuse(registration, served, nowMs);
@@ -69,6 +73,21 @@ export class Histories {
     const [oldest = ''] = kept.places;
     if (kept.places.size > PLACE_COUNT_MAX) kept.places.delete(oldest);
     return { kind: 'served', displaced };
+  }
+
+  /** A broker speaks only for its own cluster. */
+  #noteReplaced({ cluster, replaced }: Registration): void {
+    for (const history of replaced?.histories ?? []) {
+      if (clusterNameOf(history.cluster) !== clusterNameOf(cluster)) continue;
+      this.#replaced.add(keyOf(history));
+      const [oldest = ''] = this.#replaced;
+      if (this.#replaced.size > NODE_COUNT_MAX) this.#replaced.delete(oldest);
+      if (this.isReplaced(history)) this.#table.drop(history);
+    }
+  }
+
+  isReplaced({ cluster, group }: Pick<NodeName, 'cluster' | 'group'>): boolean {
+    return this.#chosen.get(group) !== cluster && this.#replaced.has(keyOf({ cluster, group }));
   }
 
   /** The cluster ids that are refused under this broker name. */
@@ -100,7 +119,11 @@ export class Histories {
     const { cluster, group, standing } = registration;
     const chosen = this.#chosen.get(group);
     if (chosen !== undefined) return chosen === cluster;
+    if (this.isReplaced(registration)) return false;
     if (served?.cluster === cluster) return true;
+    // It has rejoined its cluster, and only met a former node that was quicker to register.
+    const isSuccessor = ({ group: name }: { readonly group: string }) => name === group;
+    if (served === null && registration.replaced?.histories.some(isSuccessor)) return true;
     // The same store at the same address: no copy, but the node itself after a recovery.
     if (served?.places.has(placeOf(registration)) === true) return true;
     const wasRefused = standing === 'refused' || this.refusedAs(group).includes(cluster);
@@ -126,6 +149,6 @@ function placeOf({ storeUuid, addresses }: Registration): string {
   return JSON.stringify([storeUuid, addresses.raft]);
 }
 
-function keyOf({ cluster, group, nodeId }: NodeName): string {
+function keyOf({ cluster, group, nodeId }: Omit<NodeName, 'nodeId'> & Partial<NodeName>): string {
   return JSON.stringify([cluster, group, nodeId]);
 }

@@ -186,7 +186,8 @@ class NameServerService {
     // An older broker would take the reply for consent.
     if (registration.standing === undefined)
       throw new RpcError(status.FAILED_PRECONDITION, historyRefusalText(registration, served));
-    return { kind: 'historyRefused', served };
+    const isReplaced = this.#histories.isReplaced(registration);
+    return { kind: 'historyRefused', served, ...(isReplaced && { isReplaced }) };
   }
 
   unregister(unregistration: Unregistration, call: RpcCall): boolean {

@@ -68,6 +68,7 @@ function departureOf(replica: Replica): Departure {
 const TASKS: NodeTasks = {
   takeSnapshot: async () => 'a snapshot was taken',
   scrub: async () => 'a scrub has begun',
+  rejoin: async () => 'nothing had moved',
 };
 
 export class AdminGroup {

@@ -4,7 +4,7 @@
  */
 import { assert } from '../../src/base/assert.ts';
 import { advance, LogIndex, NodeId, PhysicalOffset, Term } from '../../src/base/units.ts';
-import type { Pause } from '../../src/protocol/admin/pause.ts';
+import type { StoredPause } from '../../src/protocol/admin/pause.ts';
 import { levelOfRecords } from '../../src/protocol/log/records.ts';
 import { patchPhysicalOffset } from '../../src/protocol/message/message-record.ts';
 import { ENTRY_HEADER_SIZE_BYTES, entrySizeBytes, logOrigin } from '../../src/raft/entry.ts';
@@ -112,7 +112,7 @@ export class MemoryReplica implements Replica {
   }
 
   /** As a restore does, or `resume`. */
-  setPaused(pause: Pause, isPaused: boolean): Promise<void> {
+  setPaused(pause: StoredPause, isPaused: boolean): Promise<void> {
     return this.#administer(pauseOperation(pause, isPaused));
   }
 

@@ -138,6 +138,8 @@ export class MemoryGateway implements BrokerGateway {
       case 'groupDelete':
       case 'groupList':
       case 'groupUsages':
+      case 'historyPut':
+      case 'spanList':
       case 'groupPrune':
       case 'queueSeal':
       case 'queueAdopt':

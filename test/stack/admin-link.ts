@@ -38,6 +38,7 @@ export const ROOM: RoomReport = {
 export const TASKS: NodeTasks = {
   takeSnapshot: async () => 'a snapshot was taken',
   scrub: async () => 'a scrub has begun',
+  rejoin: async () => 'nothing had moved',
 };
 export const SILENT = { info: () => {}, warn: () => {} };
 

@@ -144,6 +144,7 @@ export class Model {
       case 'groupUse':
         // test/broker/true-lag.test.ts looks at what follows from it.
         return { kind: command.kind };
+      case 'historyPut':
       case 'placementPut':
       case 'brokerGroupPut':
         return { kind: command.kind };

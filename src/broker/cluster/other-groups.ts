@@ -2,6 +2,7 @@
  * The cluster's other broker groups, found through the name servers: their names, their routes for a topic, and calls
  * to them. A group that stops answering is remembered, so that an outage changes neither handles nor order homes.
  */
+import { clusterNameOf } from '../../base/cluster-name.ts';
 import type { MqClient } from '../../client/mq-client.ts';
 import { type KnownGroup, NoNodesKnown } from '../../client/node-directory.ts';
 import type { Clock, Timer } from '../../io/clock.ts';
@@ -151,7 +152,7 @@ export class OtherGroups {
     } catch (error) {
       if (!(error instanceof NoNodesKnown)) throw error;
     }
-    const others = found.filter(({ cluster, group }) => cluster === clusterId && group !== groupId);
+    const others = found.filter(({ cluster, group }) => clusterNameOf(cluster) === clusterNameOf(clusterId) && group !== groupId);
     for (const { group, nodes } of others) {
       const addresses = nodes.map(({ raft }) => raft);
       this.#raftAddresses.set(group, addresses);

@@ -9,12 +9,14 @@
  * Not here: what a name server makes of it (namesrv/route-table.ts).
  */
 
+import { formerHistoriesOf } from '../../store/state/features/placement/histories.ts';
 import type { NameServer } from '../../client/name-server-client.ts';
 import { NameServerClient, NameServerUnavailable } from '../../client/name-server-client.ts';
 import type { Clock, Timer } from '../../io/clock.ts';
 import {
   type ClassicPort,
   historyRefusalText,
+  replacedText,
   type RegisterOutcome,
   type Registration,
   type Standing,
@@ -45,6 +47,8 @@ export interface RegistrationOptions {
   /** Left out: no clients of RocketMQ 4 are served. */
   readonly classic?: Pick<ClassicPort, 'address' | 'createsTopics'> | null;
   readonly onEvent?: (event: RegistrationEvent) => void;
+  /** A restored group has taken the place of this one for good. The node must stop serving. */
+  readonly onReplaced?: (why: string) => void;
   /** For tests. Default: a network client. */
   readonly connect?: (address: string) => NameServer;
 }
@@ -68,6 +72,8 @@ export type RegistrationEvent =
 export interface RunningRegistration {
   /** By the last answer of each name server; undefined: none knows two histories of this group. */
   nameConflict(): NameConflict | undefined;
+  /** A name server serves this history of the group, and none refuses it. */
+  isServed(): boolean;
   /** Takes the node out of the routes, best effort, within a second. */
   close(): Promise<void>;
 }
@@ -83,6 +89,7 @@ export function startRegistration(options: RegistrationOptions): RunningRegistra
   replica.onRoleChange(tellAll);
   replica.onLeadership(tellAll);
   replica.onApplied((_entry, results) => {
+    if (results.some(({ kind }) => kind === 'historyPut')) tellAll();
     if (results.some(({ kind }) => kind === 'topicPut' || kind === 'topicDeleted')) {
       for (const link of links) link.tellTopics();
     }
@@ -92,6 +99,9 @@ export function startRegistration(options: RegistrationOptions): RunningRegistra
   let closing: Promise<void> | null = null;
   return {
     nameConflict: () => conflictOf(links),
+    isServed: () =>
+      links.some(({ standing }) => standing === 'served') &&
+      links.every(({ standing }) => standing !== 'refused'),
     close: () => {
       closing ??= Promise.all(links.map((link) => link.close())).then(() => undefined);
       return closing;
@@ -206,6 +216,7 @@ class Link {
       return REGISTER_RETRY_DELAY_MS;
     }
     if (outcome.kind === 'historyRefused') {
+      if (outcome.isReplaced) this.#options.onReplaced?.(replacedText(registration));
       // So that the first success is logged.
       this.#reached = null;
       this.#noteConflict('refused', historyRefusalText(registration, outcome.served));
@@ -269,11 +280,13 @@ class Link {
     const topics = replica.state.topics();
     const leadership = replica.leadership();
     const said = this.#unregistration();
+    const replaced = formerHistoriesOf(replica.state.tables, said.cluster);
     return {
       ...said,
       term: leadership?.term ?? said.term,
       claimsLeadership: leadership !== null,
       standing: this.standing,
+      ...(replaced.length > 0 && { replaced: { histories: replaced } }),
       addresses,
       topics: topics.map(({ topic }) => topic),
       topicsVersion: replica.state.appliedIndex,

@@ -7,6 +7,9 @@
  * proposals end; the rest is reset here.
  */
 
+import { awaitsRejoin } from '../../store/state/features/placement/histories.ts';
+import { rejoinHandlers } from './rejoin/handlers.ts';
+import { Rejoin } from './rejoin/rejoin.ts';
 import { FatalError } from '../../base/errors.ts';
 import type { Clock } from '../../io/clock.ts';
 import { type Capacities, DEFAULT_CAPACITIES } from '../../protocol/capacity.ts';
@@ -195,6 +198,7 @@ export class Broker {
       ...this.#followerReads.handlers(),
       ...this.#monitoringHandlers(options),
       ...findHandlers(context),
+      ...rejoinHandlers(context),
       ...traceHandlers(context),
       ...importHandlers(context, pulling.offsets),
       ...accessHandlers(context, options.keys ?? null),
@@ -206,6 +210,11 @@ export class Broker {
     replica.onLeadership((leadership) => this.#onLeadership(leadership));
     replica.onApplied((entry, results) => this.#onApplied(entry, results));
     this.#onLeadership(replica.leadership());
+  }
+
+  /** @returns the report for the operator @throws BrokerError, LeadershipLost */
+  rejoin(): Promise<string> {
+    return new Rejoin(this.#context).run();
   }
 
   #monitoringHandlers({
@@ -349,6 +358,7 @@ function openContext(
 ): GroupContext {
   const { replica, clock, autoCreateTopics } = options;
   const { state } = replica;
+  const identity = replica.status();
   const time = new LeaderTime(clock);
   const proposer = new Proposer(replica);
   const gate = new RoomGate(options.diskRoom ?? (() => null));
@@ -375,6 +385,7 @@ function openContext(
     subscriptions: new Subscriptions({ clock, counters, onEvent }),
     nodes: new GroupNodes(replica, options.transport ?? null),
     askFront: options.askFront,
+    awaitsRejoin: () => awaitsRejoin(state, identity),
     brokerGroups: options.brokerGroups ?? (() => NO_BROKER_GROUPS),
     bodies: new ReadableBodies(options.expander),
     counters,

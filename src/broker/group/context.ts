@@ -40,6 +40,8 @@ export interface GroupContext extends GroupSettings, WaitingConsumers {
   readonly subscriptions: Subscriptions;
   readonly nodes: GroupNodes;
   readonly askFront: AskFront;
+  /** The group was restored into its cluster, and must not act on its spans or its catalogue yet (rejoin/rejoin.ts). */
+  readonly awaitsRejoin: () => boolean;
   /** A function, because the gateway to other broker groups is made after the broker. */
   readonly brokerGroups: () => BrokerGroups;
   readonly bodies: ReadableBodies;

@@ -36,7 +36,9 @@ export interface NodeAdminOptions {
   readonly integrity: Pick<Integrity, 'report' | 'scrubNow'>;
   readonly departure: () => Departure;
   readonly nameConflict: () => NameConflict | undefined;
-  readonly broker: Pick<Broker, 'capacity' | 'mixedSubscriptions' | 'time'>;
+  /** Whether the name servers send clients to this history of the group. */
+  readonly isServed: () => boolean;
+  readonly broker: Pick<Broker, 'capacity' | 'mixedSubscriptions' | 'rejoin' | 'time'>;
   readonly logger: Logger;
   readonly security: NodeSecurity;
 }
@@ -77,7 +79,7 @@ export function startAdmin(
     founders: members,
     security: () => security.report(),
     adminFrom: options.access.adminFrom,
-    tasks: nodeTasks(replica, integrity),
+    tasks: { ...nodeTasks(replica, integrity), rejoin: () => rejoin(broker, told) },
     capacityUsage: () => broker.capacity.usage(),
     mixedSubscriptions: () => broker.mixedSubscriptions(),
   });
@@ -93,6 +95,17 @@ export function startAdmin(
       admin.close();
     },
   };
+}
+
+/** A copy beside the live group must not shut that out, and without name servers no other group is known. */
+async function rejoin(
+  broker: NodeAdminOptions['broker'],
+  { isServed, nameConflict }: Pick<NodeAdminOptions, 'isServed' | 'nameConflict'>,
+): Promise<string> {
+  if (isServed()) return broker.rejoin();
+  const why = nameConflict()?.sentence ?? 'no name server has answered';
+  const todo = "Stop its former nodes, then restart these with the cluster's name servers";
+  throw new AdminError('busy', `This group cannot rejoin its cluster: ${why}. ${todo}.`);
 }
 
 function logClock(logger: Logger, aheadMs: number): void {
@@ -119,7 +132,7 @@ function swapUsedBytes(): number | null {
 export function nodeTasks(
   { snapshotKeeper }: Pick<RunningReplica, 'snapshotKeeper'>,
   { scrubNow }: Pick<Integrity, 'scrubNow'>,
-): NodeTasks {
+): Omit<NodeTasks, 'rejoin'> {
   return {
     takeSnapshot: async () => {
       if (snapshotKeeper === null) {

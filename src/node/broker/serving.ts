@@ -1,5 +1,7 @@
 /** Wires everything above the replica, opens the listeners, and stops them from the top down. */
 
+import { FatalError } from '../../base/errors.ts';
+import { exitWith } from '../process/exit.ts';
 import { linkFront } from '../../broker/cluster/front-link.ts';
 import { type RunningRegistration, startRegistration } from '../../broker/cluster/registration.ts';
 import { NO_BROKER_GROUPS } from '../../broker/common/broker-groups.ts';
@@ -187,6 +189,7 @@ async function startServices(options: BrokerOptions, tools: ServingTools, late: 
     logger,
     security,
     nameConflict,
+    isServed: () => late.registration?.isServed() === true,
     departure: () => late.departure(),
   });
   const close = async (): Promise<void> => {
@@ -210,6 +213,7 @@ function registerAt(
     nameServers: security.refusal === null ? nameServers : [],
     connect: (address) => new NameServerClient(address, access.registrationKey),
     onEvent: (event) => logRegistrationEvent(logger, event),
+    onReplaced: (why) => exitWith(new FatalError('refusedByGroup', why)),
     classic: isServed ? { address: remoting.advertised, createsTopics } : null,
   });
   security.onChange(() => {

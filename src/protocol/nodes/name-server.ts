@@ -40,8 +40,8 @@ export type ClaimRefusal = 'lowerTerm' | 'sameTerm';
 export type RegisterOutcome =
   /** `rivals`: cluster ids that are refused under the same broker name. */
   | { readonly kind: 'recorded'; readonly rivals?: readonly string[] }
-  /** `served`: the cluster id that counts under this broker name; null: none. */
-  | { readonly kind: 'historyRefused'; readonly served: string | null }
+  /** `served`: the cluster id that counts under this broker name; null: none. `isReplaced`: it is refused for good. */
+  | { readonly kind: 'historyRefused'; readonly served: string | null; readonly isReplaced?: true }
   | {
       readonly kind: 'claimRefused';
       readonly why: ClaimRefusal;
@@ -64,6 +64,10 @@ export interface Routes {
 export function historyRefusalText({ cluster, group }: NodeName, served: string | null): string {
   const why = served === null ? 'it was refused before' : `it serves ${group} of ${served}`;
   return `refuses ${group} of ${cluster}: ${why}. If ${cluster} counts, restart the name servers with --serve-only ${group}=${cluster}`;
+}
+
+export function replacedText({ cluster, group }: NodeName): string {
+  return `Broker group ${group} of ${cluster} was replaced by a restore or recovery, and must not serve again. To read its data, start it without name servers and clients`;
 }
 
 /** RocketMQ allows 127 characters in a topic and 255 in a group; namespaces are folded in. */
@@ -133,11 +137,17 @@ const NODE_FIELDS = {
   term: field(5, term),
 };
 
-function checkNode({ cluster, group, storeUuid }: ValueOf<typeof NODE_FIELDS>): void {
+function checkNode({ cluster, group, storeUuid }: Readonly<Record<'cluster' | 'group' | 'storeUuid', string>>): void {
   requireLength(cluster, 'cluster', 1);
   requireLength(group, 'group', 1);
   requireLength(storeUuid, 'store_uuid', 0);
 }
+
+const replaced = wireMessage({
+  histories: field(1, list({ cluster: field(1, text), group: field(2, text) })),
+}).checked(({ histories }) => {
+  for (const { cluster, group } of histories) checkNode({ cluster, group, storeUuid: '' });
+});
 
 const registration = wireMessage({
   ...NODE_FIELDS,
@@ -152,6 +162,8 @@ const registration = wireMessage({
   classic: field(11, optional(classicPort)),
   /** Absent: a broker before 0.3.0. */
   standing: field(12, standing),
+  /** Histories of the cluster's broker groups whose place a restored or recovered one has taken. */
+  replaced: field(20, optional(replaced)),
 }).checked((node) => {
   checkNode(node);
   const { topics, classic } = node;
@@ -172,6 +184,7 @@ const REPLY_FIELDS = {
   sequenceSeen: field(4, optional(u64)),
   isHistoryRefused: field(5, optional(flag)),
   otherClusters: field(6, listOf(text)),
+  isReplaced: field(7, optional(flag)),
 };
 type RegisterReply = ValueOf<typeof REPLY_FIELDS>;
 
@@ -182,6 +195,7 @@ function replyOf(outcome: RegisterOutcome): RegisterReply {
     case 'historyRefused':
       return {
         isHistoryRefused: true,
+        ...(outcome.isReplaced && { isReplaced: true }),
         otherClusters: outcome.served === null ? [] : [outcome.served],
       };
     case 'claimRefused':
@@ -196,7 +210,9 @@ function replyOf(outcome: RegisterOutcome): RegisterReply {
 function outcomeOf(reply: RegisterReply): RegisterOutcome {
   const { claimRefusal: why = '', sequenceSeen = 0, otherClusters: rivals } = reply;
   if (sequenceSeen !== 0) return { kind: 'stale', sequenceSeen };
-  if (reply.isHistoryRefused) return { kind: 'historyRefused', served: rivals[0] ?? null };
+  if (reply.isHistoryRefused) {
+    return { kind: 'historyRefused', served: rivals[0] ?? null, ...(reply.isReplaced && { isReplaced: true }) };
+  }
   if (why === '') return { kind: 'recorded', ...(rivals.length > 0 && { rivals }) };
   requireValid(
     why === 'lowerTerm' || why === 'sameTerm',

@@ -4,6 +4,7 @@
  * rest of it is in the file of its feature.
  */
 
+import { historyPut, spanList } from './rejoin.ts';
 import { BROKER_ERROR_CODES, BrokerError, type BrokerErrorCode } from '../broker-error.ts';
 import { nameHandle, readHandle } from '../message/named-handle.ts';
 import { onTopic } from '../security/access.ts';
@@ -147,6 +148,8 @@ const REQUESTS = [
   groupPrune,
   queueSeal,
   queueAdopt,
+  historyPut,
+  spanList,
   pull,
   offsetGet,
   offsetPut,

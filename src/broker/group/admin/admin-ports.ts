@@ -44,6 +44,8 @@ export interface NodeTasks {
   takeSnapshot(): Promise<string>;
   /** Resolves when the scrub has started. */
   scrub(): Promise<string>;
+  /** At the leader of a restored group. Resolves when it has rejoined its cluster. */
+  rejoin(): Promise<string>;
 }
 
 export interface AdminOptions {

@@ -10,7 +10,7 @@ import { BrokerError } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
 import { decided, type Handlers } from '../leader/handlers.ts';
 
-type Context = Pick<GroupContext, 'state' | 'proposer'>;
+type Context = Pick<GroupContext, 'state' | 'proposer' | 'awaitsRejoin'>;
 
 export function handOverHandlers(context: Context): Handlers<'queueSeal' | 'queueAdopt'> {
   return {
@@ -50,10 +50,13 @@ async function adopt(context: Context, request: QueueAdoptRequest): Promise<void
 }
 
 function requireFixed(
-  { state }: Context,
+  { state, awaitsRejoin }: Context,
   { topic, topicId }: Readonly<Record<'topic' | 'topicId', string>>,
   queues: readonly { readonly queueId: number }[],
 ): void {
+  if (awaitsRejoin()) {
+    throw new BrokerError('busy', 'This broker group was restored, and waits for `mq-raft resume`.');
+  }
   const placement = placementOf(state.tables, topic);
   if (placement?.topicId === topicId && queues.every((q) => q.queueId < placement.fixedCount)) {
     return;

@@ -1,5 +1,6 @@
 /** The requests about users and their rules. */
 
+import { clusterNameOf } from '../../../base/cluster-name.ts';
 import type { ClusterKeys } from '../../../protocol/security/signature.ts';
 import type { GroupContext } from '../context.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
@@ -15,7 +16,7 @@ type Kind =
   | 'accessExplain';
 
 export function accessHandlers(context: GroupContext, keys: ClusterKeys | null): Handlers<Kind> {
-  const users = new Users(context, keys, context.replica.status().clusterId);
+  const users = new Users(context, keys, clusterNameOf(context.replica.status().clusterId));
   return {
     userChange: read(async (request) => ({ kind: 'user', user: await users.change(request) })),
     userDelete: read(async ({ user }) => ({

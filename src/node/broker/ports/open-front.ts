@@ -1,5 +1,6 @@
 /** Builds the front of a node, and opens its two ports for RocketMQ clients. */
 
+import { clusterNameOf } from '../../../base/cluster-name.ts';
 import { Front, type FrontOptions } from '../../../broker/front/front.ts';
 import { startMessagingEndpoint } from '../../../broker/front/grpc/endpoint.ts';
 import { QuotaGate } from '../../../broker/front/quota-gate.ts';
@@ -43,7 +44,8 @@ export async function openEndpoints(
 }
 
 function messagingNames(options: BrokerOptions, addresses: NodeAddresses, logger: Logger) {
-  const { autoCreateTopics, bodySizeBytesMax, clusterId: clusterName, groupId, nodeId } = options;
+  const { autoCreateTopics, bodySizeBytesMax, groupId, nodeId } = options;
+  const clusterName = clusterNameOf(options.clusterId);
   const fd = inheritedFd(process.env, process.pid);
   if (fd !== null) logger.info({ event: 'grpc.inherited', fd }, 'Serves an inherited socket');
   const inherited = fd === null ? null : inheritSocket(fd);

@@ -1,4 +1,5 @@
 /** The port for RocketMQ 4 clients. If the default port is taken, the broker runs without it. */
+import { clusterNameOf } from '../../../base/cluster-name.ts';
 import { FatalError } from '../../../base/errors.ts';
 import type { BrokerGateway } from '../../../broker/common/broker-api.ts';
 import type { AccessGate } from '../../../broker/front/access/access-gate.ts';
@@ -50,7 +51,7 @@ export async function openRemotingPort(
       version: VERSION,
       secondPort: portOf(listenAddress) === REMOTING_PORT ? SECOND_PORT : null,
       brokerName: groupId,
-      clusterName: clusterId,
+      clusterName: clusterNameOf(clusterId),
       bootId: replica.status().bootId,
       counters: broker.counters,
       bodySizeBytesMax: options.bodySizeBytesMax,

@@ -1,5 +1,6 @@
 /** All commands of the log. A new one gets a line here; the rest of it is in the folder of its feature. */
 
+import { historyPut } from './placement/histories.ts';
 import {
   accessRulePut,
   accessRuleTake,
@@ -91,6 +92,7 @@ const DECLARATIONS = [
   queueSeal,
   queueAdopt,
   brokerGroupPut,
+  historyPut,
 ] as const;
 
 type Declaration = (typeof DECLARATIONS)[number];

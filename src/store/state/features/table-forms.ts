@@ -3,6 +3,7 @@
  * its declaration in the folder of its feature; the tables of the first release encode their rows by hand.
  */
 
+import { histories } from './placement/histories.ts';
 import { TABLE } from '../kv/key-codec.ts';
 import { accessRules, oldSecrets, users } from '../tables/access/access-forms.ts';
 import { subscribedTopics } from '../tables/consumers/subscriber-table.ts';
@@ -277,6 +278,7 @@ export const TABLE_FORMS: readonly TableForm[] = [
   stoppedGroups,
   ownSpans,
   brokerGroups,
+  histories,
 ];
 
 export const TABLES = new TableSet(TABLE_FORMS);

@@ -2,6 +2,7 @@
  * Runs the changes that operators request: observes the group, builds the plan and the checks, takes the operator lock
  * and carries out the plan. Runs on the leader, one change at a time.
  */
+import type { NodeTasks } from '../admin-ports.ts';
 import { unreachable } from '../../../../base/assert.ts';
 import type { NodeId } from '../../../../base/units.ts';
 import {
@@ -43,6 +44,7 @@ export interface ChangeRunnerOptions {
   readonly log: AdminLog;
   readonly members: MembershipRunner;
   readonly work: NodeWork;
+  readonly rejoin: NodeTasks['rejoin'];
 }
 
 type OtherChange = Exclude<AdminChange, DesiredMembership>;
@@ -181,11 +183,17 @@ export class ChangeRunner {
   }
 
   async #resume(pauses: readonly Pause[], decision: Decision): Promise<AdminResponse> {
+    const { log, rejoin } = this.#options;
+    const sentences = [`resumed: ${pauses.join(' and ')}`];
+    const words = { ...decision.words, phase: 'done' };
     for (const pause of pauses) {
-      const words = { ...decision.words, phase: 'done', details: pause };
-      await this.#options.log.write(pauseOperation(pause, false), words);
+      if (pause === 'queues') {
+        const details = await rejoin();
+        sentences.push(details);
+        await log.write({ kind: 'note' }, { ...words, details });
+      } else await log.write(pauseOperation(pause, false), { ...words, details: pause });
     }
-    return done(decision, `resumed: ${pauses.join(' and ')}`);
+    return done(decision, sentences.join('. '));
   }
 
   async #changeOther(change: OtherChange, decision: Decision): Promise<AdminResponse> {

@@ -25,6 +25,7 @@ import { requireStep } from './requirement.ts';
 
 const HASH_DIGITS = 8;
 const RESUME_STEPS = {
+  queues: 'shut out the former nodes, and compare the fixed queues with all broker groups',
   deletion: 'delete what is past its retention, at once and from now on',
   timers: 'deliver the delayed messages that are due, and check open transactions',
 } as const;

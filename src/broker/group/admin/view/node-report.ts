@@ -1,5 +1,6 @@
 /** How this node sees itself and its group; needs no leader. */
 
+import { pausesOf } from './pauses.ts';
 import type { TaskReport } from '../../../../base/task-progress.ts';
 import { pausedText } from '../../../../protocol/admin/pause.ts';
 import type { SecurityReport } from '../../../../protocol/requests/security.ts';
@@ -49,7 +50,7 @@ export function nodeReport(
   const { scrub, repair, checkpoints, certificate = null, tasks = [] } = integrity;
   const { exposure, security, nameConflict } = integrity;
   const { peers, firstIndex, keptBytes, install, ...own } = replica.status();
-  const { paused } = replica.state.admin;
+  const paused = pausesOf(replica, replica.status());
   const { diskStats } = replica.log;
   return {
     ...own,

@@ -1,4 +1,5 @@
 /** Builds the view of the group from the leader's replica and the members' answers. */
+import { pausesOf } from './pauses.ts';
 import { LogIndex, type NodeId } from '../../../../base/units.ts';
 import type { Member } from '../../../../raft/membership.ts';
 import type { Replica, ReplicaStatus } from '../../../../replica/replica.ts';
@@ -25,7 +26,7 @@ export function viewOf(replica: Replica, answers: Answers, zones: Zones): GroupV
     members: membership.members.map((member) => memberViewOf(member, status, answers, zones)),
     lock: admin.lock,
     drained: admin.drained,
-    paused: admin.paused,
+    paused: pausesOf(replica, status),
     retired: admin.retired,
     featureLevel: admin.featureLevel,
     required: admin.required,

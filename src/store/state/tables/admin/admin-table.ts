@@ -8,7 +8,7 @@
 
 import { unreachable } from '../../../../base/assert.ts';
 import { LogIndex, NodeId } from '../../../../base/units.ts';
-import { PAUSES, type Pause } from '../../../../protocol/admin/pause.ts';
+import { PAUSES, type StoredPause } from '../../../../protocol/admin/pause.ts';
 import type { Requirement } from '../../../../protocol/requests/security.ts';
 import { prefixEnd, TABLE, textKey, u64Key } from '../../kv/key-codec.ts';
 import type { KvRow } from '../../kv/kv-store.ts';
@@ -25,7 +25,7 @@ import type {
 } from './admin-view.ts';
 import type { AdminCommand, AdminOperation, AuditLine } from './formats.ts';
 
-export const PAUSE_FLAGS: Readonly<Record<Pause, NodeId>> = {
+export const PAUSE_FLAGS: Readonly<Record<StoredPause, NodeId>> = {
   deletion: NodeId('__paused-deletion'),
   timers: NodeId('__paused-timers'),
 };
@@ -36,7 +36,7 @@ export const PAUSE_FLAGS: Readonly<Record<Pause, NodeId>> = {
  * Each pause is stored as the drain flag of a reserved name. That is a command of level 1, so a backup of any release is
  * restored at its own feature level, and the flag is replicated and in snapshots.
  */
-export function pauseOperation(pause: Pause, isPaused: boolean): AdminOperation {
+export function pauseOperation(pause: StoredPause, isPaused: boolean): AdminOperation {
   return { kind: isPaused ? 'drain' : 'undrain', nodeId: PAUSE_FLAGS[pause] };
 }
 
@@ -82,7 +82,7 @@ export class AdminTable implements AdminView {
     return [...this.#drained].filter((nodeId) => !PAUSE_NAMES.has(nodeId)).sort();
   }
 
-  get paused(): readonly Pause[] {
+  get paused(): readonly StoredPause[] {
     return PAUSES.filter((pause) => this.#drained.has(PAUSE_FLAGS[pause]));
   }
 

@@ -1,0 +1,8 @@
+import type { Pause } from '../../../../protocol/admin/pause.ts';
+import type { Replica, ReplicaStatus } from '../../../../replica/replica.ts';
+import { awaitsRejoin } from '../../../../store/state/features/placement/histories.ts';
+
+/** In the order in which `resume` ends them: nothing is deleted by a group that cannot rejoin. */
+export function pausesOf({ state }: Pick<Replica, 'state'>, status: ReplicaStatus): readonly Pause[] {
+  return awaitsRejoin(state, status) ? ['queues', ...state.admin.paused] : state.admin.paused;
+}

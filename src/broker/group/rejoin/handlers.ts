@@ -1,0 +1,51 @@
+/** Answers a restored broker group that takes its place in the cluster (rejoin.ts). */
+import { CLUSTER_ID, hasSuffix } from '../../../base/cluster-name.ts';
+import { NODE_ID } from '../../../base/units.ts';
+import { SPAN_LIST_TOPICS_MAX, type TopicSpans } from '../../../protocol/requests/rejoin.ts';
+import { histories } from '../../../store/state/features/placement/histories.ts';
+import { OPEN, ownSpans } from '../../../store/state/features/placement/own-spans.ts';
+import { placements } from '../../../store/state/features/placement/placements.ts';
+import type { Tables } from '../../../store/state/tables/tables.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import type { GroupContext } from '../context.ts';
+import { decided, type Handlers, read } from '../leader/handlers.ts';
+
+type Context = Pick<GroupContext, 'state' | 'proposer' | 'awaitsRejoin' | 'brokerGroups' | 'replica'>;
+
+export function rejoinHandlers(context: Context): Handlers<'historyPut' | 'spanList'> {
+  const { state, proposer, replica } = context;
+  return {
+    historyPut: decided(async ({ brokerGroup, clusterId }) => {
+      const isOther = NODE_ID.test(brokerGroup) && brokerGroup !== replica.status().groupId;
+      if (!isOther || !CLUSTER_ID.test(clusterId) || !hasSuffix(clusterId)) {
+        throw new BrokerError('badRequest', 'That is no other broker group that was restored.');
+      }
+      const command = { kind: 'historyPut', brokerGroup, clusterId } as const;
+      await proposer.proposeCommand(proposer.requireTerm(), command);
+      if (state.tables.of(histories).get({ brokerGroup, clusterId })?.isFormer !== false) {
+        throw new BrokerError('forbidden', `${brokerGroup} of ${clusterId} has been replaced.`);
+      }
+      return { kind: 'historyPut' };
+    }),
+    spanList: read(({ topics }) => {
+      if (topics.length > SPAN_LIST_TOPICS_MAX) {
+        throw new BrokerError('badRequest', `Ask for ${SPAN_LIST_TOPICS_MAX} topics at most.`);
+      }
+      const found = topics.flatMap((topic) => spansIn(state.tables, topic) ?? []);
+      return { kind: 'spanList', topics: found, awaitsRejoin: context.awaitsRejoin() };
+    }),
+  };
+}
+
+/** null: the topic is not fixed here. */
+export function spansIn(tables: Tables, topic: string): TopicSpans | null {
+  const topicNumber = tables.topics.get(topic)?.number ?? 0;
+  const placement = tables.of(placements).get({ topicNumber });
+  if (placement === null || placement.fixedCount === 0) return null;
+  const spans = [...tables.of(ownSpans).rows({ topicNumber })].map((span) => {
+    const { queueId, epoch, first, localFirst, localEnd, to } = span;
+    const next = localEnd === OPEN ? tables.queues.range(topicNumber, queueId).next : localEnd;
+    return { queueId, epoch, first, end: first + next - localFirst, to };
+  });
+  return { topic, topicId: placement.topicId, spans, planned: [] };
+}

@@ -1,0 +1,94 @@
+/**
+ * Works out what became of a fixed queue from what the catalogue and all broker groups remember, and how a restored
+ * group catches up with that. Pure.
+ *
+ * Moves only go forward, so the highest epoch that anybody knows counts. A sealed span proves the next one, even if its
+ * owner has never heard of it.
+ */
+import type { Span } from '../../../protocol/requests/placement.ts';
+import type { HeldSpan } from '../../../protocol/requests/rejoin.ts';
+
+/** All about one queue. */
+export interface QueueEvidence {
+  readonly placed: readonly Span[];
+  /** By broker group; each list by epoch. */
+  readonly held: ReadonlyMap<string, readonly HeldSpan[]>;
+  readonly planned: readonly { readonly epoch: number; readonly to: string }[];
+}
+
+export type SpanStep =
+  | { readonly kind: 'seal'; readonly epoch: number; readonly to: string }
+  | {
+      readonly kind: 'adopt';
+      readonly epoch: number;
+      readonly first: number;
+      readonly from: string;
+    };
+
+/** Cluster offsets that were given out and that nobody stores. */
+export interface LostOffsets {
+  readonly first: number;
+  readonly end: number;
+}
+
+/** By epoch. Expired spans may be missing. */
+export function chainOf({ placed, held }: QueueEvidence): readonly Span[] {
+  const spans = [...held].flatMap(([brokerGroup, own]) => own.map((s) => ({ ...s, brokerGroup })));
+  const proven = spans
+    .filter(({ to }) => to !== '')
+    .map((sealed) => ({
+      ...sealed,
+      epoch: sealed.epoch + 1,
+      brokerGroup: sealed.to,
+      first: sealed.end,
+    }));
+  // Later ones win: the owner knows best where its span begins.
+  const byEpoch = new Map([...proven, ...placed, ...spans].map((span) => [span.epoch, span]));
+  return [...byEpoch.values()]
+    .map(({ queueId, epoch, brokerGroup, first }) => ({ queueId, epoch, brokerGroup, first }))
+    .sort((a, b) => a.epoch - b.epoch);
+}
+
+/**
+ * Only backups of different histories can contradict each other.
+ *
+ * @param current the broker groups whose spans are not in doubt
+ * @returns a broker group that writes to the queue although the chain has gone on, or that shares an epoch with another
+ */
+export function rivalIn(evidence: QueueEvidence, current: ReadonlySet<string>): string | null {
+  const chain = chainOf(evidence);
+  for (const [brokerGroup, own] of evidence.held) {
+    for (const { epoch, to } of own) {
+      const isOvertaken = to === '' && current.has(brokerGroup) && epoch !== chain.at(-1)?.epoch;
+      const owner = chain.find((span) => span.epoch === epoch)?.brokerGroup;
+      if (isOvertaken || owner !== brokerGroup) return brokerGroup;
+    }
+  }
+  return null;
+}
+
+/** The steps that bring the spans of `here` up to the chain, and what it has lost of spans that have ended. */
+export function catchUp(
+  evidence: QueueEvidence,
+  here: string,
+): { readonly steps: readonly SpanStep[]; readonly lost: readonly LostOffsets[] } {
+  const chain = chainOf(evidence);
+  const last = evidence.held.get(here)?.at(-1);
+  const steps: SpanStep[] = [];
+  const lost: LostOffsets[] = [];
+  let open: { readonly epoch: number; readonly end: number } | null = last?.to === '' ? last : null;
+  for (const [i, { epoch, brokerGroup, first }] of chain.entries()) {
+    if (last !== undefined && epoch <= last.epoch) continue;
+    if (open !== null) {
+      steps.push({ kind: 'seal', epoch: open.epoch, to: brokerGroup });
+      if (epoch === open.epoch + 1 && first > open.end) lost.push({ first: open.end, end: first });
+    }
+    open = brokerGroup === here ? { epoch, end: first } : null;
+    if (open === null) continue;
+    steps.push({ kind: 'adopt', epoch, first, from: chain[i - 1]?.brokerGroup ?? '' });
+  }
+  // The lost history may have sealed it, and the adoption may be on its way.
+  const plan = evidence.planned.find(({ epoch }) => epoch === open?.epoch);
+  if (plan !== undefined) steps.push({ kind: 'seal', epoch: plan.epoch, to: plan.to });
+  return { steps, lost };
+}

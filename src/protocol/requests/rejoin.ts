@@ -1,0 +1,52 @@
+/** What a restored or recovered broker group asks of the others, to take its place among them (ADR-8). */
+import { field, flag, list, text, u32, u64, type ValueOf } from '../wire/record-fields.ts';
+import { listOf } from './call-fields.ts';
+import { answer, defineRequest } from './define-request.ts';
+import { PLACEMENT_LEVEL } from './placement.ts';
+
+/** Bounds the answer to `spanList`. */
+export const SPAN_LIST_TOPICS_MAX = 32;
+
+/** From now on this cluster id counts for the broker group, and its earlier ones never again. */
+export const historyPut = defineRequest('historyPut', 1050, {
+  needs: 'operator',
+  since: PLACEMENT_LEVEL,
+  fields: { brokerGroup: field(1, text), clusterId: field(2, text) },
+  answer: answer('historyPut', 1050, {}),
+  routeBy: 'namedGroup',
+});
+
+/** A span of the asked broker group, in cluster offsets. */
+const heldSpan = {
+  queueId: field(1, u32),
+  epoch: field(2, u32),
+  first: field(3, u64),
+  /** The offset after its last message so far. */
+  end: field(4, u64),
+  /** The owner of the next span. Empty: the span is open. */
+  to: field(5, text),
+};
+
+const topicSpans = {
+  topic: field(1, text),
+  topicId: field(2, text),
+  spans: field(3, list(heldSpan)),
+  /** Spans that the catalogue has decided to seal. Only its group knows them. */
+  planned: field(4, list({ queueId: field(1, u32), epoch: field(2, u32), to: field(3, text) })),
+};
+
+export const spanList = defineRequest('spanList', 1051, {
+  needs: 'operator',
+  since: PLACEMENT_LEVEL,
+  fields: { topics: field(1, listOf(text)) },
+  answer: answer('spanList', 1051, {
+    /** Those that are fixed here. */
+    topics: field(1, list(topicSpans)),
+    /** Its spans may be out of date too. */
+    awaitsRejoin: field(2, flag),
+  }),
+  routeBy: 'namedGroup',
+});
+
+export type HeldSpan = ValueOf<typeof heldSpan>;
+export type TopicSpans = ValueOf<typeof topicSpans>;
