@@ -39,7 +39,7 @@ async function fromEveryGroup<Part>(
   { onSilentGroup }: CallOptions,
   ask: (brokerGroup: string, isOnly: boolean) => Promise<Part>,
 ): Promise<readonly Part[]> {
-  const names = (await client.directory.groups()).map(({ group: brokerGroup }) => brokerGroup);
+  const names = await client.directory.names();
   if (names.length < 2) return Promise.all(names.map((name) => ask(name, true)));
   return partsOf(names, (name) => ask(name, false), onSilentGroup);
 }

@@ -26,7 +26,12 @@ import { SERVES_NOBODY } from '../protocol/requests/security.ts';
 import { BrokerCallFailure, type CallClient, createCallClient } from './call-client.ts';
 import { Connections } from './connections.ts';
 import { ATTEMPT_TIMEOUT_MS, CHANGE_ATTEMPT_TIMEOUT_MS, STATUS_TIMEOUT_MS } from './limits.ts';
-import type { KnownGroup, KnownNode, NodeDirectory } from './node-directory.ts';
+import {
+  type KnownGroup,
+  type KnownNode,
+  type NodeDirectory,
+  NoNodesKnown,
+} from './node-directory.ts';
 import { type AttemptOutcome, attemptsText, type FailedAttempt, inRounds } from './rounds.ts';
 import { shortReason } from './short-reason.ts';
 
@@ -102,15 +107,20 @@ export class AdminClient {
 
   /** The selected broker group. @throws GroupUnclear, NoNodesKnown */
   async group(): Promise<KnownGroup> {
-    const groups = await this.directory.groups();
+    const names = await this.directory.names();
     const { group: asked } = this.#options;
-    const fitting = groups.filter(({ group }) => asked === null || group === '' || group === asked);
-    const [only, ...others] = fitting;
-    if (only !== undefined && others.length === 0) return only;
-    throw new GroupUnclear(
-      asked,
-      groups.map(({ group }) => group),
-    );
+    const [first = ''] = names;
+    // Nodes that were given by address have no name.
+    if (names.length === 1 && (asked === null || first === ''))
+      return this.directory.groupNamed(first);
+    if (asked === null) throw new GroupUnclear(null, names);
+    try {
+      return await this.directory.groupNamed(asked);
+    } catch (error) {
+      if (error instanceof NoNodesKnown && !names.includes(asked))
+        throw new GroupUnclear(asked, names);
+      throw error;
+    }
   }
 
   close(): void {

@@ -4,9 +4,11 @@
  * node which is down is shown as down instead of missing.
  */
 
+import { mapBounded } from '../base/map-bounded.ts';
 import type { TaskReport } from '../base/task-progress.ts';
 import { BrokerError, type NodeReport } from '../protocol/broker-api.ts';
 import { NodeStarting } from './call-outcome.ts';
+import { GROUPS_AT_ONCE_MAX } from './limits.ts';
 import type { MqClient } from './mq-client.ts';
 import type { KnownGroup, KnownNode, NameServerReport } from './node-directory.ts';
 
@@ -35,13 +37,16 @@ export interface MemberStatus {
   readonly tasks?: readonly TaskReport[] | undefined;
 }
 
-/** @throws NoNodesKnown */
+/** A group without a registered node has no nodes. @throws NoNodesKnown */
 export async function clusterStatus(
   client: MqClient,
   signal?: AbortSignal,
+  only?: KnownGroup,
 ): Promise<ClusterStatus> {
-  const known = await client.directory.groups();
-  const groups = await Promise.all(known.map((group) => groupStatus(client, group, signal)));
+  const known = only === undefined ? await client.directory.wholeCluster() : [only];
+  const groups = await mapBounded(known, GROUPS_AT_ONCE_MAX, (group) =>
+    groupStatus(client, group, signal),
+  );
   return { groups, nameServers: client.directory.nameServerReports };
 }
 

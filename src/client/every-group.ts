@@ -1,5 +1,7 @@
 /** Asks several broker groups and merges their answers, for requests that declare `routeBy: 'everyGroup'`. */
+
 import { assert } from '../base/assert.ts';
+import { mapBounded } from '../base/map-bounded.ts';
 import {
   type AnswerTo,
   BrokerError,
@@ -11,6 +13,8 @@ import {
   checkedAnswer,
   withNamedHandles,
 } from '../protocol/requests/broker-requests.ts';
+import { GROUPS_AT_ONCE_MAX } from './limits.ts';
+import { NoNodesKnown } from './node-directory.ts';
 
 /** An item with the broker group that has it. Absent: the cluster has one group. */
 export type Located<Item> = Item & { readonly brokerGroup?: string };
@@ -35,17 +39,21 @@ export async function partsOf<Part>(
   onSilentGroup?: OnSilentGroup,
 ): Promise<readonly [Part, ...Part[]]> {
   const errors = new Map<string, BrokerError>();
-  const parts = await Promise.all(
-    brokerGroups.map(async (brokerGroup): Promise<readonly Part[]> => {
+  const parts = await mapBounded(
+    brokerGroups,
+    GROUPS_AT_ONCE_MAX,
+    async (brokerGroup): Promise<readonly Part[]> => {
       try {
         return [await ask(brokerGroup)];
-      } catch (error) {
+      } catch (thrown) {
+        const error =
+          thrown instanceof NoNodesKnown ? new BrokerError('timeout', thrown.message) : thrown;
         if (!(error instanceof BrokerError)) throw error;
         if (!isAbsence(error) && onSilentGroup === undefined) throw failureOf(brokerGroup, error);
         errors.set(brokerGroup, error);
         return [];
       }
-    }),
+    },
   );
   const silent = brokerGroups.flatMap((brokerGroup) => {
     const error = errors.get(brokerGroup);

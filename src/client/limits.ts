@@ -18,6 +18,8 @@ export const ROUTES_AGE_MS_MAX = 30_000;
 export const LONG_POLL_SLACK_MS = 2_000;
 
 export const STATUS_TIMEOUT_MS = 1_500;
+/** Broker groups that one command or view asks at the same time. */
+export const GROUPS_AT_ONCE_MAX = 16;
 
 /**
  * The shortest interval between DNS lookups on reconnection. A machine may come back with another address, and gRPC's

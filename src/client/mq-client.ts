@@ -422,7 +422,7 @@ export class MqClient {
   /** Empty if no name server answers yet; the call itself then retries. */
   async #brokerGroupNames(): Promise<readonly string[]> {
     try {
-      return (await this.directory.groups()).map(({ group: brokerGroup }) => brokerGroup);
+      return await this.directory.names();
     } catch (error) {
       if (!(error instanceof NoNodesKnown)) throw error;
       return [];

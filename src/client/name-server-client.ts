@@ -11,7 +11,7 @@ import {
   type Routes,
   type Unregistration,
 } from '../protocol/nodes/name-server.ts';
-import { REGISTRATION_HEADER, signRegistration } from '../protocol/nodes/registration-signature.ts';
+import { signaturesOf } from '../protocol/nodes/registration-signature.ts';
 import { call, type RpcOptions } from '../rpc/client.ts';
 import { RpcError } from '../rpc/rpc-error.ts';
 import { DIRECT_CHANNEL, RECONNECT_MS_MAX, RECONNECT_MS_MIN } from './limits.ts';
@@ -73,7 +73,7 @@ export class NameServerClient implements NameServer {
 
   #signatureOf(request: Registration | Unregistration): Record<string, string> {
     const key = this.#registrationKey;
-    return key === null ? {} : { [REGISTRATION_HEADER]: signRegistration(key, request) };
+    return key === null ? {} : signaturesOf(key, request);
   }
 
   async #call<Request, Response>(

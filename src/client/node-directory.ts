@@ -44,10 +44,18 @@ type Answer =
   | { readonly kind: 'groups'; readonly groups: readonly GroupRoute[] }
   | { readonly kind: 'away'; readonly why: string };
 
+interface Listing {
+  /** With registered nodes, also retired ones. */
+  readonly registered: readonly KnownGroup[];
+  readonly groups: readonly KnownGroup[];
+  readonly absent: readonly KnownGroup[];
+  readonly atMs: number;
+}
+
 export class NodeDirectory {
   readonly #options: NodeDirectoryOptions;
-  #known: { readonly groups: readonly KnownGroup[]; readonly atMs: number } | null = null;
-  #asking: Promise<readonly KnownGroup[]> | null = null;
+  #known: Listing | null = null;
+  #asking: Promise<Listing> | null = null;
   /** Valid as long as `groups` is, so that a bulk send does not ask for a route per message. */
   #lastRoute: {
     readonly topic: string;
@@ -65,12 +73,30 @@ export class NodeDirectory {
     return this.#reports;
   }
 
-  /** At least one group with at least one node. @throws NoNodesKnown */
+  /** At least one group with at least one node. Retired groups are left out. @throws NoNodesKnown */
   async groups(): Promise<readonly KnownGroup[]> {
+    return (await this.#listing()).groups;
+  }
+
+  /** All groups that a command must ask, by name: also those that have no registered node. @throws NoNodesKnown */
+  async wholeCluster(): Promise<readonly KnownGroup[]> {
+    const { groups, absent } = await this.#listing();
+    return [...groups, ...absent].sort(byGroup);
+  }
+
+  /** The names of `wholeCluster`. @throws NoNodesKnown */
+  async names(): Promise<readonly string[]> {
+    return (await this.wholeCluster()).map(({ group }) => group);
+  }
+
+  async #listing(): Promise<Listing> {
     const { endpoints, clock } = this.#options;
-    if (endpoints.length > 0) return [{ cluster: '', group: '', master: null, nodes: endpoints }];
+    if (endpoints.length > 0) {
+      const groups = [{ cluster: '', group: '', master: null, nodes: endpoints }];
+      return { registered: groups, groups, absent: [], atMs: 0 };
+    }
     if (this.#known !== null && clock.monotonicMs() - this.#known.atMs < ROUTES_AGE_MS_MAX) {
-      return this.#known.groups;
+      return this.#known;
     }
     this.#asking ??= this.#ask().finally(() => {
       this.#asking = null;
@@ -105,7 +131,7 @@ export class NodeDirectory {
 
   /** @throws NoNodesKnown */
   async groupNamed(name: string): Promise<KnownGroup> {
-    const found = (await this.groups()).find(({ group }) => group === name);
+    const found = (await this.#listing()).registered.find(({ group }) => group === name);
     if (found !== undefined) return found;
     throw new NoNodesKnown(`No node of broker group ${name} is registered`);
   }
@@ -114,7 +140,7 @@ export class NodeDirectory {
     for (const nameServer of this.#options.nameServers) nameServer.close();
   }
 
-  async #ask(): Promise<readonly KnownGroup[]> {
+  async #ask(): Promise<Listing> {
     const { nameServers, clock } = this.#options;
     const answers = await Promise.all(nameServers.map((each) => this.#askOne(each)));
     this.#reports = nameServers.map(({ address }, i) => ({
@@ -122,10 +148,16 @@ export class NodeDirectory {
       isReachable: answers[i]?.kind === 'groups',
     }));
     const routes = answers.flatMap((answer) => (answer.kind === 'groups' ? answer.groups : []));
-    const groups = mergedGroups(routes);
+    const registered = mergedGroups(routes);
+    const retired = new Set(routes.filter(({ isRetired }) => isRetired).map(({ group }) => group));
+    const groups = registered.filter(({ group }) => !retired.has(group));
     if (groups.length === 0) throw new NoNodesKnown(whyNone(this.#reports, answers));
-    this.#known = { groups, atMs: clock.monotonicMs() };
-    return groups;
+    const absent = new Map(
+      routes.map(({ cluster, group }) => [group, { cluster, group, master: null, nodes: [] }]),
+    );
+    for (const group of [...retired, ...groups.map((each) => each.group)]) absent.delete(group);
+    this.#known = { registered, groups, absent: [...absent.values()], atMs: clock.monotonicMs() };
+    return this.#known;
   }
 
   async #askOne(nameServer: NameServer): Promise<Answer> {
@@ -168,7 +200,11 @@ function mergedGroups(routes: readonly GroupRoute[]): readonly KnownGroup[] {
       nodes: [...nodes.values()].map(({ node }) => node).sort(byNodeId),
     });
   }
-  return groups.sort((a, b) => (a.group < b.group ? -1 : 1));
+  return groups.sort(byGroup);
+}
+
+function byGroup(a: GroupName, b: GroupName): number {
+  return a.group < b.group ? -1 : 1;
 }
 
 function whyNone(reports: readonly NameServerReport[], answers: readonly Answer[]): string {

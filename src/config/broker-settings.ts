@@ -1,7 +1,7 @@
 /** The settings of a broker. Flags, variables, help and docs/configuration.md are generated from this table. */
 
-import { CLUSTER_ID, CLUSTER_ID_RULE } from '../base/cluster-name.ts';
 import * as z from 'zod';
+import { CLUSTER_ID, CLUSTER_ID_RULE } from '../base/cluster-name.ts';
 import { GIB, KIB } from '../base/sizes.ts';
 import { parseHostAddress } from '../protocol/message/host-address.ts';
 import { SEGMENT_HEADER_SIZE_BYTES } from '../raft/entry.ts';

@@ -144,7 +144,8 @@ function shapeOf(node: ClassicNode, topic: string): TopicShape | null {
   }
   const at = topicPlacesOf(node).get(topic);
   // Tools find the brokers of a cluster by the route of its name.
-  if (at === undefined) return topic === clusterNameOf(cluster) || isMadeByBroker(topic) ? ONE_QUEUE : null;
+  if (at === undefined)
+    return topic === clusterNameOf(cluster) || isMadeByBroker(topic) ? ONE_QUEUE : null;
   return { queueCount: classic.queueCounts[at] ?? 0, permission: classic.permissions[at] ?? 0 };
 }
 

@@ -76,8 +76,8 @@ export class Histories {
   }
 
   /** A broker speaks only for its own cluster. */
-  #noteReplaced({ cluster, replaced }: Registration): void {
-    for (const history of replaced?.histories ?? []) {
+  #noteReplaced({ cluster, roster }: Registration): void {
+    for (const history of roster?.replaced ?? []) {
       if (clusterNameOf(history.cluster) !== clusterNameOf(cluster)) continue;
       this.#replaced.add(keyOf(history));
       const [oldest = ''] = this.#replaced;
@@ -123,7 +123,7 @@ export class Histories {
     if (served?.cluster === cluster) return true;
     // It has rejoined its cluster, and only met a former node that was quicker to register.
     const isSuccessor = ({ group: name }: { readonly group: string }) => name === group;
-    if (served === null && registration.replaced?.histories.some(isSuccessor)) return true;
+    if (served === null && registration.roster?.replaced.some(isSuccessor)) return true;
     // The same store at the same address: no copy, but the node itself after a recovery.
     if (served?.places.has(placeOf(registration)) === true) return true;
     const wasRefused = standing === 'refused' || this.refusedAs(group).includes(cluster);

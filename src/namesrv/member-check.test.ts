@@ -10,10 +10,7 @@ import { createTlsDoor } from '../io/node/tls/tls-door.ts';
 import { nodeCredentials, setNodeCredentials } from '../io/node-channel.ts';
 import { type CertificatePair, createAuthority, issueCertificate } from '../io/x509.ts';
 import type { Registration } from '../protocol/nodes/name-server.ts';
-import {
-  isRegistrationSigned,
-  signRegistration,
-} from '../protocol/nodes/registration-signature.ts';
+import { isRegistrationSigned, signaturesOf } from '../protocol/nodes/registration-signature.ts';
 import type { MemberProofs } from './member-check.ts';
 import { startNameServer } from './namesrv-server.ts';
 
@@ -96,9 +93,16 @@ test('only brokers with the cluster key change routes; anyone may read them', as
   equal(await member.unregister(leaving, WAIT_MS), true);
 });
 
-test('a signature does not fit another address or sequence number', () => {
-  for (const change of [{ sequence: 2 }, { addresses: { ...N1.addresses, grpc: 'other:1' } }]) {
-    equal(isRegistrationSigned(KEY, { ...N1, ...change }, signRegistration(KEY, N1)), false);
+test('a signature does not fit another address, sequence number or roster', () => {
+  const headerOf = (name: string) => signaturesOf(KEY, N1)[name] ?? '';
+  const roster = { groups: [], replaced: [{ cluster: N1.cluster, group: N1.group }] };
+  equal(isRegistrationSigned(KEY, N1, headerOf), true);
+  for (const change of [
+    { sequence: 2 },
+    { addresses: { ...N1.addresses, grpc: 'other:1' } },
+    { roster },
+  ]) {
+    equal(isRegistrationSigned(KEY, { ...N1, ...change }, headerOf), false);
   }
 });
 

@@ -2,10 +2,7 @@
 import type { Metadata } from '@grpc/grpc-js';
 import { identityInMetadata } from '../io/certificate-identity.ts';
 import type { Registration, Unregistration } from '../protocol/nodes/name-server.ts';
-import {
-  isRegistrationSigned,
-  REGISTRATION_HEADER,
-} from '../protocol/nodes/registration-signature.ts';
+import { isRegistrationSigned } from '../protocol/nodes/registration-signature.ts';
 
 /** A broker must present every proof that is configured. */
 export interface MemberProofs {
@@ -22,8 +19,8 @@ export function missingProof(
   if (requiresNodeCertificate && identityInMetadata(metadata)?.role !== 'node') {
     return "registration refused: the broker's tls-cert must be a node certificate from a trusted authority";
   }
-  const signature = String(metadata.get(REGISTRATION_HEADER)[0] ?? '');
-  if (registrationKey === null || isRegistrationSigned(registrationKey, request, signature))
+  const headerOf = (name: string) => String(metadata.get(name)[0] ?? '');
+  if (registrationKey === null || isRegistrationSigned(registrationKey, request, headerOf))
     return null;
   return 'registration refused: the broker needs the same access-key-file as this name server';
 }

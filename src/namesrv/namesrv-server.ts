@@ -37,6 +37,7 @@ import {
   TOPIC_COUNT_MAX,
 } from './limits.ts';
 import { type MemberProofs, missingProof } from './member-check.ts';
+import { withRosters } from './rosters.ts';
 import { type GroupRegistrations, RouteTable } from './route-table.ts';
 
 export interface NameServerOptions extends RouteOptions {
@@ -208,7 +209,7 @@ class NameServerService {
   }
 
   groups(): readonly GroupRoute[] {
-    return this.#table.groups(this.#clock.monotonicMs());
+    return withRosters(this.said(this.#clock.monotonicMs()));
   }
 
   said(nowMs: number): readonly GroupRegistrations[] {

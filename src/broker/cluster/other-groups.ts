@@ -152,7 +152,10 @@ export class OtherGroups {
     } catch (error) {
       if (!(error instanceof NoNodesKnown)) throw error;
     }
-    const others = found.filter(({ cluster, group }) => clusterNameOf(cluster) === clusterNameOf(clusterId) && group !== groupId);
+    const others = found.filter(
+      ({ cluster, group }) =>
+        clusterNameOf(cluster) === clusterNameOf(clusterId) && group !== groupId,
+    );
     for (const { group, nodes } of others) {
       const addresses = nodes.map(({ raft }) => raft);
       this.#raftAddresses.set(group, addresses);

@@ -9,16 +9,16 @@
  * Not here: what a name server makes of it (namesrv/route-table.ts).
  */
 
-import { formerHistoriesOf } from '../../store/state/features/placement/histories.ts';
 import type { NameServer } from '../../client/name-server-client.ts';
 import { NameServerClient, NameServerUnavailable } from '../../client/name-server-client.ts';
 import type { Clock, Timer } from '../../io/clock.ts';
 import {
   type ClassicPort,
   historyRefusalText,
-  replacedText,
   type RegisterOutcome,
   type Registration,
+  type Roster,
+  replacedText,
   type Standing,
   type Unregistration,
 } from '../../protocol/nodes/name-server.ts';
@@ -47,6 +47,8 @@ export interface RegistrationOptions {
   /** Left out: no clients of RocketMQ 4 are served. */
   readonly classic?: Pick<ClassicPort, 'address' | 'createsTopics'> | null;
   readonly onEvent?: (event: RegistrationEvent) => void;
+  /** null: there is nothing to tell. */
+  readonly roster?: () => Roster | null;
   /** A restored group has taken the place of this one for good. The node must stop serving. */
   readonly onReplaced?: (why: string) => void;
   /** For tests. Default: a network client. */
@@ -89,7 +91,7 @@ export function startRegistration(options: RegistrationOptions): RunningRegistra
   replica.onRoleChange(tellAll);
   replica.onLeadership(tellAll);
   replica.onApplied((_entry, results) => {
-    if (results.some(({ kind }) => kind === 'historyPut')) tellAll();
+    if (results.some(({ kind }) => kind === 'historyPut' || kind === 'brokerGroupPut')) tellAll();
     if (results.some(({ kind }) => kind === 'topicPut' || kind === 'topicDeleted')) {
       for (const link of links) link.tellTopics();
     }
@@ -280,13 +282,13 @@ class Link {
     const topics = replica.state.topics();
     const leadership = replica.leadership();
     const said = this.#unregistration();
-    const replaced = formerHistoriesOf(replica.state.tables, said.cluster);
+    const roster = this.#options.roster?.() ?? null;
     return {
       ...said,
       term: leadership?.term ?? said.term,
       claimsLeadership: leadership !== null,
       standing: this.standing,
-      ...(replaced.length > 0 && { replaced: { histories: replaced } }),
+      ...(roster !== null && { roster }),
       addresses,
       topics: topics.map(({ topic }) => topic),
       topicsVersion: replica.state.appliedIndex,

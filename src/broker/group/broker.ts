@@ -7,9 +7,6 @@
  * proposals end; the rest is reset here.
  */
 
-import { awaitsRejoin } from '../../store/state/features/placement/histories.ts';
-import { rejoinHandlers } from './rejoin/handlers.ts';
-import { Rejoin } from './rejoin/rejoin.ts';
 import { FatalError } from '../../base/errors.ts';
 import type { Clock } from '../../io/clock.ts';
 import { type Capacities, DEFAULT_CAPACITIES } from '../../protocol/capacity.ts';
@@ -18,6 +15,7 @@ import { allowsFollower, BROKER_CALLS } from '../../protocol/requests/broker-req
 import type { ClusterKeys } from '../../protocol/security/signature.ts';
 import type { Leadership, Replica } from '../../replica/replica.ts';
 import type { CommittedEntry, RecordResult } from '../../store/state/derived-state.ts';
+import { awaitsRejoin } from '../../store/state/features/placement/histories.ts';
 import type {
   BrokerRequest,
   BrokerResponse,
@@ -84,6 +82,8 @@ import { findHandlers } from './query/find-messages.ts';
 import { LagWatch } from './query/lag-watch.ts';
 import { withListedBodies } from './query/listed-bodies.ts';
 import { withQuotas } from './quotas/handlers.ts';
+import { rejoinHandlers } from './rejoin/handlers.ts';
+import { Rejoin } from './rejoin/rejoin.ts';
 import { NOTHING_MAY_GO, Retention, type RetentionBounds } from './retention/retention.ts';
 import type { RetentionLimits } from './retention/retention-decision.ts';
 import { TopicPurger } from './retention/topic-purger.ts';

@@ -156,7 +156,7 @@ async function askAll<R extends BrokerRequest>(
   { client, signal }: Invocation,
   request: R,
 ): Promise<AnswerTo<R>> {
-  const names = (await client().directory.groups()).map(({ group }) => group);
+  const names = await client().directory.names();
   const ask = (name: string) => client().askGroup(name, request, { signal });
   return names.length > 1 ? askEvery(names, request, ask) : ask(names[0] ?? '');
 }

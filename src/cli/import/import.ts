@@ -241,7 +241,7 @@ async function showChanges(invocation: Invocation, importer: Importer): Promise<
 }
 
 async function brokerGroupOf(invocation: Invocation, options: ImportOptions): Promise<string> {
-  const names = (await invocation.client().directory.groups()).map((each) => each.group);
+  const names = await invocation.client().directory.names();
   if (options.group !== undefined) return options.group;
   if (names.length === 1) return names[0] ?? '';
   throw usageError(`there are broker groups ${names.join(', ')}`, 'name one with --group');

@@ -1,7 +1,6 @@
 /** Wires everything above the replica, opens the listeners, and stops them from the top down. */
 
 import { FatalError } from '../../base/errors.ts';
-import { exitWith } from '../process/exit.ts';
 import { linkFront } from '../../broker/cluster/front-link.ts';
 import { type RunningRegistration, startRegistration } from '../../broker/cluster/registration.ts';
 import { NO_BROKER_GROUPS } from '../../broker/common/broker-groups.ts';
@@ -17,7 +16,9 @@ import type { NodeClock } from '../../io/node/node-clock.ts';
 import type { Departure } from '../../protocol/admin/admin-report.ts';
 import type { GrpcPeerTransport } from '../../replica/peers/grpc-peer-transport.ts';
 import type { RunningReplica } from '../../replica/replica-options.ts';
+import { rosterOf } from '../../store/state/features/placement/histories.ts';
 import type { HttpEndpoint } from '../monitoring/endpoint.ts';
+import { exitWith } from '../process/exit.ts';
 import type { Logger } from '../process/logger.ts';
 import type { NodeTls } from '../process/node-tls.ts';
 import { type BrokerOptions, delaysOf, retentionOf } from './broker-options.ts';
@@ -213,6 +214,7 @@ function registerAt(
     nameServers: security.refusal === null ? nameServers : [],
     connect: (address) => new NameServerClient(address, access.registrationKey),
     onEvent: (event) => logRegistrationEvent(logger, event),
+    roster: () => rosterOf(replica.state.tables, replica.status().clusterId),
     onReplaced: (why) => exitWith(new FatalError('refusedByGroup', why)),
     classic: isServed ? { address: remoting.advertised, createsTopics } : null,
   });

@@ -27,6 +27,7 @@ export type NodeName = ValueOf<Pick<typeof NODE_FIELDS, 'cluster' | 'group' | 'n
 export type RegisteredAddresses = ValueIn<typeof presentAddresses>;
 export type ClassicPort = ValueIn<typeof classicPort>;
 export type Registration = ValueIn<typeof registration>;
+export type Roster = ValueIn<typeof roster>;
 export type Unregistration = ValueIn<typeof unregistration>;
 export type GroupRoute = ValueIn<typeof groupRoute>;
 
@@ -72,6 +73,7 @@ export function replacedText({ cluster, group }: NodeName): string {
 
 /** RocketMQ allows 127 characters in a topic and 255 in a group; namespaces are folded in. */
 const NAME_LENGTH_MAX = 512;
+const ROSTER_LENGTH_MAX = 10_000;
 
 function requireLength(value: string, name: string, lengthMin: number): void {
   if (value.length >= lengthMin && value.length <= NAME_LENGTH_MAX) return;
@@ -137,16 +139,22 @@ const NODE_FIELDS = {
   term: field(5, term),
 };
 
-function checkNode({ cluster, group, storeUuid }: Readonly<Record<'cluster' | 'group' | 'storeUuid', string>>): void {
+function checkNode({ cluster, group, storeUuid }: ValueOf<typeof NODE_FIELDS>): void {
   requireLength(cluster, 'cluster', 1);
   requireLength(group, 'group', 1);
   requireLength(storeUuid, 'store_uuid', 0);
 }
 
-const replaced = wireMessage({
-  histories: field(1, list({ cluster: field(1, text), group: field(2, text) })),
-}).checked(({ histories }) => {
-  for (const { cluster, group } of histories) checkNode({ cluster, group, storeUuid: '' });
+/** What a broker knows about the broker groups of its cluster, whether they run or not. */
+const roster = wireMessage({
+  groups: field(1, list({ group: field(1, text), isRetired: field(2, flag) })),
+  /** Histories whose place a restored or recovered group has taken. */
+  replaced: field(2, list({ cluster: field(1, text), group: field(2, text) })),
+}).checked(({ groups, replaced }) => {
+  const isShort = groups.length + replaced.length <= ROSTER_LENGTH_MAX;
+  requireValid(isShort, `Cannot decode roster: more than ${ROSTER_LENGTH_MAX} entries`);
+  for (const { group } of [...groups, ...replaced]) requireLength(group, 'group', 1);
+  for (const { cluster } of replaced) requireLength(cluster, 'cluster', 1);
 });
 
 const registration = wireMessage({
@@ -162,8 +170,8 @@ const registration = wireMessage({
   classic: field(11, optional(classicPort)),
   /** Absent: a broker before 0.3.0. */
   standing: field(12, standing),
-  /** Histories of the cluster's broker groups whose place a restored or recovered one has taken. */
-  replaced: field(20, optional(replaced)),
+  /** Absent: it knows of no other group or history. */
+  roster: field(20, optional(roster)),
 }).checked((node) => {
   checkNode(node);
   const { topics, classic } = node;
@@ -211,7 +219,11 @@ function outcomeOf(reply: RegisterReply): RegisterOutcome {
   const { claimRefusal: why = '', sequenceSeen = 0, otherClusters: rivals } = reply;
   if (sequenceSeen !== 0) return { kind: 'stale', sequenceSeen };
   if (reply.isHistoryRefused) {
-    return { kind: 'historyRefused', served: rivals[0] ?? null, ...(reply.isReplaced && { isReplaced: true }) };
+    return {
+      kind: 'historyRefused',
+      served: rivals[0] ?? null,
+      ...(reply.isReplaced && { isReplaced: true }),
+    };
   }
   if (why === '') return { kind: 'recorded', ...(rivals.length > 0 && { rivals }) };
   requireValid(
@@ -246,7 +258,9 @@ const groupRoute = wireMessage({
   master: field(3, master),
   claimTerm: field(4, term),
   topicsVersion: field(5, u64),
+  /** Empty: only the rosters of other groups name it. */
   nodes: field(6, listOf(registeredNode)),
+  isRetired: field(20, optional(flag)),
 });
 
 /** Each broker group travels once; topics refer to it by position. */

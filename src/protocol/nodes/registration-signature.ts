@@ -6,6 +6,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { Registration, Unregistration } from './name-server.ts';
 
 export const REGISTRATION_HEADER = 'x-mq-raft-registration';
+const ROSTER_HEADER = 'x-mq-raft-roster';
 
 export function signRegistration(key: Uint8Array, request: Registration | Unregistration): string {
   const { cluster, group, nodeId, storeUuid, term, sequence } = request;
@@ -17,11 +18,27 @@ export function signRegistration(key: Uint8Array, request: Registration | Unregi
   return createHmac('sha256', key).update(JSON.stringify(covered)).digest('hex');
 }
 
+/** By header. The roster has one of its own, because older name servers do not see that field. */
+export function signaturesOf(
+  key: Uint8Array,
+  request: Registration | Unregistration,
+): Record<string, string> {
+  const signature = signRegistration(key, request);
+  const roster = 'addresses' in request ? request.roster : undefined;
+  if (roster === undefined) return { [REGISTRATION_HEADER]: signature };
+  const groups = roster.groups.map(({ group, isRetired }) => [group, isRetired]);
+  const replaced = roster.replaced.map(({ cluster, group }) => [cluster, group]);
+  const hmac = createHmac('sha256', key).update(JSON.stringify([signature, groups, replaced]));
+  return { [REGISTRATION_HEADER]: signature, [ROSTER_HEADER]: hmac.digest('hex') };
+}
+
 export function isRegistrationSigned(
   key: Uint8Array,
   request: Registration | Unregistration,
-  signature: string,
+  headerOf: (name: string) => string,
 ): boolean {
-  const [given, wanted] = [Buffer.from(signature), Buffer.from(signRegistration(key, request))];
-  return given.length === wanted.length && timingSafeEqual(given, wanted);
+  return Object.entries(signaturesOf(key, request)).every(([name, signature]) => {
+    const [given, wanted] = [Buffer.from(headerOf(name)), Buffer.from(signature)];
+    return given.length === wanted.length && timingSafeEqual(given, wanted);
+  });
 }

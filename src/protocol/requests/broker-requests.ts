@@ -4,7 +4,6 @@
  * rest of it is in the file of its feature.
  */
 
-import { historyPut, spanList } from './rejoin.ts';
 import { BROKER_ERROR_CODES, BrokerError, type BrokerErrorCode } from '../broker-error.ts';
 import { nameHandle, readHandle } from '../message/named-handle.ts';
 import { onTopic } from '../security/access.ts';
@@ -76,6 +75,7 @@ import {
   subscribe,
 } from './pull.ts';
 import { quotaList, quotaPut } from './quotas.ts';
+import { historyPut, spanList } from './rejoin.ts';
 import type { Route } from './route-by.ts';
 import { topicRoute } from './routing.ts';
 import { status } from './status.ts';

@@ -82,7 +82,14 @@ export class Admin {
     this.#work = new NodeWork({ replica, clock, transport, tasks });
     const { adminFrom = [], security } = options;
     const members = new MembershipRunner({ replica, observer, log, meter, adminFrom, security });
-    this.#runner = new ChangeRunner({ replica, observer, log, members, work: this.#work, rejoin: tasks.rejoin });
+    this.#runner = new ChangeRunner({
+      replica,
+      observer,
+      log,
+      members,
+      work: this.#work,
+      rejoin: tasks.rejoin,
+    });
     const known = () => options.security?.().required ?? null;
     this.#requirement = keepRequirement({
       replica,

@@ -55,7 +55,10 @@ function requireFixed(
   queues: readonly { readonly queueId: number }[],
 ): void {
   if (awaitsRejoin()) {
-    throw new BrokerError('busy', 'This broker group was restored, and waits for `mq-raft resume`.');
+    throw new BrokerError(
+      'busy',
+      'This broker group was restored, and waits for `mq-raft resume`.',
+    );
   }
   const placement = placementOf(state.tables, topic);
   if (placement?.topicId === topicId && queues.every((q) => q.queueId < placement.fixedCount)) {

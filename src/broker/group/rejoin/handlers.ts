@@ -10,7 +10,10 @@ import { BrokerError } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
 import { decided, type Handlers, read } from '../leader/handlers.ts';
 
-type Context = Pick<GroupContext, 'state' | 'proposer' | 'awaitsRejoin' | 'brokerGroups' | 'replica'>;
+type Context = Pick<
+  GroupContext,
+  'state' | 'proposer' | 'awaitsRejoin' | 'brokerGroups' | 'replica'
+>;
 
 export function rejoinHandlers(context: Context): Handlers<'historyPut' | 'spanList'> {
   const { state, proposer, replica } = context;

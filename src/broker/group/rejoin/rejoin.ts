@@ -6,7 +6,9 @@
  * 2. The spans of every fixed queue are compared with those of all groups, and mended (span-chain.ts).
  * 3. The group records its own cluster id.
  */
+
 import { mapBounded } from '../../../base/map-bounded.ts';
+import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
 import type { Span, TopicPlacement } from '../../../protocol/requests/placement.ts';
 import { SPAN_LIST_TOPICS_MAX, type TopicSpans } from '../../../protocol/requests/rejoin.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
@@ -17,7 +19,6 @@ import { spansIn } from './handlers.ts';
 import { catchUp, type QueueEvidence, rivalIn, type SpanStep } from './span-chain.ts';
 
 const CALL_TIMEOUT_MS = 3_000;
-const CALLS_AT_ONCE_MAX = 16;
 /** The report names this many lost ranges, and counts the rest. */
 const LOSSES_NAMED_MAX = 20;
 
@@ -49,7 +50,7 @@ export class Rejoin {
     const { proposer, replica, state } = this.#context;
     const { clusterId } = replica.status();
     const history = { kind: 'historyPut', brokerGroup: this.#here, clusterId } as const;
-    await mapBounded(this.#others(), CALLS_AT_ONCE_MAX, (group) => this.#ask(group, history));
+    await mapBounded(this.#others(), GROUPS_AT_ONCE_MAX, (group) => this.#ask(group, history));
     const fixed = state.topics().flatMap(({ topic }) => {
       const topicNumber = state.tables.topics.get(topic)?.number ?? 0;
       return state.tables.of(placements).get({ topicNumber })?.fixedCount ? [topic] : [];
@@ -74,7 +75,7 @@ export class Rejoin {
   async #survey(topics: readonly string[]): Promise<Survey> {
     const spans = new Map<string, ReadonlyMap<string, TopicSpans>>();
     const current = new Set<string>();
-    await mapBounded(this.#others(), CALLS_AT_ONCE_MAX, async (group) => {
+    await mapBounded(this.#others(), GROUPS_AT_ONCE_MAX, async (group) => {
       const answer = await this.#ask(group, { kind: 'spanList', topics });
       spans.set(group, new Map(answer.topics.map((each) => [each.topic, each])));
       if (!answer.awaitsRejoin) current.add(group);
@@ -129,7 +130,9 @@ export class Rejoin {
     const moreCount = this.#lossCount - this.#losses.length;
     const named = [...this.#losses.sort(), ...(moreCount > 0 ? [`${moreCount} more ranges`] : [])];
     const known =
-      named.length === 0 ? '' : `, including ${this.#lostCount} messages of moved queues: ${named.join(', ')}`;
+      named.length === 0
+        ? ''
+        : `, including ${this.#lostCount} messages of moved queues: ${named.join(', ')}`;
     return `Fixed queues that had moved: ${this.#mendedCount}. Lost is whatever ${this.#here} stored after the end of this log${known}`;
   }
 }

@@ -428,7 +428,10 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
     PLAIN,
   ),
   fc.record({ kind: fc.constant('userDelete' as const), user: aName }, PLAIN),
-  fc.record({ kind: fc.constant('historyPut' as const), brokerGroup: aName, clusterId: aName }, PLAIN),
+  fc.record(
+    { kind: fc.constant('historyPut' as const), brokerGroup: aName, clusterId: aName },
+    PLAIN,
+  ),
   fc.record(
     {
       kind: fc.constant('accessRulePut' as const),

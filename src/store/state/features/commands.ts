@@ -1,6 +1,5 @@
 /** All commands of the log. A new one gets a line here; the rest of it is in the folder of its feature. */
 
-import { historyPut } from './placement/histories.ts';
 import {
   accessRulePut,
   accessRuleTake,
@@ -28,6 +27,7 @@ import { liteBegin, liteForget, liteMove, liteSubscribe } from './lite/commands.
 import { groupExclusivePut, topicExpiryPut } from './lite/lite-choices.ts';
 import { advanceLogStart } from './log-start/commands.ts';
 import { brokerGroupPut } from './placement/broker-groups.ts';
+import { historyPut } from './placement/histories.ts';
 import { queueAdopt, queueSeal } from './placement/own-spans.ts';
 import { placementPut } from './placement/placements.ts';
 import { quotaPut } from './quotas/commands.ts';

@@ -3,7 +3,6 @@
  * its declaration in the folder of its feature; the tables of the first release encode their rows by hand.
  */
 
-import { histories } from './placement/histories.ts';
 import { TABLE } from '../kv/key-codec.ts';
 import { accessRules, oldSecrets, users } from '../tables/access/access-forms.ts';
 import { subscribedTopics } from '../tables/consumers/subscriber-table.ts';
@@ -32,6 +31,7 @@ import { replays } from './dead-letters/replay-table.ts';
 import { importProgress } from './imports/import-progress.ts';
 import { exclusiveGroups, liteExpiries } from './lite/lite-choices.ts';
 import { brokerGroups } from './placement/broker-groups.ts';
+import { histories } from './placement/histories.ts';
 import { ownSpans } from './placement/own-spans.ts';
 import { closedGroups, placedSpans, placements, stoppedGroups } from './placement/placements.ts';
 import { orderedTopics } from './topics/ordered-topics.ts';

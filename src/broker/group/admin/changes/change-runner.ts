@@ -2,7 +2,7 @@
  * Runs the changes that operators request: observes the group, builds the plan and the checks, takes the operator lock
  * and carries out the plan. Runs on the leader, one change at a time.
  */
-import type { NodeTasks } from '../admin-ports.ts';
+
 import { unreachable } from '../../../../base/assert.ts';
 import type { NodeId } from '../../../../base/units.ts';
 import {
@@ -20,6 +20,7 @@ import { MEMBER_COUNT_MAX } from '../../../../raft/membership.ts';
 import type { Replica } from '../../../../replica/replica.ts';
 import { PAUSE_FLAGS, pauseOperation } from '../../../../store/state/tables/admin/admin-table.ts';
 import type { AdminOperation } from '../../../../store/state/tables/admin/formats.ts';
+import type { NodeTasks } from '../admin-ports.ts';
 import { ACTOR_LENGTH_MAX } from '../limits.ts';
 import { checksOf, hasFailed } from '../plan/checks.ts';
 import {

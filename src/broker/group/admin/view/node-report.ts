@@ -1,6 +1,5 @@
 /** How this node sees itself and its group; needs no leader. */
 
-import { pausesOf } from './pauses.ts';
 import type { TaskReport } from '../../../../base/task-progress.ts';
 import { pausedText } from '../../../../protocol/admin/pause.ts';
 import type { SecurityReport } from '../../../../protocol/requests/security.ts';
@@ -16,6 +15,7 @@ import type {
   RoomReport,
   ScrubReport,
 } from '../../../common/broker-api.ts';
+import { pausesOf } from './pauses.ts';
 
 /** What this node knows of its own integrity. */
 export interface IntegrityReport {

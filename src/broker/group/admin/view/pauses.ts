@@ -3,6 +3,9 @@ import type { Replica, ReplicaStatus } from '../../../../replica/replica.ts';
 import { awaitsRejoin } from '../../../../store/state/features/placement/histories.ts';
 
 /** In the order in which `resume` ends them: nothing is deleted by a group that cannot rejoin. */
-export function pausesOf({ state }: Pick<Replica, 'state'>, status: ReplicaStatus): readonly Pause[] {
+export function pausesOf(
+  { state }: Pick<Replica, 'state'>,
+  status: ReplicaStatus,
+): readonly Pause[] {
   return awaitsRejoin(state, status) ? ['queues', ...state.admin.paused] : state.admin.paused;
 }

@@ -1,10 +1,11 @@
 /** Builds the view of the group from the leader's replica and the members' answers. */
-import { pausesOf } from './pauses.ts';
+
 import { LogIndex, type NodeId } from '../../../../base/units.ts';
 import type { Member } from '../../../../raft/membership.ts';
 import type { Replica, ReplicaStatus } from '../../../../replica/replica.ts';
 import type { GroupView, MemberView } from './group-view.ts';
 import { logSizeBytesOf } from './local-health.ts';
+import { pausesOf } from './pauses.ts';
 import type { Answers } from './survey.ts';
 
 /** The zones that nodes last reported, so that those of silent nodes are known too. */

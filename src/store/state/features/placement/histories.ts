@@ -1,11 +1,14 @@
 /** The cluster ids of the broker groups that were restored or recovered into this cluster, and of those they replaced. */
+
 import { clusterNameOf, hasSuffix } from '../../../../base/cluster-name.ts';
+import type { Roster } from '../../../../protocol/nodes/name-server.ts';
 import { PLACEMENT_LEVEL } from '../../../../protocol/requests/placement.ts';
 import { field, text } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, flagColumn, textColumn } from '../../tables/define-table.ts';
 import type { Tables } from '../../tables/tables.ts';
 import { defineCommand } from '../define-command.ts';
+import { brokerGroups } from './broker-groups.ts';
 
 export const histories = defineTable({
   letter: '&',
@@ -56,13 +59,15 @@ export function awaitsRejoin(
   return state.tables.of(histories).get({ brokerGroup: groupId, clusterId }) === null;
 }
 
-/** A log that was restored under another cluster name still has the rows of the cluster that it came from. */
-export function formerHistoriesOf(
-  tables: Tables,
-  ownClusterId: string,
-): readonly { readonly group: string; readonly cluster: string }[] {
+export function rosterOf(tables: Tables, ownClusterId: string): Roster | null {
+  const groups = [...tables.of(brokerGroups).rows()].map(({ brokerGroup, heir }) => ({
+    group: brokerGroup,
+    isRetired: heir !== '',
+  }));
+  // A log that was restored under another cluster name still has the rows of the cluster that it came from.
   const name = clusterNameOf(ownClusterId);
-  return [...tables.of(histories).rows({})]
+  const replaced = [...tables.of(histories).rows()]
     .filter(({ isFormer, clusterId }) => isFormer && clusterNameOf(clusterId) === name)
     .map(({ brokerGroup, clusterId }) => ({ group: brokerGroup, cluster: clusterId }));
+  return groups.length < 2 && replaced.length === 0 ? null : { groups, replaced };
 }
