@@ -80,7 +80,7 @@ test('no message waits while one of a lower priority is given', async () => {
 function planned({ replica }: Fixture, hasForgotten: boolean): readonly string[] {
   const { state } = replica;
   const [topic, group] = [state.topic(TOPIC)!, state.group(GROUP)!]; // both are there
-  const open = { isDeadLetterTopic: false, isLocked: () => false };
+  const open = { isDeadLetterTopic: false, isLocked: () => false, orderedEnds: new Map() };
   const { views } = surveyQueues({ state, topic, group, nowMs: 0, ...open });
   const { picks } = planDelivery(views, {
     state,

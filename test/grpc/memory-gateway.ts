@@ -141,6 +141,8 @@ export class MemoryGateway implements BrokerGateway {
       case 'historyPut':
       case 'spanList':
       case 'groupPrune':
+      case 'spanStates':
+      case 'spanReset':
       case 'queueSeal':
       case 'queueAdopt':
       case 'topicChange':

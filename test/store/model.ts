@@ -145,6 +145,8 @@ export class Model {
         // test/broker/true-lag.test.ts looks at what follows from it.
         return { kind: command.kind };
       case 'historyPut':
+      case 'spanRelease':
+      case 'spanReset':
       case 'placementPut':
       case 'brokerGroupPut':
         return { kind: command.kind };

@@ -178,6 +178,19 @@ export const RESET = {
   nowMsMax: 5_000,
   /** Retries that one entry skips. */
   batchCountMax: 256,
+  /** For a call to another broker group that has spans of the queue. */
+  callMs: 10_000,
+} as const;
+
+/** Asking the earlier owners of a fixed queue whether a consumer group has finished their spans. */
+export const ORDER_GATE = {
+  callMs: 2_000,
+  /** The pause between two rounds is this share of the time waited so far, within these bounds. */
+  pauseShare: 0.1,
+  pauseMsMin: 20,
+  pauseMsMax: 500,
+  /** Pairs of consumer group and topic that are remembered. */
+  rememberedMax: 10_000,
 } as const;
 
 /** Limits for messages that a pulling consumer failed to consume. */

@@ -87,6 +87,7 @@ import { Rejoin } from './rejoin/rejoin.ts';
 import { NOTHING_MAY_GO, Retention, type RetentionBounds } from './retention/retention.ts';
 import type { RetentionLimits } from './retention/retention-decision.ts';
 import { TopicPurger } from './retention/topic-purger.ts';
+import { spanHandlers } from './spans/handlers.ts';
 import { transactionHandlers } from './transactions/handlers.ts';
 import { TransactionChecker, type TransactionParked } from './transactions/transaction-checker.ts';
 import { accessHandlers } from './users/handlers.ts';
@@ -193,7 +194,8 @@ export class Broker {
       ...frontHandlers(context.askFront),
       ...holdHandlers(context),
       ...transactionHandlers(context),
-      ...consumeHandlers(context, { receiving, pulling, deadLetterMover, deadLetters, renewer }),
+      ...consumeHandlers(context, { receiving, deadLetterMover, deadLetters, renewer }),
+      ...spanHandlers(context, pulling),
       ...pulling.handlers(),
       ...this.#followerReads.handlers(),
       ...this.#monitoringHandlers(options),

@@ -78,6 +78,7 @@ import { quotaList, quotaPut } from './quotas.ts';
 import { historyPut, spanList } from './rejoin.ts';
 import type { Route } from './route-by.ts';
 import { topicRoute } from './routing.ts';
+import { spanReset, spanStates } from './span-order.ts';
 import { status } from './status.ts';
 import {
   transactionCheck,
@@ -148,6 +149,8 @@ const REQUESTS = [
   groupPrune,
   queueSeal,
   queueAdopt,
+  spanStates,
+  spanReset,
   historyPut,
   spanList,
   pull,

@@ -32,6 +32,8 @@ export interface QueueView {
   nextOffset: QueueOffset;
   /** One past the last message. */
   readonly end: QueueOffset;
+  /** From here on, ordered messages wait for earlier spans in other broker groups (spans/order-gate.ts). */
+  readonly orderedEnd: number;
   /** Expired deliveries with attempts left, ascending; shrinks as polls take them. */
   due: InFlight[];
   /** Unacknowledged deliveries that are not in `due`; grows as polls take messages. */
@@ -61,6 +63,8 @@ export interface PickedMessage {
   readonly attempt: number;
   /** It was delivered before. */
   readonly isAgain: boolean;
+  /** It was at the queue's next offset, and has not waited for its message group. */
+  readonly isNew?: true;
 }
 
 export interface DeliveryPlan {
@@ -79,6 +83,7 @@ export interface SurveyOptions {
   readonly state: DerivedState;
   readonly topic: TopicConfig;
   readonly group: GroupConfig;
+  readonly orderedEnds: ReadonlyMap<number, number>;
   readonly nowMs: number;
   readonly isDeadLetterTopic: boolean;
   /** Another decision about the message is in progress. */
@@ -113,7 +118,8 @@ export function surveyQueues(options: SurveyOptions): QueueSurvey {
       return (progress.deliveries.at(at)?.invisibleUntilMs ?? 0) > nowMs;
     });
     const busyCount = progress.deliveries.length - due.length;
-    views.push({ queueId, nextOffset, end: range.next, due, busyCount, order, hasWaiting });
+    const ends = { end: range.next, orderedEnd: options.orderedEnds.get(queueId) ?? Infinity };
+    views.push({ queueId, nextOffset, ...ends, due, busyCount, order, hasWaiting });
   }
   return { views, exhausted, nextExpiryMs };
 }
@@ -160,6 +166,22 @@ export function planDelivery(views: readonly QueueView[], options: PlanOptions):
     if (planner.isFull) break;
   }
   return planner.plan();
+}
+
+/** Whether the plan delivers a new ordered message at or after its queue's end. */
+export function passesGate(
+  { picks }: DeliveryPlan,
+  orderedEnds: ReadonlyMap<number, number>,
+  isInQueueOrder: boolean,
+): boolean {
+  return picks.some(({ isNew, queueId, queueOffset, unit }) => {
+    const end = orderedEnds.get(queueId) ?? Infinity;
+    return isNew === true && queueOffset >= end && isOrdered(unit, isInQueueOrder);
+  });
+}
+
+function isOrdered({ orderKey }: QueueUnit, isInQueueOrder: boolean): boolean {
+  return isInQueueOrder || orderKey !== NO_ORDER;
 }
 
 /** Highest priority first. Usually no queue has one. */
@@ -251,7 +273,8 @@ class Planner {
       if (view === null) return;
       const unit = heads.get(view)!; // oldest() gives a key of the map
       const { queueId, nextOffset } = view;
-      if (!this.#pick(view, { queueId, queueOffset: nextOffset, unit, ...FIRST })) return;
+      if (!this.#pick(view, { queueId, queueOffset: nextOffset, unit, ...FIRST, isNew: true }))
+        return;
       view.order.take(unit.orderKey, this.#options.taker);
       this.#advance(view);
       heads.delete(view);
@@ -301,6 +324,8 @@ class Planner {
     while (view.nextOffset < view.end && this.#scansLeft > 0) {
       this.#scansLeft--;
       const unit = this.#unit(view, view.nextOffset);
+      const isGated = unit !== null && view.nextOffset >= view.orderedEnd;
+      if (isGated && isOrdered(unit, this.#options.isInQueueOrder)) return;
       if (unit !== null && this.#hasToWait(view, unit)) {
         view.order.hold(unit.orderKey, view.nextOffset);
         view.hasWaiting = true;

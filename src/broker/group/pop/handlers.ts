@@ -1,4 +1,4 @@
-/** The requests of pop consumers, and the operator requests on dead letters and offsets. */
+/** The requests of pop consumers, and the operator requests on dead letters. */
 
 import { unreachable } from '../../../base/assert.ts';
 import type { HandleOutcome } from '../../../store/state/derived-state.ts';
@@ -11,8 +11,6 @@ import type { DeadLetters } from '../dead-letters/dead-letters.ts';
 import { freshAnswer } from '../leader/fresh-answer.ts';
 import { decided, type Handlers, read } from '../leader/handlers.ts';
 import { handleFor, invalidHandle } from '../messages/in-flight.ts';
-import type { Pulling } from '../pull/pulling.ts';
-import { resetOffset } from '../pull/reset-offset.ts';
 import { AckMessage } from './ack-message.ts';
 import { ChangeInvisible } from './change-invisible.ts';
 import type { InvisibilityRenewer } from './invisibility-renewer.ts';
@@ -20,7 +18,6 @@ import type { ReceiveMessage } from './receive-message.ts';
 
 export interface ConsumeServices {
   readonly receiving: ReceiveMessage;
-  readonly pulling: Pulling;
   readonly deadLetterMover: DeadLetterMover;
   readonly deadLetters: DeadLetters;
   readonly renewer: InvisibilityRenewer;
@@ -32,8 +29,8 @@ type MessageKind = 'receive' | 'ack' | 'changeInvisible' | 'deadLetter';
 
 export function consumeHandlers(
   context: GroupContext,
-  { receiving, pulling, deadLetterMover, deadLetters, renewer }: ConsumeServices,
-): Handlers<MessageKind | ClientKind | LetterKind | 'resetOffset'> {
+  { receiving, deadLetterMover, deadLetters, renewer }: ConsumeServices,
+): Handlers<MessageKind | ClientKind | LetterKind> {
   const { clients } = context;
   const acknowledging = new AckMessage(context);
   const hiding = new ChangeInvisible(context, deadLetterMover);
@@ -58,10 +55,6 @@ export function consumeHandlers(
     deadLetterReplay: read(async (request) => ({
       kind: 'deadLettersReplayed',
       outcomes: await deadLetters.replay(request),
-    })),
-    resetOffset: read(async (request) => ({
-      kind: 'offsetReset',
-      queues: await resetOffset(context, pulling, request),
     })),
     clientSeen: decided(({ clientId }) => {
       clients.seen(checkedClientId(clientId));

@@ -12,7 +12,6 @@ import type { Term } from '../../../base/units.ts';
 import type { InFlight, TopicConfig } from '../../../store/state/derived-state.ts';
 import type { DeliveredMessage, ReceiveRequest } from '../../common/broker-api.ts';
 import { AUTO_RENEW, LOST_ANSWERS } from '../../common/limits.ts';
-import { deliveredMessageOf } from '../../common/message-contents.ts';
 import { isForeign } from '../../common/readable-bodies.ts';
 import {
   encodeReceiptHandle,
@@ -25,6 +24,7 @@ import { freshAnswer } from '../leader/fresh-answer.ts';
 import { messageKey } from '../leader/message-locks.ts';
 import { allInFlight, type DeliveryName, deliveryOf } from '../messages/in-flight.ts';
 import { readMessage } from '../messages/message-reader.ts';
+import { shownMessageOf } from '../messages/shown-message.ts';
 import { readerOf } from './poll.ts';
 
 /** The deliveries of one poll. */
@@ -142,7 +142,7 @@ export class LostAnswers {
       const fullMs = request.autoRenew ? AUTO_RENEW.invisibleMs : request.invisibleMs;
       const isNearlyOver = leftMs < fullMs / 2;
       if (isNearlyOver) await this.#change(name, fullMs);
-      return deliveredMessageOf(message, {
+      return shownMessageOf(replica.state, message, {
         attempt: inFlight.attempt,
         handle: encodeReceiptHandle(name),
         invisibleMs: isNearlyOver ? fullMs : leftMs,

@@ -20,7 +20,6 @@ import {
 import type { DeliveredMessage } from '../../common/broker-api.ts';
 import { isExpected } from '../../common/leadership-lost.ts';
 import { AUTO_RENEW, EXPANDING } from '../../common/limits.ts';
-import { deliveredMessageOf } from '../../common/message-contents.ts';
 import { deadLetterTopicOf } from '../../common/names.ts';
 import { isForeign } from '../../common/readable-bodies.ts';
 import { encodeReceiptHandle } from '../../common/receipt-handle.ts';
@@ -33,11 +32,14 @@ import { commandRecord, type EncodedRecord } from '../leader/proposer.ts';
 import type { LiteTopics } from '../lite/lite-topics.ts';
 import type { DeliveryName } from '../messages/in-flight.ts';
 import { readMessage } from '../messages/message-reader.ts';
+import { shownMessageOf } from '../messages/shown-message.ts';
 import { groupNotFound, topicNotFound } from '../metadata/metadata.ts';
+import type { Closed, OrderGate } from '../spans/order-gate.ts';
 import {
   type DeliveryPlan,
   mayDeliver,
   type PickedMessage,
+  passesGate,
   planDelivery,
   type QueueSurvey,
   surveyQueues,
@@ -53,6 +55,7 @@ export interface PopDispatcherOptions {
   readonly topic: string;
   readonly deadLetterMover: DeadLetterMover;
   readonly lostAnswers: LostAnswers;
+  readonly orderGate: OrderGate;
   readonly lite: Pick<LiteTopics, 'orderKeysFor'>;
   readonly nextDeliveryId: (term: Term) => string;
   /** Called when no poll waits any more. */
@@ -184,20 +187,22 @@ export class PopDispatcher {
     const group = replica.state.group(this.#options.group);
     if (group === null) throw groupNotFound(this.#options.group);
 
-    const survey = this.#survey(topic, group);
+    const { ends, retryInMs } = this.#options.orderGate.check(group.group, topic.topic);
+    const survey = this.#survey(topic, group, ends);
     for (const { queueId, inFlight } of survey.exhausted) {
       deadLetterMover.moveInBackground({ group, topic, queueId, inFlight });
     }
-    this.#armExpiryTimer(survey.nextExpiryMs);
+    this.#armTimer(survey.nextExpiryMs, retryInMs);
     return { term, ...this.#plan(survey) };
   }
 
-  #survey(topic: TopicConfig, group: GroupConfig): QueueSurvey {
+  #survey(topic: TopicConfig, group: GroupConfig, orderedEnds: Closed['ends']): QueueSurvey {
     const { replica, time, locks } = this.#context;
     return surveyQueues({
       state: replica.state,
       topic,
       group,
+      orderedEnds,
       nowMs: time.nowMs(),
       isDeadLetterTopic: topic.topic === deadLetterTopicOf(group),
       isLocked: (queueId, at) => locks.isLocked(this.#keyOf(queueId, at)),
@@ -266,7 +271,7 @@ export class PopDispatcher {
     // The next turn plans for the other polls, from the same queue on.
     this.#startQueue -= all.length - planned.length;
     // Later plans build on the offsets of earlier ones, so if one is dropped, all are made again.
-    if (planned.some(({ poll }) => poll.isGone)) return;
+    if (planned.some(({ poll }) => poll.isGone) || this.#hasGateClosed(planned)) return;
     const { proposer, time } = this.#context;
     const atMs = time.nowMs();
     const changing = planned.filter(({ queues }) => queues.length > 0);
@@ -280,6 +285,16 @@ export class PopDispatcher {
       assert(result?.kind === 'delivered', 'a delivery has its own result');
       this.#answer(term, each, result.accepted);
     }
+  }
+
+  /** A reset can withdraw a release while the messages are read, and leave the offset here as it was. */
+  #hasGateClosed(planned: readonly PlannedPoll[]): boolean {
+    const { group, orderGate, topic } = this.#options;
+    const { ends } = orderGate.check(group, topic);
+    if (ends.size === 0) return false;
+    return planned.some(({ plan, poll }) =>
+      passesGate(plan, ends, poll.request.isInQueueOrder === true),
+    );
   }
 
   /** Drops planned messages whose tag matched only by its hash, or that retention has removed. */
@@ -366,7 +381,7 @@ export class PopDispatcher {
   }
 
   #delivered(poll: Poll, each: PlannedMessage): DeliveredMessage {
-    return deliveredMessageOf(each.message, {
+    return shownMessageOf(this.#context.state, each.message, {
       attempt: each.pick.attempt,
       handle: encodeReceiptHandle(this.#nameOf(each)),
       invisibleMs: invisibleMsOf(poll),
@@ -398,13 +413,12 @@ export class PopDispatcher {
     });
   }
 
-  #armExpiryTimer(nextExpiryMs: number | null): void {
+  #armTimer(nextExpiryMs: number | null, retryInMs: number | null): void {
     const { clock, time } = this.#context;
     this.#expiryTimer?.cancel();
+    const inMs = Math.min((nextExpiryMs ?? Infinity) - time.nowMs(), retryInMs ?? Infinity);
     this.#expiryTimer =
-      nextExpiryMs === null
-        ? null
-        : clock.setTimer(Math.max(1, nextExpiryMs - time.nowMs()), () => this.wake());
+      inMs === Infinity ? null : clock.setTimer(Math.max(1, inMs), () => this.wake());
   }
 
   #keyOf(queueId: number, queueOffset: QueueOffset): string {

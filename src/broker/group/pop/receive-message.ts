@@ -21,6 +21,7 @@ import type { LiteTopics } from '../lite/lite-topics.ts';
 import { PERMISSION, topicNotFound, topicNotReadable } from '../metadata/metadata.ts';
 import type { PullTurns } from '../pull/pull-turns.ts';
 import type { RetryHandOver } from '../pull/retry-hand-over.ts';
+import { OrderGate } from '../spans/order-gate.ts';
 import { LostAnswers } from './lost-answers.ts';
 import { Poll } from './poll.ts';
 import { PopDispatcher } from './pop-dispatcher.ts';
@@ -45,6 +46,7 @@ export class ReceiveMessage {
   /** By topic, then consumer group. */
   readonly #dispatchers = new Map<string, Map<string, PopDispatcher>>();
   readonly #lostAnswers: LostAnswers;
+  readonly #orderGate: OrderGate;
   readonly #matchers = new Matchers();
   #pollCount = 0;
   #deliveryCount = 0;
@@ -54,6 +56,7 @@ export class ReceiveMessage {
     this.#options = options;
     this.pollers = new RecentPollers(context.clock);
     this.#lostAnswers = new LostAnswers(context);
+    this.#orderGate = new OrderGate(context);
   }
 
   async receive(
@@ -182,6 +185,7 @@ export class ReceiveMessage {
       group,
       topic,
       lostAnswers: this.#lostAnswers,
+      orderGate: this.#orderGate,
       nextDeliveryId: (term) => this.#nextDeliveryId(term),
       onIdle: () => this.#forget(group, topic),
     });

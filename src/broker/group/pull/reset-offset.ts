@@ -4,7 +4,7 @@
  * leaves those alone: the operator asks for more messages, not fewer.
  */
 
-import { assert, unreachable } from '../../../base/assert.ts';
+import { unreachable } from '../../../base/assert.ts';
 import { QueueOffset } from '../../../base/units.ts';
 import type { DerivedState, TopicConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
@@ -27,6 +27,13 @@ import { type Skip, skipRetries } from './skipped-retries.ts';
 
 interface Plan extends Skip {
   readonly resets: readonly QueueReset[];
+  /** Written in the same entry. */
+  readonly also: readonly Command[];
+}
+
+export interface ResetServices {
+  readonly turns: PullTurns;
+  readonly sendingBack: SendBack;
 }
 
 /**
@@ -35,49 +42,66 @@ interface Plan extends Skip {
  */
 export async function resetOffset(
   context: GroupContext,
-  { turns, sendingBack }: { readonly turns: PullTurns; readonly sendingBack: SendBack },
+  services: ResetServices,
   request: ResetOffsetRequest,
 ): Promise<readonly QueueReset[]> {
-  const first = planOf(context, request);
-  if (request.dryRun) return first.resets;
+  const planNow = () => planOf(context, request);
+  return request.dryRun ? planNow().resets : applyReset(context, services, planNow);
+}
+
+export async function applyReset(
+  context: GroupContext,
+  { turns, sendingBack }: ResetServices,
+  planNow: () => Plan,
+): Promise<readonly QueueReset[]> {
+  const first = planNow();
   // Before the move: once the offsets have moved, a repeated request could not tell that it skips.
-  const hasRetries = context.state.topic(retryTopicOf(request.group)) !== null;
+  const hasRetries = context.state.topic(retryTopicOf(first.group)) !== null;
   if (hasRetries) await skipRetries(context, turns, first);
-  const plan = hasRetries ? planOf(context, request) : first;
+  const plan = hasRetries ? planNow() : first;
   await move(context, sendingBack, plan);
   // Again, for the messages that members sent back meanwhile.
   await skipRetries(context, turns, plan);
   return plan.resets;
 }
 
-function planOf(
-  { state, time }: GroupContext,
+/** @throws BrokerError groupNotFound, topicNotFound, badRequest */
+export function queuesToReset(
+  state: DerivedState,
   { group, topic: name, queueId, to }: ResetOffsetRequest,
-): Plan {
+): readonly number[] {
   checkGroupName(group);
   checkTopicName(name);
   if (state.group(group) === null) throw groupNotFound(group);
   const topic = state.topic(name);
   if (topic === null) throw topicNotFound(name);
-  const resets = queuesOf(topic, queueId, to).map((each): QueueReset => {
+  return queuesOf(topic, queueId, to);
+}
+
+export function isNow(to: ResetTarget, nowMs: number): boolean {
+  return to.kind === 'latest' || (to.kind === 'time' && to.atMs >= nowMs - RESET.nowMsMax);
+}
+
+function planOf({ state, time }: GroupContext, request: ResetOffsetRequest): Plan {
+  const { group, topic: name, to } = request;
+  const resets = queuesToReset(state, request).map((each): QueueReset => {
     const { nextOffset: from } = state.inFlightOf(group, name, each);
     return { queueId: each, from, to: offsetOf(state, name, each, to) };
   });
   const nowMs = time.nowMs();
-  const isNow = to.kind === 'latest' || (to.kind === 'time' && to.atMs >= nowMs - RESET.nowMsMax);
   const skipping = resets.filter((each) => {
     const isEnd = to.kind === 'offset' && each.to === state.queueRange(name, each.queueId).next;
-    return isNow || isEnd || each.to > each.from;
+    return isNow(to, nowMs) || isEnd || each.to > each.from;
   });
   const ends = new Map(skipping.map((each) => [each.queueId, each.to]));
-  const allUntilMs = isNow && ends.size === topic.queueCount ? nowMs : null;
-  return { group, topic: name, resets, ends, allUntilMs };
+  const allUntilMs = isNow(to, nowMs) && ends.size === state.topic(name)?.queueCount ? nowMs : null;
+  return { group, topic: name, resets, ends, allUntilMs, also: [] };
 }
 
 async function move(
   { state, proposer, time, wake, wakePulls }: GroupContext,
   sendingBack: SendBack,
-  { group, topic: name, resets, ends }: Plan,
+  { group, topic: name, resets, ends, also }: Plan,
 ): Promise<void> {
   sendingBack.noteReset(group);
   const when = traceTime(state, time);
@@ -88,7 +112,8 @@ async function move(
     if (ends.has(queueId) && consumerOffset < to) {
       return [consumerOffset, to].map((queueOffset) => ({ ...save, queueOffset }));
     }
-    return from === to ? [] : [{ ...save, queueOffset: to }];
+    // With `also` it is saved even if it stays: a delivery on its way into the log must not pass the reset.
+    return from === to && also.length === 0 ? [] : [{ ...save, queueOffset: to }];
   });
   const pulled = state.pulling.queues(group, name);
   const queues = resets
@@ -97,12 +122,9 @@ async function move(
   if (queues.length > 0) {
     commands.push({ kind: 'queueReset', group, topic: name, queues, isDone: false });
   }
+  commands.push(...also);
   if (commands.length === 0) return;
-  const results = await proposer.propose(proposer.requireTerm(), commands.map(commandRecord));
-  assert(
-    results.every(({ kind }) => kind === 'offsetSaved' || kind === 'queueReset'),
-    'a saved offset has its own result',
-  );
+  await proposer.propose(proposer.requireTerm(), commands.map(commandRecord));
   wake(group, name);
   if (queues.length > 0) wakePulls(name);
 }

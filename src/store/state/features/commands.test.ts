@@ -275,6 +275,30 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
   ),
   fc.record(
     {
+      kind: fc.constant('spanRelease' as const),
+      group: aName,
+      topic: aName,
+      queues: fc.array(
+        fc.record({ queueId: aU32, releasedEpoch: aU32, resetId: anOffset }, PLAIN),
+        { maxLength: 4 },
+      ),
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
+      kind: fc.constant('spanReset' as const),
+      group: aName,
+      topic: aName,
+      queues: fc.array(
+        fc.record({ queueId: aU32, resetId: anOffset, resetEpoch: aU32, resetTo: anOffset }, PLAIN),
+        { maxLength: 4 },
+      ),
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
       kind: fc.constant('queueReset' as const),
       group: aName,
       topic: aName,

@@ -30,6 +30,7 @@ import { brokerGroupPut } from './placement/broker-groups.ts';
 import { historyPut } from './placement/histories.ts';
 import { queueAdopt, queueSeal } from './placement/own-spans.ts';
 import { placementPut } from './placement/placements.ts';
+import { spanRelease, spanReset } from './placement/span-releases.ts';
 import { quotaPut } from './quotas/commands.ts';
 import {
   priorityBegin,
@@ -91,6 +92,8 @@ const DECLARATIONS = [
   placementPut,
   queueSeal,
   queueAdopt,
+  spanRelease,
+  spanReset,
   brokerGroupPut,
   historyPut,
 ] as const;

@@ -34,6 +34,7 @@ import { brokerGroups } from './placement/broker-groups.ts';
 import { histories } from './placement/histories.ts';
 import { ownSpans } from './placement/own-spans.ts';
 import { closedGroups, placedSpans, placements, stoppedGroups } from './placement/placements.ts';
+import { spanReleases } from './placement/span-releases.ts';
 import { orderedTopics } from './topics/ordered-topics.ts';
 import { maxRetentions } from './topics/topic-start.ts';
 
@@ -277,6 +278,7 @@ export const TABLE_FORMS: readonly TableForm[] = [
   closedGroups,
   stoppedGroups,
   ownSpans,
+  spanReleases,
   brokerGroups,
   histories,
 ];

@@ -14,6 +14,7 @@ import { queueLocks } from '../consumers/queue-locks.ts';
 import { queueResets } from '../consumers/queue-resets.ts';
 import { defineCommand } from '../define-command.ts';
 import { exclusiveGroups } from '../lite/lite-choices.ts';
+import { spanReleases } from '../placement/span-releases.ts';
 
 export interface GroupPutResult {
   readonly kind: 'groupPut';
@@ -85,6 +86,7 @@ export const groupDelete = defineCommand(groupDeleteFormat, {
       tables.of(pulledQueues).clear({ topicNumber, group });
       tables.of(queueLocks).clear({ topicNumber, group });
       tables.of(queueResets).clear({ topicNumber, group });
+      tables.of(spanReleases).clear({ topicNumber, group });
       tables.of(popModes).clear({ topicNumber, group });
     }
     return { kind: 'groupDeleted', existed };

@@ -1,0 +1,36 @@
+/** Offset resets, and what other broker groups ask about a consumer group's progress in fixed queues. */
+import { isFixed } from '../../../protocol/topic-layout.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import type { GroupContext } from '../context.ts';
+import { type Handlers, read } from '../leader/handlers.ts';
+import { type ResetServices, resetOffset } from '../pull/reset-offset.ts';
+import { resetFixed, resetSpans } from './fixed-reset.ts';
+import { spanStatesOf } from './span-states.ts';
+
+export function spanHandlers(
+  context: GroupContext,
+  services: ResetServices,
+): Handlers<'resetOffset' | 'spanStates' | 'spanReset'> {
+  const { state } = context;
+  return {
+    resetOffset: read(async (request) => {
+      const layout = state.layout(request.topic);
+      const queues = isFixed(layout)
+        ? await resetFixed(context, layout, request)
+        : await resetOffset(context, services, request);
+      return { kind: 'offsetReset', queues };
+    }),
+    spanStates: read((request) => {
+      if (!context.awaitsRejoin())
+        return { kind: 'spanStates', spans: spanStatesOf(state, request) };
+      throw new BrokerError(
+        'busy',
+        'This broker group was restored, and waits for `mq-raft resume`.',
+      );
+    }),
+    spanReset: read(async (request) => {
+      await resetSpans(context, services, request);
+      return { kind: 'spansReset' };
+    }),
+  };
+}

@@ -1,0 +1,84 @@
+/** A consumer group's progress in the spans of fixed queues: those stored here, and how to ask for the others. */
+import type { SpanState, SpanStatesRequest } from '../../../protocol/requests/span-order.ts';
+import { isFixed, type QueueLayout, type TopicLayout } from '../../../protocol/topic-layout.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
+import { OPEN } from '../../../store/state/features/placement/own-spans.ts';
+import { spanReleaseOf } from '../../../store/state/features/placement/span-releases.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import { checkGroupName } from '../../common/names.ts';
+import { firstStoredFrom } from '../messages/queues.ts';
+
+export function spanStatesOf(
+  state: DerivedState,
+  request: SpanStatesRequest,
+): readonly SpanState[] {
+  const { group, topic, atMs } = request;
+  const { queues } = requireLayout(state, request);
+  return [...new Set(request.queueIds)].flatMap((queueId) => {
+    const own = queues[queueId]?.own ?? [];
+    if (own.length === 0) return [];
+    const { min, next } = state.queueRange(topic, queueId);
+    const { consumerOffset, nextOffset } = state.progress(group, topic, queueId);
+    const { releasedEpoch, resetId } = spanReleaseOf(state.tables, group, topic, queueId);
+    const atTime = atMs === undefined ? next : firstStoredFrom(state, topic, queueId, atMs);
+    return own.map(({ epoch, first, localFirst, localEnd }) => {
+      const within = (local: number): number =>
+        first + Math.max(0, Math.min(local, localEnd) - localFirst);
+      const isFinished =
+        localEnd !== OPEN && (consumerOffset >= localEnd || localEnd === localFirst);
+      return {
+        queueId,
+        epoch,
+        min: within(min),
+        end: within(next),
+        nextOffset: within(nextOffset),
+        isFinished,
+        atTime: within(atTime),
+        releasedEpoch,
+        resetId,
+      };
+    });
+  });
+}
+
+/** @throws BrokerError illegalGroup, topicNotFound */
+export function requireLayout(
+  state: DerivedState,
+  { group, topic, topicId }: Readonly<Record<'group' | 'topic' | 'topicId', string>>,
+): TopicLayout {
+  checkGroupName(group);
+  const layout = state.layout(topic);
+  if (isFixed(layout) && layout.placement.topicId === topicId) return layout;
+  throw new BrokerError('topicNotFound', `This broker group has no such fixed topic "${topic}".`);
+}
+
+/** The lock that is held while this broker group applies its part of a reset. */
+export function spanResetKey(group: string, topic: string): string {
+  return `reset of spans ${group} ${topic}`;
+}
+
+export interface Link {
+  readonly epoch: number;
+  readonly brokerGroup: string;
+}
+
+/**
+ * The spans before an own one that may still have messages, the latest first. The catalogue drops expired spans, and a
+ * retired broker group has nothing left.
+ *
+ * @returns null if this group's copy of the catalogue is too old to name them all
+ */
+export function linksBefore(
+  state: DerivedState,
+  { spans, own }: QueueLayout,
+  epoch: number,
+): readonly Link[] | null {
+  const from = own.find((span) => span.epoch === epoch)?.from ?? '';
+  const known = spans.at(-1)?.epoch ?? 0;
+  if (known < epoch - 2) return null;
+  const links: Link[] = spans.filter((span) => span.epoch < epoch);
+  if (known === epoch - 2) links.push({ epoch: epoch - 1, brokerGroup: from });
+  const rows = state.rows(brokerGroups);
+  return links.filter(({ brokerGroup }) => !rows.get({ brokerGroup })?.heir).reverse();
+}

@@ -1,0 +1,55 @@
+/** What the broker groups of a fixed queue ask each other to keep a consumer group's order across moves (ADR-23). */
+import { field, flag, list, text, u32, u32List, u64, type ValueOf } from '../wire/record-fields.ts';
+import { optional } from './call-fields.ts';
+import { answer, defineRequest, type RequestOf } from './define-request.ts';
+import { PLACEMENT_LEVEL } from './placement.ts';
+
+const ofGroup = { topic: field(1, text), topicId: field(2, text), group: field(3, text) };
+
+/** Offsets are cluster offsets, and are within the span or at its end. */
+const spanState = {
+  queueId: field(1, u32),
+  epoch: field(2, u32),
+  min: field(3, u64),
+  end: field(4, u64),
+  /** The first message that the consumer group has not been given. */
+  nextOffset: field(5, u64),
+  /** The span is sealed, and the consumer group has nothing left in it. */
+  isFinished: field(6, flag),
+  /** The first message that was stored at `atMs` or later. */
+  atTime: field(7, u64),
+  /** These two are the same for all spans of a queue in one broker group (span-releases.ts). */
+  releasedEpoch: field(8, u32),
+  resetId: field(9, u64),
+};
+
+export const spanStates = defineRequest('spanStates', 1020, {
+  needs: 'operator',
+  since: PLACEMENT_LEVEL,
+  fields: { ...ofGroup, queueIds: field(4, u32List), atMs: field(5, optional(u64)) },
+  answer: answer('spanStates', 1020, { spans: field(1, list(spanState)) }),
+  routeBy: 'namedGroup',
+});
+
+const queueReset = {
+  queueId: field(1, u32),
+  /** A queue that has had this reset or a later one is left alone. */
+  resetId: field(2, u64),
+  resetEpoch: field(3, u32),
+  resetTo: field(4, u64),
+  /** Also skips the earlier messages that are in flight or wait for a retry. */
+  isSkipping: field(5, flag),
+};
+
+/** One broker group's part of an offset reset in fixed queues. */
+export const spanReset = defineRequest('spanReset', 1021, {
+  needs: 'operator',
+  since: PLACEMENT_LEVEL,
+  fields: { ...ofGroup, queues: field(4, list(queueReset)) },
+  answer: answer('spansReset', 1021, {}),
+  routeBy: 'namedGroup',
+});
+
+export type SpanState = ValueOf<typeof spanState>;
+export type SpanStatesRequest = RequestOf<typeof spanStates>;
+export type SpanResetRequest = RequestOf<typeof spanReset>;
