@@ -1,4 +1,6 @@
 /** What one broker group knows about the place of a topic's queues: the catalogue's word, and its own spans (ADR-23). */
+import { crc32 } from '../base/crc32.ts';
+import { queueOfGroup } from './message/message-group.ts';
 import type { Span, TopicPlacement } from './requests/placement.ts';
 
 /** A span as the broker group that stores it knows it. */
@@ -35,6 +37,26 @@ export interface TopicLayout {
   readonly queues: readonly QueueLayout[];
 }
 
-export function isFixed(layout: TopicLayout | null): layout is TopicLayout {
+export interface FixedLayout extends TopicLayout {
+  readonly queues: readonly [QueueLayout, ...QueueLayout[]];
+}
+
+export function isFixed(layout: TopicLayout | null): layout is FixedLayout {
   return layout !== null && layout.queues.length > 0;
+}
+
+/** What decides the queue of a send; the last two are those of its first message. */
+export interface QueueKeys {
+  /** The producer's choice. */
+  readonly queueId: number | undefined;
+  readonly messageGroup: string | undefined;
+  readonly messageId: string;
+}
+
+/** The same on every node and for every retry, so that a retry meets its first attempt. */
+export function fixedQueueOf({ placement }: TopicLayout, keys: QueueKeys): number {
+  const { fixedCount, orderedCount } = placement;
+  if (keys.queueId !== undefined) return keys.queueId % fixedCount;
+  if (keys.messageGroup === undefined) return crc32(Buffer.from(keys.messageId)) % fixedCount;
+  return queueOfGroup(keys.messageGroup, Math.min(orderedCount || fixedCount, fixedCount));
 }

@@ -145,6 +145,9 @@ export class MemoryGateway implements BrokerGateway {
       case 'spanReset':
       case 'queueSeal':
       case 'queueAdopt':
+      case 'idsKnown':
+      case 'firstReceipts':
+      case 'outboundPass':
       case 'topicChange':
       case 'topicPurgePlan':
       case 'topicPurge':

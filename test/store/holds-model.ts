@@ -19,6 +19,13 @@ export class HoldsModel {
   /** @param end where the record behind the command lies */
   apply(command: HoldsCommand, end: number): unknown {
     switch (command.kind) {
+      case 'holdOutbound': {
+        const { queueId: dueMs, epoch: rounds, brokerGroup, sizeBytes } = command;
+        const holdId = PhysicalOffset(end);
+        const waits = { holdKind: HOLD_KIND.outbound, dueMs, rounds, outcome: `to ${brokerGroup}` };
+        this.holds.push({ holdId, physicalOffset: holdId, sizeBytes, ...waits });
+        return { kind: 'held', holdId };
+      }
       case 'hold': {
         const { holdKind, dueMs, sizeBytes } = command;
         const place = { holdId: PhysicalOffset(end), physicalOffset: PhysicalOffset(end) };

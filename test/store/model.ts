@@ -150,6 +150,9 @@ export class Model {
       case 'placementPut':
       case 'brokerGroupPut':
         return { kind: command.kind };
+      case 'inboundAdvance':
+        // test/broker/moved-holds.test.ts looks at its rows.
+        return { kind: 'inboundAdvanced' };
       case 'queueSeal':
         return { kind: 'queuesSealed' };
       case 'queueAdopt':

@@ -20,8 +20,9 @@ import type { Gateway } from './gateway.ts';
 import type { OtherGroups } from './other-groups.ts';
 import { orderHomeUnknown } from './placement.ts';
 import { type AskOwn, Router } from './router.ts';
+import { isLoneSend, SendRouter, type SendRouterOptions } from './send-router.ts';
 
-export interface ClusterGatewayOptions {
+export interface ClusterGatewayOptions extends Pick<SendRouterOptions, 'soon' | 'onRefusal'> {
   readonly own: Gateway;
   readonly groupId: string;
   readonly others: Pick<
@@ -33,10 +34,12 @@ export interface ClusterGatewayOptions {
 
 export class ClusterGateway implements Gateway {
   readonly #options: ClusterGatewayOptions;
+  readonly #sends: SendRouter;
   #pollCount = 0;
 
   constructor(options: ClusterGatewayOptions) {
     this.#options = options;
+    this.#sends = new SendRouter(options);
   }
 
   get local(): Gateway['local'] {
@@ -60,11 +63,20 @@ export class ClusterGateway implements Gateway {
   }
 
   close(): void {
+    this.#sends.close();
     this.#options.own.close();
     this.#options.others.close();
   }
 
   call(request: BrokerRequest, context: CallContext): Promise<BrokerResponse> {
+    if (request.kind === 'sendDrafts' && request.sends.length === 0) {
+      return this.#sends.sendPlain(request, context) ?? this.#call(request, context);
+    }
+    if (!isLoneSend(request)) return this.#call(request, context);
+    return this.#sends.send(request, context, () => this.#call(request, context));
+  }
+
+  #call(request: BrokerRequest, context: CallContext): Promise<BrokerResponse> {
     return this.#isAlone && !this.#mayBeElsewhere(request)
       ? this.#options.own.call(request, context)
       : this.#choose(request, context);
@@ -101,7 +113,8 @@ export class ClusterGateway implements Gateway {
 
   async answer(call: BrokerCall, signal: AbortSignal): Promise<BrokerReply> {
     const { own, clock } = this.#options;
-    const isOwn = this.#isAlone && !this.#mayBeElsewhere(call.request);
+    const { request } = call;
+    const isOwn = this.#isAlone && !this.#mayBeElsewhere(request) && !isLoneSend(request);
     if (isOwn || call.hops > 0 || call.group !== undefined) return own.answer(call, signal);
     const askOwn: AskOwn = async (request, context) => {
       const remainingMs = context.deadlineAtMonotonicMs - clock.monotonicMs();
@@ -114,7 +127,10 @@ export class ClusterGateway implements Gateway {
     const deadlineAtMonotonicMs = clock.monotonicMs() + budgetMs;
     const context = { deadlineAtMonotonicMs, signal };
     try {
-      const response = await this.#route(askOwn, call.request, context);
+      const usual = () => this.#route(askOwn, request, context);
+      const response = await (isLoneSend(request)
+        ? this.#sends.send(request, context, usual)
+        : usual());
       return { kind: 'answer', response };
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;

@@ -15,6 +15,7 @@ import type { NodeId, Term } from '../../base/units.ts';
 import { BrokerCallFailure } from '../../client/broker-call-client.ts';
 import type { Clock } from '../../io/clock.ts';
 import { allowsFollower, BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
+import { elsewhereOf } from '../../protocol/stored-elsewhere.ts';
 import type { TopicLayout } from '../../protocol/topic-layout.ts';
 import type { NodeAddresses, Replica } from '../../replica/replica.ts';
 import {
@@ -188,7 +189,9 @@ class GroupGateway implements Gateway {
 
   readonly #onFailure = (error: unknown): never => {
     const failure = asBrokerError(error);
-    this.#options.broker.counters.rejected[failure.code]++;
+    // A send that belongs to another broker group is passed on.
+    if (elsewhereOf(failure.code, failure.message) === null)
+      this.#options.broker.counters.rejected[failure.code]++;
     throw failure;
   };
 

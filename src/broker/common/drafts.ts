@@ -2,7 +2,12 @@
 import { viewOf } from '../../base/bytes.ts';
 import { CorruptionError } from '../../base/errors.ts';
 import { QueueOffset } from '../../base/units.ts';
-import { joinKeys, MESSAGE_PROPERTY } from '../../protocol/message/message-properties.ts';
+import {
+  joinKeys,
+  MESSAGE_GROUP_PROPERTY,
+  MESSAGE_PROPERTY,
+  parseProperties,
+} from '../../protocol/message/message-properties.ts';
 import {
   decodeMessageRecord,
   type MessageLayout,
@@ -13,18 +18,27 @@ import {
 } from '../../protocol/message/message-record.ts';
 import { ANY_QUEUE, NO_HOST, storedMessageOfDraft } from '../../protocol/message-draft.ts';
 import { isOrdered } from '../../protocol/requests/produce.ts';
+import type { QueueKeys } from '../../protocol/topic-layout.ts';
 import {
+  type AnswerTo,
   BrokerError,
   type DraftedSend,
   type OutgoingMessage,
   type Send,
   type SendDraftsRequest,
+  type SendOutcome,
 } from './broker-api.ts';
 import { contentsOf, REGION_PROPERTY, storedMessageOf } from './message-contents.ts';
 import { senderOf } from './message-identity.ts';
 import { checkSend } from './send-validation.ts';
 
 const NO_PLACE = { queueId: ANY_QUEUE, queueOffset: QueueOffset(0), storeTimestampMs: 0 };
+
+/** The answer to plain drafts, as the classic port gets it from its own node. The codec does not carry `late`. */
+export interface PlainAnswer extends AnswerTo<SendDraftsRequest> {
+  /** By number: the declined drafts that are on their way to the owner of their queue. */
+  readonly late?: ReadonlyMap<number, Promise<SendOutcome>>;
+}
 
 export interface SentMessage {
   readonly message: OutgoingMessage;
@@ -76,6 +90,19 @@ export function layoutsOf(drafts: DataView): readonly MessageLayout[] {
     at += layout.sizeBytes;
   }
   return layouts;
+}
+
+/** @param first the first draft of the send, which need not be valid */
+export function queueKeysOf(
+  drafts: DataView,
+  first: MessageLayout,
+  { queueId, isOrdered }: Pick<DraftedSend, 'queueId' | 'isOrdered'>,
+): QueueKeys {
+  if (queueId !== undefined) return { queueId, messageGroup: undefined, messageId: '' };
+  const bytes = Buffer.from(drafts.buffer, drafts.byteOffset, first.at + first.sizeBytes);
+  const properties = parseProperties(bytes.toString('utf8', first.propertiesAt));
+  const messageGroup = isOrdered ? properties?.get(MESSAGE_GROUP_PROPERTY) : undefined;
+  return { queueId, messageGroup, messageId: properties?.get(MESSAGE_PROPERTY.uniqueKey) ?? '' };
 }
 
 /** The message that a `send` request would carry for this plain draft. */

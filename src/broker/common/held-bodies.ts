@@ -8,8 +8,12 @@ export class HeldBodies {
   #sizeBytes = 0;
 
   /** @throws BrokerError busy */
-  async during<T>(request: BrokerRequest, call: () => Promise<T>): Promise<T> {
-    const sizeBytes = bodyBytesOf(request);
+  during<T>(request: BrokerRequest, call: () => Promise<T>): Promise<T> {
+    return this.holding(bodyBytesOf(request), call);
+  }
+
+  /** @throws BrokerError busy */
+  async holding<T>(sizeBytes: number, call: () => Promise<T>): Promise<T> {
     if (sizeBytes > 0 && this.#sizeBytes + sizeBytes > GATEWAY_LIMITS.heldBytesMax) {
       throw new BrokerError(
         'busy',

@@ -425,6 +425,28 @@ export const OTHER_GROUPS = {
   pollSlackMs: 2_000,
 } as const;
 
+/** Sends and held messages whose queue is in another broker group. */
+export const MOVED_SENDS = {
+  /** Pause of a queue whose owner is not ready. It doubles up to the second. */
+  pauseMsMin: 5,
+  pauseMsMax: 160,
+  /** Broker groups that one send is passed through without a pause. */
+  hopsMax: 4,
+  /** Longer than the de-duplication window, in which a new owner may refuse one send and store the next. */
+  settlingMs: 11 * 60 * 1_000,
+  /** One call to an owner. A send with time left is then tried again, wherever its queue is by then. */
+  callMs: 12_000,
+  /** How long an earlier owner has to say whether it knows a message: longer than an election. */
+  questionMs: 10_000,
+  /** A question takes further sends until it has this many ids. */
+  askedIdsMax: 4_096,
+  /** Queues whose outbound holds are passed on at the same time, and how long each may take. */
+  passesMax: 16,
+  passMs: 3_000,
+  /** The name of a stream of outbound holds is part of a database key. */
+  streamLengthMax: 400,
+} as const;
+
 /** Limits of one import request. */
 export const IMPORT_LIMITS = {
   messagesMax: 1_024,

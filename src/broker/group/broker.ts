@@ -52,6 +52,7 @@ import { DeadLetters } from './dead-letters/dead-letters.ts';
 import { FollowerReads } from './follower/follower-reads.ts';
 import { HoldCarrier } from './holds/hold-carrier.ts';
 import { Holding } from './holds/holding.ts';
+import { inboundHandlers } from './holds/inbound.ts';
 import { holdHandlers } from './holds/recall-message.ts';
 import { importHandlers } from './imports/handlers.ts';
 import { freshAnswer } from './leader/fresh-answer.ts';
@@ -61,6 +62,7 @@ import { LeaderTime } from './leader/leader-time.ts';
 import { MessageLocks } from './leader/message-locks.ts';
 import { Proposer } from './leader/proposer.ts';
 import { QueueAppender } from './leader/queue-appender.ts';
+import { QueueFence } from './leader/queue-fence.ts';
 import { RoomGate } from './leader/room-gate.ts';
 import { LiteTopics } from './lite/lite-topics.ts';
 import { metadataHandlers, withGroupUses } from './management/handlers.ts';
@@ -189,10 +191,11 @@ export class Broker {
     const send = new SendMessage(sending);
     const deadLetters = new DeadLetters(context, send, turns);
     const handlers = withQuotas(sending, {
-      ...produceHandlers(send),
+      ...produceHandlers(context, send),
       ...lite.handlers(),
       ...frontHandlers(context.askFront),
       ...holdHandlers(context),
+      ...inboundHandlers(context),
       ...transactionHandlers(context),
       ...consumeHandlers(context, { receiving, deadLetterMover, deadLetters, renewer }),
       ...spanHandlers(context, pulling),
@@ -361,6 +364,7 @@ function openContext(
   const { replica, clock, autoCreateTopics } = options;
   const { state } = replica;
   const identity = replica.status();
+  const own = { groupId: identity.groupId, awaitsRejoin: () => awaitsRejoin(state, identity) };
   const time = new LeaderTime(clock);
   const proposer = new Proposer(replica);
   const gate = new RoomGate(options.diskRoom ?? (() => null));
@@ -369,6 +373,7 @@ function openContext(
   const uses = new GroupUses({ state, clock, time, proposer });
   const metadata = new Metadata({ state, proposer, time, gate, capacity, uses, autoCreateTopics });
   const locks = new MessageLocks();
+  const fence = new QueueFence({ state, proposer, ...own });
   const onEvent = options.onSubscriptionEvent ?? (() => undefined);
   return {
     replica,
@@ -376,7 +381,8 @@ function openContext(
     clock,
     time,
     proposer,
-    appender: new QueueAppender(state, proposer, time),
+    appender: new QueueAppender(state, proposer, time, fence),
+    fence,
     metadata,
     capacity,
     uses,
@@ -387,7 +393,7 @@ function openContext(
     subscriptions: new Subscriptions({ clock, counters, onEvent }),
     nodes: new GroupNodes(replica, options.transport ?? null),
     askFront: options.askFront,
-    awaitsRejoin: () => awaitsRejoin(state, identity),
+    awaitsRejoin: own.awaitsRejoin,
     brokerGroups: options.brokerGroups ?? (() => NO_BROKER_GROUPS),
     bodies: new ReadableBodies(options.expander),
     counters,

@@ -16,6 +16,7 @@ import type { LeaderTime } from './leader/leader-time.ts';
 import type { MessageLocks } from './leader/message-locks.ts';
 import type { Proposer } from './leader/proposer.ts';
 import type { QueueAppender } from './leader/queue-appender.ts';
+import type { QueueFence } from './leader/queue-fence.ts';
 import type { RoomGate } from './leader/room-gate.ts';
 import type { DelayLimits } from './messages/delivery-time.ts';
 import type { TransactionSettings } from './messages/transaction-limits.ts';
@@ -30,6 +31,7 @@ export interface GroupContext extends GroupSettings, WaitingConsumers {
   readonly time: LeaderTime;
   readonly proposer: Proposer;
   readonly appender: QueueAppender;
+  readonly fence: QueueFence;
   readonly metadata: Metadata;
   readonly capacity: Capacity;
   readonly uses: GroupUses;

@@ -61,6 +61,7 @@ import {
   topicPut,
   topicSet,
 } from './metadata.ts';
+import { firstReceipts, idsKnown, outboundPass } from './moved-sends.ts';
 import { queueAdopt, queueSeal } from './placement.ts';
 import { recall, receiptHeard, send, sendDrafts, sendEach } from './produce.ts';
 import {
@@ -153,6 +154,9 @@ const REQUESTS = [
   spanReset,
   historyPut,
   spanList,
+  idsKnown,
+  firstReceipts,
+  outboundPass,
   pull,
   offsetGet,
   offsetPut,

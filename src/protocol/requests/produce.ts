@@ -18,7 +18,7 @@ import { contents } from './contents.ts';
 import { type AnswerOf, answer, defineRequest, type RequestOf } from './define-request.ts';
 import type { TopicRouting } from './route-by.ts';
 
-const receipt = {
+export const receipt = {
   messageId: field(1, text),
   queueId: field(2, u32),
   queueOffset: field(3, queueOffset),
@@ -71,6 +71,8 @@ const draftedSend = {
   isPassedOn: field(6, optional(flag)),
   /** For transactions: one for each draft, or none. */
   firstChecks: field(7, list({ afterMs: field(1, optional(u64)) })),
+  /** The asking node takes the topic for a fixed one with this id; empty: with any id. */
+  fixedId: field(8, optional(text)),
 };
 
 export function isOrdered({ messages }: Send): boolean {

@@ -31,7 +31,6 @@ import { PlainSendReader } from '../../../protocol/remoting/plain-send.ts';
 import { onTopic } from '../../../protocol/security/access.ts';
 import type { FrameConnection } from '../../../rpc/frame-connection.ts';
 import {
-  type AnswerTo,
   ask,
   BrokerError,
   type SendDraftsRequest,
@@ -39,6 +38,7 @@ import {
   type SendReceipt,
 } from '../../common/broker-api.ts';
 import { NEVER } from '../../common/call-scope.ts';
+import type { PlainAnswer } from '../../common/drafts.ts';
 import { JOINT_CALLS, NAME_LIMITS } from '../../common/limits.ts';
 import { REGION, REGION_PROPERTY } from '../../common/message-contents.ts';
 import { senderOf } from '../../common/message-identity.ts';
@@ -291,7 +291,7 @@ export class PlainSends {
       sends: [],
       checkedIds: ids,
     } as const;
-    let answer: AnswerTo<SendDraftsRequest>;
+    let answer: PlainAnswer;
     try {
       answer = await ask(gateway, request, { deadlineAtMonotonicMs, signal: NEVER });
     } catch (error) {
@@ -309,7 +309,7 @@ export class PlainSends {
     this.#answer(batch, answer);
   }
 
-  #answer(batch: Batch, { receipts, outcomes }: AnswerTo<SendDraftsRequest>): void {
+  #answer(batch: Batch, { receipts, outcomes, late }: PlainAnswer): void {
     const { sends } = batch;
     const view = viewOf(receipts);
     const answers = this.#answers.clear();
@@ -322,6 +322,9 @@ export class PlainSends {
         if (this.#tellReceipt(batch, number, view, nowMs)) settledCount++;
       } else if (outcomes[nextOutcome]?.number === number) {
         this.#tellOutcome(send, outcomes[nextOutcome++]!); // just seen
+      } else if (late?.has(number) === true) {
+        // It rejects only on a bug, which ends the process.
+        void late.get(number)?.then((outcome) => this.#tellOutcome(send, outcome));
       } else send.producer.connection.handBack(send.frame);
       if (sends[number + 1]?.producer === send.producer) continue;
       send.producer.connection.settleTaken(settledCount, answers.take());

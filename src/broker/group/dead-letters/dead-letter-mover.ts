@@ -117,6 +117,7 @@ export class DeadLetterMover {
         }),
       ],
       sizeBytes: roughSizeOf(message),
+      whenMoved: 'passOn',
     });
     const [result] = others;
     assert(result?.kind === 'acknowledged', 'an acknowledgement has its own result');

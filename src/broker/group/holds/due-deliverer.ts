@@ -22,7 +22,7 @@ import type { GroupContext } from '../context.ts';
 import { holdKey, type ReleaseLock } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { queueOfHeld } from '../messages/hold-records.ts';
-import { plainQueueOf } from '../messages/queue-choice.ts';
+import { nearQueueOf } from '../messages/queue-choice.ts';
 import { allOutcomes, firstEntryOf, sizeBytesOf } from './hold-batch.ts';
 
 interface DueMessage {
@@ -115,7 +115,11 @@ export class DueDeliverer {
 
   /** A message goes to the queue that its producer chose; the others go together to any queue. */
   async #append(term: Term, config: TopicConfig, due: readonly DueMessage[]): Promise<void> {
-    const anyQueueId = plainQueueOf(config, this.#nextQueue++);
+    const anyQueueId = nearQueueOf(
+      config,
+      this.#context.state.layout(config.topic),
+      this.#nextQueue++,
+    );
     const byQueue = new Map<number, DueMessage[]>();
     for (const message of due) {
       const queueId = queueOfHeld(config, message) ?? anyQueueId;
@@ -144,6 +148,7 @@ export class DueDeliverer {
       messages: due.map(({ record }) => record),
       commands: [command],
       sizeBytes: due.reduce((sum, { hold }) => sum + hold.sizeBytes, command.bytes.length),
+      whenMoved: 'passOn',
     });
     counters.deliveredLater += due.length;
     const earliestMs = Math.min(...due.map(({ hold: { dueMs } }) => dueMs));

@@ -57,7 +57,13 @@ export class HoldCarrier {
         sizeBytes += hold.sizeBytes;
       }
       if (commands.length > 0) {
-        await appender.append(topic, 0, { term, messages: [], commands, sizeBytes });
+        await appender.append(topic, 0, {
+          term,
+          messages: [],
+          commands,
+          sizeBytes,
+          whenMoved: 'ignore',
+        });
       }
       return sizeBytes;
     } finally {

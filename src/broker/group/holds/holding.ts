@@ -1,4 +1,4 @@
-/** The leader task that delivers delayed messages and forgets ended holds when they are due. */
+/** The leader task that delivers delayed messages, passes on outbound ones, and forgets ended holds when they are due. */
 
 import type { RecordResult } from '../../../store/state/derived-state.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
@@ -7,6 +7,7 @@ import { HOLDS } from '../../common/limits.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import { DueDeliverer } from './due-deliverer.ts';
 import { DueTimes } from './due-times.ts';
+import { passOutbound } from './outbox.ts';
 
 export class Holding implements LeaderTask {
   /** One for each kind. */
@@ -19,6 +20,11 @@ export class Holding implements LeaderTask {
         kind: HOLD_KIND.delivery,
         pause: 'timers',
         work: () => deliverer.deliver(),
+      }),
+      new DueTimes(context, {
+        kind: HOLD_KIND.outbound,
+        pause: 'timers',
+        work: () => passOutbound(context),
       }),
       new DueTimes(context, {
         kind: HOLD_KIND.ended,

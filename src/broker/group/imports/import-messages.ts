@@ -16,6 +16,8 @@ import {
 } from '../../../protocol/message/message-record.ts';
 import { MESSAGE_TYPES } from '../../../protocol/message/message-types.ts';
 import { SEND_FLAG } from '../../../protocol/remoting/requests.ts';
+import { topicClosed } from '../../../protocol/stored-elsewhere.ts';
+import { isFixed } from '../../../protocol/topic-layout.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { EVEN, importProgress } from '../../../store/state/features/imports/import-progress.ts';
@@ -42,7 +44,7 @@ export function importMessages(
 }
 
 async function store(
-  { state, proposer, appender, metadata, gate, storeHost, bodySizeBytesMax }: GroupContext,
+  { replica, state, proposer, appender, metadata, gate, storeHost, bodySizeBytesMax }: GroupContext,
   request: ImportMessagesRequest,
 ): Promise<boolean> {
   const { topic, queueId, source, sourceQueueId, expected, sourceNext } = request;
@@ -53,6 +55,10 @@ async function store(
     );
   }
   const { messageTypes } = queueOf(state, request);
+  const layout = state.layout(topic);
+  if (!isFixed(layout) && layout?.placement.closed.includes(replica.status().groupId) === true) {
+    throw topicClosed(topic, '');
+  }
   const isOrdered = messageTypes.length === 1 && messageTypes[0] === MESSAGE_TYPES.fifo;
   const messages = messagesOf(request.records).map((each) => importedOf(each, topic, isOrdered));
   for (const message of messages) checkStorable(message, bodySizeBytesMax);

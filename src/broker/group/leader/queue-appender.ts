@@ -12,14 +12,18 @@ import { InFlightMap } from '../../../base/in-flight-map.ts';
 import { advance, type QueueOffset, type Term } from '../../../base/units.ts';
 import type { HostAddress } from '../../../protocol/message/host-address.ts';
 import type { MessageLayout, StoredMessage } from '../../../protocol/message/message-record.ts';
+import { queueElsewhere } from '../../../protocol/stored-elsewhere.ts';
 import type { DerivedState, RecordResult } from '../../../store/state/derived-state.ts';
+import type { Addressee } from '../../../store/state/features/holds/outbound.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import { LeadershipLost } from '../../common/leadership-lost.ts';
 import { LANE_OPEN_MAX } from '../../common/limits.ts';
 import type { QueuePlace } from '../../common/message-contents.ts';
 import { GroupCommitQueue } from './group-commit-queue.ts';
 import type { LeaderTime } from './leader-time.ts';
+import { outboundJobOf } from './outbound-job.ts';
 import type { Proposer } from './proposer.ts';
+import type { QueueFence } from './queue-fence.ts';
 import { type EncodedRecord, RecordBatch } from './record-batch.ts';
 
 export interface Drafts {
@@ -38,6 +42,11 @@ export interface AppendJob {
   readonly drafts?: Drafts;
   readonly commands: readonly EncodedRecord[];
   readonly sizeBytes: number;
+  /**
+   * If the queue is fixed and not open here, the job is refused. `passOn`: its messages become outbound holds instead,
+   * and none is among the stored ones. `ignore`: it has nothing to do with the queue.
+   */
+  readonly whenMoved?: 'passOn' | 'ignore';
 }
 
 export type MessageStored = Extract<RecordResult, { readonly kind: 'messageStored' }>;
@@ -48,7 +57,7 @@ export interface Appended {
   readonly others: readonly RecordResult[];
 }
 
-type Lane = GroupCommitQueue<AppendJob, Appended>;
+type Lane = GroupCommitQueue<AppendJob, Appended | BrokerError>;
 
 interface AppendBatch {
   readonly jobs: readonly AppendJob[];
@@ -76,14 +85,16 @@ export class QueueAppender {
   readonly #state: DerivedState;
   readonly #proposer: Proposer;
   readonly #time: LeaderTime;
+  readonly #fence: QueueFence;
   readonly #lanes = new InFlightMap<string, Lane>();
   /** Topics that are being deleted, with the number of lanes that still run. */
   readonly #closing = new Map<string, { onIdle: () => void }>();
 
-  constructor(state: DerivedState, proposer: Proposer, time: LeaderTime) {
+  constructor(state: DerivedState, proposer: Proposer, time: LeaderTime, fence: QueueFence) {
     this.#state = state;
     this.#proposer = proposer;
     this.#time = time;
+    this.#fence = fence;
   }
 
   append(topic: string, queueId: number, job: AppendJob): Promise<Appended> {
@@ -93,7 +104,7 @@ export class QueueAppender {
       lane = this.#openLane(topic, queueId, key);
       this.#lanes.set(key, lane);
     }
-    return lane.run(job, job.sizeBytes);
+    return lane.run(job, job.sizeBytes).then(unlessRefused);
   }
 
   /**
@@ -128,7 +139,11 @@ export class QueueAppender {
     return new GroupCommitQueue(
       (jobs, onQueued) => {
         tail = this.#tailOf(topic, queueId, tail);
-        return this.#flush(topic, queueId, { jobs, tail, onQueued });
+        const batch = { jobs, tail, onQueued };
+        const owner = this.#fence.ownerElsewhere(topic, queueId);
+        return owner === null
+          ? this.#flush(topic, queueId, batch)
+          : this.#flushFenced(topic, { queueId, ...owner }, batch);
       },
       () => {
         this.#lanes.delete(key);
@@ -136,6 +151,30 @@ export class QueueAppender {
       },
       LANE_OPEN_MAX,
     );
+  }
+
+  /** Nothing enters the queue. Each job is refused or goes on without it. */
+  async #flushFenced(
+    topic: string,
+    to: Addressee,
+    batch: AppendBatch,
+  ): Promise<readonly (Appended | BrokerError)[]> {
+    const refusal = queueElsewhere(topic, to.queueId, to);
+    const nowMs = this.#time.nowMs();
+    const changed = batch.jobs.map((job) => {
+      if (job.whenMoved === 'ignore') return job;
+      if (job.whenMoved !== 'passOn' || to.brokerGroup === '') return null;
+      return { term: job.term, messages: [], ...outboundJobOf(job, topic, to, nowMs) };
+    });
+    const jobs = changed.filter((job) => job !== null);
+    const results =
+      jobs.length === 0 ? [] : await this.#flush(topic, to.queueId, { ...batch, jobs });
+    let next = 0;
+    return changed.map((job, at) => {
+      if (job === null) return refusal;
+      const { others } = results[next++]!; // one for each job
+      return { stored: [], others: others.slice(0, batch.jobs[at]?.commands.length) };
+    });
   }
 
   /** Fails as a whole: jobs of one batch were decided in the same leadership or are all outdated. */
@@ -149,7 +188,9 @@ export class QueueAppender {
         `Topic "${topic}" was deleted. Create it again first.`,
       );
     }
-    assert(queueId < config.queueCount, 'a queue of the topic');
+    if (queueId >= config.queueCount) {
+      throw new BrokerError('badRequest', `Topic "${topic}" has no queue ${queueId} here.`);
+    }
     const end = this.#recordsOf(queueId, jobs, tail);
     let isQueued = false;
     try {
@@ -216,6 +257,11 @@ export class QueueAppender {
     if (next === min) return 0;
     return this.#state.queueUnit(topic, queueId, advance(next, -1))?.storeTimestampMs ?? 0;
   }
+}
+
+function unlessRefused(result: Appended | BrokerError): Appended {
+  if (result instanceof BrokerError) throw result;
+  return result;
 }
 
 function split(jobs: readonly AppendJob[], results: readonly RecordResult[]): readonly Appended[] {

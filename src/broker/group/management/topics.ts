@@ -144,6 +144,13 @@ export class Topics {
     const known = this.#context.state.topic(topic);
     // The requested queue count does not include the queues for priorities.
     const before = known === null ? 0 : known.queueCount - known.priorityQueues.length;
+    const fixedCount = this.#context.state.layout(topic)?.placement.fixedCount ?? 0;
+    if (fixedCount > 0 && queueCount !== fixedCount) {
+      throw new BrokerError(
+        'badRequest',
+        `Topic "${topic}" has ${fixedCount} fixed queues. Their number cannot change, because keys would change their queue. Spread them over more broker groups with \`mq-raft topic move\`.`,
+      );
+    }
     if (queueCount < before) {
       throw new BrokerError(
         'badRequest',

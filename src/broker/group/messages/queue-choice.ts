@@ -1,4 +1,5 @@
 /** Chooses the queue for a message that has no message group. */
+import { isFixed, type TopicLayout } from '../../../protocol/topic-layout.ts';
 import type { TopicConfig } from '../../../store/state/derived-state.ts';
 
 type Queues = Pick<TopicConfig, 'queueCount' | 'priorityQueues'>;
@@ -12,6 +13,13 @@ export function plainQueueOf({ queueCount, priorityQueues }: Queues, turn: numbe
   // `priorityQueues` is in ascending order of queue id.
   for (const taken of priorityQueues) if (taken.queueId <= queueId) queueId++;
   return queueId;
+}
+
+/** As {@link plainQueueOf}, but of fixed queues it takes those that this broker group owns, if there are any. */
+export function nearQueueOf(queues: Queues, layout: TopicLayout | null, turn: number): number {
+  if (!isFixed(layout)) return plainQueueOf(queues, turn);
+  const owned = layout.queues.flatMap(({ open }, queueId) => (open === null ? [] : [queueId]));
+  return owned[turn % owned.length] ?? turn % layout.queues.length;
 }
 
 /** The queue that the producer chose, corrected if it is out of range or reserved for a priority. */

@@ -4,13 +4,23 @@ import type {
   QueueAdoptRequest,
   QueueSealRequest,
 } from '../../../protocol/requests/placement.ts';
-import { OPEN, ownSpansOf } from '../../../store/state/features/placement/own-spans.ts';
-import { placementOf } from '../../../store/state/features/placement/placements.ts';
+import type { QueueLayout, TopicLayout } from '../../../protocol/topic-layout.ts';
+import { OPEN } from '../../../store/state/features/placement/own-spans.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
 import { decided, type Handlers } from '../leader/handlers.ts';
 
-type Context = Pick<GroupContext, 'state' | 'proposer' | 'awaitsRejoin'>;
+type Context = Pick<
+  GroupContext,
+  'state' | 'proposer' | 'awaitsRejoin' | 'fence' | 'replica' | 'time'
+>;
+type OfTopic = Readonly<Record<'topic' | 'topicId', string>>;
+
+/** These leave room to count on. */
+const EPOCH_MAX = 2 ** 31;
+const FIRST_MAX = 2 ** 52;
+/** Refusals quote the name, and nodes read it there. */
+const BROKER_GROUP_NAME = /^[!#-~]{1,128}$/;
 
 export function handOverHandlers(context: Context): Handlers<'queueSeal' | 'queueAdopt'> {
   return {
@@ -25,44 +35,87 @@ export function handOverHandlers(context: Context): Handlers<'queueSeal' | 'queu
 }
 
 async function seal(context: Context, request: QueueSealRequest): Promise<readonly HandOver[]> {
-  const { state, proposer } = context;
+  const { fence, proposer } = context;
   const { topic, queues, to } = request;
-  requireFixed(context, request, queues);
-  await proposer.proposeCommand(proposer.requireTerm(), { kind: 'queueSeal', topic, queues, to });
-  return queues.map(({ queueId, epoch }) => {
-    const span = ownSpansOf(state.tables, topic, queueId).find((each) => each.epoch === epoch);
-    if (span === undefined || span.localEnd === OPEN || span.to !== to) {
-      throw new BrokerError(
-        'badRequest',
-        `This broker group cannot hand over queue ${queueId} of topic "${topic}" in epoch ${epoch}.`,
-      );
-    }
-    return { queueId, epoch: epoch + 1, first: span.first + span.localEnd - span.localFirst };
+  const spanOf = (layout: TopicLayout, { queueId, epoch }: (typeof queues)[number]) => {
+    const span = layout.queues[queueId]?.own.find((each) => each.epoch === epoch);
+    if (span !== undefined && (span.localEnd === OPEN || span.to === to)) return span;
+    throw cannot('hand over', topic, queueId, epoch);
+  };
+  // All or none: a queue that is sealed takes no message until its move goes on.
+  const before = checkedLayout(context, request, queues, to);
+  for (const queue of queues) spanOf(before, queue);
+  await fence.seal(proposer.requireTerm(), request);
+  const layout = checkedLayout(context, request, queues, to);
+  return queues.map((queue) => {
+    const { first, localFirst, localEnd } = spanOf(layout, queue);
+    if (localEnd === OPEN) throw cannot('hand over', topic, queue.queueId, queue.epoch);
+    return { queueId: queue.queueId, epoch: queue.epoch + 1, first: first + localEnd - localFirst };
   });
 }
 
 async function adopt(context: Context, request: QueueAdoptRequest): Promise<void> {
-  const { proposer } = context;
+  const { proposer, replica, state, time } = context;
   const { topic, handOvers, from } = request;
-  requireFixed(context, request, handOvers);
-  const command = { kind: 'queueAdopt', topic, handOvers, from } as const;
-  await proposer.proposeCommand(proposer.requireTerm(), command);
+  const { groupId } = replica.status();
+  const requireEach = (holds: (queue: QueueLayout, handOver: HandOver) => boolean): void => {
+    const { queues } = checkedLayout(context, request, handOvers, from);
+    const odd = handOvers.find((each) => !holds(queues[each.queueId]!, each)); // checked
+    if (odd !== undefined) throw cannot('take over', topic, odd.queueId, odd.epoch);
+  };
+  requireEach((queue, each) => isAdopted(queue, each) || mayAdopt(queue, each, groupId));
+  await proposer.proposeCommand(proposer.requireTerm(), {
+    kind: 'queueAdopt',
+    topic,
+    handOvers,
+    from,
+    atMs: time.nowMs(),
+    topicNumber: state.topicNumber(topic),
+  });
+  requireEach(isAdopted);
 }
 
-function requireFixed(
-  { state, awaitsRejoin }: Context,
-  { topic, topicId }: Readonly<Record<'topic' | 'topicId', string>>,
+function isAdopted({ own }: QueueLayout, { epoch, first }: HandOver): boolean {
+  return own.some((span) => span.epoch === epoch && span.first === first);
+}
+
+/** Nothing that this broker group knows contradicts the hand-over. */
+function mayAdopt(queue: QueueLayout, { epoch, first }: HandOver, groupId: string): boolean {
+  if (epoch === 0 || epoch > EPOCH_MAX || first > FIRST_MAX || queue.open !== null) return false;
+  return epoch > queue.epoch || (epoch === queue.epoch && queue.owner === groupId);
+}
+
+/** @param other the broker group that the queues go to, or come from */
+function checkedLayout(
+  { state, awaitsRejoin, replica }: Context,
+  { topic, topicId }: OfTopic,
   queues: readonly { readonly queueId: number }[],
-): void {
+  other: string,
+): TopicLayout {
   if (awaitsRejoin()) {
     throw new BrokerError(
       'busy',
       'This broker group was restored, and waits for `mq-raft resume`.',
     );
   }
-  const placement = placementOf(state.tables, topic);
-  if (placement?.topicId === topicId && queues.every((q) => q.queueId < placement.fixedCount)) {
-    return;
+  const layout = state.layout(topic);
+  const count = Math.min(layout?.queues.length ?? 0, state.topic(topic)?.queueCount ?? 0);
+  if (layout?.placement.topicId !== topicId || queues.some(({ queueId }) => queueId >= count)) {
+    throw new BrokerError('topicNotFound', `This broker group has no such queues of "${topic}".`);
   }
-  throw new BrokerError('topicNotFound', `This broker group has no such queues of "${topic}".`);
+  const areDistinct = new Set(queues.map(({ queueId }) => queueId)).size === queues.length;
+  if (areDistinct && BROKER_GROUP_NAME.test(other) && other !== replica.status().groupId) {
+    return layout;
+  }
+  throw new BrokerError(
+    'badRequest',
+    'A hand-over names another broker group, and each queue once.',
+  );
+}
+
+function cannot(verb: string, topic: string, queueId: number, epoch: number): BrokerError {
+  return new BrokerError(
+    'badRequest',
+    `This broker group cannot ${verb} queue ${queueId} of topic "${topic}" in epoch ${epoch}.`,
+  );
 }

@@ -2,8 +2,11 @@
  * Whether an earlier copy of a message is still what its receipt promised. Only then may a repeated send get that receipt
  * and store nothing. A copy that was rolled back, recalled, purged or deleted with its topic promises nothing any more.
  */
+import { QueueOffset } from '../../../base/units.ts';
 import type { StoredMessage } from '../../../protocol/message/message-record.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { PASSED_ON } from '../../../store/state/features/holds/outbound.ts';
+import { clusterOffsetOf } from '../../../store/state/features/placement/own-spans.ts';
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
 import { idTermOf } from '../../../store/state/tables/messages/index-terms.ts';
 import type { OutgoingMessage } from '../../common/broker-api.ts';
@@ -32,8 +35,10 @@ export function firstOutcomesOf(
   const { state } = judge;
   const { topic, messageId } = message;
   const queued = copies.filter((copy) => !isHeld(copy) && isInQueue(state, topic, copy));
+  const passed = copies.filter((copy) => isHeld(copy) && isPassedOn(state, topic, copy));
   const outcomes: MessagePlace[] = [];
   for (const copy of copies) {
+    if (passed.includes(copy)) continue;
     const { queueId, queueOffset, physicalOffset, bornTimestampMs } = copy;
     const isSameRequest = originOf(copy) === originOf(message);
     const born = isSameRequest ? {} : { firstBornTimestampMs: bornTimestampMs };
@@ -43,11 +48,14 @@ export function firstOutcomesOf(
       const hold = state.holds.get(topic, holdId);
       const stands =
         hold === null
-          ? wasDelivered(copy, queued) && (isSameRequest || !mayBeCarried(state, message))
+          ? wasDelivered(copy, [...queued, ...passed]) &&
+            (isSameRequest || !mayBeCarried(state, message))
           : holdStands(hold, message, isSameRequest, judge);
       if (stands) outcomes.push({ ...heldPlaceOf({ topic, messageId, holdId }, queueId), ...born });
     } else if (queued.includes(copy) && (isSameRequest || !wasHeld(message, copy))) {
-      outcomes.push({ queueId, queueOffset, physicalOffset, ...born });
+      const spans = state.layout(topic)?.queues[queueId]?.own ?? [];
+      const shown = QueueOffset(clusterOffsetOf(spans, queueOffset));
+      outcomes.push({ queueId, queueOffset: shown, physicalOffset, ...born });
     }
   }
   return outcomes;
@@ -56,6 +64,13 @@ export function firstOutcomesOf(
 function isInQueue(state: DerivedState, topic: string, place: MessagePlace): boolean {
   const { queueId, queueOffset, physicalOffset } = place;
   return state.queueUnit(topic, queueId, queueOffset)?.physicalOffset === physicalOffset;
+}
+
+/** Whether it is the copy of a held message that is on its way to the owner of its queue, or has arrived there. */
+function isPassedOn(state: DerivedState, topic: string, place: MessagePlace): boolean {
+  const holdId = state.holds.nameOf(topic, place.physicalOffset);
+  const hold = holdId === null ? null : state.holds.get(topic, holdId);
+  return hold?.holdKind === HOLD_KIND.outbound || hold?.outcome === PASSED_ON;
 }
 
 function placesOfId(state: DerivedState, { topic, messageId }: OutgoingMessage) {
@@ -87,7 +102,8 @@ function holdStands(
 ): boolean {
   if (holdKind === HOLD_KIND.ended) {
     const isCommittedCopy = (place: MessagePlace) =>
-      place.physicalOffset > holdId && isInQueue(state, message.topic, place);
+      place.physicalOffset > holdId &&
+      (isInQueue(state, message.topic, place) || isPassedOn(state, message.topic, place));
     return outcome === OUTCOMES.commit && placesOfId(state, message).some(isCommittedCopy);
   }
   if (holdKind === HOLD_KIND.delivery || isSameRequest) return true;

@@ -2,22 +2,34 @@
 import { assert } from '../../../base/assert.ts';
 import { viewOf, writeU64 } from '../../../base/bytes.ts';
 import { DRAFT_RECEIPT, declinedReceipts, NO_RECEIPTS } from '../../../protocol/message-draft.ts';
+import { elsewhereOf } from '../../../protocol/stored-elsewhere.ts';
 import type {
   AnswerTo,
   SendDraftsRequest,
   SendOutcome,
   SendReceipt,
 } from '../../common/broker-api.ts';
+import type { GroupContext } from '../context.ts';
 import { isAboutState } from '../leader/fresh-answer.ts';
-import { decided, type Handlers } from '../leader/handlers.ts';
+import { decided, type Handlers, read } from '../leader/handlers.ts';
+import { firstAttempts, idsKnown } from './known-sends.ts';
 import { type Attempt, type PendingSend, pendingSendOf } from './pending-send.ts';
 import { pendingDraftsOf } from './send-drafts.ts';
 import type { SendMessage } from './send-message.ts';
 
 export function produceHandlers(
+  context: GroupContext,
   service: SendMessage,
-): Handlers<'send' | 'sendEach' | 'sendDrafts'> {
+): Handlers<'send' | 'sendEach' | 'sendDrafts' | 'idsKnown' | 'firstReceipts'> {
   return {
+    idsKnown: read((request) => idsKnown(context, request)),
+    firstReceipts: read(async (request) => {
+      const attempts = await firstAttempts(context, service, request);
+      const receipts = attempts.flatMap((attempt, number) =>
+        attempt.first === null ? [] : [{ ...receiptOf(attempt), number }],
+      );
+      return { kind: 'firstReceipts', receipts };
+    }),
     send: decided(async (request) => {
       const send = pendingSendOf(request);
       await service.decide([send]);
@@ -62,11 +74,16 @@ function answerToDrafts(sends: readonly PendingSend[]): AnswerTo<SendDraftsReque
       view.setUint32(at, place.queueId);
       writeU64(view, at + DRAFT_RECEIPT.queueOffsetAt, place.queueOffset);
       writeU64(view, at + DRAFT_RECEIPT.physicalOffsetAt, place.physicalOffset);
-    } else if (send.refusal?.code !== 'topicNotFound') {
+    } else if (!needsRouting(send)) {
       outcomes.push({ ...outcomeOf(send), number });
     }
   });
   return { kind: 'draftsSent', receipts, outcomes };
+}
+
+function needsRouting({ refusal }: PendingSend): boolean {
+  if (refusal === null) return false;
+  return refusal.code === 'topicNotFound' || elsewhereOf(refusal.code, refusal.message) !== null;
 }
 
 function outcomeOf({ attempts, refusal }: PendingSend): SendOutcome {
@@ -80,5 +97,6 @@ function receiptOf({ messageId, place: own, first }: Attempt): SendReceipt {
   const { queueId, queueOffset, physicalOffset, recallHandle, firstBornTimestampMs } = place;
   const receipt = { messageId, queueId, queueOffset, physicalOffset, duplicate: own === null };
   const named = recallHandle === undefined ? receipt : { ...receipt, recallHandle };
-  return firstBornTimestampMs === undefined ? named : { ...named, firstBornTimestampMs };
+  const born = firstBornTimestampMs === undefined ? named : { ...named, firstBornTimestampMs };
+  return place.brokerGroup === undefined ? born : { ...born, brokerGroup: place.brokerGroup };
 }

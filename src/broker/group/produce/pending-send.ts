@@ -17,11 +17,14 @@ import {
 import type { EncodedRecord } from '../leader/proposer.ts';
 import { messageTypeOf } from './message-type.ts';
 
+/** `queueOffset` is the one that clients see. */
 export interface MessagePlace extends QueuedPlace {
   /** Set for a held message, which is in no queue. */
   readonly recallHandle?: string;
   /** Born time of the stored copy, if an earlier send had another born time or host. */
   readonly firstBornTimestampMs?: number;
+  /** Set if another broker group has stored it. */
+  readonly brokerGroup?: string;
 }
 
 /** A plain draft that has passed validation. The leader copies it. */
@@ -136,6 +139,10 @@ export interface PendingSend {
   readonly note: EncodedRecord | null;
   /** Whether a missing topic may still be created. For drafts that were not routed it may not: another broker group may have it. */
   mayCreateTopic: boolean;
+  /** As in a drafted send. */
+  fixedId: string | undefined;
+  /** The epoch of its queue in which earlier owners were asked about it; null: they were not. */
+  askedInEpoch: number | null;
   refusal: BrokerError | null;
 }
 
@@ -153,6 +160,8 @@ export function pendingSendOf(request: Send, note: EncodedRecord | null = null):
     quotaUser,
     note,
     mayCreateTopic: true,
+    fixedId: undefined,
+    askedInEpoch: null,
     refusal: null,
   };
 }

@@ -2,10 +2,14 @@
  * The new messages that one turn has admitted. It claims them at once, proposes those of one queue together and in their
  * order, and tells each its place.
  */
-import type { Term } from '../../../base/units.ts';
+import { QueueOffset, type Term } from '../../../base/units.ts';
 import type { HostAddress } from '../../../protocol/message/host-address.ts';
 import { placedSizeOf } from '../../../protocol/message-draft.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
+import {
+  clusterOffsetOf,
+  type OwnSpan,
+} from '../../../store/state/features/placement/own-spans.ts';
 import { liteTopics } from '../../../store/state/tables/lite/lite-topics.ts';
 import { BrokerError, type OutgoingMessage } from '../../common/broker-api.ts';
 import type { BrokerCounters } from '../../common/counters.ts';
@@ -16,7 +20,7 @@ import { roughSizeOf } from '../leader/record-batch.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import type { Claims } from './claims.ts';
 import { type DelayedSends, placesOfDelayed } from './delayed-sends.ts';
-import type { Attempt, PendingSend } from './pending-send.ts';
+import type { Attempt, MessagePlace, PendingSend } from './pending-send.ts';
 import type { RecentSends } from './recent-sends.ts';
 
 export interface ProposedSendsOptions {
@@ -119,16 +123,20 @@ export class ProposedSends {
   }
 
   async #append(append: Append): Promise<void> {
-    const { appender, claims, counters, recent } = this.#options;
+    const { appender, claims, counters, recent, state } = this.#options;
     const { topic, queueId, delayed, sends, attempts } = append;
     try {
       const { stored, others } = await appender.append(topic, queueId, this.#jobOf(append));
       const chosenQueueId = sends[0]?.queueId === undefined ? null : queueId;
       const held = delayed === null ? null : placesOfDelayed(delayed, others, chosenQueueId);
       let next = 0;
+      const spans = state.layout(topic)?.queues[queueId]?.own;
       for (const attempt of attempts) {
-        attempt.place = held?.get(attempt) ?? stored[next++]!; // one for each
-        recent.add(attempt, attempt.place);
+        const place = held?.get(attempt) ?? shownPlaceOf(spans, stored[next++]);
+        // A copy that became an outbound hold has no place.
+        if (place === undefined) continue;
+        attempt.place = place;
+        recent.add(attempt, place);
       }
       counters.sent += attempts.length;
       counters.sentDuplicates += append.duplicateCount;
@@ -162,8 +170,19 @@ export class ProposedSends {
       ),
       commands: note === null ? commands : [...commands, note],
       sizeBytes,
+      ...(note !== null && { whenMoved: 'passOn' }),
     };
   }
+}
+
+function shownPlaceOf(
+  spans: readonly OwnSpan[] | undefined,
+  place: MessagePlace | undefined,
+): MessagePlace | undefined {
+  if (spans === undefined || place === undefined) return place;
+  const { queueId, physicalOffset } = place;
+  const queueOffset = QueueOffset(clusterOffsetOf(spans, place.queueOffset));
+  return { queueId, queueOffset, physicalOffset };
 }
 
 /** @throws the error if it is no refusal: a lost leadership, or a bug */

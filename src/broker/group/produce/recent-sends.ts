@@ -60,7 +60,7 @@ export class RecentSends {
   }
 
   /** Call it in the same turn before `find`. One search for all ids of a topic costs less than one for each. */
-  markKnownIds(sends: readonly PendingSend[]): void {
+  markKnownIds(sends: readonly Pick<PendingSend, 'topic' | 'attempts'>[]): void {
     const byTopic = new Map<string, Attempt[]>();
     for (const { topic, attempts } of sends) {
       let all = byTopic.get(topic);

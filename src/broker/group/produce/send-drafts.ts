@@ -54,6 +54,8 @@ export function pendingDraftsOf(request: DraftsToSend): readonly PendingSend[] {
       quotaUser,
       note: null,
       mayCreateTopic: drafted !== undefined,
+      fixedId: undefined,
+      askedInEpoch: null,
       refusal: null,
     };
     try {
@@ -76,6 +78,7 @@ export function pendingDraftsOf(request: DraftsToSend): readonly PendingSend[] {
     } catch (error) {
       refuse(send, error);
     }
+    send.fixedId = drafted?.fixedId;
     pending.push(send);
   }
   return pending;

@@ -12,15 +12,18 @@ import type { Term } from '../../../base/units.ts';
 import { queueOfGroup } from '../../../protocol/message/message-group.ts';
 import { hostOf } from '../../../protocol/message/message-record.ts';
 import { MESSAGE_TYPES } from '../../../protocol/message/message-types.ts';
+import { isFixed, type TopicLayout } from '../../../protocol/topic-layout.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { TopicConfig } from '../../../store/state/derived-state.ts';
 import type { Command } from '../../../store/state/features/commands.ts';
 import { BrokerError, type OutgoingMessage, type Send } from '../../common/broker-api.ts';
+import type { BrokerGroups } from '../../common/broker-groups.ts';
 import type { BrokerCounters } from '../../common/counters.ts';
 import { checkBodySizes, checkSend } from '../../common/send-validation.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import { commandRecord, type Proposer } from '../leader/proposer.ts';
 import type { QueueAppender } from '../leader/queue-appender.ts';
+import type { QueueFence } from '../leader/queue-fence.ts';
 import type { RoomGate } from '../leader/room-gate.ts';
 import type { DelayLimits } from '../messages/delivery-time.ts';
 import { chosenQueueOf, plainQueueOf, queueOfPriority } from '../messages/queue-choice.ts';
@@ -29,15 +32,19 @@ import { type Metadata, PERMISSION, topicNotFound } from '../metadata/metadata.t
 import { chargeSends, type RateLimiterOptions } from '../quotas/rate-limiter.ts';
 import { Claims } from './claims.ts';
 import { type DelayedSends, delayedOf } from './delayed-sends.ts';
+import { EarlierStores } from './earlier-stores.ts';
 import { checkClassicType, checkType } from './message-type.ts';
 import { type Attempt, type PendingSend, pendingSendOf } from './pending-send.ts';
 import { allEnded, ProposedSends, type ProposedSendsOptions, refuse } from './proposed-sends.ts';
 import { RecentSends, worthLookingFor } from './recent-sends.ts';
+import { fixedQueueOfSend, SendRights, type SendRightsOptions } from './send-rights.ts';
 
 export interface SendMessageOptions extends RateLimiterOptions {
   readonly replica: Replica;
   readonly proposer: Proposer;
   readonly appender: QueueAppender;
+  readonly fence: QueueFence;
+  readonly brokerGroups: () => BrokerGroups;
   readonly metadata: Metadata;
   readonly gate: RoomGate;
   readonly counters: BrokerCounters;
@@ -50,16 +57,27 @@ export interface SendMessageOptions extends RateLimiterOptions {
   readonly lite: { send(request: Send, store: (request: Send) => Promise<void>): Promise<void> };
 }
 
+interface Rights {
+  readonly layout: TopicLayout | null;
+  /** Why new messages of the send cannot be stored in this broker group. */
+  readonly refusal: BrokerError | null;
+}
+
 export class SendMessage {
   readonly #options: SendMessageOptions;
   readonly #parts: ProposedSendsOptions;
+  readonly #ownGroup: SendRightsOptions;
+  readonly #earlier: EarlierStores;
   #nextQueue = 0;
 
   constructor(options: SendMessageOptions) {
     const { state, appender, counters, storeHost } = options;
     const [claims, recent] = [new Claims(), new RecentSends(options)];
     const storeAddress = hostOf(storeHost);
+    const ownGroup = { ...options, groupId: options.replica.status().groupId };
     this.#options = options;
+    this.#ownGroup = ownGroup;
+    this.#earlier = new EarlierStores(ownGroup);
     this.#parts = { state, appender, counters, claims, recent, storeHost, storeAddress };
   }
 
@@ -89,6 +107,17 @@ export class SendMessage {
     if (send.refusal !== null) throw send.refusal;
   }
 
+  /** Finds the earlier copies of the messages, and stores nothing. */
+  async lookUp(topic: string, attempts: readonly Attempt[]): Promise<void> {
+    // Ends, because each round compares places that the one before did not.
+    for (;;) {
+      this.#parts.recent.markKnownIds([{ topic, attempts }]);
+      const waits = this.#searchesOf(attempts);
+      if (waits.length === 0) return;
+      await Promise.all(waits);
+    }
+  }
+
   /** @returns whether the send can be admitted in this turn; if not, it is refused or added to `work` */
   #validate(send: PendingSend, work: Promise<void>[]): boolean {
     const { request } = send;
@@ -100,6 +129,9 @@ export class SendMessage {
         checkSend(request);
         return true;
       }
+      const layout = this.#options.state.layout(send.topic);
+      const refusal = new SendRights(this.#ownGroup).refusalOf(send, layout);
+      if (refusal !== null) throw refusal;
       work.push(this.#admitLite(send, request).catch((error: unknown) => refuse(send, error)));
     } catch (error) {
       refuse(send, error);
@@ -123,32 +155,48 @@ export class SendMessage {
     const proposed = new ProposedSends(this.#parts, term ?? this.#options.proposer.requireTerm());
     const work: Promise<void>[] = [];
     this.#parts.recent.markKnownIds(sends);
+    const rights = new SendRights(this.#ownGroup);
+    const asking = new Map<Promise<void>, PendingSend[]>();
     for (const send of sends) {
       try {
-        const waits = this.#waitsOf(send);
-        if (waits.length === 0) this.#accept(send, proposed);
-        else work.push(this.#admitAfter(waits, send, term));
+        const layout = this.#options.state.layout(send.topic);
+        const refusal = rights.refusalOf(send, layout);
+        const mayAsk = layout !== null && refusal === null && send.note === null;
+        const asked = mayAsk ? this.#earlier.waitOf(send, layout) : null;
+        if (asked !== null) {
+          if (asking.get(asked)?.push(send) === undefined) asking.set(asked, [send]);
+          continue;
+        }
+        const waits = refusal === null ? this.#waitsOf(send) : this.#searchesOf(send.attempts);
+        if (waits.length === 0) this.#accept(send, { layout, refusal }, proposed);
+        else work.push(this.#admitAfter(waits, [send], term));
       } catch (error) {
         // Not thrown here: the claims of earlier sends must still be proposed and released.
         if (error instanceof BrokerError) send.refusal = error;
         else work.push(Promise.reject(error));
       }
     }
+    for (const [asked, waiting] of asking) work.push(this.#admitAfter([asked], waiting, term));
     work.push(proposed.propose());
     await allEnded(work);
   }
 
-  #admitAfter(waits: readonly Promise<unknown>[], send: PendingSend, term?: Term): Promise<void> {
+  #admitAfter(
+    waits: readonly Promise<unknown>[],
+    sends: readonly PendingSend[],
+    term?: Term,
+  ): Promise<void> {
     return Promise.all(waits).then(
-      () => this.#admit([send], term),
-      (error: unknown) => refuse(send, error),
+      () => this.#admit(sends, term),
+      (error: unknown) => {
+        for (const send of sends) refuse(send, error);
+      },
     );
   }
 
   /** If there is nothing to wait for, each attempt knows whether it was stored before. */
   #waitsOf(send: PendingSend): readonly Promise<unknown>[] {
     const { metadata, state } = this.#options;
-    const { claims, recent } = this.#parts;
     const { topic } = send;
     const config = state.topic(topic);
     if (config === null) {
@@ -165,8 +213,12 @@ export class SendMessage {
     } else if (priority > 0 && queueOfPriority(config, priority) === null) {
       waits.push(metadata.beginPriority(topic, priority));
     }
-    if (send.note !== null) return waits;
-    for (const attempt of worthLookingFor(send.attempts)) {
+    return send.note === null ? this.#searchesOf(send.attempts, waits) : waits;
+  }
+
+  #searchesOf(attempts: readonly Attempt[], waits: Promise<void>[] = []): readonly Promise<void>[] {
+    const { claims, recent } = this.#parts;
+    for (const attempt of worthLookingFor(attempts)) {
       const wait = claims.get(attempt) ?? recent.find(attempt);
       if (wait !== null) waits.push(wait);
     }
@@ -174,10 +226,11 @@ export class SendMessage {
   }
 
   /** @throws BrokerError */
-  #accept(send: PendingSend, proposed: ProposedSends): void {
+  #accept(send: PendingSend, { layout, refusal }: Rights, proposed: ProposedSends): void {
     const { counters, gate, state } = this.#options;
     const { attempts } = send;
     const config = state.topic(send.topic);
+    if (config === null && refusal !== null) throw refusal;
     assert(config !== null, 'the topic was found in this turn');
     checkWritable(config);
     for (const { isClassic, type } of attempts) {
@@ -190,8 +243,9 @@ export class SendMessage {
       counters.sentDuplicates += attempts.length;
       return;
     }
+    if (refusal !== null) throw refusal;
     gate.requireRoom();
-    const queueId = this.#queueFor(config, send);
+    const queueId = isFixed(layout) ? fixedQueueOfSend(layout, send) : this.#queueFor(config, send);
     const delayed = fresh.some(mayBeHeld) ? this.#delayedOf(send, fresh, queueId) : null;
     proposed.add(send, fresh, queueId, delayed);
   }

@@ -140,6 +140,7 @@ function heldUntil(
   const holdId = state.holds.nameOf(topic, place);
   const held = holdId === null ? null : state.holds.get(topic, holdId);
   if (held === null || held.holdKind === HOLD_KIND.ended) return null;
+  if (held.holdKind === HOLD_KIND.outbound) return null;
   return held.holdKind === HOLD_KIND.delivery ? held.dueMs : 0;
 }
 

@@ -21,7 +21,7 @@ import { commandRecord } from '../leader/proposer.ts';
 import { decodeHoldHandle } from '../messages/hold-handle.ts';
 import { deliveredAt, queueOfHeld } from '../messages/hold-records.ts';
 import { readMessageAt } from '../messages/message-reader.ts';
-import { plainQueueOf } from '../messages/queue-choice.ts';
+import { nearQueueOf } from '../messages/queue-choice.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 
 /** Stored in the log, so these must never change. */
@@ -29,6 +29,8 @@ export const OUTCOMES: Readonly<Record<Decision, string>> = {
   commit: 'committed',
   rollback: 'rolled back',
 };
+
+const NO_TRANSACTIONS: readonly number[] = [HOLD_KIND.delivery, HOLD_KIND.outbound];
 
 export class EndTransaction {
   readonly #context: GroupContext;
@@ -51,7 +53,7 @@ export class EndTransaction {
       const config = replica.state.topic(topic);
       if (config === null) throw topicNotFound(topic);
       const held = replica.state.holds.get(topic, name.holdId);
-      if (held === null || held.holdKind === HOLD_KIND.delivery) throw unknown(request);
+      if (held === null || NO_TRANSACTIONS.includes(held.holdKind)) throw unknown(request);
       const outcome =
         held.holdKind === HOLD_KIND.ended
           ? held.outcome
@@ -84,11 +86,13 @@ export class EndTransaction {
     gate.requireRoom();
     const message = await readMessageAt(this.#context.replica.log, physicalOffset);
     assert(message !== null, 'the log does not lose a message that is held');
-    const queueId = queueOfHeld(config, message) ?? plainQueueOf(config, this.#nextQueue++);
+    const layout = this.#context.state.layout(config.topic);
+    const queueId = queueOfHeld(config, message) ?? nearQueueOf(config, layout, this.#nextQueue++);
     const { others } = await appender.append(config.topic, queueId, {
       term,
       sizeBytes,
       commands: [commandRecord(end)],
+      whenMoved: 'passOn',
       messages: [
         (place) => committed(deliveredAt(message, place, storeHost), transactionId, rounds),
       ],

@@ -1,4 +1,5 @@
 /** Builds the gateway that routes requests to this node's broker group and to the others that the name servers list. */
+
 import type { NodeId } from '../../../base/units.ts';
 import { ClusterGateway } from '../../../broker/cluster/cluster-gateway.ts';
 import {
@@ -8,6 +9,7 @@ import {
 } from '../../../broker/cluster/gateway.ts';
 import { OtherGroups } from '../../../broker/cluster/other-groups.ts';
 import { WholeCluster } from '../../../broker/cluster/whole-cluster.ts';
+import type { BrokerErrorCode } from '../../../broker/common/broker-api.ts';
 import { OTHER_GROUPS } from '../../../broker/common/limits.ts';
 import type { AccessGate } from '../../../broker/front/access/access-gate.ts';
 import { BrokerMachines } from '../../../broker/front/access/broker-machines.ts';
@@ -60,7 +62,8 @@ export async function openGateway(
       clock,
     }),
   );
-  const gateway = new ClusterGateway({ own, groupId, others, clock });
+  const onRefusal = (code: BrokerErrorCode) => void options.broker.counters.rejected[code]++;
+  const gateway = new ClusterGateway({ own, groupId, others, clock, soon, onRefusal });
   return { gateway, client, cluster: new WholeCluster({ gateway: own, groupId, others, clock }) };
 }
 

@@ -398,6 +398,27 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
     },
     PLAIN,
   ),
+  fc.record(
+    {
+      kind: fc.constant('holdOutbound' as const),
+      topic: aName,
+      queueId: fc.nat(),
+      brokerGroup: aName,
+      epoch: fc.nat(),
+      sizeBytes: fc.nat(),
+    },
+    PLAIN,
+  ),
+  fc.record(
+    {
+      kind: fc.constant('inboundAdvance' as const),
+      topic: aName,
+      queueId: fc.nat(),
+      stream: aName,
+      lastHoldId: fc.maxSafeNat(),
+    },
+    PLAIN,
+  ),
   fc.record({ kind: fc.constant('holdMove' as const), topic: aName, holdId: aHoldId() }, PLAIN),
   fc.record(
     {

@@ -22,6 +22,7 @@ import type { CommandDeclaration } from './define-command.ts';
 import { FEATURE_LEVEL_MAX } from './feature-levels.ts';
 import { groupDelete, groupPolicyPut, groupPut, groupUse } from './groups/commands.ts';
 import { hold, holdEnd, holdMove, holdPark, holdPostpone } from './holds/commands.ts';
+import { holdOutbound, inboundAdvance } from './holds/outbound.ts';
 import { importAdvance } from './imports/import-progress.ts';
 import { liteBegin, liteForget, liteMove, liteSubscribe } from './lite/commands.ts';
 import { groupExclusivePut, topicExpiryPut } from './lite/lite-choices.ts';
@@ -94,6 +95,8 @@ const DECLARATIONS = [
   queueAdopt,
   spanRelease,
   spanReset,
+  holdOutbound,
+  inboundAdvance,
   brokerGroupPut,
   historyPut,
 ] as const;

@@ -28,6 +28,7 @@ import { pulledQueues } from './consumers/pulled-queues.ts';
 import { queueLocks } from './consumers/queue-locks.ts';
 import { queueResets } from './consumers/queue-resets.ts';
 import { replays } from './dead-letters/replay-table.ts';
+import { inboundProgress } from './holds/outbound.ts';
 import { importProgress } from './imports/import-progress.ts';
 import { exclusiveGroups, liteExpiries } from './lite/lite-choices.ts';
 import { brokerGroups } from './placement/broker-groups.ts';
@@ -279,6 +280,7 @@ export const TABLE_FORMS: readonly TableForm[] = [
   stoppedGroups,
   ownSpans,
   spanReleases,
+  inboundProgress,
   brokerGroups,
   histories,
 ];

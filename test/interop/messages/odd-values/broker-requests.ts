@@ -8,6 +8,14 @@ import type { Scene } from './variants.ts';
 /** The gRPC port covers `liteSync`. */
 const LEFT_OUT = ['transactionCheck', 'accessExplain', 'liteSync'];
 
+/** For fields that share their name with another kind of value. */
+const OWN_VALUES: Readonly<Record<string, Record<string, unknown>>> = {
+  idsKnown: { idHashes: [1] },
+  outboundPass: { messages: [{ holdId: 1, record: Buffer.from('r') }] },
+  queueSeal: { queues: [{ queueId: 0, epoch: 0 }], to: 'broker-b' },
+  queueAdopt: { handOvers: [{ queueId: 0, epoch: 1, first: 1 }] },
+};
+
 export function messageTo(topic: string, messageId = 'id') {
   return {
     topic,
@@ -24,7 +32,7 @@ export function messageTo(topic: string, messageId = 'id') {
 }
 
 export function brokerRequests(scene: Scene): (readonly [string, object])[] {
-  const known: Record<string, unknown> = {
+  const common: Record<string, unknown> = {
     ...scene,
     handles: [scene.handle],
     nodeId: 'n2',
@@ -51,6 +59,7 @@ export function brokerRequests(scene: Scene): (readonly [string, object])[] {
     },
   };
   return BROKER_CALLS.requests.flatMap(({ kind, fields }) => {
+    const known = { ...common, ...OWN_VALUES[kind] };
     const required = Object.entries(fields).filter(([, { type }]) => !type.isOptional);
     const values = required.map(([name, { type }]) => [name, known[name] ?? valueFor(type)]);
     if (LEFT_OUT.includes(kind)) return [];

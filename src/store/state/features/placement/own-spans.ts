@@ -75,6 +75,11 @@ export function beginFirstSpans(
   }
 }
 
+/** The command does nothing to a topic that was deleted and created again after it was decided. */
+function topicNumberField(number: number) {
+  return field(number, optional(u32));
+}
+
 const queueSealFormat = commandFormat(
   'queueSeal',
   181,
@@ -82,6 +87,7 @@ const queueSealFormat = commandFormat(
     topic: field(1, text),
     queues: field(2, list({ queueId: field(1, u32), epoch: field(2, u32) })),
     to: field(3, text),
+    topicNumber: topicNumberField(4),
   },
   { since: PLACEMENT_LEVEL },
 );
@@ -92,8 +98,9 @@ export interface QueuesSealedResult {
 
 export const queueSeal = defineCommand(queueSealFormat, {
   summary: 'ends the open spans of fixed queues at their current offsets',
-  apply: (tables, { topic, queues, to }): QueuesSealedResult => {
+  apply: (tables, { topic, queues, to, topicNumber: meant }): QueuesSealedResult => {
     const topicNumber = tables.topics.get(topic)?.number ?? 0;
+    if (topicNumber !== (meant ?? topicNumber)) return { kind: 'queuesSealed' };
     const rows = tables.of(ownSpans);
     for (const { queueId, epoch } of queues) {
       const key = { topicNumber, queueId, epoch };
@@ -115,6 +122,7 @@ const queueAdoptFormat = commandFormat(
     handOvers: field(2, list(handOver)),
     from: field(3, text),
     atMs: field(4, optional(u64)),
+    topicNumber: topicNumberField(5),
   },
   { since: PLACEMENT_LEVEL },
 );
@@ -125,9 +133,13 @@ export interface QueuesAdoptedResult {
 
 export const queueAdopt = defineCommand(queueAdoptFormat, {
   summary: 'begins spans of fixed queues, unless this broker group has that epoch or a later one',
-  apply: (tables, { topic, handOvers, from, atMs = 0 }): QueuesAdoptedResult => {
+  apply: (
+    tables,
+    { topic, handOvers, from, atMs = 0, topicNumber: meant },
+  ): QueuesAdoptedResult => {
     const topicNumber = tables.topics.get(topic)?.number;
-    if (topicNumber === undefined) return { kind: 'queuesAdopted' };
+    if (topicNumber === undefined || topicNumber !== (meant ?? topicNumber))
+      return { kind: 'queuesAdopted' };
     for (const { queueId, epoch, first } of handOvers) {
       const last = ownSpansOf(tables, topic, queueId).at(-1);
       if (last !== undefined && (last.epoch >= epoch || last.localEnd === OPEN)) continue;

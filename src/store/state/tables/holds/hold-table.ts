@@ -36,6 +36,8 @@ export const HOLD_KIND = {
   ended: 3,
   /** The decision of its producer or of an operator. The producer is no longer asked. */
   parked: 4,
+  /** The broker group that owns its queue (features/holds/outbound.ts). */
+  outbound: 5,
 } as const;
 export type HoldKind = (typeof HOLD_KIND)[keyof typeof HOLD_KIND];
 

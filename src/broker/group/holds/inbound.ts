@@ -1,0 +1,74 @@
+/** Stores the messages that the outbox of another broker group passes on, each once. */
+
+import { viewOf } from '../../../base/bytes.ts';
+import { CorruptionError } from '../../../base/errors.ts';
+import { decodeMessageRecord, messageLayoutAt } from '../../../protocol/message/message-record.ts';
+import type { OutboundPassRequest } from '../../../protocol/requests/moved-sends.ts';
+import { queueElsewhere } from '../../../protocol/stored-elsewhere.ts';
+import { inboundProgress } from '../../../store/state/features/holds/outbound.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import { HOLDS, MOVED_SENDS } from '../../common/limits.ts';
+import type { GroupContext } from '../context.ts';
+import { decided, type Handlers } from '../leader/handlers.ts';
+import { commandRecord } from '../leader/proposer.ts';
+import { topicNotFound } from '../metadata/metadata.ts';
+
+export function inboundHandlers(context: GroupContext): Handlers<'outboundPass'> {
+  return {
+    outboundPass: decided(async (request) => {
+      check(request);
+      const key = `inbound ${request.topic} ${request.queueId} of ${request.stream}`;
+      await context.locks.withLock(key, () => take(context, request));
+      return { kind: 'outboundPassed' };
+    }),
+  };
+}
+
+async function take(context: GroupContext, request: OutboundPassRequest): Promise<void> {
+  const { appender, fence, gate, proposer, state } = context;
+  const { topic, topicId, queueId, epoch, stream } = request;
+  const term = proposer.requireTerm();
+  const layout = state.layout(topic);
+  if (layout?.placement.topicId !== topicId || queueId >= layout.queues.length) {
+    throw topicNotFound(topic);
+  }
+  const key = { topicNumber: state.topicNumber(topic), queueId, stream };
+  const passed = state.rows(inboundProgress).get(key)?.lastHoldId ?? -1;
+  const fresh = request.messages.filter(({ holdId }) => holdId > passed);
+  const lastHoldId = fresh.at(-1)?.holdId;
+  if (lastHoldId === undefined) return;
+  const owner = fence.ownerElsewhere(topic, queueId);
+  // The queue is not adopted yet. Passing the messages on would send them back.
+  if (owner !== null && owner.epoch <= epoch) throw queueElsewhere(topic, queueId, owner);
+  gate.requireRoom();
+  await appender.append(topic, queueId, {
+    term,
+    messages: fresh.map(({ record }) => record),
+    commands: [commandRecord({ kind: 'inboundAdvance', topic, queueId, stream, lastHoldId })],
+    sizeBytes: fresh.reduce((sum, { record }) => sum + record.length, 0),
+    whenMoved: 'passOn',
+  });
+}
+
+/** A record that apply cannot read would stop every replica. */
+function check({ topic, stream, messages }: OutboundPassRequest): void {
+  const isValid =
+    stream.length <= MOVED_SENDS.streamLengthMax &&
+    messages.length <= HOLDS.batchCountMax &&
+    messages.every(
+      ({ holdId, record }, at) =>
+        holdId > (messages[at - 1]?.holdId ?? -1) && isRecordOf(topic, record),
+    );
+  if (isValid) return;
+  throw new BrokerError('badRequest', `These are not outbound messages of topic "${topic}".`);
+}
+
+function isRecordOf(topic: string, record: Uint8Array): boolean {
+  try {
+    const isWhole = messageLayoutAt(viewOf(record), 0).sizeBytes === record.length;
+    return isWhole && decodeMessageRecord(record, 0).topic === topic;
+  } catch (error) {
+    if (!(error instanceof CorruptionError)) throw error;
+    return false;
+  }
+}

@@ -1,0 +1,197 @@
+/**
+ * De-duplication across a move. For one window after it has taken over a fixed queue, or after another broker group has
+ * stopped storing the topic, the leader asks those groups before it stores. It sends the hashes of the ids first, and a
+ * whole message only where one is known.
+ *
+ * A former owner has sealed its span before the queue was adopted, so its answer is final. Sends of one queue leave
+ * here in the order in which they came.
+ */
+import { InFlightMap } from '../../../base/in-flight-map.ts';
+import { nameHandle } from '../../../protocol/message/named-handle.ts';
+import { isOrdered } from '../../../protocol/requests/produce.ts';
+import { isFixed, type TopicLayout } from '../../../protocol/topic-layout.ts';
+import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
+import { DEDUP_WINDOW_MS } from '../../../store/state/limits.ts';
+import { type AnswerTo, BrokerError, type BrokerRequest } from '../../common/broker-api.ts';
+import { MOVED_SENDS as LIMITS } from '../../common/limits.ts';
+import type { GroupContext } from '../context.ts';
+import type { PendingSend } from './pending-send.ts';
+import { allEnded } from './proposed-sends.ts';
+import { fixedQueueOfSend } from './send-rights.ts';
+
+export type EarlierStoresOptions = Pick<GroupContext, 'state' | 'time' | 'brokerGroups'> & {
+  readonly groupId: string;
+};
+
+/** About the sends of one turn that have the same topic and the same groups to ask. */
+interface Question {
+  readonly topic: string;
+  readonly topicId: string;
+  readonly queueIds: Set<number>;
+  readonly sends: PendingSend[];
+  idCount: number;
+  readonly answered: Promise<void>;
+}
+
+/** The last sends of a queue that wait. */
+interface Tail {
+  readonly question: Question;
+  readonly wait: Promise<void>;
+}
+
+/** The broker groups that handed the queue to this one within the window. */
+export function formerOwnersOf(layout: TopicLayout, queueId: number, nowMs: number): string[] {
+  const own = layout.queues[queueId]?.own ?? [];
+  return own.filter(({ adoptedAtMs }) => isRecent(adoptedAtMs, nowMs)).map(({ from }) => from);
+}
+
+function isRecent(atMs: number, nowMs: number): boolean {
+  return atMs > 0 && nowMs < atMs + DEDUP_WINDOW_MS;
+}
+
+export class EarlierStores {
+  readonly #options: EarlierStoresOptions;
+  readonly #unasked = new InFlightMap<string, Question>();
+  readonly #tails = new InFlightMap<string, Tail>();
+  /** When this broker group last took over a queue of the topic, or another stopped. */
+  readonly #changedAtMs = new WeakMap<TopicLayout, number>();
+
+  constructor(options: EarlierStoresOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * @returns null if the send may go on; else a promise after which its attempts know their earlier copies. Sends that
+   * get the same promise go on together.
+   */
+  waitOf(send: PendingSend, layout: TopicLayout): Promise<void> | null {
+    const changedAtMs = this.#changeOf(layout);
+    if (changedAtMs === 0 && this.#tails.size === 0) return null;
+    const nowMs = this.#options.time.nowMs();
+    if (!isRecent(changedAtMs, nowMs) && this.#tails.size === 0) return null;
+    const queueId = isFixed(layout) ? fixedQueueOfSend(layout, send) : null;
+    const epoch = queueId === null ? 0 : (layout.queues[queueId]?.epoch ?? 0);
+    if (send.askedInEpoch === epoch) return null;
+    const sources = this.#sourcesOf(send, layout, queueId, nowMs);
+    const key = `${send.topic} ${queueId}`;
+    const tail = queueId === null ? undefined : this.#tails.get(key);
+    if (sources.length === 0 && tail === undefined) return null;
+    send.askedInEpoch = epoch;
+    const question = this.#questionFor(layout, sources);
+    question.sends.push(send);
+    question.idCount += send.attempts.length;
+    if (queueId === null) return question.answered;
+    question.queueIds.add(queueId);
+    if (tail?.question === question) return tail.wait;
+    const wait = Promise.all([tail?.wait, question.answered]).then(() => undefined);
+    this.#tails.set(key, { question, wait });
+    const forget = () => this.#tails.get(key)?.wait === wait && this.#tails.delete(key);
+    // The caller handles the rejection.
+    wait.then(forget, forget);
+    return wait;
+  }
+
+  #changeOf(layout: TopicLayout): number {
+    let atMs = this.#changedAtMs.get(layout);
+    if (atMs !== undefined) return atMs;
+    atMs = 0;
+    for (const each of layout.placement.stopped) atMs = Math.max(atMs, each.atMs);
+    for (const { own } of layout.queues) atMs = Math.max(atMs, own.at(-1)?.adoptedAtMs ?? 0);
+    this.#changedAtMs.set(layout, atMs);
+    return atMs;
+  }
+
+  #sourcesOf(send: PendingSend, layout: TopicLayout, queueId: number | null, nowMs: number) {
+    const owners = queueId === null ? [] : formerOwnersOf(layout, queueId, nowMs);
+    // Only the broker group that gave a classic producer its receipt can tell a retry from a message that is sent again
+    // on purpose. Ordered messages were in one group only.
+    const isOwnMatter =
+      send.attempts[0]?.isClassic === true || (send.request !== null && isOrdered(send.request));
+    const stopped = isOwnMatter ? [] : layout.placement.stopped;
+    const recent = stopped.filter(({ atMs }) => isRecent(atMs, nowMs));
+    const all = new Set([...owners, ...recent.map(({ brokerGroup }) => brokerGroup)]);
+    all.delete(this.#options.groupId);
+    return [...all];
+  }
+
+  #questionFor({ placement }: TopicLayout, sources: readonly string[]): Question {
+    const { topic, topicId } = placement;
+    const key = `${topic} ${sources.join()}`;
+    const open = this.#unasked.get(key);
+    if (open !== undefined && open.idCount < LIMITS.askedIdsMax) return open;
+    const answered = Promise.resolve().then(() => {
+      if (this.#unasked.get(key) === question) this.#unasked.delete(key);
+      return this.#askAll(question, sources, new Set([this.#options.groupId]));
+    });
+    const question: Question = {
+      topic,
+      topicId,
+      queueIds: new Set(),
+      sends: [],
+      idCount: 0,
+      answered,
+    };
+    this.#unasked.set(key, question);
+    return question;
+  }
+
+  /** Ends, because each broker group is asked once. */
+  async #askAll(question: Question, sources: readonly string[], asked: Set<string>): Promise<void> {
+    const rows = this.#options.state.rows(brokerGroups);
+    const askOne = async (brokerGroup: string): Promise<void> => {
+      if (asked.has(brokerGroup)) return;
+      asked.add(brokerGroup);
+      if ((rows.get({ brokerGroup })?.heir ?? '') !== '') return;
+      await this.#askAll(question, await this.#askAbout(question, brokerGroup), asked);
+    };
+    await allEnded(sources.map(askOne));
+  }
+
+  /** @returns the broker groups that owned the queues before that one */
+  async #askAbout(question: Question, brokerGroup: string): Promise<readonly string[]> {
+    const { topic, topicId, sends } = question;
+    const idHashes = sends.flatMap(({ attempts }) => attempts.map(({ idHash }) => idHash >>> 0));
+    const queueIds = [...question.queueIds];
+    const request = { kind: 'idsKnown', topic, topicId, queueIds, idHashes } as const;
+    const { known, earlier } = await this.#ask(brokerGroup, request);
+    const sendAt = known.length === 0 ? [] : sends.flatMap((send) => send.attempts.map(() => send));
+    const suspects = new Set(known.flatMap((at) => sendAt[at] ?? []));
+    await allEnded([...suspects].map((send) => this.#compare(question, send, brokerGroup)));
+    return earlier;
+  }
+
+  async #compare(question: Question, { attempts }: PendingSend, brokerGroup: string) {
+    const { receipts } = await this.#ask(brokerGroup, {
+      kind: 'firstReceipts',
+      topic: question.topic,
+      topicId: question.topicId,
+      messages: attempts.map(({ message }) => message),
+      sender: attempts[0]?.sender ?? undefined,
+    });
+    for (const { number, recallHandle, firstBornTimestampMs, ...receipt } of receipts) {
+      const { queueId, queueOffset, physicalOffset } = receipt;
+      const attempt = attempts[number];
+      if (attempt === undefined) continue;
+      attempt.first ??= {
+        queueId,
+        queueOffset,
+        physicalOffset,
+        brokerGroup,
+        ...(recallHandle !== undefined && { recallHandle: nameHandle(recallHandle, brokerGroup) }),
+        ...(firstBornTimestampMs !== undefined && { firstBornTimestampMs }),
+      };
+    }
+  }
+
+  async #ask<R extends BrokerRequest>(brokerGroup: string, request: R): Promise<AnswerTo<R>> {
+    try {
+      return await this.#options.brokerGroups().ask(brokerGroup, request, LIMITS.questionMs);
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error;
+      throw new BrokerError(
+        'timeout',
+        `Broker group ${brokerGroup} stored this topic until lately and does not say whether it has the message already. Repeat the send with the same message id. (${error.message})`,
+      );
+    }
+  }
+}

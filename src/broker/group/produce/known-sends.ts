@@ -1,0 +1,54 @@
+/** Answers a broker group that has taken over from this one, and asks about retries (earlier-stores.ts). */
+import type { PhysicalOffset } from '../../../base/units.ts';
+import type {
+  FirstReceiptsRequest,
+  IdsKnownRequest,
+} from '../../../protocol/requests/moved-sends.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { type AnswerTo, BrokerError } from '../../common/broker-api.ts';
+import { MESSAGE_LIMITS, METADATA_LIMITS, MOVED_SENDS } from '../../common/limits.ts';
+import { checkSend } from '../../common/send-validation.ts';
+import type { GroupContext } from '../context.ts';
+import { formerOwnersOf } from './earlier-stores.ts';
+import { Attempt } from './pending-send.ts';
+import type { SendMessage } from './send-message.ts';
+
+const IDS_MAX = MOVED_SENDS.askedIdsMax + MESSAGE_LIMITS.messagesPerSendMax;
+
+export function idsKnown(
+  { state, time }: GroupContext,
+  request: IdsKnownRequest,
+): AnswerTo<IdsKnownRequest> {
+  const { topic, queueIds, idHashes } = request;
+  if (idHashes.length > IDS_MAX || queueIds.length > METADATA_LIMITS.queueCountMax) {
+    throw new BrokerError('badRequest', 'The request names too many ids or queues.');
+  }
+  if (!hasTopic(state, request)) return { kind: 'idsKnown', known: [], earlier: [] };
+  const [layout, nowMs] = [state.layout(topic), time.nowMs()];
+  const earlier = layout && queueIds.flatMap((queueId) => formerOwnersOf(layout, queueId, nowMs));
+  const known = state.maybeKnownIds(topic, idHashes);
+  return { kind: 'idsKnown', known, earlier: [...new Set(earlier)] };
+}
+
+/** @returns one for each message; `first` is set if this broker group has stored it */
+export async function firstAttempts(
+  { state }: GroupContext,
+  service: SendMessage,
+  request: FirstReceiptsRequest,
+): Promise<readonly Attempt[]> {
+  const { topic, messages, sender = null } = request;
+  if (checkSend({ messages }) !== topic || !hasTopic(state, request)) return [];
+  const taken = new Set<PhysicalOffset>();
+  const attempts = messages.map((message) => new Attempt({ message, sender }, taken));
+  await service.lookUp(topic, attempts);
+  return attempts;
+}
+
+/** The receipt of an earlier topic with the same name promises nothing. A spread topic may have no id. */
+function hasTopic(
+  state: DerivedState,
+  { topic, topicId }: Readonly<Record<'topic' | 'topicId', string>>,
+): boolean {
+  const ownId = state.layout(topic)?.placement.topicId ?? '';
+  return state.topic(topic) !== null && (ownId === '' || topicId === '' || ownId === topicId);
+}

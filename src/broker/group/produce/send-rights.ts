@@ -1,0 +1,89 @@
+/** Whether a send is this broker group's to store, as the placement of its topic has it. Valid for one turn. */
+import { crc32 } from '../../../base/crc32.ts';
+import { isOrdered } from '../../../protocol/requests/produce.ts';
+import { queueElsewhere, topicClosed } from '../../../protocol/stored-elsewhere.ts';
+import { fixedQueueOf, isFixed, type TopicLayout } from '../../../protocol/topic-layout.ts';
+import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import { liteHomeOf } from '../../common/names.ts';
+import type { GroupContext } from '../context.ts';
+import type { PendingSend } from './pending-send.ts';
+
+export type SendRightsOptions = Pick<GroupContext, 'state' | 'fence' | 'brokerGroups'> & {
+  readonly groupId: string;
+};
+
+export class SendRights {
+  readonly #options: SendRightsOptions;
+  readonly #isLeaving: boolean;
+  readonly #heir: string;
+
+  constructor(options: SendRightsOptions) {
+    const own = options.state.rows(brokerGroups).get({ brokerGroup: options.groupId });
+    this.#options = options;
+    this.#isLeaving = own?.isLeaving ?? false;
+    this.#heir = own?.heir ?? '';
+  }
+
+  /** Applies to new messages. A duplicate gets its receipt wherever it is found. */
+  refusalOf(send: PendingSend, layout: TopicLayout | null): BrokerError | null {
+    const { fixedId } = send;
+    // One copy of the catalogue is behind. The send must neither create the topic nor enter an older one.
+    if (
+      fixedId !== undefined &&
+      !(isFixed(layout) && (fixedId === '' || fixedId === layout.placement.topicId))
+    ) {
+      return queueElsewhere(send.topic, 0, { brokerGroup: '', epoch: 0 });
+    }
+    if (isFixed(layout)) return this.#refusalOfFixed(send, layout);
+    const { groupId, state } = this.#options;
+    const { topic, request } = send;
+    const closed = layout?.placement.closed ?? [];
+    if (this.#heir !== '') return topicClosed(topic, this.#heir);
+    const wouldCreate = this.#isLeaving && state.topic(topic) === null;
+    if (!wouldCreate && !closed.includes(groupId)) return null;
+    if (request !== null && isOrdered(request)) {
+      // Order holds within one broker group only: it stays here until the topic is made fixed.
+      const isHome =
+        state.orderedQueueCount(topic) !== null || state.topic(liteHomeOf(topic)) !== null;
+      return isHome ? null : topicClosed(topic, this.#open(closed)[0] ?? '');
+    }
+    if (send.note !== null) return null;
+    // The same choice for each retry.
+    const open = this.#open(closed);
+    const hash = crc32(Buffer.from(wouldCreate ? topic : (send.attempts[0]?.messageId ?? '')));
+    return topicClosed(topic, open[hash % open.length] ?? '');
+  }
+
+  #refusalOfFixed(send: PendingSend, layout: TopicLayout): BrokerError | null {
+    const first = send.request?.messages[0];
+    if (first?.liteTopic !== undefined || (first?.priority ?? 0) > 0) {
+      return new BrokerError(
+        'badRequest',
+        `Topic "${send.topic}" has fixed queues, so it takes no messages with a priority or a lite topic. Use a topic that was created without --fixed.`,
+      );
+    }
+    // A copy that the broker makes is passed on by the outbox.
+    if (send.note !== null) return null;
+    const queueId = fixedQueueOfSend(layout, send);
+    const owner = this.#options.fence.ownerElsewhere(send.topic, queueId);
+    return owner && queueElsewhere(send.topic, queueId, owner);
+  }
+
+  /** Sorted by name. */
+  #open(closed: readonly string[]): readonly string[] {
+    const { brokerGroups: cluster, groupId, state } = this.#options;
+    const rows = state.rows(brokerGroups);
+    const others = cluster().groups.filter((name) => name !== groupId && !closed.includes(name));
+    const staying = others.filter((brokerGroup) => rows.get({ brokerGroup })?.isLeaving !== true);
+    return staying.length > 0 ? staying : others;
+  }
+}
+
+export function fixedQueueOfSend(layout: TopicLayout, send: PendingSend): number {
+  const { queueId } = send;
+  // Spares a plain draft the decoding of its id.
+  const messageId = queueId === undefined ? (send.attempts[0]?.messageId ?? '') : '';
+  const messageGroup = send.request?.messages[0]?.messageGroup;
+  return fixedQueueOf(layout, { queueId, messageGroup, messageId });
+}

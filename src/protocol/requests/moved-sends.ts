@@ -1,0 +1,58 @@
+/** What broker groups ask each other so that a message is stored once although its queue moves (ADR-23). */
+import { field, list, text, u32, u64 } from '../wire/record-fields.ts';
+import { body, listOf, optional } from './call-fields.ts';
+import { contents } from './contents.ts';
+import { answer, defineRequest, type RequestOf } from './define-request.ts';
+import { PLACEMENT_LEVEL } from './placement.ts';
+import { receipt } from './produce.ts';
+
+const ofTopic = { topic: field(1, text), topicId: field(2, text) };
+
+/** Which of these message ids the de-duplication window may hold. */
+export const idsKnown = defineRequest('idsKnown', 1012, {
+  stream: 'writes',
+  needs: 'operator',
+  since: PLACEMENT_LEVEL,
+  fields: { ...ofTopic, queueIds: field(3, listOf(u32)), idHashes: field(4, listOf(u32)) },
+  answer: answer('idsKnown', 1012, {
+    /** Positions in `idHashes`. */
+    known: field(1, listOf(u32)),
+    /** Broker groups from which the asked one took over one of the queues within the window. */
+    earlier: field(2, listOf(text)),
+  }),
+  routeBy: 'namedGroup',
+});
+
+/** The receipts that a repetition of this send would get. Nothing is stored. */
+export const firstReceipts = defineRequest('firstReceipts', 1013, {
+  stream: 'writes',
+  needs: 'operator',
+  since: PLACEMENT_LEVEL,
+  fields: { ...ofTopic, messages: field(3, list(contents)), sender: field(4, optional(text)) },
+  answer: answer('firstReceipts', 1013, {
+    /** `number` is the position of the message. */
+    receipts: field(1, list({ ...receipt, number: field(15, u32) })),
+  }),
+  routeBy: 'namedGroup',
+});
+
+/** Takes over outbound holds of another broker group. A repetition stores nothing. */
+export const outboundPass = defineRequest('outboundPass', 1014, {
+  needs: 'operator',
+  since: PLACEMENT_LEVEL,
+  fields: {
+    ...ofTopic,
+    queueId: field(3, u32),
+    /** The epoch in which the asked broker group owns the queue. */
+    epoch: field(4, u32),
+    /** Within a stream, hold ids rise. */
+    stream: field(5, text),
+    messages: field(6, list({ holdId: field(1, u64), record: field(2, body) })),
+  },
+  answer: answer('outboundPassed', 1014, {}),
+  routeBy: 'namedGroup',
+});
+
+export type IdsKnownRequest = RequestOf<typeof idsKnown>;
+export type FirstReceiptsRequest = RequestOf<typeof firstReceipts>;
+export type OutboundPassRequest = RequestOf<typeof outboundPass>;
