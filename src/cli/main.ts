@@ -58,13 +58,13 @@ async function runCommand(
   work: Parameters<Run>[1],
   effect: Effect,
 ): Promise<number> {
-  const { invocation, close } = openInvocation(command, environment);
+  const { invocation, close } = openInvocation(command, environment, () => doingOf(command, environment, effect));
   try {
     const exit = await work(invocation);
-    requireAllGroups(invocation, doingOf(command, environment, effect));
+    requireAllGroups(invocation);
     return exit;
   } catch (error) {
-    const doing = doingOf(command, environment, effect);
+    const doing = invocation.doing();
     if (error instanceof Interrupted) {
       environment.stderr.write(`interrupted${leftBehind(doing, effect)}\n`);
       return CLI_EXIT.interrupted;
@@ -179,6 +179,9 @@ const PROGRAM_HELP = `
 Short forms: status, members, check, add, catchup, promote, remove, replace,
 transfer, drain, undrain, rolling-restart, snapshot, scrub, repair, events,
 features, unlock, init.
+
+With several broker groups, a command is about all of them unless --group names
+one. If a group does not answer, it is named after the results of the others.
 
 Examples:
   mq-raft status

@@ -69,15 +69,40 @@ export class GroupUnclear extends Error {
   }
 }
 
+/** @param asked null: the only one @throws GroupUnclear, NoNodesKnown */
+export async function chosenGroup(directory: NodeDirectory, asked: string | null): Promise<KnownGroup> {
+  const names = await directory.names();
+  const [first = ''] = names;
+  // Nodes that were given by address have no name.
+  if (names.length === 1 && (asked === null || first === '')) return directory.groupNamed(first);
+  if (asked === null) throw new GroupUnclear(null, names);
+  try {
+    return await directory.groupNamed(asked);
+  } catch (error) {
+    if (error instanceof NoNodesKnown && !names.includes(asked)) throw new GroupUnclear(asked, names);
+    throw error;
+  }
+}
+
+/** The named group, or else the whole cluster. @throws GroupUnclear, NoNodesKnown */
+export async function chosenGroups(directory: NodeDirectory, asked?: string): Promise<readonly KnownGroup[]> {
+  return asked === undefined ? directory.wholeCluster() : [await chosenGroup(directory, asked)];
+}
+
 export class AdminClient {
   readonly directory: NodeDirectory;
   readonly #options: AdminClientOptions;
   readonly #connections: Connections<AdminCallClient>;
 
-  constructor(options: AdminClientOptions) {
+  constructor(options: AdminClientOptions, connections = new Connections(options.connect)) {
     this.directory = options.directory;
     this.#options = options;
-    this.#connections = new Connections(options.connect);
+    this.#connections = connections;
+  }
+
+  /** A client for that broker group, which is closed with this one. */
+  of(group: string): AdminClient {
+    return new AdminClient({ ...this.#options, group }, this.#connections);
   }
 
   question(question: AdminQuestion, options: AdminCallOptions): Promise<AdminResponse> {
@@ -106,21 +131,8 @@ export class AdminClient {
   }
 
   /** The selected broker group. @throws GroupUnclear, NoNodesKnown */
-  async group(): Promise<KnownGroup> {
-    const names = await this.directory.names();
-    const { group: asked } = this.#options;
-    const [first = ''] = names;
-    // Nodes that were given by address have no name.
-    if (names.length === 1 && (asked === null || first === ''))
-      return this.directory.groupNamed(first);
-    if (asked === null) throw new GroupUnclear(null, names);
-    try {
-      return await this.directory.groupNamed(asked);
-    } catch (error) {
-      if (error instanceof NoNodesKnown && !names.includes(asked))
-        throw new GroupUnclear(asked, names);
-      throw error;
-    }
+  group(): Promise<KnownGroup> {
+    return chosenGroup(this.directory, this.#options.group);
   }
 
   close(): void {

@@ -4,6 +4,7 @@
  * node which is down is shown as down instead of missing.
  */
 
+import { chosenGroups } from './admin-client.ts';
 import { mapBounded } from '../base/map-bounded.ts';
 import type { TaskReport } from '../base/task-progress.ts';
 import { BrokerError, type NodeReport } from '../protocol/broker-api.ts';
@@ -41,9 +42,9 @@ export interface MemberStatus {
 export async function clusterStatus(
   client: MqClient,
   signal?: AbortSignal,
-  only?: KnownGroup,
+  brokerGroup?: string,
 ): Promise<ClusterStatus> {
-  const known = only === undefined ? await client.directory.wholeCluster() : [only];
+  const known = await chosenGroups(client.directory, brokerGroup);
   const groups = await mapBounded(known, GROUPS_AT_ONCE_MAX, (group) =>
     groupStatus(client, group, signal),
   );

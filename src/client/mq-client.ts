@@ -54,7 +54,7 @@ import {
   splitHandle,
 } from '../protocol/requests/broker-requests.ts';
 import { isUnconfirmed } from '../protocol/requests/follower-reads.ts';
-import { GroupUnclear } from './admin-client.ts';
+import { chosenGroup, GroupUnclear } from './admin-client.ts';
 import { attemptMsOf } from './attempt-time.ts';
 import { type BrokerCallClient, BrokerCallFailure } from './broker-call-client.ts';
 import { outcomeOf, summaryOf, troubled, unknownOutcome } from './call-outcome.ts';
@@ -87,6 +87,8 @@ export interface CallOptions {
   readonly onUnconfirmed?: () => void;
   /** For reads from all broker groups: allows an answer without those that fail, and is called for each. */
   readonly onSilentGroup?: OnSilentGroup;
+  /** For reads from all broker groups: asks only this one. */
+  readonly brokerGroup?: string;
 }
 
 export interface SendOptions extends CallOptions {
@@ -392,10 +394,13 @@ export class MqClient {
     switch (route.to) {
       case 'everyGroup': {
         const names = await this.#brokerGroupNames();
+        const asked = options.brokerGroup;
+        const named = asked === undefined ? null : (await chosenGroup(this.directory, asked)).group;
         const { issuer, bare } = splitHandle(request, names);
-        if (issuer === null && names.length < 2) break;
+        if (issuer === null && names.length < 2 && (named ?? names[0]) === names[0]) break;
         const ask = (name: string) => this.askGroup(name, bare, options);
-        return askEvery(issuer === null ? names : [issuer], bare, ask, options.onSilentGroup);
+        const only = issuer ?? named;
+        return askEvery(only === null ? names : [only], bare, ask, options.onSilentGroup);
       }
       case 'namedGroup': {
         const names = await this.#brokerGroupNames();

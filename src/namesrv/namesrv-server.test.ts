@@ -57,6 +57,7 @@ test('what a broker registers comes back as a route, over the wire', async (t) =
         silentMs: 40,
       },
     ],
+    isRetired: undefined,
   };
   deepEqual(groups, [want]);
   deepEqual(topics, [

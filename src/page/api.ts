@@ -239,6 +239,8 @@ export interface LetterQuery {
 }
 
 export interface LetterView {
+  /** Each broker group numbers its own dead letters. */
+  readonly brokerGroup: string;
   readonly letterOffset: number;
   readonly topic: string;
   readonly messageId: string;
@@ -250,13 +252,14 @@ export interface LetterView {
   readonly body: BodyView;
 }
 
-export interface LetterPage {
+export interface LetterPage extends Partial {
+  /** Empty: all of several. */
   readonly brokerGroup: string;
   /** All broker groups of the cluster. */
   readonly brokerGroups: readonly string[];
   readonly letters: readonly LetterView[];
   /** Cursor of the previous page; null on the first page. */
-  readonly before: number | null;
+  readonly before: number | string | null;
 }
 
 export interface Waiting extends Partial {

@@ -154,6 +154,7 @@ export const en = {
     next: 'Next delivery',
     queue: 'Queue',
     brokerGroup: 'Broker group',
+    allBrokerGroups: 'All',
     first: 'First offset',
     end: 'Next offset',
     priority: 'Priority',

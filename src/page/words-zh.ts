@@ -151,6 +151,7 @@ export const zh: Words = {
     next: '下次投递',
     queue: '队列',
     brokerGroup: 'Broker 组',
+    allBrokerGroups: '全部',
     first: '起始位点',
     end: '下一位点',
     priority: '优先级',

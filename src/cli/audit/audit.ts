@@ -1,5 +1,8 @@
 /** `mq-raft audit list|verify|export`: the refused requests and operator changes that a node has recorded. */
 
+import { brokerGroupOption } from '../change/change.ts';
+import { chosenGroups } from '../../client/admin-client.ts';
+import { nodeLabel } from '../../client/every-node.ts';
 import { type Command, Option } from 'commander';
 import { clusterAudit } from '../../client/cluster-audit.ts';
 import { AUDIT_KINDS, type AuditQuery } from '../../protocol/requests/audit.ts';
@@ -33,6 +36,7 @@ const list: Verb = {
     void command
       .option('--find <text>', 'only records with this user, address, request or name')
       .addOption(new Option('--only <kind>', 'only records of this kind').choices(AUDIT_KINDS))
+    .addOption(brokerGroupOption())
       .action((query: Partial<AuditQuery>, self: Command) =>
         run(self, (invocation) => listRecords(invocation, query)),
       ),
@@ -81,31 +85,24 @@ export function addAuditCommand(program: Command, run: Run): readonly Command[] 
 }
 
 async function listRecords(
-  { client, environment, note, output, print, signal }: Invocation,
+  { brokerGroup, client, environment, note, output, print, signal }: Invocation,
   { find = '', only = '' }: Partial<AuditQuery>,
 ): Promise<CliExit> {
-  const nodes = (await client().directory.groups()).flatMap((group) => group.nodes);
-  const audit = await clusterAudit(client(), nodes, { find, only }, signal);
+  const groups = await chosenGroups(client().directory, brokerGroup.brokerGroup);
+  const audit = await clusterAudit(client(), groups, { find, only }, signal);
   const exit = audit.problems.length === 0 ? CLI_EXIT.ok : CLI_EXIT.unhealthy;
   if (output === 'json') {
     print(jsonLine({ kind: 'auditList', ...audit }));
     return exit;
   }
-  for (const {
-    at,
-    node,
-    kind,
-    user,
-    from,
-    request,
-    about,
-    sentence,
-  } of audit.records.toReversed()) {
+  for (const record of audit.records.toReversed()) {
+    const { at, kind, user, from, request, about, sentence } = record;
+    const node = nodeLabel(record);
     print(`${printable(`${at}  ${node}  ${kind}  ${user || 'anonymous'} from ${from}`)}\n`);
     const details = printable(`${`${request} ${about}`.trim()}: ${sentence}`);
     for (const line of wrap(details, environment.stdout.columns - 2)) print(`  ${line}\n`);
   }
-  for (const { node, why } of audit.problems) note(`${node}: ${why}`);
+  for (const problem of audit.problems) note(`${nodeLabel(problem)}: ${problem.why}`);
   if (audit.hasOlder) note('for older records, run `mq-raft audit export DIRECTORY` on each node');
   else if (audit.records.length === 0 && exit === CLI_EXIT.ok)
     note('no matching record; changes are recorded unless access-mode is off');

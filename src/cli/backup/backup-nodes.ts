@@ -96,9 +96,9 @@ export class BackupNodes {
 
   /** Asks the nodes themselves for the members and the leader's address: --endpoints may name a single follower. */
   async #beyond(known: readonly KnownNode[]) {
-    const { client, signal } = this.#invocation;
+    const { brokerGroup, client, signal } = this.#invocation;
     const isKnown = ({ raft }: KnownNode): boolean => known.some((each) => each.raft === raft);
-    const groups = known.length === 0 ? [] : await clusterGroups(client(), signal);
+    const groups = known.length === 0 ? [] : await clusterGroups(client(), signal, brokerGroup.brokerGroup);
     const group = groups.find(({ nodes }) => nodes.some(isKnown));
     const all = group?.nodes.filter(({ raft }) => raft !== '') ?? [];
     const leader = all.find(({ nodeId }) => nodeId === group?.leader)?.raft ?? null;
@@ -143,9 +143,9 @@ export class BackupNodes {
 }
 
 /** Empty while no name server answers. */
-async function clusterGroups(client: MqClient, signal: AbortSignal) {
+async function clusterGroups(client: MqClient, signal: AbortSignal, brokerGroup?: string) {
   try {
-    return (await clusterStatus(client, signal)).groups;
+    return (await clusterStatus(client, signal, brokerGroup)).groups;
   } catch (error) {
     if (!(error instanceof NoNodesKnown)) throw error;
     return [];

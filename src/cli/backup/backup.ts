@@ -1,4 +1,7 @@
 /** `mq-raft backup` takes a verified online copy of the committed log; `backup verify` checks such a copy. */
+import { BackupPaths } from '../../store/offline/backup/backup-paths.ts';
+import { FEW_AT_ONCE, inGroups, severalGroups } from '../invocation/each-group.ts';
+import { beginClusterBackup, groupsOfBackup } from './cluster-backup.ts';
 import type { Command } from 'commander';
 import { CorruptionError } from '../../base/errors.ts';
 import { parseSize } from '../../base/quantities.ts';
@@ -34,7 +37,8 @@ group keeps serving. Data is read from a follower if possible, and from another
 node if that one fails. Afterwards every byte is verified.
 
 After Ctrl-C or a disk failure, rerun the command to resume. A backup is
-complete only when its directory contains MANIFEST.json.
+complete only when its directory contains MANIFEST.json. With several broker
+groups, each gets a directory of its name in there, and CLUSTER.json lists them.
 
 Examples:
   mq-raft backup /backup/2026-11-29
@@ -63,10 +67,10 @@ export function addBackupCommand(program: Command, run: Run): Command {
       parseRate,
     )
     .option('--wait', 'wait indefinitely for a leader and for nodes')
-    .option('--group <id>', 'broker group, where there are several')
+    .option('--group <id>', 'only this broker group')
     .addHelpText('after', HELP)
     .action((directory: string, options: BackupOptions, command: Command) =>
-      run(command, (invocation) => take(invocation, plainDirectory(directory), options)),
+      run(command, (invocation) => takeAll(invocation, plainDirectory(directory), options)),
     );
   backup
     .command('verify')
@@ -74,7 +78,7 @@ export function addBackupCommand(program: Command, run: Run): Command {
     .argument('<directory>', 'backup directory')
     .addHelpText('after', VERIFY_HELP)
     .action((directory: string, _: object, command: Command) =>
-      run(command, (invocation) => verify(invocation, plainDirectory(directory))),
+      run(command, (invocation) => verifyAll(invocation, plainDirectory(directory))),
     );
   return backup;
 }
@@ -86,6 +90,29 @@ function parseRate(text: string): number {
   const bytes = parseSize(text);
   if (bytes !== null && bytes >= RATE_MIN) return bytes;
   throw usageError(`--rate '${text}' is not a rate of at least 256K per second`, 'for example 20M');
+}
+
+async function takeAll(invocation: Invocation, directory: string, options: BackupOptions): Promise<number> {
+  const disk = invocation.environment.stores.writable;
+  try {
+    const begun = await groupsOfBackup(disk, directory);
+    const groups = options.node === undefined ? await severalGroups(invocation) : null;
+    const names = groups?.map(({ group }) => group) ?? null;
+    if (names === null) return await take(invocation, directory, options);
+    const state = await backupStateOf(disk, directory);
+    if (begun === null && state !== 'nothing') throw occupied(directory, state === 'finished' ? state : 'other');
+    const states = await Promise.all((begun ?? []).map((name) => backupStateOf(disk, `${directory}/${name}`)));
+    const finished = begun?.filter((_, i) => states[i] === 'finished') ?? [];
+    if (finished.length === begun?.length) throw occupied(directory, 'finished');
+    await beginClusterBackup(disk, directory, [...new Set([...finished, ...names])].sort());
+    for (const name of finished) invocation.note(`${name}: keeping its complete backup`);
+    const missing = names.filter((name) => !finished.includes(name));
+    return await inGroups(invocation, missing, FEW_AT_ONCE, (one) =>
+      take(one, `${directory}/${one.brokerGroup.brokerGroup}`, options),
+    );
+  } catch (error) {
+    throw backupTrouble(error, directory);
+  }
 }
 
 async function take(
@@ -191,6 +218,20 @@ function takeTrouble(error: unknown, directory: string): unknown {
     );
   }
   return backupTrouble(error, directory);
+}
+
+async function verifyAll(invocation: Invocation, directory: string): Promise<number> {
+  const { disk } = invocation.environment.stores;
+  const names = await groupsOfBackup(disk, directory).catch((error: unknown) => {
+    throw backupTrouble(error, directory);
+  });
+  if (names === null) return verify(invocation, directory);
+  return inGroups(invocation, names, FEW_AT_ONCE, async (one) => {
+    const part = `${directory}/${one.brokerGroup.brokerGroup}`;
+    if ((await disk.sizeOf(new BackupPaths(part).manifest)) !== null) return verify(one, part);
+    const todo = `complete it: mq-raft backup ${directory}`;
+    throw new CliError({ exit: CLI_EXIT.unhealthy, what: `${part} is no complete backup`, why: null, todo });
+  });
 }
 
 async function verify(invocation: Invocation, directory: string): Promise<CliExit> {

@@ -1,10 +1,14 @@
 /** `mq-raft restore`: creates the directories of a new cluster from a backup, offline. */
 
+import { clusterNameOf, hasSuffix } from '../../base/cluster-name.ts';
+import { dirname } from 'node:path';
+import { groupsOfBackup } from './cluster-backup.ts';
+import { chosenClusterId, REJOIN_NOTE, REJOIN_OPTION, randomSuffix } from '../invocation/rejoin.ts';
 import type { Command } from 'commander';
 import { BackupSecurity } from '../../store/offline/backup/backup-security.ts';
 import { restoreBackup, targetProblem } from '../../store/offline/restore/restore.ts';
 import type { RestorePlan, RestoreVerdict } from '../../store/offline/restore/restore-plan.ts';
-import { planRestore } from '../../store/offline/restore/restore-plan.ts';
+import { planRestore, rejoins } from '../../store/offline/restore/restore-plan.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, Run } from '../invocation/invocation.ts';
@@ -27,6 +31,8 @@ interface RestoreOptions extends ProductionFlags {
   readonly clusterId?: string;
   readonly adminFrom?: string;
   readonly paused?: true;
+  readonly group?: string;
+  readonly rejoin?: true;
   /** The global flag. A variable or a context names the live cluster, not the restored one. */
   readonly namesrv?: string;
   readonly dryRun?: true;
@@ -53,11 +59,16 @@ where it is needed, with --node-id, and with the same options everywhere.
 --cluster-dir also writes a folder for each machine, with the key and authority
 of a production cluster, and a context for the new cluster.
 
+Restore a backup of several broker groups group by group: with --rejoin into the
+cluster that it came from, or with the same --cluster-id as a new cluster.
+
 Examples:
   mq-raft restore /backup/2026-11-29 --to /var/lib/new --dry-run \\
       --node m1=10.0.0.1:10912,m2=10.0.0.2:10912,m3=10.0.0.3:10912
   mq-raft restore /backup/2026-11-29 --to /var/lib/new --node-id m1 \\
-      --cluster-id payments-2 --node m1=10.0.0.1:10912,m2=10.0.0.2:10912`;
+      --cluster-id payments-2 --node m1=10.0.0.1:10912,m2=10.0.0.2:10912
+  mq-raft restore /backup/2026-11-29 --group broker-b --rejoin \\
+      --to /var/lib/new --node m1=10.0.0.1:10912 --namesrv 10.0.0.9:9876`;
 
 export function addRestoreCommand(program: Command, run: Run): Command {
   return addProductionOptions(program.command('restore'))
@@ -67,6 +78,8 @@ export function addRestoreCommand(program: Command, run: Run): Command {
     .requiredOption('--node <members>', 'members of the new cluster: m1=host:port,...')
     .option('--node-id <id>', 'create the directory of this member only')
     .option('--cluster-id <id>', 'id of the new cluster (default: a new one)')
+    .option('--group <id>', 'broker group, in a backup of several')
+    .option(...REJOIN_OPTION)
     .option(...ADMIN_FROM_OPTION)
     .option('--paused', 'also hold delayed messages and transaction checks')
     .option('--dry-run', 'print the plan, and create nothing')
@@ -82,9 +95,10 @@ export function addRestoreCommand(program: Command, run: Run): Command {
 
 async function restore(
   invocation: Invocation,
-  backup: string,
+  given: string,
   options: RestoreOptions,
 ): Promise<CliExit> {
+  const backup = await groupDirectory(invocation, given, options.group);
   const { environment, output, print, note, signal } = invocation;
   const { stores, clock, stderr, stdout } = environment;
   const adminFrom = adminSourcesOf(options.adminFrom);
@@ -98,7 +112,7 @@ async function restore(
   try {
     const plan = await planned(invocation, backup, options);
     const writeFolders = restoredFolders(invocation, options, plan, nameServers);
-    const context = writeFolders === null ? null : plan.clusterId;
+    const context = writeFolders === null ? null : clusterNameOf(plan.clusterId);
     if (options.dryRun === true) {
       if (output === 'json') print(jsonLine({ kind: 'restorePlan', ...restoreJson(plan) }));
       else print(restoreText(plan, stdout.columns, context));
@@ -153,12 +167,13 @@ function printStart({ output, print, note }: Invocation, restored: Restored): vo
   }
   print(`done: the backup and every new directory are intact. Start the members:\n`);
   for (const line of start) print(`  ${line}\n`);
+  if (hasSuffix(plan.clusterId)) note(REJOIN_NOTE);
   if (machines !== null) {
-    print(`When they run:\n  mq-raft status --context ${plan.clusterId}\n`);
+    print(`When they run:\n  mq-raft status --context ${clusterNameOf(plan.clusterId)}\n`);
     return;
   }
   if (!start.every((line) => line.includes('--namesrv')))
-    note(`${ADD_NAME_SERVERS}\n${DRILL_NOTE}`);
+    note(rejoins(plan) ? ADD_NAME_SERVERS : `${ADD_NAME_SERVERS}\n${DRILL_NOTE}`);
   if (protection !== null) {
     print(`${neededFiles(protection, plan.made).join('\n')}\n`);
     note(SECURED_NOTE);
@@ -179,7 +194,11 @@ async function planned(
   }
   const { stores, newId } = environment;
   const manifest = await manifestIn(stores.disk, backup);
-  const clusterId = options.clusterId ?? mintedId(manifest.identity.clusterId, newId());
+  const { clusterId: oldId, groupId } = manifest.identity;
+  if ((options.group ?? groupId) !== groupId) throw usageError(`${backup} is a backup of ${groupId}`);
+  const chosen = chosenClusterId(oldId, options.clusterId, options.rejoin === true, newId);
+  const isOneOfSeveral = (await groupsOfBackup(stores.disk, dirname(backup)))?.includes(groupId);
+  const clusterId = isOneOfSeveral ? idAmongGroups(chosen, oldId) : (chosen ?? mintedId(oldId, newId));
   const directory = plainDirectory(options.to);
   const verdict = planRestore(manifest, {
     clusterId,
@@ -221,10 +240,28 @@ function parseMembers(text: string): readonly { nodeId: string; raftAddress: str
 }
 
 const ID_LENGTH_MAX = 64;
-const MINTED_LENGTH = 8;
 
-/** The old cluster id with a random suffix. */
-function mintedId(old: string, random: string): string {
-  const ending = `-${random.slice(-MINTED_LENGTH).toLowerCase()}`;
-  return `${old.slice(0, ID_LENGTH_MAX - ending.length)}${ending}`;
+/** The name of the old cluster with a random ending. */
+function mintedId(oldId: string, newId: () => string): string {
+  const ending = `-${randomSuffix(newId)}`;
+  return `${clusterNameOf(oldId).slice(0, ID_LENGTH_MAX - ending.length)}${ending}`;
+}
+
+/** The backups of the groups are not of one instant. The suffix makes each compare its queues with the others. */
+function idAmongGroups(chosen: string | null, oldId: string): string {
+  if (chosen === null) {
+    const todo = 'give --rejoin for the cluster that it came from, or the same --cluster-id for every group of a new one';
+    throw usageError('Into which cluster is this broker group restored?', todo);
+  }
+  return hasSuffix(chosen) || chosen === oldId ? chosen : `${chosen}.restored`;
+}
+
+/** The directory that holds the backup of one broker group. */
+async function groupDirectory({ environment }: Invocation, backup: string, group = ''): Promise<string> {
+  const names = await groupsOfBackup(environment.stores.disk, backup).catch((error: unknown) => {
+    throw backupTrouble(error, backup);
+  });
+  if (names === null) return backup;
+  if (names.includes(group)) return `${backup}/${group}`;
+  throw usageError(`${backup} holds the broker groups ${names.join(', ')}`, 'name one with --group');
 }

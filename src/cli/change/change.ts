@@ -26,6 +26,7 @@ import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import {
   brokenFor,
+  groupFlag,
   type Invocation,
   parseCount,
   parseDurationMs,
@@ -219,7 +220,7 @@ function shown(invocation: Invocation, planned: PlanOutcome, kind: ChangeKind): 
   print(planText(plan, columns, paint) + checksText(checks, columns, paint));
   const typed = [kind.typed ?? plan.action, ...(kind.allow ?? []).map(flagOfAllowance)].join(' ');
   const yes = kind.confirm === null ? '' : ' --yes';
-  const command = `mq-raft ${typed} --if-config ${plan.configIndex}${yes}${invocation.targetFlags}`;
+  const command = `mq-raft ${typed} --if-config ${plan.configIndex}${yes}${groupFlag(invocation)}${invocation.targetFlags}`;
   print(`Nothing was changed.${kind.isPlanOnly === true ? '' : `  Run:\n  ${command}`}\n`);
   if (isDeadly)
     invocation.note('Do not follow it now: a step would leave the group without a quorum.');
@@ -304,7 +305,7 @@ function finished(
       print(welcomeText(invocation, ticket, machine, environment.stdout.columns));
   }
   if (state === 'pending')
-    note(`rerun the command to resume; \`mq-raft unlock${invocation.targetFlags}\` abandons it`);
+    note(`rerun the command to resume; \`mq-raft unlock${groupFlag(invocation)}${invocation.targetFlags}\` abandons it`);
   else if (state === 'done' && next !== undefined && output === 'table') note(next);
   return CLI_EXIT.ok;
 }

@@ -1,5 +1,7 @@
 /** `mq-raft cluster`: commands for a whole broker group. */
 
+import { changeEachGroup } from '../change/change-each-group.ts';
+import { forEachGroup, inEachGroup } from '../invocation/each-group.ts';
 import { type Command, Option } from 'commander';
 import { addStaleOption, askGroup, type StaleFlag } from '../change/admin-question.ts';
 import {
@@ -9,7 +11,7 @@ import {
   runChange,
 } from '../change/change.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
-import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
+import { groupFlag, type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
 import { addNoun, type Verb } from '../invocation/verb.ts';
 import { checkReportJson, checkReportText } from './doctor-output.ts';
 import { initVerb } from './init.ts';
@@ -35,7 +37,7 @@ Examples:
   build: (command, run) =>
     void command
       .addOption(brokerGroupOption())
-      .action((_options, self: Command) => run(self, showCheck)),
+      .action((_options, self: Command) => forEachGroup(run)(self, showCheck)),
 };
 
 interface EventsOptions extends StaleFlag {
@@ -63,7 +65,11 @@ const events: Verb = {
           .default(EVENTS_COUNT_DEFAULT),
       )
       .action((options: EventsOptions, self: Command) =>
-        run(self, (invocation) => showEvents(invocation, options)),
+        run(self, (invocation) => {
+          // Each broker group numbers its own events.
+          const show = (one: Invocation) => showEvents(one, options);
+          return options.since > 0 ? show(invocation) : inEachGroup(invocation, {}, show);
+        }),
       ),
 };
 
@@ -125,7 +131,8 @@ const resume: Verb = {
   short: 'resume',
   description: 'end the pause of a restored group: retention and timers run again',
   help: `Messages that are past their retention are deleted at once, so check the
-retention settings first.
+retention settings first. A group that was restored or recovered into its
+cluster first compares its queues with the other groups, and reports its loss.
 
 Examples:
   mq-raft resume --dry-run
@@ -137,7 +144,7 @@ Examples:
         const change = { kind: 'resume', keepsMessages: options.keepMessages === true } as const;
         return run(
           self,
-          (invocation) => runChange(invocation, change, options, { confirm: null }),
+          (invocation) => changeEachGroup(invocation, change, options, { confirm: null }),
           'change',
         );
       }),
@@ -182,19 +189,20 @@ async function showEvents(invocation: Invocation, options: EventsOptions): Promi
   else if (report.events.length === 0) note('no event yet');
   else print(eventsText(report.events, environment.stdout.columns, paint));
   const last = report.events.at(-1)?.sequence ?? since;
-  if (last < report.lastSequence) note(`there are more: mq-raft events --since ${last}`);
+  if (last < report.lastSequence) note(`there are more: mq-raft events --since ${last}${groupFlag(invocation)}`);
   return CLI_EXIT.ok;
 }
 
-async function showFeatures(invocation: Invocation, options: FeaturesOptions): Promise<CliExit> {
-  const { output, paint, print } = invocation;
+async function showFeatures(invocation: Invocation, options: FeaturesOptions): Promise<number> {
   const { finalize, stale } = options;
   if (finalize !== undefined) {
     const change = { kind: 'finalizeFeatures' as const, level: finalize };
     const typed = `features --finalize ${finalize}`;
-    return runChange(invocation, change, options, { confirm: `level ${finalize}`, typed });
+    return changeEachGroup(invocation, change, options, { confirm: `level ${finalize}`, typed });
   }
-  const { report } = await askGroup(invocation, { kind: 'features' }, stale === true);
-  print(output === 'json' ? featuresJson(report) : featuresText(report, paint));
-  return CLI_EXIT.ok;
+  return inEachGroup(invocation, {}, async (one) => {
+    const { report } = await askGroup(one, { kind: 'features' }, stale === true);
+    one.print(one.output === 'json' ? featuresJson(report) : featuresText(report, one.paint));
+    return CLI_EXIT.ok;
+  });
 }

@@ -6,6 +6,7 @@
  * therefore resumes from its start time alone.
  */
 
+import { groupFlag } from '../invocation/invocation.ts';
 import { taskText } from '../../base/task-progress.ts';
 import type { NodeId } from '../../base/units.ts';
 import { memberStatus } from '../../client/cluster-status.ts';
@@ -37,8 +38,11 @@ const RESTART_MS_MAX = 10 * 60_000;
 const GATE_MS_MAX = 60 * 60_000;
 
 export interface RestartOptions {
-  /** Processes that started later are done; null: begin now. */
-  readonly sinceMs: number | null;
+  /** Processes that started later are done. */
+  readonly sinceMs: number;
+  readonly isContinued: boolean;
+  /** Further flags of the command that resumes the run. */
+  readonly resumeFlags: string;
   /** null: the operator restarts each process by hand. */
   readonly command: NodeCommand | null;
 }
@@ -53,18 +57,21 @@ export class RollingRestart {
   readonly #command: NodeCommand | null;
   readonly #sinceMs: number;
   readonly #isContinued: boolean;
+  readonly #resumeFlags: string;
   readonly #progress: Progress;
   readonly #restarted: Restarted[] = [];
   #hasBegun = false;
+  #groupId = '';
   /** What is being waited for. */
   #doing = 'asking the group';
 
-  constructor(invocation: Invocation, { sinceMs, command }: RestartOptions) {
+  constructor(invocation: Invocation, { sinceMs, isContinued, resumeFlags, command }: RestartOptions) {
     const { clock, stderr } = invocation.environment;
     this.#invocation = invocation;
     this.#command = command;
-    this.#sinceMs = sinceMs ?? clock.wallMs();
-    this.#isContinued = sinceMs !== null;
+    this.#sinceMs = sinceMs;
+    this.#resumeFlags = resumeFlags;
+    this.#isContinued = isContinued;
     this.#progress = new Progress(stderr, clock, () => `${this.#doing} ...`);
   }
 
@@ -85,6 +92,7 @@ export class RollingRestart {
   async #all(): Promise<void> {
     for (;;) {
       const report = await this.#members();
+      this.#groupId = report.groupId;
       const times = await this.#startTimes(report);
       const startedAt = (nodeId: NodeId): number | null => times.get(nodeId) ?? null;
       const nodeId = nextToRestart(report, startedAt, this.#sinceMs);
@@ -124,7 +132,7 @@ export class RollingRestart {
   async #runCommand(command: NodeCommand, { nodeId, raftAddress }: MemberReport): Promise<void> {
     const { environment, signal } = this.#invocation;
     const host = raftAddress.slice(0, raftAddress.lastIndexOf(':'));
-    const words = command.for({ node: nodeId, host });
+    const words = command.for({ node: nodeId, host, group: this.#groupId });
     this.#doing = `${nodeId}: ${words.join(' ')}`;
     this.#progress.say(`${nodeId}: ${words.join(' ')}`);
     const trouble = await environment.runCommand(words, signal);
@@ -228,7 +236,7 @@ export class RollingRestart {
       exit: CLI_EXIT.refused,
       what: `rolling-restart: refused, ${drained.nodeId} is drained`,
       why: 'an operator has drained it, or a rolling restart was interrupted',
-      todo: `mq-raft undrain ${drained.nodeId}; or resume with the --since that the interrupted run printed`,
+      todo: `mq-raft undrain ${drained.nodeId}${groupFlag(this.#invocation)}; or resume with the --since that the interrupted run printed`,
     });
   }
 
@@ -298,7 +306,7 @@ export class RollingRestart {
   #sayHowToGoOn(): void {
     const command = this.#command === null ? '' : ` --command ${quoted(this.#command.text)}`;
     this.#invocation.note(
-      `completed restarts are kept; resume with\n  mq-raft rolling-restart --since ${this.#since}${command}`,
+      `completed restarts are kept; resume with\n  mq-raft rolling-restart --since ${this.#since}${command}${this.#resumeFlags}`,
     );
   }
 

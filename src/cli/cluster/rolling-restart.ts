@@ -1,8 +1,10 @@
 /** `mq-raft rolling-restart`: prints the plan or runs it. */
+import { changeEachGroup } from '../change/change-each-group.ts';
+import { IN_TURN, inEachGroup } from '../invocation/each-group.ts';
 import { type Command, Option } from 'commander';
-import { brokerGroupOption, runChange } from '../change/change.ts';
+import { brokerGroupOption } from '../change/change.ts';
 import { type NodeCommand, parseCommand } from '../invocation/command-words.ts';
-import { parseTimeMs } from '../invocation/invocation.ts';
+import { groupFlag, parseTimeMs } from '../invocation/invocation.ts';
 import type { Verb } from '../invocation/verb.ts';
 import { RollingRestart } from './restart-nodes.ts';
 
@@ -18,12 +20,12 @@ export const rollingRestart: Verb = {
   description: 'restart all nodes, one after another, without a failed send',
   help: `For each node: drain it, wait until its clients are elsewhere (about 35 s),
 restart its process, wait until the group is healthy, undrain it. The leader
-comes last.
+comes last. Broker groups take turns, and a failure ends the run.
 
 Without --command, you are prompted to restart each process yourself.
 The command is split at spaces and run without a shell. {node} expands to the
-node id, and {host} to the host of its raft address. An interrupted run prints
-the --since option that resumes it.
+node id, {host} to the host of its raft address, and {group} to its broker
+group. An interrupted run prints the --since option that resumes it.
 
 Examples:
   mq-raft rolling-restart --plan
@@ -46,9 +48,16 @@ Examples:
           if (plan === true) {
             const flags = { dryRun: true as const };
             const kind = { confirm: null, isPlanOnly: true as const };
-            return runChange(invocation, { kind: 'rollingRestart' }, flags, kind);
+            return changeEachGroup(invocation, { kind: 'rollingRestart' }, flags, kind);
           }
-          return new RollingRestart(invocation, { command: restarts, sinceMs: since }).run();
+          const restart = {
+            command: restarts,
+            sinceMs: since ?? invocation.environment.clock.wallMs(),
+            isContinued: since !== null,
+            resumeFlags: groupFlag(invocation),
+          };
+          const manner = { ...IN_TURN, stopsAtFailure: true } as const;
+          return inEachGroup(invocation, manner, (one) => new RollingRestart(one, restart).run());
         }),
       ),
 };

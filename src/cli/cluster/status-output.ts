@@ -1,5 +1,6 @@
 /** The state of a cluster as text and as JSON. */
 
+import { NO_NODE_REGISTERED } from '../../client/every-node.ts';
 import { type TaskReport, taskText } from '../../base/task-progress.ts';
 import type { ClusterStatus, GroupStatus, MemberStatus } from '../../client/cluster-status.ts';
 import { failuresSurvived } from '../../client/failures-survived.ts';
@@ -93,6 +94,7 @@ function groupLines(
     ...historyLines(group, columns).map((line) => paint(line, 'bad')),
   );
   const title = group.group === '' ? 'group unknown' : `group ${group.group} of ${group.cluster}`;
+  if (rows.length === 0) return [`${title}, ${paint(NO_NODE_REGISTERED, 'bad')}`];
   const table = fittingTable(COLUMNS, rows, { dispensable: DISPENSABLE }, columns, paint);
   const hasMembers = leader !== null && members?.isFromLeader === true;
   const head = hasMembers ? membersHeadline(members, columns, paint) : [`${title}, ${who}`];

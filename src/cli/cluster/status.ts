@@ -1,4 +1,5 @@
 /** `mq-raft status`: the state that each node reports. */
+import { brokerGroupOption } from '../change/change.ts';
 import type { Command } from 'commander';
 import { type ClusterStatus, clusterStatus } from '../../client/cluster-status.ts';
 import { STATUS_TIMEOUT_MS } from '../../client/limits.ts';
@@ -21,13 +22,13 @@ Exit code 8 while a group has no leader, 6 when no node answers at all.
 Examples:
   mq-raft status
   mq-raft status -o json | jq '.groups[].nodes[] | {id, role, lag}'`,
-  build: (command, run) => void command.action((_options, self: Command) => run(self, showStatus)),
+  build: (command, run) => void command.addOption(brokerGroupOption()).action((_options, self: Command) => run(self, showStatus)),
 };
 
 async function showStatus(invocation: Invocation): Promise<CliExit> {
-  const { environment, output, paint, signal } = invocation;
+  const { brokerGroup, environment, output, paint, signal } = invocation;
   const asking = new Progress(environment.stderr, environment.clock, () => 'asking the nodes ...');
-  const status = await clusterStatus(invocation.client(), signal).finally(() => asking.stop());
+  const status = await clusterStatus(invocation.client(), signal, brokerGroup.brokerGroup).finally(() => asking.stop());
   const { columns } = environment.stdout;
   const members = await membersOf(invocation, status);
   invocation.print(
@@ -37,7 +38,7 @@ async function showStatus(invocation: Invocation): Promise<CliExit> {
   return isHealthy(status) ? CLI_EXIT.ok : CLI_EXIT.unhealthy;
 }
 
-/** Asks the leader how many failures the group survives. Only for a cluster with a single broker group. */
+/** Asks the leader how many failures the group survives. Only if a single broker group is shown. */
 async function membersOf(
   invocation: Invocation,
   { groups }: ClusterStatus,

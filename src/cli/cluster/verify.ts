@@ -1,4 +1,7 @@
 /** `mq-raft verify`: every replica reads its whole log again and is compared with the others. */
+import { assert } from '../../base/assert.ts';
+import { brokerGroupOption } from '../change/change.ts';
+import { FEW_AT_ONCE, forEachGroup } from '../invocation/each-group.ts';
 import type { Command } from 'commander';
 import { parseSize } from '../../base/quantities.ts';
 import type { LogIndex } from '../../base/units.ts';
@@ -38,24 +41,19 @@ export function addVerifyCommand(program: Command, run: Run): Command {
       text.split(',').map((id) => id.trim()),
     )
     .option('--skip <part>', 'derived: do not rebuild the state', skipOf)
+    .addOption(brokerGroupOption())
     .addHelpText('after', HELP)
     .action((options: VerifyOptions, command: Command) =>
-      run(command, (invocation) => verify(invocation, options)),
+      forEachGroup(run, { ...FEW_AT_ONCE, usesClient: true })(command, (invocation) => verify(invocation, options)),
     );
 }
 
 async function verify(invocation: Invocation, options: VerifyOptions): Promise<CliExit> {
   const { environment, output, paint, signal, timeoutMs } = invocation;
   const { stdout, stderr, clock } = environment;
-  const status = await clusterStatus(invocation.client(), signal);
-  const [group, ...others] = status.groups;
-  if (group === undefined || others.length > 0) {
-    const names = status.groups.map((each) => each.group).join(', ');
-    throw usageError(
-      `The cluster has several groups: ${names}`,
-      'select the nodes of one with --endpoints',
-    );
-  }
+  const { brokerGroup } = invocation.brokerGroup;
+  const [group] = (await clusterStatus(invocation.client(), signal, brokerGroup)).groups;
+  assert(group !== undefined, 'a status has a group');
   const nodes = wantedNodes(group.nodes, options.node);
   const verifier = environment.openVerifier();
   const leader = group.nodes.find(({ nodeId }) => nodeId === group.leader);

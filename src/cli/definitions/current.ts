@@ -1,4 +1,6 @@
 /** Reads the definitions that a cluster has now. */
+import { mapBounded } from '../../base/map-bounded.ts';
+import { GROUPS_AT_ONCE_MAX } from '../../client/limits.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import {
   type Definitions,
@@ -38,12 +40,8 @@ export async function readCurrent(
       ...(quotas && { quotas: quotaEntries(quotas.quotas) }),
     };
   };
-  const brokerGroups = await client.directory.groups();
-  return new Map(
-    await Promise.all(
-      brokerGroups.map(async ({ group: name }) => [name, await read(name)] as const),
-    ),
-  );
+  const names = await client.directory.names();
+  return new Map(await mapBounded(names, GROUPS_AT_ONCE_MAX, async (name) => [name, await read(name)] as const));
 }
 
 /** Sorted by name. An entry names its broker groups unless it is the same in all of them. */

@@ -1,4 +1,5 @@
 /** Parses a selection of dead letters, and fetches them page by page. */
+import { IN_TURN, inEachGroup } from '../invocation/each-group.ts';
 import { QueueOffset } from '../../base/units.ts';
 import type { DeadLetter } from '../../protocol/broker-api.ts';
 import { usageError } from '../invocation/cli-error.ts';
@@ -39,6 +40,16 @@ export function parseLetters(texts: readonly string[]): LetterChoice {
     ranges.push({ from, to });
   }
   return { ranges: merged(ranges), ids, names, isEmpty: ranges.length === 0 && ids.size === 0 };
+}
+
+/** Runs the work in every broker group, unless the choice has numbers: those belong to one, which must be named. */
+export function amongLetters(
+  invocation: Invocation,
+  { ranges }: LetterChoice,
+  work: (invocation: Invocation) => Promise<number>,
+): Promise<number> {
+  if (ranges.length > 0) return work(invocation);
+  return inEachGroup(invocation, { ...IN_TURN, usesClient: true }, work);
 }
 
 /** Sorts the ranges and merges overlaps. */

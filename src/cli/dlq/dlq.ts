@@ -1,14 +1,16 @@
 /** `mq-raft dlq list|show|replay|export`: messages that a consumer group could not consume. */
+import { inEachGroup } from '../invocation/each-group.ts';
+import { noteAbsence } from '../invocation/silent-groups.ts';
 import { type Command, Option } from 'commander';
 import { brokerGroupOption } from '../change/change.ts';
 import { groupListJson, groupListText } from '../group/group-policy-output.ts';
 import { CliError } from '../invocation/cli-error.ts';
 import { Interrupted } from '../invocation/environment.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
-import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
+import { groupFlag, type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
 import { requireConfirmed } from '../invocation/unconfirmed.ts';
 import { plural } from '../output/text.ts';
-import { type LetterChoice, latestLetters, lettersOf, parseLetters } from './dead-letters.ts';
+import { amongLetters, type LetterChoice, latestLetters, lettersOf, parseLetters } from './dead-letters.ts';
 import { letterJson, letterMember, lettersText, letterText } from './dlq-output.ts';
 import { type ReplayOptions, replay } from './replay.ts';
 
@@ -37,7 +39,7 @@ export function addDlqCommand(program: Command, run: Run): Command {
       run(command, (invocation) =>
         consumerGroup === undefined
           ? listGroups(invocation)
-          : list(invocation, consumerGroup, limit),
+          : inEachGroup(invocation, { usesClient: true }, (one) => list(one, consumerGroup, limit)),
       ),
     );
   dlq
@@ -48,7 +50,10 @@ export function addDlqCommand(program: Command, run: Run): Command {
     .addOption(brokerGroupOption())
     .addHelpText('after', SHOW_HELP)
     .action((consumerGroup: string, letters: string[], _options, command: Command) =>
-      run(command, (invocation) => show(invocation, consumerGroup, parseLetters(letters))),
+      run(command, (invocation) => {
+        const choice = parseLetters(letters);
+        return amongLetters(invocation, choice, (one) => show(one, consumerGroup, choice));
+      }),
     );
   addReplay(dlq, run);
   addExport(dlq, run);
@@ -106,8 +111,9 @@ interface ExportOptions {
 const LETTERS = 'numbers as in the list, 3-7 for several, or message ids';
 
 const LIST_HELP = `
-Dead letters are numbered within their group. A message is shown by position:
-orders/2@7 is topic orders, queue 2, offset 7.
+Dead letters are numbered within their group, and each broker group has its own
+numbers. A message is shown by position: orders/2@7 is topic orders, queue 2,
+offset 7.
 
 Examples:
   mq-raft dlq list
@@ -137,13 +143,13 @@ Examples:
   mq-raft dlq export billing 3-7 --format json`;
 
 async function listGroups(invocation: Invocation): Promise<CliExit> {
-  const { signal, output, paint } = invocation;
-  const all = await invocation.client().groupList({ signal });
+  const { viewing, output, paint } = invocation;
+  const all = await invocation.client().groupList(viewing);
   const consumerGroups = all.filter(({ deadLetters }) => deadLetters !== null);
   if (output === 'json') invocation.print(groupListJson(consumerGroups));
   else if (consumerGroups.length > 0)
     invocation.print(groupListText(consumerGroups, invocation.environment.stdout.columns, paint));
-  else invocation.note('no group has dead letters');
+  else noteAbsence(invocation, 'no group has dead letters');
   return CLI_EXIT.ok;
 }
 
@@ -168,7 +174,7 @@ async function list(
   const { program } = environment;
   const more = letters.length < limit ? '' : `the latest ${letters.length}; `;
   invocation.note(
-    `${more}details: ${program} dlq show ${consumerGroup} ${letters.at(-1)?.letterOffset}`,
+    `${more}details: ${program} dlq show ${consumerGroup} ${letters.at(-1)?.letterOffset}${groupFlag(invocation)}`,
   );
   return CLI_EXIT.ok;
 }
@@ -210,18 +216,22 @@ async function exportAll(
   const isDocument = format === 'json';
   const chosen = choice.isEmpty ? undefined : choice;
   let count = 0;
-  let next = 0;
-  if (isDocument) invocation.print('[');
-  try {
-    for await (const page of lettersOf(invocation, consumerGroup, chosen?.ranges, chosen?.ids)) {
+  let next = '0';
+  const exportFrom = async (one: Invocation): Promise<CliExit> => {
+    for await (const page of lettersOf(one, consumerGroup, chosen?.ranges, chosen?.ids)) {
       for (const letter of page) {
         const between = count++ === 0 ? '\n' : ',\n';
         const member = isDocument ? `${between}${letterMember(consumerGroup, letter)}` : null;
-        invocation.print(member ?? letterJson(consumerGroup, letter));
-        next = letter.letterOffset + 1;
+        one.print(member ?? letterJson(consumerGroup, letter));
+        next = `${letter.letterOffset + 1}${groupFlag(one)}`;
       }
       await invocation.environment.stdout.drained();
     }
+    return CLI_EXIT.ok;
+  };
+  if (isDocument) invocation.print('[');
+  try {
+    await amongLetters({ ...invocation, output: 'json' }, choice, exportFrom);
   } catch (error) {
     if (!(error instanceof Interrupted)) throw error;
     invocation.note(`interrupted after ${plural(count, 'dead letter')}; the next one is ${next}`);

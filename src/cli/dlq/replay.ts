@@ -9,7 +9,7 @@ import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import { Pace } from '../invocation/pace.ts';
 import { Progress } from '../invocation/progress.ts';
-import { type LetterChoice, lettersOf, parseLetters } from './dead-letters.ts';
+import { amongLetters, type LetterChoice, lettersOf, parseLetters } from './dead-letters.ts';
 import { lettersText, type ReplaySummary, replayJson, replayText } from './dlq-output.ts';
 
 export interface ReplayOptions {
@@ -87,12 +87,21 @@ class ReplayRun {
   }
 
   async run(choice: LetterChoice): Promise<void> {
+    const missing = new Set(choice.names);
+    await amongLetters(this.#invocation, choice, async (one) => {
+      await this.#runIn(one, choice, missing);
+      return CLI_EXIT.ok;
+    });
+    // A silent broker group may have them.
+    if (this.#invocation.silentGroups.size === 0) this.#tally.gone += missing.size;
+  }
+
+  async #runIn(one: Invocation, choice: LetterChoice, missing: Set<string>): Promise<void> {
     const { rate, dryRun = false } = this.#options;
     const batchSize = Math.max(1, Math.min(BATCH_MAX, Math.floor(rate / BATCHES_PER_SECOND)));
     const chosen = choice.isEmpty ? undefined : choice;
-    const missing = new Set(choice.names);
     // A replay needs the leader, so it takes no list from a node that has none.
-    const invocation = { ...this.#invocation, reading: { signal: this.#invocation.signal } };
+    const invocation = { ...one, reading: { signal: one.signal } };
     const pages = lettersOf(invocation, this.#consumerGroup, chosen?.ranges, chosen?.ids);
     for await (const page of pages) {
       for (const { letterOffset, messageId } of page) {
@@ -101,14 +110,13 @@ class ReplayRun {
       }
       const letters = page.filter((letter) => this.#isDue(letter));
       if (dryRun) {
-        this.#preview(letters);
+        this.#preview(one, letters);
         continue;
       }
       for (let at = 0; at < letters.length; at += batchSize) {
-        await this.#replay(letters.slice(at, at + batchSize));
+        await this.#replay(one, letters.slice(at, at + batchSize));
       }
     }
-    this.#tally.gone += missing.size;
   }
 
   #isDue({ replayedAtMs }: DeadLetter): boolean {
@@ -117,18 +125,14 @@ class ReplayRun {
     return false;
   }
 
-  #preview(letters: readonly DeadLetter[]): void {
+  #preview({ environment, output, paint, print }: Invocation, letters: readonly DeadLetter[]): void {
     this.#tally.replayed += letters.length;
-    const { output, paint } = this.#invocation;
     if (output === 'table' && letters.length > 0) {
-      this.#invocation.print(
-        lettersText(letters, this.#invocation.environment.stdout.columns, paint),
-      );
+      print(lettersText(letters, environment.stdout.columns, paint));
     }
   }
 
-  async #replay(letters: readonly DeadLetter[]): Promise<void> {
-    const { brokerGroup, signal } = this.#invocation;
+  async #replay({ brokerGroup, signal }: Invocation, letters: readonly DeadLetter[]): Promise<void> {
     await this.#pace.take(letters.length);
     const { copyTo = null, again: isRepeated = false } = this.#options;
     const offsets = letters.map(({ letterOffset }) => letterOffset);

@@ -63,6 +63,7 @@ export function addGroupCommand(program: Command, run: Run): Command {
   groupCommand
     .command('describe')
     .description('show lag by queue, members and what they hold, and the retry policy')
+    .addOption(brokerGroupOption())
     .argument('<group>', 'consumer group')
     .addHelpText('after', '\nExamples:\n  mq-raft group describe billing')
     .action((name: string, _options, command: Command) =>
@@ -103,13 +104,14 @@ function addListCommand(groupCommand: Command, run: Run): void {
   groupCommand
     .command('list')
     .description('list consumer groups with their members and lag')
+    .addOption(brokerGroupOption())
     .option(...MATCH_OPTION)
     .addOption(
       new Option('--sort <order>', 'order of the groups')
         .choices(Object.keys(ORDERS))
         .default('name'),
     )
-    .addOption(unusedForOption().conflicts('sort'))
+    .addOption(unusedForOption().conflicts(['sort', 'group']))
     .addHelpText(
       'after',
       '\nExamples:\n  mq-raft group list\n  mq-raft group list --match pay --sort age\n  mq-raft group list --unused-for 30d',

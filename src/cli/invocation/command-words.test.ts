@@ -5,15 +5,15 @@ import { CliError } from './cli-error.ts';
 import { parseCommand, quoted } from './command-words.ts';
 
 test('blanks divide, the names in braces are filled in, and nothing else has a meaning', () => {
-  const command = parseCommand("  ssh {host}   'systemctl restart' $HOME;mq-{node} ");
-  const words = command.for({ node: 'n1', host: '10.0.0.1' });
-  deepEqual(words, ['ssh', '10.0.0.1', "'systemctl", "restart'", '$HOME;mq-n1']);
+  const command = parseCommand("  ssh {host}   'systemctl restart' $HOME;mq-{group}-{node} ");
+  const words = command.for({ node: 'n1', host: '10.0.0.1', group: 'b' });
+  deepEqual(words, ['ssh', '10.0.0.1', "'systemctl", "restart'", '$HOME;mq-b-n1']);
 });
 
 test('what stands for a node stays one word, whatever is in it', () => {
   fc.assert(
     fc.property(fc.string(), fc.string(), (node, host) => {
-      const words = parseCommand('restart {node} at={host}').for({ node, host });
+      const words = parseCommand('restart {node} at={host}').for({ node, host, group: 'b' });
       deepEqual(words, ['restart', node, `at=${host}`]);
     }),
   );

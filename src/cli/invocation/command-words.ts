@@ -9,10 +9,12 @@ export interface NodeWords {
   readonly node: string;
   /** Host of the node's raft address. */
   readonly host: string;
+  /** Its broker group. */
+  readonly group: string;
 }
 
 const PLACE = /\{([^{}]*)\}/g;
-const isKnown = (name: string): name is keyof NodeWords => name === 'node' || name === 'host';
+const isKnown = (name: string): name is keyof NodeWords => ['node', 'host', 'group'].includes(name);
 
 export interface NodeCommand {
   /** As it was given. */
@@ -26,7 +28,7 @@ export function parseCommand(text: string): NodeCommand {
   const places = [...text.matchAll(PLACE)].map(([, name = '']) => name);
   const strange = places.find((name) => !isKnown(name));
   if (strange !== undefined) {
-    throw usageError(`--command: {${strange}} is not a placeholder`, 'there are {node} and {host}');
+    throw usageError(`--command: {${strange}} is not a placeholder`, 'there are {node}, {host} and {group}');
   }
   if (places.length === 0) {
     throw usageError(

@@ -11,9 +11,9 @@ import {
 import type { AdminClient } from '../../client/admin-client.ts';
 import type { OnSilentGroup } from '../../client/every-group.ts';
 import type { CallOptions, MqClient } from '../../client/mq-client.ts';
-import type { BrokerError } from '../../protocol/broker-api.ts';
 import { type Paint, paintFor, wrap } from '../output/text.ts';
-import { usageError } from './cli-error.ts';
+import { type Doing, troubleOf, usageError } from './cli-error.ts';
+import { CLI_EXIT, type CliExit } from './exit-codes.ts';
 import { shellWord } from './command-words.ts';
 import type { Context } from './contexts.ts';
 import { type CredentialFlags, chosenCredentials, type Identity } from './credentials.ts';
@@ -27,6 +27,11 @@ const ADMIN_TIMEOUT_MS = 15_000;
 
 const UNCONFIRMED_WARNING =
   'warning: the broker group has no leader; these results come from one node and may be incomplete';
+
+export interface GroupFailure {
+  readonly exit: CliExit;
+  readonly why: string;
+}
 
 export interface Invocation {
   readonly environment: CliEnvironment;
@@ -61,10 +66,12 @@ export interface Invocation {
   readonly reading: CallOptions;
   /** Whether such an answer came: the results may be incomplete. */
   isUnconfirmed(): boolean;
-  /** Options for reads that only show something, and can do without some broker groups. */
+  /** Options for reads that only show something, and can do without some broker groups. They follow `--group`. */
   readonly viewing: CallOptions;
-  /** The broker groups that such reads lack, with the cause. The command then ends with an error (silent-groups.ts). */
-  readonly silentGroups: ReadonlyMap<string, BrokerError>;
+  /** The broker groups that the result lacks, with the cause. The command then ends with an error (silent-groups.ts). */
+  readonly silentGroups: Map<string, GroupFailure>;
+  /** For error messages. */
+  doing(): Doing;
   print(text: string): void;
   note(text: string): void;
 }
@@ -96,13 +103,15 @@ interface GlobalOptions extends TlsFlags, CredentialFlags {
 export function openInvocation(
   command: Command,
   environment: CliEnvironment,
+  doing: () => Doing,
 ): { readonly invocation: Invocation; readonly close: () => void } {
   const options: GlobalOptions = command.optsWithGlobals();
   const timeoutMs = options.timeout ?? DEFAULT_TIMEOUT_MS;
   let client: MqClient | null = null;
   let admin: AdminClient | null = null;
   let reach: Reach | null = null;
-  const gaps = gapsOf(environment.interrupted, (text) => invocation.note(text));
+  const brokerGroup = options.group === undefined ? {} : { brokerGroup: options.group };
+  const gaps = gapsOf({ signal: environment.interrupted, brokerGroup, doing }, (text) => invocation.note(text));
   // Resolved lazily, so that an offline command does not fail on an invalid address.
   const target = (): Reach => {
     reach ??= reachOf(options, environment, invocation.note);
@@ -110,7 +119,6 @@ export function openInvocation(
   };
   const invocation: Invocation = {
     environment,
-    brokerGroup: options.group === undefined ? {} : { brokerGroup: options.group },
     get context() {
       return target().context;
     },
@@ -135,7 +143,6 @@ export function openInvocation(
     paint: paintFor(environment.stdout, environment.variables),
     timeoutMs,
     hasTimeout: options.timeout !== undefined,
-    signal: environment.interrupted,
     ...gaps,
     client: () => {
       client ??= environment.openClient(target().target, timeoutMs);
@@ -159,8 +166,9 @@ export function openInvocation(
 }
 
 /** Read options that accept incomplete answers, and the record of those that came. */
-function gapsOf(signal: AbortSignal, note: Invocation['note']) {
-  const silentGroups = new Map<string, BrokerError>();
+function gapsOf(given: Pick<Invocation, 'signal' | 'brokerGroup' | 'doing'>, note: Invocation['note']) {
+  const { signal, doing } = given;
+  const silentGroups = new Map<string, GroupFailure>();
   let isUnconfirmed = false;
   const onUnconfirmed = (): void => {
     if (!isUnconfirmed) note(UNCONFIRMED_WARNING);
@@ -169,12 +177,14 @@ function gapsOf(signal: AbortSignal, note: Invocation['note']) {
   const onSilentGroup: OnSilentGroup = (brokerGroup, error) => {
     // A group of an older version has answered. The command decides whether it can do without that part.
     if (error.code === 'unsupported') throw error;
-    silentGroups.set(brokerGroup, error);
+    const exit = troubleOf(error, doing())?.exit ?? CLI_EXIT.failure;
+    silentGroups.set(brokerGroup, { exit, why: error.message });
   };
   return {
+    ...given,
     reading: { signal, onUnconfirmed },
     isUnconfirmed: () => isUnconfirmed,
-    viewing: { signal, onSilentGroup },
+    viewing: { signal, onSilentGroup, ...given.brokerGroup },
     silentGroups,
   };
 }
@@ -209,6 +219,11 @@ function targetFlagsOf(options: GlobalOptions): string {
     return value === undefined ? '' : ` --${name} ${shellWord(value)}`;
   });
   return given.join('') + (options.tls === true ? ' --tls' : '');
+}
+
+/** For suggested commands about the same broker group. With a leading space; empty if none is named. */
+export function groupFlag({ brokerGroup: { brokerGroup } }: Invocation): string {
+  return brokerGroup === undefined ? '' : ` --group ${shellWord(brokerGroup)}`;
 }
 
 /** Wraps text on a terminal only; elsewhere a program may read it line by line. */

@@ -27,6 +27,11 @@ export class Progress {
   /** Leaves no trace on a terminal. Idempotent. */
   stop(): void {
     this.#timer.cancel();
+    this.erase();
+  }
+
+  /** Makes room for other output, until the next update. */
+  erase(): void {
     if (this.#isShown && this.#output.isTty) this.#output.write(ERASE_LINE);
     this.#isShown = false;
   }

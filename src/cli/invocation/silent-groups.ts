@@ -1,5 +1,5 @@
 /** Results without some broker groups are shown, but prove no absence and never end with success. */
-import { CliError, type Doing, troubleOf } from './cli-error.ts';
+import { CliError } from './cli-error.ts';
 import { CLI_EXIT } from './exit-codes.ts';
 import type { Invocation } from './invocation.ts';
 
@@ -9,14 +9,16 @@ export function noteAbsence({ note, silentGroups }: Invocation, text: string): v
 }
 
 /** The exit code is the one that the first failure has alone. @throws CliError */
-export function requireAllGroups({ environment, silentGroups }: Invocation, doing: Doing): void {
+export function requireAllGroups({ doing, environment, silentGroups }: Invocation): void {
   const [first] = silentGroups.values();
   if (first === undefined) return;
-  const names = [...silentGroups.keys()].join(', ');
+  const failures = [...silentGroups].sort(([a], [b]) => (a < b ? -1 : 1));
+  const names = failures.map(([name]) => name).join(', ');
   throw new CliError({
-    exit: troubleOf(first, doing)?.exit ?? CLI_EXIT.failure,
-    what: `${doing.what}: incomplete, without broker group${silentGroups.size > 1 ? 's' : ''} ${names}`,
-    why: [...silentGroups].map(([name, { message }]) => `${name}: ${message}`).join('\n'),
+    // `unavailable` promises that nothing was changed, but the other groups may have been.
+    exit: first.exit === CLI_EXIT.unavailable ? CLI_EXIT.unknown : first.exit,
+    what: `${doing().what}: incomplete, without broker group${silentGroups.size > 1 ? 's' : ''} ${names}`,
+    why: failures.map(([name, { why }]) => `${name}: ${why}`).join('\n'),
     todo: `look at \`${environment.program} status\``,
   });
 }

@@ -1,4 +1,6 @@
 /** `mq-raft member`: lists and changes the members of a broker group. */
+import { forEachGroup } from '../invocation/each-group.ts';
+import { groupFlag } from '../invocation/invocation.ts';
 import type { Command } from 'commander';
 import { NODE_ID, NodeId } from '../../base/units.ts';
 import { ALLOWANCES, type Allowance } from '../../protocol/admin/admin-plan.ts';
@@ -25,7 +27,7 @@ Examples:
   mq-raft member list -o json | jq '.members[] | {nodeId, role, lagBytes}'`,
   build: (command, run) =>
     void addStaleOption(command).action((options: StaleFlag, self: Command) =>
-      run(self, (invocation) => showMembers(invocation, options)),
+      forEachGroup(run)(self, (invocation) => showMembers(invocation, options)),
     ),
 };
 
@@ -55,7 +57,7 @@ Examples:
           const raftAddress = addressOf(options.addr);
           const change = { kind: 'add' as const, nodeId: nodeIdOf(name), raftAddress };
           const typed = `add ${name} --addr ${options.addr}${typedFlags(options)}`;
-          const where = invocation.targetFlags;
+          const where = groupFlag(invocation) + invocation.targetFlags;
           const next = `when \`mq-raft catchup ${name}${where}\` ends with 0:  mq-raft promote ${name}${where}`;
           const writeFolder = joinerFolder(invocation, options, change);
           return runChange(invocation, change, options, {

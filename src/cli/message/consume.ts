@@ -100,7 +100,10 @@ async function consume(
       const batchSize = Math.min(BATCH_SIZE_MAX, max - count);
       const asked = { topic, filter, batchSize, waitMs, options };
       const messages = await receive(invocation, asked);
-      if (messages.length === 0 && options.untilEmpty === true) break;
+      if (messages.length === 0 && options.untilEmpty === true) {
+        await noteSilentGroups(invocation, topic);
+        break;
+      }
       for (const message of messages) {
         await printAndAck(invocation, message, options.group);
         count++;
@@ -114,6 +117,13 @@ async function consume(
   }
   invocation.note(summaryText(count, options.group));
   return CLI_EXIT.ok;
+}
+
+/** A receive passes over a broker group that does not answer, so an empty one does not prove an empty topic. */
+async function noteSilentGroups({ client, viewing }: Invocation, topic: string): Promise<void> {
+  // Here `--group` names the consumer group.
+  const { brokerGroup: _consumerGroup, ...options } = viewing;
+  if ((await client().directory.names()).length > 1) await client().topicDescribe(topic, options);
 }
 
 interface Asked {

@@ -1,4 +1,5 @@
 /** `mq-raft message find|trace`: where a message is, and what has happened to it. */
+import { brokerGroupOption } from '../change/change.ts';
 import type { Command } from 'commander';
 import { parseSize } from '../../base/quantities.ts';
 import { GIB } from '../../base/sizes.ts';
@@ -76,6 +77,7 @@ function searching(command: Command, limit: number): Command {
     .option('--key <key>', 'match the keys only')
     .option('--time <range>', 'stored in FROM..TO, or since FROM: dates, or ages such as 2h')
     .option('--topic <topic>', 'look in this topic only')
+    .addOption(brokerGroupOption())
     .option('--limit <n>', 'maximum number of results', parseCount('--limit', 1, FOUND_MAX), limit);
 }
 

@@ -1,4 +1,7 @@
 /** `mq-raft message peek|tail|recall`. Reading a message does not consume it. */
+import { brokerGroupOption } from '../change/change.ts';
+import type { OnSilentGroup } from '../../client/every-group.ts';
+import { noteAbsence } from '../invocation/silent-groups.ts';
 import type { Command } from 'commander';
 import { parseTime } from '../../base/quantities.ts';
 import { QueueOffset } from '../../base/units.ts';
@@ -43,6 +46,7 @@ export function addMessageCommand(program: Command, run: Run): Command {
   message
     .command('peek')
     .description('print messages of a topic')
+    .addOption(brokerGroupOption())
     .argument('<topic>', 'an existing topic')
     .option(
       '--from <place>',
@@ -64,6 +68,7 @@ export function addMessageCommand(program: Command, run: Run): Command {
   message
     .command('tail')
     .description('print the latest messages of a topic, then follow new ones until Ctrl-C')
+    .addOption(brokerGroupOption())
     .argument('<topic>', 'an existing topic')
     .option(
       '--max <n>',
@@ -145,9 +150,9 @@ async function peek(
   if (typeof from === 'object' && 'offset' in from && queue === undefined) {
     throw usageError(`--from ${from.offset} is an offset and needs a queue`, 'give --queue too');
   }
-  const { queues } = await invocation.client().topicDescribe(topic, invocation.reading);
+  const { queues } = await invocation.client().topicDescribe(topic, { ...invocation.reading, ...invocation.viewing });
   const wanted = queues.filter(({ queueId }) => queue === undefined || queueId === queue);
-  if (wanted.length === 0) {
+  if (wanted.length === 0 && invocation.silentGroups.size === 0) {
     throw usageError(
       `Topic ${topic} has no queue ${queue}`,
       `its queues are 0 to ${queues.length - 1}`,
@@ -177,7 +182,7 @@ async function peek(
 
 function noteNone(invocation: Invocation, text: string): void {
   requireConfirmed(invocation, 'Cannot tell whether there is such a message');
-  invocation.note(text);
+  noteAbsence(invocation, text);
 }
 
 async function startOf(
@@ -255,10 +260,15 @@ async function* inOrder(
 async function tail(invocation: Invocation, topic: string, { max }: TailOptions): Promise<CliExit> {
   const { environment, signal } = invocation;
   const cursors = new Map<string, Cursor>();
+  const onSilentGroup: OnSilentGroup = (brokerGroup, error) => {
+    if (!invocation.silentGroups.has(brokerGroup)) invocation.note(`broker group ${brokerGroup} does not answer`);
+    invocation.viewing.onSilentGroup?.(brokerGroup, error);
+  };
+  const viewing = { ...invocation.viewing, onSilentGroup };
   let count = 0;
   try {
     for (let isFirst = true; ; isFirst = false) {
-      const { queues } = await invocation.client().topicDescribe(topic, { signal });
+      const { queues } = await invocation.client().topicDescribe(topic, viewing);
       const found: DeliveredMessage[] = [];
       for (const queue of queues) {
         const { minOffset, nextOffset } = queue;

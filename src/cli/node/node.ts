@@ -1,4 +1,6 @@
 /** `mq-raft node`: one node of the group. */
+import { forEachGroup } from '../invocation/each-group.ts';
+import { changeEachGroup } from '../change/change-each-group.ts';
 import type { Command } from 'commander';
 import type { AdminChange } from '../../protocol/admin/admin.ts';
 import type { MemberHealth } from '../../protocol/admin/admin-report.ts';
@@ -30,7 +32,7 @@ const status: Verb = {
       .argument('[node]', 'a node (default: all)')
       .addOption(brokerGroupOption())
       .action((name: string | undefined, _options, self: Command) =>
-        run(self, (invocation) => showNodes(invocation, name ?? null, () => true)),
+        forEachGroup(run)(self, (invocation) => showNodes(invocation, name ?? null, () => true)),
       ),
 };
 
@@ -50,7 +52,7 @@ Examples:
       .option('--status', 'show progress (the default)')
       .addOption(brokerGroupOption())
       .action((name: string | undefined, _options, self: Command) =>
-        run(self, (invocation) => showRepairs(invocation, name ?? null)),
+        forEachGroup(run)(self, (invocation) => showRepairs(invocation, name ?? null)),
       ),
 };
 
@@ -106,7 +108,9 @@ function changeVerb(name: NodeChange['kind'], description: string, help: string)
             (invocation) => {
               const change = { kind: name, nodeId: nodeIdOf(node) };
               const waitMs = name === 'snapshot' ? { waitMs: WAIT_COPY_MS } : {};
-              return runChange(invocation, change, options, { confirm: null, ...waitMs });
+              // Groups may use the same node ids, so what affects clients needs the group's name.
+              const runIt = name === 'snapshot' || name === 'scrub' ? changeEachGroup : runChange;
+              return runIt(invocation, change, options, { confirm: null, ...waitMs });
             },
             'change',
           ),

@@ -1,4 +1,5 @@
 /** Writes the machine folders of a new group, for `init --production` and `restore --cluster-dir`. */
+import { clusterNameOf } from '../../base/cluster-name.ts';
 import { join } from 'node:path';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { shellWord } from '../invocation/command-words.ts';
@@ -34,7 +35,7 @@ export function planGroup(
   checkDataDir(dataDir);
   const machines = machinesOf(brokers, nameServers);
   for (const { name, host } of machines) directory.checkName(name, host);
-  directory.checkContext(clusterId);
+  directory.checkContext(clusterNameOf(clusterId));
   return { clusterId, nameServers, machines };
 }
 
@@ -52,7 +53,7 @@ export function writeGroup(
   { clusterId, nameServers, machines }: NewGroup,
 ): readonly WrittenMachine[] {
   const written = machines.map((machine) => directory.write(machine));
-  directory.writeContext(clusterId, nameServers);
+  directory.writeContext(clusterNameOf(clusterId), nameServers);
   return written;
 }
 

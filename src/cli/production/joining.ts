@@ -1,4 +1,5 @@
 /** The folder of a node that `add` or `replace` brings into a production cluster. */
+import { clusterNameOf } from '../../base/cluster-name.ts';
 import type { Command } from 'commander';
 import type { JoinTicket } from '../../protocol/admin/admin.ts';
 import { usageError } from '../invocation/cli-error.ts';
@@ -46,7 +47,7 @@ export function joinerFolder(
   if (directory === null) return null;
   if (raftAddress !== '') directory.checkName(nodeId, machineHostOf(raftAddress));
   return (ticket) => {
-    const namesrv = nameServersOf(invocation, ticket.clusterId);
+    const namesrv = nameServersOf(invocation, clusterNameOf(ticket.clusterId));
     const origin = { join: ticket.joinAddresses, token: ticket.token };
     const host = machineHostOf(ticket.raftAddress);
     // A reinstalled machine needs its name server again.

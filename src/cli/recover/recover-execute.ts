@@ -1,4 +1,6 @@
 /** The `--execute` part of `mq-raft recover`. Once confirmed, an interrupted recovery can always be completed. */
+import { hasSuffix } from '../../base/cluster-name.ts';
+import { REJOIN_NOTE } from '../invocation/rejoin.ts';
 import { CorruptionError, FatalError } from '../../base/errors.ts';
 import { type DirectoryLock, DiskError } from '../../io/disk.ts';
 import { newestSuperblock } from '../../store/log/segments/superblock.ts';
@@ -126,6 +128,7 @@ async function carryOut(invocation: Invocation, task: AcceptTask): Promise<CliEx
   else print(`done: ${directory} is cluster ${newClusterId} from entry ${lastIndex} on\n`);
   note(`The report is ${report}. Now set cluster-id to ${newClusterId} in the configuration`);
   note('of this node and of new ones, start it, and add members: mq-raft member add');
+  if (hasSuffix(newClusterId)) note(REJOIN_NOTE);
   return CLI_EXIT.ok;
 }
 

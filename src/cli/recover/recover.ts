@@ -2,6 +2,7 @@
  * `mq-raft recover --accept-loss A-B`: checks offline whether unreadable entries are permanently lost, and continues
  * with a log that starts after them (ADR-9). A dry run by default.
  */
+import { chosenClusterId, REJOIN_OPTION } from '../invocation/rejoin.ts';
 import { type Command, Option } from 'commander';
 import { CorruptionError, FatalError } from '../../base/errors.ts';
 import { LogIndex, type NodeId } from '../../base/units.ts';
@@ -38,6 +39,7 @@ interface RecoverOptions {
   readonly lost?: readonly string[];
   readonly lostAt?: number;
   readonly newClusterId?: string;
+  readonly rejoin?: true;
   readonly addr?: string;
   readonly execute?: true;
   readonly confirm?: string;
@@ -74,6 +76,7 @@ export function addRecoverCommand(program: Command, run: Run): Command {
     .option('--lost <nodes>', 'members that never come back: n2,n3', (text) => text.split(','))
     .option('--lost-at <time>', 'when they were lost, as 2026-11-20T10:03:00Z', parseLostAt)
     .option('--new-cluster-id <id>', 'id of the recovered cluster (default: the old one with -r1)')
+    .option(...REJOIN_OPTION)
     .option(
       '--addr <host:port>',
       'address of the surviving node, if the log does not contain it',
@@ -182,7 +185,7 @@ async function planFor(
   { environment }: Invocation,
   logs: readonly DirectoryLog[],
   declaredLost: readonly NodeId[],
-  { acceptLoss: accepted, lostAt, newClusterId, addr }: RecoverOptions,
+  { acceptLoss: accepted, lostAt, newClusterId: asked, rejoin, addr }: RecoverOptions,
 ): Promise<LossPlan | string> {
   const { stores, clock } = environment;
   const directories = logs.map(({ survivor }) => survivor.directory);
@@ -191,7 +194,9 @@ async function planFor(
     return `no directory holds an intact snapshot at or after entry ${accepted.to}, and without one ${WHY}`;
   }
   const lostAtMs = lostAt ?? clock.wallMs();
-  const choices = { lostAtMs, newClusterId: newClusterId ?? null, raftAddress: addr ?? null };
+  const oldId = logs[0]?.survivor.clusterId ?? '';
+  const newClusterId = chosenClusterId(oldId, asked, rejoin === true, environment.newId);
+  const choices = { lostAtMs, newClusterId, raftAddress: addr ?? null };
   const verdict = planLoss({ logs, snapshot, accepted, declaredLost, choices });
   return verdict.kind === 'plan' ? verdict.plan : verdict.problems.join('\n');
 }

@@ -2,6 +2,8 @@
  * `mq-raft unsafe-recover`: continues a group that has lost its majority from one directory, offline. A dry run by
  * default; to execute it, the user types the group id and the number of messages at risk.
  */
+import { hasSuffix } from '../../base/cluster-name.ts';
+import { chosenClusterId, REJOIN_NOTE, REJOIN_OPTION } from '../invocation/rejoin.ts';
 import { type Command, Option } from 'commander';
 import { FatalError } from '../../base/errors.ts';
 import { DiskError } from '../../io/disk.ts';
@@ -30,6 +32,7 @@ import { recoveryJson, recoveryText, survivorJson, survivorsText } from './recov
 interface RecoverOptions {
   readonly lostAt?: number;
   readonly newClusterId?: string;
+  readonly rejoin?: true;
   readonly execute?: true;
   readonly confirm?: string;
 }
@@ -41,7 +44,8 @@ Without --execute nothing is changed.
 
 Never start the lost nodes again: together they are still a majority of the old
 group. The survivor gets a new cluster id, which keeps the two apart; set it in
-its configuration. Add new members under new ids.
+its configuration. Add new members under new ids. If the cluster has other broker
+groups, give --rejoin, or the survivor becomes a cluster of its own.
 
 Examples:
   mq-raft unsafe-recover /var/lib/mq-raft/n1
@@ -56,6 +60,7 @@ export function addUnsafeRecoverCommand(program: Command, run: Run): Command {
     .argument('<dir...>', 'directories of the surviving nodes, which must be stopped')
     .option('--lost-at <time>', 'when the others were lost, as 2026-11-20T10:03:00Z', parseLostAt)
     .option('--new-cluster-id <id>', 'id of the recovered cluster (default: the old one with -r1)')
+    .option(...REJOIN_OPTION)
     .addOption(new Option('--dry-run', 'print the plan only (the default)').conflicts('execute'))
     .option('--execute', 'carry out the plan')
     .option('--confirm <words>', 'confirmation text: the group id and the message count')
@@ -85,7 +90,10 @@ async function recover(
     signal: invocation.signal,
   }));
   const lostAtMs = options.lostAt ?? invocation.environment.clock.wallMs();
-  const choices = { lostAtMs, newClusterId: options.newClusterId ?? null };
+  const oldId = survivors[0]?.clusterId ?? '';
+  const { newId } = invocation.environment;
+  const newClusterId = chosenClusterId(oldId, options.newClusterId, options.rejoin === true, newId);
+  const choices = { lostAtMs, newClusterId };
   const verdict = planRecovery(survivors, disagreements, choices);
   if (verdict.kind === 'refused') throw refusal(invocation, verdict.ranking, verdict.problems);
   show(invocation, verdict.plan, options);
@@ -202,6 +210,7 @@ async function execute(invocation: Invocation, task: RecoveryTask): Promise<CliE
       `The report is ${report}. Now set cluster-id to ${newClusterId} in the configuration of this node ` +
         'and of new ones, start it, and add members: mq-raft member add',
     );
+    if (hasSuffix(newClusterId)) note(REJOIN_NOTE);
     return CLI_EXIT.ok;
   } catch (error) {
     throw asTrouble(error, directory);

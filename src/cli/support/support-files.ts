@@ -1,5 +1,8 @@
 /** Collects the files of a support bundle. A part that fails is recorded as missing and does not stop the others. */
 
+import { mapBounded } from '../../base/map-bounded.ts';
+import { GROUPS_AT_ONCE_MAX } from '../../client/limits.ts';
+import { NO_NODE_REGISTERED } from '../../client/every-node.ts';
 import { crc32 } from 'node:zlib';
 import { clusterStatus, type GroupStatus, type MemberStatus } from '../../client/cluster-status.ts';
 import { NoNodesKnown } from '../../client/node-directory.ts';
@@ -49,26 +52,25 @@ export async function collect(invocation: Invocation, runCli: RunCli): Promise<C
     orMissing('cluster'),
   );
   if (status === null) return collected;
-  await Promise.all(
-    status.groups.flatMap(({ group, nodes }) =>
+  await mapBounded(status.groups, GROUPS_AT_ONCE_MAX, ({ group, nodes }) => {
+    if (nodes.length === 0) collected.missing.push({ name: safeName(group), why: NO_NODE_REGISTERED });
+    return Promise.all(
       nodes.map(async (node) => {
         const folder = `${safeName(group)}/${safeName(node.nodeId)}`;
         const files = await nodeFiles(invocation, node).catch(orMissing(folder));
         for (const { name, text } of files ?? [])
           collected.files.push({ name: `${folder}/${safeName(name)}`, text });
       }),
-    ),
-  );
-  await Promise.all(
-    commandsFor(status.groups).map(async ({ name, args }) => {
+    );
+  });
+  await mapBounded(commandsFor(status.groups), GROUPS_AT_ONCE_MAX, async ({ name, args }) => {
       const [stdout, stderr] = [new Capture(), new Capture()];
       const exit = await runCli(args, { ...invocation.environment, stdout, stderr });
       if (exit === CLI_EXIT.ok || stdout.text !== '')
         collected.files.push({ name, text: stdout.text });
       else
         collected.missing.push({ name, why: stderr.text.replace(/^[\s\S]*?error: /, '').trim() });
-    }),
-  );
+    });
   invocation.signal.throwIfAborted();
   for (const list of [collected.files, collected.missing])
     list.sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -78,7 +80,7 @@ export async function collect(invocation: Invocation, runCli: RunCli): Promise<C
 function commandsFor(groups: readonly GroupStatus[]) {
   return [
     ...Object.entries(CLUSTER_COMMANDS).map(([name, words]) => ({ name, args: words.split(' ') })),
-    ...groups.flatMap(({ group }) =>
+    ...groups.filter(({ nodes }) => nodes.length > 0).flatMap(({ group }) =>
       Object.entries(BROKER_GROUP_COMMANDS).map(([name, words]) => ({
         name: `${safeName(group)}/${name}`,
         args: [...words.split(' '), ...(groups.length > 1 ? [`--group=${group}`] : [])],

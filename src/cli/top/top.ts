@@ -1,4 +1,5 @@
 /** `mq-raft top`: nodes, traffic and lag, live. */
+import { brokerGroupOption } from '../change/change.ts';
 import { type Command, Option } from 'commander';
 import { NoNodesKnown } from '../../client/node-directory.ts';
 import { delay } from '../../io/pause.ts';
@@ -50,6 +51,7 @@ export function addTopCommand(program: Command, run: Run): Command {
     .option('--once', 'measure for one interval, print, and exit')
     .option(...MATCH_OPTION)
     .addOption(new Option('--sort <order>', 'order of the groups').choices(SORTS).default('lag'))
+    .addOption(brokerGroupOption())
     .addHelpText('after', HELP)
     .action((options: TopOptions, command: Command) =>
       run(command, (invocation) => top(invocation, options)),
@@ -65,7 +67,7 @@ function parseInterval(text: string): number {
 async function top(invocation: Invocation, options: TopOptions): Promise<CliExit> {
   const { environment, output, paint, print, signal } = invocation;
   const { clock, keyboard, stdout, variables } = environment;
-  const first = await takeSample(invocation.client(), signal);
+  const first = await takeSample(invocation.client(), signal, invocation.brokerGroup.brokerGroup);
   const canDraw = keyboard !== null && stdout.isTty && variables['TERM'] !== 'dumb';
   if (canDraw && output === 'table' && options.once !== true)
     return watch(invocation, { ...options, keyboard }, first);
@@ -98,7 +100,7 @@ async function* frames(
     try {
       await delay(invocation.environment.clock, interval, signal);
       signal.throwIfAborted();
-      const now = await takeSample(invocation.client(), signal);
+      const now = await takeSample(invocation.client(), signal, invocation.brokerGroup.brokerGroup);
       yield frameOf(before, now);
       before = now;
     } catch (error) {

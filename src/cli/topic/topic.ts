@@ -1,5 +1,6 @@
 /** `mq-raft topic create|set|list|describe|delete|purge`. */
 
+import { brokerGroupOption } from '../change/change.ts';
 import { type Command, Option } from 'commander';
 import { ambiguityOf, parseDuration } from '../../base/quantities.ts';
 import { BrokerError, type TopicDescription } from '../../protocol/broker-api.ts';
@@ -56,11 +57,13 @@ export function addTopicCommand(program: Command, run: Run): Command {
   topic
     .command('list')
     .description('list all topics')
+    .addOption(brokerGroupOption())
     .addHelpText('after', '\nExamples:\n  mq-raft topic list')
     .action((_options, command: Command) => run(command, listTopics));
   topic
     .command('describe')
     .description('show the queues of a topic')
+    .addOption(brokerGroupOption())
     .argument('<name>', 'name of the topic')
     .addHelpText('after', '\nExamples:\n  mq-raft topic describe orders')
     .action((name: string, _options, command: Command) =>
@@ -194,7 +197,7 @@ async function previewCreation(
     ...settings,
     isDryRun: true,
   } as const;
-  const groups = await client().directory.groups();
+  const groups = await client().directory.wholeCluster();
   const steps: string[] = [];
   for (const { group } of groups) {
     const subject = `topic ${name}${groups.length > 1 ? ` in ${group}` : ''}`;

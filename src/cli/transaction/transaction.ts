@@ -1,5 +1,6 @@
 /** `mq-raft transaction list|show|commit|rollback`: messages whose producers have not decided about them. */
 
+import { brokerGroupOption } from '../change/change.ts';
 import type { Command } from 'commander';
 import type { Decision, OpenTransaction } from '../../protocol/broker-api.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
@@ -39,6 +40,7 @@ export function addTransactionCommand(program: Command, run: Run): Command {
   transaction
     .command('list')
     .description('list undecided transactions, parked ones first')
+    .addOption(brokerGroupOption())
     .option('--topic <topic>', 'only this topic')
     .option('--parked', 'only parked ones, whose producers are no longer asked')
     .option(

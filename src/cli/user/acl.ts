@@ -1,4 +1,6 @@
 /** `mq-raft acl allow|deny|delete|list|explain|report`: what users may do. */
+import { noteAbsence } from '../invocation/silent-groups.ts';
+import { nodeLabel } from '../../client/every-node.ts';
 import type { Command } from 'commander';
 import { accessReports } from '../../client/access-reports.ts';
 import { ACTIONS, type Action, type ResourceKind } from '../../protocol/security/access.ts';
@@ -221,12 +223,12 @@ async function takeRule(
 }
 
 async function showRules(invocation: Invocation, name?: string): Promise<CliExit> {
-  const { client, note, output, print, signal } = invocation;
-  const all = await client().users({ signal });
+  const { client, output, print, viewing } = invocation;
+  const all = await client().users(viewing);
   const users = name === undefined ? all : all.filter(({ user }) => user === name);
   if (output === 'json') print(jsonLine({ kind: 'userList', users: users.map(userFields) }));
   else if (users.length > 0) print(`${users.flatMap(userLines).join('\n')}\n`);
-  else note(name === undefined ? 'there are no users' : `there is no user ${name}`);
+  else noteAbsence(invocation, name === undefined ? 'there are no users' : `there is no user ${name}`);
   return name !== undefined && users.length === 0 ? CLI_EXIT.notFound : CLI_EXIT.ok;
 }
 
@@ -257,7 +259,8 @@ async function showReport({ client, note, output, print, signal }: Invocation): 
     .sort((a, b) => b.lastAtMs - a.lastAtMs);
   if (output === 'json') for (const each of refusals) print(refusalJson(each));
   else if (refusals.length > 0) print(refusalsText(refusals));
-  for (const { node, mode, why } of reports) {
+  for (const report of reports) {
+    const [node, { mode, why }] = [nodeLabel(report), report];
     note(mode === null ? `${node} did not answer: ${why}` : `${node}: access-mode ${mode}`);
   }
   return reports.every(({ mode }) => mode !== null) ? CLI_EXIT.ok : CLI_EXIT.unhealthy;

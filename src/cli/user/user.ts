@@ -1,5 +1,6 @@
 /** `mq-raft user add|set|rotate|token|list|delete`: who may use the cluster. */
 
+import { nodeLabel } from '../../client/every-node.ts';
 import type { Command } from 'commander';
 import { encodingOf } from '../../base/text-encoding.ts';
 import { accessReports } from '../../client/access-reports.ts';
@@ -285,8 +286,8 @@ async function readSecret({ environment, note }: Invocation, path: string): Prom
 }
 
 async function showList(invocation: Invocation): Promise<CliExit> {
-  const { client, output, paint, print, note, signal } = invocation;
-  const users = await client().users({ signal });
+  const { client, output, paint, print, note, viewing } = invocation;
+  const users = await client().users(viewing);
   const hasOld = users.some(({ oldSecretUntilMs }) => oldSecretUntilMs !== undefined);
   const uses = hasOld ? await oldSecretUses(invocation) : [];
   if (output === 'json') {
@@ -306,7 +307,8 @@ async function oldSecretUses({
   signal,
 }: Invocation): Promise<readonly NodeOldSecretUse[]> {
   const reports = await accessReports(client(), signal);
-  for (const { node, mode, why } of reports) {
+  for (const report of reports) {
+    const [node, { mode, why }] = [nodeLabel(report), report];
     if (mode === null)
       note(`${node} did not answer, so uses of old secrets there are missing: ${why}`);
   }

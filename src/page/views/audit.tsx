@@ -1,4 +1,5 @@
 /** The newest changes and refusals, from the audit trails of all nodes. */
+import type { NodeName } from '../../client/every-node.ts';
 import type { VNode } from 'preact';
 import type { ClusterAudit } from '../../client/cluster-audit.ts';
 import { useAnswer } from '../ask.ts';
@@ -51,9 +52,9 @@ function Records({ hasOlder, problems, records }: ClusterAudit): VNode {
   const { audit } = useWords();
   return (
     <>
-      {problems.map(({ node, why }) => (
-        <p class="notice warn" key={node}>
-          {audit.incomplete(node)} <Foreign text={why} />
+      {problems.map((problem) => (
+        <p class="notice warn" key={labelOf(problem)}>
+          {audit.incomplete(labelOf(problem))} <Foreign text={problem.why} />
         </p>
       ))}
       {records.length === 0 ? (
@@ -61,7 +62,7 @@ function Records({ hasOlder, problems, records }: ClusterAudit): VNode {
       ) : (
         <ol class="card audit">
           {records.map((record) => (
-            <Entry key={record.node + record.hash} {...record} />
+            <Entry key={labelOf(record) + record.hash} {...record} />
           ))}
         </ol>
       )}
@@ -74,16 +75,20 @@ function Records({ hasOlder, problems, records }: ClusterAudit): VNode {
   );
 }
 
+function labelOf({ brokerGroup, node }: NodeName): string {
+  return brokerGroup === undefined ? node : `${brokerGroup}/${node}`;
+}
+
 function Entry(record: ClusterAudit['records'][number]): VNode {
   const { audit } = useWords();
-  const { about, at, from, kind, node, number, request, sentence, user } = record;
+  const { about, at, from, kind, number, request, sentence, user } = record;
   const isDone = kind === 'operated' && sentence === 'done';
   return (
     <li>
       <div>
         <Time atMs={Date.parse(at)} />
         <span class="detail">
-          {node} #{number}
+          {labelOf(record)} #{number}
         </span>
       </div>
       <div>

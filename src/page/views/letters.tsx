@@ -74,7 +74,7 @@ export function LettersOf({ place }: { readonly place: Place }): VNode {
       <h1 tabIndex={-1}>
         <Foreign text={consumerGroup} />
       </h1>
-      <Answered live={live}>
+      <Answered live={live} silent={live.answer?.silent ?? []}>
         {(page) => <Page key={page.brokerGroup} group={consumerGroup} page={page} place={place} />}
       </Answered>
     </>
@@ -90,11 +90,11 @@ interface PageProps {
 function Page({ group: consumerGroup, page, place }: PageProps): VNode {
   const { letters: words } = useWords();
   const { mayChange } = useAct();
-  const [chosen, setChosen] = useState<ReadonlySet<number>>(new Set());
+  const [chosen, setChosen] = useState<ReadonlySet<string>>(new Set());
   const { before, brokerGroup, brokerGroups, letters } = page;
-  const toggle = (offset: number): void => {
+  const toggle = (key: string): void => {
     const next = new Set(chosen);
-    if (!next.delete(offset)) next.add(offset);
+    if (!next.delete(key)) next.add(key);
     setChosen(next);
   };
   return (
@@ -111,10 +111,10 @@ function Page({ group: consumerGroup, page, place }: PageProps): VNode {
         <div class="card entries">
           {letters.map((letter) => (
             <Letter
-              key={letter.letterOffset}
-              isChosen={chosen.has(letter.letterOffset)}
+              key={keyOf(letter)}
+              isChosen={chosen.has(keyOf(letter))}
               letter={letter}
-              onToggle={mayChange ? () => toggle(letter.letterOffset) : null}
+              onToggle={mayChange ? () => toggle(keyOf(letter)) : null}
             />
           ))}
         </div>
@@ -128,6 +128,18 @@ function Page({ group: consumerGroup, page, place }: PageProps): VNode {
   );
 }
 
+function keyOf({ brokerGroup, letterOffset }: LetterView): string {
+  return `${brokerGroup}:${letterOffset}`;
+}
+
+function offsetsByGroup(keys: ReadonlySet<string>): ReadonlyMap<string, number[]> {
+  const byGroup = new Map<string, number[]>();
+  for (const [brokerGroup = '', offset] of [...keys].map((key) => key.split(':'))) {
+    byGroup.set(brokerGroup, [...(byGroup.get(brokerGroup) ?? []), Number(offset)].sort((a, b) => a - b));
+  }
+  return byGroup;
+}
+
 /** Keeps the run id until an answer arrives, so that a retry replays nothing twice. */
 function Replay({
   chosen,
@@ -135,10 +147,10 @@ function Replay({
   onChoose,
   page,
 }: {
-  readonly chosen: ReadonlySet<number>;
+  readonly chosen: ReadonlySet<string>;
   readonly group: string;
   readonly page: LetterPage;
-  readonly onChoose: (chosen: ReadonlySet<number>) => void;
+  readonly onChoose: (chosen: ReadonlySet<string>) => void;
 }): VNode {
   const { letters: words } = useWords();
   const act = useAct();
@@ -146,11 +158,13 @@ function Replay({
   const [outcomes, setOutcomes] = useState<readonly ReplayOutcome[] | null>(null);
   const open = page.letters.filter(({ replayedAtMs }) => replayedAtMs === null);
   const replay = async (run: string): Promise<void> => {
-    const offsets = [...chosen].sort((a, b) => a - b);
-    const order = { group: consumerGroup, brokerGroup: page.brokerGroup, offsets, runId: run };
-    const answer = await act.make('replay', order);
-    if (answer === null) return;
-    setOutcomes(answer.outcomes);
+    const all: ReplayOutcome[] = [];
+    for (const [brokerGroup, offsets] of offsetsByGroup(chosen)) {
+      const answer = await act.make('replay', { group: consumerGroup, brokerGroup, offsets, runId: run });
+      if (answer === null) return;
+      all.push(...answer.outcomes);
+    }
+    setOutcomes(all);
     onChoose(new Set());
     setRunId(null);
   };
@@ -161,7 +175,7 @@ function Replay({
         <button
           type="button"
           disabled={open.length === 0}
-          onClick={() => onChoose(new Set(open.map(({ letterOffset }) => letterOffset)))}
+          onClick={() => onChoose(new Set(open.map(keyOf)))}
         >
           {words.selectAll}
         </button>
@@ -189,7 +203,7 @@ function Replay({
   );
 }
 
-/** Chooses the broker group; dead letters are numbered within each. */
+/** Narrows the list to one broker group. */
 function GroupChoice({
   chosen,
   groups: brokerGroups,
@@ -210,6 +224,7 @@ function GroupChoice({
             stayWith(place, { brokerGroup: event.currentTarget.value, before: '' })
           }
         >
+          <option value="">{topics.allBrokerGroups}</option>
           {brokerGroups.map((name) => (
             <option key={name}>{name}</option>
           ))}

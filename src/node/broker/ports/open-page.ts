@@ -65,14 +65,7 @@ export function openPage(options: BrokerOptions, tools: PageTools): OpenPage {
     token: randomBytes(TOKEN_BYTES).toString('base64url'),
     hostNames: Object.values(addresses).flatMap((address) => parseHostPort(address)?.host ?? []),
     status: () => nodes.status(),
-    audit: async (query) => {
-      const { groups } = await nodes.status();
-      return clusterAudit(
-        tools.client,
-        groups.flatMap((group) => group.nodes),
-        query,
-      );
-    },
+    audit: async (query) => clusterAudit(tools.client, (await nodes.status()).groups, query),
     administer: async (group, request, asked) => {
       if (group !== groupId) return nodes.administer(group, request, asked);
       const { change = NO_OPTIONS, stale = false, timeoutMs: remainingMs } = asked;
@@ -106,9 +99,10 @@ class OtherNodes {
 
   async status(): Promise<ClusterStatus> {
     const found = await this.#statusByNames();
-    if (found.groups.some(({ group }) => group === this.#groupId)) return found;
+    const others = found.groups.filter(({ group }) => group !== this.#groupId);
+    if (found.groups.some(({ group, nodes }) => group === this.#groupId && nodes.length > 0)) return found;
     const own = await clusterStatus(this.#alone);
-    return { groups: [...own.groups, ...found.groups], nameServers: found.nameServers };
+    return { groups: [...own.groups, ...others], nameServers: found.nameServers };
   }
 
   async #statusByNames(): Promise<ClusterStatus> {

@@ -6,6 +6,7 @@
  * Otherwise it starts after the last file, and all messages are given up. Either way the state comes from a
  * snapshot at or after the loss, so all effects of the lost entries other than their messages are kept.
  */
+import { CLUSTER_ID, CLUSTER_ID_RULE } from '../../../base/cluster-name.ts';
 import { LogIndex, type NodeId, Term } from '../../../base/units.ts';
 import { CHAIN_SEED } from '../../../protocol/log/entry-codec.ts';
 import type { SnapshotDesc } from '../../../raft/entry.ts';
@@ -134,11 +135,10 @@ export function planLoss(evidence: LossEvidence): LossPlanVerdict {
 }
 
 /** The same pattern as in restore-plan.ts. */
-const CLUSTER_ID = /^[A-Za-z0-9_-]{1,64}$/;
 
 function nameProblems(newClusterId: string, oldClusterId: string): string[] {
   if (!CLUSTER_ID.test(newClusterId)) {
-    return [`'${newClusterId}' is no cluster id: 1 to 64 of A-Z a-z 0-9 _ -`];
+    return [`'${newClusterId}' is no cluster id: ${CLUSTER_ID_RULE}`];
   }
   if (newClusterId !== oldClusterId) return [];
   return ['the new cluster id is the old one: the others could join again'];

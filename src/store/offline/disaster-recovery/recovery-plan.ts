@@ -7,6 +7,7 @@
  * clocks agree. The bound is therefore what the group would have accepted in that time at its last rate. It is an
  * estimate: at k times the rate, the loss is k times as large.
  */
+import { CLUSTER_ID, CLUSTER_ID_RULE, clusterNameOf } from '../../../base/cluster-name.ts';
 import { LogIndex, type NodeId, Term } from '../../../base/units.ts';
 import { isJoint, type Membership } from '../../../raft/membership.ts';
 import type { Survivor } from './survivor.ts';
@@ -92,6 +93,7 @@ export function planRecovery(
     ...disagreementTexts(disagreements),
     ...behindProof(winner, ranking),
     ...needless(members, ranking),
+    ...(CLUSTER_ID.test(newClusterId) ? [] : [`'${newClusterId}' is no cluster id: ${CLUSTER_ID_RULE}`]),
     ...(newClusterId === winner.clusterId
       ? ['the new cluster id is the old one: the lost could join again']
       : []),
@@ -230,7 +232,8 @@ const NAME_LENGTH_MAX = 64;
 
 /** `payments`, `payments-r1`, `payments-r2`: the id shows that a recovery took place. */
 export function nextClusterId(clusterId: string): string {
-  const [, stem = clusterId, number = '0'] = /^(.*)-r(\d{1,6})$/.exec(clusterId) ?? [];
+  const name = clusterNameOf(clusterId);
+  const [, stem = name, number = '0'] = /^(.*)-r(\d{1,6})$/.exec(name) ?? [];
   const ending = `-r${Number(number) + 1}`;
   return `${stem.slice(0, NAME_LENGTH_MAX - ending.length)}${ending}`;
 }

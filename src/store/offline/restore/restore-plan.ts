@@ -7,6 +7,7 @@
  * their old stores.
  */
 
+import { CLUSTER_ID, CLUSTER_ID_RULE, clusterNameOf } from '../../../base/cluster-name.ts';
 import { createHash } from 'node:crypto';
 import { NodeId, Term } from '../../../base/units.ts';
 import { PAUSES, type Pause } from '../../../protocol/admin/pause.ts';
@@ -83,6 +84,11 @@ export function planRestore(manifest: Manifest, choices: RestoreChoices): Restor
   return { kind: 'plan', plan: { manifest, clusterId, term, membership, paused, members, made } };
 }
 
+/** Whether the group takes the place of the backed-up one in its cluster. */
+export function rejoins({ clusterId, manifest }: RestorePlan): boolean {
+  return clusterNameOf(clusterId) === clusterNameOf(manifest.identity.clusterId);
+}
+
 /** Ids that were members of the old cluster, ever. */
 export function usedIds({ membership }: Pick<Manifest, 'membership'>): readonly NodeId[] {
   const { members, removed } = membership.membership;
@@ -92,8 +98,8 @@ export function usedIds({ membership }: Pick<Manifest, 'membership'>): readonly 
 function problemsOf(manifest: Manifest, { clusterId, members, only }: RestoreChoices): string[] {
   const problems: string[] = [];
   const old = manifest.identity.clusterId;
-  if (!WORD.test(clusterId))
-    problems.push(`'${clusterId}' is no cluster id: 1 to 64 of A-Z a-z 0-9 _ -`);
+  if (!CLUSTER_ID.test(clusterId))
+    problems.push(`'${clusterId}' is no cluster id: ${CLUSTER_ID_RULE}`);
   if (clusterId === old) {
     problems.push(
       `${old} is the cluster that was backed up: its members would take part in the new one`,

@@ -1,5 +1,6 @@
 /** Message queries of the page: search, browsing, dead letters and waiting messages. None of them consumes anything. */
 
+import { partsOf } from '../../../../client/every-group.ts';
 import { QueueOffset } from '../../../../base/units.ts';
 import { readTrace } from '../../../../client/read-trace.ts';
 import type {
@@ -18,7 +19,7 @@ import {
   type MessageContents,
 } from '../../../common/broker-api.ts';
 import { API_LIMITS } from '../limits.ts';
-import type { PageSources, Rows } from './page-sources.ts';
+import type { PageSources, Rows, SilentGroup } from './page-sources.ts';
 import type { QuestionHandlers } from './visitors.ts';
 
 type Kind = 'find' | 'trace' | 'browse' | 'letters' | 'waiting';
@@ -64,10 +65,11 @@ export function messageQuestions(
       );
     },
     browse: ({ atMs, topic }) => browse(sources, String(topic), numberOf(atMs)),
-    letters: ({ group: consumerGroup, ...asks }) => {
-      const [only = ''] = cluster.groups;
-      const brokerGroup = asks.brokerGroup ?? only;
-      return letters(sources, String(consumerGroup), brokerGroup, numberOf(asks.before));
+    letters: ({ group, brokerGroup = '', before = '' }) => {
+      const [only = '', ...others] = cluster.groups;
+      const named = brokerGroup === '' && others.length === 0 ? only : brokerGroup;
+      if (named === '') return lettersOfAll(sources, String(group), before);
+      return letters(sources, String(group), named, before === '' ? null : numberOf(before));
     },
     waiting: async () => {
       const asked = { topic: '', id: '', onlyParked: false, countMax: transactionsMax };
@@ -177,7 +179,7 @@ async function letters(
   for (let at = from; at < to; ) {
     const page = await ask(at, to - at);
     for (const letter of page.letters.filter(({ letterOffset }) => letterOffset < to)) {
-      found.push(await letterView(sources, letter));
+      found.push({ brokerGroup, ...(await letterView(sources, letter)) });
     }
     at = page.next < page.end ? page.next : to;
   }
@@ -186,10 +188,38 @@ async function letters(
     brokerGroups: cluster.groups,
     letters: found.toReversed(),
     before: from === 0 || found.length === 0 ? null : from,
+    silent: [],
   };
 }
 
-async function letterView(sources: PageSources, letter: DeadLetter): Promise<LetterView> {
+/** The newest of all broker groups. @param cursor as `broker-a:12,broker-b:0` */
+async function lettersOfAll(sources: PageSources, consumerGroup: string, cursor: string): Promise<LetterPage> {
+  const { groups: brokerGroups } = sources.cluster;
+  const befores = new Map(cursor.split(',').map((part) => [part.split(':')[0], part.split(':')[1]]));
+  const silent: SilentGroup[] = [];
+  const pages = await partsOf(
+    brokerGroups,
+    (name) => letters(sources, consumerGroup, name, numberOf(befores.get(name))),
+    (group, { message }) => silent.push({ group, why: message }),
+  );
+  const newestFirst = (all: readonly LetterView[]) => all.toSorted((a, b) => b.diedAtMs - a.diedAtMs);
+  const newest = newestFirst(pages.flatMap((page) => page.letters)).slice(0, lettersMax);
+  const parts = pages.map(({ brokerGroup, letters: own, before }) => {
+    const count = newest.filter((letter) => letter.brokerGroup === brokerGroup).length;
+    const next = own[count];
+    return { brokerGroup, shown: own.slice(0, count), before: next === undefined ? (before ?? 0) : next.letterOffset + 1 };
+  });
+  const hasMore = parts.some(({ before }) => before !== 0);
+  return {
+    brokerGroup: '',
+    brokerGroups,
+    letters: newestFirst(parts.flatMap(({ shown }) => shown)),
+    before: hasMore ? parts.map(({ brokerGroup, before }) => `${brokerGroup}:${before}`).join(',') : null,
+    silent,
+  };
+}
+
+async function letterView(sources: PageSources, letter: DeadLetter) {
   const { death, diedAtMs, keys, letterOffset, messageId, replayedAtMs, tag, topic } = letter;
   const facts = { death, diedAtMs, keys, letterOffset, messageId, replayedAtMs, tag, topic };
   return { ...facts, body: await bodyView(sources, letter) };

@@ -1,4 +1,6 @@
 /** The overview page: replication health, nodes, and the consumer groups with the largest lag. */
+import { mapBounded } from '../../../../base/map-bounded.ts';
+import { GROUPS_AT_ONCE_MAX } from '../../../../client/limits.ts';
 import type { GroupStatus, MemberStatus } from '../../../../client/cluster-status.ts';
 import { failuresSurvived, majority } from '../../../../client/failures-survived.ts';
 import { lagOf, leaderOf, shownState } from '../../../../client/node-state.ts';
@@ -25,10 +27,9 @@ export interface Lists {
 
 export async function overview(sources: PageSources, lists: Lists): Promise<Overview> {
   const status = await sources.status();
-  const views = status.groups.map(async (brokerGroup) => {
+  const brokerGroups = await mapBounded(status.groups, GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
     return groupView(brokerGroup, await membersOf(sources, brokerGroup));
   });
-  const brokerGroups = await Promise.all(views);
   // Without a leader anywhere, lists would wait for one.
   const hasLeader = brokerGroups.some(({ leader }) => leader !== null);
   const parkedCount = status.groups
@@ -65,8 +66,9 @@ function sum<Row>(rows: readonly Row[], of: (row: Row) => number): number {
 /** null: the broker group did not answer. */
 async function membersOf(
   sources: PageSources,
-  { group: brokerGroup, leader }: GroupStatus,
+  { group: brokerGroup, leader, nodes }: GroupStatus,
 ): Promise<MembersReport | null> {
+  if (nodes.length === 0) return null;
   try {
     return (await askAdmin(sources, brokerGroup, { kind: 'members' }, leader === null)).report;
   } catch (error) {

@@ -1,0 +1,49 @@
+/** A backup of several broker groups: an ordinary backup for each in a directory of its name, and a list of them. */
+import { CorruptionError } from '../../base/errors.ts';
+import { NODE_ID } from '../../base/units.ts';
+import type { Disk } from '../../io/disk.ts';
+
+export const CLUSTER_FILE = 'CLUSTER.json';
+const SIZE_BYTES_MAX = 1_000_000;
+
+/** null: the directory is no backup of a cluster. @throws CorruptionError */
+export async function groupsOfBackup(
+  disk: Pick<Disk, 'sizeOf' | 'read'>,
+  directory: string,
+): Promise<readonly string[] | null> {
+  const path = `${directory}/${CLUSTER_FILE}`;
+  const sizeBytes = await disk.sizeOf(path);
+  if (sizeBytes === null) return null;
+  const bytes = await disk.read(path, 0, Math.min(sizeBytes, SIZE_BYTES_MAX));
+  const names = namesIn(new TextDecoder().decode(bytes));
+  if (Array.isArray(names) && names.length > 0 && names.every(isGroupName)) return names;
+  throw new CorruptionError(`${CLUSTER_FILE} is no list of broker groups`);
+}
+
+function namesIn(text: string): unknown {
+  try {
+    return JSON.parse(text)?.brokerGroups;
+  } catch (error) {
+    if (!(error instanceof SyntaxError)) throw error;
+    return null;
+  }
+}
+
+/** The names become paths. */
+function isGroupName(name: unknown): name is string {
+  return typeof name === 'string' && NODE_ID.test(name);
+}
+
+/** Written first, so that a backup without some group is known to be incomplete. @throws CorruptionError */
+export async function beginClusterBackup(
+  disk: Pick<Disk, 'makeDirectory' | 'writeFile'>,
+  directory: string,
+  brokerGroups: readonly string[],
+): Promise<void> {
+  if (!brokerGroups.every(isGroupName)) {
+    throw new CorruptionError('A name server lists a broker group with an invalid name');
+  }
+  await disk.makeDirectory(directory);
+  const text = `${JSON.stringify({ brokerGroups }, null, 2)}\n`;
+  await disk.writeFile(`${directory}/${CLUSTER_FILE}`, new TextEncoder().encode(text));
+}
