@@ -58,7 +58,9 @@ async function runCommand(
   work: Parameters<Run>[1],
   effect: Effect,
 ): Promise<number> {
-  const { invocation, close } = openInvocation(command, environment, () => doingOf(command, environment, effect));
+  const { invocation, close } = openInvocation(command, environment, () =>
+    doingOf(command, environment, effect),
+  );
   try {
     const exit = await work(invocation);
     requireAllGroups(invocation);

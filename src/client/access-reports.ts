@@ -1,9 +1,9 @@
 /** Collects refusals and uses of old secrets. Each node knows only its own. */
 
-import { askEveryNode, type NodeName } from './every-node.ts';
 import type { AccessMode, AccessRefusal } from '../protocol/broker-api.ts';
 import { BrokerError } from '../protocol/broker-error.ts';
 import type { OldSecretUse } from '../protocol/requests/access.ts';
+import { askEveryNode, type NodeName } from './every-node.ts';
 import type { MqClient } from './mq-client.ts';
 
 export interface NodeAccessReport extends NodeName {

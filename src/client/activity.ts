@@ -1,6 +1,7 @@
 /** Lag and members of consumer groups, added up over the broker groups of a cluster. */
-import { chosenGroups } from './admin-client.ts';
+
 import type { GroupActivity, GroupMember, QueueHead } from '../protocol/requests/activity.ts';
+import { chosenGroups } from './admin-client.ts';
 import { type Located, partsOf } from './every-group.ts';
 import type { CallOptions, MqClient } from './mq-client.ts';
 
@@ -41,7 +42,8 @@ async function fromEveryGroup<Part>(
   ask: (brokerGroup: string, isOnly: boolean) => Promise<Part>,
 ): Promise<readonly Part[]> {
   const names = (await chosenGroups(client.directory, brokerGroup)).map(({ group }) => group);
-  if (names.length < 2) return Promise.all(names.map((name) => ask(name, brokerGroup === undefined)));
+  if (names.length < 2)
+    return Promise.all(names.map((name) => ask(name, brokerGroup === undefined)));
   return partsOf(names, (name) => ask(name, false), onSilentGroup);
 }
 

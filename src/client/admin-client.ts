@@ -70,7 +70,10 @@ export class GroupUnclear extends Error {
 }
 
 /** @param asked null: the only one @throws GroupUnclear, NoNodesKnown */
-export async function chosenGroup(directory: NodeDirectory, asked: string | null): Promise<KnownGroup> {
+export async function chosenGroup(
+  directory: NodeDirectory,
+  asked: string | null,
+): Promise<KnownGroup> {
   const names = await directory.names();
   const [first = ''] = names;
   // Nodes that were given by address have no name.
@@ -79,13 +82,17 @@ export async function chosenGroup(directory: NodeDirectory, asked: string | null
   try {
     return await directory.groupNamed(asked);
   } catch (error) {
-    if (error instanceof NoNodesKnown && !names.includes(asked)) throw new GroupUnclear(asked, names);
+    if (error instanceof NoNodesKnown && !names.includes(asked))
+      throw new GroupUnclear(asked, names);
     throw error;
   }
 }
 
 /** The named group, or else the whole cluster. @throws GroupUnclear, NoNodesKnown */
-export async function chosenGroups(directory: NodeDirectory, asked?: string): Promise<readonly KnownGroup[]> {
+export async function chosenGroups(
+  directory: NodeDirectory,
+  asked?: string,
+): Promise<readonly KnownGroup[]> {
   return asked === undefined ? directory.wholeCluster() : [await chosenGroup(directory, asked)];
 }
 

@@ -1,8 +1,8 @@
 /** The newest audit records of a whole cluster. Each node keeps its own trail, so all of them are asked. */
 import { BrokerError } from '../protocol/broker-error.ts';
 import { AUDIT_RECORDS_MAX, type AuditEntry, type AuditQuery } from '../protocol/requests/audit.ts';
-import type { MqClient } from './mq-client.ts';
 import { askEveryNode, type GroupNodes, type NodeName } from './every-node.ts';
+import type { MqClient } from './mq-client.ts';
 
 export interface ClusterAudit {
   /** Newest first. */

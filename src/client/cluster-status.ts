@@ -4,10 +4,10 @@
  * node which is down is shown as down instead of missing.
  */
 
-import { chosenGroups } from './admin-client.ts';
 import { mapBounded } from '../base/map-bounded.ts';
 import type { TaskReport } from '../base/task-progress.ts';
 import { BrokerError, type NodeReport } from '../protocol/broker-api.ts';
+import { chosenGroups } from './admin-client.ts';
 import { NodeStarting } from './call-outcome.ts';
 import { GROUPS_AT_ONCE_MAX } from './limits.ts';
 import type { MqClient } from './mq-client.ts';

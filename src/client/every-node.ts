@@ -23,15 +23,22 @@ export async function askEveryNode<R extends BrokerRequest>(
   signal?: AbortSignal,
 ): Promise<readonly (readonly [NodeName, AnswerTo<R> | BrokerError])[]> {
   type Said = readonly [NodeName, AnswerTo<R> | BrokerError];
-  const parts = await mapBounded(groups, GROUPS_AT_ONCE_MAX, async ({ group, nodes }): Promise<readonly Said[]> => {
-    const where = groups.length > 1 ? { brokerGroup: group } : {};
-    if (nodes.length === 0) return [[{ node: '*', ...where }, new BrokerError('timeout', NO_NODE_REGISTERED)]];
-    return Promise.all(
-      nodes.map(async (known): Promise<Said> => [
-        { node: known.nodeId ?? known.raft, ...where },
-        await client.askNode(known, request, signal),
-      ]),
-    );
-  });
+  const parts = await mapBounded(
+    groups,
+    GROUPS_AT_ONCE_MAX,
+    async ({ group, nodes }): Promise<readonly Said[]> => {
+      const where = groups.length > 1 ? { brokerGroup: group } : {};
+      if (nodes.length === 0)
+        return [[{ node: '*', ...where }, new BrokerError('timeout', NO_NODE_REGISTERED)]];
+      return Promise.all(
+        nodes.map(
+          async (known): Promise<Said> => [
+            { node: known.nodeId ?? known.raft, ...where },
+            await client.askNode(known, request, signal),
+          ],
+        ),
+      );
+    },
+  );
   return parts.flat();
 }

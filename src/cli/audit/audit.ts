@@ -1,13 +1,13 @@
 /** `mq-raft audit list|verify|export`: the refused requests and operator changes that a node has recorded. */
 
-import { brokerGroupOption } from '../change/change.ts';
-import { chosenGroups } from '../../client/admin-client.ts';
-import { nodeLabel } from '../../client/every-node.ts';
 import { type Command, Option } from 'commander';
+import { chosenGroups } from '../../client/admin-client.ts';
 import { clusterAudit } from '../../client/cluster-audit.ts';
+import { nodeLabel } from '../../client/every-node.ts';
 import { AUDIT_KINDS, type AuditQuery } from '../../protocol/requests/audit.ts';
 import type { AuditRecord } from '../../protocol/security/audit-chain.ts';
 import { type AuditDamage, readAuditTrail } from '../../store/offline/inspect/audit-files.ts';
+import { brokerGroupOption } from '../change/change.ts';
 import { CliError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseTimeMs, type Run } from '../invocation/invocation.ts';
@@ -36,7 +36,7 @@ const list: Verb = {
     void command
       .option('--find <text>', 'only records with this user, address, request or name')
       .addOption(new Option('--only <kind>', 'only records of this kind').choices(AUDIT_KINDS))
-    .addOption(brokerGroupOption())
+      .addOption(brokerGroupOption())
       .action((query: Partial<AuditQuery>, self: Command) =>
         run(self, (invocation) => listRecords(invocation, query)),
       ),

@@ -98,7 +98,8 @@ export class BackupNodes {
   async #beyond(known: readonly KnownNode[]) {
     const { brokerGroup, client, signal } = this.#invocation;
     const isKnown = ({ raft }: KnownNode): boolean => known.some((each) => each.raft === raft);
-    const groups = known.length === 0 ? [] : await clusterGroups(client(), signal, brokerGroup.brokerGroup);
+    const groups =
+      known.length === 0 ? [] : await clusterGroups(client(), signal, brokerGroup.brokerGroup);
     const group = groups.find(({ nodes }) => nodes.some(isKnown));
     const all = group?.nodes.filter(({ raft }) => raft !== '') ?? [];
     const leader = all.find(({ nodeId }) => nodeId === group?.leader)?.raft ?? null;

@@ -1,6 +1,5 @@
 /** Progress and results of backups and restores, as text and as JSON. */
 
-import { rejoins } from '../../store/offline/restore/restore-plan.ts';
 import { resolve } from 'node:path';
 import type { Clock } from '../../io/clock.ts';
 import { pausedText } from '../../protocol/admin/pause.ts';
@@ -9,6 +8,7 @@ import type { BackupEvent } from '../../store/offline/backup/take-backup.ts';
 import {
   type RestoredMember,
   type RestorePlan,
+  rejoins,
   usedIds,
 } from '../../store/offline/restore/restore-plan.ts';
 import { quoted } from '../invocation/command-words.ts';
@@ -158,7 +158,10 @@ export function restoreText(plan: RestorePlan, columns: number, context: string 
   return textOf(
     [
       ...factsOf(manifest),
-      ['cluster', `${clusterId} instead of ${old}: ${rejoins(plan) ? 'the same cluster, without the former nodes' : "the two clusters refuse each other's nodes"}`],
+      [
+        'cluster',
+        `${clusterId} instead of ${old}: ${rejoins(plan) ? 'the same cluster, without the former nodes' : "the two clusters refuse each other's nodes"}`,
+      ],
       ['members', `${voters}; with new stores`],
       ['removed', `${usedIds(manifest).join(', ')}: these ids cannot be used in the new cluster`],
       ['added', `a pause and a config entry after the log, in term ${term}; nothing else changes`],

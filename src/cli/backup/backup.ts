@@ -1,11 +1,10 @@
 /** `mq-raft backup` takes a verified online copy of the committed log; `backup verify` checks such a copy. */
-import { BackupPaths } from '../../store/offline/backup/backup-paths.ts';
-import { FEW_AT_ONCE, inGroups, severalGroups } from '../invocation/each-group.ts';
-import { beginClusterBackup, groupsOfBackup } from './cluster-backup.ts';
+
 import type { Command } from 'commander';
 import { CorruptionError } from '../../base/errors.ts';
 import { parseSize } from '../../base/quantities.ts';
 import { KIB } from '../../base/sizes.ts';
+import { BackupPaths } from '../../store/offline/backup/backup-paths.ts';
 import { BACKUP_STANDSTILL_MS_MAX } from '../../store/offline/backup/limits.ts';
 import type { Manifest } from '../../store/offline/backup/manifest.ts';
 import {
@@ -16,6 +15,7 @@ import {
 } from '../../store/offline/backup/take-backup.ts';
 import { pastCache, verifyBackup } from '../../store/offline/backup/verify-backup.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
+import { FEW_AT_ONCE, inGroups, severalGroups } from '../invocation/each-group.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, Run } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
@@ -23,6 +23,7 @@ import { jsonLine } from '../output/json.ts';
 import { backupTrouble, manifestIn, plainDirectory } from './backup-directory.ts';
 import { BackupNodes } from './backup-nodes.ts';
 import { CopyMeter, manifestJson, manifestText } from './backup-output.ts';
+import { beginClusterBackup, groupsOfBackup } from './cluster-backup.ts';
 
 interface BackupOptions {
   readonly node?: string;
@@ -92,7 +93,11 @@ function parseRate(text: string): number {
   throw usageError(`--rate '${text}' is not a rate of at least 256K per second`, 'for example 20M');
 }
 
-async function takeAll(invocation: Invocation, directory: string, options: BackupOptions): Promise<number> {
+async function takeAll(
+  invocation: Invocation,
+  directory: string,
+  options: BackupOptions,
+): Promise<number> {
   const disk = invocation.environment.stores.writable;
   try {
     const begun = await groupsOfBackup(disk, directory);
@@ -100,8 +105,11 @@ async function takeAll(invocation: Invocation, directory: string, options: Backu
     const names = groups?.map(({ group }) => group) ?? null;
     if (names === null) return await take(invocation, directory, options);
     const state = await backupStateOf(disk, directory);
-    if (begun === null && state !== 'nothing') throw occupied(directory, state === 'finished' ? state : 'other');
-    const states = await Promise.all((begun ?? []).map((name) => backupStateOf(disk, `${directory}/${name}`)));
+    if (begun === null && state !== 'nothing')
+      throw occupied(directory, state === 'finished' ? state : 'other');
+    const states = await Promise.all(
+      (begun ?? []).map((name) => backupStateOf(disk, `${directory}/${name}`)),
+    );
     const finished = begun?.filter((_, i) => states[i] === 'finished') ?? [];
     if (finished.length === begun?.length) throw occupied(directory, 'finished');
     await beginClusterBackup(disk, directory, [...new Set([...finished, ...names])].sort());
@@ -230,7 +238,12 @@ async function verifyAll(invocation: Invocation, directory: string): Promise<num
     const part = `${directory}/${one.brokerGroup.brokerGroup}`;
     if ((await disk.sizeOf(new BackupPaths(part).manifest)) !== null) return verify(one, part);
     const todo = `complete it: mq-raft backup ${directory}`;
-    throw new CliError({ exit: CLI_EXIT.unhealthy, what: `${part} is no complete backup`, why: null, todo });
+    throw new CliError({
+      exit: CLI_EXIT.unhealthy,
+      what: `${part} is no complete backup`,
+      why: null,
+      todo,
+    });
   });
 }
 

@@ -1,10 +1,8 @@
 /** `mq-raft restore`: creates the directories of a new cluster from a backup, offline. */
 
-import { clusterNameOf, hasSuffix } from '../../base/cluster-name.ts';
 import { dirname } from 'node:path';
-import { groupsOfBackup } from './cluster-backup.ts';
-import { chosenClusterId, REJOIN_NOTE, REJOIN_OPTION, randomSuffix } from '../invocation/rejoin.ts';
 import type { Command } from 'commander';
+import { clusterNameOf, hasSuffix } from '../../base/cluster-name.ts';
 import { BackupSecurity } from '../../store/offline/backup/backup-security.ts';
 import { restoreBackup, targetProblem } from '../../store/offline/restore/restore.ts';
 import type { RestorePlan, RestoreVerdict } from '../../store/offline/restore/restore-plan.ts';
@@ -13,6 +11,7 @@ import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, Run } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
+import { chosenClusterId, REJOIN_NOTE, REJOIN_OPTION, randomSuffix } from '../invocation/rejoin.ts';
 import { parseAddresses } from '../invocation/target.ts';
 import { jsonLine } from '../output/json.ts';
 import { ADMIN_FROM_OPTION, adminSourcesNote, adminSourcesOf } from '../production/admin-from.ts';
@@ -23,6 +22,7 @@ import { neededFiles, type Protection, protectionOfBackup } from '../production/
 import { ADD_NAME_SERVERS } from '../production/serving-flags.ts';
 import { backupTrouble, manifestIn, plainDirectory } from './backup-directory.ts';
 import { CopyMeter, restoreJson, restoreText, startLines } from './backup-output.ts';
+import { groupsOfBackup } from './cluster-backup.ts';
 
 interface RestoreOptions extends ProductionFlags {
   readonly to: string;
@@ -195,10 +195,13 @@ async function planned(
   const { stores, newId } = environment;
   const manifest = await manifestIn(stores.disk, backup);
   const { clusterId: oldId, groupId } = manifest.identity;
-  if ((options.group ?? groupId) !== groupId) throw usageError(`${backup} is a backup of ${groupId}`);
+  if ((options.group ?? groupId) !== groupId)
+    throw usageError(`${backup} is a backup of ${groupId}`);
   const chosen = chosenClusterId(oldId, options.clusterId, options.rejoin === true, newId);
   const isOneOfSeveral = (await groupsOfBackup(stores.disk, dirname(backup)))?.includes(groupId);
-  const clusterId = isOneOfSeveral ? idAmongGroups(chosen, oldId) : (chosen ?? mintedId(oldId, newId));
+  const clusterId = isOneOfSeveral
+    ? idAmongGroups(chosen, oldId)
+    : (chosen ?? mintedId(oldId, newId));
   const directory = plainDirectory(options.to);
   const verdict = planRestore(manifest, {
     clusterId,
@@ -250,18 +253,26 @@ function mintedId(oldId: string, newId: () => string): string {
 /** The backups of the groups are not of one instant. The suffix makes each compare its queues with the others. */
 function idAmongGroups(chosen: string | null, oldId: string): string {
   if (chosen === null) {
-    const todo = 'give --rejoin for the cluster that it came from, or the same --cluster-id for every group of a new one';
+    const todo =
+      'give --rejoin for the cluster that it came from, or the same --cluster-id for every group of a new one';
     throw usageError('Into which cluster is this broker group restored?', todo);
   }
   return hasSuffix(chosen) || chosen === oldId ? chosen : `${chosen}.restored`;
 }
 
 /** The directory that holds the backup of one broker group. */
-async function groupDirectory({ environment }: Invocation, backup: string, group = ''): Promise<string> {
+async function groupDirectory(
+  { environment }: Invocation,
+  backup: string,
+  group = '',
+): Promise<string> {
   const names = await groupsOfBackup(environment.stores.disk, backup).catch((error: unknown) => {
     throw backupTrouble(error, backup);
   });
   if (names === null) return backup;
   if (names.includes(group)) return `${backup}/${group}`;
-  throw usageError(`${backup} holds the broker groups ${names.join(', ')}`, 'name one with --group');
+  throw usageError(
+    `${backup} holds the broker groups ${names.join(', ')}`,
+    'name one with --group',
+  );
 }

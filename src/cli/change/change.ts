@@ -305,7 +305,9 @@ function finished(
       print(welcomeText(invocation, ticket, machine, environment.stdout.columns));
   }
   if (state === 'pending')
-    note(`rerun the command to resume; \`mq-raft unlock${groupFlag(invocation)}${invocation.targetFlags}\` abandons it`);
+    note(
+      `rerun the command to resume; \`mq-raft unlock${groupFlag(invocation)}${invocation.targetFlags}\` abandons it`,
+    );
   else if (state === 'done' && next !== undefined && output === 'table') note(next);
   return CLI_EXIT.ok;
 }

@@ -1,7 +1,5 @@
 /** `mq-raft cluster`: commands for a whole broker group. */
 
-import { changeEachGroup } from '../change/change-each-group.ts';
-import { forEachGroup, inEachGroup } from '../invocation/each-group.ts';
 import { type Command, Option } from 'commander';
 import { addStaleOption, askGroup, type StaleFlag } from '../change/admin-question.ts';
 import {
@@ -10,6 +8,8 @@ import {
   type ChangeFlags,
   runChange,
 } from '../change/change.ts';
+import { changeEachGroup } from '../change/change-each-group.ts';
+import { forEachGroup, inEachGroup } from '../invocation/each-group.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { groupFlag, type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
 import { addNoun, type Verb } from '../invocation/verb.ts';
@@ -189,7 +189,8 @@ async function showEvents(invocation: Invocation, options: EventsOptions): Promi
   else if (report.events.length === 0) note('no event yet');
   else print(eventsText(report.events, environment.stdout.columns, paint));
   const last = report.events.at(-1)?.sequence ?? since;
-  if (last < report.lastSequence) note(`there are more: mq-raft events --since ${last}${groupFlag(invocation)}`);
+  if (last < report.lastSequence)
+    note(`there are more: mq-raft events --since ${last}${groupFlag(invocation)}`);
   return CLI_EXIT.ok;
 }
 

@@ -6,7 +6,6 @@
  * therefore resumes from its start time alone.
  */
 
-import { groupFlag } from '../invocation/invocation.ts';
 import { taskText } from '../../base/task-progress.ts';
 import type { NodeId } from '../../base/units.ts';
 import { memberStatus } from '../../client/cluster-status.ts';
@@ -25,6 +24,7 @@ import { CliError } from '../invocation/cli-error.ts';
 import { type NodeCommand, quoted } from '../invocation/command-words.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
+import { groupFlag } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
 import { jsonLine } from '../output/json.ts';
 import { hasStarted, missingWithout, nextToRestart } from './restart-order.ts';
@@ -65,7 +65,10 @@ export class RollingRestart {
   /** What is being waited for. */
   #doing = 'asking the group';
 
-  constructor(invocation: Invocation, { sinceMs, isContinued, resumeFlags, command }: RestartOptions) {
+  constructor(
+    invocation: Invocation,
+    { sinceMs, isContinued, resumeFlags, command }: RestartOptions,
+  ) {
     const { clock, stderr } = invocation.environment;
     this.#invocation = invocation;
     this.#command = command;

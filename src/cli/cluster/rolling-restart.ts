@@ -1,9 +1,10 @@
 /** `mq-raft rolling-restart`: prints the plan or runs it. */
-import { changeEachGroup } from '../change/change-each-group.ts';
-import { IN_TURN, inEachGroup } from '../invocation/each-group.ts';
+
 import { type Command, Option } from 'commander';
 import { brokerGroupOption } from '../change/change.ts';
+import { changeEachGroup } from '../change/change-each-group.ts';
 import { type NodeCommand, parseCommand } from '../invocation/command-words.ts';
+import { IN_TURN, inEachGroup } from '../invocation/each-group.ts';
 import { groupFlag, parseTimeMs } from '../invocation/invocation.ts';
 import type { Verb } from '../invocation/verb.ts';
 import { RollingRestart } from './restart-nodes.ts';

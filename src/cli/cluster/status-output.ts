@@ -1,8 +1,8 @@
 /** The state of a cluster as text and as JSON. */
 
-import { NO_NODE_REGISTERED } from '../../client/every-node.ts';
 import { type TaskReport, taskText } from '../../base/task-progress.ts';
 import type { ClusterStatus, GroupStatus, MemberStatus } from '../../client/cluster-status.ts';
+import { NO_NODE_REGISTERED } from '../../client/every-node.ts';
 import { failuresSurvived } from '../../client/failures-survived.ts';
 import { lagOf, leaderOf, type NodeState, shownState, stateOf } from '../../client/node-state.ts';
 import type { MembersReport } from '../../protocol/admin/admin-report.ts';

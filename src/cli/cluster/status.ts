@@ -1,11 +1,12 @@
 /** `mq-raft status`: the state that each node reports. */
-import { brokerGroupOption } from '../change/change.ts';
+
 import type { Command } from 'commander';
 import { type ClusterStatus, clusterStatus } from '../../client/cluster-status.ts';
 import { STATUS_TIMEOUT_MS } from '../../client/limits.ts';
 import { NoNodesKnown } from '../../client/node-directory.ts';
 import { AdminError } from '../../protocol/admin/admin.ts';
 import type { MembersReport } from '../../protocol/admin/admin-report.ts';
+import { brokerGroupOption } from '../change/change.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
@@ -22,13 +23,18 @@ Exit code 8 while a group has no leader, 6 when no node answers at all.
 Examples:
   mq-raft status
   mq-raft status -o json | jq '.groups[].nodes[] | {id, role, lag}'`,
-  build: (command, run) => void command.addOption(brokerGroupOption()).action((_options, self: Command) => run(self, showStatus)),
+  build: (command, run) =>
+    void command
+      .addOption(brokerGroupOption())
+      .action((_options, self: Command) => run(self, showStatus)),
 };
 
 async function showStatus(invocation: Invocation): Promise<CliExit> {
   const { brokerGroup, environment, output, paint, signal } = invocation;
   const asking = new Progress(environment.stderr, environment.clock, () => 'asking the nodes ...');
-  const status = await clusterStatus(invocation.client(), signal, brokerGroup.brokerGroup).finally(() => asking.stop());
+  const status = await clusterStatus(invocation.client(), signal, brokerGroup.brokerGroup).finally(
+    () => asking.stop(),
+  );
   const { columns } = environment.stdout;
   const members = await membersOf(invocation, status);
   invocation.print(

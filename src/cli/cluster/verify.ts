@@ -1,14 +1,15 @@
 /** `mq-raft verify`: every replica reads its whole log again and is compared with the others. */
-import { assert } from '../../base/assert.ts';
-import { brokerGroupOption } from '../change/change.ts';
-import { FEW_AT_ONCE, forEachGroup } from '../invocation/each-group.ts';
+
 import type { Command } from 'commander';
+import { assert } from '../../base/assert.ts';
 import { parseSize } from '../../base/quantities.ts';
 import type { LogIndex } from '../../base/units.ts';
 import { clusterStatus, type MemberStatus } from '../../client/cluster-status.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
 import type { VerifyProgress, VerifyRun } from '../../protocol/nodes/verify.ts';
+import { brokerGroupOption } from '../change/change.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
+import { FEW_AT_ONCE, forEachGroup } from '../invocation/each-group.ts';
 import { Interrupted } from '../invocation/environment.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, Run } from '../invocation/invocation.ts';
@@ -44,7 +45,9 @@ export function addVerifyCommand(program: Command, run: Run): Command {
     .addOption(brokerGroupOption())
     .addHelpText('after', HELP)
     .action((options: VerifyOptions, command: Command) =>
-      forEachGroup(run, { ...FEW_AT_ONCE, usesClient: true })(command, (invocation) => verify(invocation, options)),
+      forEachGroup(run, { ...FEW_AT_ONCE, usesClient: true })(command, (invocation) =>
+        verify(invocation, options),
+      ),
     );
 }
 

@@ -41,7 +41,9 @@ export async function readCurrent(
     };
   };
   const names = await client.directory.names();
-  return new Map(await mapBounded(names, GROUPS_AT_ONCE_MAX, async (name) => [name, await read(name)] as const));
+  return new Map(
+    await mapBounded(names, GROUPS_AT_ONCE_MAX, async (name) => [name, await read(name)] as const),
+  );
 }
 
 /** Sorted by name. An entry names its broker groups unless it is the same in all of them. */

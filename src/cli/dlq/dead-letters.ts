@@ -1,8 +1,9 @@
 /** Parses a selection of dead letters, and fetches them page by page. */
-import { IN_TURN, inEachGroup } from '../invocation/each-group.ts';
+
 import { QueueOffset } from '../../base/units.ts';
 import type { DeadLetter } from '../../protocol/broker-api.ts';
 import { usageError } from '../invocation/cli-error.ts';
+import { IN_TURN, inEachGroup } from '../invocation/each-group.ts';
 import type { Invocation } from '../invocation/invocation.ts';
 
 const PER_PAGE = 64;

@@ -1,16 +1,23 @@
 /** `mq-raft dlq list|show|replay|export`: messages that a consumer group could not consume. */
-import { inEachGroup } from '../invocation/each-group.ts';
-import { noteAbsence } from '../invocation/silent-groups.ts';
+
 import { type Command, Option } from 'commander';
 import { brokerGroupOption } from '../change/change.ts';
 import { groupListJson, groupListText } from '../group/group-policy-output.ts';
 import { CliError } from '../invocation/cli-error.ts';
+import { inEachGroup } from '../invocation/each-group.ts';
 import { Interrupted } from '../invocation/environment.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { groupFlag, type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
+import { noteAbsence } from '../invocation/silent-groups.ts';
 import { requireConfirmed } from '../invocation/unconfirmed.ts';
 import { plural } from '../output/text.ts';
-import { amongLetters, type LetterChoice, latestLetters, lettersOf, parseLetters } from './dead-letters.ts';
+import {
+  amongLetters,
+  type LetterChoice,
+  latestLetters,
+  lettersOf,
+  parseLetters,
+} from './dead-letters.ts';
 import { letterJson, letterMember, lettersText, letterText } from './dlq-output.ts';
 import { type ReplayOptions, replay } from './replay.ts';
 

@@ -125,14 +125,20 @@ class ReplayRun {
     return false;
   }
 
-  #preview({ environment, output, paint, print }: Invocation, letters: readonly DeadLetter[]): void {
+  #preview(
+    { environment, output, paint, print }: Invocation,
+    letters: readonly DeadLetter[],
+  ): void {
     this.#tally.replayed += letters.length;
     if (output === 'table' && letters.length > 0) {
       print(lettersText(letters, environment.stdout.columns, paint));
     }
   }
 
-  async #replay({ brokerGroup, signal }: Invocation, letters: readonly DeadLetter[]): Promise<void> {
+  async #replay(
+    { brokerGroup, signal }: Invocation,
+    letters: readonly DeadLetter[],
+  ): Promise<void> {
     await this.#pace.take(letters.length);
     const { copyTo = null, again: isRepeated = false } = this.#options;
     const offsets = letters.map(({ letterOffset }) => letterOffset);

@@ -28,7 +28,10 @@ export function parseCommand(text: string): NodeCommand {
   const places = [...text.matchAll(PLACE)].map(([, name = '']) => name);
   const strange = places.find((name) => !isKnown(name));
   if (strange !== undefined) {
-    throw usageError(`--command: {${strange}} is not a placeholder`, 'there are {node}, {host} and {group}');
+    throw usageError(
+      `--command: {${strange}} is not a placeholder`,
+      'there are {node}, {host} and {group}',
+    );
   }
   if (places.length === 0) {
     throw usageError(

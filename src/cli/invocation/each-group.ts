@@ -52,10 +52,16 @@ export async function inEachGroup(invocation: Invocation, manner: Manner, work: 
 }
 
 /** null: the command is about one group. If no name server answers, the command's own request says so. */
-export async function severalGroups(invocation: Invocation, { usesClient }: Manner = {}): Promise<readonly KnownGroup[] | null> {
+export async function severalGroups(
+  invocation: Invocation,
+  { usesClient }: Manner = {},
+): Promise<readonly KnownGroup[] | null> {
   if (invocation.brokerGroup.brokerGroup !== undefined) return null;
   try {
-    const groups = await (usesClient ? invocation.client() : invocation.admin()).directory.wholeCluster();
+    const groups = await (usesClient
+      ? invocation.client()
+      : invocation.admin()
+    ).directory.wholeCluster();
     return groups.length > 1 ? groups : null;
   } catch (error) {
     if (!(error instanceof NoNodesKnown)) throw error;
@@ -76,7 +82,10 @@ export async function inGroups(
   const run = async (name: string, at: number): Promise<number> => {
     const [failed] = silentGroups.keys();
     if (stopsAtFailure && failed !== undefined) {
-      silentGroups.set(name, { exit: CLI_EXIT.failure, why: `not begun, because ${failed} failed` });
+      silentGroups.set(name, {
+        exit: CLI_EXIT.failure,
+        why: `not begun, because ${failed} failed`,
+      });
       return CLI_EXIT.ok;
     }
     try {

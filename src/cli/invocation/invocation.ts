@@ -13,11 +13,11 @@ import type { OnSilentGroup } from '../../client/every-group.ts';
 import type { CallOptions, MqClient } from '../../client/mq-client.ts';
 import { type Paint, paintFor, wrap } from '../output/text.ts';
 import { type Doing, troubleOf, usageError } from './cli-error.ts';
-import { CLI_EXIT, type CliExit } from './exit-codes.ts';
 import { shellWord } from './command-words.ts';
 import type { Context } from './contexts.ts';
 import { type CredentialFlags, chosenCredentials, type Identity } from './credentials.ts';
 import type { CliEnvironment, Output, TlsChoice } from './environment.ts';
+import { CLI_EXIT, type CliExit } from './exit-codes.ts';
 import { type ChosenTarget, chosenTarget } from './target.ts';
 import { chosenTls, type TlsFlags } from './tls-choice.ts';
 
@@ -111,7 +111,9 @@ export function openInvocation(
   let admin: AdminClient | null = null;
   let reach: Reach | null = null;
   const brokerGroup = options.group === undefined ? {} : { brokerGroup: options.group };
-  const gaps = gapsOf({ signal: environment.interrupted, brokerGroup, doing }, (text) => invocation.note(text));
+  const gaps = gapsOf({ signal: environment.interrupted, brokerGroup, doing }, (text) =>
+    invocation.note(text),
+  );
   // Resolved lazily, so that an offline command does not fail on an invalid address.
   const target = (): Reach => {
     reach ??= reachOf(options, environment, invocation.note);
@@ -166,7 +168,10 @@ export function openInvocation(
 }
 
 /** Read options that accept incomplete answers, and the record of those that came. */
-function gapsOf(given: Pick<Invocation, 'signal' | 'brokerGroup' | 'doing'>, note: Invocation['note']) {
+function gapsOf(
+  given: Pick<Invocation, 'signal' | 'brokerGroup' | 'doing'>,
+  note: Invocation['note'],
+) {
   const { signal, doing } = given;
   const silentGroups = new Map<string, GroupFailure>();
   let isUnconfirmed = false;

@@ -405,13 +405,15 @@ for (const [args, want] of allowed) {
   });
 }
 
-test('of several groups one must be named', async () => {
+test('of several groups all are listed, and one must be named for a change of members', async () => {
   const group = new MemoryGroup();
   group.answerQuestion = () => ({ kind: 'members', report: aMembersReport() });
   const [route] = group.terminal.nameServers[0]?.routesNow ?? [];
   ok(route !== undefined && group.terminal.nameServers[0] !== undefined);
   group.terminal.nameServers[0].routesNow = [route, { ...route, group: 'broker-b' }];
-  equal(await group.run('members'), 2);
+  equal(await group.run('members'), 0);
+  match(group.terminal.stdout.text, /^== broker-a\n.*\n\n== broker-b\n/s);
+  equal(await group.run('remove', 'n3'), 2);
   match(group.terminal.stderr.text, /there are broker-a, broker-b/);
   equal(await group.run('members', '--group', 'broker-b'), 0);
 });

@@ -1,6 +1,5 @@
 /** `mq-raft member`: lists and changes the members of a broker group. */
-import { forEachGroup } from '../invocation/each-group.ts';
-import { groupFlag } from '../invocation/invocation.ts';
+
 import type { Command } from 'commander';
 import { NODE_ID, NodeId } from '../../base/units.ts';
 import { ALLOWANCES, type Allowance } from '../../protocol/admin/admin-plan.ts';
@@ -9,8 +8,10 @@ import { catchupJsonLine, catchupText } from '../change/catchup-output.ts';
 import { addChangeOptions, type ChangeFlags, runChange, WAIT_COPY_MS } from '../change/change.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { shellWord } from '../invocation/command-words.ts';
+import { forEachGroup } from '../invocation/each-group.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, Run } from '../invocation/invocation.ts';
+import { groupFlag } from '../invocation/invocation.ts';
 import { parseAddresses } from '../invocation/target.ts';
 import { addNoun, type Verb } from '../invocation/verb.ts';
 import { addProductionOptions, joinerFolder, type ProductionFlags } from '../production/joining.ts';

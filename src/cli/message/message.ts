@@ -1,18 +1,18 @@
 /** `mq-raft message peek|tail|recall`. Reading a message does not consume it. */
-import { brokerGroupOption } from '../change/change.ts';
-import type { OnSilentGroup } from '../../client/every-group.ts';
-import { noteAbsence } from '../invocation/silent-groups.ts';
+
 import type { Command } from 'commander';
 import { parseTime } from '../../base/quantities.ts';
 import { QueueOffset } from '../../base/units.ts';
-import type { Located } from '../../client/every-group.ts';
+import type { Located, OnSilentGroup } from '../../client/every-group.ts';
 import { delay } from '../../io/pause.ts';
 import type { DeliveredMessage, TopicDescription } from '../../protocol/broker-api.ts';
+import { brokerGroupOption } from '../change/change.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../invocation/dry-run.ts';
 import { Interrupted } from '../invocation/environment.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';
+import { noteAbsence } from '../invocation/silent-groups.ts';
 import { requireConfirmed } from '../invocation/unconfirmed.ts';
 import { jsonLine } from '../output/json.ts';
 import { expandedBody } from './body.ts';
@@ -150,7 +150,9 @@ async function peek(
   if (typeof from === 'object' && 'offset' in from && queue === undefined) {
     throw usageError(`--from ${from.offset} is an offset and needs a queue`, 'give --queue too');
   }
-  const { queues } = await invocation.client().topicDescribe(topic, { ...invocation.reading, ...invocation.viewing });
+  const { queues } = await invocation
+    .client()
+    .topicDescribe(topic, { ...invocation.reading, ...invocation.viewing });
   const wanted = queues.filter(({ queueId }) => queue === undefined || queueId === queue);
   if (wanted.length === 0 && invocation.silentGroups.size === 0) {
     throw usageError(
@@ -261,7 +263,8 @@ async function tail(invocation: Invocation, topic: string, { max }: TailOptions)
   const { environment, signal } = invocation;
   const cursors = new Map<string, Cursor>();
   const onSilentGroup: OnSilentGroup = (brokerGroup, error) => {
-    if (!invocation.silentGroups.has(brokerGroup)) invocation.note(`broker group ${brokerGroup} does not answer`);
+    if (!invocation.silentGroups.has(brokerGroup))
+      invocation.note(`broker group ${brokerGroup} does not answer`);
     invocation.viewing.onSilentGroup?.(brokerGroup, error);
   };
   const viewing = { ...invocation.viewing, onSilentGroup };

@@ -1,6 +1,5 @@
 /** `mq-raft node`: one node of the group. */
-import { forEachGroup } from '../invocation/each-group.ts';
-import { changeEachGroup } from '../change/change-each-group.ts';
+
 import type { Command } from 'commander';
 import type { AdminChange } from '../../protocol/admin/admin.ts';
 import type { MemberHealth } from '../../protocol/admin/admin-report.ts';
@@ -12,8 +11,10 @@ import {
   runChange,
   WAIT_COPY_MS,
 } from '../change/change.ts';
+import { changeEachGroup } from '../change/change-each-group.ts';
 import { healthLines, memberHealthJson } from '../cluster/doctor-output.ts';
 import { CliError } from '../invocation/cli-error.ts';
+import { forEachGroup } from '../invocation/each-group.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, Run } from '../invocation/invocation.ts';
 import { addNoun, type Verb } from '../invocation/verb.ts';

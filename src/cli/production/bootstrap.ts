@@ -1,6 +1,7 @@
 /** Writes the machine folders of a new group, for `init --production` and `restore --cluster-dir`. */
-import { clusterNameOf } from '../../base/cluster-name.ts';
+
 import { join } from 'node:path';
+import { clusterNameOf } from '../../base/cluster-name.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { shellWord } from '../invocation/command-words.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';

@@ -1,6 +1,7 @@
 /** The folder of a node that `add` or `replace` brings into a production cluster. */
-import { clusterNameOf } from '../../base/cluster-name.ts';
+
 import type { Command } from 'commander';
+import { clusterNameOf } from '../../base/cluster-name.ts';
 import type { JoinTicket } from '../../protocol/admin/admin.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { readContexts } from '../invocation/contexts.ts';

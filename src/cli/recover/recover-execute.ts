@@ -1,6 +1,5 @@
 /** The `--execute` part of `mq-raft recover`. Once confirmed, an interrupted recovery can always be completed. */
 import { hasSuffix } from '../../base/cluster-name.ts';
-import { REJOIN_NOTE } from '../invocation/rejoin.ts';
 import { CorruptionError, FatalError } from '../../base/errors.ts';
 import { type DirectoryLock, DiskError } from '../../io/disk.ts';
 import { newestSuperblock } from '../../store/log/segments/superblock.ts';
@@ -21,6 +20,7 @@ import { RECOVERY_REPORT_FILE } from '../../store/offline/disaster-recovery/reco
 import { CliError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
+import { REJOIN_NOTE } from '../invocation/rejoin.ts';
 import { jsonLine } from '../output/json.ts';
 import {
   givenUpFileOf,

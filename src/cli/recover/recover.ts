@@ -2,7 +2,7 @@
  * `mq-raft recover --accept-loss A-B`: checks offline whether unreadable entries are permanently lost, and continues
  * with a log that starts after them (ADR-9). A dry run by default.
  */
-import { chosenClusterId, REJOIN_OPTION } from '../invocation/rejoin.ts';
+
 import { type Command, Option } from 'commander';
 import { CorruptionError, FatalError } from '../../base/errors.ts';
 import { LogIndex, type NodeId } from '../../base/units.ts';
@@ -26,6 +26,7 @@ import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseTimeMs, type Run } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
+import { chosenClusterId, REJOIN_OPTION } from '../invocation/rejoin.ts';
 import { parseAddresses } from '../invocation/target.ts';
 import { confirmLoss } from '../invocation/typed-confirmation.ts';
 import { directoryOf, openStoreDirectory, readingTrouble } from '../log/log-directory.ts';

@@ -2,9 +2,9 @@
  * `mq-raft unsafe-recover`: continues a group that has lost its majority from one directory, offline. A dry run by
  * default; to execute it, the user types the group id and the number of messages at risk.
  */
-import { hasSuffix } from '../../base/cluster-name.ts';
-import { chosenClusterId, REJOIN_NOTE, REJOIN_OPTION } from '../invocation/rejoin.ts';
+
 import { type Command, Option } from 'commander';
+import { hasSuffix } from '../../base/cluster-name.ts';
 import { FatalError } from '../../base/errors.ts';
 import { DiskError } from '../../io/disk.ts';
 import { disagreementsAmong } from '../../store/offline/disaster-recovery/disagreements.ts';
@@ -24,6 +24,7 @@ import { CliError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseTimeMs, type Run } from '../invocation/invocation.ts';
 import { Progress } from '../invocation/progress.ts';
+import { chosenClusterId, REJOIN_NOTE, REJOIN_OPTION } from '../invocation/rejoin.ts';
 import { confirmLoss } from '../invocation/typed-confirmation.ts';
 import { openStoreDirectory, readingTrouble } from '../log/log-directory.ts';
 import { jsonLine } from '../output/json.ts';
@@ -44,8 +45,8 @@ Without --execute nothing is changed.
 
 Never start the lost nodes again: together they are still a majority of the old
 group. The survivor gets a new cluster id, which keeps the two apart; set it in
-its configuration. Add new members under new ids. If the cluster has other broker
-groups, give --rejoin, or the survivor becomes a cluster of its own.
+its configuration. Add new members under new ids. If the cluster has other
+broker groups, give --rejoin, or the survivor becomes a cluster of its own.
 
 Examples:
   mq-raft unsafe-recover /var/lib/mq-raft/n1

@@ -1,10 +1,10 @@
 /** Collects the files of a support bundle. A part that fails is recorded as missing and does not stop the others. */
 
-import { mapBounded } from '../../base/map-bounded.ts';
-import { GROUPS_AT_ONCE_MAX } from '../../client/limits.ts';
-import { NO_NODE_REGISTERED } from '../../client/every-node.ts';
 import { crc32 } from 'node:zlib';
+import { mapBounded } from '../../base/map-bounded.ts';
 import { clusterStatus, type GroupStatus, type MemberStatus } from '../../client/cluster-status.ts';
+import { NO_NODE_REGISTERED } from '../../client/every-node.ts';
+import { GROUPS_AT_ONCE_MAX } from '../../client/limits.ts';
 import { NoNodesKnown } from '../../client/node-directory.ts';
 import { BrokerError } from '../../protocol/broker-api.ts';
 import type { DiagnosticFile } from '../../protocol/requests/activity.ts';
@@ -53,7 +53,8 @@ export async function collect(invocation: Invocation, runCli: RunCli): Promise<C
   );
   if (status === null) return collected;
   await mapBounded(status.groups, GROUPS_AT_ONCE_MAX, ({ group, nodes }) => {
-    if (nodes.length === 0) collected.missing.push({ name: safeName(group), why: NO_NODE_REGISTERED });
+    if (nodes.length === 0)
+      collected.missing.push({ name: safeName(group), why: NO_NODE_REGISTERED });
     return Promise.all(
       nodes.map(async (node) => {
         const folder = `${safeName(group)}/${safeName(node.nodeId)}`;
@@ -64,13 +65,12 @@ export async function collect(invocation: Invocation, runCli: RunCli): Promise<C
     );
   });
   await mapBounded(commandsFor(status.groups), GROUPS_AT_ONCE_MAX, async ({ name, args }) => {
-      const [stdout, stderr] = [new Capture(), new Capture()];
-      const exit = await runCli(args, { ...invocation.environment, stdout, stderr });
-      if (exit === CLI_EXIT.ok || stdout.text !== '')
-        collected.files.push({ name, text: stdout.text });
-      else
-        collected.missing.push({ name, why: stderr.text.replace(/^[\s\S]*?error: /, '').trim() });
-    });
+    const [stdout, stderr] = [new Capture(), new Capture()];
+    const exit = await runCli(args, { ...invocation.environment, stdout, stderr });
+    if (exit === CLI_EXIT.ok || stdout.text !== '')
+      collected.files.push({ name, text: stdout.text });
+    else collected.missing.push({ name, why: stderr.text.replace(/^[\s\S]*?error: /, '').trim() });
+  });
   invocation.signal.throwIfAborted();
   for (const list of [collected.files, collected.missing])
     list.sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -80,12 +80,14 @@ export async function collect(invocation: Invocation, runCli: RunCli): Promise<C
 function commandsFor(groups: readonly GroupStatus[]) {
   return [
     ...Object.entries(CLUSTER_COMMANDS).map(([name, words]) => ({ name, args: words.split(' ') })),
-    ...groups.filter(({ nodes }) => nodes.length > 0).flatMap(({ group }) =>
-      Object.entries(BROKER_GROUP_COMMANDS).map(([name, words]) => ({
-        name: `${safeName(group)}/${name}`,
-        args: [...words.split(' '), ...(groups.length > 1 ? [`--group=${group}`] : [])],
-      })),
-    ),
+    ...groups
+      .filter(({ nodes }) => nodes.length > 0)
+      .flatMap(({ group }) =>
+        Object.entries(BROKER_GROUP_COMMANDS).map(([name, words]) => ({
+          name: `${safeName(group)}/${name}`,
+          args: [...words.split(' '), ...(groups.length > 1 ? [`--group=${group}`] : [])],
+        })),
+      ),
   ];
 }
 

@@ -1,9 +1,9 @@
 /** The data of `mq-raft top`: samples of the leaders' counters, and the rates between two of them. */
 
 import { mapBounded } from '../../base/map-bounded.ts';
-import { GROUPS_AT_ONCE_MAX } from '../../client/limits.ts';
 import { joinActivities } from '../../client/activity.ts';
 import { clusterStatus, type GroupStatus } from '../../client/cluster-status.ts';
+import { GROUPS_AT_ONCE_MAX } from '../../client/limits.ts';
 import type { MqClient } from '../../client/mq-client.ts';
 import type { AnswerTo } from '../../protocol/broker-api.ts';
 import { BrokerError } from '../../protocol/broker-error.ts';
@@ -39,15 +39,19 @@ export interface Frame {
   readonly groups: readonly GroupRates[];
 }
 
-export async function takeSample(client: MqClient, signal: AbortSignal, brokerGroup?: string): Promise<Sample> {
+export async function takeSample(
+  client: MqClient,
+  signal: AbortSignal,
+  brokerGroup?: string,
+): Promise<Sample> {
   const { groups: brokerGroups } = await clusterStatus(client, signal, brokerGroup);
   return mapBounded(brokerGroups, GROUPS_AT_ONCE_MAX, async (status) => {
-      const leader = status.nodes.find(({ nodeId }) => nodeId === status.leader);
-      if (leader === undefined)
-        return { status, activity: 'no leader: nothing can be sent or received' };
-      const answer = await client.askNode(leader, REQUEST, signal);
-      return { status, activity: answer instanceof BrokerError ? answer.message : answer };
-    });
+    const leader = status.nodes.find(({ nodeId }) => nodeId === status.leader);
+    if (leader === undefined)
+      return { status, activity: 'no leader: nothing can be sent or received' };
+    const answer = await client.askNode(leader, REQUEST, signal);
+    return { status, activity: answer instanceof BrokerError ? answer.message : answer };
+  });
 }
 
 export function frameOf(before: Sample, now: Sample): Frame {

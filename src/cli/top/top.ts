@@ -1,8 +1,9 @@
 /** `mq-raft top`: nodes, traffic and lag, live. */
-import { brokerGroupOption } from '../change/change.ts';
+
 import { type Command, Option } from 'commander';
 import { NoNodesKnown } from '../../client/node-directory.ts';
 import { delay } from '../../io/pause.ts';
+import { brokerGroupOption } from '../change/change.ts';
 import { isReachable } from '../cluster/status-output.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import type { Keyboard } from '../invocation/environment.ts';

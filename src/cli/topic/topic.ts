@@ -1,10 +1,10 @@
 /** `mq-raft topic create|set|list|describe|delete|purge`. */
 
-import { brokerGroupOption } from '../change/change.ts';
 import { type Command, Option } from 'commander';
 import { ambiguityOf, parseDuration } from '../../base/quantities.ts';
 import { BrokerError, type TopicDescription } from '../../protocol/broker-api.ts';
 import { ANY_TYPE, MESSAGE_TYPES } from '../../protocol/message/message-types.ts';
+import { brokerGroupOption } from '../change/change.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../invocation/dry-run.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';

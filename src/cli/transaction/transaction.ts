@@ -1,8 +1,8 @@
 /** `mq-raft transaction list|show|commit|rollback`: messages whose producers have not decided about them. */
 
-import { brokerGroupOption } from '../change/change.ts';
 import type { Command } from 'commander';
 import type { Decision, OpenTransaction } from '../../protocol/broker-api.ts';
+import { brokerGroupOption } from '../change/change.ts';
 import { CliError, usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import { type Invocation, parseCount, type Run } from '../invocation/invocation.ts';

@@ -1,13 +1,14 @@
 /** `mq-raft acl allow|deny|delete|list|explain|report`: what users may do. */
-import { noteAbsence } from '../invocation/silent-groups.ts';
-import { nodeLabel } from '../../client/every-node.ts';
+
 import type { Command } from 'commander';
 import { accessReports } from '../../client/access-reports.ts';
+import { nodeLabel } from '../../client/every-node.ts';
 import { ACTIONS, type Action, type ResourceKind } from '../../protocol/security/access.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { DRY_RUN_OPTION, type DryRunFlag, printDryRun } from '../invocation/dry-run.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation, Run } from '../invocation/invocation.ts';
+import { noteAbsence } from '../invocation/silent-groups.ts';
 import { addNoun, type Verb } from '../invocation/verb.ts';
 import { jsonLine } from '../output/json.ts';
 import {
@@ -228,7 +229,8 @@ async function showRules(invocation: Invocation, name?: string): Promise<CliExit
   const users = name === undefined ? all : all.filter(({ user }) => user === name);
   if (output === 'json') print(jsonLine({ kind: 'userList', users: users.map(userFields) }));
   else if (users.length > 0) print(`${users.flatMap(userLines).join('\n')}\n`);
-  else noteAbsence(invocation, name === undefined ? 'there are no users' : `there is no user ${name}`);
+  else
+    noteAbsence(invocation, name === undefined ? 'there are no users' : `there is no user ${name}`);
   return name !== undefined && users.length === 0 ? CLI_EXIT.notFound : CLI_EXIT.ok;
 }
 

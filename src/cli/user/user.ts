@@ -1,9 +1,9 @@
 /** `mq-raft user add|set|rotate|token|list|delete`: who may use the cluster. */
 
-import { nodeLabel } from '../../client/every-node.ts';
 import type { Command } from 'commander';
 import { encodingOf } from '../../base/text-encoding.ts';
 import { accessReports } from '../../client/access-reports.ts';
+import { nodeLabel } from '../../client/every-node.ts';
 import { delay } from '../../io/pause.ts';
 import { isLevelTooLow } from '../../protocol/broker-error.ts';
 import { TOKEN_VALIDITY_MS_MAX } from '../../protocol/security/access-token.ts';

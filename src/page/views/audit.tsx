@@ -1,7 +1,8 @@
 /** The newest changes and refusals, from the audit trails of all nodes. */
-import type { NodeName } from '../../client/every-node.ts';
+
 import type { VNode } from 'preact';
 import type { ClusterAudit } from '../../client/cluster-audit.ts';
+import type { NodeName } from '../../client/every-node.ts';
 import { useAnswer } from '../ask.ts';
 import { useWords } from '../language.ts';
 import { Answered, Empty, Foreign, Mark, Time } from '../parts.tsx';

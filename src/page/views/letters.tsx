@@ -135,7 +135,10 @@ function keyOf({ brokerGroup, letterOffset }: LetterView): string {
 function offsetsByGroup(keys: ReadonlySet<string>): ReadonlyMap<string, number[]> {
   const byGroup = new Map<string, number[]>();
   for (const [brokerGroup = '', offset] of [...keys].map((key) => key.split(':'))) {
-    byGroup.set(brokerGroup, [...(byGroup.get(brokerGroup) ?? []), Number(offset)].sort((a, b) => a - b));
+    byGroup.set(
+      brokerGroup,
+      [...(byGroup.get(brokerGroup) ?? []), Number(offset)].sort((a, b) => a - b),
+    );
   }
   return byGroup;
 }
@@ -160,7 +163,12 @@ function Replay({
   const replay = async (run: string): Promise<void> => {
     const all: ReplayOutcome[] = [];
     for (const [brokerGroup, offsets] of offsetsByGroup(chosen)) {
-      const answer = await act.make('replay', { group: consumerGroup, brokerGroup, offsets, runId: run });
+      const answer = await act.make('replay', {
+        group: consumerGroup,
+        brokerGroup,
+        offsets,
+        runId: run,
+      });
       if (answer === null) return;
       all.push(...answer.outcomes);
     }

@@ -100,7 +100,8 @@ class OtherNodes {
   async status(): Promise<ClusterStatus> {
     const found = await this.#statusByNames();
     const others = found.groups.filter(({ group }) => group !== this.#groupId);
-    if (found.groups.some(({ group, nodes }) => group === this.#groupId && nodes.length > 0)) return found;
+    if (found.groups.some(({ group, nodes }) => group === this.#groupId && nodes.length > 0))
+      return found;
     const own = await clusterStatus(this.#alone);
     return { groups: [...own.groups, ...others], nameServers: found.nameServers };
   }

@@ -93,7 +93,9 @@ export function planRecovery(
     ...disagreementTexts(disagreements),
     ...behindProof(winner, ranking),
     ...needless(members, ranking),
-    ...(CLUSTER_ID.test(newClusterId) ? [] : [`'${newClusterId}' is no cluster id: ${CLUSTER_ID_RULE}`]),
+    ...(CLUSTER_ID.test(newClusterId)
+      ? []
+      : [`'${newClusterId}' is no cluster id: ${CLUSTER_ID_RULE}`]),
     ...(newClusterId === winner.clusterId
       ? ['the new cluster id is the old one: the lost could join again']
       : []),

@@ -7,8 +7,8 @@
  * their old stores.
  */
 
-import { CLUSTER_ID, CLUSTER_ID_RULE, clusterNameOf } from '../../../base/cluster-name.ts';
 import { createHash } from 'node:crypto';
+import { CLUSTER_ID, CLUSTER_ID_RULE, clusterNameOf } from '../../../base/cluster-name.ts';
 import { NodeId, Term } from '../../../base/units.ts';
 import { PAUSES, type Pause } from '../../../protocol/admin/pause.ts';
 import { type Membership, NODE_IDS_REMOVED_MAX } from '../../../raft/membership.ts';

@@ -1,7 +1,7 @@
 /** Message queries of the page: search, browsing, dead letters and waiting messages. None of them consumes anything. */
 
-import { partsOf } from '../../../../client/every-group.ts';
 import { QueueOffset } from '../../../../base/units.ts';
+import { partsOf } from '../../../../client/every-group.ts';
 import { readTrace } from '../../../../client/read-trace.ts';
 import type {
   BodyView,
@@ -65,12 +65,7 @@ export function messageQuestions(
       );
     },
     browse: ({ atMs, topic }) => browse(sources, String(topic), numberOf(atMs)),
-    letters: ({ group, brokerGroup = '', before = '' }) => {
-      const [only = '', ...others] = cluster.groups;
-      const named = brokerGroup === '' && others.length === 0 ? only : brokerGroup;
-      if (named === '') return lettersOfAll(sources, String(group), before);
-      return letters(sources, String(group), named, before === '' ? null : numberOf(before));
-    },
+    letters: ({ group, brokerGroup = '', before = '' }) => letterPage(sources, String(group), brokerGroup, before),
     waiting: async () => {
       const asked = { topic: '', id: '', onlyParked: false, countMax: transactionsMax };
       const [{ rows, silent }, open] = await Promise.all([
@@ -160,6 +155,13 @@ async function browse(
   return { messages: await withViews(sources, found), silent };
 }
 
+/** @param brokerGroup empty: all */
+function letterPage(sources: PageSources, consumerGroup: string, brokerGroup: string, before: string) {
+  const [only = '', ...others] = sources.cluster.groups;
+  if (brokerGroup === '' && others.length > 0) return lettersOfAll(sources, consumerGroup, before);
+  return letters(sources, consumerGroup, brokerGroup || only, numberOf(before || undefined));
+}
+
 /** Newest first. Other consumer groups may share the topic, so a page may hold few letters. */
 async function letters(
   sources: PageSources,
@@ -193,28 +195,41 @@ async function letters(
 }
 
 /** The newest of all broker groups. @param cursor as `broker-a:12,broker-b:0` */
-async function lettersOfAll(sources: PageSources, consumerGroup: string, cursor: string): Promise<LetterPage> {
+async function lettersOfAll(
+  sources: PageSources,
+  consumerGroup: string,
+  cursor: string,
+): Promise<LetterPage> {
   const { groups: brokerGroups } = sources.cluster;
-  const befores = new Map(cursor.split(',').map((part) => [part.split(':')[0], part.split(':')[1]]));
+  const befores = new Map(
+    cursor.split(',').map((part) => [part.split(':')[0], part.split(':')[1]]),
+  );
   const silent: SilentGroup[] = [];
   const pages = await partsOf(
     brokerGroups,
     (name) => letters(sources, consumerGroup, name, numberOf(befores.get(name))),
     (group, { message }) => silent.push({ group, why: message }),
   );
-  const newestFirst = (all: readonly LetterView[]) => all.toSorted((a, b) => b.diedAtMs - a.diedAtMs);
+  const newestFirst = (all: readonly LetterView[]) =>
+    all.toSorted((a, b) => b.diedAtMs - a.diedAtMs);
   const newest = newestFirst(pages.flatMap((page) => page.letters)).slice(0, lettersMax);
   const parts = pages.map(({ brokerGroup, letters: own, before }) => {
     const count = newest.filter((letter) => letter.brokerGroup === brokerGroup).length;
     const next = own[count];
-    return { brokerGroup, shown: own.slice(0, count), before: next === undefined ? (before ?? 0) : next.letterOffset + 1 };
+    return {
+      brokerGroup,
+      shown: own.slice(0, count),
+      before: next === undefined ? (before ?? 0) : next.letterOffset + 1,
+    };
   });
   const hasMore = parts.some(({ before }) => before !== 0);
   return {
     brokerGroup: '',
     brokerGroups,
     letters: newestFirst(parts.flatMap(({ shown }) => shown)),
-    before: hasMore ? parts.map(({ brokerGroup, before }) => `${brokerGroup}:${before}`).join(',') : null,
+    before: hasMore
+      ? parts.map(({ brokerGroup, before }) => `${brokerGroup}:${before}`).join(',')
+      : null,
     silent,
   };
 }

@@ -1,8 +1,8 @@
 /** The overview page: replication health, nodes, and the consumer groups with the largest lag. */
 import { mapBounded } from '../../../../base/map-bounded.ts';
-import { GROUPS_AT_ONCE_MAX } from '../../../../client/limits.ts';
 import type { GroupStatus, MemberStatus } from '../../../../client/cluster-status.ts';
 import { failuresSurvived, majority } from '../../../../client/failures-survived.ts';
+import { GROUPS_AT_ONCE_MAX } from '../../../../client/limits.ts';
 import { lagOf, leaderOf, shownState } from '../../../../client/node-state.ts';
 import type {
   BrokerGroupView,
