@@ -140,3 +140,27 @@ test("the operator's choice counts, whatever the brokers say", async (t) => {
   await register(COPY, 'refused');
   deepEqual(await served(), ['copy']);
 });
+
+const REJOINED = aNode('live.2', 'm1', 8);
+const ROSTER = { groups: [], replaced: [{ cluster: 'live', group: 'broker-a' }] };
+const SIBLING = { ...aNode('live', 'b1', 4), group: 'broker-b', roster: ROSTER };
+
+test('a history that its cluster has replaced is dropped, and refused although no other is there', async (t) => {
+  const { register, served } = await aNameServer(t);
+  await register(LIVE, 'new');
+  await register(REJOINED, 'new');
+  await register(SIBLING, 'new');
+  deepEqual(await served(), ['live']);
+  deepEqual(await register(LIVE, 'served'), { kind: 'historyRefused', served: null, isReplaced: true });
+  await register({ ...REJOINED, roster: ROSTER }, 'refused');
+  deepEqual(await served(), ['live', 'live.2']);
+});
+
+test('a broker replaces no history of another cluster, nor one that the operator has chosen', async (t) => {
+  const open = await aNameServer(t);
+  await open.register({ ...SIBLING, cluster: 'drill' }, 'new');
+  equal((await open.register(LIVE, 'new')).kind, 'recorded');
+  const chosen = await aNameServer(t, new Map([['broker-a', 'live']]));
+  await chosen.register(SIBLING, 'new');
+  equal((await chosen.register(LIVE, 'new')).kind, 'recorded');
+});

@@ -78,6 +78,7 @@ export async function openBroker(
   options: {
     readonly clock?: ManualClock;
     readonly groupId?: string;
+    readonly clusterId?: string;
     readonly brokerGroups?: () => BrokerGroups;
     readonly autoCreateTopics?: boolean;
     readonly diskRoom?: () => RoomReport;
@@ -103,6 +104,7 @@ export async function openBroker(
   const replica = await MemoryReplica.open(options.windowBounds, options.kv);
   const watcher = new LogWatcher(replica);
   replica.groupId = options.groupId ?? replica.groupId;
+  replica.clusterId = options.clusterId ?? replica.clusterId;
   const { clock = new ManualClock() } = options;
   const accessEvents: AccessEvent[] = [];
   const copy = new StateCopy();

@@ -50,6 +50,7 @@ export class MemoryReplica implements Replica {
   readonly log: CommitLog;
   readonly nodeId = NodeId('n1');
   groupId = 'g';
+  clusterId = 'c';
   /** `auto`: proposals commit at the end of the turn. `held`: when the test says so. */
   commitMode: 'auto' | 'held' = 'auto';
   /** Others lead by now, and this node has not heard of it: nobody confirms its reads. */
@@ -211,7 +212,7 @@ export class MemoryReplica implements Replica {
     const last = LogIndex(this.#nextIndex - 1);
     return {
       nodeId: this.nodeId,
-      clusterId: 'c',
+      clusterId: this.clusterId,
       groupId: this.groupId,
       storeUuid: 'u',
       bootId: this.bootId,

@@ -35,10 +35,14 @@ interface Page {
   raw(path: string, init?: RequestInit): Promise<Told<{ readonly error: string }>>;
 }
 
-function clusterOf({ broker, clock }: Fixture): WholeCluster {
-  const others = {
-    names: [],
-    ask: () => Promise.reject(new BrokerError('timeout', 'There is one group.')),
+/** @param other the broker group g2. It comes with g3, which is silent. */
+function clusterOf({ broker, clock }: Fixture, other?: Fixture): WholeCluster {
+  const others: ConstructorParameters<typeof WholeCluster>[0]['others'] = {
+    names: other === undefined ? [] : ['g2', 'g3'],
+    ask: (group, request) =>
+      other !== undefined && group === 'g2'
+        ? clusterOf(other).ask('g1', request, 1_000)
+        : Promise.reject(new BrokerError('timeout', 'No node answers.')),
   };
   const gateway: ConstructorParameters<typeof WholeCluster>[0]['gateway'] = {
     answer: async ({ remainingMs, request }, signal) => {
@@ -54,12 +58,12 @@ function clusterOf({ broker, clock }: Fixture): WholeCluster {
   return new WholeCluster({ gateway, groupId: 'g1', others, clock });
 }
 
-async function openPage(t: TestContext): Promise<Page> {
+async function openPage(t: TestContext, other?: Fixture): Promise<Page> {
   const broker = await openBroker();
   const api = new PageApi(
     {
       clock: broker.clock,
-      cluster: clusterOf(broker),
+      cluster: clusterOf(broker, other),
       token: TOKEN,
       hostNames: [],
       identity: { nodeId: 'n1', groupId: 'g1', clusterId: 'shop', version: '0' },
@@ -151,6 +155,28 @@ test('dead letters are shown and replayed, once for each run', async (t) => {
   const order = { group: GROUP, brokerGroup, offsets, runId: 'run-1' };
   deepEqual(await change('replay', order), { outcomes: ['replayed'] });
   deepEqual(await change('replay', { ...order, runId: 'run-2' }), { outcomes: ['before'] });
+});
+
+test('the dead letters of all broker groups are paged together, each once', async (t) => {
+  const other = await openBroker();
+  const { ask, broker } = await openPage(t, other);
+  for (const [name, group] of Object.entries({ g1: broker, g2: other })) {
+    for (let at = 0; at < 40; at++) {
+      await group.send({ messageId: `${name}-${at}` });
+      const [{ handle, messageId } = { handle: '', messageId: '' }] = await group.receive();
+      const letter = { kind: 'deadLetter', group: GROUP, topic: TOPIC, handle, messageId } as const;
+      await group.serve(letter, 'deadLettered');
+      await group.clock.advanceSettling(10);
+    }
+  }
+  const first = await ask('letters', { group: GROUP });
+  const second = await ask('letters', { group: GROUP, before: String(first.before) });
+  deepEqual([first.letters.length, second.letters.length, second.before], [50, 30, null]);
+  deepEqual(first.silent, [{ group: 'g3', why: 'No node answers.' }]);
+  const all = [...first.letters, ...second.letters];
+  equal(new Set(all.map(({ messageId }) => messageId)).size, 80);
+  for (const each of all) equal(each.messageId, `${each.brokerGroup}-${each.letterOffset}`);
+  equal((await ask('letters', { group: GROUP, brokerGroup: 'g2' })).letters.length, 40);
 });
 
 test('a transaction gets the decision of the operator', async (t) => {

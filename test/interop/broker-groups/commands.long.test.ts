@@ -40,6 +40,44 @@ test('commands reach the named group only, and show what remains', { timeout: 17
     deepEqual(await moved(), [['broker-b', 0]]);
     await run(`${reset} --queue 0 --to 1 --group broker-a`, 0);
 
+    const groupsIn = async (line: string, code = 0) => {
+      const { stdout } = await run(`${line} -o json`, code);
+      return [...new Set(stdout.trim().split('\n').map((each) => JSON.parse(each).brokerGroup))];
+    };
+    for (const line of [
+      'verify',
+      'members',
+      'features',
+      'node status n2',
+      'snapshot n1',
+      'rolling-restart --plan',
+      'resume',
+      'backup whole',
+      'backup verify whole',
+    ]) {
+      deepEqual(await groupsIn(line), ['broker-a', 'broker-b'], line);
+    }
+    await run('backup whole', 4);
+    await run('node status n9', 3);
+    await run('message find a1 --group broker-b', 3);
+    await run('topic list --group broker-c', 2);
+
+    for (const name of ['broker-a', 'broker-b']) {
+      const asked = { group: 'billing', topic: 'orders' };
+      await client.resetOffset({ ...asked, queueId: 0, to: { kind: 'earliest' }, dryRun: false, brokerGroup: name });
+      const poll = { ...asked, filter: { tags: [] }, batchSize: 3, invisibleMs: 60_000, waitMs: 5_000 };
+      const { messages } = await client.askGroup(name, { kind: 'receive', ...poll, autoRenew: false, clientId: 'c', attemptId: name });
+      for (const { handle, messageId } of messages) {
+        await client.askGroup(name, { kind: 'deadLetter', ...asked, handle, messageId });
+      }
+    }
+    deepEqual(await groupsIn('dlq list billing'), ['broker-a', 'broker-b']);
+    equal(JSON.parse((await run('dlq export billing --format json', 0)).stdout).length, 6);
+    deepEqual(await groupsIn('dlq show billing b1'), ['broker-b']);
+    await run('dlq replay billing 0', 2);
+    match((await run('dlq replay billing b1', 0)).stdout, /^1 message was sent again.*\n$/);
+    match((await run('dlq replay billing --all', 0)).stdout, /^5 messages were sent again/);
+
     for (const { nodeId } of b.nodes) await b.kill(nodeId);
     for (const [line, shown] of [
       ['topic list', /orders/],
@@ -50,6 +88,9 @@ test('commands reach the named group only, and show what remains', { timeout: 17
       ['message trace a1', /a1/],
       ['message find b1', /^$/],
       ['transaction list', /^$/],
+      ['message peek orders', /orders/],
+      ['check', /^== broker-a\n/],
+      ['dlq show billing b1', /^$/],
     ] as const) {
       const { stdout, stderr } = await run(`${line} --timeout 2s`, 6);
       match(stdout, shown);
