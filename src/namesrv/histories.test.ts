@@ -151,7 +151,11 @@ test('a history that its cluster has replaced is dropped, and refused although n
   await register(REJOINED, 'new');
   await register(SIBLING, 'new');
   deepEqual(await served(), ['live']);
-  deepEqual(await register(LIVE, 'served'), { kind: 'historyRefused', served: null, isReplaced: true });
+  deepEqual(await register(LIVE, 'served'), {
+    kind: 'historyRefused',
+    served: null,
+    isReplaced: true,
+  });
   await register({ ...REJOINED, roster: ROSTER }, 'refused');
   deepEqual(await served(), ['live', 'live.2']);
 });

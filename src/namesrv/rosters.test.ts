@@ -27,6 +27,9 @@ test('clients learn of a group without nodes, and leave out a retired one unless
     await client.register({ ...node, ...said, addresses, roster }, 5_000);
   }
   deepEqual(await directory.names(), ['a', 'down']);
-  deepEqual((await directory.groups()).map(({ group }) => group), ['a']);
+  deepEqual(
+    (await directory.groups()).map(({ group }) => group),
+    ['a'],
+  );
   deepEqual((await directory.groupNamed('retired')).nodes.length, 1);
 });

@@ -37,7 +37,9 @@ async function openScene(t: TestContext) {
     },
     owners: () =>
       groups.all
-        .filter(({ replica }) => ownSpansOf(replica.state.tables, TOPIC, 0).at(-1)?.localEnd === OPEN)
+        .filter(
+          ({ replica }) => ownSpansOf(replica.state.tables, TOPIC, 0).at(-1)?.localEnd === OPEN,
+        )
         .map(({ groupId }) => groupId),
   };
 }
@@ -106,7 +108,9 @@ for (const stepCount of [0, 1, 2, 3]) {
       await (await restore()).broker.rejoin();
       if (stepCount < 3) await groups.move(0, groups.named('broker-b'));
       deepEqual(owners(), ['broker-b']);
-      deepEqual(await fill(groups.named('broker-a'), 1), [role === 'source' && stepCount < 2 ? 2 : 4]);
+      deepEqual(await fill(groups.named('broker-a'), 1), [
+        role === 'source' && stepCount < 2 ? 2 : 4,
+      ]);
     });
   }
 }

@@ -42,7 +42,14 @@ test('commands reach the named group only, and show what remains', { timeout: 17
 
     const groupsIn = async (line: string, code = 0) => {
       const { stdout } = await run(`${line} -o json`, code);
-      return [...new Set(stdout.trim().split('\n').map((each) => JSON.parse(each).brokerGroup))];
+      return [
+        ...new Set(
+          stdout
+            .trim()
+            .split('\n')
+            .map((each) => JSON.parse(each).brokerGroup),
+        ),
+      ];
     };
     for (const line of [
       'verify',
@@ -64,9 +71,27 @@ test('commands reach the named group only, and show what remains', { timeout: 17
 
     for (const name of ['broker-a', 'broker-b']) {
       const asked = { group: 'billing', topic: 'orders' };
-      await client.resetOffset({ ...asked, queueId: 0, to: { kind: 'earliest' }, dryRun: false, brokerGroup: name });
-      const poll = { ...asked, filter: { tags: [] }, batchSize: 3, invisibleMs: 60_000, waitMs: 5_000 };
-      const { messages } = await client.askGroup(name, { kind: 'receive', ...poll, autoRenew: false, clientId: 'c', attemptId: name });
+      await client.resetOffset({
+        ...asked,
+        queueId: 0,
+        to: { kind: 'earliest' },
+        dryRun: false,
+        brokerGroup: name,
+      });
+      const poll = {
+        ...asked,
+        filter: { tags: [] },
+        batchSize: 3,
+        invisibleMs: 60_000,
+        waitMs: 5_000,
+      };
+      const { messages } = await client.askGroup(name, {
+        kind: 'receive',
+        ...poll,
+        autoRenew: false,
+        clientId: 'c',
+        attemptId: name,
+      });
       for (const { handle, messageId } of messages) {
         await client.askGroup(name, { kind: 'deadLetter', ...asked, handle, messageId });
       }

@@ -1,4 +1,5 @@
 /** The two steps by which a fixed queue changes its owner (ADR-23). */
+
 import type {
   HandOver,
   QueueAdoptRequest,
@@ -9,10 +10,11 @@ import { OPEN } from '../../../store/state/features/placement/own-spans.ts';
 import { BrokerError } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
 import { decided, type Handlers } from '../leader/handlers.ts';
+import { asAdopted } from '../rejoin/adopted.ts';
 
 type Context = Pick<
   GroupContext,
-  'state' | 'proposer' | 'awaitsRejoin' | 'fence' | 'replica' | 'time'
+  'state' | 'proposer' | 'awaitsRejoin' | 'brokerGroups' | 'fence' | 'replica' | 'time'
 >;
 type OfTopic = Readonly<Record<'topic' | 'topicId', string>>;
 
@@ -25,7 +27,8 @@ const BROKER_GROUP_NAME = /^[!#-~]{1,128}$/;
 export function handOverHandlers(context: Context): Handlers<'queueSeal' | 'queueAdopt'> {
   return {
     queueSeal: decided(async (request) => {
-      return { kind: 'queuesSealed', handOvers: await seal(context, request) };
+      const handOvers = await asAdopted(context, request, await seal(context, request));
+      return { kind: 'queuesSealed', handOvers };
     }),
     queueAdopt: decided(async (request) => {
       await adopt(context, request);

@@ -15,10 +15,10 @@ import { brokerGroups } from '../../../store/state/features/placement/broker-gro
 import { placementOf, placements } from '../../../store/state/features/placement/placements.ts';
 import { type AnswerTo, BrokerError, type BrokerRequest } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
+import { REJOIN_CALL_TIMEOUT_MS } from './adopted.ts';
 import { spansIn } from './handlers.ts';
 import { catchUp, type QueueEvidence, rivalIn, type SpanStep } from './span-chain.ts';
 
-const CALL_TIMEOUT_MS = 3_000;
 /** The report names this many lost ranges, and counts the rest. */
 const LOSSES_NAMED_MAX = 20;
 
@@ -118,7 +118,7 @@ export class Rejoin {
 
   async #ask<R extends BrokerRequest>(group: string, request: R): Promise<AnswerTo<R>> {
     try {
-      return await this.#context.brokerGroups().ask(group, request, CALL_TIMEOUT_MS);
+      return await this.#context.brokerGroups().ask(group, request, REJOIN_CALL_TIMEOUT_MS);
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
       const why = `Every broker group must answer before this one rejoins. ${group}: ${error.message}`;

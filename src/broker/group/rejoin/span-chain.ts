@@ -73,22 +73,25 @@ export function catchUp(
   here: string,
 ): { readonly steps: readonly SpanStep[]; readonly lost: readonly LostOffsets[] } {
   const chain = chainOf(evidence);
-  const last = evidence.held.get(here)?.at(-1);
+  const own = evidence.held.get(here) ?? [];
+  const last = own.at(-1);
   const steps: SpanStep[] = [];
-  const lost: LostOffsets[] = [];
-  let open: { readonly epoch: number; readonly end: number } | null = last?.to === '' ? last : null;
+  let openEpoch = last?.to === '' ? last.epoch : null;
   for (const [i, { epoch, brokerGroup, first }] of chain.entries()) {
     if (last !== undefined && epoch <= last.epoch) continue;
-    if (open !== null) {
-      steps.push({ kind: 'seal', epoch: open.epoch, to: brokerGroup });
-      if (epoch === open.epoch + 1 && first > open.end) lost.push({ first: open.end, end: first });
-    }
-    open = brokerGroup === here ? { epoch, end: first } : null;
-    if (open === null) continue;
+    if (openEpoch !== null) steps.push({ kind: 'seal', epoch: openEpoch, to: brokerGroup });
+    openEpoch = brokerGroup === here ? epoch : null;
+    if (openEpoch === null) continue;
     steps.push({ kind: 'adopt', epoch, first, from: chain[i - 1]?.brokerGroup ?? '' });
   }
+  const lost = chain.flatMap(({ epoch, brokerGroup, first }, i) => {
+    const next = chain[i + 1];
+    if (brokerGroup !== here || next?.epoch !== epoch + 1) return [];
+    const keptEnd = own.find((span) => span.epoch === epoch)?.end ?? first;
+    return keptEnd < next.first ? [{ first: keptEnd, end: next.first }] : [];
+  });
   // The lost history may have sealed it, and the adoption may be on its way.
-  const plan = evidence.planned.find(({ epoch }) => epoch === open?.epoch);
+  const plan = evidence.planned.find(({ epoch }) => epoch === openEpoch);
   if (plan !== undefined) steps.push({ kind: 'seal', epoch: plan.epoch, to: plan.to });
   return { steps, lost };
 }

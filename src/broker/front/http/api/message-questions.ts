@@ -65,7 +65,8 @@ export function messageQuestions(
       );
     },
     browse: ({ atMs, topic }) => browse(sources, String(topic), numberOf(atMs)),
-    letters: ({ group, brokerGroup = '', before = '' }) => letterPage(sources, String(group), brokerGroup, before),
+    letters: ({ group, brokerGroup = '', before = '' }) =>
+      letterPage(sources, String(group), brokerGroup, before),
     waiting: async () => {
       const asked = { topic: '', id: '', onlyParked: false, countMax: transactionsMax };
       const [{ rows, silent }, open] = await Promise.all([
@@ -156,7 +157,12 @@ async function browse(
 }
 
 /** @param brokerGroup empty: all */
-function letterPage(sources: PageSources, consumerGroup: string, brokerGroup: string, before: string) {
+function letterPage(
+  sources: PageSources,
+  consumerGroup: string,
+  brokerGroup: string,
+  before: string,
+) {
   const [only = '', ...others] = sources.cluster.groups;
   if (brokerGroup === '' && others.length > 0) return lettersOfAll(sources, consumerGroup, before);
   return letters(sources, consumerGroup, brokerGroup || only, numberOf(before || undefined));

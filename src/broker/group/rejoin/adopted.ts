@@ -1,0 +1,27 @@
+import { hasSuffix } from '../../../base/cluster-name.ts';
+import type { HandOver, QueueSealRequest } from '../../../protocol/requests/placement.ts';
+import type { GroupContext } from '../context.ts';
+
+export const REJOIN_CALL_TIMEOUT_MS = 3_000;
+
+/**
+ * The answer to a repeated seal must be the first one. A restored group may have lost the end of the span, so it asks
+ * the target where the next one began.
+ *
+ * @throws BrokerError
+ */
+export async function asAdopted(
+  { replica, brokerGroups }: Pick<GroupContext, 'replica' | 'brokerGroups'>,
+  { topic, topicId, to }: QueueSealRequest,
+  handOvers: readonly HandOver[],
+): Promise<readonly HandOver[]> {
+  if (!hasSuffix(replica.status().clusterId)) return handOvers;
+  const request = { kind: 'spanList', topics: [topic] } as const;
+  const { topics } = await brokerGroups().ask(to, request, REJOIN_CALL_TIMEOUT_MS);
+  const spans = topics.find((each) => each.topicId === topicId)?.spans ?? [];
+  const firsts = new Map(spans.map(({ queueId, epoch, first }) => [`${queueId} ${epoch}`, first]));
+  return handOvers.map((each) => ({
+    ...each,
+    first: firsts.get(`${each.queueId} ${each.epoch}`) ?? each.first,
+  }));
+}
