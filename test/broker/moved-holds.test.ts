@@ -4,6 +4,7 @@ import { type TestContext, test } from 'node:test';
 import { advance, QueueOffset } from '../../src/base/units.ts';
 import { BrokerError, type OutgoingMessage } from '../../src/broker/common/broker-api.ts';
 import { outboundTargets } from '../../src/broker/group/holds/outbox.ts';
+import { TRANSACTION_SETTINGS } from '../../src/broker/group/messages/transaction-limits.ts';
 import { HOLD_KIND } from '../../src/store/state/tables/holds/hold-table.ts';
 import { GROUP, outgoing, TOPIC } from './broker-fixture.ts';
 import { type BrokerGroup, openGroups } from './groups-fixture.ts';
@@ -48,6 +49,25 @@ test('a transaction ends with its handle from before the move', async (t) => {
   await end(0, 'commit');
   await clock.advanceSettling(10);
   deepEqual(await wholeQueue(groups), ['yes']);
+});
+
+test('a producer that is connected to another group is asked about its transaction', async (t) => {
+  const { groups, clock, c } = await heldAndMoved(t, { messageId: 'm', isTransactional: true });
+  const asked: string[] = [];
+  c.sessions.producers.add({
+    producersOf: (topic) => ({ topic, isProven: true }),
+    check: ({ transactionId }) => asked.push(transactionId) > 0,
+  });
+  await clock.advanceSettling(TRANSACTION_SETTINGS.firstCheckMs + 2_000);
+  equal(asked.length, 1);
+  await c.call({
+    kind: 'transactionEnd',
+    topic: TOPIC,
+    transactionId: asked[0]!,
+    decision: 'commit',
+  });
+  await clock.advanceSettling(10);
+  deepEqual(await wholeQueue(groups), ['m']);
 });
 
 for (const [kind, message] of [

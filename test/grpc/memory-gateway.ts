@@ -148,6 +148,8 @@ export class MemoryGateway implements BrokerGateway {
       case 'idsKnown':
       case 'firstReceipts':
       case 'outboundPass':
+      case 'groupProducers':
+      case 'groupTransactionCheck':
       case 'topicChange':
       case 'topicPurgePlan':
       case 'topicPurge':

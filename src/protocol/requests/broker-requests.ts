@@ -82,6 +82,8 @@ import { topicRoute } from './routing.ts';
 import { spanReset, spanStates } from './span-order.ts';
 import { status } from './status.ts';
 import {
+  groupProducers,
+  groupTransactionCheck,
   transactionCheck,
   transactionEnd,
   transactionList,
@@ -157,6 +159,8 @@ const REQUESTS = [
   idsKnown,
   firstReceipts,
   outboundPass,
+  groupProducers,
+  groupTransactionCheck,
   pull,
   offsetGet,
   offsetPut,

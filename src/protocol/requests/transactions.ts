@@ -33,6 +33,11 @@ const producersOfTopic = {
   isProven: field(2, flag),
 };
 
+const producersFound = answer('transactionProducers', 51, {
+  topics: field(1, list(producersOfTopic)),
+  groups: field(2, listOf(text)),
+});
+
 /**
  * For which of the topics the asked node has a live producer. Classic clients do not announce their topics, so all
  * their producer groups are listed.
@@ -42,12 +47,17 @@ export const transactionProducers = defineRequest('transactionProducers', 51, {
   since: 2,
   answeredBy: 'askedNode',
   fields: { topics: field(1, listOf(text)) },
-  answer: answer('transactionProducers', 51, {
-    topics: field(1, list(producersOfTopic)),
-    groups: field(2, listOf(text)),
-  }),
+  answer: producersFound,
   routeBy: 'askedGroup',
 });
+
+const checkFields = {
+  transactionId: field(1, text),
+  message: field(2, message(delivered)),
+  /** Only a producer that has sent in transactions. */
+  onlyProven: field(3, flag),
+};
+const checked = answer('transactionChecked', 52, { isAsked: field(1, flag) });
 
 /** The asked node sends a check to one of its producers, which answers with `transactionEnd`. */
 export const transactionCheck = defineRequest('transactionCheck', 52, {
@@ -55,14 +65,28 @@ export const transactionCheck = defineRequest('transactionCheck', 52, {
   since: 2,
   answeredBy: 'askedNode',
   repeat: 'never',
-  fields: {
-    transactionId: field(1, text),
-    message: field(2, message(delivered)),
-    /** Only a producer that has sent in transactions. */
-    onlyProven: field(3, flag),
-  },
-  answer: answer('transactionChecked', 52, { isAsked: field(1, flag) }),
+  fields: checkFields,
+  answer: checked,
   routeBy: 'askedGroup',
+});
+
+/** As `transactionProducers`, for all nodes of another broker group. */
+export const groupProducers = defineRequest('groupProducers', 1015, {
+  needs: 'operator',
+  since: 3,
+  fields: { topics: field(1, listOf(text)) },
+  answer: producersFound,
+  routeBy: 'namedGroup',
+});
+
+/** As `transactionCheck`, for any node of another broker group. */
+export const groupTransactionCheck = defineRequest('groupTransactionCheck', 1016, {
+  needs: 'operator',
+  since: 3,
+  repeat: 'never',
+  fields: checkFields,
+  answer: checked,
+  routeBy: 'namedGroup',
 });
 
 const openTransaction = {

@@ -4,12 +4,14 @@ import type { GroupContext } from '../context.ts';
 import { changed, type Handlers, read } from '../leader/handlers.ts';
 import { EndTransaction } from './end-transaction.ts';
 import { openTransactions } from './open-transactions.ts';
+import { producerHandlers } from './producer-places.ts';
 
 export function transactionHandlers(
   context: GroupContext,
-): Handlers<'transactionEnd' | 'transactionList'> {
+): Handlers<'transactionEnd' | 'transactionList' | 'groupProducers' | 'groupTransactionCheck'> {
   const ending = new EndTransaction(context);
   return {
+    ...producerHandlers(context),
     transactionEnd: changed(
       async (request) => ({ kind: 'transactionEnded', ...(await ending.end(request)) }),
       ({ repeated }) => !repeated,

@@ -9,13 +9,12 @@
  */
 import { assert } from '../../../base/assert.ts';
 import { CorruptionError } from '../../../base/errors.ts';
-import type { NodeId } from '../../../base/units.ts';
 import type { Timer } from '../../../io/clock.ts';
 import { CHECK_TIMES_PROPERTY } from '../../../protocol/message/message-properties.ts';
 import { messageIdOf } from '../../../protocol/message/message-record.ts';
 import type { HoldOfTopic } from '../../../store/state/features/holds/holds-view.ts';
 import { HOLD_KIND, type Hold } from '../../../store/state/tables/holds/hold-table.ts';
-import type { ProducersOfTopic, TransactionCheckRequest } from '../../common/broker-api.ts';
+import type { TransactionCheckRequest } from '../../common/broker-api.ts';
 import { deliveredMessageOf } from '../../common/message-contents.ts';
 import type { GroupContext, LeaderTask } from '../context.ts';
 import { runInBackground } from '../leader/background.ts';
@@ -24,23 +23,12 @@ import { encodeHoldHandle } from '../messages/hold-handle.ts';
 import { readMessageAt } from '../messages/message-reader.ts';
 import { TRANSACTIONS } from '../messages/transaction-limits.ts';
 import { CheckOrder } from './check-order.ts';
+import { type FoundProducers, findProducers, placesFor, sendCheck } from './producer-places.ts';
 
 /** A transaction whose checks are used up. */
 export interface TransactionParked {
   readonly topic: string;
   readonly messageId: string;
-}
-
-/** null: this node. */
-type Place = NodeId | null;
-
-interface PlaceOfProducers extends Omit<ProducersOfTopic, 'topic'> {
-  readonly place: Place;
-}
-
-interface FoundProducers {
-  readonly ofTopic: ReadonlyMap<string, readonly PlaceOfProducers[]>;
-  readonly ofGroup: ReadonlyMap<string, readonly PlaceOfProducers[]>;
 }
 
 /** Delivery fields for a message that goes to its producer, not to a consumer. */
@@ -89,7 +77,10 @@ export class TransactionChecker implements LeaderTask {
     this.#isChecking = true;
     runInBackground(async () => {
       try {
-        const found = await this.#findProducers(batches.map(({ topic }) => topic));
+        const found = await findProducers(
+          this.#context,
+          batches.map(({ topic }) => topic),
+        );
         for (const { topic, holds } of batches) await this.#checkTopic(topic, holds, found);
       } finally {
         this.#isChecking = false;
@@ -129,31 +120,14 @@ export class TransactionChecker implements LeaderTask {
     return count;
   }
 
-  async #findProducers(topics: readonly string[]): Promise<FoundProducers> {
-    const { askFront, nodes } = this.#context;
-    const request = { kind: 'transactionProducers', topics } as const;
-    const here = askFront(request).then(({ topics, groups }) => ({ place: null, topics, groups }));
-    const elsewhere = nodes.others().map(async (place) => {
-      const answer = await nodes.ask(place, request);
-      return { place, topics: answer?.topics ?? [], groups: answer?.groups ?? [] };
-    });
-    const ofTopic = new Map<string, PlaceOfProducers[]>();
-    const ofGroup = new Map<string, PlaceOfProducers[]>();
-    for (const { place, ...found } of await Promise.all([here, ...elsewhere])) {
-      for (const { topic, isProven } of found.topics) addTo(ofTopic, topic, { place, isProven });
-      for (const group of found.groups) addTo(ofGroup, group, { place, isProven: true });
-    }
-    return { ofTopic, ofGroup };
-  }
-
   /** @returns false if no producer could be asked; such a check is not counted */
-  async #checkOne(due: HoldOfTopic, { ofGroup, ofTopic }: FoundProducers): Promise<boolean> {
+  async #checkOne(due: HoldOfTopic, found: FoundProducers): Promise<boolean> {
     const { counters, replica } = this.#context;
     const { topic, holdId } = due;
     const message = await this.#read(due);
     if (message === null) return false;
-    const { messageId, producerGroup } = message;
-    const places = producerGroup === undefined ? ofTopic.get(topic) : ofGroup.get(producerGroup);
+    const { messageId } = message;
+    const places = placesFor(found, message);
     if (places === undefined) return false;
     const round = await this.#countCheck(due);
     // No await since the check was counted, so no decision has been applied meanwhile.
@@ -173,17 +147,11 @@ export class TransactionChecker implements LeaderTask {
     };
     for (const [at] of among.entries()) {
       const place = among[(first + at) % among.length]?.place ?? null;
-      if (!(await this.#tell(place, request))) continue;
+      if (!(await sendCheck(this.#context, place, request))) continue;
       counters.transactionChecks++;
       return true;
     }
     return true;
-  }
-
-  async #tell(place: Place, request: TransactionCheckRequest): Promise<boolean> {
-    const { askFront, nodes } = this.#context;
-    const answer = await (place === null ? askFront(request) : nodes.ask(place, request));
-    return answer?.isAsked ?? false;
   }
 
   /** @returns the number of this check; 0 if a decision is in progress or made */
@@ -232,10 +200,4 @@ export class TransactionChecker implements LeaderTask {
       return null;
     }
   }
-}
-
-function addTo<T>(lists: Map<string, T[]>, name: string, item: T): void {
-  const list = lists.get(name);
-  if (list === undefined) lists.set(name, [item]);
-  else list.push(item);
 }

@@ -6,7 +6,7 @@ import type { FieldType } from '../../../../src/protocol/wire/record-fields.ts';
 import type { Scene } from './variants.ts';
 
 /** The gRPC port covers `liteSync`. */
-const LEFT_OUT = ['transactionCheck', 'accessExplain', 'liteSync'];
+const LEFT_OUT = ['transactionCheck', 'groupTransactionCheck', 'accessExplain', 'liteSync'];
 
 /** For fields that share their name with another kind of value. */
 const OWN_VALUES: Readonly<Record<string, Record<string, unknown>>> = {
