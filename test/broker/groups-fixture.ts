@@ -12,7 +12,7 @@ import {
   type OutgoingMessage,
   type SendReceipt,
 } from '../../src/broker/common/broker-api.ts';
-import { NO_BROKER_GROUPS } from '../../src/broker/common/broker-groups.ts';
+import { type BrokerGroups, NO_BROKER_GROUPS } from '../../src/broker/common/broker-groups.ts';
 import { NEVER } from '../../src/broker/common/call-scope.ts';
 import { BROKER_CALLS, checkedAnswer } from '../../src/protocol/requests/broker-requests.ts';
 import type { HandOver, TopicPlacement } from '../../src/protocol/requests/placement.ts';
@@ -26,6 +26,8 @@ export interface BrokerGroup extends Fixture {
   readonly groupId: string;
   /** What the front of this node calls. */
   readonly gateway: ClusterGateway;
+  /** Asks a named broker group. */
+  readonly cluster: BrokerGroups;
   /** Calls from other broker groups fail at once with `timeout`. */
   isSilent: boolean;
   /** As a client of this node: the request is routed. */
@@ -90,6 +92,7 @@ export class Groups {
       ...fixture,
       groupId,
       gateway,
+      cluster,
       isSilent: false,
       call,
       produce: async (...messages) =>

@@ -59,9 +59,9 @@ test('only ordered messages and orderly polls wait for an earlier owner that is 
   const { a, b, moveTo, polled, store } = await openMovedQueue(t);
   await store('a1');
   await moveTo(b);
-  a.isSilent = true;
   await b.send({ messageId: 'plain' });
   await store('b1');
+  a.isSilent = true;
   assert.deepEqual(await polled(b, { isInQueueOrder: true }), []);
   assert.deepEqual(await polled(b), ['plain']);
   assert.deepEqual(await polled(b), []);
@@ -72,10 +72,10 @@ test('a released span needs no earlier owner, nor does the next one', async (t) 
   await store('a1');
   await moveTo(b);
   assert.deepEqual(await drain(), ['a1@0']);
-  a.isSilent = true;
   await store('b1');
   await moveTo(c);
   await store('c1');
+  a.isSilent = true;
   assert.deepEqual(await drain(), ['b1@1', 'c1@2']);
 });
 

@@ -169,7 +169,7 @@ function viewsOf(source: Pick<StateCopy, 'access' | 'group' | 'quotas' | 'topic'
 
 function assertSame(copy: StateCopy, state: DerivedState): void {
   const { access, quotas } = state;
-  const topic = (name: string) => describeIfKnown(state, name);
+  const topic = (name: string) => describeIfKnown({ state, groupId: 'broker-a' }, name);
   deepEqual(viewsOf(copy), viewsOf({ access, quotas, topic, group: (name) => state.group(name) }));
 }
 

@@ -17,6 +17,7 @@ import {
 } from '../common/broker-api.ts';
 import { GATEWAY_LIMITS } from '../common/limits.ts';
 import type { Gateway } from './gateway.ts';
+import { routesElsewhere } from './holders.ts';
 import type { OtherGroups } from './other-groups.ts';
 import { orderHomeUnknown } from './placement.ts';
 import { type AskOwn, Router } from './router.ts';
@@ -55,7 +56,7 @@ export class ClusterGateway implements Gateway {
   }
 
   elsewhere(topic: string): Promise<readonly TopicRoute[]> {
-    return this.#options.others.routes(topic);
+    return routesElsewhere({ ...this.#options, layout: (name) => this.layout(name) }, topic);
   }
 
   beginStopping(): void {
@@ -141,7 +142,10 @@ export class ClusterGateway implements Gateway {
   #router(askOwn: AskOwn): Router {
     const { own, ...options } = this.#options;
     const nextTurn = (): number => this.#pollCount++;
-    return new Router({ ...options, local: own.local, nextTurn }, askOwn);
+    return new Router(
+      { ...options, local: own.local, nextTurn, layout: (topic) => own.layout(topic) },
+      askOwn,
+    );
   }
 
   get #isAlone(): boolean {

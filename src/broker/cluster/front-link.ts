@@ -35,6 +35,7 @@ function updateOf(state: State, local: LocalView, changes: Changes): StateUpdate
     return [...new Set(names ?? all())].map((name) => ({ name, value: read(name) }));
   };
   const topicOf = (name: string) => {
+    if (state.layout(name) !== null) return local.topic(name);
     const config = state.topic(name);
     return config && { ...config, messageTypes: acceptedTypes(config) };
   };

@@ -27,9 +27,18 @@ export interface OtherGroupsOptions {
   readonly clock: Clock;
 }
 
+/** What the topic's placement says. */
+export interface RouteHints {
+  /** Only these groups have messages of it. The others are not asked, and appear to lack it. */
+  readonly among?: readonly string[];
+  readonly closed?: readonly string[];
+}
+
 interface KnownRoute {
   readonly route: Promise<TopicRoute>;
   readonly untilMs: number;
+  /** While the group stays closed, the route holds until then. */
+  closedUntilMs: number;
 }
 
 export class OtherGroups {
@@ -95,8 +104,13 @@ export class OtherGroups {
     }
   }
 
-  routes(topic: string): Promise<readonly TopicRoute[]> {
-    return Promise.all(this.names.map((group) => this.#routeOf(group, topic)));
+  routes(topic: string, { among, closed }: RouteHints = {}): Promise<readonly TopicRoute[]> {
+    const routes = this.names.map((group) => {
+      if (among?.includes(group) === false)
+        return { group, topic: null, nodes: [], hasLeader: false };
+      return this.#routeOf(group, topic, closed?.includes(group) === true);
+    });
+    return Promise.all(routes);
   }
 
   /** Drops the topic's cached routes. */
@@ -110,14 +124,24 @@ export class OtherGroups {
     this.#options.client.close();
   }
 
-  #routeOf(group: string, topic: string): Promise<TopicRoute> {
+  #routeOf(group: string, topic: string, isClosed: boolean): Promise<TopicRoute> {
     const nowMs = this.#options.clock.monotonicMs();
     const key = keyOf(group, topic);
     const known = this.#routes.get(key);
-    if (known !== undefined && nowMs < known.untilMs) return known.route;
-    const route = this.#askRoute(group, topic, known?.route ?? null);
+    const untilMs = Math.max(known?.untilMs ?? 0, isClosed ? (known?.closedUntilMs ?? 0) : 0);
+    if (known !== undefined && nowMs < untilMs) return known.route;
+    const route = this.#askRoute(group, topic, known?.route ?? null).then((answer) => {
+      if (answer.topic?.isUnused === true)
+        asked.closedUntilMs = nowMs + OTHER_GROUPS.unusedRouteAgeMs;
+      return answer;
+    });
+    const asked: KnownRoute = {
+      route,
+      untilMs: nowMs + OTHER_GROUPS.routeAgeMsMax,
+      closedUntilMs: 0,
+    };
     this.#routes.delete(key);
-    this.#routes.set(key, { route, untilMs: nowMs + OTHER_GROUPS.routeAgeMsMax });
+    this.#routes.set(key, asked);
     const [oldest] = this.#routes.keys();
     if (this.#routes.size > OTHER_GROUPS.routesMax && oldest !== undefined) {
       this.#routes.delete(oldest);

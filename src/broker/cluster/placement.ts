@@ -48,13 +48,6 @@ export class Placement {
     return firstByName(led) ?? firstByName(holders) ?? this.#homeOfNew(topic, routes);
   }
 
-  /** The broker groups that can serve a poll now, this node's first. */
-  async holders(topic: string): Promise<readonly string[]> {
-    const { groupId, others } = this.#options;
-    const own = this.isHere(topic) ? [groupId] : [];
-    return [...own, ...withLeader((await others.routes(topic)).filter(hasTopic))];
-  }
-
   /** Where to create a topic; null if another broker group has it already. */
   async homeOfNew(topic: string): Promise<string | null> {
     const routes = await this.#options.others.routes(topic);

@@ -1,23 +1,25 @@
 /** Takes a poll to the broker groups that may have messages for it. */
 import type { Clock } from '../../io/clock.ts';
+import { isFixed } from '../../protocol/topic-layout.ts';
 import {
   type AnswerTo,
   BrokerError,
   type BrokerErrorCode,
   type CallContext,
+  type LocalView,
   type ReceiveRequest,
+  type TopicDescription,
 } from '../common/broker-api.ts';
 import { OTHER_GROUPS } from '../common/limits.ts';
-import type { Placement } from './placement.ts';
+import { type HolderOptions, pollableGroups } from './holders.ts';
 
 type Received = AnswerTo<ReceiveRequest>;
 
-export interface PollOptions {
-  readonly groupId: string;
+export interface PollOptions extends HolderOptions {
   readonly clock: Clock;
   /** Counts polls, so that each begins with a different broker group. */
   readonly nextTurn: () => number;
-  readonly placement: Pick<Placement, 'isHere' | 'holders'>;
+  readonly local: Pick<LocalView<TopicDescription>, 'topic'>;
   readonly ask: (group: string, request: ReceiveRequest, context: CallContext) => Promise<Received>;
 }
 
@@ -25,36 +27,59 @@ export interface PollOptions {
 const SKIPPED: readonly BrokerErrorCode[] = ['timeout', 'busy', 'quotaExceeded', 'topicNotFound'];
 
 /**
- * A push consumer polls every node that its assignments name. Other consumers may poll one node at a time, and would
- * wait there while their messages are in another broker group.
+ * A push consumer polls every node that its assignments name, and a classic one every broker name of the route. Other
+ * consumers may poll one node at a time, and would wait there while their messages are in another broker group.
  */
 export async function pollHolders(
   options: PollOptions,
   request: ReceiveRequest,
   context: CallContext,
 ): Promise<Received> {
-  const { ask, clock, groupId, nextTurn, placement } = options;
-  if (request.autoRenew && placement.isHere(request.topic)) return ask(groupId, request, context);
-  const holders = await placement.holders(request.topic);
-  if (holders.length < 2) return ask(holders[0] ?? groupId, request, context);
+  const { ask, clock, groupId, layout, local, nextTurn } = options;
+  const { topic } = request;
+  if (isForThisGroup(options, request)) return ask(groupId, request, context);
+  let holders = await pollableGroups(options, topic, local.topic(topic));
+  if (holders.length < 2 && layout(topic) === null)
+    return ask(holders[0] ?? groupId, request, context);
   const turn = nextTurn();
-  const firstAt = turn % holders.length;
-  const inTurn = [...holders.slice(firstAt), ...holders.slice(0, firstAt)];
   const attemptId = request.attemptId || `${groupId}.${clock.wallMs()}.${turn}`;
   const endMs = Math.min(clock.monotonicMs() + request.waitMs, context.deadlineAtMonotonicMs);
-  for (let waitMs = 0; ; waitMs = OTHER_GROUPS.pollMs) {
+  for (let isFirst = true; ; isFirst = false) {
+    const firstAt = turn % Math.max(1, holders.length);
+    const inTurn =
+      holders.length === 0 ? [groupId] : [...holders.slice(firstAt), ...holders.slice(0, firstAt)];
+    const eachMs = isFirst ? 0 : OTHER_GROUPS.pollMs;
+    const waitMs = inTurn.length === 1 ? OTHER_GROUPS.lonePollMs : eachMs;
+    const roundAtMs = clock.monotonicMs();
     const failures: BrokerError[] = [];
     for (const brokerGroup of inTurn) {
       const leftMs = Math.max(0, endMs - clock.monotonicMs());
       const poll = { ...request, attemptId, waitMs: Math.min(waitMs, leftMs) };
-      const found = await pollOne(options, brokerGroup, poll, context);
+      const found = await (inTurn.length === 1
+        ? ask(brokerGroup, poll, context)
+        : pollOne(options, brokerGroup, poll, context));
       if (found instanceof BrokerError) failures.push(found);
       else if (found.messages.length > 0) return found;
     }
     const [failure] = failures;
     if (failure !== undefined && failures.length === inTurn.length) throw failure;
-    if (clock.monotonicMs() >= endMs) return { kind: 'received', messages: [] };
+    // A broker group answers early when the deadline is near, or the caller has gone.
+    const isCut = inTurn.length === 1 && clock.monotonicMs() - roundAtMs < waitMs / 2;
+    if (isCut || clock.monotonicMs() >= endMs || context.signal.aborted)
+      return { kind: 'received', messages: [] };
+    holders = await pollableGroups(options, topic, local.topic(topic));
   }
+}
+
+/** A classic route shows all queues of a fixed topic under one broker name, so its polls cannot stay. */
+function isForThisGroup(
+  options: PollOptions,
+  { autoRenew, isClassic, topic }: ReceiveRequest,
+): boolean {
+  const layout = options.layout(topic);
+  if (!autoRenew && (isClassic !== true || isFixed(layout))) return false;
+  const here = options.local.topic(topic);
+  return here !== null && (isClassic === true || here.isUnused !== true);
 }
 
 /** @returns the error, if the poll should go on with the next broker group */

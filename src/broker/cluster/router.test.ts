@@ -44,7 +44,14 @@ function aCluster(holders: readonly string[] = NAMES) {
         ask(groupOf(name), request, CONTEXT),
       routes: async (topic: string) => names.map((name) => routeOf(name, topic)),
     };
-    const options = { groupId, local: own.local, others, clock, nextTurn: () => turn++ };
+    const options = {
+      groupId,
+      local: own.local,
+      others,
+      clock,
+      nextTurn: () => turn++,
+      layout: () => null,
+    };
     const router = new Router(options, (...asked) => own.call(...asked));
     return {
       call: (request) => router.answer(request, CONTEXT),

@@ -17,6 +17,7 @@ import type {
   CallContext,
   ReceiveRequest,
 } from '../common/broker-api.ts';
+import { type FixedViewOptions, fixedView } from './fixed-views.ts';
 import type { OtherGroups } from './other-groups.ts';
 import { Placement, type PlacementOptions } from './placement.ts';
 import { type PollOptions, pollHolders } from './polls.ts';
@@ -27,6 +28,7 @@ export type AskOwn = (request: BrokerRequest, context: CallContext) => Promise<B
 export interface RouterOptions extends PlacementOptions {
   readonly others: Pick<OtherGroups, 'names' | 'ask' | 'routes' | 'forget'>;
   readonly clock: Clock;
+  readonly layout: PollOptions['layout'];
   /** Counts polls, so that each begins with a different broker group. */
   readonly nextTurn: () => number;
 }
@@ -45,6 +47,9 @@ export class Router {
   async answer(request: BrokerRequest, context: CallContext): Promise<BrokerResponse> {
     const { groupId } = this.#options;
     const placement = this.#placement;
+    const ask: FixedViewOptions['ask'] = (...asked) => this.#ask(...asked);
+    const view = fixedView({ ...this.#options, ask }, request, context);
+    if (view !== null) return view;
     const route = routeOf(request);
     switch (route.to) {
       case 'askedGroup':
@@ -89,7 +94,7 @@ export class Router {
 
   #receive(request: ReceiveRequest, context: CallContext): Promise<BrokerResponse> {
     const ask: PollOptions['ask'] = (...asked) => this.#ask(...asked);
-    return pollHolders({ ...this.#options, placement: this.#placement, ask }, request, context);
+    return pollHolders({ ...this.#options, ask }, request, context);
   }
 
   async #acknowledge(request: AckRequest, context: CallContext): Promise<BrokerResponse> {

@@ -191,6 +191,8 @@ export const ORDER_GATE = {
   pauseMsMax: 500,
   /** Pairs of consumer group and topic that are remembered. */
   rememberedMax: 10_000,
+  /** Consumer groups that are subscribed at a new owner at the same time. */
+  subscriptionsAtOnce: 64,
 } as const;
 
 /** Limits for messages that a pulling consumer failed to consume. */
@@ -417,10 +419,16 @@ export const OTHER_GROUPS = {
   lookPeriodMs: 10_000,
   /** A cached topic route of another group expires after this time. */
   routeAgeMsMax: 2_000,
+  /** The same for a group that is closed for the topic and has never stored it. */
+  unusedRouteAgeMs: 30_000,
   routeCallMs: 1_000,
+  /** For another group's part of the description of a fixed topic. */
+  partCallMs: 2_000,
   routesMax: 10_000,
   /** Time that a poll waits in one group before it tries the next. */
   pollMs: 500,
+  /** The same in the only group that has messages of a placed topic. A move may add another. */
+  lonePollMs: 2_000,
   /** Extra time for the answer to such a poll; then the next group is asked. */
   pollSlackMs: 2_000,
 } as const;

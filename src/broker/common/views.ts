@@ -7,8 +7,9 @@ import { liveNode } from '../../protocol/requests/routing.ts';
 import type { ValueOf } from '../../protocol/wire/record-fields.ts';
 import { field, flag, list, message, text, u32, u64 } from '../../protocol/wire/record-fields.ts';
 
-const { queueCount, permission, messageTypes } = metadata.topic;
-const topic = { queueCount, permission, messageTypes };
+const { queueCount, permission, messageTypes, isFixed, ownedQueueIds, isClosed, isUnused } =
+  metadata.topic;
+const topic = { queueCount, permission, messageTypes, isFixed, ownedQueueIds, isClosed, isUnused };
 const { group, maxAttempts, fifo, retry, deadLetterTopic } = metadata.group;
 const consumerGroup = { group, maxAttempts, fifo, retry, deadLetterTopic };
 

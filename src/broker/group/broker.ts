@@ -267,7 +267,7 @@ export class Broker {
   }
 
   describeTopic(topic: string): TopicDescription | null {
-    return describeIfKnown(this.#context.replica.state, topic);
+    return describeIfKnown(this.#context, topic);
   }
 
   /**
@@ -377,6 +377,7 @@ function openContext(
   const onEvent = options.onSubscriptionEvent ?? (() => undefined);
   return {
     replica,
+    groupId: replica.status().groupId,
     state,
     clock,
     time,

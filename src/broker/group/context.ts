@@ -26,6 +26,8 @@ import type { Metadata } from './metadata/metadata.ts';
 
 export interface GroupContext extends GroupSettings, WaitingConsumers {
   readonly replica: Replica;
+  /** The name of this broker group. */
+  readonly groupId: string;
   readonly state: DerivedState;
   readonly clock: Clock;
   readonly time: LeaderTime;

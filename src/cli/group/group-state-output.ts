@@ -219,7 +219,10 @@ function memberObject(member: Member): object {
 
 function headFinder(details: GroupDetails | null): (queue: Queue) => QueueHead | undefined {
   const heads = new Map(details?.heads.map((head) => [queueName(head), head]));
-  return (queue) => heads.get(queueName(queue));
+  // The oldest message of a fixed queue may be in an earlier owner. Heads are sorted by age.
+  const oldestOf = ({ queueId, topic }: Queue) =>
+    details?.heads.find((head) => head.topic === topic && head.queueId === queueId);
+  return (queue) => ('fixed' in queue ? oldestOf(queue) : heads.get(queueName(queue)));
 }
 
 function queueName({ brokerGroup, queueId, topic }: Queue): string {

@@ -360,7 +360,13 @@ async function reset(
   const request = { group: consumerGroup, topic, queueId: queue, to, dryRun: true };
   const planned = await client.resetOffset({ ...request, ...named }, { signal });
   const queues = planned.map((each) => ({ ...each, ...named }));
-  // Each broker group numbers its own queues from 0.
+  if (queues.length === 0) {
+    throw usageError(
+      `Broker group ${named?.brokerGroup} does not own ${queue === null ? 'a queue' : `queue ${queue}`} of topic ${topic}`,
+      'leave out --group',
+    );
+  }
+  // Each broker group numbers the queues of a spread topic from 0.
   const holders = queues.flatMap(({ brokerGroup }) => brokerGroup ?? []);
   if (queue !== null && holders.length > 1) throw new GroupUnclear(null, holders);
   // Reset each queue to an explicit offset, so that a retry after a lost answer is idempotent.
@@ -370,6 +376,12 @@ async function reset(
     const where = brokerGroup === undefined ? {} : { brokerGroup };
     const one = { group: consumerGroup, topic, queueId, to: place, dryRun: false, ...where };
     const reset = await client.resetOffset(one, { signal });
+    if (reset.length === 0) {
+      throw new BrokerError(
+        'busy',
+        `Queue ${queueId} has just moved to another broker group. Run the command again.`,
+      );
+    }
     done.push(...reset.map((each) => ({ ...each, ...where })));
   }
   const result = { group: consumerGroup, topic, queues: dryRun ? queues : done, isDryRun: dryRun };

@@ -130,6 +130,12 @@ function parseStart(text: string): Start {
 
 type Queue = Located<TopicDescription['queues'][number]>;
 
+/** A fixed queue is read in each broker group that has messages of it. */
+function partsOf(queue: Queue): readonly Queue[] {
+  if (queue.fixed === undefined || queue.brokerGroup === undefined) return [queue];
+  return queue.fixed.holders.map((brokerGroup) => ({ ...queue, brokerGroup }));
+}
+
 /** For a request about one queue. */
 function placeOf({ brokerGroup, queueId }: Located<{ readonly queueId: number }>) {
   return { queueId, ...(brokerGroup !== undefined && { brokerGroup }) };
@@ -161,7 +167,7 @@ async function peek(
     );
   }
   const cursors = await Promise.all(
-    wanted.map(async (each) => {
+    wanted.flatMap(partsOf).map(async (each) => {
       const next = await startOf(invocation, topic, each, from, limit);
       return { ...placeOf(each), next };
     }),
@@ -273,7 +279,7 @@ async function tail(invocation: Invocation, topic: string, { max }: TailOptions)
     for (let isFirst = true; ; isFirst = false) {
       const { queues } = await invocation.client().topicDescribe(topic, viewing);
       const found: DeliveredMessage[] = [];
-      for (const queue of queues) {
+      for (const queue of queues.flatMap(partsOf)) {
         const { minOffset, nextOffset } = queue;
         const place = placeOf(queue);
         const name = `${place.brokerGroup}/${place.queueId}`;

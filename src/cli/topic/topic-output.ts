@@ -3,6 +3,7 @@ import { sizeText } from '../../base/size-text.ts';
 import type { Located } from '../../client/every-group.ts';
 import type { TopicDescription } from '../../protocol/broker-api.ts';
 import { EVERY_TYPE, messageTypeName } from '../../protocol/message/message-types.ts';
+import { messageCountIn } from '../../protocol/requests/fixed-queues.ts';
 import { jsonLine } from '../output/json.ts';
 import {
   type Column,
@@ -56,19 +57,19 @@ export function topicListText(
 export function topicText(topic: TopicDescription, paint: Paint): string {
   const queues = located(topic);
   const hasPriorities = queues.some(({ priority }) => priority !== undefined);
-  const rows = queues.map(({ queueId, minOffset, nextOffset, priority, ...where }) => [
-    ...groupCell(where),
-    cell(queueId),
-    cell(minOffset),
-    cell(nextOffset),
-    cell(nextOffset - minOffset),
-    ...(hasPriorities ? [cell(priority ?? '-')] : []),
+  const rows = queues.map((queue) => [
+    ...groupCell(queue),
+    cell(queue.queueId),
+    cell(queue.minOffset),
+    cell(queue.nextOffset),
+    cell(messageCountIn(queue)),
+    ...(hasPriorities ? [cell(queue.priority ?? '-')] : []),
   ]);
   const priorities = hasPriorities ? [PRIORITY_COLUMN] : [];
   const columns = [...groupColumn(queues), ...QUEUE_COLUMNS, ...priorities];
   const facts = [
     `topic ${paint(topic.topic, 'bold')}`,
-    plural(topic.queueCount, 'queue'),
+    plural(topic.queueCount, topic.isFixed === true ? 'fixed queue' : 'queue'),
     plural(messageCountOf(topic), 'message'),
     ...(topic.sizeBytes ? [`about ${sizeText(topic.sizeBytes)}`] : []),
     permissionText(topic.permission),
@@ -183,6 +184,7 @@ function topicObject(topic: TopicDescription): object {
   return {
     name: topic.topic,
     queueCount: topic.queueCount,
+    isFixed: topic.isFixed,
     permission: permissionText(topic.permission),
     messageTypes: topic.messageTypes.map(messageTypeName),
     createdAt: timeText(topic.createdAtMs),
@@ -191,13 +193,16 @@ function topicObject(topic: TopicDescription): object {
     ...Object.fromEntries(OPTIONAL_NUMBERS.map((name) => [name, topic[name]?.toString()])),
     delayedCount: String(topic.delayedCount ?? 0),
     nextDeliveryAt: topic.nextDeliveryAtMs === undefined ? null : timeText(topic.nextDeliveryAtMs),
-    queues: located(topic).map(({ queueId, minOffset, nextOffset, priority, brokerGroup }) => ({
-      queueId,
-      brokerGroup,
-      firstOffset: String(minOffset),
-      nextOffset: String(nextOffset),
-      ...(priority !== undefined && { priority }),
-    })),
+    queues: located(topic).map(
+      ({ queueId, minOffset, nextOffset, priority, brokerGroup, fixed }) => ({
+        queueId,
+        brokerGroup,
+        storedIn: fixed?.holders,
+        firstOffset: String(minOffset),
+        nextOffset: String(nextOffset),
+        ...(priority !== undefined && { priority }),
+      }),
+    ),
   };
 }
 
@@ -206,7 +211,7 @@ function located({ queues }: TopicDescription) {
 }
 
 function messageCountOf({ queues }: TopicDescription): number {
-  return queues.reduce((sum, { minOffset, nextOffset }) => sum + (nextOffset - minOffset), 0);
+  return queues.reduce((sum, queue) => sum + messageCountIn(queue), 0);
 }
 
 export function permissionText(permission: number): string {

@@ -174,12 +174,16 @@ export function Topic({ name }: { readonly name: string }): VNode {
 
 type Queue = TopicView['topic']['queues'][number] & { readonly brokerGroup?: string };
 
+function messageCountOf({ fixed, minOffset, nextOffset }: Queue): number {
+  return fixed?.messageCount ?? nextOffset - minOffset;
+}
+
 function TopicDetails({ view }: { readonly view: TopicView }): VNode {
   const words = useWords();
   const { topics } = words;
   const { groupCount, groups: consumerGroups, topic } = view;
   const queues = topic.queues as readonly Queue[];
-  const messageCount = queues.reduce((sum, queue) => sum + queue.nextOffset - queue.minOffset, 0);
+  const messageCount = queues.reduce((sum, queue) => sum + messageCountOf(queue), 0);
   const { maxRetentionMs = 0, minRetentionMs, nextDeliveryAtMs } = topic;
   const retention = [
     ...(minRetentionMs === 0 ? [] : [topics.keptAtLeast(durationText(minRetentionMs, words))]),
@@ -246,7 +250,7 @@ function queueColumns(words: Words, queues: readonly Queue[]): readonly Column<Q
     {
       title: topics.messages,
       isNumber: true,
-      cell: ({ minOffset, nextOffset }) => countText(nextOffset - minOffset, words),
+      cell: (queue) => countText(messageCountOf(queue), words),
     },
     {
       title: topics.first,

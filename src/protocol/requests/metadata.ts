@@ -15,6 +15,7 @@ import {
 } from '../wire/record-fields.ts';
 import { optional, orNull } from './call-fields.ts';
 import { answer, answerWith, defineRequest, type RequestOf } from './define-request.ts';
+import { fixedRow, mergeGroupRows, mergeTopicRows, withOwners } from './fixed-queues.ts';
 import { followerOption } from './follower-reads.ts';
 import { createdInAny, existedInAny, type Mark, mergeByName } from './route-by.ts';
 
@@ -33,6 +34,7 @@ export const topic = {
       nextOffset: field(3, queueOffset),
       /** Priority of all messages in this queue; absent if they have none. */
       priority: field(4, optional(u32)),
+      fixed: field(5, fixedRow),
     }),
   ),
   /** Its messages are kept at least so long; 0 for no minimum of its own. */
@@ -56,6 +58,14 @@ export const topic = {
   hasOrder: field(115, optional(flag)),
   /** Classic producers may send every type, whatever `messageTypes` says. */
   isClassicExempt: field(40, optional(flag)),
+  /** `queueCount` is that of the whole cluster, and a broker group lists only the queues of which it has a span. */
+  isFixed: field(41, optional(flag)),
+  /** The next three are about the answering broker group. This one: the fixed queues that it owns, if any. */
+  ownedQueueIds: field(50, optional(u32List)),
+  /** It takes no new messages of the topic, and passes them on. */
+  isClosed: field(51, optional(flag)),
+  /** It is closed, and has never stored a message of the topic. */
+  isUnused: field(52, optional(flag)),
 };
 
 const deadLetterCounts = {
@@ -78,6 +88,7 @@ export const group = {
       nextOffset: field(4, queueOffset),
       inFlightCount: field(5, u32),
       lag: field(6, u64),
+      fixed: field(7, fixedRow),
     }),
   ),
   /** Pause before the second delivery, doubled before each next one up to the last; null: RocketMQ's own. */
@@ -139,7 +150,7 @@ export const topicList = defineRequest('topicList', 18, {
   }),
   locate: (part, mark) => ({
     ...part,
-    topics: part.topics.map((each) => ({ ...each, queues: mark(each.queues) })),
+    topics: part.topics.map((each) => ({ ...each, queues: withOwners(mark(each.queues)) })),
   }),
 });
 
@@ -303,8 +314,8 @@ function mergeTopics(a: TopicDescription, b: TopicDescription): TopicDescription
   const nextMs = Math.min(a.nextDeliveryAtMs ?? Infinity, b.nextDeliveryAtMs ?? Infinity);
   return {
     ...a,
-    queueCount: a.queueCount + b.queueCount,
-    queues: [...a.queues, ...b.queues],
+    queueCount: a.isFixed === true ? a.queueCount : a.queueCount + b.queueCount,
+    queues: mergeTopicRows([...a.queues, ...b.queues]),
     delayedCount: (a.delayedCount ?? 0) + (b.delayedCount ?? 0),
     ...(nextMs !== Infinity && { nextDeliveryAtMs: nextMs }),
     ...(b.hasOrder === true && { hasOrder: true }),
@@ -326,17 +337,17 @@ function mergeGroups(a: GroupDescription, b: GroupDescription): GroupDescription
   };
   return {
     ...a,
-    queues: [...a.queues, ...b.queues],
+    queues: mergeGroupRows([...a.queues, ...b.queues]),
     deadLetters: letters.length === 0 ? null : deadLetters,
   };
 }
 
 function locateTopic<A extends { readonly topic: TopicDescription }>(part: A, mark: Mark): A {
-  return { ...part, topic: { ...part.topic, queues: mark(part.topic.queues) } };
+  return { ...part, topic: { ...part.topic, queues: withOwners(mark(part.topic.queues)) } };
 }
 
 function locateGroup<A extends { readonly group: GroupDescription }>(part: A, mark: Mark): A {
-  return { ...part, group: { ...part.group, queues: mark(part.group.queues) } };
+  return { ...part, group: { ...part.group, queues: withOwners(mark(part.group.queues)) } };
 }
 
 export type TopicChangeRequest = RequestOf<typeof topicChange>;

@@ -3,7 +3,7 @@
  * cannot see. By file in src/. The name of an object covers all its members.
  */
 export const INTERNAL: Readonly<Record<string, string>> = {
-  'broker/common/limits.ts': `CLASSIC_REPEATS CLOCKS HOLDS JOINT_CALLS LAG_WATCH LOST_ANSWERS MATCHERS OTHER_GROUPS
+  'broker/common/limits.ts': `CLASSIC_REPEATS CLOCKS HOLDS JOINT_CALLS LAG_WATCH LOST_ANSWERS MATCHERS ORDER_GATE OTHER_GROUPS
     MOVED_SENDS
     RECENT_SENDS RESET RETENTION RETRY_HAND_OVER SCAN SEND_BACK
     COLD_READS.behindBytesMin COLD_READS.inFlightBytesMax FOLLOWER_READS

@@ -12,6 +12,7 @@ import { forEachInSlices } from '../../common/slices.ts';
 import type { Traffic } from '../../common/traffic.ts';
 import type { GroupContext } from '../context.ts';
 import { decided, type Handlers, read } from '../leader/handlers.ts';
+import { shownOffsetOf } from '../messages/shown-message.ts';
 import { topicsConsumedBy } from '../metadata/group-topics.ts';
 import type { LagWatch } from '../query/lag-watch.ts';
 import { mergeMembers, type Poller } from './merge-members.ts';
@@ -61,7 +62,7 @@ async function detailsOf(context: GroupContext, sources: ActivitySources, group:
       heads.push({
         topic,
         queueId,
-        queueOffset,
+        queueOffset: shownOffsetOf(state, { topic, queueId, queueOffset }),
         ageMs: ageOf(clock, unit.storeTimestampMs),
         attempt,
         clientId,

@@ -33,6 +33,7 @@ import { messageKey } from '../leader/message-locks.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { roughSizeOf } from '../leader/record-batch.ts';
 import { readMessage } from '../messages/message-reader.ts';
+import { shownOffsetOf } from '../messages/shown-message.ts';
 import { groupNotFound } from '../metadata/metadata.ts';
 import type { SendMessage } from '../produce/send-message.ts';
 import type { PullTurns } from '../pull/pull-turns.ts';
@@ -230,7 +231,10 @@ export class DeadLetters {
       topic: originTopicOf(message),
       letterOffset: queueOffset,
       diedAtMs: message.storeTimestampMs,
-      death: death === null ? null : withoutGroup(death),
+      death:
+        death === null
+          ? null
+          : { ...withoutGroup(death), queueOffset: shownOffsetOf(this.#context.state, death) },
       replayedAtMs: this.#replayOf(topic, queueOffset)?.atMs ?? null,
     };
   }

@@ -17,6 +17,7 @@ import { commandRecord } from '../leader/proposer.ts';
 import { describeGroup, describeQueues } from '../metadata/group-description.ts';
 import { ownTopicsOf, topicsConsumedBy } from '../metadata/group-topics.ts';
 import { groupNotFound } from '../metadata/metadata.ts';
+import { shownQueues } from '../metadata/shown-queues.ts';
 import type { Topics } from './topics.ts';
 
 export class Groups {
@@ -145,7 +146,8 @@ export class Groups {
     if (config === null) throw groupNotFound(group);
     const queues: GroupDescription['queues'][] = [];
     await forEachInSlices(clock, topicsConsumedBy(state, group), (topic) => {
-      queues.push(describeQueues(state, config, topic));
+      const local = describeQueues(state, config, topic);
+      queues.push(shownQueues(this.#context, topic, local, ['consumerOffset', 'nextOffset']));
     });
     return { ...describeGroup(state, config), queues: queues.flat() };
   }

@@ -54,7 +54,7 @@ export function metadataHandlers(
       kind: 'topicRoute',
       route: {
         group: context.replica.status().groupId,
-        topic: describeIfKnown(context.replica.state, topic),
+        topic: describeIfKnown(context, topic),
         nodes: context.liveNodes(),
         hasLeader: context.replica.leader() !== null,
       },

@@ -20,6 +20,8 @@ import { forEachInSlices } from '../../common/slices.ts';
 import type { GroupContext } from '../context.ts';
 import { commandRecord } from '../leader/proposer.ts';
 import { PERMISSION, topicNotFound } from '../metadata/metadata.ts';
+import { shownQueues } from '../metadata/shown-queues.ts';
+import { topicRoleOf } from '../metadata/topic-role.ts';
 import { chosenTypes, isClassicExempt } from '../produce/message-type.ts';
 
 export class Topics {
@@ -200,7 +202,7 @@ export class Topics {
     const { clock, counters, state } = this.#context;
     const { stored, delivered } = counters.traffic.lastMinuteOf(topic, clock.monotonicMs());
     return {
-      ...describeTopic(state, config),
+      ...describeTopic(this.#context, config),
       sizeBytes: estimatedSizeBytes(state, config),
       storedPerMinute: stored.messageCount,
       storedBytesPerMinute: stored.sizeBytes,
@@ -216,7 +218,7 @@ export class Topics {
     const visit = ({ topic }: TopicConfig): void => {
       // It may have been changed or deleted between two slices.
       const config = state.topic(topic);
-      if (config !== null) topics.push(describeTopic(state, config));
+      if (config !== null) topics.push(describeTopic(this.#context, config));
     };
     await forEachInSlices(clock, state.topics(), visit, signal);
     return topics;
@@ -241,13 +243,17 @@ function estimatedSizeBytes(state: DerivedState, { queueCount, topic }: TopicCon
   return Math.round(sizeBytes);
 }
 
-export function describeTopic(state: DerivedState, config: TopicConfig): TopicDescription {
-  const queues = Array.from({ length: config.queueCount }, (_, queueId) => {
+type Source = Pick<GroupContext, 'state' | 'groupId'>;
+
+export function describeTopic(source: Source, config: TopicConfig): TopicDescription {
+  const { groupId, state } = source;
+  const local = Array.from({ length: config.queueCount }, (_, queueId) => {
     const { min, next } = state.queueRange(config.topic, queueId);
     const priority = config.priorityQueues.find((each) => each.queueId === queueId)?.priority;
     const offsets = { minOffset: min, nextOffset: next };
     return { queueId, ...offsets, ...(priority !== undefined && { priority }) };
   });
+  const queues = shownQueues(source, config.topic, local, ['minOffset', 'nextOffset']);
   const delayedCount = state.holds.count(config.topic, HOLD_KIND.delivery);
   const nextDeliveryAtMs = state.holds.nextDueMs(config.topic, HOLD_KIND.delivery);
   const waiting = nextDeliveryAtMs === null ? {} : { delayedCount, nextDeliveryAtMs };
@@ -263,12 +269,12 @@ export function describeTopic(state: DerivedState, config: TopicConfig): TopicDe
   const more = { ...waiting, ...expiry, ...(hasOrder && { hasOrder }) };
   const isExempt = config.messageTypes.length > 0 && isClassicExempt(state, config.topic);
   const types = { messageTypes: acceptedTypes(config), ...(isExempt && { isClassicExempt: true }) };
-  return { ...config, ...types, queues, ...more };
+  return { ...config, ...types, queues, ...more, ...topicRoleOf(state, groupId, config.topic) };
 }
 
-export function describeIfKnown(state: DerivedState, topic: string): TopicDescription | null {
-  const config = state.topic(topic);
-  return config === null ? null : describeTopic(state, config);
+export function describeIfKnown(source: Source, topic: string): TopicDescription | null {
+  const config = source.state.topic(topic);
+  return config === null ? null : describeTopic(source, config);
 }
 
 function maxRetentionOf(state: DerivedState, topic: string): number | undefined {

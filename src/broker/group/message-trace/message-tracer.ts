@@ -23,6 +23,7 @@ import type { GroupContext } from '../context.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
 import { isHeld } from '../messages/hold-records.ts';
 import { isPurged } from '../messages/queues.ts';
+import { shownOffsetOf } from '../messages/shown-message.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 import { groupsOf } from '../query/message-views.ts';
 import { CommandEvents } from './command-events.ts';
@@ -60,7 +61,9 @@ async function pageOf(context: GroupContext, request: MessageTraceRequest): Prom
   const copies = await copiesOf(context.replica, request);
   const [first] = copies;
   if (first === undefined) return NO_MESSAGE;
-  const known = eventsOfCopies(copies);
+  const known = eventsOfCopies(
+    copies.map((copy) => ({ ...copy, queueOffset: shownOffsetOf(state, copy) })),
+  );
   const cursor = request.cursor ?? (await startOf(context, first, request.fromMs ?? 0));
   const commands = new CommandEvents(state, copies, cursor);
   const { scannedBytes, index } = await scan(context, commands, cursor.index);

@@ -11,6 +11,7 @@ import { BrokerError } from '../../common/broker-api.ts';
 import type { GroupContext } from '../context.ts';
 import { decided, type Handlers } from '../leader/handlers.ts';
 import { asAdopted } from '../rejoin/adopted.ts';
+import { shareSubscriptions } from '../spans/subscriptions.ts';
 
 type Context = Pick<
   GroupContext,
@@ -47,7 +48,12 @@ async function seal(context: Context, request: QueueSealRequest): Promise<readon
   };
   // All or none: a queue that is sealed takes no message until its move goes on.
   const before = checkedLayout(context, request, queues, to);
-  for (const queue of queues) spanOf(before, queue);
+  const spans = queues.map((queue) => spanOf(before, queue));
+  if (spans.some(({ localEnd }) => localEnd === OPEN)) {
+    await shareSubscriptions(context, topic, to);
+    const now = checkedLayout(context, request, queues, to);
+    for (const queue of queues) spanOf(now, queue);
+  }
   await fence.seal(proposer.requireTerm(), request);
   const layout = checkedLayout(context, request, queues, to);
   return queues.map((queue) => {

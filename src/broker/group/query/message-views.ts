@@ -9,6 +9,10 @@ import {
 } from '../../../protocol/message/message-record.ts';
 import type { Replica } from '../../../replica/replica.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
+import {
+  clusterOffsetOf,
+  localOffsetOf,
+} from '../../../store/state/features/placement/own-spans.ts';
 import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
 import type {
   DeliveredMessage,
@@ -18,12 +22,12 @@ import type {
   MessageInGroup,
 } from '../../common/broker-api.ts';
 import { FOUND } from '../../common/limits.ts';
-import { deliveredMessageOf } from '../../common/message-contents.ts';
 import { forEachInSlices } from '../../common/slices.ts';
 import { type Handlers, read } from '../leader/handlers.ts';
 import { isHeld } from '../messages/hold-records.ts';
 import { readMessage, readMessageAt } from '../messages/message-reader.ts';
 import { firstStoredFrom, isPurged, queueOf } from '../messages/queues.ts';
+import { shownMessageOf } from '../messages/shown-message.ts';
 import { groupsConsuming } from '../metadata/group-topics.ts';
 import { topicNotFound } from '../metadata/metadata.ts';
 
@@ -72,19 +76,19 @@ async function find(
     const heldUntilMs = isHeld(stored) ? heldUntil(state, stored.topic, place) : null;
     // A held message that was delivered since is found in its queue.
     if (isHeld(stored) ? heldUntilMs === null : isPurged(state, stored)) {
-      if (request.withRemoved === true) found.push(removedMessageOf(stored));
+      if (request.withRemoved === true) found.push(removedMessageOf(state, stored));
       continue;
     }
     const groups = heldUntilMs === null ? groupsOf(state, stored) : [];
-    found.push({ message: deliveredMessageOf(stored, NO_DELIVERY), heldUntilMs, groups });
+    found.push({ message: shownMessageOf(state, stored, NO_DELIVERY), heldUntilMs, groups });
     sizeBytes += stored.body.length;
   }
   return found;
 }
 
-function removedMessageOf(stored: StoredMessage): FoundMessage {
+function removedMessageOf(state: DerivedState, stored: StoredMessage): FoundMessage {
   const empty = { ...stored, sysFlag: 0, body: new Uint8Array(0) };
-  const message = { ...deliveredMessageOf(empty, NO_DELIVERY), userProperties: {} };
+  const message = { ...shownMessageOf(state, empty, NO_DELIVERY), userProperties: {} };
   return { message, heldUntilMs: null, groups: [] };
 }
 
@@ -170,15 +174,16 @@ async function browse(
   const { min, next: end } = state.queueRange(topic, queueId);
   const messages: DeliveredMessage[] = [];
   let sizeBytes = 0;
-  let at: number = Math.max(min, request.queueOffset);
+  const own = state.layout(topic)?.queues[queueId]?.own ?? [];
+  let at: number = Math.max(min, localOffsetOf(own, request.queueOffset));
   for (; at < end; at++) {
     if (messages.length >= Math.min(request.countMax, FOUND.countMax)) break;
     if (sizeBytes > FOUND.sizeBytesMax) break;
     const unit = state.queueUnit(topic, queueId, QueueOffset(at));
     const stored = unit === null ? null : await readMessage(log, unit);
     if (stored === null) continue;
-    messages.push(deliveredMessageOf(stored, NO_DELIVERY));
+    messages.push(shownMessageOf(state, stored, NO_DELIVERY));
     sizeBytes += stored.body.length;
   }
-  return { messages, next: QueueOffset(at) };
+  return { messages, next: QueueOffset(Math.max(request.queueOffset, clusterOffsetOf(own, at))) };
 }

@@ -69,8 +69,7 @@ async function chainsOf(
   queueIds: readonly number[],
   to: ResetTarget,
 ): Promise<readonly (readonly ChainSpan[])[]> {
-  const { replica, state } = context;
-  const { groupId } = replica.status();
+  const { groupId, state } = context;
   const { queues } = requireLayout(state, lane);
   const holders = new Set<string>();
   const owned = queueIds.filter((queueId) => {
@@ -93,7 +92,7 @@ async function chainsOf(
   return owned.map((queueId) => spans.filter((span) => span.queueId === queueId));
 }
 
-export function queueIsMoving(topic: string, queueId: number): BrokerError {
+function queueIsMoving(topic: string, queueId: number): BrokerError {
   return new BrokerError(
     'busy',
     `Queue ${queueId} of topic "${topic}" is moving to another broker group. Try again in a moment.`,

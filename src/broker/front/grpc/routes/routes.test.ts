@@ -26,7 +26,7 @@ describe('the order of the queues in a route', () => {
   test('names every broker in any run of as many entries as there are brokers', () => {
     fc.assert(
       fc.property(shape, ({ brokers, queueCount, startIndex }) => {
-        const queues = queuesInTurn(brokers, queueCount);
+        const queues = queuesInTurn(brokers, [...Array(queueCount).keys()]);
         const run = brokers.map((_, i) => queues[(startIndex + i) % queues.length]?.broker);
         deepEqual(new Set(run), new Set(brokers));
       }),
@@ -36,7 +36,9 @@ describe('the order of the queues in a route', () => {
   test('names every queue of every broker once', () => {
     fc.assert(
       fc.property(shape, ({ brokers, queueCount }) => {
-        const names = queuesInTurn(brokers, queueCount).map(({ id, broker }) => `${id} ${broker}`);
+        const names = queuesInTurn(brokers, [...Array(queueCount).keys()]).map(
+          ({ id, broker }) => `${id} ${broker}`,
+        );
         const want = brokers.flatMap((broker) =>
           Array.from({ length: queueCount }, (_, id) => `${id} ${broker}`),
         );
@@ -88,6 +90,22 @@ describe('a route', () => {
     deepEqual(await seen(), ['dev-n1 4', 'dev-broker-b.n1 2']);
     gateway.hasLeader = false;
     deepEqual(await seen(), ['dev-n1 4', 'dev-broker-b.n1 4']);
+  });
+
+  test('lets producers of a fixed topic send to owners with a leader, and has queue 0 on every node', async (t) => {
+    const { gateway, connect } = await setUp(t);
+    const fixed = { ...gateway.local.topic('orders')!, isFixed: true };
+    const nodes = [{ nodeId: NodeId('n1'), grpcAddress: 'b1.example:8081', isLeaving: false }];
+    gateway.others = [
+      { group: 'b', topic: { ...fixed, ownedQueueIds: [2] }, nodes, hasLeader: true },
+      { group: 'c', topic: { ...fixed, ownedQueueIds: [1] }, nodes, hasLeader: false },
+      { group: 'd', topic: { ...fixed, isClosed: true }, nodes, hasLeader: true },
+    ];
+    const answer = await connect('c').call<RouteAnswer>('queryRoute', { topic: TOPIC });
+    const seen = answer.messageQueues
+      .map(({ broker, id, permission }) => `${broker?.name}/${id} ${permission}`)
+      .filter((entry) => !entry.includes('broker-a'));
+    deepEqual(seen, ['dev-n1/0 4', 'dev-n1/2 4', 'dev-c.n1/0 2', 'dev-c.n1/1 2', 'dev-d.n1/0 2']);
   });
 
   test('has the address of the next node too, the same ones whichever node is asked', async (t) => {

@@ -58,14 +58,14 @@ export async function queryRoute(
   context: CallContext,
 ): Promise<QueryRouteResponse> {
   const routes = await findTopic(environment, request.topic, caller, context, true);
-  const isStorable = routes.some(({ hasLeader }) => hasLeader);
+  // Producers go where messages can be stored, consumers everywhere. Any node passes a send on to the owner.
+  const best = Math.max(...routes.map(fitnessForSends));
   const messageQueues = routes.flatMap((route) => {
-    // Producers go where messages can be stored, consumers everywhere.
-    const bits = isStorable && !route.hasLeader ? READ_BIT : READ_BIT | WRITE_BIT;
+    const bits = fitnessForSends(route) < best ? READ_BIT : READ_BIT | WRITE_BIT;
     const permission = wirePermission(route.topic.permission & bits);
     const acceptMessageTypes = typesKnownTo(caller.software, route.topic.messageTypes);
     const brokers = brokersFor(environment, route, caller);
-    return queuesInTurn(brokers, route.topic.queueCount).map((queue) => ({
+    return queuesInTurn(brokers, queueIdsOf(route.topic)).map((queue) => ({
       ...queue,
       topic: request.topic,
       permission,
@@ -81,6 +81,16 @@ export async function queryRoute(
   return { status: OK, messageQueues };
 }
 
+function fitnessForSends({ hasLeader, topic }: Route): number {
+  return (hasLeader ? 2 : 0) + (topic.isClosed === true ? 0 : 1);
+}
+
+/** The Node.js producer uses only entries of queue 0, so every node has one. */
+function queueIdsOf({ isFixed, ownedQueueIds = [], queueCount }: TopicView): readonly number[] {
+  if (isFixed === true) return [...new Set([0, ...ownedQueueIds])];
+  return Array.from({ length: queueCount }, (_, id) => id);
+}
+
 /**
  * Queue 0 of every broker, then queue 1 of every broker, and so on. After a failure some clients
  * try the next entry of the list at once (Python), others the next entry of another broker name
@@ -89,11 +99,9 @@ export async function queryRoute(
  */
 export function queuesInTurn<Broker>(
   brokers: readonly Broker[],
-  queueCount: number,
+  queueIds: readonly number[],
 ): readonly { readonly id: number; readonly broker: Broker }[] {
-  return Array.from({ length: queueCount }, (_, id) => id).flatMap((id) =>
-    brokers.map((broker) => ({ id, broker })),
-  );
+  return queueIds.flatMap((id) => brokers.map((broker) => ({ id, broker })));
 }
 
 export interface QueryAssignmentResponse extends UnaryResponse {
@@ -180,8 +188,10 @@ async function routesOf(
   const routes = [own, ...others];
   // Broker groups may have nodes with equal names. The first group keeps the unqualified names that it had when it was alone.
   const [first] = routes.map(({ group: brokerGroup }) => brokerGroup).sort();
+  const isServedElsewhere = others.some((route) => route.topic !== null && route.hasLeader);
   return routes.flatMap((route) => {
-    if (route.topic === null) return [];
+    const isNeedless = route === own && topic?.isUnused === true && isServedElsewhere;
+    if (route.topic === null || isNeedless) return [];
     const brokerPrefix =
       route.group === first ? `${clusterName}-` : `${clusterName}-${route.group}.`;
     return [{ ...route, topic: route.topic, brokerPrefix }];

@@ -122,7 +122,9 @@ async function browse(
   const { answer, silent } = await cluster.askAll({ kind: 'topicDescribe', topic }, callMs);
   const inGroup = (queue: object): string =>
     'brokerGroup' in queue ? String(queue.brokerGroup) : (cluster.groups[0] ?? '');
-  const having = [...new Set(answer.topic.queues.map(inGroup))];
+  const having = [
+    ...new Set(answer.topic.queues.flatMap((queue) => queue.fixed?.holders ?? inGroup(queue))),
+  ];
   const request = { kind: 'queueProgress', topic, group: null } as const;
   const places = await Promise.all(
     having.map(async (brokerGroup): Promise<readonly Place[]> => {

@@ -1,6 +1,7 @@
 /** The page's read-only queries, served by the same requests as the command line. */
 
 import type { GroupRow, LagSample, Operations, TopicRow, TopicView } from '../../../../page/api.ts';
+import { messageCountIn } from '../../../../protocol/requests/fixed-queues.ts';
 import { BrokerError, type TopicDescription } from '../../../common/broker-api.ts';
 import { API_LIMITS } from '../limits.ts';
 import { askAdmin } from './ask-admin.ts';
@@ -109,9 +110,9 @@ async function topicRows({ clock, cluster }: PageSources): Promise<Rows<TopicRow
   const rows = answer.topics.map((topic): TopicRow => {
     const { messageTypes, nextDeliveryAtMs = null, permission, queueCount, queues } = topic;
     let [messageCount, storedCount] = [0, 0];
-    for (const { minOffset, nextOffset } of queues) {
-      messageCount += nextOffset - minOffset;
-      storedCount += nextOffset;
+    for (const queue of queues) {
+      messageCount += messageCountIn(queue);
+      storedCount += queue.nextOffset;
     }
     const counts = { queueCount, messageCount, storedCount, delayedCount: topic.delayedCount ?? 0 };
     return { topic: topic.topic, ...counts, nextDeliveryAtMs, messageTypes, permission };

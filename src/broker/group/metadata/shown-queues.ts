@@ -1,0 +1,33 @@
+/** A topic's queues as this broker group shows them: of a fixed topic only those with a span here, in cluster offsets. */
+import { QueueOffset } from '../../../base/units.ts';
+import type { FixedPart } from '../../../protocol/requests/fixed-queues.ts';
+import { isFixed } from '../../../protocol/topic-layout.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import { clusterOffsetOf } from '../../../store/state/features/placement/own-spans.ts';
+
+/** @param rows with local offsets in the fields that `offsets` names */
+export function shownQueues<
+  Name extends string,
+  Row extends { readonly queueId: number } & Readonly<Record<Name, QueueOffset>>,
+>(
+  { state, groupId }: { readonly state: DerivedState; readonly groupId: string },
+  topic: string,
+  rows: readonly Row[],
+  offsets: readonly Name[],
+): readonly (Row & { readonly fixed?: FixedPart })[] {
+  const layout = state.layout(topic);
+  if (!isFixed(layout)) return rows;
+  return rows.flatMap((row) => {
+    const queue = layout.queues[row.queueId];
+    if (queue === undefined || queue.own.length === 0) return [];
+    const { min, next } = state.queueRange(topic, row.queueId);
+    const fixed = {
+      owner: queue.open === null ? queue.owner : groupId,
+      epoch: queue.epoch,
+      holders: min < next ? [groupId] : [],
+      messageCount: next - min,
+    };
+    const shown = offsets.map((name) => [name, QueueOffset(clusterOffsetOf(queue.own, row[name]))]);
+    return [{ ...row, ...Object.fromEntries(shown), fixed }];
+  });
+}
