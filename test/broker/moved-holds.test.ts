@@ -1,13 +1,13 @@
 /** Held messages stay where they were stored, and reach the owner of their queue once. */
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { advance, QueueOffset } from '../../src/base/units.ts';
+import { advance, LogIndex, PhysicalOffset, QueueOffset } from '../../src/base/units.ts';
 import { BrokerError, type OutgoingMessage } from '../../src/broker/common/broker-api.ts';
 import { outboundTargets } from '../../src/broker/group/holds/outbox.ts';
 import { TRANSACTION_SETTINGS } from '../../src/broker/group/messages/transaction-limits.ts';
 import { HOLD_KIND } from '../../src/store/state/tables/holds/hold-table.ts';
 import { GROUP, outgoing, TOPIC } from './broker-fixture.ts';
-import { type BrokerGroup, openGroups } from './groups-fixture.ts';
+import { type BrokerGroup, Groups, openGroups } from './groups-fixture.ts';
 import { storedAt, wholeQueue } from './moved-scene.ts';
 
 const outboundAt = ({ replica }: BrokerGroup) => replica.state.holds.total(HOLD_KIND.outbound);
@@ -49,6 +49,48 @@ test('a transaction ends with its handle from before the move', async (t) => {
   await end(0, 'commit');
   await clock.advanceSettling(10);
   deepEqual(await wholeQueue(groups), ['yes']);
+});
+
+test('handles outlive the time when their group was alone, and the time when it was not', async (t) => {
+  const groups = new Groups();
+  const a = await groups.add(t, 'broker-a');
+  const handleOf = async (id: string) => (await a.produce(delayed(id)))[0]?.recallHandle ?? '';
+  const recall = async (at: BrokerGroup, handle: string) =>
+    (await at.call({ kind: 'recall', topic: TOPIC, handle })).messageId;
+  const bare = await handleOf('bare');
+  const b = await groups.add(t, 'broker-b');
+  await b.commit({ kind: 'brokerGroupPut', brokerGroup: 'broker-a', number: 1, isLeaving: false, heir: '' });
+  equal(await recall(b, bare), 'bare');
+  const named = await handleOf('named');
+  groups.all.pop();
+  equal(await recall(a, named), 'named');
+});
+
+test('retention carries held and outbound messages of a queue that has left', async (t) => {
+  const segments = [{ firstIndex: LogIndex(1), physicalOffset: PhysicalOffset(0) }];
+  const groups = new Groups();
+  const a: BrokerGroup = await groups.add(t, 'broker-a', {
+    retention: { ageMsMax: 60_000, sizeBytesMax: null },
+    retentionBounds: () => {
+      const { appliedIndex, endOffset } = a.replica.status();
+      return { segments, endOffset, removableBefore: appliedIndex };
+    },
+  });
+  const b = await groups.add(t, 'broker-b');
+  await groups.createFixed([a]);
+  await a.produce(delayed('soon'), delayed('late', 600_000));
+  await groups.move(0, b);
+  b.isSilent = true;
+  await groups.clock.advanceSettling(2_000);
+  const { appliedIndex, endOffset } = a.replica.status();
+  segments.push({ firstIndex: LogIndex(appliedIndex + 1), physicalOffset: endOffset });
+  await groups.clock.advanceSettling(180_000);
+  await a.send({ topic: 'other' });
+  await groups.clock.advanceSettling(120_000);
+  equal(a.replica.state.logStart.offset, endOffset);
+  b.isSilent = false;
+  await groups.clock.advanceSettling(300_000);
+  deepEqual(await wholeQueue(groups), ['soon', 'late']);
 });
 
 test('a producer that is connected to another group is asked about its transaction', async (t) => {

@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { BrokerError, type SendReceipt } from '../../src/broker/common/broker-api.ts';
 import { DEDUP_WINDOW_MS } from '../../src/store/state/limits.ts';
 import { settled } from '../memory/manual-clock.ts';
-import { outgoing, TOPIC } from './broker-fixture.ts';
+import { outgoing, receiveRequest, TOPIC } from './broker-fixture.ts';
 import { openGroups } from './groups-fixture.ts';
 import { finished, keyOfQueue, storedAt, wholeQueue } from './moved-scene.ts';
 
@@ -238,6 +238,15 @@ test('a closed order home keeps its ordered messages, and a topic that is closed
   await groups.place(TOPIC, { closed: ['broker-a', 'broker-b', 'broker-c'] });
   equal(placeOf(await b.produce({ messageGroup: 'k' })), '0:1');
   await rejects(finished(groups, a.produce({})), /is closed here/);
+});
+
+test('lite consumers begin no order in a closed group', async (t) => {
+  const { groups, a, b, c } = await openGroups(t);
+  await groups.createSpread(1);
+  await groups.place(TOPIC, { closed: ['broker-a'] });
+  await a.call(receiveRequest({ isLite: true }));
+  await a.produce({ liteTopic: 'x' });
+  deepEqual([a, b, c].map(({ replica }) => replica.state.topicCount()), [1, 2, 1]);
 });
 
 test('a leaving group creates no topic, and a retired one stores nothing', async (t) => {

@@ -16,6 +16,7 @@ import {
   type TopicRoute,
 } from '../common/broker-api.ts';
 import { GATEWAY_LIMITS } from '../common/limits.ts';
+import { hasNamedHandle, orAtFounder } from './earlier-handles.ts';
 import type { Gateway } from './gateway.ts';
 import { routesElsewhere } from './holders.ts';
 import type { OtherGroups } from './other-groups.ts';
@@ -51,6 +52,10 @@ export class ClusterGateway implements Gateway {
     return this.#options.own.layout(topic);
   }
 
+  founder(): string | null {
+    return this.#options.own.founder();
+  }
+
   get waitingCount(): number {
     return this.#options.own.waitingCount;
   }
@@ -78,7 +83,7 @@ export class ClusterGateway implements Gateway {
   }
 
   #call(request: BrokerRequest, context: CallContext): Promise<BrokerResponse> {
-    return this.#isAlone && !this.#mayBeElsewhere(request)
+    return this.#isOwn(request)
       ? this.#options.own.call(request, context)
       : this.#choose(request, context);
   }
@@ -97,7 +102,13 @@ export class ClusterGateway implements Gateway {
     if (this.#mayBeElsewhere(request)) {
       throw orderHomeUnknown(orderedTopicOf(request) ?? '', 'a name server answers');
     }
-    return this.#isAlone ? askOwn(request, context) : this.#router(askOwn).answer(request, context);
+    if (this.#isOwn(request)) return askOwn(request, context);
+    const founder = () => this.founder();
+    return orAtFounder(request, founder, (each) => this.#router(askOwn).answer(each, context));
+  }
+
+  #isOwn(request: BrokerRequest): boolean {
+    return this.#isAlone && !this.#mayBeElsewhere(request) && !hasNamedHandle(request);
   }
 
   /** Until a name server has answered, the topic's order home may be a broker group that this node does not know. */
@@ -115,7 +126,7 @@ export class ClusterGateway implements Gateway {
   async answer(call: BrokerCall, signal: AbortSignal): Promise<BrokerReply> {
     const { own, clock } = this.#options;
     const { request } = call;
-    const isOwn = this.#isAlone && !this.#mayBeElsewhere(request) && !isLoneSend(request);
+    const isOwn = this.#isOwn(request) && !isLoneSend(request);
     if (isOwn || call.hops > 0 || call.group !== undefined) return own.answer(call, signal);
     const askOwn: AskOwn = async (request, context) => {
       const remainingMs = context.deadlineAtMonotonicMs - clock.monotonicMs();

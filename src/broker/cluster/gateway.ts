@@ -69,6 +69,8 @@ export interface Gateway extends BrokerGateway {
   local: LocalView<TopicDescription>;
   /** As far as this node has applied its log. */
   layout(topic: string): TopicLayout | null;
+  /** The first broker group of the cluster; null: there is no catalogue yet. */
+  founder(): string | null;
   /** A call that came in over the port for peers and administration. */
   answer(call: BrokerCall, signal: AbortSignal): Promise<BrokerReply>;
   /** Calls that wait for a leader. */
@@ -164,6 +166,10 @@ class GroupGateway implements Gateway {
 
   layout(topic: string): TopicLayout | null {
     return this.#options.replica.state.layout(topic);
+  }
+
+  founder(): string | null {
+    return this.#options.replica.state.founder();
   }
 
   async makeTopic(topic: string, queueCount: number, context: CallContext): Promise<void> {

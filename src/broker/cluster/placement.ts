@@ -6,6 +6,7 @@
  * - A new topic is created in one broker group, chosen by a hash of both names.
  */
 import { crc32 } from '../../base/crc32.ts';
+import type { TopicLayout } from '../../protocol/topic-layout.ts';
 import {
   BrokerError,
   type LocalView,
@@ -18,6 +19,7 @@ export interface PlacementOptions {
   readonly groupId: string;
   readonly local: Pick<LocalView<TopicDescription>, 'topic' | 'hasLeader'>;
   readonly others: Pick<OtherGroups, 'names' | 'routes' | 'forget'>;
+  readonly layout: (topic: string) => TopicLayout | null;
 }
 
 /** Asks the leader of a broker group about the topic. @throws BrokerError */
@@ -68,7 +70,10 @@ export class Placement {
     const all = await Promise.all(brokerGroups.map((each) => holdingOf(each, topic, describe)));
     others.forget(topic);
     // Version 0.2.0 could move ordered messages. Then two groups have some, and the first by name has the later ones.
-    const home = firstByName(all.filter(hasOrder)) ?? firstByName(all.filter(hasTopic));
+    const closed = this.#options.layout(topic)?.placement.closed ?? [];
+    const holders = all.filter(hasTopic);
+    const open = holders.filter(({ group }) => !closed.includes(group));
+    const home = firstByName(all.filter(hasOrder)) ?? firstByName(open) ?? firstByName(holders);
     return home ?? chosenByHash(topic, brokerGroups) ?? groupId;
   }
 

@@ -28,7 +28,6 @@ export type AskOwn = (request: BrokerRequest, context: CallContext) => Promise<B
 export interface RouterOptions extends PlacementOptions {
   readonly others: Pick<OtherGroups, 'names' | 'ask' | 'routes' | 'forget'>;
   readonly clock: Clock;
-  readonly layout: PollOptions['layout'];
   /** Counts polls, so that each begins with a different broker group. */
   readonly nextTurn: () => number;
 }

@@ -7,7 +7,7 @@ import { assert } from '../../base/assert.ts';
 import { viewOf } from '../../base/bytes.ts';
 import { Term } from '../../base/units.ts';
 import type { Clock } from '../../io/clock.ts';
-import { NO_RECEIPTS } from '../../protocol/message-draft.ts';
+import { declinedReceipts, NO_RECEIPTS } from '../../protocol/message-draft.ts';
 import {
   checkedAnswer,
   routeOf,
@@ -95,8 +95,8 @@ export class SendRouter {
 
   /** For the plain drafts of the classic port. @returns null if none is for a fixed topic */
   sendPlain(request: SendDraftsRequest, context: CallContext): Promise<BrokerResponse> | null {
-    if (!request.topics.some((topic) => isFixed(this.#options.own.layout(topic)))) return null;
-    return (async () => new PlainDrafts(this.#plain, request, context).send())();
+    const fixed = request.topics.map((topic) => this.#options.own.layout(topic)).filter(isFixed);
+    return fixed.length === 0 ? null : this.#sendPlain(request, fixed, context);
   }
 
   close(): void {
@@ -104,12 +104,40 @@ export class SendRouter {
     this.#lanes.close();
   }
 
+  async #sendPlain(
+    request: SendDraftsRequest,
+    fixed: readonly TopicLayout[],
+    context: CallContext,
+  ): Promise<BrokerResponse> {
+    if (!fixed.some((layout) => this.#wasHolder(layout))) {
+      return new PlainDrafts(this.#plain, request, context).send();
+    }
+    // The port sends each again alone, with its sender's name.
+    const receipts = declinedReceipts(layoutsOf(viewOf(request.drafts)).length);
+    return { kind: 'draftsSent', receipts, outcomes: [] };
+  }
+
+  /** Classic producers reach a fixed topic through its home, but for a while also through its former broker groups. */
+  #wasHolder({ placement: { home, stopped } }: TopicLayout): boolean {
+    const { groupId } = this.#options;
+    return home !== groupId && stopped.some(({ brokerGroup }) => brokerGroup === groupId);
+  }
+
+  /** A classic send gets another sender, because only this broker group knows the fate of its receipts. */
+  #passedOn(request: LoneSend): LoneSend {
+    const route = routeOf(request);
+    const passed = (route.to === 'holder' && route.passedOn?.(this.#options.groupId)) || request;
+    assert(isLoneSend(passed), 'a send is passed on as a send');
+    return passed;
+  }
+
   async #toOwner(
     request: LoneSend,
     layout: TopicLayout,
     context: CallContext,
   ): Promise<BrokerResponse> {
-    const parcel = this.#parcelOf(request, layout, context);
+    const passed = this.#wasHolder(layout) ? this.#passedOn(request) : request;
+    const parcel = this.#parcelOf(passed, layout, context);
     // The leader says what is wrong with it.
     if (parcel === null) return this.#options.own.call(request, context);
     const { failure, message, receipts } = await this.#carry(parcel);
@@ -179,11 +207,8 @@ export class SendRouter {
     request: LoneSend,
     context: CallContext,
   ): Promise<BrokerResponse> {
-    const { groupId } = this.#options;
-    const route = routeOf(request);
-    const isPassedOn = queueId === null && brokerGroup !== groupId && route.to === 'holder';
-    const passed = (isPassedOn ? route.passedOn?.(groupId) : null) ?? request;
-    assert(isLoneSend(passed), 'a send is passed on as a send');
+    const isPassedOn = queueId === null && brokerGroup !== this.#options.groupId;
+    const passed = isPassedOn ? this.#passedOn(request) : request;
     const drafted = passed.kind === 'send' ? draftsOf(passed) : passed;
     if (drafted === null) throw new BrokerError('badRequest', 'A number of the send is too large.');
     const sends = drafted.sends.map((send) => (queueId === null ? send : { ...send, fixedId: '' }));

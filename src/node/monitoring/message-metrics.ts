@@ -149,6 +149,11 @@ export function writeDelayed(text: MetricsText, counters: BrokerCounters, replic
     holds.total(HOLD_KIND.delivery),
   );
   text.gauge(
+    'mqraft_outbound_messages',
+    'Due or committed messages that wait to be passed to the broker group that owns their queue.',
+    holds.total(HOLD_KIND.outbound),
+  );
+  text.gauge(
     'mqraft_delayed_next_timestamp_seconds',
     'When the next delayed message is due, since 1970; absent while none waits.',
     nextMs === null ? [] : [{ labels: {}, value: nextMs / 1_000 }],

@@ -4,6 +4,7 @@ import type { TopicLayout } from '../../protocol/topic-layout.ts';
 import { FIRST_LEVEL } from '../../protocol/wire/record-fields.ts';
 import type { PullingView } from './features/consumers/pulling-view.ts';
 import type { HoldsView } from './features/holds/holds-view.ts';
+import { brokerGroups } from './features/placement/broker-groups.ts';
 import { Layouts } from './features/placement/layouts.ts';
 import { orderedTopics } from './features/topics/ordered-topics.ts';
 import { binaryOf, indexedKey } from './kv/key-codec.ts';
@@ -84,6 +85,12 @@ export abstract class StateReader {
     const { tables } = this;
     if (this.#layouts?.tables !== tables) this.#layouts = new Layouts(tables);
     return this.#layouts.get(topic);
+  }
+
+  /** The broker group with the number 1. */
+  founder(): string | null {
+    const all = [...this.tables.of(brokerGroups).rows()];
+    return all.find(({ number }) => number === 1)?.brokerGroup ?? null;
   }
 
   topics(): readonly TopicConfig[] {

@@ -1,0 +1,43 @@
+/** Handles outlive the shape of the cluster: they are bare while it has one broker group, and name their issuer otherwise. */
+import { nameHandle } from '../../protocol/message/named-handle.ts';
+import { BROKER_CALLS } from '../../protocol/requests/broker-requests.ts';
+import { BrokerError, type BrokerRequest, type BrokerResponse } from '../common/broker-api.ts';
+
+/** Bare handles contain no dot. */
+const isNamed = (handle: string): boolean => handle.includes('.');
+
+/** A broker group that is the last one left still has to take its name off such a handle. */
+export function hasNamedHandle(request: BrokerRequest): boolean {
+  if (request.kind === 'ack') return request.handles.some(isNamed);
+  const { handleField } = BROKER_CALLS.formOf(request).routing;
+  return handleField !== undefined && isNamed(String(Reflect.get(request, handleField)));
+}
+
+/**
+ * A bare handle of a held message that this node's broker group does not know may be from the time when the founder of
+ * the cluster was alone.
+ *
+ * @param founder null: unknown
+ */
+export function orAtFounder(
+  request: BrokerRequest,
+  founder: () => string | null,
+  route: (request: BrokerRequest) => Promise<BrokerResponse>,
+): Promise<BrokerResponse> {
+  if (request.kind !== 'recall' && request.kind !== 'transactionEnd') return route(request);
+  return route(request).catch((error: unknown) => {
+    const isUnknown =
+      error instanceof BrokerError &&
+      (error.code === 'invalidHandle' || error.code === 'invalidTransaction');
+    const issuer = isUnknown && !hasNamedHandle(request) ? founder() : null;
+    if (issuer === null) throw error;
+    const named =
+      request.kind === 'recall'
+        ? { ...request, handle: nameHandle(request.handle, issuer) }
+        : { ...request, transactionId: nameHandle(request.transactionId, issuer) };
+    return route(named).catch((second: unknown) => {
+      // If the founder is silent, the outcome is unknown.
+      throw second instanceof BrokerError && second.code === 'timeout' ? second : error;
+    });
+  });
+}
