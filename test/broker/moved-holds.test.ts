@@ -59,7 +59,13 @@ test('handles outlive the time when their group was alone, and the time when it 
     (await at.call({ kind: 'recall', topic: TOPIC, handle })).messageId;
   const bare = await handleOf('bare');
   const b = await groups.add(t, 'broker-b');
-  await b.commit({ kind: 'brokerGroupPut', brokerGroup: 'broker-a', number: 1, isLeaving: false, heir: '' });
+  await b.commit({
+    kind: 'brokerGroupPut',
+    brokerGroup: 'broker-a',
+    number: 1,
+    isLeaving: false,
+    heir: '',
+  });
   equal(await recall(b, bare), 'bare');
   const named = await handleOf('named');
   groups.all.pop();

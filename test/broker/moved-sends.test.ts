@@ -246,7 +246,10 @@ test('lite consumers begin no order in a closed group', async (t) => {
   await groups.place(TOPIC, { closed: ['broker-a'] });
   await a.call(receiveRequest({ isLite: true }));
   await a.produce({ liteTopic: 'x' });
-  deepEqual([a, b, c].map(({ replica }) => replica.state.topicCount()), [1, 2, 1]);
+  deepEqual(
+    [a, b, c].map(({ replica }) => replica.state.topicCount()),
+    [1, 2, 1],
+  );
 });
 
 test('a leaving group creates no topic, and a retired one stores nothing', async (t) => {

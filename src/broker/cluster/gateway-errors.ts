@@ -41,3 +41,10 @@ export function noLeader(): BrokerError {
     'The group had no leader until the deadline. Nothing that was asked for has been lost; repeat it.',
   );
 }
+
+export function outcomeUnknown(request: BrokerRequest): BrokerError {
+  return new BrokerError(
+    'timeout',
+    `The leader changed or fell silent during ${request.kind}. Whether it took effect is unknown: look before you ask again.`,
+  );
+}

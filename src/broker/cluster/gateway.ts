@@ -39,7 +39,13 @@ import { HeldBodies } from '../common/held-bodies.ts';
 import { LeadershipLost } from '../common/leadership-lost.ts';
 import { FOLLOWER_READS, GATEWAY_LIMITS } from '../common/limits.ts';
 import { checkNumbers, checkRequestBounds } from '../common/request-bounds.ts';
-import { asBrokerError, ignoreExpected, noLeader, tooOld } from './gateway-errors.ts';
+import {
+  asBrokerError,
+  ignoreExpected,
+  noLeader,
+  outcomeUnknown,
+  tooOld,
+} from './gateway-errors.ts';
 import { JOINT_ACKS, JOINT_DRAFTS, JOINT_SENDS, JointCalls } from './joint-calls.ts';
 
 /** This node's share of its broker group: group/broker.ts. */
@@ -168,9 +174,7 @@ class GroupGateway implements Gateway {
     return this.#options.replica.state.layout(topic);
   }
 
-  founder(): string | null {
-    return this.#options.replica.state.founder();
-  }
+  readonly founder = (): string | null => this.#options.replica.state.founder();
 
   async makeTopic(topic: string, queueCount: number, context: CallContext): Promise<void> {
     await this.call({ kind: 'topicPut', topic, queueCount }, context);
@@ -483,8 +487,5 @@ function resultOf(reply: BrokerReply, attempt: Attempt): TryResult {
 function noteTry(attempt: Attempt): void {
   attempt.retried = true;
   if (BROKER_CALLS.formOf(attempt.request).repeat === 'safe') return;
-  throw new BrokerError(
-    'timeout',
-    `The leader changed or fell silent during ${attempt.request.kind}. Whether it took effect is unknown: look before you ask again.`,
-  );
+  throw outcomeUnknown(attempt.request);
 }
