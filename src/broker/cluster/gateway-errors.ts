@@ -1,9 +1,11 @@
 /** The errors that the gateway gives to its callers. */
 
+import { unreachable } from '../../base/assert.ts';
 import { CorruptionError } from '../../base/errors.ts';
 import type { NodeId } from '../../base/units.ts';
 import { BrokerCallFailure } from '../../client/broker-call-client.ts';
 import { BrokerError, type BrokerRequest } from '../common/broker-api.ts';
+import type { ScopeEnd } from '../common/call-scope.ts';
 import { isExpected } from '../common/leadership-lost.ts';
 
 /** For an abandoned promise: expected errors are dropped, but a bug still ends the process. */
@@ -47,4 +49,20 @@ export function outcomeUnknown(request: BrokerRequest): BrokerError {
     'timeout',
     `The leader changed or fell silent during ${request.kind}. Whether it took effect is unknown: look before you ask again.`,
   );
+}
+
+export function endedEarly(end: Exclude<ScopeEnd, 'moved'>): BrokerError {
+  switch (end) {
+    case 'timedOut':
+      return new BrokerError(
+        'timeout',
+        'The group did not answer in time: no majority, or too much load. Whether a write took effect is unknown; repeat it with the same message id.',
+      );
+    case 'gone':
+      return new BrokerError('timeout', 'The caller went away before the answer.');
+    case 'closed':
+      return new BrokerError('timeout', 'This node is shutting down. Ask another one.');
+    default:
+      return unreachable(end);
+  }
 }

@@ -41,6 +41,7 @@ import { FOLLOWER_READS, GATEWAY_LIMITS } from '../common/limits.ts';
 import { checkNumbers, checkRequestBounds } from '../common/request-bounds.ts';
 import {
   asBrokerError,
+  endedEarly,
   ignoreExpected,
   noLeader,
   outcomeUnknown,
@@ -370,23 +371,10 @@ class GroupGateway implements Gateway {
   }
 
   #onScopeEnd(attempt: Attempt, end: ScopeEnd): TryResult {
-    switch (end) {
-      case 'moved':
-        if (attempt.hops > 0) throw new LeadershipLost();
-        noteTry(attempt);
-        return { kind: 'again' };
-      case 'timedOut':
-        throw new BrokerError(
-          'timeout',
-          'The group did not answer in time: no majority, or too much load. Whether a write took effect is unknown; repeat it with the same message id.',
-        );
-      case 'gone':
-        throw new BrokerError('timeout', 'The caller went away before the answer.');
-      case 'closed':
-        throw new BrokerError('timeout', 'This node is shutting down. Ask another one.');
-      default:
-        return unreachable(end);
-    }
+    if (end !== 'moved') throw endedEarly(end);
+    if (attempt.hops > 0) throw new LeadershipLost();
+    noteTry(attempt);
+    return { kind: 'again' };
   }
 
   async #untilLeader(attempt: Attempt): Promise<void> {
