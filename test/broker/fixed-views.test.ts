@@ -82,6 +82,13 @@ test('lag counts a new span although the consumer group has never polled its own
   ]);
 });
 
+test('after one poll at one group, lag counts the spans of all', async (t) => {
+  const { b, clock, groups } = await zigzag(t);
+  await b.receive();
+  await clock.advanceSettling(1);
+  assert.equal((await progress(groups))[0]?.lag, 5);
+});
+
 test('any node browses the whole queue, and finds a message with its cluster offset', async (t) => {
   const { c, groups } = await zigzag(t);
   const seen: string[] = [];

@@ -4,6 +4,7 @@
  */
 import { ORDER_GATE as LIMITS } from '../../common/limits.ts';
 import type { GroupContext } from '../context.ts';
+import { runInBackground } from '../leader/background.ts';
 import { groupsConsuming } from '../metadata/group-topics.ts';
 
 /** Repeating it writes nothing. @throws BrokerError */
@@ -18,5 +19,20 @@ export async function shareSubscriptions(
       return brokerGroups().ask(to, { kind: 'subscribe', group, topics: [topic] }, LIMITS.callMs);
     });
     await Promise.all(asked);
+  }
+}
+
+/** For a consumer group's first poll of a fixed topic. A broker group that misses this learns it when a poll reaches it. */
+export function subscribeAtHolders(
+  { brokerGroups, groupId, state }: Pick<GroupContext, 'brokerGroups' | 'groupId' | 'state'>,
+  group: string,
+  topic: string,
+): void {
+  const holders = new Set(state.layout(topic)?.placement.spans.map((span) => span.brokerGroup));
+  if (holders.size === 0) return;
+  const request = { kind: 'subscribe', group, topics: [topic] } as const;
+  for (const holder of brokerGroups().groups) {
+    if (holder === groupId || !holders.has(holder)) continue;
+    runInBackground(async () => void (await brokerGroups().ask(holder, request, LIMITS.callMs)));
   }
 }

@@ -13,6 +13,7 @@ const OWN_VALUES: Readonly<Record<string, Record<string, unknown>>> = {
   idsKnown: { idHashes: [1] },
   outboundPass: { messages: [{ holdId: 1, record: Buffer.from('r') }] },
   queueSeal: { queues: [{ queueId: 0, epoch: 0 }], to: 'broker-b' },
+  spanReset: { queues: [{ queueId: 0, resetId: 1, resetEpoch: 0, resetTo: 0, isSkipping: false }] },
   queueAdopt: { handOvers: [{ queueId: 0, epoch: 1, first: 1 }] },
 };
 
