@@ -1,4 +1,8 @@
 /** What all classic consumers share: the heartbeat, and a listener that sends on what it has received. */
+import {
+  MESSAGE_GROUP_PROPERTY,
+  MESSAGE_PROPERTY,
+} from '../../../src/protocol/message/message-properties.ts';
 import type { StoredMessage } from '../../../src/protocol/message/message-record.ts';
 import type { Send } from '../model/facts.ts';
 import type { Delivery } from '../model/ledger.ts';
@@ -89,6 +93,11 @@ export class ClassicListener {
     if (isLap) message.properties.set('DELAY', '1');
     else message.topic = TOPICS.find((topic) => topic !== send.topic)!;
     const { answer, sends } = await this.producer.send([message], isLap ? { delayMs: 1_000 } : {});
+    // A message with a priority or a message group cannot have a delay.
+    sends[0]!.mayBeRefused =
+      isLap &&
+      (message.properties.has(MESSAGE_GROUP_PROPERTY) ||
+        message.properties.has(MESSAGE_PROPERTY.priority));
     world.ledger.tell(sends[0]!, `it is ${send.name}, sent on as it was received`);
     if (answer !== null) world.saw('forwarding');
   }

@@ -33,6 +33,8 @@ export interface Send extends Contents {
   /** For each try, the broker group of the node that was asked. */
   readonly asked: string[];
   readonly failures: Failure[];
+  /** It breaks a rule for messages. */
+  mayBeRefused: boolean;
   /** What the OK said. A gRPC client is not told the queue, and the offset of a held message means nothing. */
   receipt: { readonly queueId: number | null; readonly queueOffset: number } | null;
   /** Where consumers have found it. */

@@ -75,6 +75,7 @@ export class Ledger {
       key: null,
       asked: [],
       failures: [],
+      mayBeRefused: false,
       receipt: null,
       places: [],
       story: [],

@@ -5,7 +5,7 @@ import type { Ledger } from './ledger.ts';
 const RECOVERY_MS = 16_000;
 
 export function judgeRefusals(ledger: Ledger): void {
-  for (const send of ledger.sends) {
+  for (const send of ledger.sends.filter(({ mayBeRefused }) => !mayBeRefused)) {
     for (const { fromMs, host, untilMs, why } of send.failures) {
       const sinceMs = fromMs - RECOVERY_MS;
       const isHit = ledger.faults.some(
