@@ -12,6 +12,12 @@ import {
   skipsWhatItLacks,
   takesOldCopiesForItsOwn,
 } from './planted.ts';
+import {
+  forgetsToSeal,
+  ignoresEarlierSends,
+  ignoresEarlierSpans,
+  trustsItsCatalogue,
+} from './planted-moves.ts';
 import { reportOf, runSeed } from './run.ts';
 import type { Plant } from './world/broker-node.ts';
 
@@ -29,6 +35,7 @@ interface Canary {
 }
 
 const FAILING = ['classic sends', 'push', 'failing listeners'];
+const MOVING = ['several groups', 'fixed topics', 'moves', 'grpc push'];
 
 const CANARIES: readonly Canary[] = [
   {
@@ -97,6 +104,34 @@ const CANARIES: readonly Canary[] = [
     plant: ignoresTopicNumbers,
     only: ['push', 'follower reads', 'topic made anew'],
     fromSeed: 10,
+  },
+  {
+    bug: 'a queue has two owners',
+    plant: forgetsToSeal,
+    only: MOVING,
+    fromSeed: 1,
+    foundBy: 'offsetTwice',
+  },
+  {
+    bug: 'a former owner writes by its stale catalogue',
+    plant: trustsItsCatalogue,
+    only: [...MOVING, 'stale catalogue'],
+    fromSeed: 1,
+    foundBy: 'offsetTwice',
+  },
+  {
+    bug: 'a message overtakes one from before a move',
+    plant: ignoresEarlierSpans,
+    only: [...MOVING, 'failing listeners'],
+    fromSeed: 1,
+    foundBy: 'outOfOrder',
+  },
+  {
+    bug: 'a retry across a move is a second copy',
+    plant: ignoresEarlierSends,
+    only: [...MOVING, 'lost answers'],
+    fromSeed: 1,
+    foundBy: 'twice',
   },
 ];
 

@@ -145,7 +145,7 @@ export function ignoresTopicNumbers(): Plant {
   };
 }
 
-function withState(overridesOf: (state: DerivedState) => Partial<DerivedState>): Plant {
+export function withState(overridesOf: (state: DerivedState) => Partial<DerivedState>): Plant {
   return (options) => {
     const state = withOverrides(options.replica.state, overridesOf(options.replica.state));
     return createBroker({ ...options, replica: withOverrides(options.replica, { state }) });

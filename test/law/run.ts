@@ -5,6 +5,7 @@ import { Prng } from '../prng.ts';
 import { setRealTimeTrap } from '../stack/real-time-trap.ts';
 import { CLUSTER_NAMES, FEATURES, NAMES } from './features/all.ts';
 import type { Feature, Stage } from './features/feature.ts';
+import { FIXED_TOPICS, fixTopics, WITHOUT_FIXED_TOPICS } from './features/moves.ts';
 import { SEVERAL_GROUPS } from './features/several-groups.ts';
 import type { Violation } from './model/facts.ts';
 import { judgeFixedQueues } from './model/fixed-queues.ts';
@@ -49,8 +50,11 @@ export interface RunResult {
 /** Every fourth seed has everything. The others leave things out, so that a fault or a decision does not hide a loss. */
 export function featuresOf(seed: number, hasSeveral = false): readonly string[] {
   const share = [4, 3, 2, 3][seed % 4]!;
-  return [...NAMES, ...(hasSeveral ? CLUSTER_NAMES : [])].filter(
+  const names = [...NAMES, ...(hasSeveral ? CLUSTER_NAMES : [])].filter(
     (name) => name === SEVERAL_GROUPS || new Prng(seed, name).chance(share, 4),
+  );
+  return names.filter(
+    (name) => !names.includes(FIXED_TOPICS) || !WITHOUT_FIXED_TOPICS.includes(name),
   );
 }
 
@@ -91,6 +95,7 @@ async function play(stage: Stage, seed: number): Promise<void> {
   // The broker groups find each other.
   if (stage.cluster.hasSeveral) await timeline.sleep(OTHER_GROUPS.lookPeriodMs + 1_000);
   for (const topic of TOPICS) await operator.createTopic(topic);
+  await fixTopics(stage);
   for (const group of groups) await operator.createGroup(group);
   for (const group of groups) {
     const lateMs = stage.has('late consumers') ? random.pick([0, 30_000, 90_000]) : 0;

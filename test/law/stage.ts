@@ -7,9 +7,11 @@ import { ClassicWire } from './clients/classic-wire.ts';
 import { ConsumerGroup, type ConsumerKind } from './clients/consumer-group.ts';
 import { GrpcProducer } from './clients/grpc-producer.ts';
 import { Operator } from './clients/operator.ts';
+import { Placer } from './clients/placer.ts';
 import { Program } from './clients/program.ts';
 import { CONSUMER_KINDS } from './features/consumers.ts';
 import type { Stage } from './features/feature.ts';
+import { FIXED_TOPICS } from './features/moves.ts';
 import { SEVERAL_GROUPS } from './features/several-groups.ts';
 import { Ledger } from './model/ledger.ts';
 import type { Plant } from './world/broker-node.ts';
@@ -37,11 +39,12 @@ export async function openStage({ seed, features, plant, saw }: StageOptions): P
   const ledger = new Ledger(() => timeline.monotonicMs());
   const onBug = (error: unknown): void =>
     ledger.violate('crash', String(error instanceof Error ? error.stack : error), null, null);
-  const autoCreateTopics = random.chance(1, 2);
+  const autoCreateTopics = random.chance(1, 2) && !features.has(FIXED_TOPICS);
   const cluster = new Cluster({ timeline, random, logs, autoCreateTopics, plant, saw, onBug });
   // A cluster that grows may begin as a lone group.
   const firstCount = hasSeveral ? (features.has('group added') ? 1 : 2) + random.below(2) : 1;
-  while (cluster.groups.length < firstCount) cluster.add();
+  while (cluster.groups.length < (features.has(FIXED_TOPICS) ? logs.length : firstCount))
+    cluster.add();
   const world: World = {
     timeline,
     random,
@@ -56,6 +59,7 @@ export async function openStage({ seed, features, plant, saw }: StageOptions): P
     spawn: (work) => void work().catch(onBug),
   };
   const programAt = (host: number) => new Program(world, `10.2.0.${host}`);
+  const operator = new Operator(world);
   return Object.assign(world, {
     classicProducers: [1, 2].map(
       (host) => new ClassicProducer(new ClassicWire(programAt(host)), 'shop'),
@@ -65,7 +69,8 @@ export async function openStage({ seed, features, plant, saw }: StageOptions): P
       { length: GROUP_COUNT },
       (_, at) => new ConsumerGroup(world, at, kindsOfGroup(world)),
     ),
-    operator: new Operator(world),
+    operator,
+    placer: new Placer(world, operator),
   });
 }
 
@@ -78,8 +83,10 @@ async function openLogs(hasCopy: boolean): Promise<GroupLogs> {
 }
 
 function kindsOfGroup({ has, random, saw }: World): readonly ConsumerKind[] {
-  const chosen = CONSUMER_KINDS.filter(({ name }) => has(name));
-  const kinds = chosen.length > 0 ? chosen : CONSUMER_KINDS;
+  // Pulls of a fixed queue are not simulated.
+  const possible = CONSUMER_KINDS.filter(({ keepsOffsets }) => !keepsOffsets || !has(FIXED_TOPICS));
+  const chosen = possible.filter(({ name }) => has(name));
+  const kinds = chosen.length > 0 ? chosen : possible;
   // Most applications have push consumers, and most rules are about them.
   const kind = random.chance(1, 4) ? kinds[0]! : random.pick(kinds);
   if (kind.alone === 'single') return [kind];

@@ -93,10 +93,10 @@ export class ClassicListener {
     if (isLap) message.properties.set('DELAY', '1');
     else message.topic = TOPICS.find((topic) => topic !== send.topic)!;
     const { answer, sends } = await this.producer.send([message], isLap ? { delayMs: 1_000 } : {});
-    // A message with a priority or a message group cannot have a delay.
+    // A priority goes with neither a delay nor a fixed topic, and a message group not with a delay.
     sends[0]!.mayBeRefused =
-      isLap &&
-      (message.properties.has(MESSAGE_GROUP_PROPERTY) ||
+      (isLap && message.properties.has(MESSAGE_GROUP_PROPERTY)) ||
+      ((isLap || world.ledger.fixings.length > 0) &&
         message.properties.has(MESSAGE_PROPERTY.priority));
     world.ledger.tell(sends[0]!, `it is ${send.name}, sent on as it was received`);
     if (answer !== null) world.saw('forwarding');

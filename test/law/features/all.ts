@@ -5,6 +5,7 @@ import { DECISIONS } from './decisions.ts';
 import { FAULTS } from './faults.ts';
 import type { Feature } from './feature.ts';
 import { FOLLOWER_READS } from './follower-reads.ts';
+import { MOVES } from './moves.ts';
 import { SENDS } from './sends.ts';
 import { CLUSTER_FEATURES, SEVERAL_GROUPS } from './several-groups.ts';
 
@@ -15,7 +16,7 @@ const OF_ANY_RUN: readonly Feature[] = [
   ...FAULTS,
   FOLLOWER_READS,
 ];
-const OF_SEVERAL: readonly Feature[] = [...CLUSTER_FEATURES];
+const OF_SEVERAL: readonly Feature[] = [...CLUSTER_FEATURES, ...MOVES];
 
 export const FEATURES = [...OF_ANY_RUN, ...OF_SEVERAL];
 

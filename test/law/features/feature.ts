@@ -3,6 +3,7 @@ import type { ClassicProducer } from '../clients/classic-producer.ts';
 import type { ConsumerGroup } from '../clients/consumer-group.ts';
 import type { GrpcProducer } from '../clients/grpc-producer.ts';
 import type { Operator } from '../clients/operator.ts';
+import type { Placer } from '../clients/placer.ts';
 import type { World } from '../world/world.ts';
 
 export interface Stage extends World {
@@ -10,6 +11,7 @@ export interface Stage extends World {
   readonly grpcProducers: readonly GrpcProducer[];
   readonly groups: readonly ConsumerGroup[];
   readonly operator: Operator;
+  readonly placer: Placer;
 }
 
 export interface Feature {

@@ -79,8 +79,11 @@ export async function sendGrpc(
 ) {
   const { ledger, random } = stage;
   const [producer, topic] = [random.pick(stage.grpcProducers), chosenTopic ?? random.pick(TOPICS)];
+  // A fixed topic refuses priorities and lite topics.
+  const needsSpread = 'priority' in system || 'liteTopic' in system;
+  const taken = needsSpread && stage.placer.placements.has(topic) ? TOPICS[1] : topic;
   const sends = Array.from({ length: count }, () =>
-    ledger.begin(topic, newContents(stage), 'liteTopic' in system),
+    ledger.begin(taken, newContents(stage), 'liteTopic' in system),
   );
   const name = 'messageGroup' in system ? String(system.messageGroup) : null;
   if (name !== null) for (const send of sends) send.key = { name, by: 'messageGroup' };

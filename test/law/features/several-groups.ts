@@ -11,8 +11,8 @@ import { insist, newContents, sendGrpc } from './sends.ts';
 export const SEVERAL_GROUPS = 'several groups';
 
 const CUTS_MS = [1_500, 6_000, 20_000];
-const MESSAGE_GROUPS = ['alice', 'bob', 'erin'];
-const SELECTOR_KEYS = ['carol', 'dave', 'frank'];
+export const MESSAGE_GROUPS = ['alice', 'bob', 'erin'];
+export const SELECTOR_KEYS = ['carol', 'dave', 'frank'];
 const RUN_COUNT = 3;
 const RUN_PAUSES_MS = [0, 0, 30, 300];
 
@@ -53,7 +53,7 @@ function runOf(name: string, keys: readonly string[], send: typeof sendInGroup):
   return { name, perMinute: 4, act };
 }
 
-export async function withBarrier(
+async function withBarrier(
   stage: Stage,
   what: string,
   barrier: Barrier,

@@ -46,6 +46,8 @@ export class BrokerGroup {
   stalledUntilMs = 0;
   readonly #segments: SegmentExtent[] = [];
   #endOffset = PhysicalOffset(0);
+  /** Their kinds, since the last commit began. */
+  #results: string[] = [];
   #isCommitting = false;
   #bootCount = 0;
 
@@ -62,6 +64,7 @@ export class BrokerGroup {
       if (physicalOffset - (this.#segments.at(-1)?.physicalOffset ?? 0) >= SEGMENT_SIZE_BYTES) {
         this.#segments.push({ firstIndex: entry.index, physicalOffset });
       }
+      this.#results.push(...results.map(({ kind }) => kind));
       this.#endOffset = advance(entry.payloadOffset, entry.payload.length);
       for (const node of this.nodes.values()) node.view.tellApplied(entry, results);
     });
@@ -136,7 +139,9 @@ export class BrokerGroup {
       const stalledMs = this.stalledUntilMs - timeline.monotonicMs();
       if (stalledMs > 0) return this.#commitLater(stalledMs);
       this.#isCommitting = false;
+      this.#results = [];
       log.commitOpen();
+      for (const listener of [...this.cluster.onCommit]) listener(this.#results);
       if (log.state.unflushedEntries >= FLUSHED_ENTRIES) log.state.flush();
     });
   }

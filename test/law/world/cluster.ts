@@ -40,6 +40,8 @@ export class Cluster {
   readonly nameServer: SimulatedNameServer | null;
   /** In force for calls and for their answers. */
   readonly barriers = new Set<Barrier>();
+  /** Told the kinds of the results of what a broker group has just committed, before its proposers are. */
+  readonly onCommit = new Set<(results: readonly string[]) => void>();
   readonly retention: { -readonly [Key in keyof RetentionLimits]: RetentionLimits[Key] } = {
     ageMsMax: null,
     sizeBytesMax: null,

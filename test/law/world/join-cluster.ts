@@ -45,7 +45,8 @@ export function joinCluster(node: BrokerNode, own: Gateway, copy: StateCopy): Me
   const clusterId = CLUSTER_NAME;
   const others = new OtherGroups({ clusterId, groupId, client, hasNameServers: true, clock });
   others.start().catch(onBug);
-  const gateway = new ClusterGateway({ own, groupId, others, clock });
+  const soon = (run: () => void) => void clock.setTimer(0, run);
+  const gateway = new ClusterGateway({ own, groupId, others, clock, soon });
   const state = withOverrides(replica.state, { watch: replica.watch });
   return {
     gateway,

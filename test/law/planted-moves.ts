@@ -1,0 +1,71 @@
+/** Ways to break the promises of a move, planted around today's broker. */
+import type { BrokerGroups } from '../../src/broker/common/broker-groups.ts';
+import { type Broker, createBroker } from '../../src/broker/group/broker.ts';
+import type { BrokerResponse } from '../../src/protocol/broker-api.ts';
+import { checkedAnswer } from '../../src/protocol/requests/broker-requests.ts';
+import type { TopicLayout } from '../../src/protocol/topic-layout.ts';
+import { withOverrides } from '../stack/planted/with-overrides.ts';
+import { withState } from './planted.ts';
+import type { Plant } from './world/broker-node.ts';
+
+/** The source names the end of its span, and does not seal it. */
+export function forgetsToSeal(): Plant {
+  return (options) => {
+    const broker = createBroker(options);
+    const { state } = options.replica;
+    const serve: Broker['serve'] = async (request, context) => {
+      if (request.kind !== 'queueSeal') return broker.serve(request, context);
+      const handOvers = request.queues.map(({ epoch, queueId }) => {
+        const { first, localFirst } = state.layout(request.topic)!.queues[queueId]!.own.at(-1)!;
+        const count = state.queueRange(request.topic, queueId).next - localFirst;
+        return { queueId, epoch: epoch + 1, first: first + count };
+      });
+      return { kind: 'queuesSealed', handOvers };
+    };
+    return withOverrides(broker, { serve });
+  };
+}
+
+/** A broker group writes to a queue as long as its copy of the catalogue says that it is the owner. */
+export function trustsItsCatalogue(): Plant {
+  const planted = new WeakMap<TopicLayout, TopicLayout>();
+  return withState((state) => ({
+    layout: (topic) => {
+      const layout = state.layout(topic);
+      if (layout === null) return null;
+      const queues = layout.queues.map((queue) => {
+        const open = queue.own.find(({ epoch }) => epoch === queue.spans.at(-1)?.epoch);
+        return open === undefined || queue.open !== null
+          ? queue
+          : { ...queue, open, epoch: open.epoch };
+      });
+      if (!planted.has(layout)) planted.set(layout, { ...layout, queues });
+      return planted.get(layout)!;
+    },
+  }));
+}
+
+/** The new owner delivers without waiting for the messages of the former one. */
+export function ignoresEarlierSpans(): Plant {
+  return withoutAsking({ kind: 'spanStates', spans: [] });
+}
+
+/** The new owner does not ask the former one about retries. */
+export function ignoresEarlierSends(): Plant {
+  return withoutAsking({ kind: 'idsKnown', known: [], earlier: [] });
+}
+
+/** @param answer replaces that of other broker groups to the request of the same name */
+function withoutAsking(answer: BrokerResponse): Plant {
+  return (options) => {
+    const brokerGroups = (): BrokerGroups => {
+      const real = options.brokerGroups!();
+      const ask: BrokerGroups['ask'] = async (name, request, timeoutMs) =>
+        request.kind === answer.kind
+          ? checkedAnswer(request, answer)
+          : real.ask(name, request, timeoutMs);
+      return withOverrides(real, { ask });
+    };
+    return createBroker({ ...options, brokerGroups });
+  };
+}

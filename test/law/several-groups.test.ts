@@ -1,0 +1,38 @@
+/** The law holds with several broker groups, and while queues move. */
+import { deepEqual, equal } from 'node:assert/strict';
+import { test } from 'node:test';
+import { CLUSTER_MARKS } from './features/all.ts';
+import { FIXED_TOPICS, SWEEP } from './features/moves.ts';
+import { SEVERAL_GROUPS } from './features/several-groups.ts';
+import { reportOf, runSeed } from './run.ts';
+
+/** Together they reach every mark. If a change moves the runs, add a seed that has what is missing. */
+const SEEDS = [4, 6];
+const SWEEP_MARKS = SWEEP.marks ?? [];
+
+test('the law holds when each leader is killed after each step of a move', async () => {
+  const only = [
+    SEVERAL_GROUPS,
+    FIXED_TOPICS,
+    SWEEP.name,
+    'grpc push',
+    'grpc simple',
+    'ordered pop',
+  ];
+  const result = await runSeed(1, { only });
+  equal(result.ledger.violations.length, 0, reportOf(result, only));
+  deepEqual(
+    SWEEP_MARKS.filter((mark) => !result.marks.has(mark)),
+    [],
+  );
+});
+
+test('the law holds in a sample that reaches every feature of several broker groups', async () => {
+  const missing = new Set(CLUSTER_MARKS.filter((mark) => !SWEEP_MARKS.includes(mark)));
+  for (const seed of SEEDS) {
+    const result = await runSeed(seed, { hasSeveral: true });
+    equal(result.ledger.violations.length, 0, reportOf(result));
+    for (const mark of result.marks.keys()) missing.delete(mark);
+  }
+  deepEqual([...missing], []);
+});
