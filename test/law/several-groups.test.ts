@@ -17,7 +17,7 @@ test('the law holds when each leader is killed after each step of a move', async
     SWEEP.name,
     'grpc push',
     'grpc simple',
-    'ordered pop',
+    'lost answers',
   ];
   const result = await runSeed(1, { only });
   equal(result.ledger.violations.length, 0, reportOf(result, only));

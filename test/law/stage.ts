@@ -83,8 +83,10 @@ async function openLogs(hasCopy: boolean): Promise<GroupLogs> {
 }
 
 function kindsOfGroup({ has, random, saw }: World): readonly ConsumerKind[] {
-  // Pulls of a fixed queue are not simulated.
-  const possible = CONSUMER_KINDS.filter(({ keepsOffsets }) => !keepsOffsets || !has(FIXED_TOPICS));
+  // Classic consumers of a fixed queue, and pulls of one, are not simulated.
+  const possible = CONSUMER_KINDS.filter(
+    ({ keepsOffsets, port }) => (port === 'grpc' && !keepsOffsets) || !has(FIXED_TOPICS),
+  );
   const chosen = possible.filter(({ name }) => has(name));
   const kinds = chosen.length > 0 ? chosen : possible;
   // Most applications have push consumers, and most rules are about them.
