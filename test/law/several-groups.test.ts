@@ -7,7 +7,7 @@ import { SEVERAL_GROUPS } from './features/several-groups.ts';
 import { reportOf, runSeed } from './run.ts';
 
 /** Together they reach every mark. If a change moves the runs, add a seed that has what is missing. */
-const SEEDS = [4, 6];
+const SEEDS = [4, 2];
 const SWEEP_MARKS = SWEEP.marks ?? [];
 
 test('the law holds when each leader is killed after each step of a move', async () => {
