@@ -108,3 +108,33 @@ test('the clusters name their brokers by their own names only, and have what rou
   deepEqual(clusterAddrTable, { c: ['broker-a', 'broker-b'] });
   deepEqual(systemTopics(said), ['broker-a', 'broker-b', 'c']);
 });
+
+function listing(group: string, queueCount: number, home?: string, retired: string[] = []) {
+  const permissions = [queueCount === 0 ? 0 : 6];
+  const homes = home === undefined ? [] : [{ name: home, positions: [0] }];
+  const shape = { queueCounts: [queueCount], permissions, homes, createsTopics: false };
+  const roster = {
+    groups: retired.map((each) => ({ group: each, isRetired: true })),
+    replaced: [],
+  };
+  const classic = { address: `${group}:10911`, ...shape };
+  return registration('n1', 1, { group, topics: ['pay'], classic, roster });
+}
+
+const masters = (said: ReturnType<typeof routesOf>, topic: string) =>
+  route(said, topic).brokerDatas.map(({ brokerName, brokerAddrs }) => [brokerName, brokerAddrs[0]]);
+
+test('a fixed topic keeps the name of its home, which passes to the heir of a retired group', () => {
+  const home = listing('b', 8, 'b');
+  deepEqual(masters(routesOf(listing('a', 0), home), 'pay'), [['b', 'b:10911']]);
+  // The heir has not heard of it yet.
+  deepEqual(masters(routesOf(listing('a', 0, undefined, ['b']), home), 'pay'), [['b', 'b:10911']]);
+  for (const heir of ['a', 'c']) {
+    const said = routesOf(listing(heir, 8, 'b', ['b']), home);
+    deepEqual(masters(said, 'pay'), [['b', `${heir}:10911`]]);
+    deepEqual(masters(said, '%RETRY%billing'), [[heir, `${heir}:10911`]]);
+    const tables = clusterInfo(said) as Record<'brokerAddrTable' | 'clusterAddrTable', object>;
+    deepEqual(Object.keys(tables.brokerAddrTable), [heir, 'b']);
+    deepEqual(tables.clusterAddrTable, { c: [heir] });
+  }
+});

@@ -8,9 +8,13 @@
  *
  * A client retries within the list of queues that it shows to the application, so with the relay name that list has
  * each queue twice. The operator can turn the relay name off.
+ *
+ * A fixed topic has all its queues under the name of its home. When that group retires, the name stays as an alias of
+ * its heir's nodes, and the group itself leaves the routes.
  */
 import { clusterNameOf } from '../base/cluster-name.ts';
 import type { ClassicPort, Registration } from '../protocol/nodes/name-server.ts';
+import { withRosters } from './rosters.ts';
 import { type GroupRegistrations, topicPlacesOf } from './route-table.ts';
 
 /** RocketMQ's template for topics that their first message creates. */
@@ -44,6 +48,7 @@ interface ClassicGroup {
   /** The master (or a substitute without a leader) first, then the relay. */
   readonly nodes: readonly ClassicNode[];
   readonly newest: ClassicNode;
+  readonly isRetired: boolean;
 }
 
 type ClassicNode = Registration & { readonly classic: ClassicPort };
@@ -54,10 +59,7 @@ export function topicRoute(
   topic: string,
   { hasRelay = true }: RouteOptions = {},
 ): object | null {
-  const groups = said.flatMap(classicGroups).flatMap((group) => {
-    const shape = shapeOf(group.newest, topic);
-    return shape === null ? [] : [{ ...group, ...shape }];
-  });
+  const groups = listingsOf(said, topic);
   if (groups.length === 0) return null;
   return {
     brokerDatas: groups.flatMap((group) => brokersOf(group, { hasRelay })),
@@ -76,11 +78,10 @@ export function orderEntries(
   said: readonly GroupRegistrations[],
   topic: string,
 ): readonly string[] {
-  const entries = said.flatMap(classicGroups).flatMap(({ name, newest }) => {
-    const queueCount = newest.classic.queueCounts[topicPlacesOf(newest).get(topic) ?? -1];
-    return queueCount === undefined ? [] : [`${name}:${queueCount}`];
-  });
-  return entries.sort();
+  return listingsOf(said, topic)
+    .filter(({ newest }) => topicPlacesOf(newest).has(topic))
+    .map(({ name, queueCount }) => `${name}:${queueCount}`)
+    .sort();
 }
 
 /** @param cluster null: all clusters */
@@ -88,15 +89,15 @@ export function topicList(
   said: readonly GroupRegistrations[],
   cluster: string | null,
 ): readonly string[] {
-  const groups = said
-    .flatMap(classicGroups)
-    .filter((each) => (cluster ?? each.cluster) === each.cluster);
+  const groups = classicGroups(said).filter(
+    (each) => !each.isRetired && (cluster ?? each.cluster) === each.cluster,
+  );
   return [...new Set(groups.flatMap(({ newest }) => newest.topics))].sort();
 }
 
 /** RocketMQ has a topic for each cluster and broker, and tools leave these names out. Here there are none. */
 export function systemTopics(said: readonly GroupRegistrations[]): readonly string[] {
-  const groups = said.flatMap(classicGroups);
+  const groups = classicGroups(said);
   return [...new Set(groups.flatMap(({ cluster, name }) => [cluster, name]))].sort();
 }
 
@@ -105,14 +106,17 @@ export function clusterInfo(
   said: readonly GroupRegistrations[],
   { hasRelay = true }: RouteOptions = {},
 ): object {
-  const groups = said.flatMap(classicGroups);
+  const groups = classicGroups(said).filter(({ isRetired }) => !isRetired);
+  const aliases = groups.flatMap((group) =>
+    (group.newest.classic.homes ?? []).map(({ name }) => ({ ...group, name })),
+  );
   const clusters = new Map<string, string[]>();
   for (const { cluster, name } of groups) {
     clusters.set(cluster, [...(clusters.get(cluster) ?? []), name]);
   }
   return {
     brokerAddrTable: Object.fromEntries(
-      groups
+      [...groups, ...aliases]
         .flatMap((group) => brokersOf(group, { hasRelay }))
         .map((broker) => [broker.brokerName, broker]),
     ),
@@ -120,7 +124,46 @@ export function clusterInfo(
   };
 }
 
-function classicGroups({ route, registrations }: GroupRegistrations): readonly ClassicGroup[] {
+/** The broker groups that list queues of the topic, each under the name that clients know. */
+function listingsOf(
+  said: readonly GroupRegistrations[],
+  topic: string,
+): readonly (ClassicGroup & TopicShape)[] {
+  const byName = new Map<string, ClassicGroup & TopicShape>();
+  for (const group of classicGroups(said)) {
+    const shape = shapeOf(group.newest, topic);
+    if (shape === null || shape.queueCount === 0) continue;
+    const home = homeOf(group.newest, topic);
+    const name = home ?? group.name;
+    if (group.isRetired && (home === undefined || byName.has(name))) continue;
+    byName.set(name, { ...group, ...shape, name });
+  }
+  return [...byName.values()];
+}
+
+const knownHomes = new WeakMap<ClassicNode, ReadonlyMap<number, string>>();
+
+/** undefined: the node does not list it as a fixed topic. */
+function homeOf(node: ClassicNode, topic: string): string | undefined {
+  const { homes = [] } = node.classic;
+  const byPosition =
+    knownHomes.get(node) ??
+    new Map(homes.flatMap(({ name, positions }) => positions.map((at) => [at, name] as const)));
+  knownHomes.set(node, byPosition);
+  return byPosition.get(topicPlacesOf(node).get(topic) ?? -1);
+}
+
+function classicGroups(said: readonly GroupRegistrations[]): readonly ClassicGroup[] {
+  const retired = new Set(withRosters(said).flatMap((each) => (each.isRetired ? each.group : [])));
+  return said
+    .flatMap(classicGroup)
+    .map((group) => ({ ...group, isRetired: retired.has(group.name) }));
+}
+
+function classicGroup({
+  route,
+  registrations,
+}: GroupRegistrations): readonly Omit<ClassicGroup, 'isRetired'>[] {
   const silentMs = new Map(route.nodes.map((node) => [node.nodeId, node.silentMs]));
   // Sort by term, since a dead node has missed the last election, then by the latest registration.
   const nodes = registrations

@@ -24,6 +24,7 @@ import {
 } from '../../protocol/nodes/name-server.ts';
 import type { NameConflict } from '../../protocol/requests/status.ts';
 import type { NodeAddresses, Replica } from '../../replica/replica.ts';
+import { classicListing } from './classic-listing.ts';
 
 /** RocketMQ's interval; four missed ones expire a node. */
 export const REGISTER_INTERVAL_MS = 30_000;
@@ -34,6 +35,8 @@ export const REGISTER_TIMEOUT_MS = 1_000;
  * after it. Without that pause, creating many topics would cost the square of their number.
  */
 export const TOPICS_PER_PAUSE_MS = 50;
+
+const TOPIC_RESULTS: readonly string[] = ['topicPut', 'topicDeleted', 'placementPut'];
 
 export interface RegistrationOptions {
   readonly replica: Pick<
@@ -92,7 +95,7 @@ export function startRegistration(options: RegistrationOptions): RunningRegistra
   replica.onLeadership(tellAll);
   replica.onApplied((_entry, results) => {
     if (results.some(({ kind }) => kind === 'historyPut' || kind === 'brokerGroupPut')) tellAll();
-    if (results.some(({ kind }) => kind === 'topicPut' || kind === 'topicDeleted')) {
+    if (results.some(({ kind }) => TOPIC_RESULTS.includes(kind))) {
       for (const link of links) link.tellTopics();
     }
   });
@@ -293,11 +296,7 @@ class Link {
       topics: topics.map(({ topic }) => topic),
       topicsVersion: replica.state.appliedIndex,
       ...(classic !== null && {
-        classic: {
-          ...classic,
-          queueCounts: topics.map(({ queueCount }) => queueCount),
-          permissions: topics.map(({ permission }) => permission),
-        },
+        classic: { ...classic, ...classicListing(replica.state, said.group, topics) },
       }),
     };
   }

@@ -79,7 +79,13 @@ const broker = {
   term: 3,
   sequence: 2 ** 45,
 };
-const classic = { address: 'h:4', queueCounts: [8, 300], permissions: [6, 4], createsTopics: true };
+const classic = {
+  address: 'h:4',
+  queueCounts: [8, 300],
+  permissions: [6, 4],
+  createsTopics: true,
+  homes: [{ name: 'b', positions: [1] }],
+};
 const registration = {
   ...broker,
   claimsLeadership: true,

@@ -129,7 +129,13 @@ const classicPort = wireMessage({
   permissions: field(3, u32List),
   /** The first message to a topic creates it. */
   createsTopics: field(4, flag),
-}).checked(({ address }) => requireLength(address, 'classic address', 1));
+  /** The broker names under which it lists fixed topics, each with the positions of those topics. */
+  homes: field(5, optional(list({ name: field(1, text), positions: field(2, u32List) }))),
+}).checked(({ address, homes = [] }) => {
+  requireLength(address, 'classic address', 1);
+  requireValid(homes.length <= ROSTER_LENGTH_MAX, 'Cannot decode classic: too many homes');
+  for (const { name } of homes) requireLength(name, 'home', 1);
+});
 
 const NODE_FIELDS = {
   cluster: field(1, text),

@@ -3,6 +3,7 @@ import { PLACEMENT_LEVEL } from '../../../../protocol/requests/placement.ts';
 import { field, flag, text, u32 } from '../../../../protocol/wire/record-fields.ts';
 import { commandFormat } from '../../tables/command-format.ts';
 import { defineTable, flagColumn, textColumn, u32Column } from '../../tables/define-table.ts';
+import type { Tables } from '../../tables/tables.ts';
 import { defineCommand } from '../define-command.ts';
 
 export const brokerGroups = defineTable({
@@ -41,3 +42,13 @@ export const brokerGroupPut = defineCommand(brokerGroupPutFormat, {
   },
   digest: (words) => words.u32(183),
 });
+
+/** The broker groups that have answered to this name since it retired, the present one last. Empty: it has not retired. */
+export function heirsOf(tables: Tables, brokerGroup: string): readonly string[] {
+  const heirs: string[] = [];
+  const heirOf = (name: string) => tables.of(brokerGroups).get({ brokerGroup: name })?.heir ?? '';
+  for (let heir = heirOf(brokerGroup); heir !== '' && !heirs.includes(heir); heir = heirOf(heir)) {
+    heirs.push(heir);
+  }
+  return heirs;
+}
