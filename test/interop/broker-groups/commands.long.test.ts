@@ -69,15 +69,9 @@ test('commands reach the named group only, and show what remains', { timeout: 17
     await run('message find a1 --group broker-b', 3);
     await run('topic list --group broker-c', 2);
 
+    await run('group create failing', 0);
     for (const name of ['broker-a', 'broker-b']) {
-      const asked = { group: 'billing', topic: 'orders' };
-      await client.resetOffset({
-        ...asked,
-        queueId: 0,
-        to: { kind: 'earliest' },
-        dryRun: false,
-        brokerGroup: name,
-      });
+      const asked = { group: 'failing', topic: 'orders' };
       const poll = {
         ...asked,
         filter: { tags: [] },
@@ -96,12 +90,12 @@ test('commands reach the named group only, and show what remains', { timeout: 17
         await client.askGroup(name, { kind: 'deadLetter', ...asked, handle, messageId });
       }
     }
-    deepEqual(await groupsIn('dlq list billing'), ['broker-a', 'broker-b']);
-    equal(JSON.parse((await run('dlq export billing --format json', 0)).stdout).length, 6);
-    deepEqual(await groupsIn('dlq show billing b1'), ['broker-b']);
-    await run('dlq replay billing 0', 2);
-    match((await run('dlq replay billing b1', 0)).stdout, /^1 message was sent again.*\n$/);
-    match((await run('dlq replay billing --all', 0)).stdout, /^5 messages were sent again/);
+    deepEqual(await groupsIn('dlq list failing'), ['broker-a', 'broker-b']);
+    equal(JSON.parse((await run('dlq export failing --format json', 0)).stdout).length, 6);
+    deepEqual(await groupsIn('dlq show failing b1'), ['broker-b']);
+    await run('dlq replay failing 0', 2);
+    match((await run('dlq replay failing b1', 0)).stdout, /^1 message was sent again.*\n$/);
+    match((await run('dlq replay failing --all', 0)).stdout, /^5 messages were sent again/);
 
     for (const { nodeId } of b.nodes) await b.kill(nodeId);
     for (const [line, shown] of [
@@ -115,7 +109,7 @@ test('commands reach the named group only, and show what remains', { timeout: 17
       ['transaction list', /^$/],
       ['message peek orders', /orders/],
       ['check', /^== broker-a\n/],
-      ['dlq show billing b1', /^$/],
+      ['dlq show failing b1', /^$/],
     ] as const) {
       const { stdout, stderr } = await run(`${line} --timeout 2s`, 6);
       match(stdout, shown);
