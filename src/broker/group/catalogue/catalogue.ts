@@ -1,0 +1,196 @@
+/** This broker group's part in the cluster's one catalogue (ADR-24): it has it, or its leader joins and copies it. */
+import type { Timer } from '../../../io/clock.ts';
+import type {
+  CatalogueKind,
+  CatalogueReadRequest,
+} from '../../../protocol/requests/catalogue.ts';
+import { catalogueItems, STANDING } from '../../../store/state/features/catalogue/tables.ts';
+import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
+import { BrokerError } from '../../common/broker-api.ts';
+import { isExpected } from '../../common/leadership-lost.ts';
+import { quoted } from '../../common/names.ts';
+import type { CatalogueAccess, LeaderTask } from '../context.ts';
+import { decided, type Handlers, read, type ServeContext } from '../leader/handlers.ts';
+import { Admissions } from './admissions.ts';
+import { Copy, type CopyTools } from './copy.ts';
+import { differencesIn, sentenceOf } from './differences.ts';
+import { Forming, hasJoined, seniorityOf } from './forming.ts';
+import { Head, positionOf, type Surroundings } from './head.ts';
+import { itemOf } from './items.ts';
+import { CATALOGUE } from './limits.ts';
+import { checkKeys, readCatalogue } from './reads.ts';
+
+export class Catalogue implements CatalogueAccess, LeaderTask {
+  readonly head: Head;
+  readonly copy: Copy;
+  readonly admissions: Admissions;
+  readonly #context: Surroundings;
+  readonly #forming: Forming;
+  /** Stands for one leadership. A round of an earlier one schedules no further round. */
+  #run: { timer: Timer | null; lookCount: number } | null = null;
+  #trouble = '';
+
+  constructor(context: Surroundings, tools: CopyTools) {
+    this.#context = context;
+    this.head = new Head(context);
+    this.copy = new Copy(context, this.head, tools);
+    this.admissions = new Admissions(context);
+    this.#forming = new Forming(context, this.head);
+  }
+
+  get home(): string | null {
+    const { home, phase } = this.head.row;
+    return phase === 'home' || hasJoined(phase) ? home : null;
+  }
+
+  get isHere(): boolean {
+    return this.head.row.phase === 'home';
+  }
+
+  async requireHere(): Promise<void> {
+    const { awaitsRejoin, groupId } = this.#context;
+    if (awaitsRejoin()) {
+      const sentence = `Broker group ${groupId} was restored, and serves no catalogue before: mq-raft resume --group ${groupId}`;
+      throw new BrokerError('busy', sentence);
+    }
+    if (!this.isHere) await this.#forming.found();
+  }
+
+  async reached(brokerGroup: string, timeoutMs: number): Promise<void> {
+    if (brokerGroup === this.home) return;
+    await this.#context.brokerGroups().ask(brokerGroup, { kind: 'catalogueCatchUp' }, timeoutMs);
+  }
+
+  async enterTopic(topic: string): Promise<void> {
+    await this.requireHere();
+    await this.admissions.enterTopic(topic);
+  }
+
+  /** Lets a request wait while this group is new and lacks the catalogue. @throws BrokerError busy */
+  async untilComplete({ remainingMs, signal }: ServeContext): Promise<void> {
+    const waitMs = Math.min(remainingMs, CATALOGUE.questionMs);
+    await this.head.until(({ joining }) => joining !== 'new', waitMs, signal);
+    if (this.head.row.joining !== 'new') return;
+    const sentence = `Broker group ${this.#context.groupId} is new, and serves once it has the catalogue from ${this.head.row.home}. ${this.#trouble}`;
+    throw new BrokerError('busy', sentence.trim());
+  }
+
+  start(): void {
+    this.stop();
+    this.#run = { timer: null, lookCount: 0 };
+    this.#schedule(0);
+  }
+
+  stop(): void {
+    this.#run?.timer?.cancel();
+    this.#run = null;
+  }
+
+  handlers(): Handlers<CatalogueKind> {
+    const { state } = this.#context;
+    return {
+      catalogueState: decided(() => ({ kind: 'catalogueState', ...this.#state() })),
+      catalogueStanding: read(({ withDifferences }) => ({
+        kind: 'catalogueStanding',
+        ...this.#state(),
+        featureLevel: state.featureLevel,
+        seniority: seniorityOf(state),
+        trouble: this.copy.refusal?.message ?? this.#trouble,
+        differences: withDifferences ? differencesIn(state) : [],
+      })),
+      catalogueJoin: read(async (request) => {
+        await this.#requireKnown(request.brokerGroup);
+        await this.requireHere();
+        await this.admissions.join(request);
+        return { kind: 'catalogueJoined', position: positionOf(this.head.row) };
+      }),
+      // Confirmed by a majority: an outdated leader would look like a restored catalogue.
+      catalogueRead: read((request, call) => this.#read(request, call)),
+      catalogueCatchUp: read(async () => {
+        if (!this.isHere) await this.copy.catchUp();
+        return { kind: 'catalogueCaughtUp' };
+      }),
+      catalogueOwn: read(({ keys }) => {
+        checkKeys(keys);
+        return { kind: 'catalogueOwn', items: keys.map((key) => itemOf(state, key)) };
+      }),
+      catalogueTake: read(async (request) => {
+        checkKeys([request.key]);
+        await this.#requireKnown(request.from);
+        await this.requireHere();
+        await this.admissions.take(request);
+        return { kind: 'catalogueTaken' };
+      }),
+      catalogueSettle: read(async ({ key }) => ({
+        kind: 'catalogueSettled',
+        sentence: await this.#settle(key),
+      })),
+      catalogueRejoin: read(async () => {
+        await this.#forming.leave();
+        await this.#forming.seek();
+        await this.copy.catchUp();
+        return { kind: 'catalogueRejoined' };
+      }),
+    };
+  }
+
+  #state() {
+    const { row } = this.head;
+    const members = [...this.#context.state.rows(brokerGroups).rows()];
+    return { home: row.home, phase: row.phase, position: positionOf(row), brokerGroups: members };
+  }
+
+  async #read(request: CatalogueReadRequest, { remainingMs, signal }: ServeContext) {
+    checkKeys(request.keys);
+    checkKeys([request.from ?? '']);
+    if (this.#context.awaitsRejoin()) await this.requireHere();
+    const waitMs = Math.min(request.waitMs, CATALOGUE.pollMs, remainingMs / 2);
+    await this.head.until(({ version }) => version !== request.position.version, waitMs, signal);
+    return readCatalogue(this.#context.state, this.head.row, request);
+  }
+
+  async #settle(key: string): Promise<string> {
+    checkKeys([key]);
+    if (this.isHere) return '';
+    await this.copy.catchUp();
+    const rowOf = () => this.#context.state.rows(catalogueItems).get({ key });
+    if ((rowOf()?.standing ?? STANDING.same) === STANDING.same) return '';
+    await this.copy.revisit([key], 'settle');
+    const row = rowOf();
+    return row === null ? '' : sentenceOf(row.standing, row.note);
+  }
+
+  async #requireKnown(brokerGroup: string): Promise<void> {
+    const { brokerGroups: all, groupId } = this.#context;
+    if (!all().groups.includes(brokerGroup)) await all().refresh?.();
+    if (brokerGroup !== groupId && all().groups.includes(brokerGroup)) return;
+    throw new BrokerError('badRequest', `There is no other broker group ${quoted(brokerGroup)}.`);
+  }
+
+  #schedule(pauseMs: number): void {
+    const run = this.#run;
+    if (run === null || this.isHere) return;
+    const next = (afterMs: number): void => {
+      if (this.#run === run) this.#schedule(afterMs);
+    };
+    // It rejects only on a bug, which ends the process.
+    run.timer = this.#context.clock.setTimer(pauseMs, () => void this.#round(run).then(next));
+  }
+
+  /** @returns the pause before the next round */
+  async #round(run: { lookCount: number }): Promise<number> {
+    const isJoined = (): boolean => hasJoined(this.head.row.phase);
+    const isEager = !isJoined() && run.lookCount++ < CATALOGUE.eagerLooksMax;
+    try {
+      if (isEager) await this.#context.brokerGroups().refresh?.();
+      await (isJoined() ? this.copy.advance(CATALOGUE.pollMs) : this.#forming.seek());
+      this.#trouble = '';
+      if (isJoined()) return 0;
+    } catch (error) {
+      if (!isExpected(error)) throw error;
+      if (error instanceof BrokerError) this.#trouble = error.message;
+    }
+    if (isEager) return CATALOGUE.eagerLookPauseMs;
+    return this.head.row.phase === 'none' ? CATALOGUE.lookPauseMs : CATALOGUE.retryPauseMs;
+  }
+}

@@ -1,0 +1,183 @@
+/**
+ * Takes administrative changes to the catalogue, whichever broker group is asked. Another group passes the request on,
+ * copies the result and answers for itself. So a command that asks every group, as those of 0.2.0 do too, hears of each
+ * group that lacks the change.
+ *
+ * An item that the group has in a form of its own gets the change here as well, as it did without a catalogue.
+ */
+import { routeOf } from '../../../protocol/requests/broker-requests.ts';
+import {
+  catalogueItems,
+  itemKey,
+  STANDING,
+} from '../../../store/state/features/catalogue/tables.ts';
+import { BrokerError, type BrokerRequest, type BrokerResponse } from '../../common/broker-api.ts';
+import { isReservedKind } from '../../common/names.ts';
+import type { AnyHandler, Handlers, ServeContext } from '../leader/handlers.ts';
+import type { Catalogue } from './catalogue.ts';
+import type { Surroundings } from './head.ts';
+import { exists, itemOf } from './items.ts';
+import { CATALOGUE } from './limits.ts';
+
+/** The items that a request changes; null if it is no change of the catalogue. */
+function keysOf(request: BrokerRequest): readonly string[] | null {
+  if (('isDryRun' in request && request.isDryRun) || ('dryRun' in request && request.dryRun)) {
+    return null;
+  }
+  switch (request.kind) {
+    case 'topicPut':
+    case 'topicChange':
+    case 'topicSet':
+    case 'topicDelete': {
+      const isLocal = isReservedKind(request.topic) || 'isAutomatic' in request && request.isAutomatic;
+      return isLocal ? null : [itemKey('topic', request.topic)];
+    }
+    case 'groupPut':
+    case 'groupChange':
+    case 'groupDelete':
+      return [itemKey('group', request.group)];
+    case 'userChange':
+    case 'userDelete':
+    case 'accessPut':
+    case 'accessTake':
+      return [itemKey('user', request.user)];
+    case 'quotaPut':
+      return request.quotas.map(({ scope, name, measure }) => itemKey('quota', scope, name, measure));
+    default:
+      return null;
+  }
+}
+
+export class Changes {
+  readonly #context: Surroundings;
+  readonly #catalogue: Catalogue;
+  readonly #handlers: Handlers;
+
+  constructor(context: Surroundings, catalogue: Catalogue, handlers: Handlers) {
+    this.#context = context;
+    this.#catalogue = catalogue;
+    this.#handlers = handlers;
+  }
+
+  /** Any request that the leader answers. */
+  answer(request: BrokerRequest, call: ServeContext): Promise<BrokerResponse> | BrokerResponse {
+    const { home, isHere } = this.#catalogue;
+    if (home === null) return this.#here(request, call);
+    const keys = keysOf(request);
+    // A name that is too long for a key is refused by the request's own checks.
+    if (keys?.every((key) => Buffer.byteLength(key) <= CATALOGUE.keyLengthMax)) {
+      return isHere ? this.#atHome(request, call) : this.#elsewhere(home, request, keys, call);
+    }
+    const isPassed = !isHere && routeOf(request).to === 'catalogue';
+    return isPassed ? this.#ask(home, request, call) : this.#here(request, call);
+  }
+
+  async #atHome(request: BrokerRequest, call: ServeContext): Promise<BrokerResponse> {
+    const { admissions } = this.#catalogue;
+    await this.#catalogue.requireHere();
+    const answer = await this.#here(request, call);
+    if (request.kind === 'topicPut' || request.kind === 'topicChange' || request.kind === 'topicSet') {
+      await (creates(request) ? admissions.extend(request.topic) : admissions.enterTopic(request.topic));
+    }
+    return answer;
+  }
+
+  async #elsewhere(
+    home: string,
+    request: BrokerRequest,
+    keys: readonly string[],
+    call: ServeContext,
+  ): Promise<BrokerResponse> {
+    const { consumersOf, groupId: from, state } = this.#context;
+    const { copy } = this.#catalogue;
+    // The catalogue cannot know of these consumers. The handler refuses.
+    if (request.kind === 'groupDelete' && consumersOf(request.group).length > 0) {
+      return this.#here(request, call);
+    }
+    // First, so that nothing is passed to a catalogue with another history.
+    await copy.catchUp();
+    const [key = ''] = keys;
+    const had = exists(itemOf(state, key));
+    const isOnlyHere = had && (state.rows(catalogueItems).get({ key })?.id ?? 0) === 0;
+    if (isOnlyHere && !creates(request) && !isDeletion(request)) {
+      // A change of its rules must not spread a user that only this group has.
+      if ('user' in request) return this.#here(request, call);
+      await this.#ask(home, { kind: 'catalogueTake', key, from, mayReplace: false }, call);
+    }
+    const answer = await this.#ask(home, request, call);
+    await copy.catchUp();
+    const own = keys.filter((each) => !this.#follows(each));
+    if (request.kind === 'quotaPut') await this.#settleQuotas(own);
+    else if (own.length > 0) return this.#alsoHere(request, own, call, answer, had);
+    return this.#forThisGroup(request, answer, call, had);
+  }
+
+  async #alsoHere(
+    request: BrokerRequest,
+    keys: readonly string[],
+    call: ServeContext,
+    theirs: BrokerResponse,
+    had: boolean,
+  ): Promise<BrokerResponse> {
+    const answer = await this.#here(request, call);
+    const rows = this.#context.state.rows(catalogueItems);
+    if (keys.some((key) => rows.get({ key }) !== null)) {
+      await this.#catalogue.copy.revisit(keys, 'compare');
+    }
+    if (!('existed' in answer && 'existed' in theirs)) return answer;
+    return { ...answer, existed: answer.existed || theirs.existed || had };
+  }
+
+  /** A quota is one number, so the change leaves nothing of this group's own form. */
+  async #settleQuotas(keys: readonly string[]): Promise<void> {
+    const rows = this.#context.state.rows(catalogueItems);
+    const differing = keys.filter((key) => rows.get({ key }) !== null);
+    for (let at = 0; at < differing.length; at += CATALOGUE.itemsPerPageMax) {
+      const some = differing.slice(at, at + CATALOGUE.itemsPerPageMax);
+      await this.#catalogue.copy.revisit(some, 'settle');
+    }
+  }
+
+  /** Descriptions have the queues of the answering group. */
+  async #forThisGroup(
+    request: BrokerRequest,
+    answer: BrokerResponse,
+    call: ServeContext,
+    had: boolean,
+  ): Promise<BrokerResponse> {
+    const { topicDescribe, groupDescribe } = this.#handlers;
+    if ((answer.kind === 'topicChanged' || answer.kind === 'topic') && 'topic' in request) {
+      const asked = { kind: 'topicDescribe', topic: answer.topic.topic } as const;
+      const { topic } = await topicDescribe.answer(asked, call);
+      return answer.kind === 'topic' ? { ...answer, topic } : { ...answer, topic, created: answer.created || !had };
+    }
+    if (answer.kind !== 'groupChanged') return answer;
+    const asked = { kind: 'groupDescribe', group: answer.group.group } as const;
+    return { ...answer, group: (await groupDescribe.answer(asked, call)).group };
+  }
+
+  #follows(key: string): boolean {
+    return this.#context.state.rows(catalogueItems).get({ key })?.standing === STANDING.same;
+  }
+
+  #here(request: BrokerRequest, call: ServeContext): Promise<BrokerResponse> | BrokerResponse {
+    const handler: AnyHandler = this.#handlers[request.kind];
+    return handler.answer(request, call);
+  }
+
+  async #ask(home: string, request: BrokerRequest, call: ServeContext): Promise<BrokerResponse> {
+    // The caller may have given up, and gone on to a change that this one would undo.
+    if (call.signal.aborted) throw new BrokerError('timeout', 'The caller went away before the answer.');
+    return this.#context.brokerGroups().ask(home, request, call.remainingMs);
+  }
+}
+
+function creates(request: BrokerRequest): boolean {
+  const { kind } = request;
+  if (kind === 'topicPut' || kind === 'groupPut' || kind === 'quotaPut') return true;
+  return 'mayCreate' in request && request.mayCreate;
+}
+
+function isDeletion({ kind }: BrokerRequest): boolean {
+  return kind === 'topicDelete' || kind === 'groupDelete' || kind === 'userDelete';
+}

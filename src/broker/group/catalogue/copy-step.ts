@@ -1,0 +1,154 @@
+/**
+ * Decides what a broker group does with one item of the catalogue.
+ *
+ * Invariant: a topic is deleted only if it was the catalogue's, and the deletion comes from the journal of the same
+ * history. Settings that the group had before it met the item are replaced only at an operator's request.
+ */
+import type { CatalogueItem } from '../../../protocol/requests/catalogue.ts';
+import type { TopicPlacement } from '../../../protocol/requests/placement.ts';
+import { securityText } from '../../../protocol/requests/security.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import {
+  catalogueItems,
+  type ItemRow,
+  STANDING,
+  splitKey,
+} from '../../../store/state/features/catalogue/tables.ts';
+import type { Command } from '../../../store/state/features/commands.ts';
+import { HOLD_KIND } from '../../../store/state/tables/holds/hold-table.ts';
+import { DEFAULT_MAX_ATTEMPTS } from '../../common/limits.ts';
+import { liteHomeOf } from '../../common/names.ts';
+import { PERMISSION } from '../metadata/metadata.ts';
+import { differenceOf } from './differences.ts';
+import { exists, itemOf, removalCommands, settingCommands } from './items.ts';
+
+/**
+ * `journal`: it has changed since this group's position. `first`: part of the first copy of a group that has served.
+ * `whole`: part of another whole copy. `compare`: this group has changed its own form. `settle`: an operator gives that up.
+ */
+export type Occasion = 'journal' | 'first' | 'whole' | 'compare' | 'settle';
+
+export interface Copier {
+  readonly state: DerivedState;
+  readonly here: string;
+  readonly sealKey: Uint8Array | null;
+}
+
+export interface Step {
+  readonly commands: readonly Command[];
+  /** Empty: the item has no row. */
+  readonly standing: string;
+  readonly note: string;
+}
+
+/** Whether the item tells that the topic which this group has under its name was deleted. */
+export function provesDeletion(row: ItemRow | null, item: CatalogueItem): boolean {
+  return splitKey(item.key).kind === 'topic' && isTheCatalogues(row) && row?.id !== item.id;
+}
+
+function isTheCatalogues(row: ItemRow | null): boolean {
+  return row?.standing === STANDING.same || row?.standing === STANDING.kept;
+}
+
+export function stepOf(copier: Copier, item: CatalogueItem, occasion: Occasion): Step {
+  const { state, sealKey } = copier;
+  const row = state.rows(catalogueItems).get(item);
+  const own = itemOf(state, item.key);
+  if (item.id === 0) return absenceStep(row, own, occasion);
+  if (item.topic !== undefined) return topicStep(copier, row, own, item, occasion);
+  const taken = step(STANDING.same, settingCommands(state, item));
+  if (item.membership !== undefined) return taken;
+  const note = exists(own) ? differenceOf(own, item, sealKey) : '';
+  const isOrdered = occasion === 'settle' || row?.standing === STANDING.same;
+  if (item.required !== undefined) {
+    if (exists(own) && note === '') return taken;
+    if (exists(own) && occasion === 'first') return step(STANDING.kept, [], note);
+    return step(STANDING.wanted, [], securityText(item.required));
+  }
+  // A user or a quota would change who may do what in this group.
+  if (!exists(own))
+    return occasion === 'first' && item.group === undefined ? step(STANDING.missing) : taken;
+  const isUnset = occasion !== 'first' && isAutomaticGroup(state, own);
+  return isOrdered || isUnset || note === '' ? taken : step(STANDING.kept, [], note);
+}
+
+/** The catalogue does not have the item. */
+export function absenceStep(row: ItemRow | null, own: CatalogueItem, occasion: Occasion): Step {
+  const isDeleted =
+    occasion === 'settle' || (occasion === 'journal' && row !== null) || isTheCatalogues(row);
+  const commands = isDeleted && exists(own) ? removalCommands(own.key) : [];
+  const stays = exists(own) && commands.length === 0 && row !== null;
+  return step(stays ? STANDING.own : '', commands);
+}
+
+function topicStep(
+  { state, here, sealKey }: Copier,
+  row: ItemRow | null,
+  own: CatalogueItem,
+  item: CatalogueItem,
+  occasion: Occasion,
+): Step {
+  const { placement } = item;
+  const placing: readonly Command[] =
+    placement === undefined ? [] : [{ kind: 'placementPut', ...placement, here }];
+  const taken = step(STANDING.same, [...settingCommands(state, item), ...placing]);
+  if (own.topic === undefined || item.topic === undefined) return taken;
+  const isKnown = isTheCatalogues(row) && row?.id === item.id;
+  if (isKnown && row?.standing === STANDING.same) return taken;
+  const clash = isKnown ? null : clashOf(state, own, placement);
+  if (clash !== null) return step(STANDING.foreign, [], clash);
+  const wasAnother = !isKnown && (isTheCatalogues(row) || row?.standing === STANDING.foreign);
+  if (wasAnother && occasion !== 'settle') {
+    return step(STANDING.foreign, [], "it may be an earlier topic than the catalogue's");
+  }
+  const isUnset = occasion !== 'first' && !isKnown && hasDefaultSettings(own.topic);
+  // Queues never disappear.
+  const mayTake = own.topic.queueCount <= item.topic.queueCount;
+  const note = differenceOf(own, item, sealKey);
+  if (note === '' || (mayTake && (isUnset || occasion === 'settle'))) return taken;
+  return step(STANDING.kept, placing, note);
+}
+
+/** Why the catalogue's placement would hide messages of this group's topic; null if it would not. */
+function clashOf(
+  state: DerivedState,
+  { key, placement: own }: CatalogueItem,
+  theirs: TopicPlacement | undefined,
+): string | null {
+  if (own !== undefined && own.fixedCount > 0) {
+    if (theirs?.topicId !== own.topicId) return "it is another fixed topic than the catalogue's";
+    const epochs = new Map(theirs.spans.map(({ queueId, epoch }) => [queueId, epoch]));
+    const hasMoved = own.spans.some(({ queueId, epoch }) => epoch > (epochs.get(queueId) ?? -1));
+    return hasMoved ? 'its queues have moved since the placement in the catalogue' : null;
+  }
+  const isFixed = theirs !== undefined && theirs.fixedCount > 0;
+  return isFixed && wasUsed(state, splitKey(key).name)
+    ? 'it has messages here, and the catalogue has a fixed topic of that name'
+    : null;
+}
+
+function wasUsed(state: DerivedState, topic: string): boolean {
+  const queueIds = Array.from({ length: state.topic(topic)?.queueCount ?? 0 }, (_, id) => id);
+  return (
+    queueIds.some((queueId) => state.queueRange(topic, queueId).next > 0) ||
+    Object.values(HOLD_KIND).some((kind) => state.holds.count(topic, kind) > 0) ||
+    state.topic(liteHomeOf(topic)) !== null
+  );
+}
+
+function hasDefaultSettings(topic: NonNullable<CatalogueItem['topic']>): boolean {
+  const { permission, messageTypes, minRetentionMs, maxRetentionMs, liteExpiryMs } = topic;
+  const isSet = messageTypes.length + minRetentionMs + maxRetentionMs + liteExpiryMs > 0;
+  return !isSet && permission === (PERMISSION.read | PERMISSION.write);
+}
+
+function isAutomaticGroup(state: DerivedState, { key, group }: CatalogueItem): boolean {
+  if (group === undefined || state.groupUse(splitKey(key).name) === null) return false;
+  const { maxAttempts, firstDelayMs, deadLetterTopic, isExclusive } = group;
+  const isSet = firstDelayMs > 0 || deadLetterTopic !== '' || isExclusive;
+  return !isSet && maxAttempts === DEFAULT_MAX_ATTEMPTS;
+}
+
+function step(standing: string, commands: readonly Command[] = [], note = ''): Step {
+  return { commands, standing, note };
+}

@@ -1,0 +1,170 @@
+/**
+ * Copies the catalogue into this broker group's log. One entry has the commands for a page of items and the new position.
+ *
+ * Items are read as they are now, not as they were at a version, so taking one twice is harmless. Several reads may be
+ * under way; an answer counts only if the position is still the one that it was asked from.
+ */
+import type { Term } from '../../../base/units.ts';
+import type { CatalogueItem, CatalogueReadRequest } from '../../../protocol/requests/catalogue.ts';
+import {
+  type CatalogueHead,
+  catalogueItems,
+  STANDING,
+  splitKey,
+} from '../../../store/state/features/catalogue/tables.ts';
+import type { Command } from '../../../store/state/features/commands.ts';
+import { type AnswerTo, BrokerError } from '../../common/broker-api.ts';
+import { commandRecord } from '../leader/proposer.ts';
+import { PERMISSION } from '../metadata/metadata.ts';
+import { absenceStep, type Occasion, provesDeletion, type Step, stepOf } from './copy-step.ts';
+import { type Head, positionOf, type Surroundings } from './head.ts';
+import { itemOf } from './items.ts';
+import { CATALOGUE } from './limits.ts';
+
+type Page = AnswerTo<CatalogueReadRequest>;
+type Taken = Step & Pick<CatalogueItem, 'key' | 'id'>;
+
+/** Held while the head or the item rows are decided. Names of topics and consumer groups have no blank. */
+export const HEAD_LOCK = 'catalogue: head';
+
+export interface CopyTools {
+  readonly sealKey: Uint8Array | null;
+  readonly deleteTopic: (topic: string) => Promise<unknown>;
+}
+
+export class Copy {
+  /** Set while the last answer of the catalogue said that it has another history. */
+  refusal: BrokerError | null = null;
+  readonly #context: Surroundings;
+  readonly #head: Head;
+  readonly #tools: CopyTools;
+
+  constructor(context: Surroundings, head: Head, tools: CopyTools) {
+    this.#context = context;
+    this.#head = head;
+    this.#tools = tools;
+  }
+
+  /** Takes every change that the catalogue had at the call. @throws BrokerError, LeadershipLost */
+  async catchUp(): Promise<void> {
+    const wanted = await this.advance(0);
+    while (this.#head.row.phase !== 'following' || this.#head.row.version < wanted) {
+      await this.advance(0);
+    }
+  }
+
+  /** Reads once. @returns the version of the catalogue */
+  async advance(waitMs: number): Promise<number> {
+    const { locks, proposer } = this.#context;
+    const [term, head] = [proposer.requireTerm(), this.#head.row];
+    const page = await this.#read(head, head.phase === 'copying' ? { from: head.next } : { waitMs });
+    await locks.withLock(HEAD_LOCK, async () => {
+      if (this.#head.row === head) await this.#takePage(term, head, page);
+    });
+    return page.readAt;
+  }
+
+  /** Decides about single items again, without moving the position. */
+  async revisit(keys: readonly string[], occasion: 'compare' | 'settle'): Promise<void> {
+    const { locks, proposer } = this.#context;
+    const [term, asked] = [proposer.requireTerm(), this.#head.row];
+    const page = await this.#read(asked, { keys });
+    await locks.withLock(HEAD_LOCK, async () => {
+      const head = this.#head.row;
+      if (head.phase !== 'following' || head.catalogueId !== asked.catalogueId) return;
+      await this.#write(term, head, this.#stepsOf(page, occasion), page.readAt);
+    });
+  }
+
+  async #read(head: CatalogueHead, what: Partial<CatalogueReadRequest>): Promise<Page> {
+    const { brokerGroups, groupId } = this.#context;
+    if (head.phase !== 'copying' && head.phase !== 'following') {
+      throw new BrokerError('busy', `Broker group ${groupId} has not joined a catalogue yet.`);
+    }
+    const position = positionOf(head);
+    const request = { kind: 'catalogueRead', position, waitMs: 0, keys: [], ...what } as const;
+    const page = await brokerGroups().ask(head.home, request, CATALOGUE.callMs);
+    this.refusal = null;
+    if (page.outcome !== 'parted') return page;
+    this.refusal = new BrokerError(
+      'forbidden',
+      `The catalogue in ${head.home} lacks changes that ${groupId} has copied: it was restored or replaced. ${groupId} keeps what it has and copies nothing until: mq-raft catalogue rejoin ${groupId}`,
+    );
+    throw this.refusal;
+  }
+
+  async #takePage(term: Term, head: CatalogueHead, page: Page): Promise<void> {
+    const { position, readAt, next } = page;
+    if (page.outcome === 'tooOld') {
+      return this.#write(term, { ...head, ...position, phase: 'copying', next: '' }, [], readAt);
+    }
+    if (head.phase === 'following') {
+      if (position.version === head.version) return;
+      await this.#deleteTopics(page);
+      return this.#write(term, { ...head, ...position }, this.#stepsOf(page, 'journal'), readAt);
+    }
+    const steps = this.#stepsOf(page, head.joining === 'used' ? 'first' : 'whole');
+    await this.#write(term, { ...head, next: next || head.next }, steps, readAt);
+    if (next !== '') return;
+    while (await this.#sweep(term, readAt));
+    await this.#write(term, { ...head, phase: 'following', joining: '', next: '' }, [], readAt);
+  }
+
+  /** In entries of their own, since a deletion waits for the topic's appends. Each takes the item's row with it. */
+  async #deleteTopics(page: Page): Promise<void> {
+    for (const item of this.#newsIn(page)) {
+      const row = this.#context.state.rows(catalogueItems).get(item);
+      if (provesDeletion(row, item)) await this.#tools.deleteTopic(splitKey(item.key).name);
+    }
+  }
+
+  /** Deals with some of the items that a whole copy did not bring. @returns whether there were any */
+  async #sweep(term: Term, readAt: number): Promise<boolean> {
+    const { state } = this.#context;
+    const head = this.#head.row;
+    const steps: Taken[] = [];
+    for (const row of state.rows(catalogueItems).rows()) {
+      if (row.version >= head.version || row.standing === STANDING.own) continue;
+      const step = absenceStep(row, itemOf(state, row.key), 'whole');
+      if (steps.push({ ...step, key: row.key, id: 0 }) >= CATALOGUE.itemsPerPageMax) break;
+    }
+    if (steps.length > 0) await this.#write(term, head, steps, readAt);
+    return steps.length > 0;
+  }
+
+  /** `revisit` may have taken a later form of an item. */
+  #newsIn({ items, readAt }: Page): readonly CatalogueItem[] {
+    const rows = this.#context.state.rows(catalogueItems);
+    return items.filter((item) => (rows.get(item)?.version ?? 0) <= readAt);
+  }
+
+  #stepsOf(page: Page, occasion: Occasion): readonly Taken[] {
+    const { state, groupId: here } = this.#context;
+    const copier = { state, here, sealKey: this.#tools.sealKey };
+    return this.#newsIn(page).map((item) => ({
+      ...stepOf(copier, item, occasion),
+      key: item.key,
+      id: item.id,
+    }));
+  }
+
+  async #write(
+    term: Term,
+    head: CatalogueHead,
+    steps: readonly Taken[],
+    version: number,
+  ): Promise<void> {
+    const { proposer, refusePolls, wakePulls } = this.#context;
+    const rows = steps.map(({ key, id, standing, note }) => ({ key, id, version, standing, note }));
+    const commands: readonly Command[] = [
+      ...steps.flatMap((step) => step.commands),
+      { kind: 'catalogueAdvance', ...head, rows },
+    ];
+    await proposer.propose(term, commands.map(commandRecord));
+    for (const command of commands) {
+      if (command.kind !== 'topicPut' || (command.permission & PERMISSION.read) !== 0) continue;
+      refusePolls(command.topic);
+      wakePulls(command.topic);
+    }
+  }
+}

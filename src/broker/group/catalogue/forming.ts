@@ -1,0 +1,177 @@
+/**
+ * How broker groups come to have one catalogue, with nothing but stateless name servers between them.
+ *
+ * A group founds it only if every other group that it knows has promised, in its own log, to join this one. A group that
+ * has promised founds none. So of two groups of which at least one knows the other, at most one founds a catalogue.
+ */
+import { mapBounded } from '../../../base/map-bounded.ts';
+import type { Term } from '../../../base/units.ts';
+import { GROUPS_AT_ONCE_MAX } from '../../../client/limits.ts';
+import {
+  CATALOGUE_LEVEL,
+  type CatalogueStandingRequest,
+} from '../../../protocol/requests/catalogue.ts';
+import type { DerivedState } from '../../../store/state/derived-state.ts';
+import type { CatalogueHead } from '../../../store/state/features/catalogue/tables.ts';
+import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
+import { type AnswerTo, BrokerError } from '../../common/broker-api.ts';
+import { commandRecord, FeatureNotYet } from '../leader/proposer.ts';
+import { HEAD_LOCK } from './copy.ts';
+import { beginCommand, type Head, type Surroundings } from './head.ts';
+import { CATALOGUE } from './limits.ts';
+
+type Standing = Pick<AnswerTo<CatalogueStandingRequest>, 'home' | 'phase' | 'seniority'> & {
+  readonly brokerGroup: string;
+};
+
+interface Survey {
+  readonly standings: readonly Standing[];
+  /** Why some group cannot take part; null if all can. */
+  readonly obstacle: string | null;
+}
+
+export function seniorityOf(state: DerivedState): number {
+  if (state.topicCount() > 0) return 2;
+  return state.access.users().length > 0 ? 1 : 0;
+}
+
+export class Forming {
+  readonly #context: Surroundings;
+  readonly #head: Head;
+
+  constructor(context: Surroundings, head: Head) {
+    this.#context = context;
+    this.#head = head;
+  }
+
+  /** Chooses a home and joins it, unless this group is alone or the one that the others choose. @throws BrokerError */
+  async seek(): Promise<void> {
+    const { groupId, proposer, state } = this.#context;
+    if (state.featureLevel < CATALOGUE_LEVEL || this.#others().length === 0) return;
+    const [term, before] = [proposer.requireTerm(), this.#head.row];
+    if (before.phase !== 'none' && before.phase !== 'promised') return;
+    const home = this.#choose(before, await this.#survey());
+    if (home !== (before.home || groupId)) {
+      const promise = { home, phase: 'promised', joining: this.#joining() } as const;
+      if (!(await this.#replace(term, before, home === groupId ? {} : promise))) return;
+    }
+    if (home === groupId) return;
+    const promised = this.#head.row;
+    const topics = state.topics().map(({ topic }) => topic);
+    const number = state.rows(brokerGroups).get({ brokerGroup: groupId })?.number ?? 0;
+    const join = { kind: 'catalogueJoin', brokerGroup: groupId, topics, number } as const;
+    const { position } = await this.#context.brokerGroups().ask(home, join, CATALOGUE.callMs);
+    const joining = this.#joining();
+    await this.#replace(term, promised, { home, phase: 'copying', joining, ...position });
+  }
+
+  /** Does nothing if this group has the catalogue. @throws BrokerError if it may not found it */
+  async found(): Promise<void> {
+    const { groupId, locks, proposer, state, time } = this.#context;
+    if (state.featureLevel < CATALOGUE_LEVEL) throw new FeatureNotYet();
+    await locks.withLock(HEAD_LOCK, async () => {
+      const [term, { phase, home }] = [proposer.requireTerm(), this.#head.row];
+      if (phase === 'home') return;
+      if (phase !== 'none') throw notYet(`${groupId} has chosen ${home} for it`);
+      if ((await this.#context.brokerGroups().refresh?.()) === false) {
+        throw notYet('no name server lists the broker groups');
+      }
+      const { standings, obstacle } = await this.#survey();
+      if (obstacle !== null) throw notYet(obstacle);
+      const other = standings.find((each) => each.phase !== 'promised' || each.home !== groupId);
+      if (other !== undefined) throw notYet(`${other.brokerGroup} has not chosen ${groupId} for it`);
+      const catalogueId = `${groupId}.${Math.floor(time.nowMs())}`;
+      const begin = beginCommand({ home: groupId, phase: 'home', catalogueId, version: 1 });
+      const number = state.rows(brokerGroups).get({ brokerGroup: groupId })?.number ?? 1;
+      const first = { brokerGroup: groupId, number, isLeaving: false, heir: '' };
+      const commands = [begin, { kind: 'brokerGroupPut', ...first } as const];
+      await proposer.propose(term, commands.map(commandRecord));
+    });
+  }
+
+  /** Goes back to the promise, from which the next `seek` joins again. */
+  async leave(): Promise<void> {
+    const { groupId, proposer, state } = this.#context;
+    const [term, before] = [proposer.requireTerm(), this.#head.row];
+    if (before.phase === 'none' || before.phase === 'promised') return;
+    let { home } = before;
+    if (before.phase === 'home') {
+      const isAlone = [...state.rows(brokerGroups).rows()].length === 1;
+      const rival = (await this.#survey()).standings.find(({ phase }) => phase === 'home');
+      if (!isAlone || rival === undefined) {
+        throw new BrokerError('badRequest', `Broker group ${groupId} has the catalogue itself.`);
+      }
+      home = rival.brokerGroup;
+    }
+    if (await this.#replace(term, before, { home, phase: 'promised', joining: 'used' })) return;
+    throw new BrokerError('busy', 'The catalogue has changed meanwhile. Try again.');
+  }
+
+  #choose(own: CatalogueHead, { standings, obstacle }: Survey): string {
+    const { groupId, state } = this.#context;
+    const living =
+      standings.find(({ phase }) => phase === 'home')?.brokerGroup ??
+      standings.find(({ phase, home }) => hasJoined(phase) && home !== groupId)?.home;
+    if (living !== undefined) return living;
+    if (obstacle !== null) throw notYet(obstacle);
+    const self = { brokerGroup: groupId, ...own, seniority: seniorityOf(state) };
+    const all = [self, ...standings].sort((a, b) => (a.brokerGroup < b.brokerGroup ? -1 : 1));
+    const free = all.filter(({ phase }) => phase === 'none');
+    if (free.some(({ brokerGroup }) => brokerGroup === own.home)) return own.home;
+    // If all have promised, in a circle, the first by name takes its promise back.
+    if (free.length === 0) return all[0] === self ? groupId : own.home;
+    return free.reduce((a, b) => (b.seniority > a.seniority ? b : a)).brokerGroup;
+  }
+
+  #joining(): 'new' | 'used' {
+    const { state } = this.#context;
+    return state.topicCount() + state.groupCount() === 0 ? 'new' : 'used';
+  }
+
+  /** @returns false if the row has changed since it was read */
+  #replace(
+    term: Term,
+    before: CatalogueHead,
+    head: Partial<CatalogueHead>,
+  ): Promise<boolean> {
+    const { locks, proposer } = this.#context;
+    return locks.withLock(HEAD_LOCK, async () => {
+      if (this.#head.row !== before) return false;
+      await proposer.proposeCommand(term, beginCommand(head));
+      return true;
+    });
+  }
+
+  #others(): readonly string[] {
+    const { brokerGroups, groupId } = this.#context;
+    const known = new Set([...brokerGroups().groups, this.#head.row.home]);
+    return [...known].filter((brokerGroup) => brokerGroup !== groupId && brokerGroup !== '');
+  }
+
+  async #survey(): Promise<Survey> {
+    const request = { kind: 'catalogueStanding', withDifferences: false } as const;
+    const answers = await mapBounded(this.#others(), GROUPS_AT_ONCE_MAX, async (brokerGroup) => {
+      const tooOld = `${brokerGroup} is below feature level ${CATALOGUE_LEVEL}`;
+      try {
+        const groups = this.#context.brokerGroups();
+        const answer = await groups.ask(brokerGroup, request, CATALOGUE.questionMs);
+        return answer.featureLevel < CATALOGUE_LEVEL ? tooOld : { ...answer, brokerGroup };
+      } catch (error) {
+        if (!(error instanceof BrokerError)) throw error;
+        return error.code === 'unsupported' ? tooOld : `${brokerGroup}: ${error.message}`;
+      }
+    });
+    return {
+      standings: answers.filter((answer) => typeof answer !== 'string'),
+      obstacle: answers.find((answer) => typeof answer === 'string') ?? null,
+    };
+  }
+}
+
+export function hasJoined(phase: CatalogueHead['phase']): boolean {
+  return phase === 'copying' || phase === 'following';
+}
+
+function notYet(why: string): BrokerError {
+  return new BrokerError('busy', `The cluster has no catalogue yet: ${why}.`);
+}

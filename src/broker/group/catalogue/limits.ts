@@ -1,0 +1,24 @@
+/** Bounds of the work on the catalogue. */
+export const CATALOGUE = {
+  /** Physical offsets that classic clients see have ten bits for the number of a broker group. */
+  brokerGroupNumberMax: 1_000,
+  /** Items in one answer, and so in one entry of a copy. */
+  itemsPerPageMax: 128,
+  /** A page ends early once its items have so many rules and spans. */
+  rowsPerPageMax: 4_096,
+  /** Topics that one entry closes in a new broker group. */
+  topicsPerEntryMax: 512,
+  keyLengthMax: 320,
+  differencesListedMax: 1_000,
+  /** How long a leader waits at the catalogue for a change. Below the time that a client gives one node. */
+  pollMs: 2_000,
+  /** For one call to another broker group, with an election there. */
+  callMs: 10_000,
+  /** For a call whose failure only means that it is asked again, or that the group counts as silent. */
+  questionMs: 2_000,
+  retryPauseMs: 500,
+  /** A new leader without a catalogue asks the name servers so often: groups that start together meet at once. */
+  eagerLooksMax: 20,
+  eagerLookPauseMs: 250,
+  lookPauseMs: 2_000,
+} as const;

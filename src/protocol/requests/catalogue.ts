@@ -1,0 +1,238 @@
+/** How broker groups find the catalogue and copy it, and how operators settle what differs (ADR-24). */
+import { onCluster } from '../security/access.ts';
+import {
+  field,
+  flag,
+  list,
+  message,
+  text,
+  u32,
+  u32List,
+  u64,
+  type ValueOf,
+} from '../wire/record-fields.ts';
+import { listOf, optional, word } from './call-fields.ts';
+import { answer, defineRequest, type RequestOf } from './define-request.ts';
+import { placement } from './placement.ts';
+import { requirement } from './security.ts';
+
+export const CATALOGUE_LEVEL = 3;
+
+/**
+ * `home`: this broker group has the catalogue. `promised`: it has chosen a home, and founds no catalogue of its own.
+ * `copying`: it takes a whole copy. `following`: it takes the changes.
+ */
+export const PHASES = ['none', 'home', 'promised', 'copying', 'following'] as const;
+export type CataloguePhase = (typeof PHASES)[number];
+
+const topicSettings = {
+  /** Without the queues of priorities, which each broker group adds for itself. */
+  queueCount: field(1, u32),
+  permission: field(2, u32),
+  messageTypes: field(3, u32List),
+  isClassicExempt: field(4, flag),
+  minRetentionMs: field(5, u64),
+  maxRetentionMs: field(6, u64),
+  liteExpiryMs: field(7, u64),
+};
+
+const groupSettings = {
+  maxAttempts: field(1, u32),
+  fifo: field(2, flag),
+  firstDelayMs: field(3, u64),
+  lastDelayMs: field(4, u64),
+  deadLetterTopic: field(5, text),
+  isExclusive: field(6, flag),
+};
+
+const userSettings = {
+  isSuper: field(1, flag),
+  isEnabled: field(2, flag),
+  /** Sealed. The last one is the present secret, and has no end. */
+  secrets: field(3, list({ sealedSecret: field(1, text), validUntilMs: field(2, u64) })),
+  rules: field(
+    4,
+    list({
+      resource: field(1, u32),
+      pattern: field(2, text),
+      actions: field(3, u32),
+      isDenied: field(4, flag),
+      sources: field(5, text),
+    }),
+  ),
+};
+
+const membership = { number: field(1, u32), isLeaving: field(2, flag), heir: field(3, text) };
+
+/** One thing in the catalogue, as it is now. It has the member of its kind, or none if it does not exist. */
+const item = {
+  /** Its kind, a blank and its name: `topic orders`. */
+  key: field(1, text),
+  /** The version at which it entered the catalogue, which tells it from an earlier one of that name. 0: it is not in it. */
+  id: field(2, u64),
+  createdAtMs: field(3, u64),
+  topic: field(4, optional(message(topicSettings))),
+  placement: field(5, optional(message(placement))),
+  group: field(6, optional(message(groupSettings))),
+  user: field(7, optional(message(userSettings))),
+  limit: field(8, optional(u64)),
+  membership: field(9, optional(message(membership))),
+  required: field(10, optional(message(requirement))),
+};
+
+/** A place in the history of a catalogue. */
+export const position = {
+  catalogueId: field(1, text),
+  /** Counts the changes. */
+  version: field(2, u64),
+  /** A checksum of all changes so far. A restored catalogue reaches the same version with another one. */
+  mark: field(3, u32),
+};
+
+const state = {
+  /** The broker group that has the catalogue; empty if none is known. */
+  home: field(1, text),
+  phase: field(2, word(PHASES)),
+  position: field(3, message(position)),
+  /** With those that are retired. */
+  brokerGroups: field(4, list({ ...membership, brokerGroup: field(4, text) })),
+};
+
+/** From the asked node's copy, which may be behind. */
+export const catalogueState = defineRequest('catalogueState', 1000, {
+  needs: [],
+  since: CATALOGUE_LEVEL,
+  answeredBy: 'askedNode',
+  fields: {},
+  answer: answer('catalogueState', 1000, state),
+  routeBy: 'askedGroup',
+});
+
+const difference = { key: field(1, text), sentence: field(2, text) };
+
+/** The leader's word on how its broker group stands to the catalogue. */
+export const catalogueStanding = defineRequest('catalogueStanding', 1001, {
+  needs: ({ withDifferences }) => (withDifferences ? 'operator' : [onCluster('get')]),
+  since: CATALOGUE_LEVEL,
+  fields: { withDifferences: field(1, flag) },
+  answer: answer('catalogueStanding', 1001, {
+    ...state,
+    featureLevel: field(5, u32),
+    /** 2: it has topics. 1: it has users. The highest becomes the home. */
+    seniority: field(6, u32),
+    /** Why it cannot join or copy; empty if it can. */
+    trouble: field(7, text),
+    differences: field(8, list(difference)),
+  }),
+  routeBy: 'namedGroup',
+});
+
+/** Gives the broker group a number. The first one to ask makes the asked group found the catalogue. */
+export const catalogueJoin = defineRequest('catalogueJoin', 1002, {
+  needs: 'operator',
+  since: CATALOGUE_LEVEL,
+  fields: {
+    brokerGroup: field(1, text),
+    /** Those that it has. The other spread topics are closed there. */
+    topics: field(2, listOf(text)),
+    /** The number that it had before a restore of the catalogue; 0: none. */
+    number: field(3, u32),
+  },
+  answer: answer('catalogueJoined', 1002, { position: field(1, message(position)) }),
+  routeBy: 'namedGroup',
+});
+
+/** Reads the changes after a position, or a page of all items, or the named items. */
+export const catalogueRead = defineRequest('catalogueRead', 1003, {
+  needs: 'operator',
+  since: CATALOGUE_LEVEL,
+  fields: {
+    position: field(1, message(position)),
+    /** How long to wait for a change. */
+    waitMs: field(2, u32),
+    /** Asks for a page of all items, from this key on. Empty: the first page. */
+    from: field(3, optional(text)),
+    keys: field(4, listOf(text)),
+  },
+  answer: answer('catalogueRead', 1003, {
+    /** `tooOld`: the changes since then are forgotten. `parted`: the position is not in this catalogue's history. */
+    outcome: field(1, word(['items', 'tooOld', 'parted'])),
+    /** Where the reader stands after it; for `tooOld`, where a whole copy begins. */
+    position: field(2, message(position)),
+    /** The version that the items are of. */
+    readAt: field(3, u64),
+    items: field(4, list(item)),
+    /** Where the next page begins; empty: this is the last. */
+    next: field(5, text),
+  }),
+  routeBy: 'namedGroup',
+});
+
+/** Is answered when the asked broker group has every change that the catalogue had before. */
+export const catalogueCatchUp = defineRequest('catalogueCatchUp', 1004, {
+  needs: 'operator',
+  since: CATALOGUE_LEVEL,
+  fields: {},
+  answer: answer('catalogueCaughtUp', 1004, {}),
+  routeBy: 'namedGroup',
+});
+
+/** The items as the asked broker group has them, whether or not they are in the catalogue. */
+export const catalogueOwn = defineRequest('catalogueOwn', 1005, {
+  needs: 'operator',
+  since: CATALOGUE_LEVEL,
+  fields: { keys: field(1, listOf(text)) },
+  answer: answer('catalogueOwn', 1005, { items: field(1, list(item)) }),
+  routeBy: 'namedGroup',
+});
+
+/** The catalogue takes an item as a broker group has it. */
+export const catalogueTake = defineRequest('catalogueTake', 1006, {
+  needs: 'operator',
+  since: CATALOGUE_LEVEL,
+  fields: { key: field(1, text), from: field(2, text), mayReplace: field(3, flag) },
+  answer: answer('catalogueTaken', 1006, {}),
+  routeBy: 'catalogue',
+});
+
+/** The asked broker group gives up its own form of an item for the catalogue's. No topic is deleted. */
+export const catalogueSettle = defineRequest('catalogueSettle', 1007, {
+  needs: 'operator',
+  since: CATALOGUE_LEVEL,
+  fields: { key: field(1, text) },
+  answer: answer('catalogueSettled', 1007, {
+    /** What still differs; empty: nothing. */
+    sentence: field(1, text),
+  }),
+  routeBy: 'namedGroup',
+});
+
+/** The asked broker group forgets its position, and joins as one does after an upgrade: it keeps all that it has. */
+export const catalogueRejoin = defineRequest('catalogueRejoin', 1008, {
+  needs: 'operator',
+  since: CATALOGUE_LEVEL,
+  fields: {},
+  answer: answer('catalogueRejoined', 1008, {}),
+  routeBy: 'namedGroup',
+});
+
+export const CATALOGUE_REQUESTS = [
+  catalogueState,
+  catalogueStanding,
+  catalogueJoin,
+  catalogueRead,
+  catalogueCatchUp,
+  catalogueOwn,
+  catalogueTake,
+  catalogueSettle,
+  catalogueRejoin,
+] as const;
+
+export type CatalogueKind = (typeof CATALOGUE_REQUESTS)[number]['kind'];
+export type CatalogueItem = ValueOf<typeof item>;
+export type CataloguePosition = ValueOf<typeof position>;
+export type CatalogueDifference = ValueOf<typeof difference>;
+export type CatalogueJoinRequest = RequestOf<typeof catalogueJoin>;
+export type CatalogueReadRequest = RequestOf<typeof catalogueRead>;
+export type CatalogueStandingRequest = RequestOf<typeof catalogueStanding>;
+export type CatalogueTakeRequest = RequestOf<typeof catalogueTake>;

@@ -1,0 +1,99 @@
+/**
+ * Numbers the changes of the catalogue. The state machine shows it every command, so a change and its line in the
+ * journal are always in one entry, whichever service proposed it.
+ */
+import { crc32 } from '../../../../base/crc32.ts';
+import { CATALOGUE_JOURNAL_MAX } from '../../limits.ts';
+import type { Tables } from '../../tables/tables.ts';
+import type { Command } from '../commands.ts';
+import {
+  catalogueHead,
+  catalogueHeadOf,
+  catalogueItems,
+  catalogueJournal,
+  itemKey,
+  REQUIREMENT_KEY,
+  STANDING,
+} from './tables.ts';
+
+/** `enters`: the item is in the catalogue from now on. `changes`: it counts only if the item is in it already. */
+interface Touch {
+  readonly keys: readonly string[];
+  readonly effect: 'enters' | 'changes' | 'leaves';
+}
+
+/** null: the command concerns no item. */
+export function touchOf(tables: Tables, command: Command): Touch | null {
+  const touch = (effect: Touch['effect'], key: string): Touch => ({ effect, keys: [key] });
+  switch (command.kind) {
+    case 'topicPut':
+    case 'topicRetentionPut':
+    case 'topicMaxRetentionPut':
+    case 'topicExpiryPut':
+    case 'topicTypesPut':
+      return touch('changes', itemKey('topic', command.topic));
+    case 'placementPut':
+      return tables.topics.get(command.topic) && touch('enters', itemKey('topic', command.topic));
+    case 'topicDelete':
+      return touch('leaves', itemKey('topic', command.topic));
+    case 'groupPut':
+      return command.isAutomatic ? null : touch('enters', itemKey('group', command.group));
+    case 'groupPolicyPut':
+    case 'groupExclusivePut':
+      return touch('changes', itemKey('group', command.group));
+    case 'groupDelete':
+      return touch('leaves', itemKey('group', command.group));
+    case 'userPut':
+      return touch('enters', itemKey('user', command.user));
+    case 'userSecretPut':
+    case 'userSecretRotate':
+    case 'accessRulePut':
+    case 'accessRuleTake':
+      return touch('changes', itemKey('user', command.user));
+    case 'userDelete':
+      return touch('leaves', itemKey('user', command.user));
+    case 'quotaPut': {
+      const key = itemKey('quota', command.scope, command.name, command.measure);
+      return touch(command.limit === 0 ? 'leaves' : 'enters', key);
+    }
+    case 'brokerGroupPut':
+      return touch('enters', itemKey('broker-group', command.brokerGroup));
+    case 'admin':
+      return command.deed.kind === 'require' ? touch('enters', REQUIREMENT_KEY) : null;
+    case 'catalogueEnter':
+      return tables.topics.get(command.topic) && touch('enters', itemKey('topic', command.topic));
+    case 'catalogueClose':
+      return { effect: 'changes', keys: command.topics.map((topic) => itemKey('topic', topic)) };
+    default:
+      return null;
+  }
+}
+
+/**
+ * In a copy, a deleted item loses its row in the same entry. So a deletion that is copied again after a fail-over does
+ * not hit a later topic of that name.
+ *
+ * @param recordCrc of the command, so that two histories have different marks
+ */
+export function noteTouch(tables: Tables, { keys, effect }: Touch, recordCrc: number): void {
+  let head = catalogueHeadOf(tables);
+  if (head === null) return;
+  const [items, journal] = [tables.of(catalogueItems), tables.of(catalogueJournal)];
+  for (const key of keys) {
+    const row = items.get({ key });
+    if (row === null && effect !== 'enters') continue;
+    if (effect === 'leaves') items.delete({ key });
+    if (head.phase !== 'home') continue;
+    head = { ...head, version: head.version + 1, mark: crc32(`${recordCrc} ${key}`, head.mark) };
+    const { version, mark } = head;
+    if (effect !== 'leaves') {
+      const [id, extendedUpTo] = [row?.id || version, row?.extendedUpTo ?? 0];
+      items.put({ key, id, version, standing: STANDING.same, note: '', extendedUpTo });
+    }
+    journal.put({ version, key, mark });
+    if (version > CATALOGUE_JOURNAL_MAX) {
+      journal.delete({ version: version - CATALOGUE_JOURNAL_MAX });
+    }
+    tables.of(catalogueHead).put(head);
+  }
+}

@@ -1,0 +1,115 @@
+/**
+ * What a broker group knows of the catalogue (ADR-24). The items themselves are in the ordinary tables of topics,
+ * users and so on. These say which of them belong to the catalogue, and in which order they changed.
+ */
+import {
+  CATALOGUE_LEVEL,
+  type CataloguePhase,
+  type CataloguePosition,
+  PHASES,
+} from '../../../../protocol/requests/catalogue.ts';
+import {
+  defineTable,
+  type RowOf,
+  textColumn,
+  u32Column,
+  u64Column,
+} from '../../tables/define-table.ts';
+import type { Tables } from '../../tables/tables.ts';
+
+/** One row, or none. */
+export const catalogueHead = defineTable({
+  letter: '5',
+  name: 'catalogue head',
+  since: CATALOGUE_LEVEL,
+  topicAt: null,
+  keyColumns: {},
+  valueColumns: {
+    home: textColumn,
+    phase: textColumn,
+    catalogueId: textColumn,
+    version: u64Column,
+    mark: u32Column,
+    joining: textColumn,
+    next: textColumn,
+  },
+});
+
+export interface CatalogueHead extends CataloguePosition {
+  readonly home: string;
+  readonly phase: CataloguePhase;
+  /** Until the first copy is complete: `new` if the broker group had never served, else `used`. Afterwards empty. */
+  readonly joining: string;
+  /** The key at which a whole copy goes on. */
+  readonly next: string;
+}
+
+export const catalogueItems = defineTable({
+  letter: '6',
+  name: 'catalogue items',
+  since: CATALOGUE_LEVEL,
+  topicAt: null,
+  keyColumns: { key: textColumn },
+  valueColumns: {
+    id: u64Column,
+    version: u64Column,
+    standing: textColumn,
+    note: textColumn,
+    extendedUpTo: u32Column,
+  },
+});
+
+/**
+ * `version`: in a copy, the version of the catalogue that the row was last compared with.
+ * `note`: what differs. `extendedUpTo`: a topic was offered to the broker groups up to this number.
+ */
+export type ItemRow = RowOf<typeof catalogueItems.valueColumns>;
+
+export const STANDING = {
+  /** It is as in the catalogue, and follows it. */
+  same: 'same',
+  /** It had other settings when the two met, and keeps them. */
+  kept: 'kept',
+  /** A topic that may be another one than the catalogue's. It takes not even the placement. */
+  foreign: 'foreign',
+  /** Only this broker group has it. */
+  own: 'own',
+  /** Only the catalogue has it. */
+  missing: 'missing',
+  /** A requirement that comes into force when every member can comply. */
+  wanted: 'wanted',
+} as const;
+
+/** The last changes. Only the catalogue's own broker group has them. */
+export const catalogueJournal = defineTable({
+  letter: '7',
+  name: 'catalogue journal',
+  since: CATALOGUE_LEVEL,
+  topicAt: null,
+  keyColumns: { version: u64Column },
+  valueColumns: { key: textColumn, mark: u32Column },
+});
+
+export function catalogueHeadOf(tables: Tables): CatalogueHead | null {
+  const row = tables.of(catalogueHead).get({});
+  return row && { ...row, phase: PHASES.find((phase) => phase === row.phase) ?? 'none' };
+}
+
+/** A new broker group serves nothing, and is in no route, until it has the whole catalogue. */
+export function awaitsCatalogue(tables: Tables): boolean {
+  return tables.of(catalogueHead).get({})?.joining === 'new';
+}
+
+export type ItemKind = 'topic' | 'group' | 'user' | 'quota' | 'broker-group' | 'requirement';
+
+/** The name of a quota is its scope, name and measure. The one requirement is named `cluster`. */
+export function itemKey(kind: ItemKind, ...name: readonly string[]): string {
+  return [kind, ...name].join(' ');
+}
+
+export const REQUIREMENT_KEY = itemKey('requirement', 'cluster');
+
+export function splitKey(key: string): { readonly kind: string; readonly name: string } {
+  const at = key.indexOf(' ');
+  return { kind: key.slice(0, Math.max(0, at)), name: key.slice(at + 1) };
+}
