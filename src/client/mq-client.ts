@@ -413,6 +413,7 @@ export class MqClient {
         topic = route.topic;
         break;
       case 'askedGroup':
+      case 'catalogue':
       case 'issuer':
       case 'issuers':
         break;

@@ -80,6 +80,7 @@ export async function openBroker(
     readonly groupId?: string;
     readonly clusterId?: string;
     readonly brokerGroups?: () => BrokerGroups;
+    readonly joinsCatalogue?: boolean;
     readonly autoCreateTopics?: boolean;
     readonly diskRoom?: () => RoomReport;
     readonly onSubscriptionEvent?: (event: SubscriptionEvent) => void;

@@ -38,6 +38,8 @@ interface Page {
 /** @param other the broker group g2. It comes with g3, which is silent. */
 function clusterOf({ broker, clock }: Fixture, other?: Fixture): WholeCluster {
   const others: ConstructorParameters<typeof WholeCluster>[0]['others'] = {
+    isKnown: true,
+    refresh: async () => undefined,
     names: other === undefined ? [] : ['g2', 'g3'],
     ask: (group, request) =>
       other !== undefined && group === 'g2'

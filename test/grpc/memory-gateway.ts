@@ -139,6 +139,15 @@ export class MemoryGateway implements BrokerGateway {
       case 'groupList':
       case 'groupUsages':
       case 'historyPut':
+      case 'catalogueState':
+      case 'catalogueStanding':
+      case 'catalogueJoin':
+      case 'catalogueRead':
+      case 'catalogueCatchUp':
+      case 'catalogueOwn':
+      case 'catalogueTake':
+      case 'catalogueSettle':
+      case 'catalogueRejoin':
       case 'spanList':
       case 'groupPrune':
       case 'spanStates':

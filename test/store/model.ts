@@ -157,6 +157,12 @@ export class Model {
         return { kind: 'queuesSealed' };
       case 'queueAdopt':
         return { kind: 'queuesAdopted' };
+      case 'catalogueBegin':
+      case 'catalogueEnter':
+      case 'catalogueClose':
+      case 'catalogueAdvance':
+        // test/broker/catalogue looks at what follows from them.
+        return { kind: 'catalogueChanged' };
       case 'importAdvance':
         // test/broker/import.test.ts has the model of its rows.
         return { kind: 'importAdvanced' };

@@ -178,7 +178,7 @@ class GroupGateway implements Gateway {
   readonly founder = (): string | null => this.#options.replica.state.founder();
 
   async makeTopic(topic: string, queueCount: number, context: CallContext): Promise<void> {
-    await this.call({ kind: 'topicPut', topic, queueCount }, context);
+    await this.call({ kind: 'topicPut', topic, queueCount, isAutomatic: true }, context);
   }
 
   /** Only cluster-gateway.ts knows other broker groups. */

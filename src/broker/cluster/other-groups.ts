@@ -16,6 +16,12 @@ import {
 import { HeldBodies } from '../common/held-bodies.ts';
 import { OTHER_GROUPS } from '../common/limits.ts';
 
+interface ListedGroup {
+  readonly brokerGroup: string;
+  /** Set when it is retired. */
+  readonly heir: string;
+}
+
 export interface OtherGroupsOptions {
   readonly clusterId: string;
   readonly groupId: string;
@@ -24,6 +30,8 @@ export interface OtherGroupsOptions {
     readonly directory: Pick<MqClient['directory'], 'groups' | 'forget'>;
   };
   readonly hasNameServers: boolean;
+  /** The catalogue's list: the same array until it changes. Its groups count even if no name server has them. */
+  readonly listed?: () => readonly ListedGroup[];
   readonly clock: Clock;
 }
 
@@ -43,7 +51,9 @@ interface KnownRoute {
 
 export class OtherGroups {
   readonly #options: OtherGroupsOptions;
-  #names: readonly string[] = [];
+  /** Those that the name servers have ever listed. */
+  #seen: readonly string[] = [];
+  #names: { listed: readonly ListedGroup[] | undefined; names: readonly string[] } | null = null;
   readonly #raftAddresses = new Map<string, readonly string[]>();
   /** By group and topic; the oldest first. */
   readonly #routes = new Map<string, KnownRoute>();
@@ -66,7 +76,17 @@ export class OtherGroups {
 
   /** Sorted. */
   get names(): readonly string[] {
-    return this.#names;
+    const { groupId, listed: read } = this.#options;
+    const listed = read?.();
+    if (this.#names === null || this.#names.listed !== listed) {
+      const all = new Set(this.#seen);
+      for (const { brokerGroup, heir } of listed ?? []) {
+        if (heir === '' && brokerGroup !== groupId) all.add(brokerGroup);
+        else all.delete(brokerGroup);
+      }
+      this.#names = { listed, names: [...all].sort() };
+    }
+    return this.#names.names;
   }
 
   /** false: no name server has listed any group yet, so `names` may lack some. */
@@ -115,7 +135,7 @@ export class OtherGroups {
 
   /** Drops the topic's cached routes. */
   forget(topic: string): void {
-    for (const group of this.#names) this.#routes.delete(keyOf(group, topic));
+    for (const group of this.names) this.#routes.delete(keyOf(group, topic));
   }
 
   close(): void {
@@ -184,7 +204,8 @@ export class OtherGroups {
       const addresses = nodes.map(({ raft }) => raft);
       this.#raftAddresses.set(group, addresses);
     }
-    this.#names = [...new Set([...this.#names, ...others.map(({ group }) => group)])].sort();
+    this.#seen = [...new Set([...this.#seen, ...others.map(({ group }) => group)])];
+    this.#names = null;
   }
 }
 

@@ -25,6 +25,7 @@ import {
 import type { NameConflict } from '../../protocol/requests/status.ts';
 import type { NodeAddresses, Replica } from '../../replica/replica.ts';
 import { classicListing } from './classic-listing.ts';
+import { awaitsCatalogue } from '../../store/state/features/catalogue/tables.ts';
 
 /** RocketMQ's interval; four missed ones expire a node. */
 export const REGISTER_INTERVAL_MS = 30_000;
@@ -36,7 +37,7 @@ export const REGISTER_TIMEOUT_MS = 1_000;
  */
 export const TOPICS_PER_PAUSE_MS = 50;
 
-const TOPIC_RESULTS: readonly string[] = ['topicPut', 'topicDeleted', 'placementPut'];
+const TOPIC_RESULTS: readonly string[] = ['catalogueChanged', 'topicPut', 'topicDeleted', 'placementPut'];
 
 export interface RegistrationOptions {
   readonly replica: Pick<
@@ -282,7 +283,8 @@ class Link {
 
   #registration(): Registration {
     const { replica, addresses, classic = null } = this.#options;
-    const topics = replica.state.topics();
+    const isWaiting = awaitsCatalogue(replica.state.tables);
+    const topics = isWaiting ? [] : replica.state.topics();
     const leadership = replica.leadership();
     const said = this.#unregistration();
     const roster = this.#options.roster?.() ?? null;
@@ -296,7 +298,7 @@ class Link {
       topics: topics.map(({ topic }) => topic),
       topicsVersion: replica.state.appliedIndex,
       ...(classic !== null && {
-        classic: { ...classic, ...classicListing(replica.state, said.group, topics) },
+        classic: { ...classic, createsTopics: classic.createsTopics && !isWaiting, ...classicListing(replica.state, said.group, topics) },
       }),
     };
   }

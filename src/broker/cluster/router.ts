@@ -52,6 +52,7 @@ export class Router {
     const route = routeOf(request);
     switch (route.to) {
       case 'askedGroup':
+      case 'catalogue':
       case 'namedGroup':
       case 'everyGroup':
         return this.#ask(groupId, splitHandle(request, placement.brokerGroups).bare, context);
@@ -81,7 +82,7 @@ export class Router {
   async makeTopic(topic: string, queueCount: number, context: CallContext): Promise<void> {
     const home = await this.#placement.homeOfNew(topic);
     if (home === null) return;
-    await this.#ask(home, { kind: 'topicPut', topic, queueCount }, context);
+    await this.#ask(home, { kind: 'topicPut', topic, queueCount, isAutomatic: true }, context);
     this.#options.others.forget(topic);
   }
 

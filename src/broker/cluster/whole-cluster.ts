@@ -13,7 +13,7 @@ import type { OtherGroups } from './other-groups.ts';
 export interface WholeClusterOptions {
   readonly gateway: Pick<Gateway, 'answer'>;
   readonly groupId: string;
-  readonly others: Pick<OtherGroups, 'names' | 'ask'>;
+  readonly others: Pick<OtherGroups, 'names' | 'ask' | 'refresh' | 'isKnown'>;
   readonly clock: Clock;
 }
 
@@ -38,6 +38,11 @@ export class WholeCluster {
   get groups(): readonly string[] {
     const { groupId, others } = this.#options;
     return [groupId, ...others.names].sort();
+  }
+
+  async refresh(): Promise<boolean> {
+    await this.#options.others.refresh();
+    return this.#options.others.isKnown;
   }
 
   /** @throws BrokerError */

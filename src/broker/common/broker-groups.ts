@@ -4,6 +4,8 @@ import { type AnswerTo, BrokerError, type BrokerRequest } from './broker-api.ts'
 export interface BrokerGroups {
   /** Sorted by name, with this node's own. */
   readonly groups: readonly string[];
+  /** Asks the name servers again. @returns false while none has answered, so that `groups` may lack some */
+  refresh?(): Promise<boolean>;
   /** Only the named broker group answers. @throws BrokerError */
   ask<R extends BrokerRequest>(
     brokerGroup: string,

@@ -11,6 +11,7 @@ const NAME_PATTERN = /^[%|a-zA-Z0-9_-]+$/;
 const DEAD_LETTER_PREFIX = '%DLQ%';
 const RETRY_PREFIX = '%RETRY%';
 const LITE_PREFIX = '%LITE%';
+export const RESERVED_PREFIXES = [DEAD_LETTER_PREFIX, RETRY_PREFIX, LITE_PREFIX] as const;
 /** Prefix of RocketMQ's light message queues, which are not supported. */
 export const LMQ_PREFIX = '%LMQ%';
 const SYSTEM_TOPIC_PREFIX = 'rmq_sys_';
@@ -72,7 +73,7 @@ export function topicOfLiteHome(topic: string): string | null {
 
 /** Made by the broker itself, never by a client's first send. */
 export function isReservedKind(topic: string): boolean {
-  return [DEAD_LETTER_PREFIX, RETRY_PREFIX, LITE_PREFIX].some((prefix) => topic.startsWith(prefix));
+  return RESERVED_PREFIXES.some((prefix) => topic.startsWith(prefix));
 }
 
 /** @throws BrokerError illegalTopic */

@@ -34,6 +34,9 @@ import { type Expander, ReadableBodies } from '../common/readable-bodies.ts';
 import type { Volume } from '../common/traffic.ts';
 import { type ActivitySources, activityHandlers } from './activity/handlers.ts';
 import { type IntegrityReport, nodeReport } from './admin/view/node-report.ts';
+import { Catalogue } from './catalogue/catalogue.ts';
+import { Changes } from './catalogue/changes.ts';
+import type { Surroundings } from './catalogue/head.ts';
 import { ClientTable } from './consume/clients.ts';
 import { Subscribers } from './consume/subscribers.ts';
 import {
@@ -66,7 +69,7 @@ import { QueueFence } from './leader/queue-fence.ts';
 import { RoomGate } from './leader/room-gate.ts';
 import { LiteTopics } from './lite/lite-topics.ts';
 import { metadataHandlers, withGroupUses } from './management/handlers.ts';
-import { describeIfKnown } from './management/topics.ts';
+import { describeIfKnown, Topics } from './management/topics.ts';
 import { traceHandlers } from './message-trace/message-tracer.ts';
 import { DELAY_LIMITS, type DelayLimits } from './messages/delivery-time.ts';
 import { TRANSACTION_SETTINGS, type TransactionSettings } from './messages/transaction-limits.ts';
@@ -103,6 +106,8 @@ export interface BrokerOptions {
   readonly askFront: AskFront;
   /** Default: no broker group can be reached. */
   readonly brokerGroups?: () => BrokerGroups;
+  /** Its leader looks for the cluster's catalogue and copies it. Default: it does not. */
+  readonly joinsCatalogue?: boolean;
   /** Seals the secrets of users and signs their tokens. Default: users cannot have secrets. */
   readonly keys?: ClusterKeys | null;
   /** Default: the disk is never full. */
@@ -151,6 +156,7 @@ export class Broker {
   readonly time: LeaderTime;
   readonly lags: LagWatch;
   readonly capacity: Capacity;
+  readonly catalogue: Pick<Catalogue, 'health'>;
   /** These count rates. The front counts connections. */
   readonly meters: Meters;
   readonly bodies: ReadableBodies;
@@ -161,12 +167,19 @@ export class Broker {
   readonly #holding: Holding;
   readonly #tasks: readonly LeaderTask[];
   readonly #handlers: Handlers;
+  readonly #changes: Changes;
   #closed = false;
 
   constructor(options: BrokerOptions) {
     const { replica } = options;
-    const context = openContext(options, this.counters, this.#waitingConsumers());
+    const surroundings = openContext(options, this.counters, this.#waitingConsumers());
+    const catalogue = new Catalogue(surroundings, {
+      sealKey: options.keys?.seal ?? null,
+      deleteTopic: (topic) => new Topics(context).delete(topic),
+    });
+    const context: GroupContext = { ...surroundings, catalogue };
     this.#context = context;
+    this.catalogue = catalogue;
     this.time = context.time;
     this.lags = new LagWatch(context);
     this.capacity = context.capacity;
@@ -185,7 +198,7 @@ export class Broker {
     this.#receive = receiving;
     const renewer = new InvisibilityRenewer(context, deadLetterMover);
     const purger = new TopicPurger(context);
-    this.#tasks = [renewer, retentionOf(context, purger, options), this.#holding, checker, lite];
+    this.#tasks = [renewer, retentionOf(context, purger, options), this.#holding, checker, lite, ...(options.joinsCatalogue ? [catalogue] : [])];
 
     const sending = { ...context, lite, meters: this.meters };
     const send = new SendMessage(sending);
@@ -210,8 +223,10 @@ export class Broker {
       ...metadataHandlers(context),
       ...purger.handlers(),
       ...handOverHandlers(context),
+      ...catalogue.handlers(),
     });
     this.#handlers = withListedBodies(this.bodies, withGroupUses(context, handlers));
+    this.#changes = new Changes(context, catalogue, this.#handlers);
     replica.onLeadership((leadership) => this.#onLeadership(leadership));
     replica.onApplied((entry, results) => this.#onApplied(entry, results));
     this.#onLeadership(replica.leadership());
@@ -291,7 +306,7 @@ export class Broker {
     if (this.#closed || this.#context.replica.leadership() === null) throw new LeadershipLost();
     return freshAnswer(
       this.#context.replica,
-      () => handler.answer(request, context),
+      () => this.#changes.answer(request, context),
       (made) => handler.isOnlyRead(made),
     );
   }
@@ -360,7 +375,7 @@ function openContext(
   options: BrokerOptions,
   counters: BrokerCounters,
   waiting: WaitingConsumers,
-): GroupContext {
+): Surroundings {
   const { replica, clock, autoCreateTopics } = options;
   const { state } = replica;
   const identity = replica.status();

@@ -48,10 +48,24 @@ export interface GroupContext extends GroupSettings, WaitingConsumers {
   readonly awaitsRejoin: () => boolean;
   /** A function, because the gateway to other broker groups is made after the broker. */
   readonly brokerGroups: () => BrokerGroups;
+  readonly catalogue: CatalogueAccess;
   readonly bodies: ReadableBodies;
   readonly counters: BrokerCounters;
   /** The nodes of this broker group that accept clients. */
   readonly liveNodes: () => readonly LiveNode[];
+}
+
+/** The cluster's one catalogue, as other services use it (catalogue/). */
+export interface CatalogueAccess {
+  /** The broker group that has it; null: this group knows of none. */
+  readonly home: string | null;
+  readonly isHere: boolean;
+  /** Founds it in a group that is alone. @throws BrokerError unless this group has it afterwards */
+  requireHere(): Promise<void>;
+  /** Resolves when the broker group has every change so far. @throws BrokerError */
+  reached(brokerGroup: string, timeoutMs: number): Promise<void>;
+  /** Brings in a topic that a client has created. Every broker group must answer. @throws BrokerError */
+  enterTopic(topic: string): Promise<void>;
 }
 
 export interface GroupSettings {

@@ -3,7 +3,8 @@ import { type Command, Option } from 'commander';
 import type { AdminChange } from '../../protocol/admin/admin.ts';
 import { ASPECTS, REQUIRABLE, SETTING_OF, securityText } from '../../protocol/requests/security.ts';
 import { askGroup } from '../change/admin-question.ts';
-import { addChangeOptions, type ChangeFlags, runChange } from '../change/change.ts';
+import { addChangeOptions, type ChangeFlags } from '../change/change.ts';
+import { changeEachGroup } from '../change/change-each-group.ts';
 import { usageError } from '../invocation/cli-error.ts';
 import { CLI_EXIT, type CliExit } from '../invocation/exit-codes.ts';
 import type { Invocation } from '../invocation/invocation.ts';
@@ -49,13 +50,13 @@ function flagsOf(modes: Modes): readonly string[] {
   );
 }
 
-function change(invocation: Invocation, options: RequireOptions): Promise<CliExit> {
+function change(invocation: Invocation, options: RequireOptions): Promise<number> {
   const { accessMode, tlsMode, tlsClientAuth } = options;
   const mayLower = options.lower === true;
   const change = { kind: 'require', accessMode, tlsMode, tlsClientAuth, mayLower } as const;
   const typed = ['cluster require', ...flagsOf(options), ...(mayLower ? ['--lower'] : [])];
   const confirm = mayLower ? 'lower' : 'require';
-  return runChange(invocation, change, options, { confirm, typed: typed.join(' ') });
+  return changeEachGroup(invocation, change, options, { confirm, typed: typed.join(' ') });
 }
 
 async function show(invocation: Invocation, { lower }: RequireOptions): Promise<CliExit> {

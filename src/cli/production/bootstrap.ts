@@ -83,6 +83,8 @@ export function bootstrapped(invocation: Invocation, bootstrap: Bootstrap): CliE
       todo: 'give another --out, or --overwrite, which keeps the authority and the cluster key',
     });
   }
+  const isAdded =
+    taken === undefined && environment.files.read(directory.authority.issuedPath(ADMINISTRATOR)) !== null;
   if (!isDryRun) directory.create();
   const machines = isDryRun
     ? group.machines.map((machine) => directory.describe(machine))
@@ -103,8 +105,13 @@ export function bootstrapped(invocation: Invocation, bootstrap: Bootstrap): CliE
   print(
     `\nInstall each folder on its machine, which starts the servers:\n${installText(machines)}`,
   );
-  print(`Create the administrator, whose certificate the context ${context} uses:\n`);
-  print(`  ${addAdministrator}\n  mq-raft status --context ${shellWord(context)}\n`);
+  const inContext = `--context ${shellWord(context)}`;
+  if (isAdded) {
+    print(`The new group copies the users of its cluster:\n  mq-raft catalogue show ${inContext}\n`);
+  } else {
+    print(`Create the administrator, whose certificate the context ${context} uses:\n`);
+    print(`  ${addAdministrator}\n  mq-raft status ${inContext}\n`);
+  }
   note(
     `\nKeep ${directory.path} secret, and back it up: new machines and restores need its authority and key.`,
   );

@@ -80,6 +80,7 @@ export function startAdmin(
     security: () => security.report(),
     adminFrom: options.access.adminFrom,
     tasks: { ...nodeTasks(replica, integrity), rejoin: () => rejoin(broker, told) },
+    catalogueHealth: () => broker.catalogue.health(),
     capacityUsage: () => broker.capacity.usage(),
     mixedSubscriptions: () => broker.mixedSubscriptions(),
   });

@@ -165,6 +165,7 @@ async function startServices(options: BrokerOptions, tools: ServingTools, late: 
     transport: forwards,
     askFront: front.answer,
     brokerGroups: () => brokerGroups,
+    joinsCatalogue: true,
     keys: access.keys,
     expander: threadExpander(logger),
     liveNodes: () => gateway.local.liveNodes(),

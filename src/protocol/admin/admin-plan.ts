@@ -140,6 +140,7 @@ export const CHECK_IDS = [
   'notLowered',
   'superUser',
   'sameSecurity',
+  'oneCatalogue',
   // After a restore.
   'oneHistory',
   'resumed',

@@ -21,6 +21,7 @@ import {
 import { activity, diagnostics, groupDetails, nodeConsumers } from './activity.ts';
 import { auditSearch } from './audit.ts';
 import { CallCodec, type CallOf, type ReplyOf } from './call-codec.ts';
+import { CATALOGUE_REQUESTS } from './catalogue.ts';
 import { body, leftMs, optional, term } from './call-fields.ts';
 import {
   ack,
@@ -152,6 +153,7 @@ const REQUESTS = [
   groupPrune,
   queueSeal,
   queueAdopt,
+  ...CATALOGUE_REQUESTS,
   spanStates,
   spanReset,
   historyPut,

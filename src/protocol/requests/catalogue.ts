@@ -100,7 +100,7 @@ const state = {
 
 /** From the asked node's copy, which may be behind. */
 export const catalogueState = defineRequest('catalogueState', 1000, {
-  needs: [],
+  needs: 'anyUser',
   since: CATALOGUE_LEVEL,
   answeredBy: 'askedNode',
   fields: {},

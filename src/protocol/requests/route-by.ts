@@ -19,7 +19,7 @@ export type TopicRouting<R> =
 
 export type Route<R> =
   | TopicRouting<R>
-  | { readonly to: 'askedGroup' | 'namedGroup' | 'everyGroup' | 'issuer' | 'issuers' };
+  | { readonly to: 'askedGroup' | 'namedGroup' | 'everyGroup' | 'catalogue' | 'issuer' | 'issuers' };
 
 type TextField<R> = { [Name in keyof R]-?: R[Name] extends string ? Name : never }[keyof R];
 
@@ -34,11 +34,13 @@ export type RouteDeclaration<R, A> = {
       /**
        * `askedGroup`: the broker group of the node that is asked.
        * `namedGroup`: the same, but a client must say which group it means.
+       * `catalogue`: the leader of the asked group passes it to the catalogue's group, if there is a catalogue.
        * `issuers`: for `ack`; each handle goes to the group that issued it.
        */
       readonly routeBy:
         | 'askedGroup'
         | 'namedGroup'
+        | 'catalogue'
         | 'issuers'
         | ((request: R) => TopicRouting<R> | { readonly to: 'askedGroup' });
     }

@@ -100,3 +100,12 @@ function lackOf(aspect: Aspect, node: SecurityReport): string | null {
 export function securityText(values: Security): string {
   return ASPECTS.map((aspect) => `${SETTING_OF[aspect]} ${values[aspect]}`).join(', ');
 }
+
+/** The reverse of {@link securityText}, for values that can be required. */
+export function securityOfText(said: string): Security | null {
+  const [access, tls, clientAuth] = said.split(', ').map((part) => part.split(' ')[1]);
+  const accessMode = REQUIRABLE.accessMode.find((each) => each === access);
+  const tlsMode = REQUIRABLE.tlsMode.find((each) => each === tls);
+  const tlsClientAuth = REQUIRABLE.tlsClientAuth.find((each) => each === clientAuth);
+  return accessMode && tlsMode && tlsClientAuth ? { accessMode, tlsMode, tlsClientAuth } : null;
+}

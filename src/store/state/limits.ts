@@ -85,3 +85,6 @@ export const REDERIVE_READ_SIZE_BYTES = 256 * KIB;
 
 /** Topics whose placement and spans are kept in memory. One with 64 fixed queues takes about 20 KiB. */
 export const LAYOUTS_MAX = 16_384;
+
+/** Changes that the catalogue remembers. A broker group that is further behind takes a whole copy. */
+export const CATALOGUE_JOURNAL_MAX = 32_768;

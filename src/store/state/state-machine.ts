@@ -17,6 +17,7 @@ import { messageIndexFieldsAt } from '../../protocol/message/message-index-field
 import { ApplyDigest } from './apply-digest.ts';
 import { type ApplyRules, standardApplyRules } from './apply-rules.ts';
 import type { DerivedState, RecordResult } from './derived-state.ts';
+import { noteTouch, touchOf } from './features/catalogue-journal.ts';
 import { COMMANDS, type Command, type CommandResult } from './features/commands.ts';
 import { PullingView } from './features/consumers/pulling-view.ts';
 import type { CommandDeclaration } from './features/define-command.ts';
@@ -227,6 +228,8 @@ export class StateMachine extends StateReader implements DerivedState {
       const place = { index, offset, end, digestBefore: this.#digest, levelMax };
       applied.results.push(rules.apply(this.tables, command, place));
       applied.rules.push(rules);
+      const touch = touchOf(this.tables, command);
+      if (touch !== null) noteTouch(this.tables, touch, crc32(bytes.subarray(at, at + sizeBytes)));
       at += sizeBytes;
     }
     this.tables.holds.settle();

@@ -3,6 +3,7 @@
 import type { NodeId } from '../../../base/units.ts';
 import { createAdminCallClient } from '../../../client/admin-client.ts';
 import { Connections } from '../../../client/connections.ts';
+import type { CatalogueHealth } from './plan/catalogue-check.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { AdminCall, AdminReply } from '../../../protocol/admin/admin.ts';
 import type { Departure } from '../../../protocol/admin/admin-report.ts';
@@ -67,6 +68,7 @@ export interface AdminOptions {
   readonly tasks: NodeTasks;
   /** Consumer groups whose members poll with different filters. */
   readonly mixedSubscriptions: () => readonly MixedSubscription[];
+  readonly catalogueHealth?: () => CatalogueHealth;
   readonly capacityUsage: () => readonly CapacityUsage[];
   /** The highest feature level that the leader activates automatically; null: the highest that all members support. */
   readonly featureLevelMax?: number | null;

@@ -24,6 +24,7 @@ import {
   SWAP_SIZE_BYTES_MAX,
   SYNC_MS_P99_MAX,
 } from './limits.ts';
+import { type CatalogueHealth, catalogueChecks } from './plan/catalogue-check.ts';
 import { check, checkOf, repairCheck, settledChecks } from './plan/check-builder.ts';
 import { twoCopiesCheck } from './plan/copy-checks.ts';
 import { arithmeticOf, arithmeticText } from './plan/quorum-arithmetic.ts';
@@ -39,6 +40,7 @@ export interface ClientTrouble {
   /** Undecided transactions that wait for an operator. */
   readonly parkedCount: number;
   readonly usages: readonly CapacityUsage[];
+  readonly catalogue?: CatalogueHealth | undefined;
 }
 
 export interface LeaderClock {
@@ -52,11 +54,11 @@ export function examine(
   view: GroupView,
   answers: Answers,
   leader: LeaderClock,
-  { mixed, parkedCount, usages }: ClientTrouble,
+  { mixed, parkedCount, usages, catalogue }: ClientTrouble,
 ): CheckReport {
   const members = view.membership.members.flatMap(({ nodeId }) => answers.get(nodeId) ?? []);
   const healths = members.flatMap(({ health }) => (health === null ? [] : [health]));
-  const ofHistory = historyChecks(view.paused, healths);
+  const ofHistory = [...historyChecks(view.paused, healths), ...(catalogue ? catalogueChecks(catalogue) : [])];
   return {
     members,
     securityCheck: sameSecurityCheck(healths),

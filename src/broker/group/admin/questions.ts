@@ -80,6 +80,7 @@ export function questionHandlers(
         const trouble = {
           mixed: mixedSubscriptions(),
           parkedCount,
+          catalogue: options.catalogueHealth?.(),
           usages: options.capacityUsage(),
         };
         const own = { nodeId: self, nowMs: time.nowMs(), wallAheadMs: time.wallAheadMs() };

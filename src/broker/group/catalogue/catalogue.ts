@@ -75,6 +75,11 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
     throw new BrokerError('busy', sentence.trim());
   }
 
+  health() {
+    const trouble = this.copy.refusal?.message ?? this.#trouble;
+    return { trouble, differenceCount: differencesIn(this.#context.state).length };
+  }
+
   start(): void {
     this.stop();
     this.#run = { timer: null, lookCount: 0 };
@@ -157,7 +162,7 @@ export class Catalogue implements CatalogueAccess, LeaderTask {
     if ((rowOf()?.standing ?? STANDING.same) === STANDING.same) return '';
     await this.copy.revisit([key], 'settle');
     const row = rowOf();
-    return row === null ? '' : sentenceOf(row.standing, row.note);
+    return row === null ? '' : sentenceOf(key, row.standing, row.note);
   }
 
   async #requireKnown(brokerGroup: string): Promise<void> {

@@ -19,6 +19,8 @@ import type { Surroundings } from './head.ts';
 import { exists, itemOf } from './items.ts';
 import { CATALOGUE } from './limits.ts';
 
+const SERVED_WHILE_NEW: readonly BrokerRequest['kind'][] = ['status', 'historyPut', 'catalogueStanding', 'catalogueJoin', 'catalogueRejoin'];
+
 /** The items that a request changes; null if it is no change of the catalogue. */
 function keysOf(request: BrokerRequest): readonly string[] | null {
   if (('isDryRun' in request && request.isDryRun) || ('dryRun' in request && request.dryRun)) {
@@ -61,7 +63,10 @@ export class Changes {
 
   /** Any request that the leader answers. */
   answer(request: BrokerRequest, call: ServeContext): Promise<BrokerResponse> | BrokerResponse {
-    const { home, isHere } = this.#catalogue;
+    const { head, home, isHere } = this.#catalogue;
+    if (head.row.joining === 'new' && !SERVED_WHILE_NEW.includes(request.kind)) {
+      return this.#catalogue.untilComplete(call).then(() => this.answer(request, call));
+    }
     if (home === null) return this.#here(request, call);
     const keys = keysOf(request);
     // A name that is too long for a key is refused by the request's own checks.

@@ -4,9 +4,10 @@
  * Invariant: a topic is deleted only if it was the catalogue's, and the deletion comes from the journal of the same
  * history. Settings that the group had before it met the item are replaced only at an operator's request.
  */
+import { LogIndex } from '../../../base/units.ts';
 import type { CatalogueItem } from '../../../protocol/requests/catalogue.ts';
 import type { TopicPlacement } from '../../../protocol/requests/placement.ts';
-import { securityText } from '../../../protocol/requests/security.ts';
+import { ASPECTS, isStricter, type Requirement, securityText } from '../../../protocol/requests/security.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import {
   catalogueItems,
@@ -24,13 +25,15 @@ import { exists, itemOf, removalCommands, settingCommands } from './items.ts';
 
 /**
  * `journal`: it has changed since this group's position. `first`: part of the first copy of a group that has served.
- * `whole`: part of another whole copy. `compare`: this group has changed its own form. `settle`: an operator gives that up.
+ * `new`: of one that has not. `whole`: of a later whole copy.
+ * `compare`: this group has changed its own form. `settle`: an operator gives that up.
  */
-export type Occasion = 'journal' | 'first' | 'whole' | 'compare' | 'settle';
+export type Occasion = 'journal' | 'new' | 'first' | 'whole' | 'compare' | 'settle';
 
 export interface Copier {
   readonly state: DerivedState;
   readonly here: string;
+  readonly nowMs: number;
   readonly sealKey: Uint8Array | null;
 }
 
@@ -61,15 +64,32 @@ export function stepOf(copier: Copier, item: CatalogueItem, occasion: Occasion):
   const note = exists(own) ? differenceOf(own, item, sealKey) : '';
   const isOrdered = occasion === 'settle' || row?.standing === STANDING.same;
   if (item.required !== undefined) {
-    if (exists(own) && note === '') return taken;
-    if (exists(own) && occasion === 'first') return step(STANDING.kept, [], note);
-    return step(STANDING.wanted, [], securityText(item.required));
+    const mayLower = isOrdered || row?.standing === STANDING.wanted;
+    return requirementStep(copier, item.required, mayLower, occasion);
   }
   // A user or a quota would change who may do what in this group.
   if (!exists(own))
     return occasion === 'first' && item.group === undefined ? step(STANDING.missing) : taken;
   const isUnset = occasion !== 'first' && isAutomaticGroup(state, own);
   return isOrdered || isUnset || note === '' ? taken : step(STANDING.kept, [], note);
+}
+
+/** A group that serves takes a requirement only with the checks of `cluster require` (requirement-keeper.ts). */
+function requirementStep(
+  { state, nowMs }: Copier,
+  wanted: Requirement,
+  mayLower: boolean,
+  occasion: Occasion,
+): Step {
+  const [own, note] = [state.admin.required, securityText(wanted)];
+  if (own !== null && securityText(own) === note) return step(STANDING.same, [], note);
+  const isLower = own !== null && ASPECTS.some((aspect) => isStricter(aspect, own, wanted));
+  if (isLower && !mayLower) return step(STANDING.kept, [], note);
+  if (occasion !== 'new') return step(STANDING.wanted, [], note);
+  const said = { actor: 'catalogue', action: 'require', phase: 'done', details: note };
+  const line = { ...said, atMs: nowMs, planHash: '', configIndex: LogIndex(0) };
+  const deed = { kind: 'require', ...wanted, version: (own?.version ?? 0) + 1 } as const;
+  return step(STANDING.same, [{ kind: 'admin', line, deed }], note);
 }
 
 /** The catalogue does not have the item. */

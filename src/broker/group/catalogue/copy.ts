@@ -24,6 +24,8 @@ import { CATALOGUE } from './limits.ts';
 type Page = AnswerTo<CatalogueReadRequest>;
 type Taken = Step & Pick<CatalogueItem, 'key' | 'id'>;
 
+const OCCASIONS: Readonly<Record<string, Occasion>> = { new: 'new', used: 'first' };
+
 /** Held while the head or the item rows are decided. Names of topics and consumer groups have no blank. */
 export const HEAD_LOCK = 'catalogue: head';
 
@@ -103,7 +105,7 @@ export class Copy {
       await this.#deleteTopics(page);
       return this.#write(term, { ...head, ...position }, this.#stepsOf(page, 'journal'), readAt);
     }
-    const steps = this.#stepsOf(page, head.joining === 'used' ? 'first' : 'whole');
+    const steps = this.#stepsOf(page, OCCASIONS[head.joining] ?? 'whole');
     await this.#write(term, { ...head, next: next || head.next }, steps, readAt);
     if (next !== '') return;
     while (await this.#sweep(term, readAt));
@@ -139,8 +141,8 @@ export class Copy {
   }
 
   #stepsOf(page: Page, occasion: Occasion): readonly Taken[] {
-    const { state, groupId: here } = this.#context;
-    const copier = { state, here, sealKey: this.#tools.sealKey };
+    const { state, groupId: here, time } = this.#context;
+    const copier = { state, here, nowMs: time.nowMs(), sealKey: this.#tools.sealKey };
     return this.#newsIn(page).map((item) => ({
       ...stepOf(copier, item, occasion),
       key: item.key,

@@ -3,6 +3,7 @@ import type { CatalogueDifference, CatalogueItem } from '../../../protocol/reque
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import {
   catalogueItems,
+  REQUIREMENT_KEY,
   STANDING,
   splitKey,
 } from '../../../store/state/features/catalogue/tables.ts';
@@ -30,10 +31,9 @@ export function differenceOf(
   return parts.join(', ');
 }
 
-function settingsOf({ topic, group, user, limit, membership, required }: CatalogueItem): Settings {
+function settingsOf({ topic, group, user, limit }: CatalogueItem): Settings {
   if (user !== undefined) return { isSuper: user.isSuper, isEnabled: user.isEnabled };
-  if (required !== undefined) return { ...required, version: 0 };
-  return topic ?? group ?? membership ?? { limit };
+  return topic ?? group ?? { limit };
 }
 
 function rulesOf({ user }: CatalogueItem): string {
@@ -58,13 +58,15 @@ export function differencesIn(state: DerivedState): readonly CatalogueDifference
   const found: CatalogueDifference[] = [];
   for (const { key, standing, note } of state.rows(catalogueItems).rows()) {
     if (standing === STANDING.same) continue;
-    if (found.push({ key, sentence: sentenceOf(standing, note) }) >= CATALOGUE.differencesListedMax)
+    if (found.push({ key, sentence: sentenceOf(key, standing, note) }) >= CATALOGUE.differencesListedMax)
       break;
   }
   return found;
 }
 
-export function sentenceOf(standing: string, note: string): string {
+export function sentenceOf(key: string, standing: string, note: string): string {
+  if (standing === STANDING.same) return '';
+  if (standing === STANDING.kept && key === REQUIREMENT_KEY) return `another one (catalogue: ${note})`;
   if (standing === STANDING.own) return 'not in the catalogue';
   if (standing === STANDING.wanted) return `waits until every member can comply with: ${note}`;
   return standing === STANDING.missing ? 'only in the catalogue' : note;

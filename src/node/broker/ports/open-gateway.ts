@@ -7,6 +7,7 @@ import {
   type Gateway,
   type GatewayOptions,
 } from '../../../broker/cluster/gateway.ts';
+import { listedGroups } from '../../../broker/cluster/listed-groups.ts';
 import { OtherGroups } from '../../../broker/cluster/other-groups.ts';
 import { WholeCluster } from '../../../broker/cluster/whole-cluster.ts';
 import type { BrokerErrorCode } from '../../../broker/common/broker-api.ts';
@@ -51,7 +52,7 @@ export async function openGateway(
   const timeoutMs = OTHER_GROUPS.routeCallMs;
   const client = new MqClient({ directory, connect: createBrokerCallClient, clock, timeoutMs });
   const hasNameServers = servers.length > 0;
-  const others = new OtherGroups({ clusterId, groupId, client, hasNameServers, clock });
+  const others = new OtherGroups({ clusterId, groupId, client, hasNameServers, clock, listed: listedGroups(replica.state) });
   await others.start();
   access.recogniseBrokers(
     new BrokerMachines({

@@ -472,6 +472,14 @@ const aCommand: fc.Arbitrary<Command> = fc.oneof(
     },
     PLAIN,
   ),
+  fc.record(
+    { kind: fc.constant('catalogueEnter' as const), topic: aName, extendedUpTo: fc.nat() },
+    PLAIN,
+  ),
+  fc.record(
+    { kind: fc.constant('catalogueClose' as const), brokerGroup: aName, topics: fc.array(aName) },
+    PLAIN,
+  ),
   fc.record({ kind: fc.constant('userDelete' as const), user: aName }, PLAIN),
   fc.record(
     { kind: fc.constant('historyPut' as const), brokerGroup: aName, clusterId: aName },

@@ -26,6 +26,7 @@ import { holdOutbound, inboundAdvance } from './holds/outbound.ts';
 import { importAdvance } from './imports/import-progress.ts';
 import { liteBegin, liteForget, liteMove, liteSubscribe } from './lite/commands.ts';
 import { groupExclusivePut, topicExpiryPut } from './lite/lite-choices.ts';
+import { catalogueAdvance, catalogueBegin, catalogueClose, catalogueEnter } from './catalogue/commands.ts';
 import { advanceLogStart } from './log-start/commands.ts';
 import { brokerGroupPut } from './placement/broker-groups.ts';
 import { historyPut } from './placement/histories.ts';
@@ -98,6 +99,10 @@ const DECLARATIONS = [
   holdOutbound,
   inboundAdvance,
   brokerGroupPut,
+  catalogueBegin,
+  catalogueEnter,
+  catalogueClose,
+  catalogueAdvance,
   historyPut,
 ] as const;
 

@@ -29,6 +29,7 @@ import { queueLocks } from './consumers/queue-locks.ts';
 import { queueResets } from './consumers/queue-resets.ts';
 import { replays } from './dead-letters/replay-table.ts';
 import { inboundProgress } from './holds/outbound.ts';
+import { catalogueHead, catalogueItems, catalogueJournal } from './catalogue/tables.ts';
 import { importProgress } from './imports/import-progress.ts';
 import { exclusiveGroups, liteExpiries } from './lite/lite-choices.ts';
 import { brokerGroups } from './placement/broker-groups.ts';
@@ -282,6 +283,9 @@ export const TABLE_FORMS: readonly TableForm[] = [
   spanReleases,
   inboundProgress,
   brokerGroups,
+  catalogueHead,
+  catalogueItems,
+  catalogueJournal,
   histories,
 ];
 

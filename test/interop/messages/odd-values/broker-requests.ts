@@ -10,6 +10,9 @@ const LEFT_OUT = ['transactionCheck', 'groupTransactionCheck', 'accessExplain', 
 
 /** For fields that share their name with another kind of value. */
 const OWN_VALUES: Readonly<Record<string, Record<string, unknown>>> = {
+  catalogueJoin: { topics: ['t'] },
+  catalogueRead: { position: { catalogueId: 'c', version: 1, mark: 0 }, from: '', keys: ['user u'] },
+  catalogueOwn: { keys: ['user u'] },
   idsKnown: { idHashes: [1] },
   outboundPass: { messages: [{ holdId: 1, record: Buffer.from('r') }] },
   queueSeal: { queues: [{ queueId: 0, epoch: 0 }], to: 'broker-b' },

@@ -28,6 +28,11 @@ export class LeaderTimer {
     this.#schedule();
   }
 
+  /** Something may be left to do again. */
+  wake(): void {
+    if (this.#timer === null) this.#schedule();
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -35,6 +40,7 @@ export class LeaderTimer {
 
   #schedule(): void {
     this.#timer?.cancel();
+    this.#timer = null;
     if (this.#isClosed || this.#isRunning || this.#replica.leadership() === null) return;
     const delayMs = this.#task.delayMs();
     // It rejects only on a bug, which ends the process.

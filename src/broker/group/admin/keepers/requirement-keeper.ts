@@ -1,11 +1,13 @@
 /**
  * Writes a security requirement that this leader knows but the log lacks: the `require-security` setting of a new
- * group, or a requirement that a recovery dropped. It is an ordinary change, so it waits until every member can comply.
+ * group, a requirement that a recovery dropped, or that of the catalogue.
+ * It is an ordinary change, so it waits until every member can comply.
  */
 
 import type { Clock } from '../../../../io/clock.ts';
-import { REQUIRABLE, type Requirement } from '../../../../protocol/requests/security.ts';
+import { REQUIRABLE, type Requirement, securityOfText } from '../../../../protocol/requests/security.ts';
 import type { Replica } from '../../../../replica/replica.ts';
+import { catalogueItems, REQUIREMENT_KEY, STANDING } from '../../../../store/state/features/catalogue/tables.ts';
 import { REQUIREMENT_LOOK_MS } from '../limits.ts';
 import { REQUIREMENT_LEVEL, type RequireChange } from '../plan/requirement.ts';
 import { LeaderTimer } from './leader-timer.ts';
@@ -29,10 +31,15 @@ export function keepRequirement({
     const logged = replica.state.admin.required?.version ?? -1;
     return required !== null && required.version > logged ? required : null;
   };
-  return new LeaderTimer(replica, clock, {
-    delayMs: () => (missing() === null ? null : REQUIREMENT_LOOK_MS),
+  const wanted = (): Requirement | null => {
+    const row = replica.state.rows(catalogueItems).get({ key: REQUIREMENT_KEY });
+    const found = row?.standing === STANDING.wanted ? securityOfText(row.note) : null;
+    return found && { ...found, version: 1 };
+  };
+  const timer = new LeaderTimer(replica, clock, {
+    delayMs: () => ((missing() ?? wanted()) === null ? null : REQUIREMENT_LOOK_MS),
     run: async () => {
-      const required = missing();
+      const required = missing() ?? wanted();
       if (required === null || replica.state.featureLevel < REQUIREMENT_LEVEL) return;
       await run({
         kind: 'require',
@@ -43,4 +50,8 @@ export function keepRequirement({
       });
     },
   });
+  replica.onApplied((_entry, results) => {
+    if (results.at(-1)?.kind === 'catalogueChanged') timer.wake();
+  });
+  return timer;
 }

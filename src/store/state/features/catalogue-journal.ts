@@ -2,10 +2,11 @@
  * Numbers the changes of the catalogue. The state machine shows it every command, so a change and its line in the
  * journal are always in one entry, whichever service proposed it.
  */
-import { crc32 } from '../../../../base/crc32.ts';
-import { CATALOGUE_JOURNAL_MAX } from '../../limits.ts';
-import type { Tables } from '../../tables/tables.ts';
-import type { Command } from '../commands.ts';
+import { crc32 } from '../../../base/crc32.ts';
+import { securityText } from '../../../protocol/requests/security.ts';
+import { CATALOGUE_JOURNAL_MAX } from '../limits.ts';
+import type { Tables } from '../tables/tables.ts';
+import type { Command } from './commands.ts';
 import {
   catalogueHead,
   catalogueHeadOf,
@@ -14,7 +15,7 @@ import {
   itemKey,
   REQUIREMENT_KEY,
   STANDING,
-} from './tables.ts';
+} from './catalogue/tables.ts';
 
 /** `enters`: the item is in the catalogue from now on. `changes`: it counts only if the item is in it already. */
 interface Touch {
@@ -79,6 +80,7 @@ export function noteTouch(tables: Tables, { keys, effect }: Touch, recordCrc: nu
   let head = catalogueHeadOf(tables);
   if (head === null) return;
   const [items, journal] = [tables.of(catalogueItems), tables.of(catalogueJournal)];
+  if (head.phase !== 'home' && keys[0] === REQUIREMENT_KEY) compareRequirement(tables);
   for (const key of keys) {
     const row = items.get({ key });
     if (row === null && effect !== 'enters') continue;
@@ -96,4 +98,13 @@ export function noteTouch(tables: Tables, { keys, effect }: Touch, recordCrc: nu
     }
     tables.of(catalogueHead).put(head);
   }
+}
+
+/** In a copy, the row's note is what the catalogue requires. */
+function compareRequirement(tables: Tables): void {
+  const [items, key, { required }] = [tables.of(catalogueItems), REQUIREMENT_KEY, tables.admin];
+  const row = items.get({ key }) ?? { id: 0, version: 0, note: '', extendedUpTo: 0 };
+  const differing = row.id === 0 ? STANDING.own : STANDING.kept;
+  const isSame = required !== null && securityText(required) === row.note;
+  items.put({ ...row, key, standing: isSame ? STANDING.same : differing });
 }
