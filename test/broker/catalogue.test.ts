@@ -51,7 +51,10 @@ test('groups that start together found one catalogue, and then write nothing', a
     groups.all.map((group) => `${headOf(group)?.phase} ${headOf(group)?.home}`),
     ['home broker-a', 'following broker-a', 'following broker-a'],
   );
-  deepEqual([...c.replica.state.rows(brokerGroups).rows()].map((row) => row.number).sort(), [1, 2, 3]);
+  deepEqual(
+    [...c.replica.state.rows(brokerGroups).rows()].map((row) => row.number).sort(),
+    [1, 2, 3],
+  );
   const indexes = () => groups.all.map(({ replica }) => replica.state.appliedIndex);
   const before = indexes();
   await settle();

@@ -24,8 +24,8 @@ import {
 } from '../../protocol/nodes/name-server.ts';
 import type { NameConflict } from '../../protocol/requests/status.ts';
 import type { NodeAddresses, Replica } from '../../replica/replica.ts';
-import { classicListing } from './classic-listing.ts';
 import { awaitsCatalogue } from '../../store/state/features/catalogue/tables.ts';
+import { classicListing } from './classic-listing.ts';
 
 /** RocketMQ's interval; four missed ones expire a node. */
 export const REGISTER_INTERVAL_MS = 30_000;
@@ -37,7 +37,12 @@ export const REGISTER_TIMEOUT_MS = 1_000;
  */
 export const TOPICS_PER_PAUSE_MS = 50;
 
-const TOPIC_RESULTS: readonly string[] = ['catalogueChanged', 'topicPut', 'topicDeleted', 'placementPut'];
+const TOPIC_RESULTS: readonly string[] = [
+  'catalogueChanged',
+  'topicPut',
+  'topicDeleted',
+  'placementPut',
+];
 
 export interface RegistrationOptions {
   readonly replica: Pick<
@@ -298,7 +303,11 @@ class Link {
       topics: topics.map(({ topic }) => topic),
       topicsVersion: replica.state.appliedIndex,
       ...(classic !== null && {
-        classic: { ...classic, createsTopics: classic.createsTopics && !isWaiting, ...classicListing(replica.state, said.group, topics) },
+        classic: {
+          ...classic,
+          createsTopics: classic.createsTopics && !isWaiting,
+          ...classicListing(replica.state, said.group, topics),
+        },
       }),
     };
   }

@@ -198,7 +198,14 @@ export class Broker {
     this.#receive = receiving;
     const renewer = new InvisibilityRenewer(context, deadLetterMover);
     const purger = new TopicPurger(context);
-    this.#tasks = [renewer, retentionOf(context, purger, options), this.#holding, checker, lite, ...(options.joinsCatalogue ? [catalogue] : [])];
+    this.#tasks = [
+      renewer,
+      retentionOf(context, purger, options),
+      this.#holding,
+      checker,
+      lite,
+      ...(options.joinsCatalogue ? [catalogue] : []),
+    ];
 
     const sending = { ...context, lite, meters: this.meters };
     const send = new SendMessage(sending);

@@ -105,7 +105,12 @@ async function settle(invocation: Invocation, key: string, from?: string): Promi
     .map(({ brokerGroup }) => brokerGroup);
   if (differing.length === 0) {
     const what = `No broker group that answers differs in '${key}'`;
-    throw new CliError({ exit: CLI_EXIT.notFound, what, why: null, todo: 'mq-raft catalogue show' });
+    throw new CliError({
+      exit: CLI_EXIT.notFound,
+      what,
+      why: null,
+      todo: 'mq-raft catalogue show',
+    });
   }
   if (from !== undefined) {
     if (!differing.includes(from)) throw usageError(`${from} does not differ in '${key}'`);

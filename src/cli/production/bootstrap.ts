@@ -84,7 +84,8 @@ export function bootstrapped(invocation: Invocation, bootstrap: Bootstrap): CliE
     });
   }
   const isAdded =
-    taken === undefined && environment.files.read(directory.authority.issuedPath(ADMINISTRATOR)) !== null;
+    taken === undefined &&
+    environment.files.read(directory.authority.issuedPath(ADMINISTRATOR)) !== null;
   if (!isDryRun) directory.create();
   const machines = isDryRun
     ? group.machines.map((machine) => directory.describe(machine))
@@ -107,7 +108,9 @@ export function bootstrapped(invocation: Invocation, bootstrap: Bootstrap): CliE
   );
   const inContext = `--context ${shellWord(context)}`;
   if (isAdded) {
-    print(`The new group copies the users of its cluster:\n  mq-raft catalogue show ${inContext}\n`);
+    print(
+      `The new group copies the users of its cluster:\n  mq-raft catalogue show ${inContext}\n`,
+    );
   } else {
     print(`Create the administrator, whose certificate the context ${context} uses:\n`);
     print(`  ${addAdministrator}\n  mq-raft status ${inContext}\n`);

@@ -21,8 +21,8 @@ import {
 import { activity, diagnostics, groupDetails, nodeConsumers } from './activity.ts';
 import { auditSearch } from './audit.ts';
 import { CallCodec, type CallOf, type ReplyOf } from './call-codec.ts';
-import { CATALOGUE_REQUESTS } from './catalogue.ts';
 import { body, leftMs, optional, term } from './call-fields.ts';
+import { CATALOGUE_REQUESTS } from './catalogue.ts';
 import {
   ack,
   changeInvisible,

@@ -105,9 +105,11 @@ const described = answerWith('topic', 17, 'topic', topic);
 export const topicPut = defineRequest('topicPut', 15, {
   needs: ({ topic }) => [onTopic(topic, 'create'), onTopic(topic, 'update')],
   fields: {
- topic: field(1, text), queueCount: field(2, u32),
-/** A client's first send creates it, in the asked broker group only. Older versions ignore this. */
-isAutomatic: field(3, optional(flag)) },
+    topic: field(1, text),
+    queueCount: field(2, u32),
+    /** A client's first send creates it, in the asked broker group only. Older versions ignore this. */
+    isAutomatic: field(3, optional(flag)),
+  },
   answer: answer('topicPut', 15, { created: field(1, flag) }),
   routeBy: 'everyGroup',
   merge: createdInAny,

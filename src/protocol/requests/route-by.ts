@@ -19,7 +19,9 @@ export type TopicRouting<R> =
 
 export type Route<R> =
   | TopicRouting<R>
-  | { readonly to: 'askedGroup' | 'namedGroup' | 'everyGroup' | 'catalogue' | 'issuer' | 'issuers' };
+  | {
+      readonly to: 'askedGroup' | 'namedGroup' | 'everyGroup' | 'catalogue' | 'issuer' | 'issuers';
+    };
 
 type TextField<R> = { [Name in keyof R]-?: R[Name] extends string ? Name : never }[keyof R];
 

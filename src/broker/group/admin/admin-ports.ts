@@ -3,7 +3,6 @@
 import type { NodeId } from '../../../base/units.ts';
 import { createAdminCallClient } from '../../../client/admin-client.ts';
 import { Connections } from '../../../client/connections.ts';
-import type { CatalogueHealth } from './plan/catalogue-check.ts';
 import type { Clock } from '../../../io/clock.ts';
 import type { AdminCall, AdminReply } from '../../../protocol/admin/admin.ts';
 import type { Departure } from '../../../protocol/admin/admin-report.ts';
@@ -14,6 +13,7 @@ import type { Replica } from '../../../replica/replica.ts';
 import type { MixedSubscription } from '../consume/subscriptions.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import type { CapacityUsage } from '../metadata/capacity.ts';
+import type { CatalogueHealth } from './plan/catalogue-check.ts';
 
 /** Calls the admin service of another node. */
 export interface AdminTransport {

@@ -58,7 +58,10 @@ export function examine(
 ): CheckReport {
   const members = view.membership.members.flatMap(({ nodeId }) => answers.get(nodeId) ?? []);
   const healths = members.flatMap(({ health }) => (health === null ? [] : [health]));
-  const ofHistory = [...historyChecks(view.paused, healths), ...(catalogue ? catalogueChecks(catalogue) : [])];
+  const ofHistory = [
+    ...historyChecks(view.paused, healths),
+    ...(catalogue ? catalogueChecks(catalogue) : []),
+  ];
   return {
     members,
     securityCheck: sameSecurityCheck(healths),

@@ -108,7 +108,10 @@ export class Admissions {
     const { kind, name } = splitKey(key);
     if (this.#has(key) && !mayReplace) return;
     if (!TAKEN_KINDS.includes(kind) || (kind === 'topic' && isReservedKind(name))) {
-      throw new BrokerError('badRequest', `The catalogue cannot take "${quoted(key)}" from a group.`);
+      throw new BrokerError(
+        'badRequest',
+        `The catalogue cannot take "${quoted(key)}" from a group.`,
+      );
     }
     if (kind === 'topic') await this.enterTopic(name);
     if (kind === 'topic' && !mayReplace) return;
@@ -169,7 +172,8 @@ export class Admissions {
 
   async #propose(commands: readonly Command[]): Promise<void> {
     const { proposer } = this.#context;
-    if (commands.length > 0) await proposer.propose(proposer.requireTerm(), commands.map(commandRecord));
+    if (commands.length > 0)
+      await proposer.propose(proposer.requireTerm(), commands.map(commandRecord));
   }
 }
 

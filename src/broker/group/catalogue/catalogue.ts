@@ -1,9 +1,6 @@
 /** This broker group's part in the cluster's one catalogue (ADR-24): it has it, or its leader joins and copies it. */
 import type { Timer } from '../../../io/clock.ts';
-import type {
-  CatalogueKind,
-  CatalogueReadRequest,
-} from '../../../protocol/requests/catalogue.ts';
+import type { CatalogueKind, CatalogueReadRequest } from '../../../protocol/requests/catalogue.ts';
 import { catalogueItems, STANDING } from '../../../store/state/features/catalogue/tables.ts';
 import { brokerGroups } from '../../../store/state/features/placement/broker-groups.ts';
 import { BrokerError } from '../../common/broker-api.ts';

@@ -19,7 +19,13 @@ import type { Surroundings } from './head.ts';
 import { exists, itemOf } from './items.ts';
 import { CATALOGUE } from './limits.ts';
 
-const SERVED_WHILE_NEW: readonly BrokerRequest['kind'][] = ['status', 'historyPut', 'catalogueStanding', 'catalogueJoin', 'catalogueRejoin'];
+const SERVED_WHILE_NEW: readonly BrokerRequest['kind'][] = [
+  'status',
+  'historyPut',
+  'catalogueStanding',
+  'catalogueJoin',
+  'catalogueRejoin',
+];
 
 /** The items that a request changes; null if it is no change of the catalogue. */
 function keysOf(request: BrokerRequest): readonly string[] | null {
@@ -31,7 +37,8 @@ function keysOf(request: BrokerRequest): readonly string[] | null {
     case 'topicChange':
     case 'topicSet':
     case 'topicDelete': {
-      const isLocal = isReservedKind(request.topic) || 'isAutomatic' in request && request.isAutomatic;
+      const isLocal =
+        isReservedKind(request.topic) || ('isAutomatic' in request && request.isAutomatic);
       return isLocal ? null : [itemKey('topic', request.topic)];
     }
     case 'groupPut':
@@ -44,7 +51,9 @@ function keysOf(request: BrokerRequest): readonly string[] | null {
     case 'accessTake':
       return [itemKey('user', request.user)];
     case 'quotaPut':
-      return request.quotas.map(({ scope, name, measure }) => itemKey('quota', scope, name, measure));
+      return request.quotas.map(({ scope, name, measure }) =>
+        itemKey('quota', scope, name, measure),
+      );
     default:
       return null;
   }
@@ -81,8 +90,14 @@ export class Changes {
     const { admissions } = this.#catalogue;
     await this.#catalogue.requireHere();
     const answer = await this.#here(request, call);
-    if (request.kind === 'topicPut' || request.kind === 'topicChange' || request.kind === 'topicSet') {
-      await (creates(request) ? admissions.extend(request.topic) : admissions.enterTopic(request.topic));
+    if (
+      request.kind === 'topicPut' ||
+      request.kind === 'topicChange' ||
+      request.kind === 'topicSet'
+    ) {
+      await (creates(request)
+        ? admissions.extend(request.topic)
+        : admissions.enterTopic(request.topic));
     }
     return answer;
   }
@@ -154,7 +169,9 @@ export class Changes {
     if ((answer.kind === 'topicChanged' || answer.kind === 'topic') && 'topic' in request) {
       const asked = { kind: 'topicDescribe', topic: answer.topic.topic } as const;
       const { topic } = await topicDescribe.answer(asked, call);
-      return answer.kind === 'topic' ? { ...answer, topic } : { ...answer, topic, created: answer.created || !had };
+      return answer.kind === 'topic'
+        ? { ...answer, topic }
+        : { ...answer, topic, created: answer.created || !had };
     }
     if (answer.kind !== 'groupChanged') return answer;
     const asked = { kind: 'groupDescribe', group: answer.group.group } as const;
@@ -172,7 +189,8 @@ export class Changes {
 
   async #ask(home: string, request: BrokerRequest, call: ServeContext): Promise<BrokerResponse> {
     // The caller may have given up, and gone on to a change that this one would undo.
-    if (call.signal.aborted) throw new BrokerError('timeout', 'The caller went away before the answer.');
+    if (call.signal.aborted)
+      throw new BrokerError('timeout', 'The caller went away before the answer.');
     return this.#context.brokerGroups().ask(home, request, call.remainingMs);
   }
 }

@@ -7,7 +7,12 @@
 import { LogIndex } from '../../../base/units.ts';
 import type { CatalogueItem } from '../../../protocol/requests/catalogue.ts';
 import type { TopicPlacement } from '../../../protocol/requests/placement.ts';
-import { ASPECTS, isStricter, type Requirement, securityText } from '../../../protocol/requests/security.ts';
+import {
+  ASPECTS,
+  isStricter,
+  type Requirement,
+  securityText,
+} from '../../../protocol/requests/security.ts';
 import type { DerivedState } from '../../../store/state/derived-state.ts';
 import {
   catalogueItems,

@@ -59,7 +59,10 @@ export class Copy {
   async advance(waitMs: number): Promise<number> {
     const { locks, proposer } = this.#context;
     const [term, head] = [proposer.requireTerm(), this.#head.row];
-    const page = await this.#read(head, head.phase === 'copying' ? { from: head.next } : { waitMs });
+    const page = await this.#read(
+      head,
+      head.phase === 'copying' ? { from: head.next } : { waitMs },
+    );
     await locks.withLock(HEAD_LOCK, async () => {
       if (this.#head.row === head) await this.#takePage(term, head, page);
     });

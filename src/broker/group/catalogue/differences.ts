@@ -38,7 +38,9 @@ function settingsOf({ topic, group, user, limit }: CatalogueItem): Settings {
 
 function rulesOf({ user }: CatalogueItem): string {
   const rules = user?.rules ?? [];
-  return JSON.stringify(rules.map((r) => [r.resource, r.pattern, r.actions, r.isDenied, r.sources]));
+  return JSON.stringify(
+    rules.map((r) => [r.resource, r.pattern, r.actions, r.isDenied, r.sources]),
+  );
 }
 
 function secretOf({ key, user }: CatalogueItem, sealKey: Uint8Array | null): string {
@@ -58,7 +60,10 @@ export function differencesIn(state: DerivedState): readonly CatalogueDifference
   const found: CatalogueDifference[] = [];
   for (const { key, standing, note } of state.rows(catalogueItems).rows()) {
     if (standing === STANDING.same) continue;
-    if (found.push({ key, sentence: sentenceOf(key, standing, note) }) >= CATALOGUE.differencesListedMax)
+    if (
+      found.push({ key, sentence: sentenceOf(key, standing, note) }) >=
+      CATALOGUE.differencesListedMax
+    )
       break;
   }
   return found;
@@ -66,7 +71,8 @@ export function differencesIn(state: DerivedState): readonly CatalogueDifference
 
 export function sentenceOf(key: string, standing: string, note: string): string {
   if (standing === STANDING.same) return '';
-  if (standing === STANDING.kept && key === REQUIREMENT_KEY) return `another one (catalogue: ${note})`;
+  if (standing === STANDING.kept && key === REQUIREMENT_KEY)
+    return `another one (catalogue: ${note})`;
   if (standing === STANDING.own) return 'not in the catalogue';
   if (standing === STANDING.wanted) return `waits until every member can comply with: ${note}`;
   return standing === STANDING.missing ? 'only in the catalogue' : note;

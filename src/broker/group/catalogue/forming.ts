@@ -79,7 +79,8 @@ export class Forming {
       const { standings, obstacle } = await this.#survey();
       if (obstacle !== null) throw notYet(obstacle);
       const other = standings.find((each) => each.phase !== 'promised' || each.home !== groupId);
-      if (other !== undefined) throw notYet(`${other.brokerGroup} has not chosen ${groupId} for it`);
+      if (other !== undefined)
+        throw notYet(`${other.brokerGroup} has not chosen ${groupId} for it`);
       const catalogueId = `${groupId}.${Math.floor(time.nowMs())}`;
       const begin = beginCommand({ home: groupId, phase: 'home', catalogueId, version: 1 });
       const number = state.rows(brokerGroups).get({ brokerGroup: groupId })?.number ?? 1;
@@ -129,11 +130,7 @@ export class Forming {
   }
 
   /** @returns false if the row has changed since it was read */
-  #replace(
-    term: Term,
-    before: CatalogueHead,
-    head: Partial<CatalogueHead>,
-  ): Promise<boolean> {
+  #replace(term: Term, before: CatalogueHead, head: Partial<CatalogueHead>): Promise<boolean> {
     const { locks, proposer } = this.#context;
     return locks.withLock(HEAD_LOCK, async () => {
       if (this.#head.row !== before) return false;

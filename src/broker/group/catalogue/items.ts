@@ -21,7 +21,14 @@ export function itemOf(state: DerivedState, key: string): CatalogueItem {
   return { key, id, ...(contentsOf(state, key) ?? NOTHING) };
 }
 
-export function exists({ topic, group, user, limit, membership, required }: CatalogueItem): boolean {
+export function exists({
+  topic,
+  group,
+  user,
+  limit,
+  membership,
+  required,
+}: CatalogueItem): boolean {
   return (topic ?? group ?? user ?? limit ?? membership ?? required) !== undefined;
 }
 
@@ -121,7 +128,8 @@ export function settingCommands(state: DerivedState, item: CatalogueItem): reado
     ];
   }
   if (user !== undefined) return userCommands(name, user, atMs);
-  if (membership !== undefined) return [{ kind: 'brokerGroupPut', brokerGroup: name, ...membership }];
+  if (membership !== undefined)
+    return [{ kind: 'brokerGroupPut', brokerGroup: name, ...membership }];
   const quota = quotaKeyOf(name);
   return quota === null || limit === undefined ? [] : [{ kind: 'quotaPut', ...quota, limit }];
 }

@@ -52,7 +52,14 @@ export async function openGateway(
   const timeoutMs = OTHER_GROUPS.routeCallMs;
   const client = new MqClient({ directory, connect: createBrokerCallClient, clock, timeoutMs });
   const hasNameServers = servers.length > 0;
-  const others = new OtherGroups({ clusterId, groupId, client, hasNameServers, clock, listed: listedGroups(replica.state) });
+  const others = new OtherGroups({
+    clusterId,
+    groupId,
+    client,
+    hasNameServers,
+    clock,
+    listed: listedGroups(replica.state),
+  });
   await others.start();
   access.recogniseBrokers(
     new BrokerMachines({

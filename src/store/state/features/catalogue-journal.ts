@@ -6,7 +6,6 @@ import { crc32 } from '../../../base/crc32.ts';
 import { securityText } from '../../../protocol/requests/security.ts';
 import { CATALOGUE_JOURNAL_MAX } from '../limits.ts';
 import type { Tables } from '../tables/tables.ts';
-import type { Command } from './commands.ts';
 import {
   catalogueHead,
   catalogueHeadOf,
@@ -16,6 +15,7 @@ import {
   REQUIREMENT_KEY,
   STANDING,
 } from './catalogue/tables.ts';
+import type { Command } from './commands.ts';
 
 /** `enters`: the item is in the catalogue from now on. `changes`: it counts only if the item is in it already. */
 interface Touch {

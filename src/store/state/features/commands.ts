@@ -9,6 +9,12 @@ import {
   userSecretRotate,
 } from './access/commands.ts';
 import { admin } from './admin/commands.ts';
+import {
+  catalogueAdvance,
+  catalogueBegin,
+  catalogueClose,
+  catalogueEnter,
+} from './catalogue/commands.ts';
 import { checkpoint, checkpointClaim } from './checkpoints/commands.ts';
 import { CommandSet } from './command-set.ts';
 import { acknowledge, changeInvisible, deliver, offsetSave } from './consumers/commands.ts';
@@ -26,7 +32,6 @@ import { holdOutbound, inboundAdvance } from './holds/outbound.ts';
 import { importAdvance } from './imports/import-progress.ts';
 import { liteBegin, liteForget, liteMove, liteSubscribe } from './lite/commands.ts';
 import { groupExclusivePut, topicExpiryPut } from './lite/lite-choices.ts';
-import { catalogueAdvance, catalogueBegin, catalogueClose, catalogueEnter } from './catalogue/commands.ts';
 import { advanceLogStart } from './log-start/commands.ts';
 import { brokerGroupPut } from './placement/broker-groups.ts';
 import { historyPut } from './placement/histories.ts';

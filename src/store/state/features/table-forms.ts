@@ -22,6 +22,7 @@ import {
 import { hashedFrom, hashRuns } from '../tables/messages/hash-runs.ts';
 import { quotaRows } from '../tables/quotas/quota-table.ts';
 import { priorityQueues, topicTypes } from '../tables/topics/topic-table.ts';
+import { catalogueHead, catalogueItems, catalogueJournal } from './catalogue/tables.ts';
 import { formerQueues } from './consumers/former-queues.ts';
 import { popModes } from './consumers/pop-modes.ts';
 import { pulledQueues } from './consumers/pulled-queues.ts';
@@ -29,7 +30,6 @@ import { queueLocks } from './consumers/queue-locks.ts';
 import { queueResets } from './consumers/queue-resets.ts';
 import { replays } from './dead-letters/replay-table.ts';
 import { inboundProgress } from './holds/outbound.ts';
-import { catalogueHead, catalogueItems, catalogueJournal } from './catalogue/tables.ts';
 import { importProgress } from './imports/import-progress.ts';
 import { exclusiveGroups, liteExpiries } from './lite/lite-choices.ts';
 import { brokerGroups } from './placement/broker-groups.ts';

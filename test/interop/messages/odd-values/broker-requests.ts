@@ -11,7 +11,11 @@ const LEFT_OUT = ['transactionCheck', 'groupTransactionCheck', 'accessExplain', 
 /** For fields that share their name with another kind of value. */
 const OWN_VALUES: Readonly<Record<string, Record<string, unknown>>> = {
   catalogueJoin: { topics: ['t'] },
-  catalogueRead: { position: { catalogueId: 'c', version: 1, mark: 0 }, from: '', keys: ['user u'] },
+  catalogueRead: {
+    position: { catalogueId: 'c', version: 1, mark: 0 },
+    from: '',
+    keys: ['user u'],
+  },
   catalogueOwn: { keys: ['user u'] },
   idsKnown: { idHashes: [1] },
   outboundPass: { messages: [{ holdId: 1, record: Buffer.from('r') }] },

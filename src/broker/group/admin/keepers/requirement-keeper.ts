@@ -5,9 +5,17 @@
  */
 
 import type { Clock } from '../../../../io/clock.ts';
-import { REQUIRABLE, type Requirement, securityOfText } from '../../../../protocol/requests/security.ts';
+import {
+  REQUIRABLE,
+  type Requirement,
+  securityOfText,
+} from '../../../../protocol/requests/security.ts';
 import type { Replica } from '../../../../replica/replica.ts';
-import { catalogueItems, REQUIREMENT_KEY, STANDING } from '../../../../store/state/features/catalogue/tables.ts';
+import {
+  catalogueItems,
+  REQUIREMENT_KEY,
+  STANDING,
+} from '../../../../store/state/features/catalogue/tables.ts';
 import { REQUIREMENT_LOOK_MS } from '../limits.ts';
 import { REQUIREMENT_LEVEL, type RequireChange } from '../plan/requirement.ts';
 import { LeaderTimer } from './leader-timer.ts';

@@ -130,7 +130,9 @@ export const catalogueClose = defineCommand(catalogueCloseFormat, {
       if (topicNumber === undefined) continue;
       const placed = tables.of(placements).get({ topicNumber });
       if (placed !== null && placed.fixedCount > 0) continue;
-      tables.of(placements).put({ topicNumber, topicId: '', fixedCount: 0, orderedCount: 0, home: '', ...placed });
+      tables
+        .of(placements)
+        .put({ topicNumber, topicId: '', fixedCount: 0, orderedCount: 0, home: '', ...placed });
       tables.of(closedGroups).put({ topicNumber, brokerGroup });
       tables.changes.push({ kind: 'topic', name: topic });
     }
