@@ -21,7 +21,7 @@ test('groups of 0.2.0 keep what they have, and are told where they differ', opti
     const old = releasedProgram(RELEASE).binFolder;
     let binFolder = old;
     const start = async (groupId: string, nameServer?: string) => {
-      const group = await TestCluster.start({
+      const group = await TestCluster.plan({
         nodeCount: 1,
         groupId,
         brokerArgs: ['--access-mode', 'enforce', '--access-key-file', key],
@@ -29,6 +29,8 @@ test('groups of 0.2.0 keep what they have, and are told where they differ', opti
         ...(nameServer !== undefined && { nameServer }),
       });
       owner.after(() => group.close());
+      if (nameServer === undefined) await group.startNameServer();
+      await group.startNode('n1');
       return group;
     };
     const a = await start('broker-a');
@@ -51,6 +53,7 @@ test('groups of 0.2.0 keep what they have, and are told where they differ', opti
     const shows = (pattern: RegExp) =>
       waitFor(`${pattern}`, async () => (pattern.test(await run('catalogue show')) ? true : null));
 
+    for (const group of [a, b]) await runOld('cluster features --finalize 2 --yes', group);
     await runOld('user add shop', a);
     await runOld('topic create orders --queues 2', a);
     await runOld('topic create orders --queues 4', b);
@@ -59,7 +62,7 @@ test('groups of 0.2.0 keep what they have, and are told where they differ', opti
     for (const group of [a, b]) {
       await group.kill('n1', 'SIGTERM');
       await group.startNode('n1');
-      await run('cluster finalize-upgrade --yes', group);
+      await run('cluster features --finalize 3 --yes', group);
     }
     await shows(/broker-b follows broker-a/);
     const shown = await run('catalogue show');
@@ -74,7 +77,12 @@ test('groups of 0.2.0 keep what they have, and are told where they differ', opti
     const c = await start('broker-c', a.nameServer);
     await shows(/broker-c follows broker-a/);
     match(await run('user list', c), /shop.*till/s);
-    await run('cluster require --access-mode enforce --dry-run', undefined, 4);
+    await run('cluster require --access-mode enforce --yes', a);
+    for (const group of [b, c]) {
+      const isRequired = async () =>
+        /access-mode enforce/.test(await run('cluster require', group));
+      await waitFor('the requirement', async () => (await isRequired()) || null);
+    }
     const { groups } = JSON.parse(await run('catalogue show -o json'));
     deepEqual(
       groups.flatMap(({ differences }: { differences: unknown[] }) => differences),

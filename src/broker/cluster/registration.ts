@@ -24,7 +24,6 @@ import {
 } from '../../protocol/nodes/name-server.ts';
 import type { NameConflict } from '../../protocol/requests/status.ts';
 import type { NodeAddresses, Replica } from '../../replica/replica.ts';
-import { awaitsCatalogue } from '../../store/state/features/catalogue/tables.ts';
 import { classicListing } from './classic-listing.ts';
 
 /** RocketMQ's interval; four missed ones expire a node. */
@@ -56,6 +55,8 @@ export interface RegistrationOptions {
   /** Left out: no clients of RocketMQ 4 are served. */
   readonly classic?: Pick<ClassicPort, 'address' | 'createsTopics'> | null;
   readonly onEvent?: (event: RegistrationEvent) => void;
+  /** While true, the node registers without topics, so that no route has it. */
+  readonly awaitsCatalogue?: () => boolean;
   /** null: there is nothing to tell. */
   readonly roster?: () => Roster | null;
   /** A restored group has taken the place of this one for good. The node must stop serving. */
@@ -288,7 +289,7 @@ class Link {
 
   #registration(): Registration {
     const { replica, addresses, classic = null } = this.#options;
-    const isWaiting = awaitsCatalogue(replica.state.tables);
+    const isWaiting = this.#options.awaitsCatalogue?.() ?? false;
     const topics = isWaiting ? [] : replica.state.topics();
     const leadership = replica.leadership();
     const said = this.#unregistration();

@@ -31,7 +31,6 @@ import { LeadershipLost } from '../common/leadership-lost.ts';
 import { MESSAGE_LIMITS, RETENTION } from '../common/limits.ts';
 import { Meters } from '../common/quota-meters.ts';
 import { type Expander, ReadableBodies } from '../common/readable-bodies.ts';
-import type { Volume } from '../common/traffic.ts';
 import { type ActivitySources, activityHandlers } from './activity/handlers.ts';
 import { type IntegrityReport, nodeReport } from './admin/view/node-report.ts';
 import { Catalogue } from './catalogue/catalogue.ts';
@@ -86,6 +85,7 @@ import { Pulling } from './pull/pulling.ts';
 import { findHandlers } from './query/find-messages.ts';
 import { LagWatch } from './query/lag-watch.ts';
 import { withListedBodies } from './query/listed-bodies.ts';
+import { storedVolumes } from './query/stored-volumes.ts';
 import { withQuotas } from './quotas/handlers.ts';
 import { rejoinHandlers } from './rejoin/handlers.ts';
 import { Rejoin } from './rejoin/rejoin.ts';
@@ -449,16 +449,3 @@ const UNKNOWN_INTEGRITY: IntegrityReport = {
   scrub: null,
   checkpoints: { lastIndex: null, agreedIndex: null, divergence: null },
 };
-
-/** The messages that an entry stored, by topic. */
-function storedVolumes(results: readonly RecordResult[]): ReadonlyMap<string, Volume> {
-  const volumes = new Map<string, Volume>();
-  for (const result of results) {
-    if (result.kind !== 'messageStored') continue;
-    const { topic, sizeBytes } = result;
-    const volume = volumes.get(topic) ?? { messageCount: 0, sizeBytes: 0 };
-    if (volume.messageCount++ === 0) volumes.set(topic, volume);
-    volume.sizeBytes += sizeBytes;
-  }
-  return volumes;
-}

@@ -38,7 +38,10 @@ export interface NodeAdminOptions {
   readonly nameConflict: () => NameConflict | undefined;
   /** Whether the name servers send clients to this history of the group. */
   readonly isServed: () => boolean;
-  readonly broker: Pick<Broker, 'capacity' | 'mixedSubscriptions' | 'rejoin' | 'time'>;
+  readonly broker: Pick<
+    Broker,
+    'capacity' | 'catalogue' | 'mixedSubscriptions' | 'rejoin' | 'time'
+  >;
   readonly logger: Logger;
   readonly security: NodeSecurity;
 }

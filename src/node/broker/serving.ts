@@ -16,6 +16,7 @@ import type { NodeClock } from '../../io/node/node-clock.ts';
 import type { Departure } from '../../protocol/admin/admin-report.ts';
 import type { GrpcPeerTransport } from '../../replica/peers/grpc-peer-transport.ts';
 import type { RunningReplica } from '../../replica/replica-options.ts';
+import { awaitsCatalogue } from '../../store/state/features/catalogue/tables.ts';
 import { rosterOf } from '../../store/state/features/placement/histories.ts';
 import type { HttpEndpoint } from '../monitoring/endpoint.ts';
 import { exitWith } from '../process/exit.ts';
@@ -215,6 +216,7 @@ function registerAt(
     nameServers: security.refusal === null ? nameServers : [],
     connect: (address) => new NameServerClient(address, access.registrationKey),
     onEvent: (event) => logRegistrationEvent(logger, event),
+    awaitsCatalogue: () => awaitsCatalogue(replica.state.tables),
     roster: () => rosterOf(replica.state.tables, replica.status().clusterId),
     onReplaced: (why) => exitWith(new FatalError('refusedByGroup', why)),
     classic: isServed ? { address: remoting.advertised, createsTopics } : null,

@@ -26,6 +26,7 @@ export const INTERNAL: Readonly<Record<string, string>> = {
     DRAIN_HEARD_MS_MAX EVENTS_PER_ANSWER_MAX MIXED_SUBSCRIPTIONS_TOLD_MAX STEP_MS_MAX STORE_UUID_LENGTH_MAX
     UNDER_WAY_MS_MAX`,
   'broker/group/admin/plan/voters-checks.ts': 'VOTERS_MIN',
+  'broker/group/catalogue/limits.ts': 'CATALOGUE',
   'broker/group/message-trace/limits.ts': `TRACE_LIMITS.eventsMax TRACE_LIMITS.pageMsMax TRACE_LIMITS.scannedBytesMax
     TRACE_LIMITS.sliceMsMax`,
   'broker/group/messages/transaction-limits.ts': `TRANSACTIONS.checksOpenMax TRANSACTIONS.checksPerScanMax

@@ -13,7 +13,6 @@ import type { Replica } from '../../../replica/replica.ts';
 import type { MixedSubscription } from '../consume/subscriptions.ts';
 import type { LeaderTime } from '../leader/leader-time.ts';
 import type { CapacityUsage } from '../metadata/capacity.ts';
-import type { CatalogueHealth } from './plan/catalogue-check.ts';
 
 /** Calls the admin service of another node. */
 export interface AdminTransport {
@@ -83,4 +82,10 @@ export function createGrpcAdminTransport(): AdminTransport {
     call: (address, call, signal) => connections.to(address).call(call, signal),
     close: () => connections.close(),
   };
+}
+
+export interface CatalogueHealth {
+  /** Why the group cannot join or copy the catalogue; empty if it can. */
+  readonly trouble: string;
+  readonly differenceCount: number;
 }

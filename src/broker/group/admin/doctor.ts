@@ -14,6 +14,7 @@ import { CAPACITY } from '../../common/limits.ts';
 import { quoted } from '../../common/names.ts';
 import type { MixedSubscription, Subscriber } from '../consume/subscriptions.ts';
 import { CAPACITY_WORDS, type CapacityUsage } from '../metadata/capacity.ts';
+import type { CatalogueHealth } from './admin-ports.ts';
 import {
   CLOCK_SKEW_MS_MAX,
   DISK_FREE_SHARE_MIN,
@@ -24,7 +25,7 @@ import {
   SWAP_SIZE_BYTES_MAX,
   SYNC_MS_P99_MAX,
 } from './limits.ts';
-import { type CatalogueHealth, catalogueChecks } from './plan/catalogue-check.ts';
+import { catalogueChecks } from './plan/catalogue-check.ts';
 import { check, checkOf, repairCheck, settledChecks } from './plan/check-builder.ts';
 import { twoCopiesCheck } from './plan/copy-checks.ts';
 import { arithmeticOf, arithmeticText } from './plan/quorum-arithmetic.ts';

@@ -7,7 +7,6 @@ import {
   type Gateway,
   type GatewayOptions,
 } from '../../../broker/cluster/gateway.ts';
-import { listedGroups } from '../../../broker/cluster/listed-groups.ts';
 import { OtherGroups } from '../../../broker/cluster/other-groups.ts';
 import { WholeCluster } from '../../../broker/cluster/whole-cluster.ts';
 import type { BrokerErrorCode } from '../../../broker/common/broker-api.ts';
@@ -21,6 +20,7 @@ import { NodeDirectory } from '../../../client/node-directory.ts';
 import { addressesOfHost } from '../../../io/node/reach-probe.ts';
 import type { GrpcPeerTransport } from '../../../replica/peers/grpc-peer-transport.ts';
 import type { Replica } from '../../../replica/replica.ts';
+import { listedGroups } from '../../../store/state/features/placement/listed-groups.ts';
 import type { BrokerOptions } from '../broker-options.ts';
 
 export interface OpenGateway {

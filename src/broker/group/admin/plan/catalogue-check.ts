@@ -1,12 +1,7 @@
 /** For `check`: whether this broker group is as the catalogue says. */
 import type { Check } from '../../../../protocol/admin/admin-plan.ts';
+import type { CatalogueHealth } from '../admin-ports.ts';
 import { checkOf } from './check-builder.ts';
-
-export interface CatalogueHealth {
-  /** Why the group cannot join or copy the catalogue; empty if it can. */
-  readonly trouble: string;
-  readonly differenceCount: number;
-}
 
 /** None if all is well. */
 export function catalogueChecks({ trouble, differenceCount }: CatalogueHealth): readonly Check[] {
